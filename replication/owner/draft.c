@@ -225,6 +225,7 @@ static void take_counter(struct draft *draft) {
     struct elements *elements = &draft->elements;
     struct rmw_place *place = &draft->place;
     elements_clear(elements); /* not freed: other keys of a transaction may borrow its bytes */
+    elements->has_trees = false; /* parts and floors are written by row_elements_write */
     elements->kind = KIND_STRING;
     elements->replaced = place->increment.from != INCREMENT_FROM_READ;
     if (place->increment.adds) {
@@ -289,6 +290,8 @@ enum rd_err draft_conclude(struct draft *draft, const struct coordinator *co) {
 static bool adds_elements(const struct elements *elements) {
     if (elements->kind == KIND_STREAM)
         return stream_has_grown(elements);
+    if (elements->has_trees)
+        return elements_have_additions(elements);
     for (uint32_t i = 0; i < elements_change_count(elements); i++) {
         const struct element *change = elements_change_at(elements, i);
         if (!change->removed && !reserved_is(change->name) &&

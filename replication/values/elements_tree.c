@@ -66,6 +66,10 @@ const struct collection *elements_collection(const struct elements *elements) {
     return state != NULL && state->by_name.base.kind != KIND_STRING ? state->collection : NULL;
 }
 
+const struct collection_reader *elements_reader(const struct elements *elements) {
+    return elements_collection(elements) != NULL ? &elements->state->reader : NULL;
+}
+
 /* ---- writes that have arrived in part -------------------------------------------------------- */
 
 static bool is_covered_everywhere(const struct collection *version, const struct dot *dot) {
@@ -95,6 +99,15 @@ bool elements_is_behind_gap(const struct elements *elements, uint32_t index) {
 }
 
 /* ---- listing changes ------------------------------------------------------------------------- */
+
+bool elements_have_additions(const struct elements *elements) {
+    for (uint32_t i = 0; i < elements_change_count(elements); i++) {
+        const struct element_edit *edit = edit_list_at(&elements->state->by_name.edits, i);
+        if (edit->puts && (edit->removed == 0 || edit->put.element.expires_ms == 0))
+            return true;
+    }
+    return false;
+}
 
 struct lister {
     struct elements_state *state;

@@ -17,6 +17,12 @@ enum rd_err elements_open(const struct object *object, const struct tree_access 
 /* That version; NULL if there are no elements in it. Borrowed until elements_free. */
 const struct collection *elements_collection(const struct elements *elements);
 
+/* Its trees; or NULL likewise. */
+const struct collection_reader *elements_reader(const struct elements *elements);
+
+/* True if an element has been put, other than to give one that was there an expiry. */
+bool elements_have_additions(const struct elements *elements);
+
 /* Lists what has changed, for collection_write. All lies in `arena`, or is borrowed until
  * elements_free. After elements_clear (`replaced`) these are all elements. Only elements
  * that were opened have removals of ranges, of which the two ends are read. Errors: as in

@@ -13,9 +13,12 @@
 
 #define TAG_BYTES 8
 #define NOTE_HEAD_BYTES (STREAM_ID_BYTES + 4)
-#define STATE_BYTES (2 * STREAM_ID_BYTES + 8 + 1) /* last, deleted, added, forked; then the runs */
+#define STATE_BYTES (2 * STREAM_ID_BYTES + 8 + 1) /* last, deleted, added, flags; then the runs */
 #define RUN_BYTES (TAG_BYTES + 8 + STREAM_ID_BYTES)
+#define LONG_RUN_BYTES (RUN_BYTES + STREAM_ID_BYTES) /* with `after` */
 #define NO_GROUP ((struct resp_slice){0})
+
+enum { STATE_IS_FORKED = 1, STATE_HAS_LONG_RUNS = 2 };
 
 /* ---- ids ------------------------------ */
 
@@ -134,9 +137,7 @@ struct stream_span stream_notes(struct elements *elements, struct resp_slice gro
 }
 
 void stream_remove_span(struct elements *elements, struct stream_span span) {
-    while (span.end > span.first &&
-           elements_remove(elements, elements_at(elements, --span.end)->name)) {
-    }
+    elements_remove_range(elements, span.first, span.end - span.first);
 }
 
 void stream_replace_notes(struct elements *elements, struct resp_slice group, enum stream_note type,
@@ -229,8 +230,9 @@ bool stream_strings_open(struct resp_slice value, struct stream_strings *out) {
 /* ---- runs ------------------------------ */
 
 static bool has_entries(const struct elements *elements, const struct stream_run *run) {
-    uint32_t first = stream_first(elements);
-    for (uint32_t i = stream_index_after(elements, run->last); i > first; i--) {
+    uint32_t first = stream_index_after(elements, run->after);
+    for (uint32_t i = stream_index_after(elements, run->last);
+         i > first && elements_error(elements) == RD_OK; i--) {
         if (stream_run_of(elements_at(elements, i - 1)) == run->tag) {
             return true;
         }
@@ -239,7 +241,8 @@ static bool has_entries(const struct elements *elements, const struct stream_run
 }
 
 /* The run that this writer continues, or a new one. Runs without entries are forgotten whenever a
- * new one begins, so the state never has more runs than the stream has had entries at one time. */
+ * new one begins, so the state never has more runs than the stream has had entries at one time.
+ * Not while there are gaps, in which their entries may be. */
 static struct stream_run *choose_run(const struct elements *elements, struct stream_state *state) {
     /* A write that continues no earlier one still has one run for all the entries that it adds. */
     const uint64_t writer = elements->writer != 0 ? elements->writer : elements->unique;
@@ -250,14 +253,15 @@ static struct stream_run *choose_run(const struct elements *elements, struct str
         }
     }
     for (uint32_t i = 0; i < state->run_count; i++) {
-        if (has_entries(elements, &state->runs[i])) {
+        if (elements->has_gaps || has_entries(elements, &state->runs[i])) {
             state->runs[kept++] = state->runs[i];
         }
     }
     state->run_count = kept + 1;
     state->runs[kept] = (struct stream_run){
         .tag = hash_xxh64(&elements->unique, sizeof elements->unique, state->added),
-        .writer = writer};
+        .writer = writer,
+        .after = state->last};
     return &state->runs[kept];
 }
 
@@ -290,13 +294,16 @@ void stream_add(struct elements *elements, struct stream_state *state, struct st
 /* ---- the state ------------------------------ */
 
 /* `earlier`: so many runs came from other notes, and may be the same run. */
-static void merge_run(struct stream_state *state, uint32_t earlier, const uint8_t *bytes) {
+static void merge_run(struct stream_state *state, uint32_t earlier, const uint8_t *bytes,
+                      bool is_long) {
     const struct stream_run run = {bytes_get_u64(bytes), bytes_get_u64(bytes + TAG_BYTES),
-                                   stream_id_get(bytes + TAG_BYTES + 8)};
+                                   stream_id_get(bytes + TAG_BYTES + 8),
+                                   is_long ? stream_id_get(bytes + RUN_BYTES) : STREAM_NONE};
     for (uint32_t i = 0; i < earlier; i++) {
         struct stream_run *same = &state->runs[i];
         if (same->tag == run.tag) {
             same->last = stream_id_max(same->last, run.last);
+            same->after = stream_id_min(same->after, run.after);
             same->writer = same->writer == run.writer ? run.writer : 0;
             return;
         }
@@ -310,9 +317,11 @@ static void merge_state(struct stream_state *state, struct resp_slice value) {
     state->last = stream_id_max(state->last, stream_id_get(value.data));
     state->deleted = stream_id_max(state->deleted, stream_id_get(value.data + STREAM_ID_BYTES));
     state->added = added > state->added ? added : state->added;
-    state->forked |= value.data[STATE_BYTES - 1] != 0;
-    for (size_t at = STATE_BYTES; value.len - at >= RUN_BYTES; at += RUN_BYTES) {
-        merge_run(state, earlier, value.data + at);
+    const bool is_long = (value.data[STATE_BYTES - 1] & STATE_HAS_LONG_RUNS) != 0;
+    const size_t run_bytes = is_long ? LONG_RUN_BYTES : RUN_BYTES;
+    state->forked |= (value.data[STATE_BYTES - 1] & STATE_IS_FORKED) != 0;
+    for (size_t at = STATE_BYTES; value.len - at >= run_bytes; at += run_bytes) {
+        merge_run(state, earlier, value.data + at, is_long);
     }
 }
 
@@ -340,7 +349,9 @@ struct stream_state stream_state(struct elements *elements) {
 }
 
 void stream_set_state(struct elements *elements, const struct stream_state *state) {
-    size_t len = STATE_BYTES + state->run_count * RUN_BYTES;
+    const bool is_long = elements->has_trees; /* older nodes cannot read that */
+    const size_t run_bytes = is_long ? LONG_RUN_BYTES : RUN_BYTES;
+    size_t len = STATE_BYTES + state->run_count * run_bytes;
     uint8_t *value = stream_room(elements, len);
     if (value == NULL) {
         return;
@@ -348,12 +359,16 @@ void stream_set_state(struct elements *elements, const struct stream_state *stat
     stream_id_put(value, state->last);
     stream_id_put(value + STREAM_ID_BYTES, state->deleted);
     bytes_put_u64(value + 2 * STREAM_ID_BYTES, state->added);
-    value[STATE_BYTES - 1] = state->forked;
+    value[STATE_BYTES - 1] =
+        (uint8_t)((state->forked ? STATE_IS_FORKED : 0) | (is_long ? STATE_HAS_LONG_RUNS : 0));
     for (uint32_t i = 0; i < state->run_count; i++) {
-        uint8_t *at = value + STATE_BYTES + i * RUN_BYTES;
+        uint8_t *at = value + STATE_BYTES + i * run_bytes;
         bytes_put_u64(at, state->runs[i].tag);
         bytes_put_u64(at + TAG_BYTES, state->runs[i].writer);
         stream_id_put(at + TAG_BYTES + 8, state->runs[i].last);
+        if (is_long) {
+            stream_id_put(at + RUN_BYTES, state->runs[i].after);
+        }
     }
     stream_replace_notes(elements, NO_GROUP, NOTE_STATE, (struct resp_slice){value, len});
 }

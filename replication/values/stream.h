@@ -5,8 +5,9 @@
  * are varints), and the 8 bytes of its run's tag.
  *
  * A *run* is a series of entries from one writer (elements.h), each added with knowledge of all
- * that came before it in the run. So ids grow within a run, and a replica that has seen one entry
- * of a run has seen all earlier ones. Two sides of a partition never continue the same run. That
+ * that came before it in the run. So ids grow within a run, and a replica that has one entry of a
+ * run has seen all earlier ones, unless it is behind a gap (elements_tree.h).
+ * Two sides of a partition never continue the same run. That
  * lets a consumer group say exactly which entries it has delivered (stream_group.h).
  *
  * Everything else is kept in *notes*: elements whose names begin with the id 0-0, which no entry
@@ -18,7 +19,7 @@
  * write makes one of them again.
  *
  * All memory comes from the elements and lives as long. Nothing here returns an error: without
- * memory the results mean nothing, and elements_error says so. */
+ * memory, or if a node cannot be read, the results mean nothing, and elements_error says so. */
 #ifndef RD_REPLICATION_VALUES_STREAM_H
 #define RD_REPLICATION_VALUES_STREAM_H
 
@@ -38,14 +39,15 @@ struct stream_id {
 #define STREAM_FIRST ((struct stream_id){0, 1})
 #define STREAM_LAST ((struct stream_id){UINT64_MAX, UINT64_MAX})
 
-/* Entries of a stream that nobody trims. Pending entries take room in the key, too, so this is
- * below its limit of elements: consumers can still work the backlog off. */
+/* Entries of a stream without `has_trees` that nobody trims. Pending entries take room in the
+ * key, too, so this is below its limit of elements: consumers can still work the backlog off. */
 #define STREAM_BACKLOG_MOST 120000
 
 struct stream_run {
     uint64_t tag;          /* in each of its entries */
     uint64_t writer;       /* who may continue it; 0: nobody */
     struct stream_id last; /* of its newest entry */
+    struct stream_id after; /* all its entries are above this */
 };
 
 struct stream_state {
@@ -146,7 +148,7 @@ void stream_end_runs(struct stream_state *state);
 
 /* ---- notes, for stream_group.c ------------------------------ */
 
-enum stream_note { NOTE_STATE, NOTE_CURSOR, NOTE_CONSUMER, NOTE_PENDING, NOTE_TYPES };
+enum stream_note { NOTE_STATE, NOTE_CURSOR, NOTE_CONSUMER, NOTE_PENDING, NOTE_OWNED, NOTE_TYPES };
 
 /* Elements with the indexes from `first` to `end` - 1. */
 struct stream_span {

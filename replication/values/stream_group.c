@@ -4,16 +4,19 @@
  *
  *     cursor     generation, floor, last, entries read; then a run's tag and its mark, for each
  *     consumer   seen, active
- *     pending    when it was delivered, how often; then the consumer's name */
+ *     pending    when it was delivered, how often; then the consumer's name
+ *     owned      nothing. Its name ends with the consumer's length (4 bytes) and name, and the id */
 #include "replication/values/stream_group.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/values/elements_tree.h"
 #include "replication/version/bytes.h"
 
 #define CURSOR_BYTES (8 + 2 * STREAM_ID_BYTES + 8)
 #define MARK_BYTES (8 + STREAM_ID_BYTES)
+#define LENGTH_BYTES 4
 #define NUMBERS_BYTES 16 /* the two numbers of a consumer, or of a pending entry */
 
 static struct stream_span notes_of(const struct stream_group *group, enum stream_note type) {
@@ -77,7 +80,7 @@ bool group_open(struct elements *elements, const struct stream_state *state, str
 /* Finds the group of the first note from *index on, and moves *index behind that group's notes. */
 static bool next_name(struct elements *elements, uint32_t *index, struct resp_slice *name) {
     struct resp_slice rest;
-    for (uint32_t end = stream_first(elements); *index < end;) {
+    for (uint32_t end = stream_first(elements); *index < end && elements_error(elements) == RD_OK;) {
         if (stream_note_parse(elements_at(elements, (*index)++)->name, name, &rest)) {
             uint32_t behind = stream_notes(elements, *name, NOTE_TYPES).first;
             *index = behind > *index ? behind : *index;
@@ -132,6 +135,7 @@ void group_save(const struct stream_group *group) {
 }
 
 void group_destroy(const struct stream_group *group) {
+    stream_remove_span(group->elements, notes_of(group, NOTE_OWNED));
     stream_remove_span(group->elements, notes_of(group, NOTE_PENDING));
     stream_remove_span(group->elements, notes_of(group, NOTE_CONSUMER));
     stream_remove_span(group->elements, notes_of(group, NOTE_CURSOR));
@@ -172,7 +176,7 @@ static struct stream_id settled_id(const struct stream_group *group) {
     struct stream_id id = group->last;
     for (uint32_t i = 0; i < group->state->run_count; i++) {
         if (stream_id_compare(group->marks[i], group->state->runs[i].last) < 0) {
-            id = stream_id_min(id, group->marks[i]);
+            id = stream_id_min(id, stream_id_max(group->marks[i], group->state->runs[i].after));
         }
     }
     return stream_id_max(id, group->floor);
@@ -184,15 +188,15 @@ bool group_next_due(const struct stream_group *group, struct stream_id after,
     uint32_t i = stream_index_after(elements, stream_id_max(after, settled_id(group)));
     for (; i < elements_count(elements) && elements_error(elements) == RD_OK; i++) {
         *out = stream_id_at(elements, i);
-        if (is_due(group, *out, elements_at(elements, i))) {
+        if (is_due(group, *out, elements_at(elements, i)) && !elements_is_behind_gap(elements, i)) {
             return true;
         }
     }
     return false;
 }
 
-/* True if XDEL may have left a gap among the entries from `id` on. */
-static bool has_gaps(const struct stream_group *group, struct stream_id id) {
+/* True if XDEL may have removed entries from `id` on. */
+static bool has_deletions(const struct stream_group *group, struct stream_id id) {
     struct stream_id from = stream_id_max(id, stream_oldest(group->elements));
     return stream_length(group->elements) > 0 &&
            stream_id_compare(group->state->deleted, from) >= 0;
@@ -208,7 +212,7 @@ static int64_t added_up_to(const struct stream_group *group, struct stream_id id
     if (state->added == 0 || to_last == 0 || (length == 0 && to_last < 0)) {
         return (int64_t)state->added;
     }
-    if (to_last > 0 || to_first > 0 || has_gaps(group, STREAM_NONE)) {
+    if (to_last > 0 || to_first > 0 || has_deletions(group, STREAM_NONE)) {
         return GROUP_UNKNOWN;
     }
     return (int64_t)(state->added - length + (to_first == 0));
@@ -216,11 +220,17 @@ static int64_t added_up_to(const struct stream_group *group, struct stream_id id
 
 void group_advance(struct stream_group *group, struct stream_id id) {
     const struct stream_state *state = group->state;
-    /* A mark stops at the end of its run: whatever continues the run is still to be delivered. */
+    const struct element *entry = group->elements->has_gaps ? stream_find(group->elements, id) : NULL;
+    /* A mark stops at the end of its run: whatever continues the run is still to be delivered. With
+     * gaps, other runs may have lower entries that have not arrived. */
     for (uint32_t i = 0; i < state->run_count; i++) {
-        group->marks[i] = stream_id_max(group->marks[i], stream_id_min(id, state->runs[i].last));
+        if (entry == NULL || state->runs[i].tag == stream_run_of(entry)) {
+            group->marks[i] = stream_id_max(group->marks[i], stream_id_min(id, state->runs[i].last));
+        }
     }
-    bool counts = group->entries_read != GROUP_UNKNOWN && !has_gaps(group, id);
+    const bool counts = group->entries_read != GROUP_UNKNOWN &&
+                        stream_id_compare(group->last, stream_oldest(group->elements)) >= 0 &&
+                        !has_deletions(group, group->last);
     group->entries_read =
         counts ? (int64_t)((uint64_t)group->entries_read + 1) : added_up_to(group, id);
     group->last = stream_id_max(group->last, id);
@@ -230,7 +240,8 @@ static int64_t count_due(const struct stream_group *group) {
     const struct elements *elements = group->elements;
     uint32_t end = stream_index_after(elements, group->last);
     int64_t count = elements_count(elements) - end;
-    for (uint32_t i = stream_index_after(elements, settled_id(group)); i < end; i++) {
+    for (uint32_t i = stream_index_after(elements, settled_id(group));
+         i < end && elements_error(elements) == RD_OK; i++) {
         count += is_due(group, stream_id_at(elements, i), elements_at(elements, i));
     }
     return count;
@@ -242,7 +253,13 @@ bool group_lag(const struct stream_group *group, int64_t *out) {
         *out = count_due(group);
         return true;
     }
-    bool counted = group->entries_read != GROUP_UNKNOWN && !has_gaps(group, group->last);
+    const uint32_t length = stream_length(group->elements);
+    if (length == 0 || (stream_id_compare(group->last, stream_oldest(group->elements)) < 0 &&
+                        !has_deletions(group, STREAM_NONE))) {
+        *out = length; /* what was trimmed before the group has read it does not count */
+        return true;
+    }
+    bool counted = group->entries_read != GROUP_UNKNOWN && !has_deletions(group, group->last);
     int64_t read = counted ? group->entries_read : added_up_to(group, group->last);
     *out = (int64_t)(state->added - (uint64_t)read);
     return read != GROUP_UNKNOWN;
@@ -320,16 +337,105 @@ bool group_find_pending(const struct stream_group *group, struct stream_id id,
     return element != NULL;
 }
 
+struct resp_slice group_owned_name(const struct stream_group *group, struct resp_slice consumer,
+                                   struct stream_id id) {
+    const size_t len = LENGTH_BYTES + consumer.len + STREAM_ID_BYTES;
+    uint8_t *rest = stream_room(group->elements, len);
+    if (rest == NULL) {
+        return (struct resp_slice){0};
+    }
+    bytes_put_le32(rest, (uint32_t)consumer.len);
+    if (consumer.len > 0) {
+        memcpy(rest + LENGTH_BYTES, consumer.data, consumer.len);
+    }
+    stream_id_put(rest + len - STREAM_ID_BYTES, id);
+    return stream_note_name(group->elements, group->name, NOTE_OWNED, (struct resp_slice){rest, len});
+}
+
+struct stream_pending group_owned_at(const struct stream_group *group, uint32_t index) {
+    const struct resp_slice key = read_numbered(elements_at(group->elements, index)).key;
+    if (key.len < LENGTH_BYTES + STREAM_ID_BYTES) {
+        return (struct stream_pending){0};
+    }
+    return (struct stream_pending){
+        .id = stream_id_get(key.data + key.len - STREAM_ID_BYTES),
+        .consumer = {key.data + LENGTH_BYTES, key.len - LENGTH_BYTES - STREAM_ID_BYTES}};
+}
+
+static void put_owned(const struct stream_group *group, const struct stream_pending *pending) {
+    (void)elements_put(group->elements, group_owned_name(group, pending->consumer, pending->id),
+                       resp_slice_text(""), 0);
+}
+
+static void remove_owned(const struct stream_group *group, const struct stream_pending *pending) {
+    (void)elements_remove(group->elements, group_owned_name(group, pending->consumer, pending->id));
+}
+
 void group_put_pending(const struct stream_group *group, const struct stream_pending *pending) {
     uint8_t id[STREAM_ID_BYTES];
+    struct stream_pending old;
     stream_id_put(id, pending->id);
     const struct numbered note = {
         {id, sizeof id}, pending->delivered_ms, pending->deliveries, pending->consumer};
+    if (group->elements->has_trees) {
+        if (group_find_pending(group, pending->id, &old) &&
+            !resp_slice_equal(old.consumer, pending->consumer)) {
+            remove_owned(group, &old);
+        }
+        put_owned(group, pending);
+    }
     put_numbered(group, NOTE_PENDING, &note);
 }
 
 bool group_acknowledge(const struct stream_group *group, struct stream_id id) {
-    return elements_remove(group->elements, pending_name(group, id));
+    const struct element *note = elements_find(group->elements, pending_name(group, id));
+    if (note == NULL) {
+        return false;
+    }
+    const struct resp_slice name = note->name;
+    const struct stream_pending pending = read_pending(note);
+    remove_owned(group, &pending);
+    return elements_remove(group->elements, name);
+}
+
+/* The entry of a surplus note is written anew: a hidden claim could else show again without one. */
+static void remove_surplus_owned(const struct stream_group *group, struct stream_span owned) {
+    struct elements *elements = group->elements;
+    struct buf claimed = {0};
+    struct stream_pending pending;
+    for (uint32_t i = owned.end; i > owned.first && elements_error(elements) == RD_OK; i--) {
+        const struct stream_pending note = group_owned_at(group, i - 1);
+        const bool is_pending = group_find_pending(group, note.id, &pending);
+        if (!is_pending || !resp_slice_equal(pending.consumer, note.consumer)) {
+            elements_remove_range(elements, i - 1, 1);
+            elements_note(elements, buf_append(&claimed, &pending, is_pending ? sizeof pending : 0));
+        }
+    }
+    for (size_t at = 0; at < buf_len(&claimed); at += sizeof pending) {
+        memcpy(&pending, buf_data(&claimed) + at, sizeof pending);
+        group_put_pending(group, &pending);
+    }
+    buf_free(&claimed);
+}
+
+/* With gaps the missing notes may be on their way. */
+static void mend_owned(const struct stream_group *group) {
+    struct elements *elements = group->elements;
+    if (!elements->has_trees || elements->has_gaps) {
+        return;
+    }
+    const struct stream_span all = notes_of(group, NOTE_PENDING), owned = notes_of(group, NOTE_OWNED);
+    if (all.end - all.first == owned.end - owned.first ||
+        !elements_have_range(elements, all.first, owned.end - all.first)) {
+        return;
+    }
+    remove_surplus_owned(group, owned);
+    for (uint32_t i = all.first; i < all.end && elements_error(elements) == RD_OK; i++) {
+        const struct stream_pending pending = group_pending_at(group, i);
+        if (elements_find(elements, group_owned_name(group, pending.consumer, pending.id)) == NULL) {
+            put_owned(group, &pending);
+        }
+    }
 }
 
 /* ---- consumers ------------------------------ */
@@ -356,72 +462,14 @@ void group_put_consumer(const struct stream_group *group, const struct stream_co
     const struct numbered note = {
         .key = consumer->name, .first = consumer->seen_ms, .second = (uint64_t)consumer->active_ms};
     put_numbered(group, NOTE_CONSUMER, &note);
+    mend_owned(group);
     group_save(group);
 }
 
-uint32_t group_remove_consumer(const struct stream_group *group, struct resp_slice name) {
-    const struct stream_span span = notes_of(group, NOTE_PENDING);
-    uint32_t removed = 0;
-    for (uint32_t i = span.end; i > span.first; i--) {
-        const struct element *element = elements_at(group->elements, i - 1);
-        if (resp_slice_compare(read_pending(element).consumer, name) == 0) {
-            removed += elements_remove(group->elements, element->name);
-        }
-    }
-    elements_remove(group->elements, consumer_name(group, name));
-    return removed;
+struct stream_consumer group_consumer_at(const struct stream_group *group, uint32_t index) {
+    return read_consumer(elements_at(group->elements, index));
 }
 
-static int compare_consumers(const void *a, const void *b) {
-    const struct stream_consumer *left = a, *right = b;
-    return resp_slice_compare(left->name, right->name);
-}
-
-struct stream_consumer *group_consumer_among(struct stream_consumer *all, uint32_t count,
-                                             struct resp_slice name) {
-    const struct stream_consumer wanted = {.name = name};
-    return bsearch(&wanted, all, count, sizeof *all, compare_consumers);
-}
-
-/* Returns a copy of `count` consumers with room for `most`, or NULL. */
-static struct stream_consumer *copy_consumers(const struct stream_group *group,
-                                              const struct stream_consumer *all, uint32_t count,
-                                              uint32_t most) {
-    struct stream_consumer *more = stream_room(group->elements, most * sizeof *more);
-    if (more != NULL) {
-        memcpy(more, all, count * sizeof *all);
-    }
-    return more;
-}
-
-/* Of two concurrent claims of one entry the older is hidden, and shows again if only the newer one
- * is acknowledged. Its consumer may have been removed meanwhile; then it is listed all the same. */
-struct stream_consumer *group_consumers(const struct stream_group *group, uint32_t *count) {
-    const struct stream_span named = notes_of(group, NOTE_CONSUMER);
-    const struct stream_span pending = notes_of(group, NOTE_PENDING);
-    uint32_t most = named.end - named.first;
-    struct stream_consumer *all = stream_room(group->elements, most * sizeof *all);
-    *count = 0;
-    for (uint32_t i = named.first; i < named.end && all != NULL; i++) {
-        all[(*count)++] = read_consumer(elements_at(group->elements, i));
-    }
-    for (uint32_t i = pending.first; i < pending.end && all != NULL; i++) {
-        const struct stream_pending one = group_pending_at(group, i);
-        struct stream_consumer *found = group_consumer_among(all, *count, one.consumer);
-        if (found != NULL) {
-            found->pending++;
-            continue;
-        }
-        if (*count == most) {
-            most = 2 * most + 1;
-            all = copy_consumers(group, all, *count, most);
-        }
-        if (all != NULL) {
-            all[(*count)++] =
-                (struct stream_consumer){one.consumer, one.delivered_ms, GROUP_UNKNOWN, 1};
-            qsort(all, *count, sizeof *all, compare_consumers);
-        }
-    }
-    *count = all != NULL ? *count : 0;
-    return all;
+void group_forget_consumer(const struct stream_group *group, struct resp_slice name) {
+    (void)elements_remove(group->elements, consumer_name(group, name));
 }

@@ -1,6 +1,8 @@
 /* The consumer groups of a stream, kept as notes (stream.h): for each group a cursor, one note per
  * consumer and one per pending entry. Acknowledging removes a note, so acknowledgements merge as
- * removals from a set do.
+ * removals from a set do. Each pending entry also has an empty note that is named after its consumer
+ * (consumer_index.h). Both are always put together, so concurrent claims can only leave too many of
+ * the latter, which their number shows.
  *
  * A last delivered id is not enough for a cursor: after a partition the stream has entries of the
  * other side below it. So the cursor has a *mark* for each run of entries, the id up to which that
@@ -37,7 +39,7 @@ struct stream_consumer {
     struct resp_slice name;
     uint64_t seen_ms;  /* when it last asked for entries */
     int64_t active_ms; /* when it last got one, or GROUP_UNKNOWN */
-    uint32_t pending;  /* how many it has; filled by group_consumers only */
+    uint32_t pending;  /* how many it has; filled by consumer_index.h only */
 };
 
 /* An entry that has been delivered and not acknowledged. */
@@ -78,7 +80,8 @@ void group_skip(struct stream_group *group, struct stream_id id);
 /* True if the entry with that id has yet to be delivered. */
 bool group_is_due(const struct stream_group *group, struct stream_id id);
 
-/* Finds the first entry above `after` that is due; false: there is none. */
+/* Finds the first entry above `after` that is due, and not behind a gap: delivering such a one
+ * would move its run's mark over entries that are yet to arrive. False: there is none. */
 bool group_next_due(const struct stream_group *group, struct stream_id after,
                     struct stream_id *out);
 
@@ -94,18 +97,14 @@ bool group_lag(const struct stream_group *group, int64_t *out);
 bool group_find_consumer(const struct stream_group *group, struct resp_slice name,
                          struct stream_consumer *out);
 
-/* Stores one, and the group. */
+/* The one whose note has that index. */
+struct stream_consumer group_consumer_at(const struct stream_group *group, uint32_t index);
+
+/* Removes one, but not its pending entries. */
+void group_forget_consumer(const struct stream_group *group, struct resp_slice name);
+
+/* Stores one, and the group. Makes the notes of type NOTE_OWNED match the pending entries. */
 void group_put_consumer(const struct stream_group *group, const struct stream_consumer *consumer);
-
-/* Removes one with its pending entries; returns how many these were. */
-uint32_t group_remove_consumer(const struct stream_group *group, struct resp_slice name);
-
-/* Returns all consumers, sorted by name, and how many there are. */
-struct stream_consumer *group_consumers(const struct stream_group *group, uint32_t *count);
-
-/* Finds one by its name in what group_consumers has returned; NULL: there is none. */
-struct stream_consumer *group_consumer_among(struct stream_consumer *all, uint32_t count,
-                                             struct resp_slice name);
 
 /* ---- pending entries ------------------------------ */
 
@@ -124,5 +123,12 @@ void group_put_pending(const struct stream_group *group, const struct stream_pen
 
 /* Removes one; false if there is none. */
 bool group_acknowledge(const struct stream_group *group, struct stream_id id);
+
+/* The name of the note that says that `consumer` has the entry `id` pending. */
+struct resp_slice group_owned_name(const struct stream_group *group, struct resp_slice consumer,
+                                   struct stream_id id);
+
+/* The id and the consumer in such a note, by its index. */
+struct stream_pending group_owned_at(const struct stream_group *group, uint32_t index);
 
 #endif

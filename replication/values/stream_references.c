@@ -46,7 +46,7 @@ static int compare_references(const void *a, const void *b) {
 static void sort_pending(struct stream_references *references, uint32_t notes) {
     struct stream_reference *all = stream_room(references->slowest.elements, notes * sizeof *all);
     uint32_t count = 0;
-    if (all == NULL) {
+    if (all == NULL || !elements_have_range(references->slowest.elements, 0, notes)) {
         references->group_count = 0;
         return;
     }

@@ -73,6 +73,8 @@ src_exec_types_libtypes_a_SOURCES = \
 	src/exec/types/geo_value.h \
 	src/exec/types/lcs.c src/exec/types/lcs.h \
 	src/exec/types/list.h \
+	src/exec/types/element_siblings.c src/exec/types/element_siblings.h \
+	src/exec/types/zset_find.c \
 	src/exec/types/joins.c src/exec/types/joins.h \
 	src/exec/types/places.c src/exec/types/places.h \
 	src/exec/types/rdb_collection.c src/exec/types/rdb_collection.h \

@@ -214,7 +214,7 @@ enum rd_err commands_compute(struct commands *commands, const struct history *hi
 
 static void compute_read(struct node *node, uint64_t now_ms, const struct op *op,
                          const struct line *line, struct client_reply *reply) {
-    const struct read_caches caches = {node_lapse_times(node), node_score_orders(node)};
+    const struct read_caches caches = {node_lapse_times(node), node_score_orders(node), NULL};
     struct value_op read = {.argv = line->argv,
                             .argc = line->argc,
                             .name = line->row->name,

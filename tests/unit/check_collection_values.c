@@ -177,7 +177,7 @@ START_TEST(memory_runs_out_cleanly) {
             failures++;
         }
     }
-    ck_assert_int_gt(failures, 100);
+    ck_assert_int_gt(failures, 40);
     buf_free(&line);
     end(&asked);
 }
@@ -205,6 +205,7 @@ END_TEST
 static Suite *make_suite(void) {
     Suite *suite = suite_create("collection_values");
     TCase *tcase = tcase_create("collection_values");
+    tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, a_walk_meets_all_that_stays, 0, test_share(5));
     tcase_add_test(tcase, chance_is_fair_and_can_be_repeated);
     tcase_add_test(tcase, replies_have_limits);

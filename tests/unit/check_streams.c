@@ -12,9 +12,8 @@
 #include "exec/types/rdb_string.h"
 #include "exec/types/stream_text.h"
 #include "exec/types/value_kind.h"
-#include "replication/replica/new_object.h"
-#include "replication/values/bundle.h"
-#include "replication/values/row_elements.h"
+#include "replication/values/elements_tree.h"
+#include "replication/values/object_elements.h"
 #include "resp/words.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
@@ -26,11 +25,42 @@ struct side {
     uint64_t actor, now_ms;
     uint64_t restarts; /* each makes it another writer */
     struct buf reply;
+    struct object delta; /* of its last write */
+    uint64_t looks;      /* of its last command */
 };
+
+/* One leaf, but versions know their bases, so that they have deltas. */
+static const struct tree_access one_leaf = {.shape = {UINT32_MAX, UINT32_MAX}, .unused_id = 1};
 
 static void free_side(struct side *side) {
     object_free(&side->object);
+    object_free(&side->delta);
     buf_free(&side->reply);
+}
+
+static void open_elements(const struct object *object, uint64_t unique, struct elements *out) {
+    MUST(elements_open(object, &one_leaf, 1, unique, out) == RD_OK);
+}
+
+static void write_changes(struct side *side, const struct elements *elements) {
+    const struct actor actor = {side->actor, 0};
+    struct ormap_write write = {.dot = {actor, version_get(&side->object.version, &actor) + 1},
+                                .stamp = side->now_ms,
+                                .clears = elements->replaced};
+    struct collection *old, *new;
+    struct ormap_change *changes;
+    struct arena arena = {0};
+    MUST(elements_list_changes(elements, &arena, &changes, &write.count) == RD_OK);
+    write.changes = changes;
+    MUST(object_collection(&side->object, &old) == RD_OK);
+    MUST(collection_write(old, KIND_STREAM, &write, &one_leaf, &new) == RD_OK);
+    MUST(version_advance(&side->object.version, &write.dot) == RD_OK);
+    object_set_collection(&side->object, new);
+    object_free(&side->delta);
+    MUST(object_export(&side->object, old, &side->delta) == RD_OK);
+    collection_settle(new, NULL, NULL, NULL); /* it has no rows */
+    collection_unref(old);
+    arena_free(&arena);
 }
 
 static void compute(struct side *side, const struct resp_words *words, struct elements *elements) {
@@ -53,8 +83,6 @@ static void compute(struct side *side, const struct resp_words *words, struct el
  * is good until the next one. */
 __attribute__((format(printf, 2, 3))) static const char *run(struct side *side, const char *format,
                                                              ...) {
-    const struct actor actor = {side->actor, 0};
-    struct dot dot = {actor, version_get(&side->object.version, &actor) + 1}, last;
     struct resp_words words = {0};
     struct elements elements;
     char line[2 * GROUP_NAME_MOST_BYTES];
@@ -64,15 +92,12 @@ __attribute__((format(printf, 2, 3))) static const char *run(struct side *side, 
     va_end(args);
     MUST(resp_words_split(&words, (const uint8_t *)line, strlen(line), MOST_WORDS) == RD_OK);
     side->now_ms++;
-    const struct sibling *winner = object_winner(&side->object, side->now_ms);
-    MUST(row_elements_read(&side->object, winner, side->now_ms, side->actor << 32 | side->now_ms,
-                         &elements) == RD_OK);
+    open_elements(&side->object, side->actor << 32 | side->now_ms, &elements);
     elements.writer = side->actor << 32 | side->restarts;
     compute(side, &words, &elements);
-    if (elements_change_count(&elements) > 0) {
-        const struct row_change change = {.elements = &elements};
-        MUST(row_elements_write(&side->object, &change, &dot, side->now_ms, side->now_ms, &last) ==
-             RD_OK);
+    side->looks = elements.effort.looks;
+    if (elements_have_changed(&elements)) {
+        write_changes(side, &elements);
     }
     elements_free(&elements);
     resp_words_free(&words);
@@ -92,8 +117,7 @@ static void meet(struct side *a, struct side *b) {
 
 static struct stream_state state_of(const struct side *side, uint32_t *states) {
     struct elements elements;
-    const struct sibling *winner = object_winner(&side->object, side->now_ms);
-    MUST(row_elements_read(&side->object, winner, side->now_ms, 1, &elements) == RD_OK);
+    open_elements(&side->object, 1, &elements);
     struct stream_state state = stream_state(&elements);
     *states = stream_first(&elements);
     elements_free(&elements);
@@ -253,31 +277,32 @@ START_TEST(a_trimmed_stream_costs_what_it_holds) {
         run(&side, "xadd s maxlen 10 %u f v", i);
         run(&side, "xreadgroup group g c streams s >");
         MUST(strcmp(run(&side, "xack s g %u", i), ":1\r\n") == 0);
-        early_bytes = i == 200 ? side.object.bundle->row->len : early_bytes;
+        early_bytes = i == 200 ? side.object.collection->encoded.len : early_bytes;
     }
-    ck_assert_uint_eq(side.object.count, 10 + 3); /* state, cursor, consumer */
-    ck_assert_uint_le(side.object.bundle->row->len, early_bytes + 100); /* longer varints */
+    uint32_t notes;
+    (void)state_of(&side, &notes);
+    ck_assert_uint_eq(notes, 3); /* state, cursor, consumer */
+    ck_assert_uint_le(side.object.collection->encoded.len, early_bytes + 100); /* longer varints */
     free_side(&side);
 }
 END_TEST
 
 static void dump(const struct side *side, struct buf *payload) {
     struct elements elements;
-    const struct sibling *winner = object_winner(&side->object, side->now_ms);
-    MUST(row_elements_read(&side->object, winner, side->now_ms, 1, &elements) == RD_OK);
+    open_elements(&side->object, 1, &elements);
     MUST(rdb_dump_elements(&elements, payload) == RD_OK);
     elements_free(&elements);
 }
 
 /* Makes a new side of a payload, if that is taken. */
 static bool restore(const struct buf *payload, struct side *out) {
-    struct dot dot = {{9, 0}, 1}, last;
     struct elements elements;
     *out = (struct side){.actor = 9, .now_ms = 2000};
-    elements_init(&elements, KIND_STRING, 1);
+    elements_init_trees(&elements, KIND_STRING, 1);
     bool taken = rdb_restore_elements(resp_slice_of(payload), 1000, &elements) == RD_OK;
-    const struct row_change change = {.elements = &elements};
-    MUST(!taken || row_elements_write(&out->object, &change, &dot, 1, 1, &last) == RD_OK);
+    if (taken) {
+        write_changes(out, &elements);
+    }
     elements_free(&elements);
     return taken;
 }
@@ -366,7 +391,7 @@ static const char *run_on(struct side *side, struct elements *elements, const ch
 START_TEST(entries_of_one_write_share_a_run) {
     struct side side = {.actor = 1, .now_ms = 1000};
     struct elements elements;
-    MUST(row_elements_read(&side.object, NULL, side.now_ms, 1, &elements) == RD_OK);
+    open_elements(&side.object, 1, &elements);
     for (int i = 0; i < 100; i++) {
         run_on(&side, &elements, "XADD s * f v");
     }
@@ -376,40 +401,140 @@ START_TEST(entries_of_one_write_share_a_run) {
 }
 END_TEST
 
-START_TEST(a_full_stream_leaves_room_for_its_consumers) {
-    struct side side = {.actor = 1, .now_ms = 1000};
+#define MANY 2000
+
+/* A group that has delivered MANY entries to c, and then two to d. */
+static void fill_group(struct side *side) {
     struct elements elements;
-    uint32_t added = 0;
-    MUST(row_elements_read(&side.object, NULL, side.now_ms, 1, &elements) == RD_OK);
-    elements.writer = side.actor;
-    run_on(&side, &elements, "XGROUP CREATE s g 0 MKSTREAM");
-    while (added < COLLECTION_MOST && run_on(&side, &elements, "XADD s * f v")[0] != '-') {
-        added++;
+    open_elements(&side->object, 1, &elements);
+    elements.writer = side->actor << 32;
+    run_on(side, &elements, "XGROUP CREATE s g 0 MKSTREAM");
+    for (int i = 0; i < MANY + 2; i++) {
+        run_on(side, &elements, "XADD s 1-* f v");
     }
-    ck_assert_uint_eq(added, 120000);
-    ck_assert(resp_slice_begins(resp_slice_of(&side.reply), "-TOOLARGE the stream is full"));
-    ck_assert_int_eq(run_on(&side, &elements, "XREADGROUP GROUP g c COUNT 1000 STREAMS s >")[0],
-                     '*');
-    ck_assert_uint_le(elements_count(&elements), COLLECTION_MOST);
-    ck_assert_int_eq(run_on(&side, &elements, "XADD s MAXLEN 119000 * f v")[0], '$');
+    write_changes(side, &elements);
     elements_free(&elements);
+    run(side, "XREADGROUP GROUP g c COUNT %d STREAMS s >", MANY);
+    run(side, "XREADGROUP GROUP g d STREAMS s >");
+}
+
+START_TEST(commands_look_at_what_they_reply) {
+    static const char *const lines[] = {"XPENDING s g",
+                                        "XPENDING s g - + 10 d",
+                                        "XINFO GROUPS s",
+                                        "XINFO CONSUMERS s g",
+                                        "XINFO STREAM s FULL COUNT 2",
+                                        "XREADGROUP GROUP g d STREAMS s 0",
+                                        "XAUTOCLAIM s g e 0 1-900 COUNT 2",
+                                        "XADD s 2-0 f v", /* a new run */
+                                        "XREADGROUP GROUP g d STREAMS s >",
+                                        "XTRIM s MAXLEN 1500",
+                                        "XTRIM s MINID 1-1900",
+                                        "XGROUP DELCONSUMER s g d",
+                                        "XGROUP DESTROY s g"};
+    struct side side = {.actor = 1, .now_ms = 1000};
+    fill_group(&side);
+    side.restarts++;
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+        MUST(run(&side, "%s", lines[i])[0] != '-');
+        ck_assert_msg(side.looks < 50, "%s: %d looks", lines[i], (int)side.looks);
+    }
+    expect(run(&side, "XLEN s"), ":103\r\n");
+    free_side(&side);
+}
+END_TEST
+
+START_TEST(an_entry_that_both_sides_claim_has_one_consumer) {
+    struct side a = {.actor = 1, .now_ms = 1000}, b = {.actor = 2, .now_ms = 9000};
+    fill_group(&a);
+    meet(&a, &b);
+    run(&a, "XCLAIM s g early 0 1-5");
+    run(&b, "XCLAIM s g late 0 1-5");
+    meet(&a, &b);
+    for (int is_mended = 0; is_mended < 2; is_mended++) {
+        expect(run(&a, "XPENDING s g - + 9 early"), "*0\r\n");
+        MUST(strstr(run(&a, "XPENDING s g - + 9 late"), "1-5") != NULL);
+        ck_assert_int_eq(a.looks < 50, is_mended);
+        run(&a, "XREADGROUP GROUP g d STREAMS s >");
+    }
+    expect(run(&a, "XGROUP DELCONSUMER s g late"), ":1\r\n");
+    free_side(&a);
+    free_side(&b);
+}
+END_TEST
+
+/* The writes of one side reach the other out of order, and are taken as far as they fit. */
+START_TEST(group_skips_a_gap) {
+    struct side a = {.actor = 1, .now_ms = 1000}, b = {.actor = 2, .now_ms = 1000};
+    struct object late[STEPS] = {0};
+    unsigned added[STEPS] = {0}, delivered[STEPS] = {0}, waiting = 0;
+    struct prng prng;
+    prng_seed(&prng, (uint64_t)_i);
+    run(&a, "xgroup create s g 0 mkstream");
+    meet(&a, &b);
+    for (unsigned step = 0; step < STEPS / 4; step++) {
+        const uint64_t drawn = prng_below(&prng, 10);
+        a.now_ms = b.now_ms = 1000 + 2 * step;
+        if (drawn < 4) {
+            struct side *side = drawn < 3 ? &a : &b;
+            side->restarts += prng_below(&prng, 4) == 0;
+            added[step] = run(side, "xadd s * f n%u", step)[0] == '$';
+            MUST(side == &b || object_copy(&a.delta, &late[waiting++]) == RD_OK);
+        } else if (drawn < 7 && waiting > 0) {
+            const struct object *delta = &late[prng_below(&prng, waiting)];
+            MUST(object_join(&b.object, delta, &TREE_ACCESS_ONE_LEAF, GAP_IS_TAKEN, NULL) == RD_OK);
+        } else {
+            count_entries(run(&b, "xreadgroup group g c streams s >"), delivered);
+        }
+    }
+    meet(&a, &b);
+    count_entries(run(&b, "xreadgroup group g c streams s >"), delivered);
+    for (unsigned n = 0; n < STEPS; n++) {
+        ck_assert_msg(delivered[n] >= added[n], "entry %u was skipped", n);
+        object_free(&late[n]);
+    }
+    free_side(&a);
+    free_side(&b);
+}
+END_TEST
+
+static void expect_group(struct side *side, const char *read, const char *lag) {
+    char text[64];
+    snprintf(text, sizeof text, "entries-read\r\n%s\r\n$3\r\nlag\r\n%s\r\n", read, lag);
+    ck_assert_msg(strstr(run(side, "xinfo groups s"), text) != NULL, "%s", buf_data(&side->reply));
+}
+
+START_TEST(lag_and_entries_read_are_as_in_redis_8) {
+    struct side side = {.actor = 1, .now_ms = 1000};
+    for (int i = 1; i <= 10; i++) {
+        run(&side, "xadd s %d f v", i);
+    }
+    run(&side, "xgroup create s g 0");
+    run(&side, "xreadgroup group g c count 2 streams s >");
+    expect_group(&side, ":2", ":8");
+    run(&side, "xtrim s maxlen 3");
+    expect_group(&side, ":2", ":3");
+    run(&side, "xreadgroup group g c count 1 streams s >");
+    expect_group(&side, ":8", ":2");
+    run(&side, "xreadgroup group g c streams s >");
+    expect_group(&side, ":10", ":0");
+    run(&side, "xadd s maxlen 0 11 f v");
+    expect_group(&side, ":10", ":0");
+    run(&side, "xgroup setid s g $ entriesread 100");
+    expect_group(&side, ":11", ":0");
     free_side(&side);
 }
 END_TEST
 
 /* As COPY with REPLACE does it. */
 static void put_back(struct side *side, const struct object *copy) {
-    const struct actor actor = {side->actor, 0};
-    struct dot dot = {actor, version_get(&side->object.version, &actor) + 1}, last;
     struct elements from, to;
-    const uint64_t now_ms = ++side->now_ms;
-    MUST(row_elements_read(copy, object_winner(copy, now_ms), now_ms, 1, &from) == RD_OK);
-    MUST(row_elements_read(&side->object, object_winner(&side->object, now_ms), now_ms, 2, &to) ==
-         RD_OK);
+    side->now_ms++;
+    open_elements(copy, 1, &from);
+    open_elements(&side->object, 2, &to);
     MUST(value_copy_place(&(struct rmw_place){.elements = &from},
                           &(struct rmw_place){.elements = &to}) == RD_OK);
-    MUST(row_elements_write(&side->object, &(struct row_change){.elements = &to}, &dot, now_ms,
-                          now_ms, &last) == RD_OK);
+    write_changes(side, &to);
     elements_free(&from);
     elements_free(&to);
 }
@@ -497,7 +622,10 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, a_dump_skips_no_entry);
     tcase_add_test(tcase, damaged_dumps_do_no_harm);
     tcase_add_test(tcase, entries_of_one_write_share_a_run);
-    tcase_add_test(tcase, a_full_stream_leaves_room_for_its_consumers);
+    tcase_add_test(tcase, commands_look_at_what_they_reply);
+    tcase_add_test(tcase, an_entry_that_both_sides_claim_has_one_consumer);
+    tcase_add_loop_test(tcase, group_skips_a_gap, 0, test_share(40));
+    tcase_add_test(tcase, lag_and_entries_read_are_as_in_redis_8);
     tcase_add_test(tcase, an_old_copy_begins_a_new_run);
     tcase_add_test(tcase, names_of_groups_and_consumers_have_a_limit);
     tcase_add_test(tcase, ids_are_read_as_redis_does);

@@ -6,6 +6,7 @@
 
 #include "exec/commands/collection_rows.h"
 #include "exec/types/value.h"
+#include "replication/values/elements_tree.h"
 #include "tests/lib/oom.h"
 #include "tests/unit/must.h"
 
@@ -70,7 +71,7 @@ static void empty(struct kept_key *key) {
 /* Shows a command what is alive, in any order. */
 static enum rd_err fill(struct collection_keys *keys, struct kept_key *key,
                         struct elements *elements) {
-    elements_init(elements, key->string ? KIND_STRING : key->kind, ++keys->writes);
+    elements_init_trees(elements, key->string ? KIND_STRING : key->kind, ++keys->writes);
     for (uint32_t i = 0; i < key->count; i++) {
         uint32_t other = i + (uint32_t)prng_below(&keys->prng, key->count - i);
         struct kept_element moved = key->elements[i];
@@ -87,11 +88,12 @@ static enum rd_err fill(struct collection_keys *keys, struct kept_key *key,
         const struct kept_element *at = &key->elements[i];
         elements_add(elements, resp_slice_of(&at->name), resp_slice_of(&at->value), at->expires_ms);
     }
+    elements_settle(elements);
     return elements_error(elements);
 }
 
-static void put(struct kept_key *key, const struct element *change) {
-    uint32_t i = index_of(key, change->name);
+static void put(struct kept_key *key, struct resp_slice name, const struct ormap_change *change) {
+    uint32_t i = index_of(key, name);
     if (i == key->count) {
         if (key->count == key->cap) {
             key->cap = 2 * key->cap + 8;
@@ -99,7 +101,7 @@ static void put(struct kept_key *key, const struct element *change) {
             MUST(key->elements != NULL);
         }
         key->elements[key->count++] = (struct kept_element){0};
-        copy(&key->elements[i].name, change->name);
+        copy(&key->elements[i].name, name);
     }
     copy(&key->elements[i].value, change->value);
     key->elements[i].expires_ms = change->expires_ms;
@@ -111,17 +113,22 @@ static void store(struct collection_keys *keys, struct kept_key *key,
     if (elements->replaced) {
         empty(key);
     }
-    for (uint32_t i = 0; i < elements_change_count(elements); i++) {
-        const struct element *change = elements_change_at(elements, i);
-        if (change->removed) {
-            uint32_t at = index_of(key, change->name);
+    struct arena arena = {0};
+    struct ormap_change *changes;
+    size_t count;
+    MUST(elements_list_changes(elements, &arena, &changes, &count) == RD_OK);
+    for (size_t i = 0; i < count; i++) {
+        const struct resp_slice name = element_key_name(changes[i].name);
+        if (changes[i].kind == ORMAP_REMOVE) {
+            uint32_t at = index_of(key, name);
             MUST(at < key->count);
             drop(key, at);
             keys->removed++;
         } else {
-            put(key, change);
+            put(key, name, &changes[i]);
         }
     }
+    arena_free(&arena);
     MUST(key->count == elements_count(elements));
     key->kind = elements->kind;
 }

@@ -58,6 +58,12 @@ bool node_glance(struct node *node, struct instant now, struct client_request *r
     return false;
 }
 
+struct tree_access node_tree_access(struct node *node, struct resp_slice key) {
+    (void)node;
+    (void)key;
+    return TREE_ACCESS_ONE_LEAF;
+}
+
 bool node_open_collection(struct node *node, struct instant now, struct client_request *request,
                           struct object *out) {
     (void)node, (void)now, (void)request, (void)out;

@@ -5,7 +5,9 @@
 #include "exec/table/transaction.h"
 #include "exec/types/values.h"
 #include "replication/values/row_elements.h"
+#include "replication/values/elements_tree.h"
 #include "replication/values/lapse_times.h"
+#include "replication/values/object_elements.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/score_order.h"
 
@@ -35,20 +37,60 @@ enum rd_err request_for_keys(const struct transaction_keys *keys, struct buf *ot
     return err;
 }
 
+bool request_needs_replica(const struct object *object, uint64_t now_ms) {
+    const struct sibling *winner = object_has_nodes(object) ? object_winner(object, now_ms) : NULL;
+    return winner != NULL && winner->kind != KIND_STRING;
+}
+
+static enum rd_err open_trees(const struct read_caches *caches, const struct object *object,
+                              const struct value_op *op, struct elements *elements) {
+    if (caches->trees == NULL && request_needs_replica(object, op->now_ms)) {
+        return RD_EAGAIN;
+    }
+    const enum rd_err err =
+        elements_open(object, caches->trees != NULL ? caches->trees : &TREE_ACCESS_ONE_LEAF,
+                      op->now_ms, op->seed, elements);
+    if (err != RD_OK) {
+        elements_free(elements);
+    }
+    return err;
+}
+
+static enum rd_err open_old_row(const struct read_caches *caches, struct resp_slice key,
+                                struct object *object, const struct sibling *winner,
+                                const struct value_op *op, struct elements *elements) {
+    if (caches->lapse_times != NULL) {
+        lapse_times_offer(caches->lapse_times, object, op->now_ms);
+    }
+    const enum rd_err err = row_elements_read(object, winner, op->now_ms, op->seed, elements);
+    if (err == RD_OK) {
+        score_orders_offer(caches->score_orders, key, elements);
+    }
+    return err;
+}
+
+static uint64_t collection_expiry(const struct object *object, const struct value_op *op) {
+    if (object->collection == NULL) {
+        return lifetime_of_key(object, op->now_ms);
+    }
+    const struct collection *purged = elements_collection(op->elements);
+    return purged != NULL ? collection_expires_ms(purged) : 0;
+}
+
 enum rd_err request_open_object(const struct read_caches *caches, struct resp_slice key,
                                 struct object *object, const struct sibling *winner,
                                 struct value_op *op, struct elements *elements) {
-    lapse_times_offer(caches->lapse_times, object, op->now_ms);
-    const enum rd_err err = row_elements_read(object, winner, op->now_ms, op->seed, elements);
+    const enum rd_err err = object->collection != NULL
+                                ? open_trees(caches, object, op, elements)
+                                : open_old_row(caches, key, object, winner, op, elements);
     if (err != RD_OK) {
         return err;
     }
-    score_orders_offer(caches->score_orders, key, elements);
     op->elements = elements;
     if (winner != NULL) {
         const bool is_string = winner->kind == KIND_STRING;
         op->value = is_string ? winner->value : NULL;
-        op->expires_ms = is_string ? winner->expires_ms : lifetime_of_key(object, op->now_ms);
+        op->expires_ms = is_string ? winner->expires_ms : collection_expiry(object, op);
         op->use.used_ms = object_written_ms(object, winner);
     }
     return RD_OK;

@@ -26,10 +26,15 @@ enum rd_err request_for_keys(const struct transaction_keys *keys, struct buf *ot
 struct read_caches {
     struct lapse_times *lapse_times;
     struct score_orders *score_orders;
+    const struct tree_access *trees; /* for the nodes of this object; NULL: they are elsewhere */
 };
 
+/* True if what `object` shows at `now_ms` is a collection that only a replica can read. */
+bool request_needs_replica(const struct object *object, uint64_t now_ms);
+
 /* Makes `op`, which has its time and seed, see what `object` holds under `key`. `winner` is
- * object_winner of it. Free `*elements` with elements_free after a success. Error: RD_ENOMEM. */
+ * object_winner of it. Free `*elements` with elements_free after a success. Errors: RD_ENOMEM, those
+ * of reading nodes; RD_EAGAIN if it has nodes and there are no `trees`. */
 enum rd_err request_open_object(const struct read_caches *caches, struct resp_slice key,
                                 struct object *object, const struct sibling *winner,
                                 struct value_op *op, struct elements *elements);

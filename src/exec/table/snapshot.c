@@ -11,7 +11,8 @@
 #include "exec/table/transaction.h"
 #include "exec/types/value.h"
 #include "replication/version/bytes.h"
-#include "replication/values/elements.h"
+#include "replication/values/elements_tree.h"
+#include "replication/values/stream.h"
 
 enum { PART_NAME, PART_FACTS, PART_VALUE, PART_INCREMENT, PART_ELEMENTS, KEY_PARTS };
 #define ELEMENT_PARTS PART_ELEMENTS
@@ -28,7 +29,7 @@ enum {
 };
 #define ELEMENT_FACTS AT_KIND
 
-enum { HAS_VALUE = 1, IS_CHANGED = 2, IS_REPLACED = 4, HAS_FREQUENCY = 8 };
+enum { HAS_VALUE = 1, IS_CHANGED = 2, IS_REPLACED = 4, HAS_FREQUENCY = 8, HAS_TREES = 16, HAS_GAPS = 32 };
 
 #define INCREMENT_BYTES (2 + AMOUNT_MAX_BYTES)
 
@@ -68,14 +69,47 @@ static enum rd_err put_element(const struct element *element, bool is_change, st
     return put_record(out, parts, ELEMENT_PARTS);
 }
 
-static enum rd_err put_elements(const struct elements *elements, bool changes, struct buf *out) {
-    uint32_t count = changes ? elements_change_count(elements) : elements_count(elements);
+/* A consumer group must not deliver an entry that is behind a gap, and the copy cannot tell. */
+static enum rd_err put_all(const struct elements *elements, struct buf *out) {
+    const uint32_t count = elements_have_all(elements) ? elements_count(elements) : 0;
+    const uint32_t first_entry = elements->kind == KIND_STREAM ? stream_first(elements) : count;
     enum rd_err err = RD_OK;
     for (uint32_t i = 0; i < count && err == RD_OK; i++) {
-        err = put_element(changes ? elements_change_at(elements, i) : elements_at(elements, i),
-                          changes, out);
+        if (i < first_entry || !elements_is_behind_gap(elements, i)) {
+            err = put_element(elements_at(elements, i), false, out);
+        }
     }
-    return err != RD_OK ? err : elements_error(elements);
+    return err;
+}
+
+/* Elements that were loaded have no removals of ranges. */
+static enum rd_err put_changes(const struct elements *elements, struct buf *out) {
+    struct arena arena = {0};
+    struct ormap_change *changes = NULL;
+    size_t count = 0;
+    enum rd_err err = RD_OK;
+    if (!elements->has_trees) {
+        for (uint32_t i = 0; i < elements_change_count(elements) && err == RD_OK; i++) {
+            err = put_element(elements_change_at(elements, i), true, out);
+        }
+        return err;
+    }
+    err = elements_list_changes(elements, &arena, &changes, &count);
+    for (size_t i = 0; i < count && err == RD_OK; i++) {
+        const struct element change = {.name = element_key_name(changes[i].name),
+                                       .value = changes[i].value,
+                                       .expires_ms = changes[i].expires_ms,
+                                       .increment = changes[i].increment,
+                                       .removed = changes[i].kind == ORMAP_REMOVE};
+        err = put_element(&change, true, out);
+    }
+    arena_free(&arena);
+    return err;
+}
+
+static enum rd_err put_elements(const struct elements *elements, bool changes, struct buf *out) {
+    const enum rd_err err = changes ? put_changes(elements, out) : put_all(elements, out);
+    return elements_error(elements) != RD_OK ? elements_error(elements) : err;
 }
 
 static enum rd_err put_place(const struct rmw_place *place, uint64_t version, bool changes,
@@ -88,6 +122,8 @@ static enum rd_err put_place(const struct rmw_place *place, uint64_t version, bo
     bytes_put_u64(facts + AT_EXPIRES, place->expires_ms);
     facts[AT_FLAGS] = (uint8_t)((has_value ? HAS_VALUE : 0) | (place->changed ? IS_CHANGED : 0) |
                                 (elements != NULL && elements->replaced ? IS_REPLACED : 0) |
+                                (elements != NULL && elements->has_trees ? HAS_TREES : 0) |
+                                (elements != NULL && elements->has_gaps ? HAS_GAPS : 0) |
                                 (place->use.has_frequency ? HAS_FREQUENCY : 0));
     facts[AT_KIND] = (uint8_t)(elements != NULL ? elements->kind : KIND_STRING);
     bytes_put_u64(facts + AT_VERSION, version);
@@ -242,10 +278,14 @@ enum rd_err snapshot_load(struct resp_slice bytes, struct snapshot *out) {
         }
         hash_random_bytes(&unique, sizeof unique);
         elements_init(&source->elements, KIND_STRING, unique);
+        source->elements.has_trees = (record.facts[AT_FLAGS] & HAS_TREES) != 0;
+        source->elements.has_gaps = (record.facts[AT_FLAGS] & HAS_GAPS) != 0;
         place->key = record.name;
         place->elements = &source->elements;
         place->version = source->version = bytes_get_u64(record.facts + AT_VERSION);
         err = take_place(&record, false, place);
+        elements_settle(place->elements);
+        err = err != RD_OK ? err : elements_error(place->elements);
     }
     return err;
 }

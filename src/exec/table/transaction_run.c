@@ -24,6 +24,9 @@
 #define STREAM_LOOK_BYTES 12
 #define JOINT_LOOK_BYTES 64
 
+/* See run_command. */
+#define MOST_MISSES 1024
+
 static struct rmw_place *find_place(const struct run *run, const struct resp_slice *key) {
     size_t low = 0, high = run->count;
     while (low < high) {
@@ -47,6 +50,10 @@ static uint64_t take_effort(const struct run *run, struct elements *elements, ui
     const struct elements_effort effort = elements->effort;
     elements->effort = (struct elements_effort){0};
     return effort.bytes + (run->in_script ? 0 : effort.looks * look_bytes);
+}
+
+static bool lacks_nodes(const struct elements *elements) {
+    return elements != NULL && elements->has_trees && elements_error(elements) == RD_EAGAIN;
 }
 
 /* A script that runs again is to meet the same chance. */
@@ -75,6 +82,7 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
     value_fn *fn = row->joint == VALUE_LISTED ? row->value : command_value(row, op.elements);
     enum rd_err err = value_run_on_key(fn, &op, run->proto, &run->one);
     if (err != RD_OK) {
+        run->lacks_nodes = lacks_nodes(op.elements);
         return err;
     }
     run->work += buf_len(&run->one) + ((row->flags & COMMAND_FAST) == 0 ? value_len(&op) : 0) +
@@ -158,9 +166,9 @@ static enum rd_err apply_to_all(struct run *run, const struct command *row,
                   : value_run(row->value, &op, run->proto, &run->one);
     }
     uint64_t effort = 0;
-    for (size_t i = 0; i < keys.count && err == RD_OK; i++) { /* pages may have been missing */
+    for (size_t i = 0; places != NULL && i < keys.count && places[i] != NULL; i++) {
         effort += take_effort(run, places[i]->elements, JOINT_LOOK_BYTES);
-        err = places[i]->elements != NULL ? elements_error(places[i]->elements) : RD_OK;
+        run->lacks_nodes |= lacks_nodes(places[i]->elements);
     }
     run->work += most(allowed - work_left, effort); /* joins have paid beforehand */
     free(places);
@@ -199,7 +207,7 @@ static const struct rmw_place *find_watched(void *run, const struct resp_slice *
     return find_place(run, key);
 }
 
-static enum rd_err run_command(struct run *run, const struct resp_slice *argv, size_t argc) {
+static enum rd_err run_watched(struct run *run, const struct resp_slice *argv, size_t argc) {
     const struct command *parent;
     const struct command *row =
         run->events == NULL ? NULL : command_resolve(run->tools->commands, argv, argc, &parent);
@@ -221,6 +229,15 @@ static enum rd_err run_command(struct run *run, const struct resp_slice *argv, s
     }
     key_watch_end(&watch, reply, run->events);
     return err;
+}
+
+/* A command that lacks nodes replies nil, so that those behind it ask for theirs in the same
+ * attempt. Not for ever: a script may wait for another reply. */
+static enum rd_err run_command(struct run *run, const struct resp_slice *argv, size_t argc) {
+    const enum rd_err err = run_watched(run, argv, argc);
+    const bool goes_on = err == RD_EAGAIN && run->lacks_nodes && ++run->misses < MOST_MISSES;
+    run->lacks_nodes = false;
+    return goes_on ? buf_append(run->reply, "$-1\r\n", 5) : err;
 }
 
 static enum rd_err take_count(struct run *run, uint64_t *out) {
@@ -425,6 +442,10 @@ static enum rd_err run_order(const struct transaction_tools *tools, const struct
     }
     enum rd_err err =
         scripted ? run_scripts(&run, (enum transaction_task)task, in, out) : run_all(&run);
+    if (run.misses > 0) {
+        err = RD_EAGAIN;
+        out->is_void = out->is_partial = false;
+    }
     out->busy_us = most(out->busy_us, run.work / WORK_PER_US);
     out->only_reads = !run.writes;
     buf_free(&run.one);

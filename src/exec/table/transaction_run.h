@@ -59,6 +59,8 @@ struct run {
     size_t at; /* in it */
     int proto;
     uint64_t work;
+    uint32_t misses;   /* so many commands have lacked nodes of a tree: it will be run again */
+    bool lacks_nodes;  /* the command under way has */
     bool writes;       /* it has meant to, whatever it has changed */
     bool in_script;    /* the command under way has been called by one */
     struct buf one;    /* the reply of a function on one key */

@@ -207,7 +207,8 @@ static enum rd_err keep_arguments(struct run *run, const struct command *row,
     run->work += first->elements->effort.bytes; /* the command may be about another key */
     first->elements->effort.bytes = 0;
     *argv = *kept = copy;
-    return elements_error(first->elements);
+    const enum rd_err err = elements_error(first->elements);
+    return err == RD_EAGAIN && run->misses > 0 ? RD_OK : err;
 }
 
 /* Carries it out, and has its reply where the script wants it. */

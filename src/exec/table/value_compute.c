@@ -6,6 +6,7 @@
 #include "exec/table/command_table.h"
 #include "exec/table/key_events.h"
 #include "exec/table/transaction.h"
+#include "exec/types/element_siblings.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/values.h"
 
@@ -39,6 +40,10 @@ static inline enum rd_err unpack(const struct command_table *commands, const str
         return err;
     }
     const struct command *row = command_resolve(commands, out->argv, out->argc, &parent);
+    if (row == NULL && out->argc > 0 &&
+        resp_slice_equal(out->argv[0], resp_slice_text(element_siblings_row.name))) {
+        row = &element_siblings_row;
+    }
     if (row == NULL || row->value == NULL || row->joint != VALUE_ALONE ||
         !command_arity_ok(row, out->argc)) {
         value_free_args(out->argv, out->room);

@@ -11,6 +11,7 @@
 #include "base/bounds.h"
 #include "base/text.h"
 #include "exec/types/shown_order.h"
+#include "replication/collection/element_key.h"
 #include "replication/values/page.h"
 
 #define MOST_VISITED_IN_STRETCHES 32768 /* then it is quicker to read all elements */
@@ -132,15 +133,15 @@ bool collection_double(struct resp_slice text, double *out) {
     return true;
 }
 
-void collection_write_members(struct value_op *op, const struct elements *set) {
-    const uint32_t count = elements_count(set);
+void collection_write_members(struct value_op *op, const struct elements *set, bool by_number) {
     struct shown_order order;
-    shown_order_find(set, &order);
-    resp_write_set(&op->w, count);
-    for (uint32_t i = 0; i < count; i++) {
-        const struct resp_slice member = elements_at(set, shown_order_index(&order, i))->name;
+    shown_order_find(set, by_number, &order);
+    resp_write_set(&op->w, order.count);
+    for (uint32_t i = 0; i < order.count; i++) {
+        const struct resp_slice member = shown_order_at(&order, i)->name;
         resp_write_bulk(&op->w, member.data, member.len);
     }
+    shown_order_free(&order);
 }
 
 /* ---- chance ---------------------------------------------------------------------------------- */
@@ -184,25 +185,32 @@ bool collection_parse_draw(struct value_op *op, const char *word, struct collect
     return true;
 }
 
+/* Adds an index to a hash table that has `mask` + 1 slots. False: it is there already. */
+static bool take_index(uint32_t *slots, size_t mask, uint32_t index) {
+    size_t at = (size_t)(index * UINT64_C(0x9e3779b97f4a7c15) >> 30) & mask;
+    while (slots[at] != 0 && slots[at] != index + 1) {
+        at = (at + 1) & mask;
+    }
+    const bool is_new = slots[at] == 0;
+    slots[at] = index + 1;
+    return is_new;
+}
+
 /* Without repeats: Floyd's way, which draws each set of `count` equally often. */
 uint32_t *collection_draw(struct prng *prng, uint32_t total, bool repeats, uint32_t count) {
-    uint32_t *out = calloc(count + 1, sizeof *out);
-    uint8_t *taken = repeats ? NULL : calloc(total / 8 + 1, 1);
-    if (out == NULL || (!repeats && taken == NULL)) {
-        free(out);
-        free(taken);
-        return NULL;
+    size_t slots = 1;
+    while (!repeats && slots < 2 * (size_t)count) {
+        slots *= 2;
     }
-    for (uint32_t i = 0; i < count; i++) {
-        uint32_t most = repeats ? total : total - count + i + 1;
-        uint32_t drawn = (uint32_t)prng_below(prng, most);
-        if (!repeats) {
-            drawn = (taken[drawn / 8] >> drawn % 8 & 1) != 0 ? most - 1 : drawn;
-            taken[drawn / 8] |= (uint8_t)(1u << drawn % 8);
+    uint32_t *out = calloc(count + slots, sizeof *out);
+    for (uint32_t i = 0; out != NULL && i < count; i++) {
+        const uint32_t most = repeats ? total : total - count + i + 1;
+        out[i] = (uint32_t)prng_below(prng, most);
+        if (!repeats && !take_index(out + count, slots - 1, out[i])) {
+            out[i] = most - 1;
+            (void)take_index(out + count, slots - 1, out[i]);
         }
-        out[i] = drawn;
     }
-    free(taken);
     return out;
 }
 
@@ -236,6 +244,25 @@ static bool draw_fits(struct value_op *op, const uint32_t *drawn, uint32_t count
     return collection_repeats_fit(op, bytes);
 }
 
+/* Writes the elements with the indexes `drawn`; NULL: all, in that order. */
+static void write_drawn(struct value_op *op, bool values, const uint32_t *drawn,
+                        const struct shown_order *order,
+                        void (*write_value)(struct value_op *, const struct element *)) {
+    const bool nested = values && op->w.proto == 3;
+    resp_write_array(&op->w, values && !nested ? 2 * (size_t)order->count : order->count);
+    for (uint32_t i = 0; i < order->count; i++) {
+        const struct element *element =
+            drawn != NULL ? elements_drawn(op->elements, drawn[i]) : shown_order_at(order, i);
+        if (nested) {
+            resp_write_array(&op->w, 2);
+        }
+        resp_write_bulk(&op->w, element->name.data, element->name.len);
+        if (values) {
+            write_value(op, element);
+        }
+    }
+}
+
 void collection_reply_draw(struct value_op *op, const struct collection_draw *draw,
                            void (*write_value)(struct value_op *op,
                                                const struct element *element)) {
@@ -256,29 +283,22 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
                      COLLECTION_MOST_REPEATS);
         return;
     }
-    uint32_t count = draw->count < total || draw->repeats ? (uint32_t)draw->count : total;
-    count = total == 0 ? 0 : count;
-    uint32_t *drawn = collection_draw(&prng, total, draw->repeats, count);
+    struct shown_order order;
+    if (total == 0 || (!draw->repeats && draw->count >= total)) {
+        shown_order_find(op->elements, false, &order);
+        write_drawn(op, draw->values, NULL, &order, write_value);
+        shown_order_free(&order);
+        return;
+    }
+    order.count = (uint32_t)draw->count;
+    uint32_t *drawn = collection_draw(&prng, total, draw->repeats, order.count);
     if (drawn == NULL) {
         op->err = RD_ENOMEM;
         return;
     }
-    elements_draw(op->elements, op->seed, drawn, count, draw->repeats);
-    if (draw->repeats && !draw_fits(op, drawn, count)) {
-        free(drawn);
-        return;
-    }
-    bool nested = draw->values && op->w.proto == 3;
-    resp_write_array(&op->w, draw->values && !nested ? 2 * (size_t)count : count);
-    for (uint32_t i = 0; i < count; i++) {
-        const struct element *element = elements_drawn(op->elements, drawn[i]);
-        if (nested) {
-            resp_write_array(&op->w, 2);
-        }
-        resp_write_bulk(&op->w, element->name.data, element->name.len);
-        if (draw->values) {
-            write_value(op, element);
-        }
+    elements_draw(op->elements, op->seed, drawn, order.count, draw->repeats);
+    if (!draw->repeats || draw_fits(op, drawn, order.count)) {
+        write_drawn(op, draw->values, drawn, &order, write_value);
     }
     free(drawn);
 }
@@ -347,6 +367,86 @@ static bool parse_scan(struct value_op *op, struct scan *scan) {
     return true;
 }
 
+/* 1: yes, 0: no, -1: it takes too long. */
+static int is_wanted(const struct scan *scan, const struct element *element, size_t *steps) {
+    return !scan->match
+               ? 1
+               : text_glob_within((const char *)scan->pattern.data, scan->pattern.len,
+                                  (const char *)element->name.data, element->name.len, 0, steps);
+}
+
+typedef void value_writer(struct value_op *op, const struct element *element);
+
+static void begin_step(struct value_op *op, uint64_t next, struct resp_deferred *found) {
+    resp_write_array(&op->w, 2);
+    resp_write_textf(&op->w, "%llu", (unsigned long long)next);
+    resp_write_open(&op->w, found);
+}
+
+/* Writes the element if it matches. False: the reply is an error now. */
+static bool write_match(struct value_op *op, const struct scan *scan, const struct element *element,
+                        size_t *steps, value_writer *write_value) {
+    const size_t allowed = *steps += MATCH_STEPS_PER_BYTE * element->name.len;
+    const int wanted = is_wanted(scan, element, steps);
+    op->looks += (allowed - *steps) / MATCH_STEPS_PER_LOOK;
+    if (wanted < 0) {
+        resp_writer_cancel(&op->w);
+        value_error(op, "ERR matching this pattern takes too long");
+    } else if (wanted > 0) {
+        resp_write_bulk(&op->w, element->name.data, element->name.len);
+        if (write_value != NULL && !scan->names) {
+            write_value(op, element);
+        }
+    }
+    return wanted >= 0;
+}
+
+/* Moves `*end` behind all that share their hash with the element before it, since a cursor cannot
+ * lie between them. Returns the next cursor. */
+static uint64_t finish_step(const struct elements *elements, uint32_t *end) {
+    const uint64_t last = element_name_hash(elements_at(elements, *end - 1)->name);
+    for (; *end < elements_count(elements) && elements_error(elements) == RD_OK; ++*end) {
+        const uint64_t next = element_name_hash(elements_at(elements, *end)->name);
+        if (next > last) {
+            return next;
+        }
+    }
+    return 0;
+}
+
+/* A small collection is replied whole, whatever the cursor is. */
+static void scan_step(struct value_op *op, const struct scan *scan, value_writer *write_value) {
+    const struct elements *elements = op->elements;
+    const uint32_t total = elements_count(elements);
+    const uint32_t first = total <= AT_ONCE ? 0 : elements_index_of_hash(elements, scan->cursor);
+    uint32_t end = first + (uint32_t)least(total - first, total <= AT_ONCE ? total : (uint64_t)scan->count);
+    struct shown_order order;
+    struct resp_deferred found;
+    size_t steps = MATCH_STEPS;
+    if (!elements_have_range(elements, first, end - first + (end < total))) {
+        return;
+    }
+    begin_step(op, end < total ? finish_step(elements, &end) : 0, &found);
+    const bool is_whole = end - first == total;
+    if (is_whole) {
+        shown_order_find(elements, true, &order);
+        end = order.count;
+    }
+    bool goes_on = true;
+    for (uint32_t i = first; i < end && goes_on; i++) {
+        goes_on = write_match(op, scan, is_whole ? shown_order_at(&order, i) : elements_at(elements, i),
+                              &steps, write_value);
+    }
+    if (is_whole) {
+        shown_order_free(&order);
+    }
+    if (goes_on) {
+        resp_write_close_array(&op->w, &found);
+    }
+}
+
+/* ---- the same for elements without `has_trees`, down to collection_visit ---------------------- */
+
 /* Moves the first of `count` numbers, the greatest of which is to be first, to where it belongs
  * among them. */
 static void sink(uint64_t *heap, size_t count, size_t at) {
@@ -405,14 +505,6 @@ static uint64_t *find_page(const struct elements *elements, const struct scan *s
     return places;
 }
 
-/* 1: yes, 0: no, -1: it takes too long. */
-static int is_wanted(const struct scan *scan, const struct element *element, size_t *steps) {
-    return !scan->match
-               ? 1
-               : text_glob_within((const char *)scan->pattern.data, scan->pattern.len,
-                                  (const char *)element->name.data, element->name.len, 0, steps);
-}
-
 static void write_page(struct value_op *op, const struct scan *scan, const uint64_t *places,
                        uint64_t end,
                        void (*write_value)(struct value_op *, const struct element *)) {
@@ -425,32 +517,26 @@ static void write_page(struct value_op *op, const struct scan *scan, const uint6
         next = places[i] > end && (next == 0 || places[i] < next) ? places[i] : next;
     }
     op->looks += (uint64_t)ELEMENTS_SCAN_LOOKS * total;
-    resp_write_array(&op->w, 2);
-    resp_write_textf(&op->w, "%llu", (unsigned long long)next);
-    resp_write_open(&op->w, &found);
-    shown_order_find(op->elements, &order);
-    for (uint32_t k = 0; k < total; k++) {
-        const uint32_t i = shown_order_index(&order, k);
-        const struct element *element = elements_at(op->elements, i);
-        if (places[i] > end || (places[i] < scan->cursor && total > AT_ONCE)) {
-            continue;
-        }
-        const size_t allowed = steps += MATCH_STEPS_PER_BYTE * element->name.len;
-        int wanted = is_wanted(scan, element, &steps);
-        op->looks += (allowed - steps) / MATCH_STEPS_PER_LOOK;
-        if (wanted < 0) {
-            resp_writer_cancel(&op->w);
-            value_error(op, "ERR matching this pattern takes too long");
-            return;
-        }
-        if (wanted > 0) {
-            resp_write_bulk(&op->w, element->name.data, element->name.len);
-            if (write_value != NULL && !scan->names) {
-                write_value(op, element);
-            }
+    begin_step(op, next, &found);
+    const bool is_small = total <= SHOWN_BY_NUMBER_MOST; /* else they are by name already */
+    if (is_small) {
+        shown_order_find(op->elements, true, &order);
+    }
+    bool goes_on = true;
+    for (uint32_t i = 0; i < (is_small ? order.count : total) && goes_on; i++) {
+        const struct element *element =
+            is_small ? shown_order_at(&order, i) : elements_at(op->elements, i);
+        const uint64_t place = is_small ? page_hash(element->name) : places[i];
+        if (place <= end && (place >= scan->cursor || total <= AT_ONCE)) {
+            goes_on = write_match(op, scan, element, &steps, write_value);
         }
     }
-    resp_write_close_array(&op->w, &found);
+    if (is_small) {
+        shown_order_free(&order);
+    }
+    if (goes_on) {
+        resp_write_close_array(&op->w, &found);
+    }
 }
 
 /* Makes `*out` the elements of a large collection that come next. */
@@ -474,7 +560,8 @@ static void take_stretch(struct elements *elements, struct scan *scan, struct el
 static bool visit_all(const struct elements *elements, collection_visit_fn *visit, void *arg) {
     bool goes_on = true;
     for (uint32_t i = 0; goes_on && i < elements_count(elements); i++) {
-        goes_on = visit(arg, elements_at(elements, i)->name);
+        const struct resp_slice name = elements_at(elements, i)->name;
+        goes_on = elements_error(elements) == RD_OK && visit(arg, name);
     }
     return goes_on;
 }
@@ -482,7 +569,7 @@ static bool visit_all(const struct elements *elements, collection_visit_fn *visi
 void collection_visit(struct elements *elements, bool may_stop, collection_visit_fn *visit,
                       void *arg) {
     if (!may_stop || elements->source == NULL || elements->source->reach != NULL) {
-        (void)visit_all(elements, visit, arg);
+        (void)((may_stop || elements_have_all(elements)) && visit_all(elements, visit, arg));
         return;
     }
     struct scan scan = {0};
@@ -514,6 +601,10 @@ void collection_scan(struct value_op *op, enum kind kind,
         return;
     }
     if (!parse_scan(op, &scan)) {
+        return;
+    }
+    if (all->has_trees) {
+        scan_step(op, &scan, write_value);
         return;
     }
     if (all->source != NULL && all->source->reach == NULL) { /* else it was a list just before */

@@ -17,8 +17,8 @@
 #define COLLECTION_MOST_REPEATS (1u << 20)
 #define COLLECTION_MOST_REPEATED_BYTES (256u << 20)
 
-/* Writes all members of `set`, which must be at hand, as a set. */
-void collection_write_members(struct value_op *op, const struct elements *set);
+/* Writes all members of `set` as a set. `by_number`: as in shown_order.h. */
+void collection_write_members(struct value_op *op, const struct elements *set, bool by_number);
 
 /* True if a reply may have so many bytes of elements that may repeat; else writes the error. */
 bool collection_repeats_fit(struct value_op *op, uint64_t bytes);
@@ -93,8 +93,8 @@ void collection_scan(struct value_op *op, enum kind kind,
 /* Is given a name that lasts as long as its elements. Returns whether it wants more. */
 typedef bool collection_visit_fn(void *arg, struct resp_slice name);
 
-/* Visits each name once. `may_stop`: `visit` is likely to want only some, in any order. Then a
- * collection with pages is read a part at a time. */
+/* Visits each name once. `may_stop`: `visit` is likely to want only some, in any order. Then the
+ * collection is read a part at a time. */
 void collection_visit(struct elements *elements, bool may_stop, collection_visit_fn *visit,
                       void *arg);
 

@@ -75,6 +75,8 @@ bool join_pay_member(struct value_op *op, size_t sources, struct resp_slice memb
 /* ---- differences ----------------------------------------------------------------------------- */
 
 static bool merge(struct value_op *op, struct elements *into, const struct elements *from) {
+    if (!elements_have_all(from))
+        return false;
     for (uint32_t i = 0; i < elements_count(from); i++) {
         const struct resp_slice name = elements_at(from, i)->name;
         if (!join_pay_member(op, 1, name, true))
@@ -87,7 +89,7 @@ static bool merge(struct value_op *op, struct elements *into, const struct eleme
 }
 
 bool difference_open(struct value_op *op, size_t first, struct difference *out) {
-    elements_init(&out->merged, KIND_SET, 0);
+    elements_init_trees(&out->merged, KIND_SET, 0);
     out->apart_count = 0;
     out->apart = calloc(op->place_count, sizeof(const struct elements *));
     if (out->apart == NULL) {

@@ -7,6 +7,7 @@ replication_values_libvalues_a_SOURCES += \
 	replication/values/position.c replication/values/position.h \
 	replication/collection/score.h \
 	replication/values/score_order.c replication/values/score_order.h \
+	replication/values/consumer_index.c replication/values/consumer_index.h \
 	replication/values/stream.c replication/values/stream.h \
 	replication/values/stream_group.c replication/values/stream_group.h \
 	replication/values/stream_references.c replication/values/stream_references.h

@@ -11,6 +11,7 @@
 #include "exec/types/rdb_packed.h"
 #include "exec/types/rdb_stream.h"
 #include "exec/types/rdb_string.h"
+#include "exec/types/shown_order.h"
 #include "exec/types/zset_range.h"
 
 /* The pieces of a long list: a single element, or a listpack of some. */
@@ -60,16 +61,19 @@ static uint64_t earliest_ms(const struct elements *elements) {
 /* With `earliest` as RDB_HASH_TIMED. */
 static enum rd_err put_elements(const struct elements *elements, uint64_t earliest,
                                 struct buf *out) {
-    uint32_t count = elements_count(elements);
+    struct shown_order order;
+    shown_order_find(elements, false, &order);
+    const uint32_t count = order.count;
     enum rd_err err = earliest == 0 ? RD_OK : put_eight(out, earliest);
     err = err == RD_OK ? rdb_put_count(out, count) : err;
     for (uint32_t i = 0; i < count && err == RD_OK; i++) {
-        const struct element *at = elements_at(elements, i);
+        const struct element *at = shown_order_at(&order, i);
         if (earliest != 0)
             err = rdb_put_count(out, at->expires_ms == 0 ? 0 : at->expires_ms - earliest + 1);
         err = err == RD_OK ? put_element(elements, at, out) : err;
     }
-    return err;
+    shown_order_free(&order);
+    return err != RD_OK ? err : elements_error(elements);
 }
 
 enum rd_err rdb_dump_elements(struct elements *elements, struct buf *out) {
@@ -78,6 +82,8 @@ enum rd_err rdb_dump_elements(struct elements *elements, struct buf *out) {
                                     [KIND_ZSET] = RDB_ZSET,
                                     [KIND_LIST] = RDB_LIST,
                                     [KIND_STREAM] = RDB_STREAM_7_0};
+    if (!elements_have_all(elements))
+        return elements_error(elements);
     size_t from = buf_len(out);
     uint64_t earliest = earliest_ms(elements);
     uint8_t type = earliest != 0 ? RDB_HASH_TIMED : types[elements->kind];

@@ -2,7 +2,7 @@
  * each entry carries its fields. */
 #include "exec/types/rdb_packed.h"
 #include "exec/types/rdb_stream.h"
-#include "replication/values/stream_group.h"
+#include "replication/values/consumer_index.h"
 
 /* Where Redis begins a new node, by default. */
 #define NODE_ENTRIES 100
@@ -104,21 +104,19 @@ static void put_entries(struct pen *pen, const struct elements *elements) {
 
 /* ---- groups ------------------------------ */
 
-static void put_consumers(struct pen *pen, const struct stream_group *group,
-                          struct stream_span all) {
+static void put_consumers(struct pen *pen, const struct stream_group *group) {
+    struct consumer_index index;
     uint32_t count;
-    const struct stream_consumer *consumers = group_consumers(group, &count);
+    consumer_index_open(group, &index);
+    const struct stream_consumer *consumers = consumer_index_list(&index, &count);
     put_count(pen, count);
     for (uint32_t i = 0; i < count; i++) {
+        const struct stream_span own = consumer_index_find(&index, consumers[i].name, STREAM_NONE);
         put_string(pen, consumers[i].name);
         put_time(pen, consumers[i].seen_ms);
-        put_count(pen, consumers[i].pending);
-        for (uint32_t k = all.first, left = consumers[i].pending; k < all.end && left > 0; k++) {
-            const struct stream_pending pending = group_pending_at(group, k);
-            if (resp_slice_compare(pending.consumer, consumers[i].name) == 0) {
-                put_raw_id(pen, pending.id);
-                left--;
-            }
+        put_count(pen, own.end - own.first);
+        for (uint32_t k = own.first; k < own.end; k++) {
+            put_raw_id(pen, consumer_index_at(&index, k).id);
         }
     }
 }
@@ -138,7 +136,7 @@ static void put_group(struct pen *pen, const struct stream_group *group) {
         put_time(pen, pending.delivered_ms);
         put_count(pen, pending.deliveries);
     }
-    put_consumers(pen, group, all);
+    put_consumers(pen, group);
 }
 
 static enum rd_err put_stream(struct elements *elements, bool with_entries, struct buf *out) {

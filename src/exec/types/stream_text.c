@@ -168,13 +168,14 @@ void stream_write_entry(struct value_op *op, struct stream_id id, const struct e
         return;
     }
     resp_write_null_array(&op->w);
-    if (entry != NULL && op->err == RD_OK) { /* without memory an entry looks empty */
-        op->err = entry->name.len == 0 ? RD_ENOMEM : RD_ECORRUPT;
+    if (entry != NULL && op->err == RD_OK) {
+        op->err = RD_ECORRUPT;
     }
 }
 
 void stream_write_entries(struct value_op *op, const struct elements *elements, uint32_t first,
                           uint32_t count, bool back) {
+    count = elements_have_range(elements, back ? first + 1 - count : first, count) ? count : 0;
     resp_write_array(&op->w, count);
     for (uint32_t i = 0; i < count; i++) {
         uint32_t index = back ? first - i : first + i;

@@ -4,7 +4,7 @@
 #define RD_EXEC_TYPES_STREAM_TEXT_H
 
 #include "exec/types/value.h"
-#include "replication/values/stream_group.h"
+#include "replication/values/consumer_index.h"
 #include "resp/writer.h"
 
 #define STREAM_ID_TEXT 42 /* room for an id as text, and its zero */

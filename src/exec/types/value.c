@@ -148,15 +148,23 @@ const char *value_encoding(const void *bytes, size_t len) {
 
 /* ---- running --------------------------------------------------------------------------------------- */
 
+/* What could not be read may have misled the function, so that error comes first. */
+static enum rd_err first_error(const struct value_op *op) {
+    enum rd_err err = op->elements != NULL ? elements_error(op->elements) : RD_OK;
+    for (size_t i = 0; i < op->place_count && err == RD_OK; i++) {
+        const struct elements *elements = op->places[i]->elements;
+        err = elements != NULL ? elements_error(elements) : RD_OK;
+    }
+    return err != RD_OK ? err : op->err;
+}
+
 enum rd_err value_run(value_fn *fn, struct value_op *op, int proto, struct buf *out) {
     resp_writer_init(&op->w, out, proto);
     fn(op);
     if (op->checking && !op->replied && op->err == RD_OK) {
         return RD_OK;
     }
-    if (op->err == RD_OK && op->elements != NULL) {
-        op->err = elements_error(op->elements);
-    }
+    op->err = first_error(op);
     if (op->err != RD_OK) {
         resp_writer_cancel(&op->w);
     } else {

@@ -240,7 +240,8 @@ static enum rd_err find_among(const struct elements *elements, const struct sear
         range.limit = search->any ? range.offset + FIRST_OF_ANY : -1;
         err = zset_find(elements, &range, &found);
         *looked_at += found.count;
-        more = err == RD_OK && (*looked_at <= LARGE_MOST_AT_ONCE || elements_have_all(elements));
+        more = err == RD_OK && (elements->source == NULL || *looked_at <= LARGE_MOST_AT_ONCE ||
+                                elements_have_all(elements));
         err = more ? sift(&found, search, hits) : err;
         more &= found.count == range.limit;
         range.offset += found.count;
@@ -301,7 +302,7 @@ static void write_hits(struct value_op *op, const struct search *search, const s
 static void store_hits(struct value_op *op, const struct search *search, const struct hit *hits,
                        uint32_t count) {
     struct elements result;
-    elements_init(&result, KIND_ZSET, 0);
+    elements_init_trees(&result, KIND_ZSET, 0);
     for (uint32_t i = 0; i < count; i++) {
         const struct zset_member *member = &hits[i].member;
         zset_put(&result, member->name,

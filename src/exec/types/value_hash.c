@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
+#include "exec/types/shown_order.h"
 
 static void write_slice(struct value_op *op, struct resp_slice bytes) {
     resp_write_bulk(&op->w, bytes.data, bytes.len);
@@ -36,18 +37,20 @@ void value_hmget(struct value_op *op) {
 
 /* HGETALL, HKEYS and HVALS. */
 void value_hgetall(struct value_op *op) {
-    if (value_checked(op) || !collection_is(op, KIND_HASH) || !elements_have_all(op->elements)) {
+    if (value_checked(op) || !collection_is(op, KIND_HASH)) {
         return;
     }
     bool names = op->name[1] != 'v', values = op->name[1] != 'k';
-    uint32_t count = elements_count(op->elements);
+    struct shown_order order;
+    shown_order_find(op->elements, false, &order);
+    const uint32_t count = order.count;
     if (names && values) {
         resp_write_map(&op->w, count);
     } else {
         resp_write_array(&op->w, count);
     }
     for (uint32_t i = 0; i < count; i++) {
-        const struct element *element = elements_at(op->elements, i);
+        const struct element *element = shown_order_at(&order, i);
         if (names) {
             write_slice(op, element->name);
         }
@@ -55,6 +58,7 @@ void value_hgetall(struct value_op *op) {
             write_slice(op, element->value);
         }
     }
+    shown_order_free(&order);
 }
 
 void value_hexists(struct value_op *op) {

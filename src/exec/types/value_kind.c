@@ -97,7 +97,7 @@ enum rd_err value_run_on_key(value_fn *fn, struct value_op *op, int proto, struc
 }
 
 enum rd_err value_copy_elements(const struct elements *from, struct elements *to) {
-    enum rd_err err = RD_OK;
+    enum rd_err err = elements_have_all(from) ? RD_OK : elements_error(from);
     to->kind = from->kind;
     for (uint32_t i = 0; i < elements_count(from) && err == RD_OK; i++) {
         const struct element *at = elements_at(from, i);

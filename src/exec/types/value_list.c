@@ -45,15 +45,14 @@ struct resp_slice list_pop(struct elements *elements, bool left) {
     if (!list_have_end(elements, left, 1)) {
         return resp_slice_text("");
     }
-    const struct element *element = elements_at(elements, left ? 0 : elements_count(elements) - 1);
-    struct resp_slice value = element->value;
-    elements_remove(elements, element->name);
+    const uint32_t index = left ? 0 : elements_count(elements) - 1;
+    const struct resp_slice value = elements_at(elements, index)->value;
+    elements_remove_range(elements, index, 1);
     return value;
 }
 
 bool list_have_end(const struct elements *elements, bool left, uint32_t count) {
-    return elements->source == NULL ||
-           elements_have_range(elements, left ? 0 : elements_count(elements) - count, count);
+    return elements_have_range(elements, left ? 0 : elements_count(elements) - count, count);
 }
 
 /* ---- pushing and popping --------------------------------------------------------------------- */
@@ -180,13 +179,6 @@ void value_lset(struct value_op *op) {
     resp_write_ok(&op->w);
 }
 
-static void drop_end(struct elements *elements, bool left, uint32_t count) {
-    const uint32_t first = left ? 0 : elements_count(elements) - count;
-    for (count = list_have_end(elements, left, count) ? count : 0; count > 0; count--) {
-        elements_remove(elements, elements_at(elements, first)->name); /* quickest in this order */
-    }
-}
-
 void value_ltrim(struct value_op *op) {
     int64_t start, end;
     if (!value_arg_i64(op, 2, NULL, &start) || !value_arg_i64(op, 3, NULL, &end) ||
@@ -195,8 +187,8 @@ void value_ltrim(struct value_op *op) {
     }
     uint32_t total = elements_count(op->elements), first = 0;
     uint32_t count = collection_range(start, end, total, &first);
-    drop_end(op->elements, false, total - first - count);
-    drop_end(op->elements, true, first);
+    elements_remove_range(op->elements, first + count, total - first - count);
+    elements_remove_range(op->elements, 0, first);
     resp_write_ok(&op->w);
 }
 
@@ -229,15 +221,16 @@ static bool reach_more(const struct elements *elements, struct finder *finder) {
     }
     finder->at_hand = count;
     const uint32_t behind = elements_count(elements) - search->passed - count;
-    return count > 0 &&
-           elements_have_range(elements, search->back ? behind : search->passed, count);
+    return count > 0 && (source == NULL ||
+                         elements_have_range(elements, search->back ? behind : search->passed, count));
 }
 
 /* Finds the next element that has the value, and passes it. */
 static bool find_next(const struct elements *elements, struct finder *finder, uint32_t *index) {
     struct list_search *search = &finder->search;
     const uint32_t last = elements_count(elements) - 1;
-    while (finder->at_hand > 0 || reach_more(elements, finder)) {
+    while (elements_error(elements) == RD_OK &&
+           (finder->at_hand > 0 || reach_more(elements, finder))) {
         *index = search->back ? last - search->passed : search->passed;
         search->passed++;
         search->left--;

@@ -10,6 +10,7 @@
 
 #define KEY_OVERHEAD_BYTES 72 /* of one key in the memtable and its index, about */
 #define SAMPLED_ELEMENTS 16
+#define MOST_MEASURED_ELEMENTS 1024
 #define ELEMENT_OVERHEAD_BYTES 16 /* of one element on disk, about */
 #define SHARED_INTEGERS 10000 /* Redis holds the numbers below it once for all keys, and says so */
 
@@ -57,7 +58,7 @@ static size_t element_bytes(const struct element *element) {
 static size_t bytes_of(const struct elements *elements) {
     size_t bytes = 0, count = elements_count(elements);
     uint32_t samples[SAMPLED_ELEMENTS];
-    if (elements->source == NULL) {
+    if (elements->source == NULL && count <= MOST_MEASURED_ELEMENTS) {
         for (uint32_t i = 0; i < count; i++) {
             bytes += element_bytes(elements_at(elements, i));
         }
@@ -172,6 +173,7 @@ static bool parse_ttl(struct value_op *op, bool absolute, uint64_t *out) {
 static enum rd_err restore_elements(struct value_op *op, uint64_t expires_ms) {
     struct elements fresh;
     elements_init(&fresh, KIND_STRING, op->seed);
+    fresh.has_trees = op->elements != NULL && op->elements->has_trees;
     enum rd_err err = rdb_restore_for_client(op->argv[3], op->max_bytes, &fresh);
     if (err == RD_OK && op->elements == NULL)
         err = RD_EREFUSED;

@@ -30,10 +30,10 @@ void value_sismember(struct value_op *op) {
 }
 
 void value_smembers(struct value_op *op) {
-    if (value_checked(op) || !collection_is(op, KIND_SET) || !elements_have_all(op->elements)) {
+    if (value_checked(op) || !collection_is(op, KIND_SET)) {
         return;
     }
-    collection_write_members(op, op->elements);
+    collection_write_members(op, op->elements, true);
 }
 
 void value_srandmember(struct value_op *op) {
@@ -110,7 +110,10 @@ void value_spop(struct value_op *op) {
     uint32_t total = elements_count(op->elements);
     count = count < total ? count : total;
     if (op->argc == 3) {
-        if (count > 0) {
+        if (count == total) {
+            collection_write_members(op, op->elements, false);
+            elements_remove_range(op->elements, 0, elements_count(op->elements));
+        } else if (count > 0) {
             pop(op, &prng, (uint32_t)count);
         } else {
             resp_write_set(&op->w, 0);

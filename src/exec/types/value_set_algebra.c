@@ -87,14 +87,14 @@ void value_set_join(struct value_op *op) {
     if (value_checked(op) || !all_are_sets(op, stores)) {
         return;
     }
-    elements_init(&found, KIND_SET, 0);
+    elements_init_trees(&found, KIND_SET, 0);
     const bool is_whole = combine(op, stores, op->name[1], UINT64_MAX, &found);
     uint32_t count = elements_count(&found);
     if (is_whole && stores) {
         op->err = place_store(op->places[0], &found);
         resp_write_int(&op->w, count);
     } else if (is_whole) {
-        collection_write_members(op, &found);
+        collection_write_members(op, &found, true);
     }
     elements_free(&found);
 }
@@ -127,7 +127,7 @@ void value_sintercard(struct value_op *op) {
         !parse_limit(op, 2 + keys, &limit) || value_checked(op) || !all_are_sets(op, 0)) {
         return;
     }
-    elements_init(&found, KIND_SET, 0);
+    elements_init_trees(&found, KIND_SET, 0);
     if (combine(op, 0, 'i', limit > 0 ? (uint64_t)limit : UINT64_MAX, &found)) {
         resp_write_int(&op->w, elements_count(&found));
     }

@@ -9,6 +9,7 @@
 #include "exec/types/collections.h"
 #include "exec/types/list.h"
 #include "exec/types/places.h"
+#include "exec/types/shown_order.h"
 #include "exec/types/sort.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/zset_range.h"
@@ -231,23 +232,36 @@ static bool parse_number(struct resp_slice text, double *out) {
     return *end == '\0' && errno != ERANGE && !isnan(*out);
 }
 
-/* Takes what is to be sorted, in the order in which it stands; to be freed. NULL: op->err, or the
- * error is written. */
+/* Fills in the texts, in the order in which they stand; those of a set by name. */
+static enum rd_err take_texts(const struct elements *elements, struct item *items) {
+    const struct zset_range all = {.by = ZSET_BY_RANK, .end = -1, .limit = -1};
+    struct zset_found ranks = {0};
+    struct shown_order order;
+    if (elements->kind == KIND_ZSET) {
+        const bool is_there = elements->source == NULL || elements_have_all(elements);
+        const enum rd_err err = is_there ? zset_find(elements, &all, &ranks) : RD_OK;
+        for (uint32_t i = 0; i < ranks.count; i++) {
+            items[i].text = ranks.members[i].name;
+        }
+        zset_found_free(&ranks);
+        return err != RD_OK ? err : elements_error(elements);
+    }
+    shown_order_find(elements, false, &order);
+    for (uint32_t i = 0; i < order.count; i++) {
+        const struct element *at = shown_order_at(&order, i);
+        items[i].text = elements->kind == KIND_LIST ? at->value : at->name;
+    }
+    shown_order_free(&order);
+    return elements_error(elements);
+}
+
+/* Takes what is to be sorted; to be freed. NULL: op->err, or the error is written. */
 static struct item *take(struct value_op *op, const struct elements *elements,
                          struct sorting *sorting) {
     uint32_t total = elements_count(elements);
-    const struct zset_range all = {.by = ZSET_BY_RANK, .end = -1, .limit = -1};
-    struct zset_found ranks = {0};
     struct item *items = calloc((size_t)total + 1, sizeof *items);
-    op->err = items == NULL ? RD_ENOMEM : RD_OK;
-    if (op->err == RD_OK && elements->kind == KIND_ZSET && elements_have_all(elements)) {
-        op->err = zset_find(elements, &all, &ranks);
-    }
+    op->err = items == NULL ? RD_ENOMEM : take_texts(elements, items);
     for (uint32_t i = 0; i < total && op->err == RD_OK && !op->replied; i++) {
-        const struct element *at = elements_at(elements, i);
-        items[i].text = i < ranks.count               ? ranks.members[i].name
-                        : elements->kind == KIND_LIST ? at->value
-                                                      : at->name;
         if (items[i].text.len == 0) {
             items[i].text = resp_slice_text(""); /* not to be taken for nothing */
         }
@@ -260,7 +274,6 @@ static struct item *take(struct value_op *op, const struct elements *elements,
             value_error(op, "ERR One or more scores can't be converted into double");
         }
     }
-    zset_found_free(&ranks);
     if (op->err != RD_OK || op->replied) {
         free(items);
         return NULL;

@@ -171,25 +171,70 @@ static enum removal remove_entry(struct remover *remover, struct stream_id id) {
     return stream_remove(remover->elements, id) ? REMOVAL_DONE : REMOVAL_NO_ENTRY;
 }
 
-static bool wants_removed(const struct trim *trim, struct stream_id id, uint32_t length) {
-    return trim->by == TRIM_LENGTH ? length > trim->length
-                                   : trim->by == TRIM_IDS && stream_id_compare(id, trim->least) < 0;
+/* How many of the first entries are beyond the threshold. */
+static uint32_t count_beyond(const struct elements *elements, const struct trim *trim) {
+    const uint32_t first = stream_first(elements), length = elements_count(elements) - first;
+    const uint32_t count = trim->by == TRIM_IDS ? stream_index(elements, trim->least) - first
+                           : length > trim->length ? length - (uint32_t)trim->length
+                                                   : 0;
+    return elements_error(elements) == RD_OK ? count : 0;
+}
+
+/* Entries that a group needs stay, and later ones go in their place. */
+static uint32_t trim_acknowledged(struct elements *elements, const struct stream_state *state,
+                                  const struct trim *trim, uint32_t wanted) {
+    struct remover remover = make_remover(elements, state, REFERENCES_ACKED);
+    uint32_t removed = 0;
+    for (uint32_t at = stream_first(elements);
+         removed < wanted && at < elements_count(elements) && elements_error(elements) == RD_OK;) {
+        const struct stream_id id = stream_id_at(elements, at);
+        if ((trim->by == TRIM_IDS && stream_id_compare(id, trim->least) >= 0) ||
+            references_need_rest(&remover.groups, id)) {
+            break;
+        }
+        const bool is_gone = remove_entry(&remover, id) == REMOVAL_DONE;
+        removed += is_gone;
+        at += !is_gone;
+    }
+    return removed;
+}
+
+/* Acknowledges the first `count` > 0 entries in all groups. Reads only those that are pending. */
+static void drop_references(struct elements *elements, const struct stream_state *state,
+                            uint32_t count) {
+    const struct stream_id oldest = stream_oldest(elements);
+    const struct stream_id last = stream_id_at(elements, stream_first(elements) + count - 1);
+    uint32_t group_count;
+    const struct stream_group *groups = group_list(elements, state, &group_count);
+    for (uint32_t i = 0; i < group_count; i++) {
+        struct stream_span span = group_pending_from(&groups[i], oldest);
+        while (span.first < span.end && elements_error(elements) == RD_OK) {
+            const struct stream_id id = group_pending_at(&groups[i], span.first).id;
+            if (stream_id_compare(id, last) > 0) {
+                break;
+            }
+            const bool is_gone = stream_find(elements, id) != NULL && group_acknowledge(&groups[i], id);
+            span.end -= is_gone;
+            span.first += !is_gone;
+        }
+    }
 }
 
 static uint32_t trim(struct elements *elements, const struct stream_state *state,
                      const struct trim *trim) {
-    struct remover remover = make_remover(elements, state, trim->references);
-    uint32_t length = stream_length(elements), removed = 0;
-    /* Counted from the end, since DELREF removes elements before the entries. */
-    for (uint32_t left = length; left > 0 && (trim->limit == 0 || removed < trim->limit); left--) {
-        struct stream_id id = stream_id_at(elements, elements_count(elements) - left);
-        if (!wants_removed(trim, id, length - removed) ||
-            (trim->references == REFERENCES_ACKED && references_need_rest(&remover.groups, id))) {
-            break;
-        }
-        removed += remove_entry(&remover, id) == REMOVAL_DONE;
+    uint32_t count = trim->by != TRIM_NOT ? count_beyond(elements, trim) : 0;
+    count = trim->limit != 0 && trim->limit < count ? (uint32_t)trim->limit : count;
+    if (count == 0) {
+        return 0;
     }
-    return removed;
+    if (trim->references == REFERENCES_ACKED) {
+        return trim_acknowledged(elements, state, trim, count);
+    }
+    if (trim->references == REFERENCES_DELETE) {
+        drop_references(elements, state, count);
+    }
+    elements_remove_range(elements, stream_first(elements), count);
+    return count;
 }
 
 void value_xtrim(struct value_op *op) {
@@ -250,7 +295,8 @@ void value_xadd(struct value_op *op) {
         resp_write_null(&op->w);
         return;
     }
-    if (addition.trim.by == TRIM_NOT && stream_length(op->elements) >= STREAM_BACKLOG_MOST) {
+    if (!op->elements->has_trees && addition.trim.by == TRIM_NOT &&
+        stream_length(op->elements) >= STREAM_BACKLOG_MOST) {
         value_error(op, "TOOLARGE the stream is full: trim it, or give XADD a MAXLEN; nothing was "
                         "written");
         return;

@@ -41,7 +41,9 @@ static bool has_stream(struct value_op *op, bool may_be_new) {
 static void set_cursor(struct value_op *op, struct stream_group *group, struct stream_id id,
                        const struct options *options) {
     group_rewind(group, value_arg_is(op, 4, "$") ? NULL : &id);
-    group->entries_read = options->entries_read;
+    const bool is_beyond = options->entries_read != GROUP_UNKNOWN &&
+                           (uint64_t)options->entries_read > group->state->added;
+    group->entries_read = is_beyond ? (int64_t)group->state->added : options->entries_read;
     group_save(group);
     resp_write_ok(&op->w);
 }

@@ -87,41 +87,17 @@ void value_xinfo_consumers(struct value_op *op) {
 
 /* ---- XINFO STREAM FULL ------------------------------ */
 
-/* The indexes of a group's pending entries: those of the first consumer by id, then those of the
- * second, and so on. NULL: no memory. */
-static const uint32_t *order_by_consumer(const struct stream_group *group,
-                                         struct stream_consumer *consumers, uint32_t count) {
-    const struct stream_span span = group_pending_from(group, STREAM_NONE);
-    uint32_t *order = stream_room(group->elements, (span.end - span.first) * sizeof *order);
-    uint32_t *next = stream_room(group->elements, count * sizeof *next);
-    if (elements_error(group->elements) != RD_OK) {
-        return NULL;
-    }
-    for (uint32_t i = 1; i < count; i++) {
-        next[i] = next[i - 1] + consumers[i - 1].pending;
-    }
-    for (uint32_t i = span.first; i < span.end; i++) {
-        const struct stream_consumer *owner =
-            group_consumer_among(consumers, count, group_pending_at(group, i).consumer);
-        if (owner != NULL) {
-            order[next[owner - consumers]++] = i;
-        }
-    }
-    return order;
-}
-
-/* Two fields about `count` pending entries, of which `most` are shown. `own`: the indexes of those
- * of one consumer; NULL: they are all of the group. */
+/* Two fields about the pending entries in `span`, of which `most` are shown. `own`: they are those of
+ * one consumer in that index; NULL: they are all of the group. */
 static void write_pending(struct value_op *op, const struct stream_group *group,
-                          const uint32_t *own, uint32_t count, int64_t most) {
-    uint32_t first = own == NULL ? group_pending_from(group, STREAM_NONE).first : 0;
-    uint32_t shown = most < count ? (uint32_t)most : count;
+                          const struct consumer_index *own, struct stream_span span, int64_t most) {
+    const uint32_t count = span.end - span.first, shown = most < count ? (uint32_t)most : count;
     write_number(op, "pel-count", count);
     resp_write_text(&op->w, "pending");
     resp_write_array(&op->w, shown);
-    for (uint32_t i = 0; i < shown; i++) {
+    for (uint32_t i = span.first; i < span.first + shown; i++) {
         const struct stream_pending pending =
-            group_pending_at(group, own != NULL ? own[i] : first + i);
+            own != NULL ? consumer_index_at(own, i) : group_pending_at(group, i);
         resp_write_array(&op->w, own != NULL ? 3 : 4);
         stream_write_id(&op->w, pending.id);
         if (own == NULL) {
@@ -134,21 +110,22 @@ static void write_pending(struct value_op *op, const struct stream_group *group,
 
 static void write_full_group(struct value_op *op, const struct stream_group *group, int64_t most) {
     uint32_t count;
-    struct stream_consumer *consumers = group_consumers(group, &count);
-    const uint32_t *own = order_by_consumer(group, consumers, count);
-    count = own != NULL ? count : 0;
+    struct consumer_index index;
+    consumer_index_open(group, &index);
+    const struct stream_consumer *consumers = consumer_index_list(&index, &count);
     resp_write_map(&op->w, 7);
     write_name(op, group->name);
     write_cursor(op, group);
-    write_pending(op, group, NULL, count_pending(group), most);
+    write_pending(op, group, NULL, group_pending_from(group, STREAM_NONE), most);
     resp_write_text(&op->w, "consumers");
     resp_write_array(&op->w, count);
-    for (uint32_t i = 0; i < count; own += consumers[i++].pending) {
+    for (uint32_t i = 0; i < count; i++) {
         resp_write_map(&op->w, 5);
         write_name(op, consumers[i].name);
         write_number(op, "seen-time", (int64_t)consumers[i].seen_ms);
         write_number(op, "active-time", consumers[i].active_ms);
-        write_pending(op, group, own, consumers[i].pending, most);
+        write_pending(op, group, &index, consumer_index_find(&index, consumers[i].name, STREAM_NONE),
+                      most);
     }
 }
 

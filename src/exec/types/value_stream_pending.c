@@ -78,19 +78,24 @@ static void write_summary(struct value_op *op, const struct stream_group *group)
 
 static void write_filtered(struct value_op *op, const struct stream_group *group,
                            const struct filter *filter) {
-    const struct stream_span span = group_pending_from(group, filter->low);
+    struct stream_span span = group_pending_from(group, filter->low);
+    struct consumer_index index;
+    if (filter->consumer != NULL) {
+        consumer_index_open(group, &index);
+        span = consumer_index_find(&index, *filter->consumer, filter->low);
+    }
     struct resp_deferred list;
     int64_t left = filter->count;
     resp_write_open(&op->w, &list);
-    for (uint32_t i = span.first; i < span.end && left > 0; i++) {
-        const struct stream_pending pending = group_pending_at(group, i);
+    for (uint32_t i = span.first; i < span.end && left > 0 && elements_error(op->elements) == RD_OK;
+         i++) {
+        const struct stream_pending pending =
+            filter->consumer != NULL ? consumer_index_at(&index, i) : group_pending_at(group, i);
         int64_t idle_ms = stream_idle_ms(op, pending.delivered_ms);
         if (stream_id_compare(pending.id, filter->high) > 0) {
             break;
         }
-        if (idle_ms < filter->idle_ms ||
-            (filter->consumer != NULL &&
-             resp_slice_compare(*filter->consumer, pending.consumer) != 0)) {
+        if (idle_ms < filter->idle_ms) {
             continue;
         }
         resp_write_array(&op->w, 4);
@@ -306,6 +311,9 @@ void value_xautoclaim(struct value_op *op) {
     }
     begin_claim(op, &claim);
     run_sweep(op, &claim, &sweep);
+    if (elements_error(op->elements) != RD_OK) {
+        return;
+    }
     resp_write_array(&op->w, 3);
     stream_write_id(&op->w, sweep.cursor);
     resp_write_array(&op->w, sweep.count - sweep.gone);

@@ -249,7 +249,7 @@ void value_xread(struct value_op *op) {
 
 /* ---- XREADGROUP ------------------------------ */
 
-#define PENDING_WORK_BYTES 12 /* of a look at a pending entry: see value_may_work */
+#define PENDING_WORK_BYTES 64 /* of sorting a pending entry: see value_may_work */
 
 /* A consumer that reads one of the streams. */
 struct reader {
@@ -306,13 +306,14 @@ static void deliver_again(struct value_op *op, const struct reader *reader,
     if (!stream_id_next(&after)) {
         return;
     }
-    const struct stream_span span = group_pending_from(group, after);
-    for (uint32_t i = span.first;
-         i < span.end && left > 0 && value_may_work(op, PENDING_WORK_BYTES); i++) {
-        struct stream_pending pending = group_pending_at(group, i);
-        if (resp_slice_compare(pending.consumer, reader->consumer.name) != 0) {
-            continue;
-        }
+    struct consumer_index index;
+    consumer_index_open(group, &index);
+    if (!value_may_work(op, (uint64_t)index.sorted_count * PENDING_WORK_BYTES)) {
+        return;
+    }
+    const struct stream_span span = consumer_index_find(&index, reader->consumer.name, after);
+    for (uint32_t i = span.first; i < span.end && left > 0 && elements_error(group->elements) == RD_OK; i++) {
+        struct stream_pending pending = consumer_index_at(&index, i);
         const struct element *entry = stream_find(group->elements, pending.id);
         stream_write_entry(op, pending.id, entry);
         if (entry != NULL) {

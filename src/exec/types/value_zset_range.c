@@ -42,16 +42,11 @@ void value_zcount(struct value_op *op) {
 /* ZREMRANGEBYRANK, ZREMRANGEBYSCORE and ZREMRANGEBYLEX. */
 void value_zremrange(struct value_op *op) {
     struct zset_range range = {.by = zset_by_of(op->name), .limit = -1};
-    struct zset_found found;
+    uint32_t count = 0;
     if (!zset_parse_bounds(op, 2, 3, &range) || value_checked(op) ||
         !collection_is(op, KIND_ZSET)) {
         return;
     }
-    op->err = zset_find(op->elements, &range, &found);
-    if (op->err != RD_OK) {
-        return;
-    }
-    zset_remove(op->elements, &found);
-    resp_write_int(&op->w, found.count);
-    zset_found_free(&found);
+    op->err = zset_remove(op->elements, &range, &count);
+    resp_write_int(&op->w, count);
 }

@@ -126,28 +126,50 @@ bool zset_parse_range(struct value_op *op, size_t first, struct zset_range *rang
     return zset_parse_bounds(op, first + swapped, first + !swapped, range);
 }
 
-static bool score_fits(const struct zset_range *range, double score) {
-    bool above = range->least.open ? score > range->least.score : score >= range->least.score;
-    bool below = range->most.open ? score < range->most.score : score <= range->most.score;
-    return above && below;
-}
-
 /* Below 0, 0, above 0: `name` is below, at, above the bound. */
 static int name_compare(struct resp_slice name, const struct zset_name_bound *bound) {
     return bound->end != 0 ? -bound->end : resp_slice_compare(name, bound->name);
 }
 
-static bool name_above(struct resp_slice name, const struct zset_name_bound *bound) {
+bool zset_name_above(struct resp_slice name, const struct zset_name_bound *bound) {
     int order = name_compare(name, bound);
     return bound->open ? order > 0 : order >= 0;
 }
 
-static bool name_below(struct resp_slice name, const struct zset_name_bound *bound) {
+bool zset_name_below(struct resp_slice name, const struct zset_name_bound *bound) {
     int order = name_compare(name, bound);
     return bound->open ? order < 0 : order <= 0;
 }
 
-/* ---- order ----------------------------------------------------------------------------------- */
+/* ---- replies --------------------------------------------------------------------------------- */
+
+void zset_found_free(struct zset_found *found) {
+    free(found->members);
+    *found = (struct zset_found){0};
+}
+
+void zset_write(struct value_op *op, const struct zset_found *found, bool scores) {
+    bool nested = scores && op->w.proto == 3;
+    resp_write_array(&op->w, scores && !nested ? 2 * (size_t)found->count : found->count);
+    for (uint32_t i = 0; i < found->count; i++) {
+        const struct zset_member *member = &found->members[i];
+        if (nested) {
+            resp_write_array(&op->w, 2);
+        }
+        resp_write_bulk(&op->w, member->name.data, member->name.len);
+        if (scores) {
+            resp_write_double(&op->w, member->score);
+        }
+    }
+}
+
+/* ---- the order of elements without `has_trees`: all the rest --------------------------------- */
+
+static bool score_fits(const struct zset_range *range, double score) {
+    bool above = range->least.open ? score > range->least.score : score >= range->least.score;
+    bool below = range->most.open ? score < range->most.score : score <= range->most.score;
+    return above && below;
+}
 
 static void swap(struct zset_item *a, struct zset_item *b) {
     struct zset_item moved = *a;
@@ -223,7 +245,7 @@ static uint32_t count_unranked(const struct elements *elements) {
                                                                       : elements_count(elements);
 }
 
-uint32_t zset_rank(const struct elements *elements, struct resp_slice name, double score) {
+uint32_t old_zset_rank(const struct elements *elements, struct resp_slice name, double score) {
     struct ranks ranks;
     if (ranks_of(elements, &ranks)) {
         return ranks_before(&ranks, &(struct zset_member){name, score});
@@ -311,11 +333,11 @@ static struct resp_slice name_at(const struct elements *elements, const struct z
 /* Is `name` beyond the bound from which the range is gone through, and not yet beyond the other
  * one? */
 static bool begins(const struct zset_range *range, struct resp_slice name) {
-    return range->reverse ? name_below(name, &range->last) : name_above(name, &range->first);
+    return range->reverse ? zset_name_below(name, &range->last) : zset_name_above(name, &range->first);
 }
 
 static bool goes_on(const struct zset_range *range, struct resp_slice name) {
-    return range->reverse ? name_above(name, &range->first) : name_below(name, &range->last);
+    return range->reverse ? zset_name_above(name, &range->first) : zset_name_below(name, &range->last);
 }
 
 /* The first place from `at` on, counted as by name_at, of whose name `test` does not say `wanted`.
@@ -343,8 +365,8 @@ static uint32_t find_names(const struct elements *elements, const struct zset_ra
                            const struct members *all, uint32_t *first) {
     const uint32_t total = all->total;
     *first = 0;
-    if (total == 0 || !name_above(member_at(elements, all, total - 1).name, &range->first) ||
-        !name_below(member_at(elements, all, 0).name, &range->last)) {
+    if (total == 0 || !zset_name_above(member_at(elements, all, total - 1).name, &range->first) ||
+        !zset_name_below(member_at(elements, all, 0).name, &range->last)) {
         return 0;
     }
     uint32_t at = pass_names(elements, range, all, 0, begins, false);
@@ -385,7 +407,7 @@ static uint32_t find_part(const struct elements *elements, const struct zset_ran
     return find_names(elements, range, all, first);
 }
 
-enum rd_err zset_count(const struct elements *elements, const struct zset_range *range,
+enum rd_err old_zset_count(const struct elements *elements, const struct zset_range *range,
                        uint32_t *out) {
     struct members all;
     uint32_t first;
@@ -462,7 +484,7 @@ static uint64_t name_bytes(const struct zset_found *found) {
     return bytes;
 }
 
-enum rd_err zset_find(const struct elements *elements, const struct zset_range *range,
+enum rd_err old_zset_find(const struct elements *elements, const struct zset_range *range,
                       struct zset_found *out) {
     struct ranks ranks;
     enum rd_err err = find_once(elements, range, out, &ranks);
@@ -482,26 +504,6 @@ enum rd_err zset_find(const struct elements *elements, const struct zset_range *
     return err;
 }
 
-void zset_found_free(struct zset_found *found) {
-    free(found->members);
-    *found = (struct zset_found){0};
-}
-
-void zset_write(struct value_op *op, const struct zset_found *found, bool scores) {
-    bool nested = scores && op->w.proto == 3;
-    resp_write_array(&op->w, scores && !nested ? 2 * (size_t)found->count : found->count);
-    for (uint32_t i = 0; i < found->count; i++) {
-        const struct zset_member *member = &found->members[i];
-        if (nested) {
-            resp_write_array(&op->w, 2);
-        }
-        resp_write_bulk(&op->w, member->name.data, member->name.len);
-        if (scores) {
-            resp_write_double(&op->w, member->score);
-        }
-    }
-}
-
 /* Finds missing pages in far less time than it would take to remove many members in vain. */
 static bool have_pages(const struct elements *elements, const struct zset_found *found) {
     struct elements_source *source = elements->source;
@@ -513,7 +515,7 @@ static bool have_pages(const struct elements *elements, const struct zset_found 
     return all;
 }
 
-void zset_remove(struct elements *elements, const struct zset_found *found) {
+static void remove_found(struct elements *elements, const struct zset_found *found) {
     if (elements->source != NULL && found->count >= ELEMENTS_BULK && !have_pages(elements, found)) {
         elements_note(elements, RD_EAGAIN);
         return;
@@ -523,11 +525,21 @@ void zset_remove(struct elements *elements, const struct zset_found *found) {
     }
 }
 
-enum rd_err zset_pop(struct elements *elements, bool greatest, int64_t count,
+enum rd_err old_zset_pop(struct elements *elements, bool greatest, int64_t count,
                      struct zset_found *out) {
     struct zset_range range = {.by = ZSET_BY_RANK, .reverse = greatest, .end = count - 1};
     *out = (struct zset_found){0};
-    enum rd_err err = count > 0 ? zset_find(elements, &range, out) : RD_OK;
-    zset_remove(elements, out);
+    enum rd_err err = count > 0 ? old_zset_find(elements, &range, out) : RD_OK;
+    remove_found(elements, out);
+    return err;
+}
+
+enum rd_err old_zset_remove(struct elements *elements, const struct zset_range *range,
+                            uint32_t *out) {
+    struct zset_found found = {0};
+    enum rd_err err = old_zset_find(elements, range, &found);
+    remove_found(elements, &found);
+    *out = found.count;
+    zset_found_free(&found);
     return err;
 }

@@ -1,8 +1,7 @@
 /* The members of a sorted set by score and then name, and ranges of them: by rank, score or
  * name, from either end.
  *
- * Elements are kept by name. Where the node does not have their order (score_order.h, and ranks.h
- * for a set with pages) it is made here for each command, of no more members than that asks for. */
+ * zset_range.c parses and replies; zset_find.c finds the ranks (values/elements_ranks.h). */
 #ifndef RD_EXEC_TYPES_ZSET_RANGE_H
 #define RD_EXEC_TYPES_ZSET_RANGE_H
 
@@ -47,6 +46,10 @@ struct zset_found {
 bool zset_parse_score(struct resp_slice text, struct zset_score_bound *out);
 bool zset_parse_name(struct resp_slice text, struct zset_name_bound *out);
 
+/* True if `name` is within a lower bound; within an upper one. */
+bool zset_name_above(struct resp_slice name, const struct zset_name_bound *bound);
+bool zset_name_below(struct resp_slice name, const struct zset_name_bound *bound);
+
 /* Parses two arguments as the bounds of `range->by`, the lower one first. On failure writes the
  * error and returns false. */
 bool zset_parse_bounds(struct value_op *op, size_t low, size_t high, struct zset_range *range);
@@ -59,8 +62,8 @@ enum zset_by zset_by_of(const char *name);
  * and from which end. `*scores`: WITHSCORES. On failure writes the error and returns false. */
 bool zset_parse_range(struct value_op *op, size_t first, struct zset_range *range, bool *scores);
 
-/* Finds what is in the range. `*out` (overwritten) is to be freed with zset_found_free. Errors:
- * RD_ENOMEM; RD_ETOOLARGE: the key has pages, and those members have more than 256 MB. */
+/* Finds what is in the range. `*out` (overwritten) is to be freed with zset_found_free. Error:
+ * RD_ENOMEM. */
 enum rd_err zset_find(const struct elements *elements, const struct zset_range *range,
                       struct zset_found *out);
 void zset_found_free(struct zset_found *found);
@@ -68,7 +71,7 @@ void zset_found_free(struct zset_found *found);
 /* Writes what was found as ZRANGE does; `scores`: with WITHSCORES. */
 void zset_write(struct value_op *op, const struct zset_found *found, bool scores);
 
-/* Counts what is in the range, without its offset and limit; not by rank. Error: RD_ENOMEM. */
+/* Counts what is in the range. Errors: those of the elements. */
 enum rd_err zset_count(const struct elements *elements, const struct zset_range *range,
                        uint32_t *out);
 
@@ -80,10 +83,21 @@ uint32_t zset_rank(const struct elements *elements, struct resp_slice name, doub
 enum rd_err zset_pop(struct elements *elements, bool greatest, int64_t count,
                      struct zset_found *out);
 
-/* Removes what was found. */
-void zset_remove(struct elements *elements, const struct zset_found *found);
+/* Removes it, and counts likewise. */
+enum rd_err zset_remove(struct elements *elements, const struct zset_range *range, uint32_t *out);
 
 /* Puts a member with its score into the set. */
 void zset_put(struct elements *elements, struct resp_slice member, double score);
+
+/* The same functions for elements without `has_trees`. */
+enum rd_err old_zset_find(const struct elements *elements, const struct zset_range *range,
+                          struct zset_found *out);
+enum rd_err old_zset_count(const struct elements *elements, const struct zset_range *range,
+                           uint32_t *out);
+uint32_t old_zset_rank(const struct elements *elements, struct resp_slice name, double score);
+enum rd_err old_zset_pop(struct elements *elements, bool greatest, int64_t count,
+                         struct zset_found *out);
+enum rd_err old_zset_remove(struct elements *elements, const struct zset_range *range,
+                            uint32_t *out);
 
 #endif

@@ -5,7 +5,6 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "replication/node.h"
-#include "replication/values/counter.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
@@ -14,25 +13,23 @@
 #include "server/commands/large_read.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
-#include "server/commands/sibling_view.h"
+#include "server/commands/sibling_list.h"
 #include "server/driver.h"
 #include "server/server.h"
 
 /* ---- DYNGET ----------------------------------------------------------------------------------------- */
 
-/* A set of values, so that equal bytes are shown once: a table of siblings, open addressing, at most half full. Two are equal if all their bytes are, so also names of elements. */
+/* A set of values, so that equal bytes are shown once: a table of siblings, open addressing, at most half full. */
 struct shown {
-    const struct sibling **slots; /* owned */
-    size_t size;                  /* a power of two */
+    const struct element_sibling **slots; /* owned */
+    size_t size;                          /* a power of two */
 };
 
-static bool add_shown(struct shown *shown, const struct sibling *sibling) {
-    const struct blob *value = sibling->value;
-    size_t at = hash_xxh64(value->bytes, value->len, 0) & (shown->size - 1);
+static bool add_shown(struct shown *shown, const struct element_sibling *sibling) {
+    const struct resp_slice value = sibling->value;
+    size_t at = hash_xxh64(value.data, value.len, 0) & (shown->size - 1);
     for (; shown->slots[at] != NULL; at = (at + 1) & (shown->size - 1)) {
-        const struct blob *other = shown->slots[at]->value;
-        if (other == value ||
-            (other->len == value->len && memcmp(other->bytes, value->bytes, value->len) == 0)) {
+        if (resp_slice_equal(shown->slots[at]->value, value)) {
             return false;
         }
     }
@@ -41,24 +38,23 @@ static bool add_shown(struct shown *shown, const struct sibling *sibling) {
 }
 
 /* Writes the values that a reader may see, newest first: strings, or (`element` has data) what is under that name in a collection. Error: RD_ENOMEM. */
-static enum rd_err write_values(struct resp_writer *w, const struct object *object,
-                                const struct resp_slice *element, uint64_t wall_ms) {
-    const struct lifetimes lifetimes = lifetimes_of(object);
+static enum rd_err write_values(struct resp_writer *w, const struct element_sibling *siblings,
+                                size_t count, const struct resp_slice *element, uint64_t wall_ms) {
     struct sibling_view view;
     struct shown shown = {.size = 4};
-    while (shown.size < (size_t)object->count * 2) {
+    while (shown.size < count * 2) {
         shown.size *= 2;
     }
-    shown.slots = calloc(shown.size, sizeof(struct sibling *));
+    shown.slots = calloc(shown.size, sizeof(struct element_sibling *));
     if (shown.slots == NULL) {
         return RD_ENOMEM;
     }
     struct resp_deferred values;
     resp_write_open(w, &values);
-    for (uint32_t i = 0; i < object->count; i++) {
-        const struct sibling *sibling = &object->siblings[i];
-        if (lifetime_is_over(&lifetimes, sibling, wall_ms) ||
-            !sibling_view(&lifetimes, sibling, &view)) {
+    for (size_t i = 0; i < count; i++) {
+        const struct element_sibling *sibling = &siblings[i];
+        if (sibling->value.data == NULL || expiry_passed(sibling->expires_ms, wall_ms) ||
+            !sibling_view(sibling, &view)) {
             continue;
         }
         bool wanted = element->data == NULL ? sibling->kind == KIND_STRING
@@ -82,29 +78,14 @@ static size_t find_element(const struct call *call) {
     return i < call->argc ? i + 1 : 0;
 }
 
-static enum call_progress dynget_reply(struct call *call, uint32_t part,
-                                       struct client_reply *reply) {
-    (void)part;
-    if (reply->err != RD_OK) {
-        return call_fail(call, reply->err, reply->text);
-    }
-    size_t named = find_element(call);
-    if (named != 0 && large_read_is_needed(call, reply)) {
-        return large_read_element(call, reply, named);
-    }
-    const struct sibling *winner = reading_winner(call, reply);
+static enum call_progress write_found(struct call *call, const struct object *object,
+                                      const struct element_sibling *siblings, size_t count) {
+    const size_t named = find_element(call);
     const struct resp_slice none = {0};
-    if (named == 0 && winner != NULL && winner->kind != KIND_STRING) {
-        return call_error(call, "WRONGTYPE this key holds a collection; DYNGET key ELEMENT element "
-                                "shows the values of one element, DYNSIBLINGS key all");
-    }
     struct buf context = {0};
     const struct resp_slice *key = &call->argv[1];
-    enum rd_err err = counter_fold_elements(&reply->object, call_time_ms(call));
-    if (err == RD_OK) {
-        err = node_seal(driver_node(call_server(call)->driver), key->data, key->len, &reply->object,
-                        &context);
-    }
+    enum rd_err err =
+        node_seal(driver_node(call_server(call)->driver), key->data, key->len, object, &context);
     if (err != RD_OK) {
         return call_fail(call, err, NULL);
     }
@@ -121,9 +102,27 @@ static enum call_progress dynget_reply(struct call *call, uint32_t part,
     if (map) {
         resp_write_text(w, "values");
     }
-    err = write_values(w, &reply->object, named != 0 ? &call->argv[named] : &none,
+    err = write_values(w, siblings, count, named != 0 ? &call->argv[named] : &none,
                        call_time_ms(call));
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
+}
+
+static enum call_progress dynget_reply(struct call *call, uint32_t part,
+                                       struct client_reply *reply) {
+    (void)part;
+    if (reply->err != RD_OK) {
+        return call_fail(call, reply->err, reply->text);
+    }
+    size_t named = find_element(call);
+    if (named != 0 && large_read_is_needed(call, reply)) {
+        return large_read_element(call, reply, named);
+    }
+    const struct sibling *winner = reading_winner(call, reply);
+    if (named == 0 && winner != NULL && winner->kind != KIND_STRING) {
+        return call_error(call, "WRONGTYPE this key holds a collection; DYNGET key ELEMENT element "
+                                "shows the values of one element, DYNSIBLINGS key all");
+    }
+    return sibling_list(call, reply, &(struct sibling_request){named != 0, named, write_found});
 }
 
 enum call_progress cmd_dynget(struct call *call) {

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "replication/node.h"
-#include "replication/values/counter.h"
 #include "replication/version/hlc.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
@@ -13,7 +12,7 @@
 #include "server/commands/commands.h"
 #include "server/commands/large_read.h"
 #include "server/commands/options.h"
-#include "server/commands/sibling_view.h"
+#include "server/commands/sibling_list.h"
 #include "server/describe.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -30,7 +29,7 @@ static void write_slice(struct resp_writer *w, struct resp_slice bytes) {
 
 /* One entry; `sibling` NULL: the tombstone. Those of a collection say what they belong to. */
 static void write_sibling(struct resp_writer *w, const struct object *object,
-                          const struct sibling *sibling, const struct sibling_view *view,
+                          const struct element_sibling *sibling, const struct sibling_view *view,
                           const struct buf *clock) {
     bool collects = sibling != NULL && sibling->kind != KIND_STRING;
     resp_write_map(w, collects ? 8 : 6);
@@ -67,6 +66,33 @@ static bool is_element(const struct sibling_view *view, struct resp_slice name) 
     return view->element.data != NULL && resp_slice_compare(view->element, name) == 0;
 }
 
+static enum call_progress write_siblings(struct call *call, const struct object *object,
+                                         const struct element_sibling *siblings, size_t count) {
+    struct buf clock = {0};
+    enum rd_err err = describe_version(&object->version, &clock);
+    if (err != RD_OK) {
+        buf_free(&clock);
+        return call_fail(call, err, NULL);
+    }
+    struct resp_writer *w = call_reply(call);
+    struct sibling_view view = {0};
+    struct resp_deferred shown;
+    resp_write_open(w, &shown);
+    if (count == 0 && !object_is_empty(object) && call->argc == 2) {
+        write_sibling(w, object, NULL, &view, &clock);
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct element_sibling *sibling = &siblings[i];
+        if (sibling_view(sibling, &view) &&
+            (call->argc == 2 || is_element(&view, call->argv[2]))) {
+            write_sibling(w, object, sibling, &view, &clock);
+        }
+    }
+    resp_write_close_array(w, &shown);
+    buf_free(&clock);
+    return CALL_DONE;
+}
+
 static enum call_progress siblings_reply(struct call *call, uint32_t part,
                                          struct client_reply *reply) {
     (void)part;
@@ -79,34 +105,8 @@ static enum call_progress siblings_reply(struct call *call, uint32_t part,
                    : call_error(call, "TOOLARGE this collection is too large to show all "
                                       "its siblings; ask for one field or member");
     }
-    const struct object *object = &reply->object;
-    struct buf clock = {0};
-    enum rd_err err = counter_fold_elements(&reply->object, call_time_ms(call));
-    if (err == RD_OK) {
-        err = describe_version(&object->version, &clock);
-    }
-    if (err != RD_OK) {
-        buf_free(&clock);
-        return call_fail(call, err, NULL);
-    }
-    struct resp_writer *w = call_reply(call);
-    const struct lifetimes lifetimes = lifetimes_of(object);
-    struct sibling_view view = {0};
-    struct resp_deferred shown;
-    resp_write_open(w, &shown);
-    if (object->count == 0 && !object_is_empty(object) && call->argc == 2) {
-        write_sibling(w, object, NULL, &view, &clock);
-    }
-    for (uint32_t i = 0; i < object->count; i++) {
-        const struct sibling *sibling = &object->siblings[i];
-        if (sibling_view(&lifetimes, sibling, &view) &&
-            (call->argc == 2 || is_element(&view, call->argv[2]))) {
-            write_sibling(w, object, sibling, &view, &clock);
-        }
-    }
-    resp_write_close_array(w, &shown);
-    buf_free(&clock);
-    return CALL_DONE;
+    return sibling_list(call, reply,
+                        &(struct sibling_request){true, call->argc > 2 ? 2 : 0, write_siblings});
 }
 
 static enum call_progress ask(struct call *call, enum client_op op,

@@ -3,13 +3,14 @@
  * Two databases lie in two slots, so nothing takes effect in both at once. The destination is
  * written first, in one step of its own, and then the source is removed with the context it was
  * read with: a value written to it meanwhile stays, and whatever dies in between, at least one of
- * the two has the value. A large collection is removed only if it is still as it was read: an old
+ * the two has the value. A collection with pages is removed only if it is still as it was read: an old
  * context would also remove some of what has been added to its pages since (anchors.h). */
 #include "server/commands/cmd_move.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "exec/table/event_classes.h"
 #include "exec/table/transaction.h"
 #include "exec/types/rdb_collection.h"
@@ -19,14 +20,13 @@
 #include "replication/values/anchors.h"
 #include "replication/values/row_elements.h"
 #include "replication/values/database.h"
-#include "replication/values/lifetime.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/keyspace.h"
 #include "server/commands/cmd_multi.h"
+#include "server/commands/collection_read.h"
 #include "server/commands/commands.h"
 #include "server/commands/exec_reply.h"
-#include "server/commands/large_read.h"
 #include "server/commands/master_view.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
@@ -66,7 +66,7 @@ enum call_progress cmd_swapdb(struct call *call) {
 
 /* ---- MOVE, COPY ------------------------------------------------------------------------------ */
 
-enum move_step { STEP_READ, STEP_DUMP, STEP_WRITE, STEP_REMOVE, STEP_REMOVE_LARGE };
+enum move_step { STEP_READ, STEP_EXPIRY, STEP_DUMP, STEP_WRITE, STEP_REMOVE, STEP_REMOVE_LARGE };
 
 struct move {
     bool removes, only_new;
@@ -74,6 +74,7 @@ struct move {
     struct buf context;       /* of what was read */
     struct object object;     /* that was read */
     struct resp_slice dumped; /* all of it, if it is a large collection; borrowed from that reply */
+    uint64_t expires_ms;      /* likewise, from the key's owner; 0: never */
     uint64_t version;         /* of that object, as WATCH notes it */
 };
 
@@ -135,17 +136,14 @@ static enum rd_err add_restore(struct call *call, const struct move *move,
 }
 
 /* Makes the transaction that writes the destination. */
-static enum rd_err compose(struct call *call, const struct move *move, const struct sibling *winner,
+static enum rd_err compose(struct call *call, struct move *move, const struct sibling *winner,
                            struct transaction *out) {
-    uint64_t now_ms = call_time_ms(call);
-    struct elements elements;
-    enum rd_err err = row_elements_read(&move->object, winner, now_ms, 0, &elements);
-    if (err != RD_OK) {
-        return err;
-    }
-    uint64_t expires_ms =
-        winner->kind == KIND_STRING ? winner->expires_ms : lifetime_of_key(&move->object, now_ms);
-    if (move->only_new) { /* as if it had been watched while it was absent */
+    uint64_t expires_ms = move->expires_ms;
+    struct elements elements = {0};
+    enum rd_err err = move->dumped.len > 0
+                          ? RD_OK
+                          : collection_read_open(call, &move->object, &elements, &expires_ms);
+    if (err == RD_OK && move->only_new) { /* as if it had been watched while it was absent */
         err = transaction_watch(out, resp_slice_of(&move->to), 0, UINT64_MAX);
     }
     if (err == RD_OK) {
@@ -183,13 +181,28 @@ static enum call_progress after_read(struct call *call, struct client_reply *rep
     (void)reading_winner(call, reply);
     move->object = reply->object;
     reply->object = (struct object){0};
-    return anchors_are_shown(&move->object, call_time_ms(call)) ? large_read_dump(call, STEP_DUMP)
-                                                                : write_copy(call);
+    if (!collection_read_needs_owner(call, &move->object)) {
+        return write_copy(call);
+    }
+    const struct resp_slice argv[] = {resp_slice_text("pexpiretime"), call->argv[1]};
+    const enum rd_err err = collection_read_ask(call, STEP_EXPIRY, argv, 2);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+}
+
+static enum call_progress after_expiry(struct call *call, const struct client_reply *reply) {
+    struct move *move = call->state;
+    const size_t len = buf_len(&reply->reply);
+    if (len < 4 ||
+        text_u64((const char *)buf_data(&reply->reply) + 1, len - 3, &move->expires_ms) != RD_OK) {
+        move->expires_ms = 0; /* it is negative */
+    }
+    const enum rd_err err = collection_read_ask_dump(call, STEP_DUMP, call->argv[1]);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
 static enum call_progress after_dump(struct call *call, const struct client_reply *reply) {
     struct move *move = call->state;
-    move->dumped = large_read_payload(reply);
+    move->dumped = collection_read_string(reply);
     return move->dumped.len > 0 ? write_copy(call) : reply_number(call, 0);
 }
 
@@ -223,7 +236,7 @@ static enum call_progress after_write(struct call *call, const struct client_rep
     if (!move->removes) {
         return succeed(call, move);
     }
-    if (move->dumped.len > 0) {
+    if (move->dumped.len > 0 && move->object.collection == NULL) {
         return remove_large(call, move);
     }
     struct client_request request = {.op = CLIENT_WRITE,
@@ -239,13 +252,14 @@ static enum call_progress on_step(struct call *call, uint32_t part, struct clien
         return fail_in_both(call, reply->text[0] != '\0' ? reply->text : rd_err_text(reply->err));
     }
     if (reply->err != RD_OK) {
-        return part == STEP_DUMP ? reading_fail(call, reply)
+        return part == STEP_EXPIRY || part == STEP_DUMP ? reading_fail(call, reply)
                                  : call_fail(call, reply->err, reply->text);
     }
     if (part == STEP_REMOVE_LARGE && !exec_reply_is_carried_out(resp_slice_of(&reply->reply))) {
         return fail_in_both(call, "it was written meanwhile, so it has not been removed here");
     }
     return part == STEP_READ    ? after_read(call, reply)
+           : part == STEP_EXPIRY ? after_expiry(call, reply)
            : part == STEP_DUMP  ? after_dump(call, reply)
            : part == STEP_WRITE ? after_write(call, reply)
                                 : succeed(call, call->state);

@@ -10,17 +10,14 @@
 
 #include "exec/table/command_table.h"
 #include "exec/table/transaction.h"
-#include "exec/types/rdb_collection.h"
 #include "exec/types/sort.h"
 #include "exec/types/value_kind.h"
-#include "replication/values/anchors.h"
-#include "replication/values/row_elements.h"
 #include "server/clients/call.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/cmd_value.h"
+#include "server/commands/collection_read.h"
 #include "server/commands/commands.h"
 #include "server/commands/gather.h"
-#include "server/commands/large_read.h"
 #include "server/commands/options.h"
 #include "server/commands/order.h"
 #include "server/commands/reading.h"
@@ -28,6 +25,9 @@
 
 #define MOST_LOOKUPS (UINT64_C(1) << 21)
 #define PUSHED_AT_ONCE 1024
+
+/* In the part of a lookup whose field the owner of the hash is asked for. */
+#define AT_OWNER (UINT32_C(1) << 31)
 
 /* One lookup, and what it has found. */
 struct wanted {
@@ -147,24 +147,38 @@ static enum rd_err find(struct sort_op *sort, const struct sort_lookup *lookup,
     return err != RD_OK ? err : buf_append(&sorting->wanted, &wanted, sizeof wanted);
 }
 
-static enum rd_err take_value(struct call *call, struct wanted *wanted,
-                              const struct object *object) {
+static enum rd_err keep_value(struct sorting *sorting, struct wanted *wanted,
+                              struct resp_slice value) {
+    sorting->bytes += value.len;
+    wanted->value = value.len > 0        ? elements_keep(&sorting->elements, value.data, value.len)
+                    : value.data != NULL ? resp_slice_text("")
+                                         : value;
+    return sorting->bytes > SORT_MOST_BYTES ? RD_ETOOLARGE : elements_error(&sorting->elements);
+}
+
+static enum rd_err take_value(struct call *call, uint32_t part, struct client_reply *reply) {
     struct sorting *sorting = call->state;
-    const struct sibling *winner = object_winner(object, call_time_ms(call));
-    struct elements fields = {0};
-    if (wanted->lookup.field.len > 0 && anchors_are_shown(object, call_time_ms(call)) &&
-        winner->kind == KIND_HASH) {
-        return RD_ETOOLARGE; /* the field may be in a page */
+    struct wanted *wanted = wanted_at(sorting, part & ~AT_OWNER);
+    if ((part & AT_OWNER) != 0) {
+        return keep_value(sorting, wanted, collection_read_string(reply));
     }
-    enum rd_err err = row_elements_read(object, winner, call_time_ms(call), 0, &fields);
-    if (err == RD_OK && winner != NULL) {
-        const struct resp_slice value = sort_value_of(
-            &wanted->lookup, winner->kind == KIND_STRING ? winner->value : NULL, &fields);
-        sorting->bytes += value.len;
-        wanted->value = value.len > 0 ? elements_keep(&sorting->elements, value.data, value.len)
-                        : value.data != NULL ? resp_slice_text("")
-                                             : value;
-        err = sorting->bytes > SORT_MOST_BYTES ? RD_ETOOLARGE : elements_error(&sorting->elements);
+    const struct sibling *winner = object_winner(&reply->object, call_time_ms(call));
+    if (winner == NULL || winner->kind != KIND_HASH || wanted->lookup.field.len == 0) {
+        const bool is_string = winner != NULL && winner->kind == KIND_STRING;
+        return keep_value(sorting, wanted,
+                          sort_value_of(&wanted->lookup, is_string ? winner->value : NULL, NULL));
+    }
+    if (collection_read_needs_owner(call, &reply->object)) {
+        const struct resp_slice argv[] = {resp_slice_text("hget"), wanted->lookup.key,
+                                          wanted->lookup.field};
+        const enum rd_err err = collection_read_ask(call, part | AT_OWNER, argv, 3);
+        sorting->answered -= err == RD_OK;
+        return err;
+    }
+    struct elements fields;
+    enum rd_err err = collection_read_open(call, &reply->object, &fields, NULL);
+    if (err == RD_OK) {
+        err = keep_value(sorting, wanted, sort_value_of(&wanted->lookup, NULL, &fields));
     }
     elements_free(&fields);
     return err;
@@ -198,7 +212,7 @@ static enum call_progress on_value(struct call *call, uint32_t part, struct clie
         sorting->err = reply->err;
         memcpy(sorting->text, reply->text, sizeof sorting->text);
     } else if (sorting->err == RD_OK) {
-        sorting->err = take_value(call, wanted_at(sorting, part), &reply->object);
+        sorting->err = take_value(call, part, reply);
     }
     bool all = sorting->err == RD_OK && sorting->answered == wanted_count(sorting);
     return all ? sort_here(call) : read_on(call);
@@ -214,7 +228,7 @@ static enum call_progress sort_here(struct call *call) {
     struct rmw_place *places[] = {&to, &from};
     struct sort_op sort = make_sort(call);
     struct buf reply = {0};
-    elements_init(&list, KIND_STRING, 1);
+    elements_init_trees(&list, KIND_STRING, 1);
     sort.op.places = keys.count > 1 ? places : places + 1;
     sort.op.place_count = keys.count;
     sort.find = find;
@@ -244,15 +258,11 @@ static enum call_progress sort_here(struct call *call) {
 /* The key is a large collection, and this is all of it. */
 static enum call_progress on_dump(struct call *call, uint32_t part, struct client_reply *reply) {
     struct sorting *sorting = call->state;
-    const struct resp_slice payload = large_read_payload(reply);
     (void)part;
     if (reply->err != RD_OK) {
         return reading_fail(call, reply);
     }
-    struct elements all = {0};
-    enum rd_err err = payload.len > 0 ? rdb_restore_elements(payload, UINT32_MAX, &all) : RD_OK;
-    err = err != RD_OK ? err : value_copy_elements(&all, &sorting->elements);
-    elements_free(&all);
+    const enum rd_err err = collection_read_restore(reply, &sorting->elements);
     return err != RD_OK ? fail(call, err) : sort_here(call);
 }
 
@@ -264,15 +274,17 @@ static enum call_progress on_elements(struct call *call, uint32_t part,
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
-    if (anchors_are_shown(&reply->object, now_ms)) {
+    if (collection_read_needs_owner(call, &reply->object)) {
         call->on_reply = on_dump;
-        return large_read_dump(call, 0);
+        const enum rd_err err = collection_read_ask_dump(call, 0, call->argv[1]);
+        return err != RD_OK ? fail(call, err) : CALL_WAITS;
     }
     enum rd_err err = object_copy(&reply->object, &sorting->object);
     const struct sibling *winner = object_winner(&sorting->object, now_ms);
     sorting->string = winner != NULL && winner->kind == KIND_STRING ? winner->value : NULL;
-    err = err != RD_OK ? err
-                       : row_elements_read(&sorting->object, winner, now_ms, 0, &sorting->elements);
+    if (err == RD_OK) {
+        err = collection_read_open(call, &sorting->object, &sorting->elements, NULL);
+    }
     return err != RD_OK ? fail(call, err) : sort_here(call);
 }
 

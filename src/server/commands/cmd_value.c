@@ -14,9 +14,11 @@
 #include "replication/version/hlc.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
+#include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/keyspace.h"
 #include "server/clients/tracking.h"
+#include "server/commands/collection_read.h"
 #include "server/commands/commands.h"
 #include "server/commands/large_list.h"
 #include "server/commands/options.h"
@@ -38,14 +40,19 @@ static struct value_op make_op(const struct call *call) {
     };
 }
 
-enum call_progress cmd_value_run(struct call *call, struct value_op *op) {
+/* Replies what is in clients->computed, or the error. */
+static enum call_progress write_computed(struct call *call, enum rd_err err) {
     struct buf *reply = &call->clients->computed;
-    enum rd_err err = value_run(command_value(call->row, op->elements), op, call->proto, reply);
     if (err == RD_OK) {
         resp_write_raw(call_reply(call), buf_data(reply), buf_len(reply));
     }
     buf_reset(reply, KEPT_REPLY_BYTES);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
+}
+
+enum call_progress cmd_value_run(struct call *call, struct value_op *op) {
+    return write_computed(call, value_run(command_value(call->row, op->elements), op, call->proto,
+                                          &call->clients->computed));
 }
 
 bool cmd_value_check(struct call *call) {
@@ -86,7 +93,7 @@ static enum call_progress compute_at_home(struct call *call, uint32_t w, reply_f
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
-/* The same for a command that only reads, but needs pages. */
+/* The same for a command that only reads, but needs more than the object has. */
 static enum call_progress read_at_home(struct call *call) {
     return compute_at_home(call, 1, change_reply);
 }
@@ -131,6 +138,48 @@ static enum call_progress read_long(struct call *call, uint32_t part, struct cli
     return compute_at_home(call, 0, long_reply);
 }
 
+/* Leaves the reply in clients->computed. `trees`: as in struct read_caches. */
+static enum rd_err compute_here(struct call *call, struct object *object,
+                                const struct tree_access *trees) {
+    const struct resp_slice key = call->argv[call->row->first_key];
+    struct node *node = driver_node(call_server(call)->driver);
+    const struct read_caches caches = {node_lapse_times(node), node_score_orders(node), trees};
+    struct value_op op = make_op(call);
+    struct elements elements;
+    op.seed = driver_now(call_server(call)->driver).mono_us ^
+              call_server(call)->counters.commands_processed << 40;
+    enum rd_err err =
+        request_open_object(&caches, key, object, object_winner(object, op.now_ms), &op, &elements);
+    if (err != RD_OK) {
+        return err;
+    }
+    if (call->row->value == value_object) {
+        (void)memory_limit_find_use(node_limit(node), key, op.now_ms, &op.use);
+    }
+    if (is_tracked(call)) {
+        tracking_field_expires(call->clients, key,
+                               key_events_field_expiry(call->row, call->argv, call->argc, &elements));
+    }
+    err = value_run(command_value(call->row, &elements), &op, call->proto, &call->clients->computed);
+    elements_free(&elements);
+    return err;
+}
+
+/* Of a row from before trees. */
+static enum call_progress large_list_now(struct call *call, struct object *object, bool paged) {
+    struct elements elements;
+    if (is_tracked(call)) {
+        const enum rd_err err = collection_read_open(call, object, &elements, NULL);
+        tracking_field_expires(call->clients, call->argv[1],
+                               key_events_field_expiry(call->row, call->argv, call->argc, &elements));
+        elements_free(&elements);
+        if (err != RD_OK) {
+            return call_fail(call, err, NULL);
+        }
+    }
+    return large_list(call, object, call_time_ms(call), paged ? read_at_home : NULL);
+}
+
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     reading_join(call, reply);
     if (reply->err == RD_ETOOBIG && call->brief) {
@@ -142,39 +191,20 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
-    struct value_op op = make_op(call);
-    struct elements elements;
-    bool paged = anchors_are_shown(&reply->object, op.now_ms);
+    bool paged = anchors_are_shown(&reply->object, call_time_ms(call));
     bool lists = large_list_takes(call, &reply->object, paged);
     if (lists && call_put_off_until_first(call, part, reply)) {
         return CALL_WAITS;
     }
-    const struct sibling *winner = reading_winner(call, reply);
-    if (paged && !lists && call->row->joint != VALUE_PLACES) { /* PFCOUNT needs only the type */
-        return read_at_home(call);
+    (void)reading_winner(call, reply);
+    if (lists) {
+        return large_list_now(call, &reply->object, paged);
     }
-    op.seed = driver_now(call_server(call)->driver).mono_us ^
-              call_server(call)->counters.commands_processed << 40;
-    struct node *node = driver_node(call_server(call)->driver);
-    const struct read_caches caches = {node_lapse_times(node), node_score_orders(node)};
-    if (request_open_object(&caches, call->argv[call->row->first_key], &reply->object, winner, &op,
-                            &elements) != RD_OK) {
-        return call_fail(call, RD_ENOMEM, NULL);
+    if (collection_read_needs_owner(call, &reply->object)) { /* PFCOUNT needs only the type */
+        return call->row->joint == VALUE_PLACES ? call_error(call, VALUE_WRONG_TYPE)
+                                                : read_at_home(call);
     }
-    if (call->row->value == value_object) {
-        (void)memory_limit_find_use(node_limit(node), call->argv[call->row->first_key], op.now_ms,
-                                    &op.use);
-    }
-    if (is_tracked(call)) {
-        tracking_field_expires(
-            call->clients, call->argv[call->row->first_key],
-            key_events_field_expiry(call->row, call->argv, call->argc, &elements));
-    }
-    enum call_progress progress =
-        lists ? large_list(call, &reply->object, op.now_ms, paged ? read_at_home : NULL)
-              : cmd_value_run(call, &op);
-    elements_free(&elements);
-    return progress;
+    return write_computed(call, compute_here(call, &reply->object, NULL));
 }
 
 static struct client_request begin_read(struct call *call, bool brief) {
@@ -201,8 +231,27 @@ static bool is_large(const struct call *call, const struct object *object) {
            anchors_are_shown(object, call_time_ms(call));
 }
 
+/* The owner reads the nodes that are not in memory here. It also holds a long reply back while the
+ * connection has no room for it. */
+static enum call_progress read_nodes(struct call *call, struct client_reply *reply) {
+    const struct tree_access trees =
+        node_tree_access(driver_node(call_server(call)->driver), call->argv[call->row->first_key]);
+    struct buf *computed = &call->clients->computed;
+    const bool is_first = call->client == NULL || call->client->first_call == call;
+    if (compute_here(call, &reply->object, &trees) != RD_OK ||
+        (buf_len(computed) >= CALL_LARGE_BYTES && !is_first)) {
+        buf_reset(computed, KEPT_REPLY_BYTES);
+        return owner_read(call);
+    }
+    (void)reading_winner(call, reply);
+    return write_computed(call, RD_OK);
+}
+
 /* Goes on with a collection that the node had at hand. */
 static enum call_progress read_opened(struct call *call, struct client_reply *reply) {
+    if (request_needs_replica(&reply->object, call_time_ms(call))) {
+        return read_nodes(call, reply);
+    }
     if (is_large(call, &reply->object)) {
         if (call_follows(call)) {
             return owner_read(call);

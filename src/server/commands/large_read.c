@@ -101,19 +101,3 @@ enum call_progress large_read_element(struct call *call, struct client_reply *re
     err = err != RD_OK ? err : counter_fold_elements(&read->object, now_ms);
     return err != RD_OK ? call_fail(call, err, NULL) : reading_ask_page(call, read->page);
 }
-
-enum call_progress large_read_dump(struct call *call, uint32_t part) {
-    const struct resp_slice argv[] = {resp_slice_text("dump"), call->argv[1]};
-    struct client_request request = {0};
-    enum rd_err err = cmd_value_send(call, part, argv, 2, &request);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
-}
-
-struct resp_slice large_read_payload(const struct client_reply *reply) {
-    const struct resp_slice bulk = cmd_value_reply(reply);
-    const uint8_t *end =
-        bulk.len > 0 && bulk.data[0] == '$' ? memchr(bulk.data, '\n', bulk.len) : NULL;
-    size_t head = end == NULL ? bulk.len : (size_t)(end + 1 - bulk.data);
-    return bulk.len - head < 2 ? (struct resp_slice){0}
-                               : (struct resp_slice){end + 1, bulk.len - head - 2};
-}

@@ -14,10 +14,4 @@ bool large_read_is_needed(const struct call *call, const struct client_reply *re
 enum call_progress large_read_element(struct call *call, struct client_reply *reply,
                                       size_t element);
 
-/* Asks a home replica for DUMP of argv[1]; `part` as for call_submit. An error is written. */
-enum call_progress large_read_dump(struct call *call, uint32_t part);
-
-/* The payload in the answer to that; empty if the key has gone. Borrowed. */
-struct resp_slice large_read_payload(const struct client_reply *reply);
-
 #endif

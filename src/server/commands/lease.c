@@ -9,6 +9,7 @@
 #include "replication/node.h"
 #include "replication/values/row_elements.h"
 #include "server/clients/call.h"
+#include "server/commands/collection_read.h"
 #include "server/commands/options.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -28,7 +29,8 @@ struct detour {
     void (*free_state)(void *state);
     struct event *timer; /* owned; NULL: none */
     uint64_t begun_us;
-    bool strict; /* an older copy will not do */
+    bool strict;      /* an older copy will not do */
+    uint64_t version; /* that was read */
 };
 
 static uint64_t now_us(const struct call *call) {
@@ -50,8 +52,12 @@ static void free_detour(void *arg) {
 static struct detour *begin(struct call *call, const struct leased *value, command_fn *next) {
     struct detour *detour = call_keep_args(call) == RD_OK ? malloc(sizeof *detour) : NULL;
     if (detour != NULL) {
-        *detour = (struct detour){call, value,        next, call->state, call->free_state,
-                                  NULL, now_us(call), false};
+        *detour = (struct detour){.call = call,
+                                  .value = value,
+                                  .next = next,
+                                  .state = call->state,
+                                  .free_state = call->free_state,
+                                  .begun_us = now_us(call)};
         call->state = detour;
         call->free_state = free_detour;
     }
@@ -86,20 +92,42 @@ static uint32_t read_quorum(const struct call *call) {
     return r;
 }
 
-static enum rd_err take(struct call *call, const struct client_reply *reply) {
+enum { READ_OBJECT, READ_DUMP };
+
+/* Replaces the copy. Error besides: RD_EAGAIN, the owner has been asked for the elements. These may
+ * be newer than the version; then the next read takes them again. */
+static enum rd_err take_fields(struct call *call, uint32_t part, struct client_reply *reply) {
     const struct detour *detour = call->state;
+    uint8_t room[DATABASE_HEAD_BYTES + LEASE_NAME_BYTES];
+    struct elements fields;
+    if (part == READ_OBJECT && collection_read_needs_owner(call, &reply->object)) {
+        const enum rd_err err =
+            collection_read_ask_dump(call, READ_DUMP, lease_key(detour->value, room));
+        return err != RD_OK ? err : RD_EAGAIN;
+    }
+    enum rd_err err = part == READ_DUMP ? collection_read_restore(reply, &fields)
+                                        : collection_read_open(call, &reply->object, &fields, NULL);
+    err = err != RD_OK ? err : detour->value->take(call, &fields);
+    elements_free(&fields);
+    return err;
+}
+
+static enum rd_err take(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct detour *detour = call->state;
     struct lease *lease = detour->value->lease(call);
     if (detour->begun_us < lease->read_us) {
         return RD_OK; /* a later read has overtaken it */
     }
-    const struct sibling *winner = object_winner(&reply->object, call_time_ms(call));
-    uint64_t version = winner != NULL ? object_version_name(&reply->object, winner) : 0;
-    enum rd_err err = version == lease->version ? RD_OK : detour->value->take(call, reply, winner);
+    if (part == READ_OBJECT) {
+        const struct sibling *winner = object_winner(&reply->object, call_time_ms(call));
+        detour->version = winner != NULL ? object_version_name(&reply->object, winner) : 0;
+    }
+    enum rd_err err = detour->version == lease->version ? RD_OK : take_fields(call, part, reply);
     if (err != RD_OK) {
         return err;
     }
     lease->known = true;
-    lease->version = version;
+    lease->version = detour->version;
     lease->read_us = detour->begun_us;
     if (detour->begun_us > lease->changed_us) {
         lease->until_us = detour->begun_us + LEASE_US;
@@ -111,16 +139,18 @@ static enum rd_err take(struct call *call, const struct client_reply *reply) {
 static enum call_progress on_read(struct call *call, uint32_t part, struct client_reply *reply) {
     const struct detour *detour = call->state;
     struct lease *lease = detour->value->lease(call);
-    enum rd_err err = reply->err;
+    enum rd_err err = reply->err == RD_EUNKNOWN ? RD_ENOQUORUM : reply->err;
     const char *text = reply->text;
-    (void)part;
     if (err == RD_OK && reply->stand_ins > 0 && reply->stand_ins >= read_quorum(call)) {
         err = RD_ENOQUORUM; /* fallback replicas would say that there is no such value */
         text = "none of the nodes that store scripts and functions can be reached";
     }
     if (err == RD_OK) {
-        err = take(call, reply);
+        err = take(call, part, reply);
         text = NULL;
+        if (err == RD_EAGAIN) {
+            return CALL_WAITS;
+        }
     }
     if (err == RD_OK) {
         return go_on(call);
@@ -146,7 +176,7 @@ static enum call_progress ask(struct call *call, const struct leased *value, com
     }
     detour->strict = strict;
     call->on_reply = on_read;
-    enum rd_err err = call_submit(call, 0, &request);
+    enum rd_err err = call_submit(call, READ_OBJECT, &request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 

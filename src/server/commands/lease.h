@@ -17,8 +17,7 @@
 #define LEASE_US 100000
 
 struct call;
-struct client_reply;
-struct sibling;
+struct elements;
 
 /* A node's right to use its copy. Zeroed: it has no copy. Times are monotonic. */
 struct lease {
@@ -35,10 +34,9 @@ struct leased {
     const char *name; /* of its key in DATABASE_SCRIPTS; shorter than LEASE_NAME_BYTES */
     struct lease *(*lease)(struct call *call);
 
-    /* Replaces the copy, since the value has another version. `winner`: object_winner, or NULL.
+    /* Replaces the copy, since the value has another version. `fields`: of the value, borrowed.
      * Error: RD_ENOMEM, the copy is as it was. */
-    enum rd_err (*take)(struct call *call, const struct client_reply *reply,
-                        const struct sibling *winner);
+    enum rd_err (*take)(struct call *call, const struct elements *fields);
     bool optional; /* a call can go on without any copy */
 };
 

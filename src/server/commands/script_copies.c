@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "replication/values/row_elements.h"
+#include "replication/values/elements.h"
 #include "server/clients/call.h"
 #include "server/commands/options.h"
 #include "server/server.h"
@@ -12,10 +12,8 @@ static struct lease *lease_of_mark(struct call *call) {
     return &call_server(call)->script_copies->flush_mark;
 }
 
-static enum rd_err take_mark(struct call *call, const struct client_reply *reply,
-                             const struct sibling *winner) {
-    (void)reply;
-    (void)winner;
+static enum rd_err take_mark(struct call *call, const struct elements *fields) {
+    (void)fields;
     /* Also at the first reading that succeeds: scripts are kept where one has failed. */
     shelf_clear(&call_server(call)->shelf);
     return RD_OK;
@@ -27,16 +25,14 @@ static struct lease *lease_of_libraries(struct call *call) {
     return &call_server(call)->script_copies->libraries;
 }
 
-static enum rd_err take_libraries(struct call *call, const struct client_reply *reply,
-                                  const struct sibling *winner) {
+static enum rd_err take_libraries(struct call *call, const struct elements *fields) {
     struct library_set *copy = &call_server(call)->script_copies->library_set, fresh = {0};
-    struct elements fields = {0};
-    enum rd_err err = row_elements_read(&reply->object, winner, call_time_ms(call), 0, &fields);
-    for (uint32_t i = 0; err == RD_OK && i < elements_count(&fields); i++) {
-        err = library_set_add(&fresh, elements_at(&fields, i)->value);
+    enum rd_err err = RD_OK;
+    for (uint32_t i = 0; err == RD_OK && i < elements_count(fields); i++) {
+        err = library_set_add(&fresh, elements_at(fields, i)->value);
         err = err == RD_EREFUSED ? RD_OK : err; /* one bad record must not hide the others */
     }
-    elements_free(&fields);
+    err = err != RD_OK ? err : elements_error(fields);
     err = err != RD_OK ? err : library_set_index(&fresh);
     if (err != RD_OK) {
         library_set_clear(&fresh);

@@ -2,45 +2,27 @@
 #include "server/commands/sibling_view.h"
 
 #include "exec/types/value_kind.h"
-#include "replication/values/packed.h"
 #include "replication/collection/score.h"
 
-/* False: it is a note of a stream, and no entry. */
-static bool show_element(const struct sibling *sibling, struct sibling_view *out) {
-    struct packed packed;
+bool sibling_view(const struct element_sibling *sibling, struct sibling_view *out) {
     struct stream_id id;
-    if (packed_read(sibling->value, &packed) != RD_OK) {
+    *out = (struct sibling_view){.type = value_kind_name(sibling->kind),
+                                 .value = sibling->value,
+                                 .expires_ms = sibling->expires_ms};
+    if (sibling->kind == KIND_STRING || sibling->kind == KIND_LIST || sibling->value.data == NULL) {
         return true;
     }
-    out->value = packed.value;
-    if (sibling->kind != KIND_LIST) {
-        out->element = packed.name;
-    }
+    out->element = sibling->name;
     if (sibling->kind == KIND_SET) {
-        out->value = packed.name;
-    } else if (sibling->kind == KIND_ZSET && packed.value.len == SCORE_BYTES) {
-        size_t len = double_text(score_get(packed.value.data), out->score);
+        out->value = sibling->name;
+    } else if (sibling->kind == KIND_ZSET && sibling->value.len == SCORE_BYTES) {
+        size_t len = double_text(score_get(sibling->value.data), out->score);
         out->value = (struct resp_slice){(const uint8_t *)out->score, len};
     } else if (sibling->kind == KIND_STREAM) {
-        out->packs = stream_id_of(packed.name, &id);
+        out->packs = stream_id_of(sibling->name, &id);
         size_t len = out->packs ? stream_id_text(id, out->id) : 0;
         out->element = (struct resp_slice){(const uint8_t *)out->id, len};
         return out->packs;
-    }
-    return true;
-}
-
-bool sibling_view(const struct lifetimes *lifetimes, const struct sibling *sibling,
-                  struct sibling_view *out) {
-    if (sibling->kind == KIND_TTL) {
-        return false;
-    }
-    *out = (struct sibling_view){.type = value_kind_name((enum kind)sibling->kind),
-                                 .expires_ms = lifetime_ms(lifetimes, sibling)};
-    if (sibling->value != NULL && sibling->kind == KIND_STRING) {
-        out->value = (struct resp_slice){sibling->value->bytes, sibling->value->len};
-    } else if (sibling->value != NULL) {
-        return show_element(sibling, out);
     }
     return true;
 }

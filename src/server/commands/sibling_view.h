@@ -2,6 +2,7 @@
 #ifndef RD_SERVER_COMMANDS_SIBLING_VIEW_H
 #define RD_SERVER_COMMANDS_SIBLING_VIEW_H
 
+#include "exec/types/element_siblings.h"
 #include "exec/types/stream_text.h"
 #include "replication/values/lifetime.h"
 #include "resp/double_text.h"
@@ -17,10 +18,8 @@ struct sibling_view {
     char score[DOUBLE_TEXT_BYTES], id[STREAM_ID_TEXT];
 };
 
-/* Fills `*out`, which borrows from the sibling. `lifetimes`: of its object. False: it is no value
- * but what an EXPIRE of a collection has left. */
-bool sibling_view(const struct lifetimes *lifetimes, const struct sibling *sibling,
-                  struct sibling_view *out);
+/* Fills `*out`, which borrows from the sibling. False: it is a note of a stream, and no entry. */
+bool sibling_view(const struct element_sibling *sibling, struct sibling_view *out);
 
 /* Writes the value: nil if it is gone, of an entry an array of its fields and their values. */
 void sibling_view_write(struct resp_writer *w, const struct sibling_view *view);
