@@ -283,6 +283,14 @@ enum rd_err collection_diff(const struct collection *copy, const struct collecti
                             const struct tree_access *access, struct collection **out,
                             struct buf *next);
 
+/* Appends the position of the piece that begins where a range of a tree ends, at `high`; nothing if
+ * there is no such piece. For those who pass over a damaged node. Error: RD_ENOMEM. */
+enum rd_err collection_position_behind(const struct collection *copy, enum collection_tree tree,
+                                       struct resp_slice high, struct buf *next);
+
+/* True if `copy` has all writes that `other` brings, or knows of. False without memory. */
+bool collection_covers(const struct collection *copy, const struct collection *other);
+
 /* ---- collection_settle.c: from versions to rows ---------------------------------------------- */
 
 /* True if `version` (may be NULL) can be read and settled while `stored` (may be NULL) is what the

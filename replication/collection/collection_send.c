@@ -166,3 +166,27 @@ enum rd_err collection_diff(const struct collection *copy, const struct collecti
     piece.writer.err = err != RD_OK ? err : piece.writer.err;
     return finish_delta(&piece.writer, out);
 }
+
+enum rd_err collection_position_behind(const struct collection *copy, enum collection_tree tree,
+                                       struct resp_slice high, struct buf *next) {
+    const uint8_t next_tree = high.len > 0 ? (uint8_t)tree : TREE_BACKLOG;
+    if (high.len == 0 && (tree == TREE_BACKLOG || copy->roots[TREE_BACKLOG].len == 0))
+        return RD_OK;
+    const enum rd_err err = buf_append(next, &next_tree, 1);
+    return err == RD_OK ? buf_append(next, high.data, high.len) : err;
+}
+
+bool collection_covers(const struct collection *copy, const struct collection *other) {
+    if (other->form != COLLECTION_DELTA)
+        return other->roots[TREE_BACKLOG].len == 0 &&
+               ormap_slices_cover(&copy->clock, &other->clock);
+    struct arena arena = {0};
+    struct resp_slice rest = collection_parts(other), part;
+    struct ormap_slices slices;
+    bool covers = true;
+    while (covers && rest.len > 0 && take_string(&rest, &part))
+        covers = ormap_slices_decode(&arena, part, &slices) == RD_OK &&
+                 ormap_slices_cover(&copy->clock, &slices);
+    arena_free(&arena);
+    return covers;
+}
