@@ -476,6 +476,48 @@ START_TEST(large_collections_go_in_pieces) {
 }
 END_TEST
 
+static void expect_long_stream(struct client *c) {
+    static const struct exchange table[] = {
+        {"XLEN s", ":5999"},
+        {"XRANGE s 5999 +", "[[\"5999-0\", [\"f\", \"5999x*\"]]]"},
+        {"EVAL \"return #redis.call('xrange', KEYS[1], '3000-1', '3000-1')[1][2]\" 1 s", ":4200"},
+        {"XINFO STREAM s", "*\"last-generated-id\", \"6000-0\", \"max-deleted-entry-id\", "
+                           "\"6000-0\", \"entries-added\", :6001*"},
+        {"PEXPIRETIME s", ":4102444800123"},
+        {"XPENDING s g", "[:2, \"101-0\", \"102-0\", [[\"ann\", \"2\"]]]"},
+        {"XINFO GROUPS s", "*\"last-delivered-id\", \"102-0\"*"}};
+    PLAY(c, table);
+}
+
+/* One entry has too many fields for the script. A user without DUMP stands in as above. */
+START_TEST(a_long_stream_goes_in_pieces) {
+    static const struct exchange table[] = {
+        {"EVAL \"local w = {} for i = 1, 4200 do w[i] = i end for i = 1, 6000 do "
+         "redis.call('XADD', 's', i, 'f', i .. ('x'):rep(99)) "
+         "if i == 3000 then redis.call('XADD', 's', '3000-1', unpack(w)) end end\" 0",
+         "nil"},
+        {"XDEL s 5 6000", ":2"},
+        {"XGROUP CREATE s g 100", "+OK"},
+        {"XREADGROUP GROUP g ann COUNT 2 STREAMS s >", "*102-0*"},
+        {"PEXPIREAT s 4102444800123", ":1"}};
+    struct client redis;
+    int redis_port = proc_port();
+    start(1, "request-timeout 20000\n");
+    pid_t pid = start_redis(redis_port, "SYNC", &redis);
+    PLAY(&redis, table);
+    run_tool(DONE, "import --from 127.0.0.1:%d --to 127.0.0.1:%d", redis_port, port);
+    expect_long_stream(&client);
+    expect(&client, "*cmdstat_xsetid:calls=1,*", "INFO commandstats");
+    expect(&client, "+OK", "ACL SETUSER ann on >pw ~* +@all -dump");
+    run_tool(DONE, "export --from 127.0.0.1:%d --user ann --pass pw >%s/out", port, dir);
+    expect(&redis, ":1", "DEL s");
+    ck_assert_int_eq(proc_run(&said, "redis-cli -p %d --pipe <%s/out", redis_port, dir), 0);
+    expect_long_stream(&redis);
+    stop_redis(pid, &redis);
+    finish();
+}
+END_TEST
+
 /* Redis compresses this list to a few KB. One of 2 million elements can stay below 256 KB, and
  * RESTORE would refuse it. */
 START_TEST(a_compressed_collection_goes_in_pieces) {
@@ -645,6 +687,7 @@ int main(void) {
     tcase_add_test(own, a_source_without_pexpiretime_prolongs_no_key);
     tcase_add_test(own, an_export_has_the_expiries_of_fields);
     tcase_add_test(own, large_collections_go_in_pieces);
+    tcase_add_test(own, a_long_stream_goes_in_pieces);
     tcase_add_test(own, a_compressed_collection_goes_in_pieces);
     tcase_add_test(own, many_fields_with_expiries_go_in_pieces);
     tcase_add_test(own, long_elements_are_read_in_smaller_steps);

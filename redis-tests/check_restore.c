@@ -353,9 +353,20 @@ static const struct exchange large_keys[] = {
     {"LRANGE l:list -2 100", "[\"197\", \"199\"]"},
 };
 
-/* Their pages have dead elements, too, and the head of the set has none of its own left. */
+/* One node; with `is_old` of the release in $RD_OLD_SERVER, which makes pages. */
+static struct cluster *start_one(bool is_old, const char *directives) {
+    struct cluster *c = cluster_make(1, directives);
+    c->nodes[0].program = is_old ? node_old_server() : NULL;
+    node_start(c->nodes);
+    cluster_wait(c);
+    return c;
+}
+
+/* Their pages have dead elements, too, and the head of the set has none of its own left. _i: 1 for
+ * the old release. */
 START_TEST(large_collections_are_restored) {
-    struct cluster *c = begin(1, 1, "max-inline-elements 16\n");
+    proc_temp_dir(folder);
+    struct cluster *c = start_one(_i == 1, "max-inline-elements 16\n");
     struct cluster *other = cluster_start(1, "");
     struct client client;
     int port = c->nodes[0].port;
@@ -386,10 +397,11 @@ START_TEST(large_collections_are_restored) {
 END_TEST
 
 /* The backup has f and m in pages, and the cluster in the objects of their keys. After the merge
- * they are in both. */
+ * they are in both. _i: as above. */
 START_TEST(elements_in_two_objects_are_restored_as_they_were_shown) {
-    struct cluster *c = begin(1, 1, "max-inline-elements 2\n");
-    struct cluster *other = cluster_start(1, "max-inline-elements 2\n");
+    proc_temp_dir(folder);
+    struct cluster *c = start_one(_i == 1, "max-inline-elements 2\n");
+    struct cluster *other = start_one(_i == 1, "max-inline-elements 2\n");
     const int port = other->nodes[0].port;
     static const struct exchange paged[] = {{"HSET h a 1 b 1", ":2"},
                                             {"HSET h f old g old", ":2"},
@@ -440,6 +452,73 @@ START_TEST(what_a_cluster_cannot_take_is_left_out_whole) {
     tool(3, "Restored 2 keys", "restore 0 --to 127.0.0.1:%d --merge", port);
     say(other->nodes, "HLEN {a}paged", ":6");
     ck_assert(has_been_sent_objects(port));
+    cluster_free(&other);
+    cluster_free(&c);
+}
+END_TEST
+
+/* ---- collections with nodes ------------------------------------------------------------------ */
+
+#define EACH(from, to, call) "EVAL \"for i = " #from ", " #to " do redis.call(" call ") end\" 0"
+
+static const struct exchange tree_writes[] = {
+    {EACH(1, 3000, "'HSET', 't:hash', 'f' .. i, ('v'):rep(200)"), "nil"},
+    {"HPEXPIREAT t:hash 4070908800000 FIELDS 1 f2999", "[:1]"},
+    {EACH(1, 3000, "'ZADD', 't:zset', i, 'm' .. i"), "nil"},
+    {"PEXPIREAT t:zset 4102444800000", ":1"},
+    {EACH(1, 6000, "'RPUSH', 't:list', i .. ('x'):rep(1000)"), "nil"},
+    {"LTRIM t:list 1000 -1", "+OK"},
+    {EACH(1, 2500, "'XADD', 't:stream', i, 'f', i"), "nil"},
+    {"XGROUP CREATE t:stream g 2000", "+OK"},
+    {"XREADGROUP GROUP g me COUNT 2 STREAMS t:stream >", "*2002-0*"},
+    {EACH(1, 1000, "'SADD', 't:gone', i"), "nil"},
+};
+
+static const struct exchange tree_keys[] = {
+    {"HLEN t:hash", ":3000"},
+    {"HMGET t:hash f1 f7", "[\"vvv*\", \"changed\"]"},
+    {"HPEXPIRETIME t:hash FIELDS 2 f2999 f3000", "[:4070908800000, :-1]"},
+    {"ZRANGE t:zset 2999 3000 WITHSCORES", "[\"m3000\", \"3000\"]"},
+    {"PEXPIRETIME t:zset", ":4102444800000"},
+    {"LLEN t:list", ":5000"},
+    {"LINDEX t:list 4500", "\"5501x*\""},
+    {"XLEN t:stream", ":2500"},
+    {"XPENDING t:stream g", "[:2, \"2001-0\", \"2002-0\", [[\"me\", \"2\"]]]"},
+    {"XREADGROUP GROUP g me COUNT 1 STREAMS t:stream >", "*2003-0*"},
+    {"EXISTS t:gone", ":0"},
+};
+
+/* _i: 1 for sqlite. */
+START_TEST(collections_with_nodes_are_restored_in_each_way) {
+    struct cluster *c = begin(1, (size_t)_i, "request-timeout 20000\n");
+    struct cluster *other = cluster_start(_i == 0 ? 3 : 1, FEW "request-timeout 20000\n");
+    const int port = other->nodes[0].port;
+    play(c->nodes, tree_writes, COUNT(tree_writes));
+    back_up(c, "keys: 5, checked");
+    say(c->nodes, "DEL t:gone", ":1");
+    say(c->nodes, "HSET t:hash f7 changed", ":0");
+    tool(0, "", "backup 0 --from 127.0.0.1:%d >said", c->nodes[0].port);
+    shell("! grep Warning said && awk '/bytes fetched/ { n = $1 } END { exit !(n && n < 100000) }' "
+          "said");
+    tool(0, "Restored 4 keys", "restore 0/000001.full 0 --to 127.0.0.1:%d", port);
+    tool(0, "Restored 0 keys", "restore 0 --to 127.0.0.1:%d --merge", port);
+    play(&other->nodes[other->count - 1], tree_keys, COUNT(tree_keys));
+    tool(0, "Restored 4 keys", "restore 0/000001.full 0 --to 127.0.0.1:%d --prefix t: --replace",
+         port);
+    play(other->nodes, tree_keys, COUNT(tree_keys));
+    cluster_free(&other);
+
+    node_stop(c->nodes);
+    tool(0, "0 problems", "restore 0 --dir %s/data --replace --force --storage-engine %s",
+         c->nodes[0].dir, _i == 0 ? "sqlite" : "blocks");
+    other = cluster_start(1, "request-timeout 20000\n");
+    ck_assert_int_eq(
+        proc_run(NULL, "%s --adopt %s/data t:hash t:zset t:list t:stream | redis-cli -p %d --pipe",
+                 proc_built("src/redynamo-server"), c->nodes[0].dir, other->nodes[0].port),
+        0);
+    play(other->nodes, tree_keys, COUNT(tree_keys));
+    node_start(c->nodes);
+    play(c->nodes, tree_keys, COUNT(tree_keys));
     cluster_free(&other);
     cluster_free(&c);
 }
@@ -619,13 +698,15 @@ END_TEST
 int main(void) {
     Suite *suite = suite_create("restore");
     TCase *own = run_group(suite, NULL, NULL);
+    const int releases = node_old_server() != NULL && !node_old_server_is_first() ? 2 : 1;
     tcase_add_test(own, a_cluster_is_restored_in_each_way);
     tcase_add_test(own, a_forgotten_deletion_stays);
     tcase_add_test(own, a_backup_is_used_beside_newer_data_only_if_forced);
     tcase_add_test(own, backups_of_several_nodes_are_merged);
     tcase_add_test(own, keys_are_restored_beside_the_living_data);
-    tcase_add_test(own, large_collections_are_restored);
-    tcase_add_test(own, elements_in_two_objects_are_restored_as_they_were_shown);
+    tcase_add_loop_test(own, large_collections_are_restored, 0, releases);
+    tcase_add_loop_test(own, collections_with_nodes_are_restored_in_each_way, 0, 2);
+    tcase_add_loop_test(own, elements_in_two_objects_are_restored_as_they_were_shown, 0, releases);
     tcase_add_test(own, what_a_cluster_cannot_take_is_left_out_whole);
     tcase_add_loop_test(own, a_backup_under_load_shows_one_moment, 0, 2);
     tcase_add_test(own, an_interrupted_backup_spoils_nothing);

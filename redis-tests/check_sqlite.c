@@ -160,6 +160,36 @@ START_TEST(elements_in_pages_are_shown) {
 }
 END_TEST
 
+#define EACH(call) "EVAL \"for i = 1, 3000 do redis.call(" call ") end\" 0"
+
+START_TEST(elements_in_nodes_are_shown) {
+    start(ENGINE "request-timeout 20000\n");
+    expect(&client, "nil", EACH("'HSET', 'h', 'f' .. i, i"));
+    expect(&client, "nil", EACH("'ZADD', 'z', i, 'm' .. i"));
+    expect(&client, "nil", EACH("'RPUSH', 'l', i .. ('x'):rep(100)"));
+    expect(&client, "nil", EACH("'XADD', 's', i, 'n', i"));
+    expect(&client, "+OK", "XGROUP CREATE s g 0");
+    expect(&client, ":12", "HINCRBY h f7 5");
+    expect(&client, "[:1]", "HPEXPIREAT h 4070908800000 FIELDS 1 f8");
+    expect(&client, "+OK", "LTRIM l 2000 -1");
+    expect_rows("SELECT key, count(*) FROM elements GROUP BY 1",
+                "h|3000\nl|1000\ns|3000\nz|3000\n");
+    expect_rows("SELECT key, substr(value, 1, 10) FROM elements WHERE element IN ('f7', 'm9', 0, "
+                "'5-0') ORDER BY 1",
+                "h|12\nl|2001xxxxxx\ns|{\"n\":\"5\"}\nz|9.0\n");
+    expect_rows("SELECT key, element FROM expiring; SELECT count(*) FROM conflicts; SELECT "
+                "sum(siblings) FROM keys",
+                "h|f8\n0\n0\n");
+    expect(&client, ":4", "DEL h z l s");
+    expect(&client, ":1", "HSET h f 6");
+    expect_rows("SELECT element FROM elements", "f\n");
+    WAIT_FOR(strcmp(shell("", PARTS
+                          " + (SELECT count(*) FROM branch_rows) + (SELECT count(*) FROM nodes)"),
+                    "1\n") == 0);
+    finish();
+}
+END_TEST
+
 START_TEST(changes_leave_nothing_behind) {
     start(ENGINE);
     expect(&client, ":3", "HSET h a 1 b 2 c 3");
@@ -308,6 +338,7 @@ int main(void) {
     tcase_add_test(own, the_queries_of_the_manual);
     tcase_add_test(own, bytes_stay_as_they_are);
     tcase_add_test(own, elements_in_pages_are_shown);
+    tcase_add_test(own, elements_in_nodes_are_shown);
     tcase_add_test(own, changes_leave_nothing_behind);
     tcase_add_test(own, what_has_expired_is_not_shown);
     tcase_add_test(own, both_sides_of_a_partition_are_shown);

@@ -70,6 +70,7 @@ struct core {
     void *rmw_arg;
     subscribers_fn *subscribers; /* NULL: there are none */
     void *subscribers_arg;
+    uint64_t keeps_gaps_until_us; /* monotonic: pieces of a collection may still be adopted */
     struct sweeps sweeps;
     struct renewals renewals;
     struct score_orders score_orders;

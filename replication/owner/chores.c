@@ -5,6 +5,7 @@
 #include "replication/values/anchors.h"
 #include "replication/values/hll.h"
 #include "replication/values/lifetime.h"
+#include "replication/values/object_elements.h"
 
 /* The other parts of a large collection may come later: for so long nothing is concluded from their
  * absence. */
@@ -23,6 +24,8 @@ enum rd_err chores_adopt(const struct coordinator *co, struct command *command,
     const uint8_t verdict = (uint8_t)adoption_judge(&draft->basis, &order, remembers);
     if (anchors_are_involved(working_key_name(draft->key), &order.object))
         co->core->sweeps.not_before_us = co->core->now.mono_us + ADOPTION_US;
+    if (object_is_delta(&order.object))
+        co->core->keeps_gaps_until_us = co->core->now.mono_us + ADOPTION_US;
     draft->adopts = verdict == ADOPTION_TAKEN;
     if (draft->adopts)
         draft->adopted = order.object;

@@ -309,6 +309,8 @@ bool draft_adds_data(const struct draft *draft) {
 }
 
 enum level draft_level(const struct draft *draft) {
+    if (draft->adopts && draft->adopted.collection != NULL)
+        return LEVEL_TREES;
     const bool is_plain = draft->adopts ? object_is_plain(&draft->adopted) : !draft->collects;
     return is_plain ? level_of_key(working_key_name(draft->key)) : LEVEL_ELEMENTS;
 }
@@ -376,6 +378,8 @@ static enum rd_err change_object(const struct draft *draft, const struct working
     struct core *core = keys->co->core;
     const bool writes_trees =
         draft->collects && draft->has_trees && draft->elements.kind != KIND_STRING;
+    const struct tree_access access =
+        draft->adopts ? working_key_access(keys, key) : TREE_ACCESS_ONE_LEAF;
     struct collection_change trees;
     struct arena arena = {0};
     const struct change change = {.value = draft->place.value,
@@ -383,6 +387,7 @@ static enum rd_err change_object(const struct draft *draft, const struct working
                                       draft->collects && !writes_trees ? &draft->change : NULL,
                                   .collection = writes_trees ? &trees : NULL,
                                   .adopted = draft->adopts ? &draft->adopted : NULL,
+                                  .access = &access,
                                   .expires_ms = draft->change.expires_ms,
                                   .hint = key->is_hint ? key->row : NULL,
                                   .computed = true,

@@ -14,6 +14,7 @@
 
 #include "replication/replica/shrink.h"
 #include "replication/requests/requests.h"
+#include "replication/values/object_elements.h"
 
 #define PATIENCE_US 60000000 /* a driver that says nothing for so long has given up */
 #define STEP_US 5            /* of a key */
@@ -376,6 +377,8 @@ static bool own_agrees(const struct reap *reap, const struct reap_item *item,
     if (answer->err != RD_OK)
         return false;
     const struct object *held = replica_held(answer->entry);
+    if (now_us(reap) < reap->core->keeps_gaps_until_us && object_has_gaps(held))
+        return false;
     return object_digest(held) == item->digest &&
            (!item->gone || shrink_is_gone(held, reap->core->now.wall_us / 1000));
 }

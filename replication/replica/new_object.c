@@ -186,11 +186,11 @@ static enum rd_err write_elements(struct core *core, const struct change *change
 }
 
 /* Old dots stay; whoever writes the key from now on has a later stamp than these. */
-static enum rd_err adopt(struct core *core, const struct object *old, struct object *object,
+static enum rd_err adopt(struct core *core, const struct change *change, struct object *object,
                          struct dot *dot) {
     *dot = (struct dot){0};
-    hlc_seen(&core->hlc, object_newest_stamp(old));
-    enum rd_err err = object_merge(object, old, NULL);
+    hlc_seen(&core->hlc, object_newest_stamp(change->adopted));
+    enum rd_err err = object_join(object, change->adopted, change->access, GAP_IS_TAKEN, NULL);
     if (err == RD_OK && core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS)
         object_keep_newest(object);
     return err;
@@ -317,7 +317,7 @@ enum rd_err new_object_make(struct core *core, const struct change *change, stru
     if (RD_PLANTED(core, LWW_BY_WALL_CLOCK))
         core->hlc.last = 0;
     if (change->adopted != NULL)
-        return adopt(core, change->adopted, object, dot);
+        return adopt(core, change, object, dot);
     uint64_t stamp = new_stamp(core, change, newest);
     enum rd_err err = involves_collection(change, object)
                           ? write_beside_collection(core, change, stamp, object, dot)

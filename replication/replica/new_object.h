@@ -22,6 +22,7 @@ struct change {
     const struct collection_change *collection; /* the same, of a collection in trees */
     const struct object
         *adopted; /* what an old disk has: it is merged, and nothing else is written */
+    const struct tree_access *access; /* for that: to the nodes of the key */
     uint64_t expires_ms;
     const struct context *context; /* what it replaces; NULL: all there is */
     uint64_t newest_stamp; /* of the key, if the object comes without its siblings; else 0 */

@@ -2,6 +2,7 @@
 #include "replication/values/adoption.h"
 
 #include "replication/values/hint.h"
+#include "replication/values/object_elements.h"
 
 #define HEAD_BYTES (NODE_ID_BYTES + 1) /* the id, and whether it is wanted */
 
@@ -35,7 +36,13 @@ enum rd_err adoption_unpack(struct resp_slice packed, struct adoption_order *out
     }
     memcpy(out->from.bytes, packed.data, NODE_ID_BYTES);
     out->wanted = packed.data[NODE_ID_BYTES] != 0;
-    return object_decode(packed.data + HEAD_BYTES, packed.len - HEAD_BYTES, &out->object);
+    const enum rd_err err =
+        object_decode(packed.data + HEAD_BYTES, packed.len - HEAD_BYTES, &out->object);
+    if (err == RD_OK && object_has_nodes(&out->object)) {
+        object_free(&out->object);
+        return RD_EPROTO;
+    }
+    return err;
 }
 
 /* True if merging `old` would add a sibling. */
@@ -48,23 +55,41 @@ static bool adds(const struct object *known, const struct object *old) {
     return at != NULL;
 }
 
+/* True if the collection of `old` has writes that `known` lacks, in the range that it is about. */
+static bool adds_writes(const struct object *known, const struct object *old) {
+    struct collection *copy = NULL;
+    if (old->collection == NULL) {
+        return false;
+    }
+    const bool covers =
+        object_collection(known, &copy) == RD_OK && collection_covers(copy, old->collection);
+    collection_unref(copy);
+    return !covers;
+}
+
+/* True if it has elements, or a counter. */
+static bool is_composite(const struct object *object) {
+    return !object_is_plain(object) && (object->count > 0 || object_has_value(object));
+}
+
 enum adoption adoption_judge(const struct object *known, const struct adoption_order *order,
                              bool remembers) {
     const struct object *old = &order->object;
-    bool adds_any = adds(known, old);
+    const bool has_new_writes = adds_writes(known, old);
+    const bool adds_any = adds(known, old) || (has_new_writes && object_has_value(old));
     if (object_is_empty(known) && !remembers && !order->wanted) {
         return adds_any ? ADOPTION_UNSURE : ADOPTION_KNOWN;
     }
     if (version_descends(&known->version, &old->version) &&
         known->deleted_stamp >= old->deleted_stamp) {
-        return ADOPTION_KNOWN;
+        return has_new_writes ? ADOPTION_TAKEN : ADOPTION_KNOWN; /* a further piece fills a gap */
     }
     /* A shrunk vector may not say any more that a sibling has gone: the newest deletion does. */
     if (version_descends(&old->version, &known->version) &&
         old->deleted_stamp >= known->deleted_stamp) {
         return ADOPTION_TAKEN;
     }
-    if (adds_any && !object_is_plain(old) && known->count > 0 && !object_is_plain(known)) {
+    if (adds_any && !object_is_plain(old) && is_composite(known)) {
         return order->wanted ? ADOPTION_TAKEN : ADOPTION_CHANGED;
     }
     return adds_any ? ADOPTION_LATER : ADOPTION_KNOWN;

@@ -7,7 +7,10 @@
  * replaced it.
  *
  * Dots stay as they are: the disks of several lost nodes can be adopted in any order, each any
- * number of times. */
+ * number of times.
+ *
+ * A collection with nodes goes in pieces (object_diff), each an order of its own. With the first one
+ * the cluster learns of all its writes, so it takes the others whatever is written meanwhile. */
 #ifndef RD_REPLICATION_VALUES_ADOPTION_H
 #define RD_REPLICATION_VALUES_ADOPTION_H
 
@@ -37,7 +40,8 @@ struct adoption_order {
 enum rd_err adoption_pack(const struct node_id *from, bool wanted, bool is_hint,
                           const struct blob *row, struct buf *out);
 
-/* Reads it into `*out` (overwritten); free the object. Errors: those of object_decode. */
+/* Reads it into `*out` (overwritten); free the object. Errors: those of object_decode;
+ * RD_EPROTO also if it has nodes. */
 enum rd_err adoption_unpack(struct resp_slice packed, struct adoption_order *out);
 
 /* Says what becomes of order->object, where the cluster has `known`. `remembers`: it has forgotten

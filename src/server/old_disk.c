@@ -6,12 +6,12 @@
 #include <unistd.h>
 
 #include "base/text.h"
+#include "compat/page_key.h"
 #include "replication/cluster/identity.h"
-#include "replication/values/adoption.h"
-#include "replication/values/page.h"
 #include "replication/values/slot.h"
 #include "resp/writer.h"
 #include "server/store_wait.h"
+#include "store/adoption_orders.h"
 #include "store/open.h"
 #include "store/peek.h"
 
@@ -25,6 +25,7 @@ struct old_disk {
     FILE *to;
     struct buf out;
     enum store_space space; /* that is being read */
+    struct resp_slice key;  /* of the row at hand */
     uint64_t written, damaged;
 };
 
@@ -40,47 +41,41 @@ static bool is_wanted(const struct old_disk *disk, struct resp_slice key) {
     return disk->key_count == 0;
 }
 
-static enum rd_err write_command(struct old_disk *disk, struct resp_slice key,
-                                 const struct buf *order) {
+static enum rd_err write_command(void *arg, struct resp_slice order) {
+    struct old_disk *disk = arg;
     struct resp_writer w;
     buf_reset(&disk->out, KEPT_BYTES);
     resp_writer_init(&w, &disk->out, 2);
     resp_write_array(&w, 4);
     resp_write_bulk(&w, "DYNCLUSTER", strlen("DYNCLUSTER"));
     resp_write_bulk(&w, "ADOPT", strlen("ADOPT"));
-    resp_write_bulk(&w, key.data, key.len);
-    resp_write_bulk(&w, buf_data(order), buf_len(order));
+    resp_write_bulk(&w, disk->key.data, disk->key.len);
+    resp_write_bulk(&w, order.data, order.len);
     enum rd_err err = resp_writer_end(&w);
     size_t len = buf_len(&disk->out);
     if (err == RD_OK && fwrite(buf_data(&disk->out), 1, len, disk->to) != len) {
         err = RD_EIO;
     }
+    disk->written += err == RD_OK;
     return err;
 }
 
 static enum rd_err take_row(void *arg, const struct store_row *row) {
     struct old_disk *disk = arg;
     struct resp_slice key = {row->key, row->key_len};
-    struct buf escaped = {0}, order = {0};
+    struct buf escaped = {0};
     enum rd_err err = RD_OK;
     if (slot_is_of_old_key(row->slot, key)) {
         err = database_append_key(&escaped, 0, key);
         key = resp_slice_of(&escaped);
     }
     if (err == RD_OK && is_wanted(disk, key)) {
-        err = row->value == NULL ? RD_ECORRUPT
-                                 : adoption_pack(&disk->id, disk->key_count > 0,
-                                                 disk->space == STORE_HINTS, row->value, &order);
-        if (err == RD_OK) {
-            err = write_command(disk, key, &order);
-            disk->written += err == RD_OK;
-        } else if (err != RD_ENOMEM) {
-            err = RD_OK;
-            disk->damaged++;
-        }
+        const struct adoption_source source = {disk->store, &disk->id, disk->key_count > 0,
+                                               write_command, disk};
+        disk->key = key;
+        err = adoption_orders_of(&source, disk->space, row, &disk->damaged);
     }
     buf_free(&escaped);
-    buf_free(&order);
     return err;
 }
 

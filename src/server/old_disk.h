@@ -8,7 +8,8 @@
 #include "store/types.h"
 
 /* Writes a DYNCLUSTER ADOPT to `to` for each key that the store in `dir`, which no process may have
- * open, has rows of; or, if `key_count` is not 0, for these keys only, of any database, and then
+ * open, has rows of, and several for a collection with nodes;
+ * or, if `key_count` is not 0, for these keys only, of any database, and then
  * also where they may have been deleted or changed since. Says to `report` what it did. Errors: as
  * store_open; RD_ENOTFOUND: `dir` has no store; RD_EREFUSED: it was restored from a backup, and no
  * keys are named; RD_EIO: `dir` is read-only, or `to` takes no more. `reason` says which. */

@@ -23,13 +23,14 @@ enum rd_err backup_row_take(struct resp_slice *rest, struct block_row *out) {
     }
     unsigned space = rest->data[0] & ~ERASED;
     bool erased = (rest->data[0] & ERASED) != 0;
-    if (space > STORE_META) {
+    if (space > STORE_META && space != STORE_NODES) {
         return RD_ECORRUPT;
     }
     struct block_reader reader = {(enum store_space)space, rest->data + 1, rest->data + rest->len};
     if (block_next(&reader, out) != RD_OK || backup_leaf_of(out->place) >= BACKUP_LEAVES ||
         out->at.key_len > STORE_MAX_KEY_BYTES || out->at.sub_len > STORE_MAX_KEY_BYTES ||
-        (erased && out->value_len > 0)) {
+        (erased && out->value_len > 0) ||
+        (space == STORE_NODES && (out->at.key_len != TREE_NODE_KEY_BYTES || out->at.sub_len > 0))) {
         return RD_ECORRUPT;
     }
     if (erased) {

@@ -1,7 +1,18 @@
 /* Which rows of a commit the journal gets as patches; see blocks_engine.h. */
 #include "store/blocks_engine.h"
 #include "store/row_patch.h"
-#include "store/sqlite_file.h"
+#include "store/tree_patch.h"
+
+/* Of rows that are no part of a tree. */
+static struct blob *patch_of(const struct batch_row *row, const struct blob *old) {
+    const struct blob *now = row->now.value;
+    if (row->at.space != STORE_OBJECTS && !row_patch_has_grown(old, now)) {
+        return NULL;
+    }
+    return row->delta != NULL && bundle_delta_leads(row->delta, old, now)
+               ? blob_ref(row->delta)
+               : row_patch_make(old, now);
+}
 
 void engine_find_patches(struct store_blocks *engine, const struct batch *batch) {
     const struct memtable *mem = &engine_active(engine)->mem;
@@ -13,16 +24,16 @@ void engine_find_patches(struct store_blocks *engine, const struct batch *batch)
         const struct blob *now = row->now.value;
         blob_unref(row->patch); /* of an attempt that has failed */
         row->patch = NULL;
-        if (now == NULL || !row_patch_pays(now)) {
+        if (now == NULL || now->len < ROW_PATCH_LEAST_BYTES) {
             continue;
         }
-        const struct mem_row *old = memtable_find(mem, &row->at, batch_place(row));
-        if (old == NULL || old->value == NULL ||
-            (row->at.space != STORE_OBJECTS && !row_patch_has_grown(old->value, now))) {
-            continue;
+        const bool is_of_tree = tree_patch_applies(row->at.space, now);
+        const struct mem_row *old = is_of_tree || row_patch_pays(now)
+                                        ? memtable_find(mem, &row->at, batch_place(row))
+                                        : NULL;
+        if (old != NULL && old->value != NULL) {
+            row->patch = is_of_tree ? tree_patch_make(row->at.space, old->value, now)
+                                    : patch_of(row, old->value);
         }
-        row->patch = row->delta != NULL && bundle_delta_leads(row->delta, old->value, now)
-                         ? blob_ref(row->delta)
-                         : row_patch_make(old->value, now);
     }
 }

@@ -4,9 +4,13 @@
  *    a change of a row has been collected, all later ones are: the last is the row's final state.
  * 2. Scans go to the engine directly, and do not wait for a commit that is under way. They do not
  *    see it, and neither do the leaves; its rows are collected when it ends.
- * 3. The scan of a snapshot begins after its moment, so it has the last version of each row. */
+ * 3. The scan of a snapshot begins after its moment, so it has the last version of each row.
+ * 4. The scan ends only when the caller has asked for nothing more, though it had seen all that was
+ *    read, and all changes up to then. So it has whole trees as of that time, and later commits
+ *    name no nodes but those, and new ones. */
 #include "store/feed.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,6 +30,9 @@
 #define CHANGES_BYTES ((size_t)4 << 20) /* in a portion */
 #define ROW_OVERHEAD_BYTES 160          /* of a row in a batch, about */
 
+/* What has become of the changes that were collected up to the last read: invariant 4. */
+enum backlog { BACKLOG_COLLECTED, BACKLOG_LEAVING, BACKLOG_GIVEN };
+
 struct store_feed {
     struct store *store;             /* NULL once the scan has ended, or the feed has failed */
     struct table_snapshot *snapshot; /* what is scanned; NULL: the store itself */
@@ -41,6 +48,9 @@ struct store_feed {
     uint64_t rests_until_us;
     uint64_t requests; /* as of the last call */
     uint64_t others;   /* requests but these calls since the last slice; at most BUSY_REQUESTS */
+
+    struct buf wanted; /* names of nodes that are yet to be read */
+    enum backlog backlog;
 
     struct batch collected;
     size_t collected_bytes; /* at most: a row that changed twice may count twice */
@@ -64,6 +74,7 @@ static void detach(struct store_feed *feed) {
         feed->snapshot = NULL;
     }
     page_free(&feed->page);
+    buf_free(&feed->wanted);
 }
 
 static void fail(struct store_feed *feed, enum rd_err err) {
@@ -106,6 +117,10 @@ static bool will_be_scanned(const struct store_feed *feed, const struct batch_ro
     return ahead && feed->begun && backup_reads(feed->leaf_set, row->at.space, batch_place(row));
 }
 
+static bool is_given(const struct batch_row *row) {
+    return row->at.space <= STORE_META || (row->at.space == STORE_NODES && row->now.value != NULL);
+}
+
 /* The exact count takes a pass over all rows, so it is made only a good way beyond the limit. */
 static bool is_too_far_behind(struct store_feed *feed) {
     if (feed->collected_bytes < FEED_BACKLOG_BYTES + FEED_BACKLOG_BYTES / 8) {
@@ -122,7 +137,7 @@ static void collect(void *arg, const struct batch *batch) {
     struct store_feed *feed = arg;
     for (size_t i = 0; i < batch->count; i++) {
         const struct batch_row *row = &batch->rows[i];
-        if (row->at.space == STORE_LEAVES || will_be_scanned(feed, row)) {
+        if (!is_given(row) || will_be_scanned(feed, row)) {
             continue;
         }
         const struct store_put put = {.at = row->at,
@@ -147,11 +162,15 @@ static enum rd_err give_changes(struct store_feed *feed) {
         feed->leaving = feed->collected;
         feed->collected = given;
         feed->collected_bytes = feed->left = 0;
+        feed->backlog = BACKLOG_LEAVING;
     }
     while (err == RD_OK && feed->left < feed->leaving.count &&
            buf_len(&feed->rows) < CHANGES_BYTES) {
         const struct batch_row *row = &feed->leaving.rows[feed->left++];
         err = append(feed, &row->at, batch_place(row), &row->now);
+    }
+    if (feed->backlog == BACKLOG_LEAVING && feed->left == feed->leaving.count) {
+        feed->backlog = BACKLOG_GIVEN;
     }
     return err;
 }
@@ -215,6 +234,20 @@ static enum rd_err scan_page(struct store_feed *feed) {
     return err;
 }
 
+/* A node that is damaged is left out. The caller notices that. */
+static enum rd_err give_node(struct store_feed *feed) {
+    const struct store_key at = backup_node_address(buf_data(&feed->wanted));
+    struct row_value row = {0};
+    enum rd_err err = feed->snapshot != NULL ? table_snapshot_get(feed->snapshot, &at, &row.value)
+                                             : store_get_now(feed->store, &at, &row.value);
+    if (err == RD_OK) {
+        err = append(feed, &at, row_place(&at), &row);
+        blob_unref(row.value);
+    }
+    buf_consume(&feed->wanted, BACKUP_NODE_NAME_BYTES);
+    return err == RD_ENOTFOUND || err == RD_ECROWDED || err == RD_ECORRUPT ? RD_OK : err;
+}
+
 /* This is the moment that the feed shows. */
 static void note_moment(void *arg) {
     struct store_feed *feed = arg;
@@ -231,14 +264,21 @@ static void end_scan(struct store_feed *feed) {
     detach(feed);
 }
 
+static bool has_more_to_read(const struct store_feed *feed) {
+    return feed->store != NULL &&
+           (buf_len(&feed->wanted) > 0 || feed->slot < SLOT_COUNT || feed->space != STORE_META);
+}
+
 static enum rd_err scan_a_while(struct store_feed *feed) {
     uint64_t began_us = timing_now_us();
     uint64_t now_us = began_us;
     size_t bytes_before = buf_len(&feed->rows);
     enum rd_err err = RD_OK;
-    while (err == RD_OK && feed->store != NULL && now_us - began_us < SCAN_US) {
-        if (feed->slot == SLOT_COUNT && feed->space == STORE_META) {
-            end_scan(feed);
+    while (err == RD_OK && has_more_to_read(feed) && now_us - began_us < SCAN_US) {
+        feed->backlog = BACKLOG_COLLECTED;
+        if (buf_len(&feed->wanted) > 0) {
+            err = give_node(feed);
+            now_us = timing_now_us();
         } else if (feed->slot == SLOT_COUNT) {
             feed->space++;
             feed->slot = 0;
@@ -331,6 +371,9 @@ enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, ui
     }
     feed->asked_us = timing_now_us();
     buf_reset(&feed->rows, 2 * CHANGES_BYTES);
+    if (feed->store != NULL && feed->backlog == BACKLOG_GIVEN && !has_more_to_read(feed)) {
+        end_scan(feed);
+    }
     enum rd_err err = feed->err == RD_OK ? give_changes(feed) : feed->err;
     if (err == RD_OK && feed->asked_us >= feed->rests_until_us) {
         err = scan_or_wait(feed);
@@ -347,6 +390,20 @@ enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, ui
     out->last =
         feed->store == NULL && feed->left == feed->leaving.count && feed->collected.count == 0;
     return RD_OK;
+}
+
+/* A node that is about to be given anyway is not read. Else a caller could chase a growing tree for
+ * ever, by asking for children that only lie in the next portion. */
+void store_feed_request(struct store_feed *feed, struct resp_slice names) {
+    assert(names.len % BACKUP_NODE_NAME_BYTES == 0);
+    feed->backlog = feed->backlog == BACKLOG_GIVEN ? BACKLOG_LEAVING : feed->backlog;
+    for (size_t i = 0; feed->store != NULL && i < names.len; i += BACKUP_NODE_NAME_BYTES) {
+        const struct store_key at = backup_node_address(names.data + i);
+        if (!batch_has(&feed->leaving, &at) &&
+            buf_append(&feed->wanted, names.data + i, BACKUP_NODE_NAME_BYTES) != RD_OK) {
+            fail(feed, RD_ENOMEM);
+        }
+    }
 }
 
 void store_feed_close(struct store_feed *feed) {

@@ -11,6 +11,10 @@
  * For an incremental backup the scan is limited to a set of leaves: those that differed from the
  * last backup when the feed was opened. Changes in all other leaves are collected.
  *
+ * The nodes of collections are not scanned. The caller asks for those that it lacks, going down
+ * from the heads, and gets all that are written meanwhile. Erased ones are not given: it can tell
+ * which nodes no head leads to.
+ *
  * The scan goes in slices of a millisecond, and rests after each for a time that grows with the
  * requests that the node has served since the slice before, and with the bytes that it has read. So
  * it runs at full speed on an idle node, and takes at most 3 % of the loop's time on a busy one,
@@ -54,6 +58,11 @@ enum rd_err store_feed_open(struct store *store, struct store_feed **out,
  * the next feed does without one), RD_ENOMEM, those of a scan. */
 enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, uint64_t requests,
                             struct feed_portion *out);
+
+/* Asks for nodes, by names of BACKUP_NODE_NAME_BYTES, which are copied. Those that exist come in
+ * later portions. The scan ends only in a call of store_feed_next that this has not preceded. Errors
+ * show there. */
+void store_feed_request(struct store_feed *feed, struct resp_slice names);
 
 /* Closes and frees. NULL is fine. */
 void store_feed_close(struct store_feed *feed);

@@ -3,6 +3,7 @@
 noinst_LIBRARIES += src/store/libstore.a
 src_store_libstore_a_SOURCES = \
 	src/store/backup_row.c src/store/backup_row.h \
+	src/store/adoption_orders.c src/store/adoption_orders.h \
 	src/store/feed.c src/store/feed.h \
 	src/store/staging.c src/store/staging.h \
 	src/store/batch.c src/store/batch.h \
@@ -44,6 +45,8 @@ src_store_libstore_a_SOURCES = \
 	src/store/record.c src/store/record.h \
 	src/store/reserve.c src/store/reserve.h \
 	src/store/blocks_patches.c src/store/row_patch.c src/store/row_patch.h \
+	src/store/patch_steps.h src/store/tree_patch.c src/store/tree_patch.h \
+	src/store/tree_pieces.c src/store/tree_pieces.h \
 	src/store/blocks_loan.c src/store/shared_values.c src/store/shared_values.h \
 	src/store/row.c src/store/row.h \
 	src/store/row_list.c src/store/row_list.h \
@@ -67,6 +70,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/blocks_space.c \
 	src/store/blocks_stats.c src/store/blocks_sync.c \
 	src/store/sqlite_rows.c src/store/sqlite_rows.h \
+	src/store/sqlite_node.c src/store/sqlite_node.h \
 	src/store/sqlite_schema.h \
 	src/store/sqlite_shown.c src/store/sqlite_shown.h \
 	src/store/sqlite_survey.c src/store/sqlite_survey.h \
@@ -200,6 +204,12 @@ check_PROGRAMS += tests/unit/check_store_sqlite
 tests_unit_check_store_sqlite_SOURCES = tests/unit/check_store_sqlite.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_check_store_sqlite_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+
+check_PROGRAMS += tests/unit/check_store_trees
+tests_unit_check_store_trees_SOURCES = tests/unit/check_store_trees.c \
+	src/tools/backup_nodes.c src/tools/row_run.c src/tools/row_sorter.c \
+	tests/lib/store_rig.c tests/lib/store_rig.h
+tests_unit_check_store_trees_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
 check_PROGRAMS += tests/unit/check_store_convert
 tests_unit_check_store_convert_SOURCES = tests/unit/check_store_convert.c \

@@ -7,7 +7,7 @@
  *     DROP   so many go
  *     ADD    so many new ones follow
  *     SHIFT  so many stay, as numbers of 4 bytes, little-endian; each grows by the number that
- *            follows, modulo 2^32. That is what a new element does to the index of a bundle
+ *            follows, modulo 2^32. That is what a new element does to the index of a node
  * The steps go through all of the old value, from its beginning. */
 #include "store/row_patch.h"
 
@@ -18,75 +18,13 @@
 #include "base/bounds.h"
 #include "replication/values/bundle.h"
 #include "replication/version/bytes.h"
-#include "replication/version/varint.h"
+#include "store/patch_steps.h"
 
-#define CHECKSUM_BYTES 8
-#define NUMBER_BYTES 4
 #define GRAIN 32 /* new bytes of a string are found in such pieces */
 #define SAMPLES 16
 #define USUAL_BYTES ((size_t)4096) /* nearly all patches are shorter */
 
-enum kind_of_step { KEEP, DROP, ADD, SHIFT, KINDS_OF_STEPS };
-
 /* ---- making one ------------------------------------------------------------------------------ */
-
-/* Goes through a part of both values, and notes the steps. */
-struct walk {
-    const uint8_t *old, *now; /* the next bytes */
-    uint8_t *to, *end;        /* the room for further steps */
-    bool failed;
-};
-
-static void note_bytes(struct walk *walk, const uint8_t *bytes, size_t len) {
-    walk->failed |= len > (size_t)(walk->end - walk->to);
-    if (!walk->failed && len > 0) {
-        memcpy(walk->to, bytes, len);
-        walk->to += len;
-    }
-}
-
-static void note_number(struct walk *walk, uint64_t number) {
-    walk->failed |= walk->end - walk->to < VARINT_MAX_BYTES;
-    if (!walk->failed) {
-        walk->to += varint_write(walk->to, number);
-    }
-}
-
-static void note(struct walk *walk, enum kind_of_step kind, size_t len) {
-    if (len > 0) {
-        note_number(walk, (uint64_t)len * KINDS_OF_STEPS + kind);
-    }
-}
-
-/* Only for bytes that have been compared. */
-static void keep(struct walk *walk, size_t len) {
-    note(walk, KEEP, len);
-    walk->old += len;
-    walk->now += len;
-}
-
-static void replace(struct walk *walk, size_t old_len, size_t new_len) {
-    note(walk, DROP, old_len);
-    note(walk, ADD, new_len);
-    note_bytes(walk, walk->now, new_len);
-    walk->old += old_len;
-    walk->now += new_len;
-}
-
-/* Passes `count` numbers, all of which should have grown by as much as the first one. */
-static void shift(struct walk *walk, size_t count) {
-    const size_t len = count * NUMBER_BYTES;
-    const uint32_t more = bytes_get_le32(walk->now) - bytes_get_le32(walk->old);
-    uint32_t differs = 0;
-    for (size_t at = 0; at < len; at += NUMBER_BYTES) {
-        differs |= bytes_get_le32(walk->now + at) ^ (bytes_get_le32(walk->old + at) + more);
-    }
-    note(walk, SHIFT, len);
-    note_number(walk, more);
-    walk->failed |= differs != 0;
-    walk->old += len;
-    walk->now += len;
-}
 
 /* How many of the next `len` bytes come before the next piece that is the same in both. */
 static size_t differing_len(const struct walk *walk, size_t len) {
@@ -133,8 +71,8 @@ static void pass(struct walk *walk, struct walk *index, const struct bundle_diff
     }
     if (found->dropped_bytes + found->added_bytes > 0) {
         replace(walk, found->dropped_bytes, found->added_bytes);
-        replace(index, found->dropped_bytes > 0 ? NUMBER_BYTES : 0,
-                found->added_bytes > 0 ? NUMBER_BYTES : 0);
+        replace(index, found->dropped_bytes > 0 ? PATCH_NUMBER_BYTES : 0,
+                found->added_bytes > 0 ? PATCH_NUMBER_BYTES : 0);
     }
 }
 
@@ -173,21 +111,13 @@ static void walk_collections(struct walk *walk, const struct blob *old, const st
 /* A patch of at most `most` bytes, or NULL. `room` has twice as many. */
 static struct blob *make_in(uint8_t *room, size_t most, const struct blob *old,
                             const struct blob *now) {
-    const uint8_t *old_end = old->bytes + old->len, *new_end = now->bytes + now->len;
-    struct walk walk = {old->bytes, now->bytes, room, room + most, false};
-    struct blob *patch = NULL;
-    note_bytes(&walk, old_end - CHECKSUM_BYTES, CHECKSUM_BYTES);
+    struct walk walk = walk_begin(old, now, room, most);
     if (row_patch_has_grown(old, now)) {
         keep(&walk, old->len);
     } else {
         (now->bytes[0] == BUNDLE_FORMAT ? walk_collections : walk_strings)(&walk, old, now);
     }
-    assert(walk.old <= old_end && walk.now <= new_end);
-    replace(&walk, (size_t)(old_end - walk.old), (size_t)(new_end - walk.now));
-    if (!walk.failed) {
-        (void)blob_new(room, (size_t)(walk.to - room), &patch);
-    }
-    return patch;
+    return walk_end(&walk, old, now, room);
 }
 
 struct blob *row_patch_make(const struct blob *old, const struct blob *now) {
@@ -226,7 +156,7 @@ static bool read_step(struct resp_slice patch, size_t *at, struct step *out) {
                          .len = (size_t)(number / KINDS_OF_STEPS),
                          .added = patch.data + *at};
     if (out->kind == SHIFT) {
-        return out->len % NUMBER_BYTES == 0 &&
+        return out->len % PATCH_NUMBER_BYTES == 0 &&
                varint_get(patch.data, patch.len, at, &out->more) == RD_OK;
     }
     if (out->kind == ADD && out->len > patch.len - *at) {
@@ -238,10 +168,11 @@ static bool read_step(struct resp_slice patch, size_t *at, struct step *out) {
 
 /* Adds up how long the new value is. False: the steps are not those of a patch of `old`. */
 static bool measure(const struct blob *old, struct resp_slice patch, size_t *new_len) {
-    size_t at = CHECKSUM_BYTES, passed = 0;
+    size_t at = PATCH_CHECKSUM_BYTES, passed = 0;
     struct step step;
-    if (patch.len < CHECKSUM_BYTES || old->len < CHECKSUM_BYTES ||
-        memcmp(patch.data, old->bytes + old->len - CHECKSUM_BYTES, CHECKSUM_BYTES) != 0) {
+    if (patch.len < PATCH_CHECKSUM_BYTES || old->len < PATCH_CHECKSUM_BYTES ||
+        memcmp(patch.data, old->bytes + old->len - PATCH_CHECKSUM_BYTES, PATCH_CHECKSUM_BYTES) !=
+            0) {
         return false;
     }
     for (*new_len = 0; at < patch.len && passed <= old->len;) {
@@ -255,14 +186,14 @@ static bool measure(const struct blob *old, struct resp_slice patch, size_t *new
 }
 
 static void write_shifted(uint8_t *to, const uint8_t *from, const struct step *step) {
-    for (size_t at = 0; at < step->len; at += NUMBER_BYTES) {
+    for (size_t at = 0; at < step->len; at += PATCH_NUMBER_BYTES) {
         bytes_put_le32(to + at, bytes_get_le32(from + at) + (uint32_t)step->more);
     }
 }
 
 /* Makes room for the new value. One that only has more layers grows where the old one is. */
 static enum rd_err begin_value(const struct blob *old, struct resp_slice patch, struct blob **out) {
-    size_t len, at = CHECKSUM_BYTES;
+    size_t len, at = PATCH_CHECKSUM_BYTES;
     struct step first;
     if (!measure(old, patch, &len)) {
         return RD_ECORRUPT;
@@ -280,7 +211,7 @@ enum rd_err row_patch_apply(const struct blob *old, struct resp_slice patch, str
     }
     const uint8_t *from = old->bytes;
     uint8_t *to = (*out)->bytes;
-    for (size_t at = CHECKSUM_BYTES; at < patch.len && read_step(patch, &at, &step);) {
+    for (size_t at = PATCH_CHECKSUM_BYTES; at < patch.len && read_step(patch, &at, &step);) {
         if (step.kind == SHIFT) {
             write_shifted(to, from, &step);
         } else if (step.kind == ADD || (step.kind == KEEP && to != from)) {

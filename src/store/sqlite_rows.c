@@ -10,11 +10,15 @@
 #include "replication/values/database.h"
 #include "replication/values/key_order.h"
 #include "store/disk.h"
+#include "store/sqlite_node.h"
 #include "store/sqlite_schema.h"
 #include "store/sqlite_synced.h"
 #include "store/timing.h"
 
 static_assert(DATABASE_SCRIPTS == 16383 && KEY_PLACE_BITS == 49, "the views have these numbers");
+static_assert(KIND_HASH == 1 && KIND_SET == 2 && KIND_ZSET == 3 && KIND_LIST == 4 &&
+                  KIND_STREAM == 6,
+              "and these");
 
 #define REST_KEPT_BYTES ((size_t)1 << 20)
 #define OPEN_WAIT_MS 3000 /* for a reader that is just recovering or removing the log */
@@ -51,7 +55,7 @@ static char *sql_of(enum store_space space, int statement) {
     bool shows = space == STORE_OBJECTS;
     const char *columns = shows ? SHOWN_COLUMNS : "";
     const char *parameters = shows ? SHOWN_PARAMETERS : "";
-    const char *has_parts = shows ? HAS_PARTS : "0";
+    const char *has_parts = shows ? HAS_PARTS : space == STORE_NODES ? "1" : "0";
     switch (statement) {
     case ROWS_AT:
         return sqlite3_mprintf("SELECT " COLUMNS ", value FROM %s WHERE place = ?1", table);
@@ -81,27 +85,23 @@ static char *sql_of(enum store_space space, int statement) {
     }
 }
 
-static enum rd_err provide_tree_tables(sqlite3 *db) {
-    int format = 0;
-    const enum rd_err err = sqlite_file_format(db, &format);
-    return err != RD_OK || format >= ROWS_FIRST_FORMAT + LEVEL_TREES
-               ? err
-               : sqlite_file_run(db, "PRAGMA temp_store=MEMORY;" SCHEMA_TREE_TABLES("TEMP "));
+/* Runs `sql` if the database was made by a release without trees, and has not been upgraded. */
+static enum rd_err run_if_old(sqlite3 *db, const char *sql) {
+    sqlite3_int64 count = 0;
+    const enum rd_err err = sqlite_file_number(
+        db, "SELECT count(*) FROM main.sqlite_master WHERE name = 'branch_rows'", &count);
+    return err != RD_OK || count > 0 ? err : sqlite_file_run(db, sql);
 }
 
 enum rd_err rows_put_level(struct sqlite_rows *rows, unsigned level) {
     char sql[40];
-    int format = 0;
-    enum rd_err err = sqlite_file_format(rows->db, &format);
-    if (err == RD_OK && level >= LEVEL_TREES && format < ROWS_FIRST_FORMAT + LEVEL_TREES) {
-        err = sqlite_file_run(rows->db, SCHEMA_TREE_UPGRADE);
-    }
+    const enum rd_err err = level >= LEVEL_TREES ? run_if_old(rows->db, SCHEMA_UPGRADE) : RD_OK;
     snprintf(sql, sizeof sql, "PRAGMA user_version=%u", ROWS_FIRST_FORMAT + level);
     return err == RD_OK ? sqlite_file_run(rows->db, sql) : err;
 }
 
 static enum rd_err prepare(struct sqlite_rows *rows) {
-    enum rd_err err = provide_tree_tables(rows->db);
+    enum rd_err err = run_if_old(rows->db, "PRAGMA temp_store=MEMORY;" SCHEMA_TREE_TABLES("TEMP "));
     err = err != RD_OK
               ? err
               : sqlite_file_prepare(
@@ -123,7 +123,8 @@ static enum rd_err prepare(struct sqlite_rows *rows) {
 struct sqlite_file_spec rows_spec(const struct store_conf *conf, const char *name) {
     return (struct sqlite_file_spec){.dir = conf->dir,
                                      .name = name,
-                                     .schema = SCHEMA_TABLES SYNCED_SCHEMA SCHEMA_VIEWS,
+                                     .schema = SCHEMA_TABLES SCHEMA_TREE_TABLES("")
+                                         SYNCED_SCHEMA SCHEMA_VIEWS,
                                      .vfs = conf->vfs,
                                      .page_bytes = ROWS_PAGE_BYTES,
                                      .format_offset = SQLITE_FILE_ROWS_OFFSET,
@@ -301,7 +302,7 @@ static enum rd_err put_carefully(struct sqlite_rows *rows, const struct store_ke
     }
     *out = id;
     return err == RD_OK && (had_parts || shown_has_parts(shown))
-               ? shown_write_parts(&rows->shown, id, shown)
+               ? shown_write_parts(&rows->shown, at->space == STORE_NODES ? -id : id, shown)
                : err;
 }
 
@@ -330,6 +331,8 @@ static enum rd_err put_row(struct sqlite_rows *rows, const struct batch_row *row
     enum rd_err err = RD_OK;
     if (at->space == STORE_OBJECTS && now->value != NULL) {
         err = shown_read(now->value, now_ms, &shown);
+    } else if (at->space == STORE_NODES) {
+        shown_read_node(at, now->value, &shown);
     }
     /* Most writes put one string in the place of another. That takes one statement. */
     if (err == RD_OK && known->tag == tag && now->value != NULL && !dies &&

@@ -3,17 +3,18 @@
 
 #include "base/hash.h"
 #include "base/show.h"
+#include "replication/collection/score.h"
 #include "replication/values/bundle.h"
-#include "replication/values/row_elements.h"
 #include "replication/values/counter.h"
 #include "replication/values/database.h"
-#include "replication/version/hlc.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/packed.h"
-#include "replication/collection/score.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/stream.h"
+#include "replication/version/hlc.h"
 #include "store/entry_text.h"
 #include "store/sqlite_file.h"
+#include "store/sqlite_node.h"
 
 #define TEXT_KEPT_BYTES 65536
 
@@ -24,7 +25,10 @@ enum rd_err shown_prepare(struct shown_tables *tables, sqlite3 *db) {
         "DELETE FROM element_rows WHERE object = ?1 AND sort = ?2",
         ("REPLACE INTO sibling_rows (object, sort, number, written_ms, element, value, type)"
          " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)"),
-        "DELETE FROM sibling_rows WHERE object = ?1"};
+        "DELETE FROM sibling_rows WHERE object = ?1",
+        ("INSERT INTO branch_rows VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE"
+         " SET (tree, children) = (?2, ?3) WHERE (tree, children) IS NOT (?2, ?3)"),
+        "DELETE FROM branch_rows WHERE object = ?1"};
     enum rd_err err = RD_OK;
     for (int i = 0; i < SHOWN_STATEMENTS && err == RD_OK; i++) {
         err = sqlite_file_prepare(db, &tables->stmts[i], sql[i]);
@@ -60,7 +64,8 @@ static bool has_lost(const struct shown *shown, const struct lifetimes *lifetime
 static enum rd_err decode(struct blob *row, uint64_t wall_ms, struct object *out) {
     enum rd_err err = object_decode_blob(row, false, out);
     err = err == RD_OK ? counter_fold_string(out, wall_ms) : err;
-    bool is_simple = out->bundle != NULL && out->bundle->names == out->bundle->count;
+    bool is_simple = out->collection != NULL ||
+                     (out->bundle != NULL && out->bundle->names == out->bundle->count);
     return err != RD_OK || is_simple ? err : counter_fold_elements(out, wall_ms);
 }
 
@@ -83,11 +88,16 @@ enum rd_err shown_read(struct blob *row, uint64_t wall_ms, struct shown *out) {
     if (out->winner->kind == KIND_STRING) {
         out->value = (struct resp_slice){out->winner->value->bytes, out->winner->value->len};
         out->expires_ms = out->winner->expires_ms;
+    } else if (object->collection != NULL) {
+        out->expires_ms = collection_expires_ms(object->collection);
     } else {
         out->expires_ms = lifetime_of_key(object, wall_ms);
         err = row_elements_read(object, out->winner, wall_ms, 0, &out->elements);
     }
-    if (err == RD_OK && object->bundle == NULL && object->count > 1) {
+    if (object->collection != NULL) {
+        shown_read_root(out);
+    }
+    if (err == RD_OK && object->bundle == NULL && object->count > (object->collection == NULL)) {
         const struct lifetimes lifetimes = lifetimes_of(object);
         struct packed lost;
         for (uint32_t i = 0; i < object->count; i++) {
@@ -133,12 +143,16 @@ static int bind_bytes(sqlite3_stmt *stmt, int index, struct resp_slice bytes) {
                : sqlite_file_bind(stmt, index, bytes.data, bytes.len);
 }
 
-static int bind_type(sqlite3_stmt *stmt, int index, const struct sibling *sibling) {
+const char *shown_type_name(enum kind kind) {
     static const char *const names[KIND_COUNT] = {
         [KIND_STRING] = "string", [KIND_HASH] = "hash", [KIND_SET] = "set",
         [KIND_ZSET] = "zset",     [KIND_LIST] = "list", [KIND_STREAM] = "stream"};
-    return sqlite3_bind_text(stmt, index, sibling == NULL ? NULL : names[sibling->kind], -1,
-                             SQLITE_STATIC);
+    return names[kind];
+}
+
+static int bind_type(sqlite3_stmt *stmt, int index, const struct sibling *sibling) {
+    const char *name = sibling == NULL ? NULL : shown_type_name((enum kind)sibling->kind);
+    return sqlite3_bind_text(stmt, index, name, -1, SQLITE_STATIC);
 }
 
 int shown_bind(sqlite3_stmt *stmt, int first, const struct store_key *at,
@@ -160,9 +174,8 @@ int shown_bind(sqlite3_stmt *stmt, int first, const struct store_key *at,
 
 /* ---- elements and siblings ------------------------------------------------------------------- */
 
-/* Runs one of the two statements that put a row: binds sort (?2), element (?5) and value (?6). */
-static enum rd_err put_part(struct shown_tables *tables, sqlite3_stmt *stmt, enum kind kind,
-                            const struct element *element) {
+enum rd_err shown_put_part(struct shown_tables *tables, sqlite3_stmt *stmt, enum kind kind,
+                           struct resp_slice sort, const struct element *element) {
     struct resp_slice name = element->name;
     struct resp_slice value = element->value;
     if (kind == KIND_STREAM) {
@@ -175,7 +188,7 @@ static enum rd_err put_part(struct shown_tables *tables, sqlite3_stmt *stmt, enu
         name = (struct resp_slice){buf_data(&tables->id), buf_len(&tables->id)};
         value = (struct resp_slice){buf_data(&tables->fields), buf_len(&tables->fields)};
     }
-    int rc = sqlite_file_bind(stmt, 2, element->name.data, element->name.len);
+    int rc = sqlite_file_bind(stmt, 2, sort.data, sort.len);
     if (rc == SQLITE_OK) {
         rc = kind == KIND_STRING || kind == KIND_LIST ? sqlite3_bind_null(stmt, 5)
                                                       : bind_bytes(stmt, 5, name);
@@ -200,11 +213,10 @@ static enum rd_err put_element(struct shown_tables *tables, const struct element
     sqlite3_stmt *put = tables->stmts[SHOWN_PUT_ELEMENT];
     sqlite3_bind_int64(put, 3, checksum_of(elements, element));
     sqlite_file_bind_time(put, 4, element->expires_ms);
-    return put_part(tables, put, elements->kind, element);
+    return shown_put_part(tables, put, elements->kind, element->name, element);
 }
 
-/* Steps `list`; `*listed`: it stands on a row. */
-static enum rd_err step_list(sqlite3_stmt *list, bool *listed) {
+enum rd_err shown_step_list(sqlite3_stmt *list, bool *listed) {
     enum rd_err err = sqlite_file_next(list);
     *listed = err == RD_OK;
     return err == RD_ENOTFOUND ? RD_OK : err;
@@ -218,7 +230,7 @@ static enum rd_err write_elements(struct shown_tables *tables, const struct elem
     uint32_t count = elements_count(elements);
     uint32_t next = 0;
     bool listed = false;
-    enum rd_err err = step_list(list, &listed);
+    enum rd_err err = shown_step_list(list, &listed);
     while (err == RD_OK && (listed || next < count)) {
         const struct element *element = next < count ? elements_at(elements, next) : NULL;
         struct resp_slice sort = listed ? sqlite_file_column(list, 0) : (struct resp_slice){0};
@@ -226,11 +238,11 @@ static enum rd_err write_elements(struct shown_tables *tables, const struct elem
         if (order < 0) {
             err = sqlite_file_finish(drop,
                                      sqlite3_bind_value(drop, 2, sqlite3_column_value(list, 0)));
-            err = err == RD_OK ? step_list(list, &listed) : err;
+            err = err == RD_OK ? shown_step_list(list, &listed) : err;
             continue;
         }
         bool same = order == 0 && sqlite3_column_int64(list, 1) == checksum_of(elements, element);
-        err = order == 0 ? step_list(list, &listed) : RD_OK;
+        err = order == 0 ? shown_step_list(list, &listed) : RD_OK;
         err = err == RD_OK && !same ? put_element(tables, elements, element) : err;
         next++;
     }
@@ -250,7 +262,7 @@ static enum rd_err write_siblings(struct shown_tables *tables, const struct show
             sqlite3_bind_int64(put, 3, i);
             sqlite_file_bind_time(put, 4, hlc_wall_ms(sibling->stamp));
             bind_type(put, 7, sibling);
-            err = put_part(tables, put, (enum kind)sibling->kind, &element);
+            err = shown_put_part(tables, put, (enum kind)sibling->kind, lost.name, &element);
         }
     }
     return err;
@@ -260,6 +272,10 @@ enum rd_err shown_write_parts(struct shown_tables *tables, int64_t id, const str
     for (int i = 0; i < SHOWN_STATEMENTS; i++) {
         sqlite3_bind_int64(tables->stmts[i], 1, id);
     }
-    enum rd_err err = write_elements(tables, &shown->elements);
-    return err == RD_OK ? write_siblings(tables, shown) : err;
+    enum rd_err err = write_siblings(tables, shown);
+    if (err == RD_OK && elements_count(&shown->elements) > 0) {
+        err = sqlite_file_finish(tables->stmts[SHOWN_DROP_BRANCH], SQLITE_OK);
+        return err == RD_OK ? write_elements(tables, &shown->elements) : err;
+    }
+    return err == RD_OK ? shown_write_node(tables, shown) : err;
 }

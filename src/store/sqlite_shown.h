@@ -9,13 +9,15 @@
 #include "replication/values/object.h"
 #include "store/types.h"
 
-/* The statements that keep element_rows and sibling_rows up to date. */
+/* The statements that keep element_rows, sibling_rows and branch_rows up to date. */
 enum {
     SHOWN_LIST_ELEMENTS,
     SHOWN_PUT_ELEMENT,
     SHOWN_DROP_ELEMENT,
     SHOWN_PUT_SIBLING,
     SHOWN_DROP_SIBLINGS,
+    SHOWN_PUT_BRANCH,
+    SHOWN_DROP_BRANCH,
     SHOWN_STATEMENTS
 };
 
@@ -24,14 +26,17 @@ struct shown_tables {
     struct buf id, fields;                 /* owned: of the last entry of a stream */
 };
 
-/* One object as a reader sees it. Zeroed: there is no key. */
+/* One object, or one node (sqlite_node.h), as a reader sees it. Zeroed: there is no key. */
 struct shown {
     struct object object;         /* owned */
     struct elements elements;     /* owned */
     const struct sibling *winner; /* NULL: there is no key */
     struct resp_slice value;      /* of a string; data is NULL otherwise */
     uint64_t wall_ms, expires_ms;
-    uint32_t siblings; /* values that lost against those that are shown */
+    uint32_t siblings;      /* values that lost against those that are shown */
+    bool is_node;           /* it is no object */
+    struct btree_node node; /* that node, or the root of the elements; borrowed */
+    uint64_t tree_id;
 };
 
 /* Prepares the statements. Errors as sqlite_file_error. */
@@ -44,7 +49,8 @@ void shown_free(struct shown *shown);
 
 /* True if the object has rows in element_rows or sibling_rows. */
 static inline bool shown_has_parts(const struct shown *shown) {
-    return shown->winner != NULL && (shown->value.data == NULL || shown->siblings > 0);
+    return shown->is_node ||
+           (shown->winner != NULL && (shown->value.data == NULL || shown->siblings > 0));
 }
 
 /* Binds db, shown_key, type, expires_ms, siblings and value, from parameter `first` on. `at` and
@@ -52,8 +58,21 @@ static inline bool shown_has_parts(const struct shown *shown) {
 int shown_bind(sqlite3_stmt *stmt, int first, const struct store_key *at,
                const struct shown *shown);
 
-/* Makes the rows of object `id` in both tables those of `shown`; elements that are unchanged are
+/* Makes the rows of the object or node `id` in these tables those of `shown`; elements that are unchanged are
  * not written. Errors as sqlite_file_error. */
 enum rd_err shown_write_parts(struct shown_tables *tables, int64_t id, const struct shown *shown);
+
+/* ---- for sqlite_node.c ----------------------------------------------------------------------- */
+
+/* As TYPE says it; static storage. */
+const char *shown_type_name(enum kind kind);
+
+/* Steps `list`; `*listed`: it stands on a row. Errors as sqlite_file_error. */
+enum rd_err shown_step_list(sqlite3_stmt *list, bool *listed);
+
+/* Runs SHOWN_PUT_ELEMENT or SHOWN_PUT_SIBLING: binds sort (?2), element (?5) and value (?6). Errors
+ * as sqlite_file_error. */
+enum rd_err shown_put_part(struct shown_tables *tables, sqlite3_stmt *stmt, enum kind kind,
+                           struct resp_slice sort, const struct element *element);
 
 #endif

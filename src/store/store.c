@@ -453,11 +453,15 @@ void store_prefetch(struct store *store, const struct store_key *rows, size_t co
     }
 }
 
+enum rd_err store_get_now(struct store *store, const struct store_key *at, struct blob **out) {
+    key_check(at);
+    checked(store)->stats.gets++;
+    return get_now(store, at, true, out);
+}
+
 enum rd_err store_meta_get(struct store *store, const char *name, struct blob **out) {
-    checked(store);
-    struct store_key at = {.space = STORE_META, .key = name, .key_len = strlen(name)};
-    store->stats.gets++;
-    return get_now(store, &at, true, out);
+    const struct store_key at = {.space = STORE_META, .key = name, .key_len = strlen(name)};
+    return store_get_now(store, &at, out);
 }
 
 /* True of a row that releases before LEVEL_TREES cannot read. */

@@ -120,6 +120,10 @@ bool store_commit_waits(const struct store *store);
  * false. */
 bool store_commits_cheaply(const struct store *store);
 
+/* Reads a row now, and waits for the disk: for tools. It does not see a commit that is under way.
+ * `*out`: a new reference. Errors: as those of a completion. */
+enum rd_err store_get_now(struct store *store, const struct store_key *at, struct blob **out);
+
 /* Reads a meta row now, for the start of a node. `*out`: a new reference. Errors: RD_ENOTFOUND, RD_ECORRUPT, RD_EIO, RD_ENOMEM. */
 enum rd_err store_meta_get(struct store *store, const char *name, struct blob **out);
 

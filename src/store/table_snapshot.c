@@ -15,6 +15,7 @@ static void drop_maps(struct table_snapshot *snapshot) {
     }
     sections_drop(&snapshot->table.sections);
     run_scan_free(&snapshot->table.scanned);
+    block_room_free(&snapshot->table.got);
 }
 
 bool table_snapshot_want(struct table_snapshot *snapshot, void (*on_moment)(void *arg), void *arg) {
@@ -111,6 +112,20 @@ enum rd_err table_snapshot_scan(struct table_snapshot *snapshot, const struct st
         return RD_EAGAIN;
     }
     return page->end ? RD_OK : err;
+}
+
+enum rd_err table_snapshot_get(struct table_snapshot *snapshot, const struct store_key *at,
+                               struct blob **out) {
+    struct table *table = &snapshot->table;
+    const uint64_t place = row_place(at);
+    struct block_sources sources;
+    struct block_row row;
+    table_where(table, at->space, place, &sources);
+    const enum rd_err err = block_lookup(table->fd, &sources, at, place, true, &table->got, &row);
+    if (err == RD_OK && !row.erased) {
+        return blob_new(row.value, row.value_len, out);
+    }
+    return err == RD_ENOMEM ? err : snapshot->state == SNAPSHOT_LOST ? RD_EAGAIN : RD_ENOTFOUND;
 }
 
 void table_snapshot_release(struct table_snapshot *snapshot) {

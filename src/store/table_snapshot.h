@@ -56,6 +56,11 @@ enum rd_err table_snapshot_scan(struct table_snapshot *snapshot, const struct st
                                 const struct store_key *behind, size_t max_rows, size_t max_bytes,
                                 struct page *page);
 
+/* One row of one that was READY; `*out` is a new reference. Errors: RD_ENOTFOUND (also if it is
+ * damaged), RD_EAGAIN (the snapshot is LOST), RD_ENOMEM. */
+enum rd_err table_snapshot_get(struct table_snapshot *snapshot, const struct store_key *at,
+                               struct blob **out);
+
 /* Ends what table_snapshot_want has begun. */
 void table_snapshot_release(struct table_snapshot *snapshot);
 

@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 #include "replication/cluster/member.h"
-#include "tools/row_run.h"
+#include "tools/backup_nodes.h"
 
 #define BACKUP_HEADER_BYTES 98
 #define BACKUP_MOST_FILES 100 /* of one backup */
@@ -36,7 +36,8 @@ struct backup {
     struct backup_facts facts; /* of the newest file */
 
     /* What backup_check has found. */
-    uint8_t *leaves;       /* owned; BACKUP_LEAVES_BYTES */
+    uint8_t *leaves; /* owned; BACKUP_LEAVES_BYTES */
+    struct node_index nodes;
     uint64_t keys;         /* that are not deleted */
     struct blob *identity; /* the node's row (identity.h), a reference */
     struct node_id node;
@@ -68,8 +69,8 @@ enum rd_err backup_open(struct backup *backup, const char *path, char reason[STO
 enum rd_err backup_add_file(struct backup *backup, const char *path,
                             char reason[STORE_REASON_BYTES]);
 
-/* Reads all rows, decodes each object and hint, and compares the Merkle leaves that these make with
- * those that the node had. Errors, with a sentence in `reason`: RD_ECORRUPT, RD_EIO, RD_ENOMEM. */
+/* Reads all rows, decodes each object and hint, follows their trees, and compares the Merkle leaves
+ * with those that the node had. Errors, with a sentence in `reason`: RD_ECORRUPT, RD_EIO, RD_ENOMEM. */
 enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES]);
 
 /* Closes and frees all; it is zeroed again. */

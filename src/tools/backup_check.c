@@ -5,9 +5,10 @@
 
 #include "base/hash.h"
 #include "base/text.h"
+#include "compat/old_row.h"
 #include "replication/cluster/birth.h"
-#include "replication/version/bytes.h"
 #include "replication/values/hint.h"
+#include "replication/version/bytes.h"
 #include "store/disk.h"
 #include "store/row.h"
 #include "store/store.h"
@@ -18,7 +19,11 @@ uint64_t backup_leaves_hash(const uint8_t *leaves) {
 }
 
 enum rd_err backup_digest(const struct block_row *row, uint64_t *out) {
+    const struct resp_slice bytes = {row->value, row->value_len};
     struct object object;
+    if (old_row_has_elements(bytes)) {
+        return old_row_digest(bytes, out);
+    }
     enum rd_err err = object_decode_bare(row->value, row->value_len, &object);
     if (err == RD_OK) {
         *out = object_digest(&object);
@@ -121,6 +126,9 @@ static enum rd_err check_row(struct backup *backup, const struct block_row *row)
     if (row->place != row_place(&row->at)) {
         return RD_ECORRUPT;
     }
+    if (row->at.space == STORE_NODES) {
+        return RD_OK; /* its parent checks it */
+    }
     if (row->at.space != STORE_META) {
         return row->at.space == STORE_OBJECTS ? check_object(backup, row) : check_hint(row);
     }
@@ -135,6 +143,7 @@ static enum rd_err check_row(struct backup *backup, const struct block_row *row)
 
 /* Forgets what an earlier check has found. */
 static enum rd_err begin_check(struct backup *backup) {
+    node_index_free(&backup->nodes);
     free(backup->leaves);
     blob_unref(backup->identity);
     members_free(&backup->members);
@@ -152,10 +161,12 @@ enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES])
     run_merge_begin(&rows, backup->runs, backup->count, false);
     while (err == RD_OK && rows.row != NULL) {
         err = check_row(backup, rows.row);
+        err = err == RD_OK ? node_index_add(&backup->nodes, &rows) : err;
         run_merge_next(&rows);
     }
-    if (err == RD_ENOMEM) {
-        (void)disk_say(err, reason, "out of memory");
+    err = err == RD_OK ? node_index_finish(&backup->nodes) : err;
+    if (err == RD_ENOMEM || err == RD_EIO) {
+        (void)disk_say(err, reason, "cannot read %s: %s", name, rd_err_text(err));
     } else if (err != RD_OK) {
         err = disk_say(RD_ECORRUPT, reason, "%s has a row that cannot be decoded", name);
     }
@@ -163,6 +174,9 @@ enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES])
     if (err == RD_OK && backup_leaves_hash(backup->leaves) != backup->facts.leaves_hash) {
         return disk_say(RD_ECORRUPT, reason, "the keys in %s differ from the node's Merkle tree",
                         name);
+    }
+    if (err == RD_OK && backup->nodes.missing > 0 && backup->facts.damaged == 0) {
+        return disk_say(RD_ECORRUPT, reason, "%s lacks parts of a collection", name);
     }
     if (err == RD_OK && backup->identity == NULL) {
         return disk_say(RD_ECORRUPT, reason, "%s does not say whose data it has", name);

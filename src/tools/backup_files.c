@@ -198,6 +198,7 @@ enum rd_err backup_open(struct backup *backup, const char *path, char reason[STO
 
 void backup_close(struct backup *backup) {
     close_files(backup);
+    node_index_free(&backup->nodes);
     free(backup->leaves);
     blob_unref(backup->identity);
     members_free(&backup->members);

@@ -6,8 +6,8 @@ src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
 	src/tools/rdb_file.c src/tools/rdb_file.h \
 	src/tools/transfer.c src/tools/transfer.h src/tools/transfer_file.c src/tools/transfer_server.c \
 	src/tools/sender.c src/tools/sender.h src/tools/sender_pieces.c src/tools/sender_pieces.h \
-	src/tools/pieces.c src/tools/pieces.h \
-	src/tools/scan_key.c src/tools/scan_key.h \
+	src/tools/pieces.c src/tools/pieces.h src/tools/pieces_stream.c \
+	src/tools/scan_key.c src/tools/scan_key.h src/tools/scan_private.h src/tools/scan_stream.c \
 	src/tools/tool_export.c src/tools/tool_import.c \
 	src/tools/tool_convert.c
 src_redynamo_tools_LDADD = $(EXEC_LIBS) $(UP_TO_STORE) $(LUA_LIBS) $(SSL_LIBS) -lm
@@ -33,13 +33,14 @@ check_PROGRAMS += redis-tests/check_status
 redis_tests_check_status_LDADD = $(REDIS_TEST_LIBS)
 
 # backup, verify and restore.
-BACKUP_RUNS = src/tools/row_run.c src/tools/row_run.h src/tools/row_sorter.c src/tools/row_sorter.h
+BACKUP_RUNS = src/tools/row_run.c src/tools/row_run.h src/tools/row_sorter.c src/tools/row_sorter.h \
+	src/tools/backup_nodes.c src/tools/backup_nodes.h
 src_redynamo_tools_SOURCES += $(BACKUP_RUNS) \
 	src/tools/backup.h src/tools/backup_check.c src/tools/backup_files.c \
 	src/tools/restore.h src/tools/restore_cluster.c src/tools/restore_dir.c \
 	src/tools/restore_checks.c src/tools/restore_checks.h \
-	src/tools/restore_doubles.c src/tools/restore_doubles.h \
-	src/tools/restore_large.c src/tools/restore_large.h \
+	src/tools/restore_elements.c src/tools/restore_elements.h \
+	src/tools/restore_pages.c src/tools/restore_pages.h \
 	src/tools/restore_walk.c src/tools/restore_walk.h \
 	src/tools/tool_backup.c src/tools/tool_restore.c
 

@@ -4,13 +4,13 @@
 #include <stdlib.h>
 
 #include "exec/types/rdb_collection.h"
+#include "exec/types/rdb_stream.h"
 #include "exec/types/rdb_types.h"
-#include "replication/values/page.h"
+#include "replication/collection/element_key.h"
 #include "replication/values/score_order.h"
 
-#define PIECE_BYTES ((size_t)256 << 10) /* a piece ends with the element that exceeds this */
-#define TIMED_FIELD_BYTES 16            /* lengths and time */
-#define MOST_COMPRESSED 100             /* LZF makes a string less than so many times shorter */
+#define TIMED_FIELD_BYTES 16 /* lengths and time */
+#define MOST_COMPRESSED 100  /* LZF makes a string less than so many times shorter */
 
 bool pieces_are_due(struct resp_slice payload) {
     static const uint8_t types[] = {RDB_SET,
@@ -31,19 +31,15 @@ bool pieces_are_due(struct resp_slice payload) {
                                     RDB_LIST_ZIPLISTS,
                                     RDB_LIST_LISTPACKS};
     if (payload.len <= PIECE_BYTES / MOST_COMPRESSED ||
-        memchr(types, payload.data[0], sizeof types) == NULL) {
+        (memchr(types, payload.data[0], sizeof types) == NULL && !rdb_is_stream(payload.data[0]))) {
         return false;
     }
     return payload.len > PIECE_BYTES || rdb_unpacks_beyond(payload, PIECE_BYTES);
 }
 
-/* A piece should write few pages, so elements with similar hashes go together. The ranges of hashes
- * come in a scattered order, so that the first elements, which get no page, are spread evenly. */
+/* A piece should write few leaves of the tree, which has elements in the order of these hashes. */
 static uint64_t rank_of(struct resp_slice name) {
-    enum { RANGE_BITS = 12, STRIDE = 1597 };
-    uint32_t hash = (uint32_t)(page_hash(name) >> (PAGE_HASH_BITS - 32));
-    uint32_t range = hash >> (32 - RANGE_BITS);
-    return (range * STRIDE) << (32 - RANGE_BITS) | (hash & UINT32_MAX >> RANGE_BITS);
+    return element_name_hash(name) >> (8 * ELEMENT_HASH_BYTES - 32);
 }
 
 static int compare_ranks(const void *left, const void *right) {
@@ -83,6 +79,9 @@ static uint32_t piece_end(const struct pieces *pieces) {
 
 enum rd_err pieces_first(struct pieces *pieces, uint64_t bulk_bytes, struct buf *payload) {
     struct elements first;
+    if (pieces->elements->kind == KIND_STREAM) {
+        return rdb_dump_stream_groups((struct elements *)pieces->elements, payload);
+    }
     enum rd_err err = pieces->elements->kind == KIND_LIST ? RD_OK : sort(pieces);
     elements_init(&first, pieces->elements->kind, 0);
     pieces->next = piece_end(pieces);
@@ -137,7 +136,8 @@ static size_t next_field_time(struct pieces *pieces) {
     return 2;
 }
 
-size_t pieces_next(struct pieces *pieces) {
+/* As pieces_next, without the expiry of the key. */
+static size_t next_of_elements(struct pieces *pieces) {
     static const char *const commands[] = {
         [KIND_HASH] = "HSET", [KIND_SET] = "SADD", [KIND_ZSET] = "ZADD", [KIND_LIST] = "RPUSH"};
     struct resp_slice *words = pieces->words;
@@ -153,15 +153,25 @@ size_t pieces_next(struct pieces *pieces) {
         }
     }
     count = count == 2 ? next_field_time(pieces) : count;
-    if (count == 2 && pieces->expires_ms != 0 && !pieces->has_ended) {
-        pieces->has_ended = true;
-        words[0] = resp_slice_text("PEXPIREAT");
-        words[count++] = transfer_number(pieces->time, pieces->expires_ms);
-    }
     return count > 2 ? count : 0;
+}
+
+size_t pieces_next(struct pieces *pieces) {
+    pieces->words = pieces->room;
+    const size_t count = pieces->elements->kind == KIND_STREAM ? pieces_next_of_stream(pieces)
+                                                               : next_of_elements(pieces);
+    if (count > 0 || pieces->err != RD_OK || pieces->expires_ms == 0 || pieces->has_ended) {
+        return count;
+    }
+    pieces->has_ended = true;
+    pieces->words[0] = resp_slice_text("PEXPIREAT");
+    pieces->words[1] = pieces->name;
+    pieces->words[2] = transfer_number(pieces->time, pieces->expires_ms);
+    return 3;
 }
 
 void pieces_free(struct pieces *pieces) {
     free(pieces->order);
     pieces->order = NULL;
+    arena_free(&pieces->arena);
 }

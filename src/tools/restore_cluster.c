@@ -1,33 +1,32 @@
 /* redynamo-tools restore --to: the keys of backups go to a running cluster, of any size.
  *
  *   - All keys go to a new cluster by DYNCLUSTER ADOPT, as those of an old disk do, with their
- *     siblings and dots.
+ *     siblings and dots. A collection with nodes goes in pieces.
  *   - Keys that were named go by RESTORE: new writes, of the value that a client would have read.
  *     Their old dots would count as deleted or overwritten in their own cluster. */
 #include <string.h>
 
+#include "compat/page.h"
 #include "exec/types/rdb_collection.h"
 #include "exec/types/rdb_string.h"
 #include "replication/values/adoption.h"
-#include "replication/values/anchors.h"
-#include "replication/values/row_elements.h"
 #include "replication/values/counter.h"
 #include "replication/values/database.h"
-#include "replication/values/lifetime.h"
-#include "replication/values/page.h"
+#include "replication/values/object_upgrade.h"
 #include "store/disk.h"
 #include "store/timing.h"
 #include "tools/restore_checks.h"
-#include "tools/restore_large.h"
+#include "tools/restore_pages.h"
 #include "tools/restore_walk.h"
+#include "tools/sender_pieces.h"
 
 #define KEPT_BYTES ((size_t)1 << 20)
 
 struct job {
     struct sender sender; /* first */
     const struct restore *restore;
-    bool has_pages; /* the first walk over all keys has passed some */
-    struct large_keys large;
+    bool has_pages;             /* the first walk over all keys has passed some */
+    struct paged_slot paged;    /* of keys that were named */
     struct elements incomplete; /* of all keys: those of which an object was left out */
     uint64_t databases;         /* so many the cluster has */
     struct buf name;            /* of the key at hand, as it is to be */
@@ -125,24 +124,17 @@ static bool is_page(struct transfer *transfer, struct resp_slice key) {
     return depth_of((const struct job *)transfer, key) > 0;
 }
 
-static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struct object *object) {
-    struct job *job = (struct job *)transfer;
-    const struct node_id *from = &job->restore->backups[0].node;
+static enum rd_err adopt_piece(struct job *job, struct resp_slice key, const struct object *piece,
+                               int kind) {
     struct blob *row = NULL;
-    if (database_of(key) >= job->databases && database_of(key) != DATABASE_SCRIPTS) {
-        if (object_winner(object, timing_wall_ms()) != NULL && !page_is_key(key)) {
-            leave_out(job, key, "the cluster has fewer databases; raise its setting databases");
-        }
-        return RD_OK;
-    }
     buf_reset(&job->payload, KEPT_BYTES);
-    enum rd_err err = object_encode_blob(object, &row);
-    err = err == RD_OK ? adoption_pack(from, true, false, row, &job->payload) : err;
+    enum rd_err err = object_encode_blob(piece, &row);
+    if (err == RD_OK) {
+        err = adoption_pack(&job->restore->backups[0].node, true, false, row, &job->payload);
+    }
     blob_unref(row);
     if (err == RD_OK) {
-        bool is_seen =
-            object_winner(object, timing_wall_ms()) != NULL && database_of(key) != DATABASE_SCRIPTS;
-        const struct sender_command command = {.kind = is_seen ? RESTORES_KEY : RESTORES_OTHER,
+        const struct sender_command command = {.kind = kind,
                                                .count = 4,
                                                .words = {resp_slice_text("DYNCLUSTER"),
                                                          resp_slice_text("ADOPT"), key,
@@ -152,10 +144,55 @@ static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struc
     return err;
 }
 
+/* Each piece is sent when the one before is answered, and none after one that has failed. */
+static enum rd_err adopt_pieces(struct job *job, struct resp_slice key, struct tree_pieces *pieces,
+                                int kind) {
+    struct transfer *transfer = &job->sender.transfer;
+    struct object piece;
+    enum rd_err err = RD_OK;
+    sender_flush(&job->sender);
+    const uint64_t keys = transfer->keys, left_out = transfer->left_out;
+    while (err == RD_OK && transfer->left_out == left_out && transfer_goes_on(transfer) &&
+           (err = tree_pieces_next(pieces, &piece)) == RD_OK) {
+        err = adopt_piece(job, key, &piece, kind);
+        object_free(&piece);
+        sender_flush(&job->sender);
+        kind = RESTORES_OTHER;
+    }
+    if (err == RD_ENOTFOUND && pieces->damaged == 0) {
+        return RD_OK;
+    }
+    transfer->keys = keys;
+    return err == RD_ENOTFOUND ? RD_ECORRUPT : err;
+}
+
+static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struct object *object,
+                         struct tree_reader *reader) {
+    struct job *job = (struct job *)transfer;
+    const bool is_seen =
+        object_winner(object, timing_wall_ms()) != NULL && database_of(key) != DATABASE_SCRIPTS;
+    const int kind = is_seen ? RESTORES_KEY : RESTORES_OTHER;
+    if (database_of(key) >= job->databases && database_of(key) != DATABASE_SCRIPTS) {
+        if (is_seen) {
+            leave_out(job, key, "the cluster has fewer databases; raise its setting databases");
+        }
+        return RD_OK;
+    }
+    if (!object_has_nodes(object)) {
+        return adopt_piece(job, key, object, kind);
+    }
+    struct tree_pieces pieces = {.reader = reader, .object = object};
+    const enum rd_err err = adopt_pieces(job, key, &pieces, kind);
+    tree_pieces_free(&pieces);
+    return err;
+}
+
 /* ---- keys that were named -------------------------------------------------------------------- */
 
 static bool is_named(struct transfer *transfer, struct resp_slice key) {
     const struct restore *restore = ((const struct job *)transfer)->restore;
+    struct page_id id;
+    (void)page_parse(key, &key, &id); /* a page goes with its collection */
     struct resp_slice name = database_shown(key);
     return database_of(key) == restore->database && resp_slice_begins(name, restore->name) &&
            (restore->is_prefix || name.len == strlen(restore->name));
@@ -172,86 +209,122 @@ static enum rd_err name_anew(struct job *job, struct resp_slice key) {
                : err;
 }
 
-static enum rd_err dump(const struct object *object, const struct sibling *winner, uint64_t now_ms,
-                        struct buf *out) {
+/* Sends job->payload. */
+static void write_whole(struct job *job, uint64_t expires_ms) {
+    const struct transfer_key dumped = {.name = resp_slice_of(&job->name),
+                                        .expires_ms = expires_ms,
+                                        .payload = resp_slice_of(&job->payload)};
+    char time[TRANSFER_NUMBER_BYTES];
+    struct sender_command command = {.kind = RESTORES_KEY};
+    command.count = transfer_restore_words(&job->sender.transfer, &dumped, time, command.words);
+    send_command(job, &command);
+}
+
+/* Takes over the first part, `elements`. */
+static enum rd_err write_parts(struct job *job, struct element_parts *parts,
+                               struct elements *elements) {
+    struct transfer *transfer = &job->sender.transfer;
+    enum pieces_state state = PIECES_UNSENT;
+    for (uint64_t sent = 0;;) {
+        struct pieces pieces = {.name = resp_slice_of(&job->name),
+                                .expires_ms = parts->expires_ms,
+                                .elements = elements,
+                                .sent_before = sent};
+        enum rd_err err = sender_add_pieces(&job->sender, &pieces, &state);
+        sent += elements_count(elements);
+        pieces_free(&pieces);
+        elements_free(elements);
+        if (err == RD_OK && (!element_parts_remain(parts) || state != PIECES_WRITTEN)) {
+            return RD_OK;
+        }
+        if (err != RD_OK || (err = element_parts_next(parts, elements)) != RD_OK) {
+            transfer->keys -= state == PIECES_WRITTEN;
+            return err;
+        }
+    }
+}
+
+static enum rd_err write_collection(struct job *job, struct element_parts *parts) {
     struct elements elements;
-    if (winner->kind == KIND_STRING) {
-        return rdb_dump(winner->value->bytes, winner->value->len, out);
+    if (!element_parts_remain(parts)) {
+        job->sender.transfer.expired++;
+        return RD_OK;
     }
-    enum rd_err err = row_elements_read(object, winner, now_ms, 0, &elements);
-    if (err == RD_OK) {
-        err = rdb_dump_elements(&elements, out);
-        elements_free(&elements);
+    enum rd_err err = element_parts_next(parts, &elements);
+    const bool may_be_small =
+        !element_parts_remain(parts) && elements_count(&elements) <= PIECE_ELEMENTS;
+    buf_reset(&job->payload, KEPT_BYTES);
+    err = err == RD_OK && may_be_small ? rdb_dump_elements(&elements, &job->payload) : err;
+    if (err == RD_OK && may_be_small && !pieces_are_due(resp_slice_of(&job->payload))) {
+        write_whole(job, parts->expires_ms);
+    } else if (err == RD_OK) {
+        err = write_parts(job, parts, &elements);
     }
+    elements_free(&elements);
     return err;
 }
 
-static enum rd_err write_in_pieces(struct job *job, const struct object *object,
-                                   const struct sibling *winner, uint64_t now_ms) {
-    struct elements elements;
-    struct pieces pieces = {.name = resp_slice_of(&job->name),
-                            .expires_ms = lifetime_of_key(object, now_ms),
-                            .elements = &elements};
-    enum pieces_state state = PIECES_UNSENT;
-    enum rd_err err = row_elements_read(object, winner, now_ms, 0, &elements);
+/* Writes the keys with pages that have been kept, and forgets them. */
+static void write_paged(struct job *job) {
+    struct transfer *transfer = &job->sender.transfer;
+    paged_slot_sort(&job->paged);
+    for (size_t i = 0; i < job->paged.count && transfer_goes_on(transfer); i++) {
+        const struct resp_slice key = job->paged.items[i].owner;
+        struct element_parts parts;
+        if (!job->paged.items[i].is_head) {
+            continue;
+        }
+        enum rd_err err = paged_slot_open(&job->paged, i, timing_wall_ms(), &parts);
+        err = err == RD_OK ? name_anew(job, key) : err;
+        err = err == RD_OK ? write_collection(job, &parts) : err;
+        element_parts_free(&parts);
+        if (err != RD_OK) {
+            transfer_leave_key(transfer, database_of(key), database_shown(key), rd_err_text(err));
+        }
+    }
+    paged_slot_free(&job->paged);
+}
+
+static enum rd_err write_string(struct job *job, const struct sibling *winner) {
+    buf_reset(&job->payload, KEPT_BYTES);
+    const enum rd_err err = rdb_dump(winner->value->bytes, winner->value->len, &job->payload);
     if (err == RD_OK) {
-        err = sender_add_pieces(&job->sender, &pieces, &state);
-        pieces_free(&pieces);
-        elements_free(&elements);
+        write_whole(job, winner->expires_ms);
     }
     return err;
 }
 
 static enum rd_err write_anew(struct transfer *transfer, struct resp_slice key,
-                              struct object *object) {
+                              struct object *object, struct tree_reader *reader) {
     struct job *job = (struct job *)transfer;
-    uint64_t now_ms = timing_wall_ms();
-    enum rd_err err = name_anew(job, key);
+    const uint64_t now_ms = timing_wall_ms();
+    struct element_parts parts;
+    if (job->paged.count > 0 && job->paged.items->reader.slot != reader->slot) {
+        write_paged(job);
+    }
+    enum rd_err err = object_upgrade(object);
+    if (err == RD_OK && page_is_key(key)) {
+        return object->collection == NULL
+                   ? RD_OK
+                   : paged_slot_add(&job->paged, key, object->collection, reader);
+    }
+    err = err == RD_OK ? name_anew(job, key) : err;
     err = err == RD_OK ? counter_fold_string(object, now_ms) : err;
     const struct sibling *winner = object_winner(object, now_ms);
     if (err != RD_OK || winner == NULL) {
         transfer->expired += err == RD_OK && object_has_value(object);
         return err;
     }
-    if (anchors_are_shown(object, now_ms)) {
-        return large_keys_take_head(&job->large, key, resp_slice_of(&job->name), object, now_ms);
+    if (winner->kind == KIND_STRING) {
+        return write_string(job, winner);
     }
-    buf_reset(&job->payload, KEPT_BYTES);
-    err = dump(object, winner, now_ms, &job->payload);
-    if (err == RD_OK && buf_len(&job->payload) > job->sender.bulk_bytes &&
-        page_kind_is_paged((enum kind)winner->kind)) {
-        return write_in_pieces(job, object, winner, now_ms);
+    if (collection_has_anchors(object->collection)) {
+        return paged_slot_add(&job->paged, key, object->collection, reader);
     }
-    if (err == RD_OK) {
-        const struct transfer_key dumped = {.name = resp_slice_of(&job->name),
-                                            .expires_ms = winner->kind == KIND_STRING
-                                                              ? winner->expires_ms
-                                                              : lifetime_of_key(object, now_ms),
-                                            .payload = resp_slice_of(&job->payload)};
-        char time[TRANSFER_NUMBER_BYTES];
-        struct sender_command command = {.kind = RESTORES_KEY};
-        command.count = transfer_restore_words(transfer, &dumped, time, command.words);
-        send_command(job, &command);
-    }
+    err = element_parts_open(object->collection, reader, now_ms, &parts);
+    err = err == RD_OK ? write_collection(job, &parts) : err;
+    element_parts_free(&parts);
     return err;
-}
-
-static bool is_page_of_named(struct transfer *transfer, struct resp_slice key) {
-    return large_keys_want(&((struct job *)transfer)->large, key);
-}
-
-static enum rd_err write_page(struct transfer *transfer, struct resp_slice key,
-                              struct object *page) {
-    return large_keys_take_page(&((struct job *)transfer)->large, key, page);
-}
-
-static bool has_doubles(struct transfer *transfer, struct resp_slice key) {
-    return large_keys_want_again(&((struct job *)transfer)->large, key);
-}
-
-static enum rd_err keep_doubles(struct transfer *transfer, struct resp_slice key,
-                                struct object *object) {
-    return large_keys_take_again(&((struct job *)transfer)->large, key, object);
 }
 
 /* ---- the whole ------------------------------------------------------------------------------- */
@@ -276,24 +349,19 @@ static enum rd_err prepare(struct job *job, char *reason) {
 }
 
 static void send_keys(struct job *job) {
-    static const struct key_taker all[] = {{is_no_page, adopt}, {is_page, adopt}};
-    static const struct key_taker named[] = {{is_named, write_anew},
-                                             {is_page_of_named, write_page}};
-    const struct key_taker *walks = job->restore->name == NULL ? all : named;
-    restore_walk(job->restore, &job->sender.transfer, &walks[0]);
-    sender_flush(&job->sender);
-    if (job->has_pages || job->large.table != NULL) {
-        restore_walk(job->restore, &job->sender.transfer, &walks[1]);
+    struct transfer *transfer = &job->sender.transfer;
+    if (job->restore->name != NULL) {
+        restore_walk(job->restore, transfer, &(struct key_taker){is_named, write_anew});
+        write_paged(job);
+        return;
     }
+    restore_walk(job->restore, transfer, &(struct key_taker){is_no_page, adopt});
     if (job->has_pages) {
         sender_flush(&job->sender);
-        restore_walk(job->restore, &job->sender.transfer, &(struct key_taker){is_root, adopt});
+        restore_walk(job->restore, transfer, &(struct key_taker){is_page, adopt});
+        sender_flush(&job->sender);
+        restore_walk(job->restore, transfer, &(struct key_taker){is_root, adopt});
     }
-    if (large_keys_find_doubles(&job->large)) {
-        restore_walk(job->restore, &job->sender.transfer,
-                     &(struct key_taker){has_doubles, keep_doubles});
-    }
-    large_keys_finish(&job->large);
 }
 
 static enum tool_status conclude(struct job *job) {
@@ -320,8 +388,7 @@ enum rd_err restore_cluster(const struct restore *restore, enum tool_status *sta
                             char reason[STORE_REASON_BYTES]) {
     struct job job = {.sender = {.transfer = {.list = stdout, .replace = restore->replace},
                                  .note_reply = note_reply},
-                      .restore = restore,
-                      .large.sender = &job.sender};
+                      .restore = restore};
     enum rd_err err = restore_check_backups(restore, reason);
     if (err != RD_OK) {
         return err;
@@ -335,7 +402,6 @@ enum rd_err restore_cluster(const struct restore *restore, enum tool_status *sta
     if (err == RD_OK) {
         *status = conclude(&job);
     }
-    large_keys_free(&job.large);
     elements_free(&job.incomplete);
     buf_free(&job.name);
     buf_free(&job.payload);

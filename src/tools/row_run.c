@@ -56,7 +56,7 @@ struct run_reader {
     struct block_row row;
 };
 
-static enum rd_err read_exactly(int fd, uint8_t *to, size_t len, uint64_t at) {
+enum rd_err run_read_at(int fd, uint8_t *to, size_t len, uint64_t at) {
     while (len > 0) {
         ssize_t got = pread(fd, to, len, (off_t)at);
         if (got <= 0) {
@@ -75,7 +75,7 @@ static enum rd_err read_chunk(struct run_reader *reader) {
     uint8_t head[HEAD_BYTES];
     uint8_t *rows = NULL;
     enum rd_err err =
-        run->to - at < sizeof head ? RD_ECORRUPT : read_exactly(run->fd, head, sizeof head, at);
+        run->to - at < sizeof head ? RD_ECORRUPT : run_read_at(run->fd, head, sizeof head, at);
     if (err != RD_OK) {
         return err;
     }
@@ -85,7 +85,7 @@ static enum rd_err read_chunk(struct run_reader *reader) {
     }
     buf_reset(&reader->chunk, 4 * CHUNK_BYTES);
     err = buf_reserve(&reader->chunk, len, &rows);
-    err = err == RD_OK ? read_exactly(run->fd, rows, len, at + sizeof head) : err;
+    err = err == RD_OK ? run_read_at(run->fd, rows, len, at + sizeof head) : err;
     if (err != RD_OK) {
         return err;
     }
@@ -194,6 +194,13 @@ void run_merge_next(struct run_merge *merge) {
     assert(merge->row != NULL);
     pass(merge);
     settle(merge);
+}
+
+uint64_t run_merge_locate(const struct run_merge *merge, int *fd) {
+    const struct run_reader *reader = merge->heap[0];
+    const uint8_t *chunk_end = reader->rest.data + reader->rest.len;
+    *fd = reader->run->fd;
+    return reader->next_at - (uint64_t)(chunk_end - (const uint8_t *)merge->row->value);
 }
 
 enum rd_err run_merge_free(struct run_merge *merge, enum rd_err err,

@@ -52,6 +52,12 @@ void run_merge_begin(struct run_merge *merge, const struct run *runs, size_t cou
 /* Goes on to the next row; what `row` pointed to is gone. Asserts that there was one. */
 void run_merge_next(struct run_merge *merge);
 
+/* Where the value of the current row lies: returns its offset in the file `*fd`. */
+uint64_t run_merge_locate(const struct run_merge *merge, int *fd);
+
+/* Reads `len` bytes from there. Errors: RD_ECORRUPT (the file is shorter), RD_EIO. */
+enum rd_err run_read_at(int fd, uint8_t *to, size_t len, uint64_t at);
+
 /* Frees its memory. Returns `err` unless that is RD_OK; then the merge's own error, and copies the
  * sentence for it to `reason`. */
 enum rd_err run_merge_free(struct run_merge *merge, enum rd_err err,

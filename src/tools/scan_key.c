@@ -10,30 +10,19 @@
 #include "exec/types/rdb_collection.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/zset_range.h"
-#include "replication/values/page.h"
+#include "tools/scan_private.h"
 #include "tools/transfer.h"
 
 #define FIRST_STEP 5000 /* elements */
 #define TIMES_WORDS 4   /* of HPEXPIRETIME, before the fields */
-#define ANY_COUNT SIZE_MAX
-#define NO_FIELD (-2) /* in its reply */
+#define NO_FIELD (-2)   /* in its reply */
 
-struct scan {
-    struct connection *connection;
-    struct resp_slice name;
-    struct elements elements;
-    char cursor[64];
-    uint32_t step; /* so many elements are asked for at once */
-    char *reason;
-};
-
-static bool fail(struct scan *scan, const char *reason) {
+bool scan_fail(struct scan *scan, const char *reason) {
     snprintf(scan->reason, SCAN_KEY_REASON_BYTES, "%s", reason);
     return false;
 }
 
-/* After a failure: true if the server has refused a step as too large. The next one is smaller. */
-static bool may_ask_for_less(struct scan *scan) {
+bool scan_may_ask_for_less(struct scan *scan) {
     if (scan->step == 1 || strncmp(scan->reason, "TOOLARGE ", strlen("TOOLARGE ")) != 0) {
         return false;
     }
@@ -42,16 +31,15 @@ static bool may_ask_for_less(struct scan *scan) {
     return true;
 }
 
-/* Returns the reply if it is an array of `items`; else NULL, with the reason. */
-static const struct reply *ask(struct scan *scan, size_t count, const struct resp_slice *words,
-                               size_t items) {
+const struct reply *scan_ask(struct scan *scan, size_t count, const struct resp_slice *words,
+                             size_t items) {
     connection_send(scan->connection, count, words);
     const struct reply *reply = connection_receive(scan->connection);
     if (reply == NULL || reply->type != REPLY_ARRAY ||
         (items != ANY_COUNT && reply->count != items)) {
-        fail(scan, reply == NULL                ? connection_error(scan->connection)
-                   : reply->type == REPLY_ERROR ? (const char *)reply->text.data
-                                                : "the server sent a reply of the wrong type");
+        scan_fail(scan, reply == NULL                ? connection_error(scan->connection)
+                        : reply->type == REPLY_ERROR ? (const char *)reply->text.data
+                                                     : "the server sent a reply of the wrong type");
         return NULL;
     }
     return reply;
@@ -64,7 +52,7 @@ static void add(struct scan *scan, struct resp_slice name, struct resp_slice val
     }
 }
 
-static struct resp_slice keep(struct scan *scan, const struct reply *item) {
+struct resp_slice scan_keep(struct scan *scan, const struct reply *item) {
     return elements_keep(&scan->elements, item->text.data, item->text.len);
 }
 
@@ -74,7 +62,7 @@ static bool take_fields(struct scan *scan, const struct reply *found) {
     size_t count = found->count / 2;
     struct resp_slice *words = calloc(TIMES_WORDS + 2 * count, sizeof *words);
     if (words == NULL) {
-        return fail(scan, rd_err_text(RD_ENOMEM));
+        return scan_fail(scan, rd_err_text(RD_ENOMEM));
     }
     struct resp_slice *fields = words + TIMES_WORDS;
     struct resp_slice *values = fields + count;
@@ -84,10 +72,10 @@ static bool take_fields(struct scan *scan, const struct reply *found) {
     words[2] = resp_slice_text("FIELDS");
     words[3] = resp_slice_text(number);
     for (size_t i = 0; i < count; i++) {
-        fields[i] = keep(scan, &found->items[2 * i]);
-        values[i] = keep(scan, &found->items[2 * i + 1]);
+        fields[i] = scan_keep(scan, &found->items[2 * i]);
+        values[i] = scan_keep(scan, &found->items[2 * i + 1]);
     }
-    const struct reply *times = ask(scan, TIMES_WORDS + count, words, count);
+    const struct reply *times = scan_ask(scan, TIMES_WORDS + count, words, count);
     for (size_t i = 0; times != NULL && i < count; i++) {
         add(scan, fields[i], values[i], times->items[i].integer);
     }
@@ -100,9 +88,9 @@ static bool take_members(struct scan *scan, const struct reply *found) {
     for (size_t i = 0; i + 1 < found->count; i += 2) {
         double score;
         if (!collection_double(found->items[i + 1].text, &score)) {
-            return fail(scan, "the server sent a score that is no number");
+            return scan_fail(scan, "the server sent a score that is no number");
         }
-        zset_put(&scan->elements, keep(scan, &found->items[i]), score);
+        zset_put(&scan->elements, scan_keep(scan, &found->items[i]), score);
     }
     return true;
 }
@@ -114,7 +102,7 @@ static bool take_page(struct scan *scan) {
     const struct resp_slice words[] = {resp_slice_text(command), scan->name,
                                        resp_slice_text(scan->cursor), resp_slice_text("COUNT"),
                                        transfer_number(step, scan->step)};
-    const struct reply *reply = ask(scan, sizeof words / sizeof words[0], words, 2);
+    const struct reply *reply = scan_ask(scan, sizeof words / sizeof words[0], words, 2);
     if (reply == NULL) {
         return false;
     }
@@ -127,7 +115,7 @@ static bool take_page(struct scan *scan) {
         return take_members(scan, found);
     }
     for (size_t i = 0; i < found->count; i++) {
-        add(scan, keep(scan, &found->items[i]), resp_slice_text(""), 0);
+        add(scan, scan_keep(scan, &found->items[i]), resp_slice_text(""), 0);
     }
     return true;
 }
@@ -138,7 +126,7 @@ static bool take_pages(struct scan *scan) {
         memcpy(from, scan->cursor, sizeof from);
         if (take_page(scan)) {
             more = strcmp(scan->cursor, "0") != 0;
-        } else if (may_ask_for_less(scan)) {
+        } else if (scan_may_ask_for_less(scan)) {
             memcpy(scan->cursor, from, sizeof from);
         } else {
             return false;
@@ -156,8 +144,9 @@ static bool take_ranges(struct scan *scan) {
         const struct resp_slice words[] = {resp_slice_text("LRANGE"), scan->name,
                                            transfer_number(first, count - known),
                                            transfer_number(last, count + scan->step - 1)};
-        const struct reply *found = ask(scan, sizeof words / sizeof words[0], words, ANY_COUNT);
-        if (found == NULL && may_ask_for_less(scan)) {
+        const struct reply *found =
+            scan_ask(scan, sizeof words / sizeof words[0], words, ANY_COUNT);
+        if (found == NULL && scan_may_ask_for_less(scan)) {
             continue;
         }
         if (found == NULL) {
@@ -166,11 +155,11 @@ static bool take_ranges(struct scan *scan) {
         if (known && (found->count == 0 ||
                       resp_slice_compare(found->items->text,
                                          elements_at(&scan->elements, count - 1)->value) != 0)) {
-            return fail(scan, "it is a long list, and has changed while it was read");
+            return scan_fail(scan, "it is a long list, and has changed while it was read");
         }
         for (size_t i = known; i < found->count; i++) {
-            if (list_push(&scan->elements, false, keep(scan, &found->items[i])) != RD_OK) {
-                return fail(scan, rd_err_text(RD_ENOMEM));
+            if (list_push(&scan->elements, false, scan_keep(scan, &found->items[i])) != RD_OK) {
+                return scan_fail(scan, rd_err_text(RD_ENOMEM));
             }
         }
         more = found->count == known + scan->step;
@@ -187,18 +176,21 @@ bool scan_key(struct connection *connection, struct resp_slice name, struct buf 
     const struct reply *reply = connection_receive(connection);
     const char *type = reply == NULL ? "" : (const char *)reply->text.data;
     enum kind kind = KIND_HASH;
-    while (page_kind_is_paged(kind) && strcmp(type, value_kind_name(kind)) != 0) {
+    while (kind <= KIND_STREAM &&
+           (!kind_is_collection(kind) || strcmp(type, value_kind_name(kind)) != 0)) {
         kind++;
     }
-    if (!page_kind_is_paged(kind)) {
+    if (kind > KIND_STREAM) {
         return false;
     }
     elements_init(&scan.elements, kind, 0);
-    bool is_read = kind == KIND_LIST ? take_ranges(&scan) : take_pages(&scan);
+    bool is_read = kind == KIND_STREAM ? scan_stream(&scan)
+                   : kind == KIND_LIST ? take_ranges(&scan)
+                                       : take_pages(&scan);
     enum rd_err err = elements_error(&scan.elements);
     if (is_read && err == RD_OK && elements_count(&scan.elements) > 0) {
         err = rdb_dump_elements(&scan.elements, payload);
     }
     elements_free(&scan.elements);
-    return is_read && (err == RD_OK || fail(&scan, rd_err_text(err)));
+    return is_read && (err == RD_OK || scan_fail(&scan, rd_err_text(err)));
 }

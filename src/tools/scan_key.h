@@ -1,5 +1,6 @@
-/* Reads a collection that is too large for DUMP, with HSCAN and its kin, or LRANGE. All of it is
- * kept in memory. If it changes meanwhile, the result has every element that was there all the
+/* Reads a collection that is too large for DUMP, with HSCAN and its kin, LRANGE or XRANGE. All of
+ * it is kept in memory.
+ * If it changes meanwhile, the result has every element that was there all the
  * time; a list is given up. */
 #ifndef RD_TOOLS_SCAN_KEY_H
 #define RD_TOOLS_SCAN_KEY_H

@@ -50,13 +50,14 @@ static bool send_rest(struct sender *sender, struct pieces *pieces) {
         sender_call(sender, command, count, pieces->words);
         is_fine = transfer_goes_on(transfer) && transfer->left_out == left_out;
     }
-    return is_fine;
+    return is_fine && pieces->err == RD_OK;
 }
 
 /* RPUSH is not safe to repeat, and the sender repeats what has got -UNKNOWN. */
 static bool has_its_length(struct sender *sender, const struct pieces *pieces) {
     const struct reply *reply = sender_ask(sender, "LLEN", pieces->name);
-    return reply != NULL && reply->integer == elements_count(pieces->elements);
+    return reply != NULL &&
+           reply->integer == (int64_t)(pieces->sent_before + elements_count(pieces->elements));
 }
 
 enum rd_err sender_add_pieces(struct sender *sender, struct pieces *pieces,
@@ -80,6 +81,7 @@ enum rd_err sender_add_pieces(struct sender *sender, struct pieces *pieces,
         err = RD_EUNKNOWN;
     }
     if (fails) {
+        err = err != RD_OK ? err : pieces->err;
         *state = PIECES_REFUSED;
         sender->transfer.keys--;
         sender_add(sender,

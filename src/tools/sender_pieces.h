@@ -13,7 +13,7 @@ enum { RESTORES_KEY, RESTORES_OTHER, RESTORES_ELEMENT };
 /* How far a key has come. */
 enum pieces_state { PIECES_UNSENT, PIECES_WRITTEN, PIECES_REFUSED };
 
-/* Sends some or all elements of a key, of a list all. The first ones make the key; only if that has
+/* Sends some or all elements of a key, of a stream all. The first ones make the key; only if that has
  * succeeded do others follow. If the cluster refuses one of those, the key is deleted and no longer
  * counted. Errors: RD_ENOMEM, RD_ETOOLARGE (for the server's proto-max-bulk-len; none of these
  * elements was sent), RD_EUNKNOWN (the key may have been written in part; a list that may have got

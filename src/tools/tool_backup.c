@@ -2,7 +2,8 @@
  *
  * 1. The newest backup there is checked, which gives its Merkle leaves.
  * 2. The node sends the rows of the leaves that differ, and what is written meanwhile
- *    (store/feed.h). They are sorted in a temporary file.
+ *    (store/feed.h); and of collections the nodes that are new (backup_nodes.h). They are sorted
+ *    in a temporary file.
  * 3. Those that differ from the newest backup are written to the file UNFINISHED.
  * 4. That is synced, read back and checked. Only then does it get its name.
  *
@@ -16,6 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "base/hash.h"
 #include "store/disk.h"
 #include "store/thread.h"
@@ -31,6 +33,7 @@
 #define MOST_RUN_BYTES ((size_t)64 << 20)
 #define TELL_US 5000000
 #define MOST_WAIT_US 999999
+#define MOST_NAMES 1024 /* of nodes, in one request */
 
 /* The items of a reply to NEXT (server/commands/cmd_backup.c). */
 enum { ROWS, WAIT_US, PERCENT, LEAVES, LEVEL, ENGINE, DAMAGED, TIME_MS, GRACE_S, LAST_ITEMS };
@@ -44,6 +47,7 @@ struct job {
     struct backup_facts facts;
     uint8_t leaf_set[BACKUP_LEAF_SET_BYTES];
     struct row_sorter sorter;
+    struct node_index nodes; /* of the new backup, while it is written */
     uint64_t fetched_bytes;
     char path[PATH_MAX]; /* of UNFINISHED */
     char reason[STORE_REASON_BYTES];
@@ -127,14 +131,26 @@ static size_t next_run_bytes(const struct row_sorter *sorter) {
     return bytes < MOST_RUN_BYTES ? bytes : MOST_RUN_BYTES;
 }
 
-static enum rd_err fetch_rows(struct job *job, struct connection *node) {
-    const struct resp_slice next[] = {resp_slice_text("DYNCLUSTER"),
-                                      resp_slice_text("BACKUP"),
-                                      resp_slice_text("NEXT"),
-                                      {job->leaf_set, sizeof job->leaf_set}};
+/* Asks for the next portion: the first time with the set of leaves, later with nodes if any. */
+static void ask(const struct job *job, struct connection *node, bool is_first, struct buf *names) {
+    const size_t len = least(buf_len(names), (size_t)MOST_NAMES * BACKUP_NODE_NAME_BYTES);
+    struct resp_slice words[] = {resp_slice_text("DYNCLUSTER"),
+                                 resp_slice_text("BACKUP"),
+                                 resp_slice_text("NEXT"),
+                                 {job->leaf_set, sizeof job->leaf_set}};
+    if (len > 0) {
+        words[2] = resp_slice_text("NODES");
+        words[3] = (struct resp_slice){buf_data(names), len};
+    }
+    connection_send(node, is_first || len > 0 ? 4 : 3, words);
+    buf_consume(names, len);
+}
+
+static enum rd_err fetch_rows(struct job *job, struct connection *node,
+                              struct node_requests *requests) {
     uint64_t told_us = timing_now_us();
-    for (size_t words = 4;; words = 3) {
-        connection_send(node, words, next);
+    for (bool is_first = true;; is_first = false) {
+        ask(job, node, is_first, &requests->names);
         const struct reply *reply = connection_receive(node);
         bool last = reply != NULL && reply->count == LAST_ITEMS &&
                     reply->items[LEAVES].text.len == BACKUP_LEAVES_BYTES;
@@ -144,6 +160,7 @@ static enum rd_err fetch_rows(struct job *job, struct connection *node) {
         job->fetched_bytes += reply->items[ROWS].text.len;
         job->sorter.run_bytes = next_run_bytes(&job->sorter);
         enum rd_err err = row_sorter_add(&job->sorter, reply->items[ROWS].text);
+        err = err == RD_OK ? node_requests_note(requests, reply->items[ROWS].text) : err;
         if (err == RD_OK && last) {
             note_facts(job, reply->items);
             err = row_sorter_flush(&job->sorter);
@@ -169,6 +186,7 @@ static void forget_fetched(struct job *job) {
         close(job->sorter.fd);
     }
     row_sorter_free(&job->sorter);
+    node_index_free(&job->nodes);
     job->sorter = (struct row_sorter){.fd = -1};
     memset(job->leaf_set, 0, sizeof job->leaf_set);
 }
@@ -179,9 +197,11 @@ static enum rd_err fetch(struct job *job) {
         return err;
     }
     (void)unlink(job->path); /* the temporary file goes with this process */
+    struct node_requests requests = {.known = &job->backup.nodes};
     struct connection *node = connection_open(&job->from);
     err = start(job, node);
-    err = err == RD_OK ? fetch_rows(job, node) : err;
+    err = err == RD_OK ? fetch_rows(job, node, &requests) : err;
+    node_requests_free(&requests);
     connection_close(&node);
     return err;
 }
@@ -189,45 +209,90 @@ static enum rd_err fetch(struct job *job) {
 /* ---- writing --------------------------------------------------------------------------------- */
 
 static bool is_unchanged(const struct block_row *old, const struct block_row *now) {
-    return now->value != NULL && old->live == now->live && old->due_ms == now->due_ms &&
+    return old->live == now->live && old->due_ms == now->due_ms &&
            old->value_len == now->value_len && memcmp(old->value, now->value, now->value_len) == 0;
 }
 
-/* Writes what has become of the first row of either merge, and goes past it. */
-static enum rd_err write_difference(const struct job *job, struct run_merge *old,
-                                    struct run_merge *now, struct run_writer *writer) {
+/* The rows of the backup before, and those that were fetched, side by side. */
+struct comparison {
+    struct run_merge old, now;
+    const struct block_row *before; /* the current row as it was; NULL: there was none */
+    const struct run_merge *after;  /* which of the two has it as it is; NULL: it is gone */
+    int order;                      /* of their rows */
+};
+
+/* Looks at the first row of either merge. False: both have ended. */
+static bool look_at_row(const struct job *job, struct comparison *both) {
+    const struct block_row *old = both->old.row, *now = both->now.row;
+    if (old == NULL && now == NULL) {
+        return false;
+    }
+    both->order = old == NULL ? 1 : now == NULL ? -1 : backup_row_compare(old, now);
+    both->before = both->order <= 0 ? old : NULL;
+    if (both->order < 0) {
+        both->after = backup_reads(job->leaf_set, old->at.space, old->place) ? NULL : &both->old;
+    } else {
+        both->after = now->value != NULL ? &both->now : NULL;
+    }
+    return true;
+}
+
+typedef enum rd_err compared_fn(struct job *job, const struct comparison *both, void *arg);
+
+static enum rd_err compare_all(struct job *job, compared_fn *take, void *arg) {
+    struct comparison both;
     enum rd_err err = RD_OK;
-    int order = old->row == NULL ? 1 : -1;
-    if (old->row != NULL && now->row != NULL) {
-        order = backup_row_compare(old->row, now->row);
-    }
-    if (order < 0) {
-        const struct block_row gone = {.at = old->row->at, .place = old->row->place};
-        if (backup_reads(job->leaf_set, gone.at.space, gone.place)) {
-            err = run_write(writer, &gone);
+    run_merge_begin(&both.old, job->backup.runs, job->backup.count, false);
+    run_merge_begin(&both.now, job->sorter.runs, job->sorter.run_count, true);
+    while (err == RD_OK && look_at_row(job, &both)) {
+        err = take(job, &both, arg);
+        if (both.order <= 0) {
+            run_merge_next(&both.old);
         }
-    } else if (order == 0 ? !is_unchanged(old->row, now->row) : now->row->value != NULL) {
-        err = run_write(writer, now->row);
+        if (both.order >= 0) {
+            run_merge_next(&both.now);
+        }
     }
-    if (order <= 0) {
-        run_merge_next(old);
+    err = err == RD_OK ? RD_OK : cannot_write(job, err);
+    err = run_merge_free(&both.old, err, job->reason);
+    return run_merge_free(&both.now, err, job->reason);
+}
+
+static enum rd_err index_row(struct job *job, const struct comparison *both, void *arg) {
+    (void)arg;
+    return both->after != NULL ? node_index_add(&job->nodes, both->after) : RD_OK;
+}
+
+/* Finds out which nodes belong to the new backup. */
+static enum rd_err index_nodes(struct job *job) {
+    enum rd_err err = job->facts.level >= LEVEL_TREES ? compare_all(job, index_row, NULL) : RD_OK;
+    if (err == RD_OK && (err = node_index_finish(&job->nodes)) != RD_OK) {
+        return cannot_write(job, err);
     }
-    if (order >= 0) {
-        run_merge_next(now);
-    }
+    job->facts.damaged |= job->nodes.missing > 0;
     return err;
+}
+
+static enum rd_err write_difference(struct job *job, const struct comparison *both, void *writer) {
+    const struct block_row *old = both->before;
+    const struct block_row *now = both->after != NULL ? both->after->row : NULL;
+    if (now != NULL &&
+        (now->at.space != STORE_NODES || node_index_reaches(&job->nodes, &now->at))) {
+        return old == now || (old != NULL && is_unchanged(old, now)) ? RD_OK
+                                                                     : run_write(writer, now);
+    }
+    return old == NULL ? RD_OK
+                       : run_write(writer, &(struct block_row){.at = old->at, .place = old->place});
 }
 
 static enum rd_err write_file(struct job *job, int fd) {
     struct run_writer writer = {
         .run = {fd, BACKUP_HEADER_BYTES, BACKUP_HEADER_BYTES, job->facts.id, job->path}};
-    struct run_merge old;
-    struct run_merge now;
-    enum rd_err err = RD_OK;
-    run_merge_begin(&old, job->backup.runs, job->backup.count, false);
-    run_merge_begin(&now, job->sorter.runs, job->sorter.run_count, true);
-    while (err == RD_OK && (old.row != NULL || now.row != NULL)) {
-        err = write_difference(job, &old, &now, &writer);
+    enum rd_err err = index_nodes(job);
+    err = err == RD_OK ? compare_all(job, write_difference, &writer) : err;
+    node_index_free(&job->nodes);
+    if (err != RD_OK) {
+        return run_end(&writer, err);
     }
     err = run_end(&writer, err);
     err = err == RD_OK ? backup_write_header(&writer.run, &job->facts) : err;
@@ -236,8 +301,7 @@ static enum rd_err write_file(struct job *job, int fd) {
     }
     err = err == RD_OK ? RD_OK : cannot_write(job, err);
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* the check is to read the disk */
-    err = run_merge_free(&old, err, job->reason);
-    return run_merge_free(&now, err, job->reason);
+    return err;
 }
 
 static enum rd_err finish(struct job *job) {
@@ -274,7 +338,8 @@ static enum rd_err open_last(struct job *job) {
         return disk_say(err, job->reason, "%s; --full makes a backup that needs no earlier one",
                         why);
     }
-    if (job->backup.count == BACKUP_MOST_FILES) {
+    /* Nodes below one that has not changed are not asked for again. */
+    if (job->backup.count == BACKUP_MOST_FILES || job->backup.nodes.missing > 0) {
         backup_close(&job->backup);
         job->full = true;
     }

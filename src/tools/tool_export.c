@@ -19,8 +19,7 @@
 
 #define WRITE_BYTES 65536
 #define BULK_BYTES ((uint64_t)16 << 20) /* any Redynamo, and Redis, take that by default */
-#define ID_TEXT_BYTES (2 * (size_t)TRANSFER_NUMBER_BYTES)
-#define REDIS_DATABASES 16 /* by default */
+#define REDIS_DATABASES 16              /* by default */
 
 struct export {
     struct transfer transfer; /* first */
@@ -126,92 +125,23 @@ static bool is_portable(const struct elements *stream) {
     return true;
 }
 
-static struct resp_slice id_text(char text[ID_TEXT_BYTES], struct stream_id id) {
-    snprintf(text, ID_TEXT_BYTES, "%" PRIu64 "-%" PRIu64, id.ms, id.seq);
-    return resp_slice_text(text);
-}
-
-static enum rd_err put_entry(struct export *export, struct resp_slice key,
-                             const struct elements *stream, uint32_t index) {
-    char id[ID_TEXT_BYTES];
-    struct stream_strings strings;
-    if (!stream_strings_open(elements_at(stream, index)->value, &strings)) {
-        return RD_ECORRUPT;
-    }
-    struct resp_slice *words = calloc(strings.left + 4, sizeof *words);
-    if (words == NULL) {
-        return RD_ENOMEM;
-    }
-    size_t count = 3;
-    words[0] = resp_slice_text("XADD");
-    words[1] = key;
-    words[2] = id_text(id, stream_id_at(stream, index));
-    while (stream_strings_next(&strings, &words[count])) {
-        count++;
-    }
-    put_command(export, count, words);
-    free(words);
-    return RD_OK;
-}
-
-static void put_stream_state(struct export *export, struct resp_slice key,
-                             struct stream_state state) {
-    char last[ID_TEXT_BYTES];
-    char deleted[ID_TEXT_BYTES];
-    char added[TRANSFER_NUMBER_BYTES];
-    const struct resp_slice words[] = {
-        resp_slice_text("XSETID"),           key,
-        id_text(last, state.last),           resp_slice_text("ENTRIESADDED"),
-        transfer_number(added, state.added), resp_slice_text("MAXDELETEDID"),
-        id_text(deleted, state.deleted)};
-    put_command(export, sizeof words / sizeof words[0], words);
-}
-
-/* The expiry comes last: an XADD behind it might make a new stream, which would stay. */
-static enum rd_err put_stream_by_entries(struct export *export, const struct transfer_key *key,
-                                         struct elements *stream) {
-    struct buf payload = {0};
-    enum rd_err err = rdb_dump_stream_groups(stream, &payload);
-    if (err == RD_OK) {
-        const struct transfer_key groups = {
-            .db = key->db, .name = key->name, .payload = resp_slice_of(&payload)};
-        put_restore(export, &groups);
-    }
-    buf_free(&payload);
-    for (uint32_t i = stream_first(stream); err == RD_OK && i < elements_count(stream); i++) {
-        err = put_entry(export, key->name, stream, i);
-    }
-    if (err == RD_OK) {
-        put_stream_state(export, key->name, stream_state(stream));
-    }
-    if (err == RD_OK && key->expires_ms != 0) {
-        char time[TRANSFER_NUMBER_BYTES];
-        const struct resp_slice words[] = {resp_slice_text("PEXPIREAT"), key->name,
-                                           transfer_number(time, key->expires_ms)};
-        put_command(export, sizeof words / sizeof words[0], words);
-    }
-    return err;
-}
-
-static enum rd_err put_stream(struct export *export, const struct transfer_key *key) {
+/* Also true if it cannot be read: that is reported when it is to go in pieces. */
+static bool is_unportable_stream(struct resp_slice payload) {
     struct elements stream;
-    elements_init(&stream, KIND_STRING, 0);
-    enum rd_err err = rdb_restore_elements(key->payload, TRANSFER_MOST_STRING_BYTES, &stream);
-    if (err == RD_OK && is_portable(&stream)) {
-        put_restore(export, key);
-    } else if (err == RD_OK) {
-        err = put_stream_by_entries(export, key, &stream);
+    if (payload.len == 0 || payload.data[0] != RDB_STREAM_7_0) { /* as Redynamo dumps it */
+        return false;
     }
+    elements_init(&stream, KIND_STRING, 0);
+    const bool is_read =
+        rdb_restore_elements(payload, TRANSFER_MOST_STRING_BYTES, &stream) == RD_OK;
+    const bool is_unportable = !is_read || !is_portable(&stream);
     elements_free(&stream);
-    return err;
+    return is_unportable;
 }
 
 /* ---- keys and libraries ---------------------------------------------------------------------- */
 
 static enum rd_err put_whole(struct export *export, const struct transfer_key *key) {
-    if (key->payload.len > 0 && key->payload.data[0] == RDB_STREAM_7_0) { /* as Redynamo dumps it */
-        return put_stream(export, key);
-    }
     if (key->payload.len > 0 && key->payload.data[0] == RDB_HASH_TIMED) {
         return put_timed_hash(export, *key);
     }
@@ -221,7 +151,10 @@ static enum rd_err put_whole(struct export *export, const struct transfer_key *k
 
 static enum rd_err put_pieces(struct export *export, struct transfer_key key) {
     struct elements elements;
-    struct pieces pieces = {.name = key.name, .expires_ms = key.expires_ms, .elements = &elements};
+    struct pieces pieces = {.name = key.name,
+                            .expires_ms = key.expires_ms,
+                            .elements = &elements,
+                            .has_no_scripts = true};
     struct buf first = {0};
     elements_init(&elements, KIND_STRING, 0);
     enum rd_err err = rdb_restore_elements(key.payload, TRANSFER_MOST_STRING_BYTES, &elements);
@@ -231,6 +164,7 @@ static enum rd_err put_pieces(struct export *export, struct transfer_key key) {
     for (size_t count; err == RD_OK && (count = pieces_next(&pieces)) > 0;) {
         put_command(export, count, pieces.words);
     }
+    err = err == RD_OK ? pieces.err : err;
     buf_free(&first);
     pieces_free(&pieces);
     elements_free(&elements);
@@ -239,8 +173,9 @@ static enum rd_err put_pieces(struct export *export, struct transfer_key key) {
 
 static void take_key(struct transfer *transfer, const struct transfer_key *key) {
     struct export *export = (struct export *)transfer;
-    enum rd_err err =
-        pieces_are_due(key->payload) ? put_pieces(export, *key) : put_whole(export, key);
+    enum rd_err err = pieces_are_due(key->payload) || is_unportable_stream(key->payload)
+                          ? put_pieces(export, *key)
+                          : put_whole(export, key);
     if (err == RD_OK) {
         export->keys++;
     } else {

@@ -67,12 +67,13 @@ static void teardown(void) {
 /* Row n is in each of the spaces in turn; every third object is a tombstone, every fifth is due. */
 static struct store_key address(const unsigned *n) {
     enum store_space space = *n % 10 == 1 ? STORE_HINTS : *n % 50 == 2 ? STORE_META : STORE_OBJECTS;
+    space = *n % 10 == 3 ? STORE_NODES : *n % 50 == 4 ? STORE_DROPPED : space;
     return rig_key(space, space == STORE_META ? 0 : (uint16_t)(*n % 16384), n, sizeof *n, NULL, 0);
 }
 
 static void fill(enum store_engine engine, unsigned rows) {
     rig_open(&rig, engine == STORE_ENGINE_SQLITE ? RIG_SQLITE : RIG_BLOCKS);
-    store_set_level(rig.store, 1);
+    store_set_level(rig.store, 3);
     for (unsigned n = 0; n < rows; n++) {
         rig.new_digest = n + 1;
         MUST(rig_put_object(&rig, address(&n), &n, sizeof n, n % 5 == 0 ? n + 1 : 0, false,
@@ -101,7 +102,7 @@ static void expect_all(unsigned rows) {
     ck_assert_uint_eq(due.count, rows / 5);
     rig_rows_free(&due);
     ck_assert_uint_eq(store_live_count(rig.store, 0, 16383), live);
-    ck_assert_uint_eq(rig.store->level, 1);
+    ck_assert_uint_eq(rig.store->level, 3);
     store_close(&rig.store);
 }
 

@@ -47,6 +47,10 @@ enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, ui
     return RD_ENOMEM;
 }
 
+void store_feed_request(struct store_feed *feed, struct resp_slice names) {
+    (void)feed, (void)names;
+}
+
 void store_feed_close(struct store_feed *feed) {
     (void)feed;
 }

@@ -2,9 +2,9 @@
 #include <stdio.h>
 
 #include "base/show.h"
+#include "compat/page_key.h"
 #include "replication/values/adoption.h"
 #include "replication/values/database.h"
-#include "replication/values/page.h"
 #include "server/clients/call.h"
 #include "server/commands/commands.h"
 

@@ -3,6 +3,7 @@
  *     START             node id (20 bytes), leaves
  *     NEXT [leaf-set]   rows, microseconds to wait, percent done; in the last reply also leaves,
  *                       level, engine, whether rows were lost, time (ms), tombstone-grace (s)
+ *     NODES names       asks for these nodes of collections, and replies as NEXT
  *
  * store/feed.h says what these are. A backup belongs to its connection, and ends with it. */
 #include "replication/node.h"
@@ -126,6 +127,13 @@ enum call_progress cmd_dyncluster_backup(struct call *call) {
     bool has_set = call->argc == 4 && call->argv[3].len == BACKUP_LEAF_SET_BYTES;
     if ((call->argc == 3 || has_set) && call_arg_is(call, 2, "next")) {
         return next(call, has_set ? call->argv[3].data : NULL);
+    }
+    if (call->argc == 4 && call_arg_is(call, 2, "nodes") &&
+        call->argv[3].len % BACKUP_NODE_NAME_BYTES == 0) {
+        if (call->client->backup != NULL) {
+            store_feed_request(call->client->backup, call->argv[3]);
+        }
+        return next(call, NULL);
     }
     return call_error(call, "ERR syntax error");
 }
