@@ -426,32 +426,27 @@ START_TEST(elements_in_two_objects_are_restored_as_they_were_shown) {
 }
 END_TEST
 
-static bool has_been_sent_objects(int port) {
-    return proc_run(NULL, "redis-cli -p %d info commandstats | grep -q adopt", port) == 0;
-}
-
-/* Pages without the object of their key would be removed for good. */
-START_TEST(what_a_cluster_cannot_take_is_left_out_whole) {
-    struct cluster *c = begin(1, 1, "max-inline-elements 4\ndatabases 32\n");
+/* The piece with the long field is refused, and none is sent behind it. */
+START_TEST(what_a_cluster_cannot_take_is_listed_and_can_follow) {
+    struct cluster *c = begin(1, 1, "databases 32\n");
     struct cluster *other = cluster_start(1, "proto-max-bulk-len 1mb\n");
     const int port = other->nodes[0].port;
     static const struct exchange writes[] = {
-        {"EVAL \"for i = 1, 4 do redis.call('HSET', KEYS[1], i, ('x'):rep(3e5)) "
-         "redis.call('HSET', KEYS[2], i, ('x'):rep(3e5)) end\" 2 {a}paged {a}plain",
+        {"EVAL \"for i = 1, 6 do redis.call('HSET', KEYS[1], i, ('x'):rep(3e5)) "
+         "redis.call('HSET', KEYS[2], i, ('x'):rep(i == 3 and 2e6 or 3e5)) end\" 2 {a}fits {a}long",
          "nil"},
-        {"HSET {a}paged a 1 b 2", ":2"},
         {"SELECT 20", "+OK"},
         {"SET far away", "+OK"}};
     play(c->nodes, writes, COUNT(writes));
     back_up(c, "keys: 3,");
     tool(3, "db 20 key \"far\": the cluster has fewer", "restore 0 --to 127.0.0.1:%d", port);
-    ck_assert(!has_been_sent_objects(port));
-    tool(0, "Restored 1 key.", "restore 0 --to 127.0.0.1:%d --only {a}plain --as x", port);
-    say(other->nodes, "HLEN x", ":4");
+    say(other->nodes, "HLEN {a}fits", ":6");
+    tool(3, "db 0 key \"{a}long\": ", "restore 0 --to 127.0.0.1:%d --merge", port);
+    tool(0, "Restored 1 key.", "restore 0 --to 127.0.0.1:%d --only {a}fits --as x", port);
+    say(other->nodes, "HLEN x", ":6");
     say(other->nodes, "CONFIG SET proto-max-bulk-len 16mb", "+OK");
-    tool(3, "Restored 2 keys", "restore 0 --to 127.0.0.1:%d --merge", port);
-    say(other->nodes, "HLEN {a}paged", ":6");
-    ck_assert(has_been_sent_objects(port));
+    tool(3, "Left out and listed: 1", "restore 0 --to 127.0.0.1:%d --merge", port);
+    say(other->nodes, "HLEN {a}long", ":6");
     cluster_free(&other);
     cluster_free(&c);
 }
@@ -500,11 +495,10 @@ START_TEST(collections_with_nodes_are_restored_in_each_way) {
     tool(0, "", "backup 0 --from 127.0.0.1:%d >said", c->nodes[0].port);
     shell("! grep Warning said && awk '/bytes fetched/ { n = $1 } END { exit !(n && n < 100000) }' "
           "said");
-    tool(0, "Restored 4 keys", "restore 0/000001.full 0 --to 127.0.0.1:%d", port);
+    tool(0, "Restored 4 keys", "restore 0 --to 127.0.0.1:%d", port);
     tool(0, "Restored 0 keys", "restore 0 --to 127.0.0.1:%d --merge", port);
     play(&other->nodes[other->count - 1], tree_keys, COUNT(tree_keys));
-    tool(0, "Restored 4 keys", "restore 0/000001.full 0 --to 127.0.0.1:%d --prefix t: --replace",
-         port);
+    tool(0, "Restored 4 keys", "restore 0 --to 127.0.0.1:%d --prefix t: --replace", port);
     play(other->nodes, tree_keys, COUNT(tree_keys));
     cluster_free(&other);
 
@@ -519,6 +513,32 @@ START_TEST(collections_with_nodes_are_restored_in_each_way) {
     play(other->nodes, tree_keys, COUNT(tree_keys));
     node_start(c->nodes);
     play(c->nodes, tree_keys, COUNT(tree_keys));
+    cluster_free(&other);
+    cluster_free(&c);
+}
+END_TEST
+
+/* The first backup is older than the others. */
+START_TEST(trees_of_several_backups_are_joined) {
+    struct cluster *c = begin(3, 3, FEW "write-quorum 3\nrequest-timeout 20000\n");
+    struct cluster *other = cluster_start(1, "request-timeout 20000\n");
+    const int port = other->nodes[0].port;
+    static const struct exchange before[] = {{EACH(1, 2000, "'ZADD', 'z', i, i"), "nil"},
+                                             {EACH(1, 500, "'SADD', 'gone', i"), "nil"}};
+    static const struct exchange after[] = {{"ZREMRANGEBYSCORE z 1 100", ":100"},
+                                            {"ZINCRBY z 5000 500", "\"5500\""},
+                                            {"DEL gone", ":1"}};
+    static const struct exchange joined[] = {{"ZCARD z", ":1900"},
+                                             {"ZRANGE z -1 -1 WITHSCORES", "[\"500\", \"5500\"]"},
+                                             {"DBSIZE", ":1"}};
+    play(c->nodes, before, COUNT(before));
+    tool(0, "keys: 2, checked", "backup old --from 127.0.0.1:%d", c->nodes[0].port);
+    play(c->nodes, after, COUNT(after));
+    back_up(c, "keys: 1, checked");
+    tool(0, "Restored 1 key.", "restore old 1 2 --to 127.0.0.1:%d", port);
+    play(other->nodes, joined, COUNT(joined));
+    tool(0, "Restored 1 key.", "restore old 1 2 --to 127.0.0.1:%d --prefix '' --replace", port);
+    play(other->nodes, joined, COUNT(joined));
     cluster_free(&other);
     cluster_free(&c);
 }
@@ -706,8 +726,9 @@ int main(void) {
     tcase_add_test(own, keys_are_restored_beside_the_living_data);
     tcase_add_loop_test(own, large_collections_are_restored, 0, releases);
     tcase_add_loop_test(own, collections_with_nodes_are_restored_in_each_way, 0, 2);
+    tcase_add_test(own, trees_of_several_backups_are_joined);
     tcase_add_loop_test(own, elements_in_two_objects_are_restored_as_they_were_shown, 0, releases);
-    tcase_add_test(own, what_a_cluster_cannot_take_is_left_out_whole);
+    tcase_add_test(own, what_a_cluster_cannot_take_is_listed_and_can_follow);
     tcase_add_loop_test(own, a_backup_under_load_shows_one_moment, 0, 2);
     tcase_add_test(own, an_interrupted_backup_spoils_nothing);
     tcase_add_test(own, a_backup_goes_on_without_a_snapshot);
