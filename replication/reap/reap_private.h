@@ -64,6 +64,7 @@ struct reap_key {
     uint16_t partition;
     bool gone;                         /* all of it is to be forgotten */
     bool expired;                      /* for the time of its values is over */
+    bool has_gaps;                     /* they are closed even if its vector stays */
     bool agreed;                       /* so far */
     struct version living, idle, kept; /* owned; unless gone */
 };

@@ -15,6 +15,7 @@
 #include <utlist.h>
 
 #include "replication/replica/shrink.h"
+#include "replication/values/object_elements.h"
 
 #define SETTLE_US 3000000    /* release 0.1.0 does not check that its rows are synced */
 #define AGAIN_US 1000000     /* before CHECK or REPLACE is tried again */
@@ -78,6 +79,7 @@ enum rd_err reap_round_add(struct reap_round *round, struct resp_slice key, uint
     struct reap_key added = {.digest = object_digest(object), .partition = partition, .gone = gone};
     added.expired = gone && (object->count > 0 || (object->collection != NULL &&
                                                    object->collection->summary.kinds != 0));
+    added.has_gaps = object_has_gaps(object);
     added.agreed = true;
     enum rd_err err = blob_new(key.data, key.len, &added.key);
     if (err == RD_OK && !gone)
@@ -266,7 +268,7 @@ static enum rd_err work_out(const struct reap *reap, struct reap_round *round) {
         if (err != RD_OK)
             return err;
         assert(key->kept.count >= key->living.count);
-        key->agreed = key->kept.count < key->living.count + key->idle.count;
+        key->agreed = key->has_gaps || key->kept.count < key->living.count + key->idle.count;
     }
     return RD_OK;
 }
