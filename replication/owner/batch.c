@@ -523,6 +523,8 @@ struct entry *batch_compute(struct batch *batch, bool *is_stuck) {
     enum rd_err err = attempt(batch, &entry);
     if (batch->lacks_nodes)
         err = await_nodes(batch);
+    for (struct draft *draft = batch->drafts; draft != NULL && entry != NULL; draft = draft->next)
+        replica_release_nodes(draft->key->row);
     close_drafts(batch, err != RD_OK || entry != NULL);
     *is_stuck = false;
     if (err != RD_OK && batch->computed_count > 1) {

@@ -389,6 +389,10 @@ static inline bool replica_lacks_nodes(enum rd_err err) {
 enum rd_err replica_await(struct replica *replica, struct replica_entry *entry,
                           const struct asker *asker);
 
+/* Nodes that an ASKER_OWNERS has waited for stay in memory, since it may have to wait for other
+ * keys, or for its turn. This lets them go; so does a change of the entry, or request-timeout. */
+void replica_release_nodes(struct replica_entry *entry);
+
 /* Where an object has come from, and who has been asked for what it lacks. Begins zeroed but for
  * the first five. */
 struct replica_join {
@@ -396,7 +400,8 @@ struct replica_join {
     bool is_from_hint; /* it is what the sender keeps for others */
     bool is_background;
     bool needs_sender; /* nobody else is asked, and a delta is never taken in part */
-    bool is_all_it_has; /* but for this: if the sender's own copy lacks it too, what fits is taken */
+    bool
+        is_all_it_has; /* but for this: if the sender's own copy lacks it too, what fits is taken */
     bool takes_what_fits;
     uint8_t tried;
     uint64_t sender_pull;

@@ -52,8 +52,21 @@ static void make_due(struct entry_trees *trees) {
     trees->is_due = trees->replica->has_due = true;
 }
 
+static void hold_nodes(struct entry_trees *trees) {
+    const struct core *core = trees->replica->core;
+    trees->user.held_until_us = core->now.mono_us + core_timeout_us(core, core->now.mono_us);
+}
+
+void replica_release_nodes(struct replica_entry *entry) {
+    if (entry->trees != NULL)
+        entry->trees->user.held_until_us = 0;
+}
+
 static void on_loaded(struct tree_user *user) {
-    make_due((struct entry_trees *)user);
+    struct entry_trees *trees = (struct entry_trees *)user;
+    if (trees->entry->holds_up_owners)
+        hold_nodes(trees);
+    make_due(trees);
 }
 
 static enum rd_err load(struct tree_source *source, uint64_t tree_id, uint64_t number,
@@ -133,6 +146,7 @@ enum rd_err replica_trees_settle(struct replica *replica, struct replica_entry *
     if (count > 0 && tree_cache_reserve(replica->tree_cache, count) != RD_OK)
         return RD_ENOMEM;
     collection_settle(held, settled, change_row, trees);
+    replica_release_nodes(entry);
     if (trees != NULL)
         trees->settled = collection_has_nodes(held) ? collection_ref(held) : NULL;
     collection_unref(settled);

@@ -149,7 +149,7 @@ void tree_cache_evict(struct tree_cache *cache) {
 void tree_cache_trim(struct tree_cache *cache) {
     for (struct tree_user *user = cache->users, *next; user != NULL; user = next) {
         next = user->next;
-        if (user->loading == 0)
+        if (user->loading == 0 && user->held_until_us <= cache->core->now.mono_us)
             release_fetched(cache, user);
     }
     tree_cache_evict(cache);

@@ -18,7 +18,8 @@ struct cached_node;
 
 /* Somebody who reads and changes nodes. Begins zeroed; to be given to tree_user_free. */
 struct tree_user {
-    uint32_t loading;              /* so many nodes are being read for it */
+    uint32_t loading;       /* so many nodes are being read for it */
+    uint64_t held_until_us; /* monotonic; till then it may come back for those that have come */
     struct cached_node *fetched;   /* list: those, and the ones that have come since */
     struct cached_node *dirty;     /* list: changes that wait for tree_cache_flush */
     struct tree_user *prev, *next; /* among the cache's users, while `fetched` has any */
