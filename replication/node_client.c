@@ -160,7 +160,8 @@ static bool turns_away(struct node *node, const struct requester *from,
             "the node that it was forwarded to is not a replica of the key; nothing was written");
         return true;
     }
-    if (node->core.store_err != RD_OK) {
+    const bool needs_disk = (msg->forward.flags & WIRE_FORWARD_LAST_READ) == 0;
+    if (needs_disk && node->core.store_err != RD_OK) {
         char text[128];
         snprintf(text, sizeof(text), "the disk rejects writes (%s); nothing was written",
                  rd_err_text(node->core.store_err));
@@ -168,7 +169,7 @@ static bool turns_away(struct node *node, const struct requester *from,
         return true;
     }
     /* A sender that knows of the full disk asks the other homes first (disk_space_sort). */
-    if (!stands_in && disk_space_is_elsewhere(&node->co, partition, 0)) {
+    if (needs_disk && !stands_in && disk_space_is_elsewhere(&node->co, partition, 0)) {
         coordinator_turn_away(&node->co, from, RD_EFULL,
                               "the replica's disk is full; nothing was written");
         return true;
@@ -212,7 +213,7 @@ void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *
         .with_context = (msg->forward.flags & WIRE_FORWARD_WITH_CONTEXT) != 0,
         .expires_ms = msg->forward.expires_ms,
         .monotonic = monotonic,
-        .only_reads = monotonic,
+        .only_reads = monotonic || (is_rmw && (msg->forward.flags & WIRE_FORWARD_LAST_READ) != 0),
         .others = msg->forward.others,
         .waits_us = msg->forward.waits_us,
         .behind_us = msg->forward.behind_us,

@@ -209,6 +209,14 @@ void readiness_read(struct owners *owners, const struct homes *homes, const stru
     }
 }
 
+/* A fallback replica pulls nothing, so it can read only the nodes of its own hint. */
+static bool has_all_of(const struct working_key *key, const struct object *head) {
+    const struct collection *own =
+        replica_pin_state(key->row) == PIN_LOADED ? replica_held(key->row)->collection : NULL;
+    return !key->is_hint || head->collection->clock.count == 0 ||
+           (own != NULL && ormap_slices_cover(&own->clock, &head->collection->clock));
+}
+
 static enum rd_err take_object(struct key_reading *reading, const struct working_key *key,
                                struct client_reply *reply) {
     const bool has_row = replica_pin_state(key->row) == PIN_LOADED;
@@ -217,7 +225,7 @@ static enum rd_err take_object(struct key_reading *reading, const struct working
     reading->has_news = reply->report.digest != known;
     reading->report = reply->report;
     if (object_has_nodes(&reply->object)) /* the row has it all now (op_read_for_command) */
-        return RD_OK;
+        return has_all_of(key, &reply->object) ? RD_OK : RD_ENOQUORUM;
     return object_merge(&reading->seen, &reply->object, NULL);
 }
 

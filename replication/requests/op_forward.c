@@ -211,6 +211,9 @@ static bool try_next(struct coordinator *co, struct request *request) {
     }
     make_message(request, &msg);
     bool fallback = may_coordinate(co, request, homes, count);
+    /* A fallback replica cannot read the nodes of a collection; a home with a full disk can. */
+    if (fallback && request->order.only_reads && request->forward.tried_count + 1u >= count)
+        msg.forward.flags |= WIRE_FORWARD_LAST_READ;
     quickest_first(co, request, homes, count);
     disk_space_sort(co, request, homes, count);
     request->forward.checking = false;
