@@ -54,6 +54,8 @@ EXTRA_PROGRAMS += tests/fuzz/fuzz_ormap
 tests_fuzz_fuzz_ormap_LDADD = $(UP_TO_VALUES)
 tests_fuzz_fuzz_ormap_LDFLAGS = $(FUZZ_LDFLAGS)
 EXTRA_DIST += \
+	tests/fuzz/corpus/fuzz_ormap/copies \
 	tests/fuzz/corpus/fuzz_ormap/deltas \
 	tests/fuzz/corpus/fuzz_ormap/head \
-	tests/fuzz/corpus/fuzz_ormap/repairs
+	tests/fuzz/corpus/fuzz_ormap/hint \
+	tests/fuzz/corpus/fuzz_ormap/husk

@@ -63,7 +63,6 @@ struct app {
     size_t count, cap;
     size_t open;             /* so many have not ended */
     size_t open_plain;       /* of these, plain writes */
-    bool has_pages;          /* one of its keys has had some */
     bool has_joined_counter; /* a node has made one number of the parts of a counter */
 };
 

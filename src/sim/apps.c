@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "replication/values/counter.h"
-#include "replication/values/page.h"
 #include "sim/app.h"
 #include "sim/mem.h"
 #include "sim/reply.h"
@@ -314,13 +313,10 @@ static bool has_joined_parts(const struct blob *row) {
 
 void apps_see(struct apps *apps, const struct effect *put) {
     struct resp_slice key = {put->store_put.at.key->bytes, put->store_put.at.key->len};
-    struct page_id page;
-    const bool is_page = page_is_key(key) && page_parse(key, &key, &page);
     struct app *app = instance_of(apps, key);
     if (app == NULL || put->store_put.value == NULL) {
         return;
     }
-    app->has_pages |= is_page;
     if (app->type == &app_counters && put->store_put.at.space == STORE_OBJECTS) {
         app->has_joined_counter |= has_joined_parts(put->store_put.value);
     }

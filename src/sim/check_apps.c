@@ -1,14 +1,19 @@
 /* sim/check_apps: see check_apps.h. */
 #include "sim/check_apps.h"
 
+#include "sim/check_trees.h"
 #include "sim/judge.h"
 #include "sim/stored.h"
 
 #define REPAIR_US 2000000 /* by then the repairs of a read have been stored */
 
+static uint64_t elements_digest(const struct object *object) {
+    return object->collection != NULL ? object->collection->summary.digest : 0;
+}
+
 /* Vectors may differ for a moment, since the reaper prunes them at one replica after the other. */
 static bool have_same_siblings(const struct object *a, const struct object *b) {
-    bool same = a->count == b->count;
+    bool same = a->count == b->count && elements_digest(a) == elements_digest(b);
     for (uint32_t i = 0; same && i < a->count; i++) {
         same = object_has_dot(b, &a->siblings[i].dot);
     }
@@ -63,4 +68,5 @@ void check_apps(struct audit *audit, const struct apps *apps) {
     for_each_key(audit, apps, repair_copies);
     world_elapse(audit->world, count > 0 ? REPAIR_US : 0);
     for_each_key(audit, apps, compare_copies);
+    check_trees_in_the_end(audit->world, audit->violation);
 }

@@ -1,14 +1,12 @@
 /* The counts of live keys that stores keep for each slot are those of their rows: DBSIZE adds them up, and a scan passes over a slot without any. */
 #include <stdlib.h>
 
-#include "replication/values/page.h"
 #include "replication/values/slot.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
 
 struct slot_rows {
     uint32_t live;
-    bool page;        /* one of them is a page, which is no key */
     uint32_t damaged; /* rows, which count as they did until the store reads them */
 };
 
@@ -16,8 +14,6 @@ static void add(void *arg, enum store_space space, const struct store_row *row) 
     struct slot_rows *slots = arg;
     if (space == STORE_OBJECTS) {
         slots[row->slot].live += row->is_live && row->err == RD_OK;
-        slots[row->slot].page |=
-            row->is_live && page_is_key((struct resp_slice){row->key, row->key_len});
         slots[row->slot].damaged += row->err != RD_OK;
     }
 }
@@ -29,8 +25,7 @@ void check_counts(struct world *world, struct buf *violation) {
         store_mem_each(store, add, slots);
         for (uint16_t slot = 0; slot < SLOT_COUNT && buf_len(violation) == 0; slot++) {
             uint64_t counted = store_live_count(store, slot, slot);
-            if (counted < slots[slot].live || counted > slots[slot].live + slots[slot].damaged ||
-                slots[slot].page) {
+            if (counted < slots[slot].live || counted > slots[slot].live + slots[slot].damaged) {
                 mem_printf(violation, "miscounted: n%u has %u live keys in slot %u and counts %llu",
                            i + 1, slots[slot].live, slot, (unsigned long long)counted);
             }

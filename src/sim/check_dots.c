@@ -85,6 +85,10 @@ void dots_see(struct dots *dots, const struct effect *put, struct buf *violation
     struct hint_owed owed;
     const struct blob *row = put->store_put.value, *key = put->store_put.at.key;
     bool hint = put->store_put.at.space == STORE_HINTS;
+    if (put->store_put.at.space == STORE_NODES && row != NULL &&
+        !btree_node_is_valid((struct resp_slice){row->bytes, row->len})) {
+        mem_printf(violation, "undecodable: a node stores a row that is no node of a tree");
+    }
     if ((put->store_put.at.space != STORE_OBJECTS && !hint) || row == NULL) {
         return;
     }

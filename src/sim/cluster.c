@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "replication/node_clock.h"
+#include "sim/check_trees.h"
 #include "sim/cluster_internal.h"
 #include "sim/mem.h"
 #include "sim/reply.h"
@@ -20,6 +21,7 @@ void cluster_conf(struct world_conf *conf, unsigned nodes) {
     conf->node.trace = true;
     conf->node.partitions = 512;
     conf->node.vnodes = 32;
+    conf->node.tree_node_entries = 2;
 }
 
 struct cluster *cluster_make(const struct world_conf *conf) {
@@ -78,6 +80,14 @@ void cluster_await_up(struct cluster *c, unsigned node) {
     }
 }
 
+static void expect_whole_trees(struct cluster *c) {
+    struct buf violation = {0};
+    check_trees(c->world, &violation);
+    mem_append(&violation, "", 1);
+    cluster_expect_true(c, buf_len(&violation) == 1, (const char *)buf_data(&violation));
+    buf_free(&violation);
+}
+
 void cluster_stop(struct cluster **handle) {
     struct cluster *c = *handle;
     if (c == NULL) {
@@ -87,6 +97,7 @@ void cluster_stop(struct cluster **handle) {
     while (world_history(c->world)->open > 0 && world_step(c->world, until_us)) {
     }
     cluster_expect_true(c, world_history(c->world)->open == 0, "every request is answered");
+    expect_whole_trees(c);
     for (size_t i = 0; i < c->kept_count; i++) {
         blob_unref(c->kept[i].frame);
     }

@@ -24,7 +24,7 @@ struct cluster; /* opaque */
 
 /* ---- begin and end --------------------------------------------------------------------------- */
 
-/* A configuration for stories: `nodes` nodes and the quiet network; for cluster_make. */
+/* A configuration for stories: `nodes` nodes, the quiet network and leaves of two elements; for cluster_make. */
 void cluster_conf(struct world_conf *conf, unsigned nodes);
 
 /* A cluster whose machines are all off. Free with cluster_stop. */
@@ -37,7 +37,7 @@ struct cluster *cluster_start(unsigned nodes);
  * others up. */
 void cluster_form(struct cluster *c);
 
-/* Ends it, checking that every request was answered. Frees and nulls. */
+/* Ends it, checking that every request was answered, and check_trees. Frees and nulls. */
 void cluster_stop(struct cluster **c);
 
 /* The world around it, for what has no verb; borrowed. */

@@ -7,6 +7,7 @@
 #include "sim/cluster_internal.h"
 #include "sim/mem.h"
 #include "sim/trace.h"
+#include "sim/trees.h"
 
 /* ---- the network ----------------------------------------------------------------------------- */
 
@@ -100,7 +101,7 @@ void cluster_erase(struct cluster *c, unsigned node, const char *key) {
                            .slot = node_slot(running, key, strlen(key)),
                            .key = key,
                            .key_len = strlen(key)};
-    bool had = store_mem_erase_row(world_disk(c->world, node - 1)->store, &at);
+    bool had = trees_hurt_row(world_disk(c->world, node - 1), &at, true);
     cluster_expect_true(c, had, "there is a row to erase");
 }
 
@@ -116,7 +117,7 @@ void cluster_damage_hidden(struct cluster *c, unsigned node, struct resp_slice k
                            .slot = node_slot(running, key.data, key.len),
                            .key = key.data,
                            .key_len = key.len};
-    bool had = store_mem_corrupt_row(world_disk(c->world, node - 1)->store, &at);
+    bool had = trees_hurt_row(world_disk(c->world, node - 1), &at, false);
     cluster_expect_true(c, had, "there is a row to damage");
 }
 

@@ -13,8 +13,8 @@
 #include "exec/table/transaction.h"
 #include "exec/table/value_compute.h"
 #include "replication/values/anchors.h"
-#include "replication/version/bytes.h"
 #include "replication/values/elements.h"
+#include "replication/version/bytes.h"
 #include "resp/words.h"
 #include "sim/mem.h"
 
@@ -212,9 +212,13 @@ enum rd_err commands_compute(struct commands *commands, const struct history *hi
 
 /* ---- from an answer to a reply --------------------------------------------------------------- */
 
-static void compute_read(struct node *node, uint64_t now_ms, const struct op *op,
+/* False: it needs nodes that are not in this node's memory. */
+static bool compute_read(struct node *node, uint64_t now_ms, const struct op *op,
                          const struct line *line, struct client_reply *reply) {
-    const struct read_caches caches = {node_lapse_times(node), node_score_orders(node), NULL};
+    const struct resp_slice key = line->argv[line->row->first_key];
+    const struct tree_access trees = node_tree_access(node, key);
+    const struct read_caches caches = {node_lapse_times(node), node_score_orders(node),
+                                       op->is_from_memory ? &trees : NULL};
     struct value_op read = {.argv = line->argv,
                             .argc = line->argc,
                             .name = line->row->name,
@@ -222,24 +226,30 @@ static void compute_read(struct node *node, uint64_t now_ms, const struct op *op
                             .seed = op->tag,
                             .max_bytes = MOST_BYTES};
     struct elements elements;
-    mem_must(request_open_object(&caches, line->argv[line->row->first_key], &reply->object,
-                                 object_winner(&reply->object, now_ms), &read, &elements));
-    mem_must(value_run(command_value(line->row, &elements), &read, PROTO, &reply->reply));
+    if (request_open_object(&caches, key, &reply->object, object_winner(&reply->object, now_ms),
+                            &read, &elements) != RD_OK) {
+        return false;
+    }
+    const enum rd_err err =
+        value_run(command_value(line->row, &elements), &read, PROTO, &reply->reply);
+    const bool is_done = err == RD_OK && elements_error(&elements) == RD_OK;
     elements_free(&elements);
+    return is_done;
 }
 
 static bool answer_read(const struct commands *commands, struct node *node, uint64_t now_ms,
                         struct op *op, struct client_reply *reply) {
-    const bool is_long = op->brief && (reply->err == RD_ETOOBIG || reply->err == RD_EAGAIN);
     const bool has_pages = op->brief && anchors_are_shown(&reply->object, now_ms);
+    bool is_long = op->brief && (reply->err == RD_ETOOBIG || reply->err == RD_EAGAIN);
     struct line line = {0};
     size_t at = 0;
     (void)line_next(commands, op, &at, &line);
+    if (reply->err == RD_OK && !has_pages) {
+        is_long = !compute_read(node, now_ms, op, &line, reply);
+    }
     if (is_long || has_pages) {
         op->w = is_long ? op->w : 1;
         prepare_computed(op, &line);
-    } else if (reply->err == RD_OK) {
-        compute_read(node, now_ms, op, &line, reply);
     }
     line_free(&line);
     return !is_long && !has_pages;

@@ -16,14 +16,13 @@ static size_t add_found(struct ledger *ledger, const struct resp_words *words, s
     return (words->count - first) / step;
 }
 
-/* A scan, unlike HGETALL, also mends the count of a key with pages. */
 static bool read_elements(struct audit *audit, struct ledger *ledger, char type, size_t *count) {
     struct resp_words words = {0};
     const struct op *op;
     int64_t cursor = 0;
     do {
         op = type == 'L' ? audit_ask(audit, ledger->key, "LRANGE @%s 0 -1", ledger->key)
-                         : audit_ask(audit, ledger->key, "%cSCAN @%s %" PRId64 " COUNT 1000", type,
+                         : audit_ask(audit, ledger->key, "%cSCAN @%s %" PRId64 " COUNT 10", type,
                                      ledger->key, cursor);
         if (op != NULL) {
             reply_words(op->result, &words);
@@ -59,17 +58,6 @@ static bool is_in_order(const struct ledger *ledger, const struct op *range, siz
     return agrees;
 }
 
-/* The count of a key with pages is kept apart from its elements. */
-static enum excuse may_be_miscounted(const struct audit *audit) {
-    for (size_t i = 0; audit->app->has_pages && i < audit->app->count; i++) {
-        const struct app_call *call = audit->app->calls[i];
-        if (call_may_have_written(call) && audit_may_be_concurrent(audit, call) != EXCUSE_NONE) {
-            return KNOWN_COUNT_OF_PAGES;
-        }
-    }
-    return EXCUSE_NONE;
-}
-
 static void check_count_and_order(struct audit *audit, const struct ledger *ledger, char type,
                                   size_t count) {
     const char *key = ledger->key;
@@ -77,7 +65,7 @@ static void check_count_and_order(struct audit *audit, const struct ledger *ledg
         audit_ask(audit, key, "%c%s @%s", type, type == 'L' || type == 'H' ? "LEN" : "CARD", key);
     const struct op *range =
         type == 'Z' ? audit_ask(audit, key, "ZRANGE @%s 0 -1 WITHSCORES", key) : NULL;
-    if (counted != NULL && facts_must_hold(audit->facts, FACT_READ, may_be_miscounted(audit)) &&
+    if (counted != NULL && facts_must_hold(audit->facts, FACT_READ, EXCUSE_NONE) &&
         reply_integer(counted->result) != (int64_t)count) {
         audit_violated(audit, NULL, "miscounted: @%s has %zu elements, and says %" PRId64, key,
                        count, reply_integer(counted->result));
@@ -89,7 +77,7 @@ static void check_count_and_order(struct audit *audit, const struct ledger *ledg
 
 /* Adds an ENTRY_FOUND for each element of ledger->key, whose type ledger->fact names: a list, set,
  * hash or sorted set. Members of a list or set have the value 1. The key's count, and the order of
- * a sorted set, are kept apart from its elements, and must agree with them. False: it cannot be
+ * a sorted set, must agree with them. False: it cannot be
  * read (audit_ask). */
 static bool read_contents(struct audit *audit, struct ledger *ledger) {
     static const char types[] = {

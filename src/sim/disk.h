@@ -11,6 +11,7 @@
 #include "base/prng.h"
 #include "replication/core/effects.h"
 #include "replication/core/store_port.h"
+#include "replication/values/slot.h"
 #include "sim/queue.h"
 #include "store/store_mem.h"
 
@@ -59,6 +60,7 @@ struct disk {
     uint64_t commits; /* asked for so far */
     uint64_t failed_commits;
     uint64_t unsynced_us; /* when the oldest commit began that is not synced, if there is one */
+    uint8_t hurt_slots[SLOT_COUNT / 8]; /* a bit for each: see trees_hurt_row */
 };
 
 /* An empty disk for machine `node`. Free with disk_free. */

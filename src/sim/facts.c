@@ -7,7 +7,6 @@
 
 #define FACT_TEXT(name, text) text,
 #define EXCUSE_TEXT(name, text, page, words) "excused: " text,
-#define KNOWN_TEXT(name, text, page, words) "known failure of " text,
 
 uint64_t facts_total(const struct facts *facts, enum fact fact) {
     uint64_t total = 0;
@@ -27,7 +26,7 @@ void facts_add(struct facts *sum, const struct facts *one) {
 
 void facts_text(const struct facts *facts, struct buf *out) {
     static const char *const kinds[] = {FACTS(FACT_TEXT)};
-    static const char *const excuses[] = {"", EXCUSES(EXCUSE_TEXT) KNOWN_FAILURES(KNOWN_TEXT)};
+    static const char *const excuses[] = {"", EXCUSES(EXCUSE_TEXT)};
     for (int fact = 0; fact < FACT_COUNT; fact++) {
         const uint64_t *counts = facts->counts[fact];
         const uint64_t total = facts_total(facts, (enum fact)fact);

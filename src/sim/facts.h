@@ -75,25 +75,14 @@
       "a counter's parts were joined while only fallback replicas knew of a reset",                \
       "doc/concepts/types.md", "while the parts of the counter were made one number")
 
-/* The same for faults of the product that wait for a new design. Whoever replaces that code removes
- * the row. X(name, text, page of the manual, its words) */
-#define KNOWN_FAILURES(X)                                                                          \
-    X(COUNT_OF_PAGES, "pages: an element that two sides have added is counted twice",              \
-      "doc/concepts/types.md", "An element that both sides added may be counted twice")            \
-    X(DELETION_OF_PAGES, "pages: a deletion of the key removes more or less than it has seen",     \
-      "doc/concepts/types.md",                                                                     \
-      "deleting or replacing the key removes additions that the command has not seen")
-
 #define FACTS_ENUM(name, text) FACT_##name,
 enum fact { FACTS(FACTS_ENUM) FACT_COUNT };
 #undef FACTS_ENUM
 #define FACT_LAST_WRITE FACT_STREAM
 
 #define FACTS_EXCUSE(name, text, page, words) EXCUSE_##name,
-#define FACTS_KNOWN(name, text, page, words) KNOWN_##name,
-enum excuse { EXCUSE_NONE, EXCUSES(FACTS_EXCUSE) KNOWN_FAILURES(FACTS_KNOWN) EXCUSE_COUNT };
+enum excuse { EXCUSE_NONE, EXCUSES(FACTS_EXCUSE) EXCUSE_COUNT };
 #undef FACTS_EXCUSE
-#undef FACTS_KNOWN
 
 /* A plain value; zeroed, it is empty. */
 struct facts {

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "sim/faults_internal.h"
 #include "sim/mem.h"
+#include "sim/trees.h"
 #include "sim/workload.h"
 
 static struct store *store_of(struct faults *faults, uint32_t node) {
@@ -76,8 +77,7 @@ static bool can_be_hurt(const struct faults *faults, uint32_t node) {
 
 static void hurt_place(struct faults *faults, uint32_t node, const struct store_key *at,
                        bool erases) {
-    struct store *store = store_of(faults, node);
-    if (erases ? store_mem_erase_row(store, at) : store_mem_corrupt_row(store, at)) {
+    if (trees_hurt_row(world_disk(faults->world, node), at, erases)) {
         losses_add(&faults->losses, workload_loss_key((struct resp_slice){at->key, at->key_len}),
                    node, world_now_us(faults->world));
     }
@@ -98,11 +98,13 @@ struct names {          /* places of rows */
     struct blob **keys; /* owned */
     struct store_key *at;
     size_t count, cap, at_cap;
+    bool of_all_spaces; /* else only of objects */
 };
 
 static void note_place(void *arg, enum store_space space, const struct store_row *row) {
     struct names *names = arg;
-    if (space != STORE_OBJECTS && space != STORE_HINTS) {
+    if (space == STORE_META || space == STORE_LEAVES ||
+        (space != STORE_OBJECTS && !names->of_all_spaces)) {
         return;
     }
     names->keys = mem_grow(names->keys, &names->cap, names->count + 1, sizeof *names->keys);
@@ -113,13 +115,13 @@ static void note_place(void *arg, enum store_space space, const struct store_row
         .space = space, .slot = row->slot, .key = key->bytes, .key_len = key->len};
 }
 
-/* Hurts any object of the disk: that of an application's key, or a page, too. */
+/* Hurts any object of the disk: that of an application's key too. */
 static void hurt_any_row(struct faults *faults, uint32_t node, bool erases) {
     struct names names = {0};
     store_mem_each(store_of(faults, node), note_place, &names);
     const size_t drawn = names.count > 0 ? prng_below(&faults->prng, names.count) : 0;
     for (size_t i = 0; i < names.count; i++) {
-        if (i == drawn && names.at[i].space == STORE_OBJECTS && can_be_hurt(faults, node)) {
+        if (i == drawn && can_be_hurt(faults, node)) {
             hurt_place(faults, node, &names.at[i], erases);
         }
         blob_unref(names.keys[i]);
@@ -128,9 +130,29 @@ static void hurt_any_row(struct faults *faults, uint32_t node, bool erases) {
     free(names.at);
 }
 
+/* Hurts any node of a tree. That counts as the loss of the whole row of its key, or of its hint. */
+static void hurt_any_node(struct faults *faults, uint32_t node, bool erases) {
+    struct disk *disk = world_disk(faults->world, node);
+    struct trees trees;
+    trees_read(disk, &trees);
+    if (trees.node_count > 0 && can_be_hurt(faults, node)) {
+        const struct stored_node drawn = trees.nodes[prng_below(&faults->prng, trees.node_count)];
+        for (size_t i = 0; i < trees.head_count; i++) {
+            const struct blob *key = trees.heads[i].key;
+            if (trees.heads[i].object.collection->tree_id == drawn.tree_id) {
+                losses_add(&faults->losses,
+                           workload_loss_key((struct resp_slice){key->bytes, key->len}), node,
+                           world_now_us(faults->world));
+            }
+        }
+        (void)trees_hurt_node(disk, drawn, erases);
+    }
+    trees_free(&trees);
+}
+
 /* Empties the disk of all but what the node is called and whom it belongs to. */
 static void empty(struct faults *faults, uint32_t node) {
-    struct names names = {0};
+    struct names names = {.of_all_spaces = true};
     struct rows before = rows_of(faults, node);
     store_mem_each(store_of(faults, node), note_place, &names);
     for (size_t i = 0; i < names.count; i++) {
@@ -413,6 +435,7 @@ void faults_begin_disk(struct faults *faults, enum plan_fault kind) {
                  kind == FAULT_ROW_LOST);
         if (faults->plan->app_calls > 0) {
             hurt_any_row(faults, lasting.node, kind == FAULT_ROW_LOST);
+            hurt_any_node(faults, lasting.node, kind == FAULT_ROW_LOST);
         }
         return;
     case FAULT_CLOCK_JUMP:

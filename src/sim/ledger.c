@@ -68,24 +68,6 @@ static bool has_found(const struct check *check, const struct ledger_entry *remo
     return true;
 }
 
-static bool deletes_key(const struct check *check, const struct app_call *call) {
-    for (const struct ledger_entry *at = check->first; at < check->end; at++) {
-        if (at->call == call && at->kind == ENTRY_DELETED) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A deletion of a key with pages goes by the object of the key, which can know more or less than
- * the pages do if a fault has met one of the two calls. */
-static bool is_doubtful_deletion(const struct check *check, const struct ledger_entry *removal,
-                                 const struct ledger_entry *put) {
-    return check->audit->app->has_pages && deletes_key(check, removal->call) &&
-           (audit_met_a_fault(check->audit, removal->call->op) ||
-            audit_met_a_fault(check->audit, put->call->op));
-}
-
 /* Why `reader` need not know of an acknowledged change. NULL: the reading in the end. */
 static enum excuse may_not_know(const struct check *check, const struct ledger_entry *change,
                                 const struct ledger_entry *reader) {
@@ -109,9 +91,6 @@ static bool undoes(const struct check *check, const struct ledger_entry *change,
     }
     *excuse = found ? EXCUSE_NONE : may_not_know(check, put, change);
     *excuse = excuse_or(*excuse, check->ledger->removal);
-    if (*excuse == EXCUSE_NONE && is_doubtful_deletion(check, change, put)) {
-        *excuse = KNOWN_DELETION_OF_PAGES;
-    }
     return true;
 }
 
@@ -183,9 +162,6 @@ static bool may_be_removed(const struct check *check, const struct ledger_entry 
                 return true;
             }
             *excuse = EXCUSE_UNKNOWN_OUTCOME;
-        } else if (at->kind == ENTRY_DELETED && is_doubtful_deletion(check, at, put) &&
-                   (!is_before(at, put) || at->call->op->stand_ins > 0)) {
-            *excuse = excuse_or(*excuse, KNOWN_DELETION_OF_PAGES);
         }
     }
     *excuse = excuse_or(*excuse, check->ledger->removal);

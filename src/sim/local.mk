@@ -22,6 +22,9 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/check_reaped.c \
 	src/sim/check_scan.c \
 	src/sim/check_siblings.c \
+	src/sim/check_trees.c src/sim/check_trees.h src/sim/trees.c src/sim/trees.h \
+	src/sim/scenario_list_trees.c src/sim/scenario_trees.c src/sim/scenario_trees.h \
+	src/sim/scenario_traps.c src/sim/scenario_tree_damage.c src/sim/scenario_tree_repair.c \
 	src/sim/clock.c src/sim/clock.h \
 	src/sim/cluster.c src/sim/cluster.h src/sim/cluster_faults.c src/sim/cluster_internal.h src/sim/cluster_story.c \
 	src/sim/commands.c src/sim/commands.h src/sim/reply.c src/sim/reply.h \
@@ -73,11 +76,9 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_deltas.c \
 	src/sim/scenario_large.c \
 	src/sim/scenario_ordered.c \
-	src/sim/scenario_paged_garbage.c \
-	src/sim/scenario_paged_parts.c src/sim/scenario_paged_turns.c \
+	src/sim/scenario_tree_owners.c \
 	src/sim/scenario_adopting.c src/sim/scenario_collections.c src/sim/scenario_siblings.c src/sim/scenario_time.c \
 	src/sim/scenario_notices.c \
-	src/sim/scenario_summaries.c \
 	src/sim/scenario_synced.c \
 	src/sim/scenario_users.c \
 	src/sim/stored.c src/sim/stored.h \

@@ -346,6 +346,7 @@ bool machine_glance(struct world *world, uint32_t i, struct client_request *requ
     struct client_reply reply;
     client_reply_init(&reply);
     if (request->unpaged && node_open_collection(machine->node, now, request, &reply.object)) {
+        history_op(&world->history, request->tag)->is_from_memory = true;
         give_reply(world, i, request->tag, &reply);
         client_reply_release(&reply);
         return true;

@@ -322,12 +322,9 @@ static void draw_apps(struct plan *plan, uint64_t seed) {
     plan->app_calls = 1000 + (uint32_t)prng_below(&prng, 1500);
     plan->app_database = prng_chance(&prng, 1, 4);
     plan->rush_us = pick(&prng, rushes_us, sizeof rushes_us / sizeof *rushes_us);
-    if (prng_chance(&prng, 1, 3)) {
-        plan->world.node.inline_elements = 1u << prng_below(&prng, 6);
-    }
-    if (prng_chance(&prng, 1, 2)) { /* its collections are too short to get layers otherwise */
-        plan->world.node.more_layer_room = 512u << prng_below(&prng, 3);
-    }
+    static const uint32_t entries[] = {2, 2, 2, 3, 8, 0};
+    plan->world.node.tree_node_entries = pick(&prng, entries, sizeof entries / sizeof *entries);
+    plan->world.node.tree_cache_bytes = prng_chance(&prng, 1, 2);
 }
 
 /* Fits the applications to all else that has been drawn. Nodes of an older release know neither
@@ -414,8 +411,7 @@ static void compute_much(struct plan *plan, bool together) {
     plan->app_weights[APP_STATUS] += 10;
     plan->fault_weights[FAULT_ONE_WAY] += together ? 0 : 10;
     plan->world.network.drop_ppm += together ? 0 : 5000;
-    if (plan->seed % 4 == 1) { /* mostly on collections with pages */
-        node->inline_elements = 1u << plan->seed / 4 % 3;
+    if (plan->seed % 4 == 1) { /* mostly on collections */
         plan->app_weights[APP_QUEUE] += 50;
         plan->app_weights[APP_RANKING] += 50;
         plan->app_weights[APP_CART] += 50;
@@ -591,11 +587,12 @@ void plan_text(const struct plan *plan, struct buf *out) {
     const struct node_conf *node = &world->node;
     mem_printf(out,
                "  %u nodes in %u zones, N=%u R=%u W=%u, %u partitions, %s, %s, max-siblings %u, "
-               "max-inline-elements %u, replica groups of %u\n",
+               "%u entries a node, %s tree cache, replica groups of %u\n",
                world->nodes, world->zones, node->n, node->r, node->w, node->partitions,
                partitioners[node->partitioner],
                node->conflict_resolution == CONFLICT_SIBLINGS ? "siblings" : "last-write-wins",
-               node->max_siblings, node->inline_elements, world->group_size);
+               node->max_siblings, node->tree_node_entries,
+               node->tree_cache_bytes == 1 ? "no" : "a", world->group_size);
     if (world->mixed) {
         mem_printf(out, "  nodes of two releases, which change when they start again\n");
         if (plan->level_from > 0) {

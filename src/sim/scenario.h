@@ -20,6 +20,7 @@ struct scenario {
 /* The lists that they are kept in. Static storage. */
 const struct scenario *scenario_list_core(size_t *count);
 const struct scenario *scenario_list_types(size_t *count);
+const struct scenario *scenario_list_trees(size_t *count);
 const struct scenario *scenario_list_cache(size_t *count);
 const struct scenario *scenario_list_owners(size_t *count);
 
@@ -65,67 +66,40 @@ void scenario_next_expire_revives(struct cluster *c);
 void scenario_expired_returns_by_the_register(struct cluster *c);
 void scenario_addition_without_inheritance(struct cluster *c);
 
-/* scenario_large.c: sets and hashes with pages, and a queue. */
-void scenario_split_meets_late_parent(struct cluster *c);
-void scenario_child_forgets_removals(struct cluster *c);
-void scenario_anchors_with_two_lifetimes(struct cluster *c);
-void scenario_same_dot_in_two_rows(struct cluster *c);
-void scenario_counter_in_two_rows(struct cluster *c);
+/* scenario_large.c: sets and hashes of many leaves, and a queue. */
+void scenario_removals_survive_splits(struct cluster *c);
+void scenario_field_expiry_beside_an_expire(struct cluster *c);
+void scenario_field_counted_on_both_sides(struct cluster *c);
 void scenario_counters_of_an_earlier_life(struct cluster *c);
-void scenario_fallbacks_move_a_counter(struct cluster *c);
-void scenario_page_newer_than_its_key(struct cluster *c);
-void scenario_page_without_its_key(struct cluster *c);
-void scenario_removal_in_a_page_without_its_key(struct cluster *c);
-void scenario_paged_write_sends_little(struct cluster *c);
-void scenario_busy_collection_stretches_time(struct cluster *c);
-void scenario_fallback_is_sent_little(struct cluster *c);
-void scenario_brief_reads_repair(struct cluster *c);
+void scenario_fallbacks_count_apart(struct cluster *c);
 void scenario_digests_of_unequal_copies(struct cluster *c);
-void scenario_sweep_meets_a_new_member(struct cluster *c);
-void scenario_many_counts_in_doubt(struct cluster *c);
-void scenario_forgets_that_it_was_split(struct cluster *c);
-void scenario_row_alone(struct cluster *c);
-void scenario_del_takes_the_pages_it_saw(struct cluster *c);
-void scenario_counted_pages_die(struct cluster *c);
-void scenario_pages_expire_with_their_key(struct cluster *c);
-void scenario_deleted_pages_leave_nothing(struct cluster *c);
+void scenario_count_after_a_partition(struct cluster *c);
+void scenario_del_takes_the_members_it_saw(struct cluster *c);
+void scenario_members_expire_with_their_key(struct cluster *c);
+void scenario_deleted_tree_leaves_nothing(struct cluster *c);
 void scenario_queue_leaves_nothing(struct cluster *c);
 
-/* scenario_paged_turns.c: commands on pages that take one round trip. */
-void scenario_paged_write_in_one_trip(struct cluster *c);
-void scenario_trusted_summaries_are_right(struct cluster *c);
-void scenario_wrong_summary_is_found(struct cluster *c);
-void scenario_paged_read_is_confirmed(struct cluster *c);
-void scenario_reads_unchecked(struct cluster *c);
-void scenario_each_row_for_itself(struct cluster *c);
-void scenario_doubt_asks_all_homes(struct cluster *c);
-void scenario_pages_meet_a_partition(struct cluster *c);
-void scenario_no_then_yes(struct cluster *c);
-void scenario_changes_wait_for_a_page(struct cluster *c);
-void scenario_changes_wait_for_a_row(struct cluster *c);
-void scenario_many_pages_take_longer(struct cluster *c);
+/* scenario_tree_owners.c: commands on a tree at its owner. */
+void scenario_owner_finds_a_newer_leaf(struct cluster *c);
+void scenario_tree_meets_a_partition(struct cluster *c);
+void scenario_delta_comes_twice(struct cluster *c);
+void scenario_deltas_wait_for_a_leaf(struct cluster *c);
 void scenario_many_keys_take_longer(struct cluster *c);
 void scenario_long_attempts_take_longer(struct cluster *c);
-void scenario_forwards_wait_behind_many_pages(struct cluster *c);
-void scenario_anchor_before_the_cut(struct cluster *c);
+void scenario_addition_before_the_cut(struct cluster *c);
 void scenario_too_large_fails_alone(struct cluster *c);
-void scenario_long_pages_come_in_waves(struct cluster *c);
 void scenario_failed_order_leaves_nothing(struct cluster *c);
 void scenario_new_writer_sends_little(struct cluster *c);
-void scenario_pages_wait_for_another_turn(struct cluster *c);
-void scenario_anchor_only_in_a_hint(struct cluster *c);
-void scenario_page_only_in_a_hint(struct cluster *c);
+void scenario_field_only_in_a_hint(struct cluster *c);
 void scenario_hint_at_a_new_home(struct cluster *c);
-void scenario_last_field_asks_for_hints(struct cluster *c);
-void scenario_page_forgotten_in_part(struct cluster *c);
 
-/* scenario_ordered.c: lists and sorted sets with pages. */
-void scenario_backlog_in_pages(struct cluster *c);
+/* scenario_ordered.c: lists and sorted sets of many leaves. */
+void scenario_queue_moves_through_a_tree(struct cluster *c);
 void scenario_long_list_on_both_sides(struct cluster *c);
 void scenario_order_follows_a_merge(struct cluster *c);
-void scenario_doubled_members_are_swept(struct cluster *c);
+void scenario_members_added_on_both_sides(struct cluster *c);
 void scenario_doubled_members_expire_apart(struct cluster *c);
-void scenario_order_is_read_in_steps(struct cluster *c);
+void scenario_order_is_read_from_the_disk(struct cluster *c);
 
 /* scenario_counters.c: increments that add up. */
 void scenario_both_sides_count(struct cluster *c);
@@ -150,8 +124,6 @@ void scenario_rewind_beside_a_reader(struct cluster *c);
 void scenario_an_entry_wakes_all(struct cluster *c);
 
 /* scenario_merged.c: what both sides have written is more than one write could have made. */
-void scenario_merged_stream_is_worked_off(struct cluster *c);
-void scenario_merged_hash_takes_updates(struct cluster *c);
 void scenario_union_keeps_the_old_expiry(struct cluster *c);
 
 /* scenario_rmw.c: read-modify-writes. */
@@ -170,7 +142,6 @@ void scenario_stamps_ahead_after_a_crash(struct cluster *c);
 void scenario_write_held_through_a_suspension(struct cluster *c);
 void scenario_write_waits_for_the_founding(struct cluster *c);
 void scenario_earlier_field_hides_a_later_one(struct cluster *c);
-void scenario_page_comes_before_its_anchor(struct cluster *c);
 void scenario_write_expires_in_a_suspension(struct cluster *c);
 void scenario_expires_early_after_a_crash(struct cluster *c);
 void scenario_time_in_a_crash_loop(struct cluster *c);
@@ -243,14 +214,6 @@ void scenario_full_disks_one_by_one(struct cluster *c);
 void scenario_full_disk_unknown_to_sender(struct cluster *none);
 void scenario_slow_disks_fail_nobody(struct cluster *none);
 void scenario_hanging_disks_time_out(struct cluster *c);
-
-/* scenario_paged_parts.c: a replica has only a part of a key with pages. */
-void scenario_drain_of_a_part(struct cluster *c);
-void scenario_moved_counter_is_not_rewritten(struct cluster *c);
-
-/* scenario_paged_garbage.c: what is removed from keys with pages does not pile up. */
-void scenario_page_forgets_removed_counters(struct cluster *c);
-void scenario_many_paged_keys_are_deleted_at_once(struct cluster *c);
 
 /* scenario_links.c: one of the two links between two nodes fails. */
 void scenario_new_link_beside_a_stalled_one(struct cluster *c);
@@ -395,8 +358,6 @@ void scenario_remove_with_the_last_word(struct cluster *c);
 
 /* scenario_adopting.c: old disks of lost nodes. */
 void scenario_adopt_a_lost_disk(struct cluster *c);
-void scenario_adopted_pages_await_their_head(struct cluster *c);
-void scenario_adopted_head_awaits_its_pages(struct cluster *c);
 void scenario_adopt_beside_silent_homes(struct cluster *c);
 void scenario_adopt_several_disks(struct cluster *c);
 void scenario_adopt_where_nothing_was_lost(struct cluster *c);
@@ -572,7 +533,7 @@ void scenario_long_pipeline_takes_its_time(struct cluster *model);
 void scenario_open_entry_meets_a_lone_pop(struct cluster *model);
 void scenario_far_owner_stays(struct cluster *model);
 void scenario_repeat_without_its_copies(struct cluster *model);
-void scenario_script_finds_a_paged_key(struct cluster *model);
+void scenario_script_finds_a_cold_key(struct cluster *model);
 void scenario_long_batch_is_cut_short(struct cluster *model);
 
 #endif

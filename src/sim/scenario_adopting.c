@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "replication/values/page.h"
 #include "sim/adopting.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
@@ -264,72 +263,4 @@ void scenario_adopt_beside_silent_homes(struct cluster *c) {
     cluster_elapse_ms(c, 5000);
     cluster_expect_everywhere(c, key, "");
     cluster_stop(&c);
-}
-
-/* ---- keys with pages ------------------------------------------------------------------------- */
-
-struct partly {
-    struct lost *lost;
-    bool pages; /* else the other rows */
-};
-
-static void offer_partly(void *arg, enum store_space space, const struct store_row *row) {
-    const struct partly *partly = arg;
-    struct buf order = {0};
-    if (space != STORE_OBJECTS ||
-        page_is_key((struct resp_slice){row->key, row->key_len}) != partly->pages) {
-        return;
-    }
-    mem_must(adoption_pack(&partly->lost->ids[3], true, false, row->value, &order));
-    const struct op request = {.kind = CLIENT_ADOPT,
-                               .key = mem_blob(row->key, row->key_len),
-                               .value = mem_blob(buf_data(&order), buf_len(&order))};
-    cluster_expect_outcome(partly->lost->c, cluster_ask(partly->lost->c, &request), RD_OK);
-    blob_unref(request.key);
-    blob_unref(request.value);
-    buf_free(&order);
-}
-
-/* The nodes are restarted between the two halves of a set's adoption, and the set is read. */
-static void adopt_in_halves(bool pages_first) {
-    static const unsigned homes[] = {3, 4, 5};
-    struct world_conf conf;
-    cluster_conf(&conf, 5);
-    conf.node.inline_elements = 2;
-    conf.node.trace = false;
-    conf.check_every = 64;
-    struct lost lost = {.c = places_begin_with(&conf, 5)};
-    struct cluster *c = lost.c;
-    struct store *disk = world_disk(cluster_world(c), 2)->store;
-    cluster_key_at(c, homes, 3, lost.tag);
-    cluster_set(c, 1, "first", "v");
-    shown_run(c, 3, name(&lost, "set"), "SADD $k a b c d e");
-    lose_all(&lost);
-    for (unsigned node = 3; node <= 5 && !pages_first; node++) { /* as for a restore */
-        cluster_expect_outcome(c, tell(&lost, CLIENT_ADOPTED, node, 0), RD_OK);
-    }
-    store_mem_each(disk, offer_partly, &(struct partly){&lost, pages_first});
-    for (unsigned node = 1; node <= 2; node++) {
-        cluster_crash(c, node);
-        cluster_restart(c, node);
-    }
-    cluster_elapse_ms(c, 3000);
-    if (pages_first) { /* then the read finds them dead, as the scrub would */
-        shown_run(c, 1, lost.key, "SADD $k x y z");
-    }
-    shown_run(c, 1, lost.key, "SCARD $k");
-    cluster_elapse_ms(c, 3000);
-    store_mem_each(disk, offer_partly, &(struct partly){&lost, !pages_first});
-    shown_ask(c, 1, lost.key, "SMEMBERS $k", pages_first ? "a b c d e x y z" : "a b c d e");
-    cluster_stop(&c);
-}
-
-void scenario_adopted_pages_await_their_head(struct cluster *c) {
-    assert(c == NULL);
-    adopt_in_halves(true);
-}
-
-void scenario_adopted_head_awaits_its_pages(struct cluster *c) {
-    assert(c == NULL);
-    adopt_in_halves(false);
 }

@@ -135,7 +135,7 @@ static void write_beside_a_prolongation(struct cluster *c, const char *key, uint
     shown_run(c, 1, key, "HSET $k b 2\nHINCRBY $k c 1\nHSET $k x 1");
 }
 
-/* Those writes last as long as the key, with and without pages. But what has expired before the
+/* Those writes last as long as the key, in one leaf and in several. But what has expired before the
  * partition is over stays gone. */
 void scenario_additions_keep_the_old_expiry(struct cluster *c) {
     struct world_conf conf;
@@ -143,7 +143,7 @@ void scenario_additions_keep_the_old_expiry(struct cluster *c) {
     cluster_conf(&conf, 5);
     for (unsigned variant = 0; variant < 5; variant++) {
         const bool persists = variant % 2 == 0, heals_late = variant == 4;
-        conf.node.inline_elements = variant / 2 == 1 ? 2 : 100;
+        conf.node.tree_node_entries = variant / 2 == 1 ? 2 : 0;
         c = cluster_make(&conf);
         cluster_form(c);
         shown_begin(c, key);
@@ -191,9 +191,8 @@ void scenario_twins(struct cluster *c) {
     cluster_await_up(c, 1);
     cluster_elapse_ms(c, 3000);
     cluster_repair(c);
-    struct op *read = cluster_get(c, 2, key);
     struct buf shown = {0};
-    shown_text(c, &read->object, &shown);
+    shown_stored(c, 2, key, &shown);
     mem_append(&shown, "", 1);
     shown_expect_in_the_end(c, key, (const char *)buf_data(&shown));
     cluster_expect_true(c, buf_len(&shown) == 14, "all seven are there");
@@ -236,7 +235,7 @@ void scenario_delta_meets_an_older_copy(struct cluster *c) {
     shown_run(c, 1, key, "HSET $k last 1");
     cluster_elapse_ms(c, 20);
     snprintf(text, sizeof text, "big=%.*s last=1 missed=1", (int)sizeof big, big);
-    shown_expect_by(c, 3, key, 1, text);
+    shown_expect_stored(c, 3, key, text);
 }
 
 /* Through n1, from all replicas. `*bytes`: what has gone over the network for it. */
@@ -251,8 +250,8 @@ static bool scan_shows_a_key(struct cluster *c, uint64_t *bytes) {
     return buf_len(&page->keys) > 0;
 }
 
-/* Replicas list only the newest element of a collection. Here n1 has removed that, and the others
- * the one that is the newest of n1. */
+/* Replicas list only an outline of a collection. Here n1 has removed one field, and the others
+ * another. */
 void scenario_scan_meets_other_samples(struct cluster *c) {
     char key[32];
     struct world_conf conf;
@@ -276,7 +275,7 @@ void scenario_scan_meets_other_samples(struct cluster *c) {
     shown_run(c, 2, key, "HDEL $k b");
     cluster_heal_all(c);
     cluster_await_up(c, 1);
-    cluster_expect_true(c, scan_shows_a_key(c, &bytes) && bytes > 10000, "all is listed");
+    cluster_expect_true(c, scan_shows_a_key(c, &bytes), "the key is still shown");
     cluster_stop(&c);
 }
 

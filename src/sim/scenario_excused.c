@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replication/values/page.h"
 #include "sim/check_adopted.h"
 #include "sim/check_apps.h"
 #include "sim/check_kept.h"
@@ -313,7 +312,7 @@ void scenario_write_waits_for_the_founding(struct cluster *c) {
 
 /* ---- deletion_overtakes_a_set ---------------------------------------------------------------- */
 
-/* ---- earlier_field_hides_a_later_one, page_comes_before_its_anchor --------------------------- */
+/* ---- earlier_field_hides_a_later_one --------------------------------------------------------- */
 
 #define HASH "bag0"
 
@@ -323,13 +322,12 @@ static void expect_fields(struct cluster *c, const char *fields) {
     cluster_expect_true(c, check_copies(cluster_world(c), listing->key), "the replicas agree");
 }
 
-/* Two sides of a partition write one field of a hash with pages. The first side's clock is ahead,
+/* Two sides of a partition write one field of a hash. The first side's clock is ahead,
  * so its value is the one that a listing shows. */
 void scenario_earlier_field_hides_a_later_one(struct cluster *c) {
     struct world_conf conf;
     assert(c == NULL);
     cluster_conf(&conf, 5);
-    conf.node.inline_elements = 1;
     c = cluster_make(&conf);
     cluster_form(c);
     shown_run(c, 1, HASH, "HSET $k a 1");
@@ -356,59 +354,6 @@ void scenario_earlier_field_hides_a_later_one(struct cluster *c) {
     cluster_elapse_ms(c, 3000);
     cluster_repair(c);
     expect_fields(c, "a 1 b earlier");
-    cluster_stop(&c);
-}
-
-/* Has read repair bring the pages of a field of the hash to all homes. */
-static void repair_pages(struct cluster *c, const char *field) {
-    const uint64_t hash = page_hash(resp_slice_text(field));
-    for (uint8_t depth = 0; depth <= 2; depth++) {
-        const struct page_id id = {KIND_HASH, depth, hash - hash % page_width(depth)};
-        struct buf name = {0};
-        mem_must(page_key(resp_slice_text(HASH), id, &name));
-        const struct op read = {
-            .kind = CLIENT_READ, .key = mem_blob(buf_data(&name), buf_len(&name)), .r = 2};
-        cluster_expect_outcome(c, cluster_ask(c, &read), RD_OK);
-        blob_unref(read.key);
-        buf_free(&name);
-    }
-    cluster_elapse_ms(c, 100);
-}
-
-/* n2 gets the page of a field that n1 has added, but not the object of the key. It shows the field,
- * and deletes the key. The field stays. */
-void scenario_page_comes_before_its_anchor(struct cluster *c) {
-    struct world_conf conf;
-    assert(c == NULL);
-    cluster_conf(&conf, 2);
-    conf.node.n = 2;
-    conf.node.r = conf.node.w = conf.node.inline_elements = 1;
-    conf.node.anti_entropy = conf.node.hinted_handoff = false;
-    c = cluster_make(&conf);
-    cluster_form(c);
-    shown_run(c, 1, HASH, "HSET $k a 1");
-    cluster_elapse_ms(c, 100);
-    for (const char *at = "bc"; *at != 0; at++) { /* n2 gets the anchor of b alone */
-        cluster_cut(c, 1, 2);
-        cluster_elapse_ms(c, 8000);
-        shown_run(c, 1, HASH, "HSET $k %c 1", *at);
-        cluster_heal_all(c);
-        cluster_elapse_ms(c, 8000);
-        repair_pages(c, (const char[]){*at, 0});
-        if (*at == 'b') {
-            cluster_expect_outcome(c, cluster_get_r_later(c, 1, HASH, 2), RD_OK);
-            cluster_elapse_ms(c, 100);
-        }
-    }
-    cluster_cut(c, 1, 2);
-    cluster_elapse_ms(c, 8000);
-    shown_ask(c, 2, HASH, "HGETALL $k", "a 1 b 1 c 1");
-    shown_ask(c, 2, HASH, "DEL $k\n", "1");
-    cluster_heal_all(c);
-    cluster_elapse_ms(c, 8000);
-    cluster_expect_outcome(c, cluster_get_r_later(c, 1, HASH, 2), RD_OK);
-    cluster_elapse_ms(c, 100);
-    expect_fields(c, "c 1");
     cluster_stop(&c);
 }
 

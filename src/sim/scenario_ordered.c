@@ -1,15 +1,16 @@
-/* Scenarios: lists and sorted sets with pages (replication/values/large.h). */
+/* Scenarios: lists and sorted sets of many leaves. */
 #include <assert.h>
 
 #include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
 
-/* Five nodes, where the object of a key takes `room` elements. */
+/* Five nodes, where a leaf takes `room` elements; 0: as many as fit. */
 static struct cluster *begin(uint32_t room, char key[32]) {
     struct world_conf conf;
     cluster_conf(&conf, 5);
-    conf.node.inline_elements = room;
+    conf.node.tree_node_entries = room;
+    conf.node.tree_cache_bytes = 1;
     conf.node.tombstone_grace_ms = 0;
     conf.node.trace = false;
     conf.check_every = 64;
@@ -59,9 +60,9 @@ static void pop(struct cluster *c, unsigned node, const char *key, unsigned firs
     ask_made(c, node, key, &command, &reply);
 }
 
-/* A backlog of 300 moves through pages of three depths. The first home is away for a part of that.
+/* A backlog of 300 moves through the tree. The first home is away for a part of that.
  * Each element comes once, in its order, and in the end nothing is left on any disk. */
-void scenario_backlog_in_pages(struct cluster *c) {
+void scenario_queue_moves_through_a_tree(struct cluster *c) {
     char key[32];
     assert(c == NULL);
     c = begin(2, key);
@@ -88,7 +89,7 @@ void scenario_backlog_in_pages(struct cluster *c) {
     cluster_stop(&c);
 }
 
-/* One side pops through the head and into a page, and pushes to the left. The other side pushes to
+/* One side pops through many leaves, and pushes to the left. The other side pushes to
  * the right. */
 void scenario_long_list_on_both_sides(struct cluster *c) {
     char key[32];
@@ -112,7 +113,7 @@ void scenario_long_list_on_both_sides(struct cluster *c) {
 
 #define BY_SCORE "ZRANGE $k 0 -1 WITHSCORES"
 
-/* n1 has the order in memory, and gets the other side's changes only by hints and repair. */
+/* n1 gets the other side's changes only by hints and repair. */
 void scenario_order_follows_a_merge(struct cluster *c) {
     char key[32];
     assert(c == NULL);
@@ -132,14 +133,14 @@ void scenario_order_follows_a_merge(struct cluster *c) {
     cluster_stop(&c);
 }
 
-/* The first home dies. The next one has no order, and reads it in several requests, of which the
+/* The first home dies. The next one has no node in memory, and reads them in several attempts, of which the
  * clients notice nothing: neither the one that asks it, nor one whose request is forwarded. */
-void scenario_order_is_read_in_steps(struct cluster *c) {
+void scenario_order_is_read_from_the_disk(struct cluster *c) {
     enum { MEMBERS = 15000, AT_ONCE = 5000 };
     struct buf command = {0}, reply = {0}, all = {0};
     char key[32];
     assert(c == NULL);
-    c = begin(AT_ONCE, key);
+    c = begin(0, key);
     for (unsigned i = 0; i < MEMBERS; i++) {
         mem_printf(&command, "%s %u m%u", i % AT_ONCE == 0 ? "ZADD $k" : "", MEMBERS - i, i);
         mem_printf(&all, "%sm%u %u", i > 0 ? " " : "", MEMBERS - 1 - i, i + 1);
@@ -159,7 +160,7 @@ void scenario_order_is_read_in_steps(struct cluster *c) {
     cluster_stop(&c);
 }
 
-/* ---- members that lie in two pages ----------------------------------------------------------- */
+/* ---- members that both sides have added ----------------------------------------------------- */
 
 #define DOUBLED 300
 
@@ -175,7 +176,7 @@ static void add_members(struct cluster *c, unsigned node, const char *key, char 
     }
 }
 
-/* Both sides add the same members: `first` to deeper pages, then `second` with higher scores. */
+/* Both sides add the same members: `first` beside others, then `second` with higher scores. */
 static struct cluster *add_on_both_sides(char key[32], unsigned first, unsigned second) {
     struct cluster *c = begin(2, key);
     shown_ask(c, 1, key, "ZADD $k 1 a 2 b 3 c", "3");
@@ -196,14 +197,12 @@ static void expect_ends(struct cluster *c, const char *key, unsigned highest) {
     ask_made(c, 1, key, &command, &reply);
 }
 
-/* A command corrects only some of them. */
-void scenario_doubled_members_are_swept(struct cluster *c) {
+void scenario_members_added_on_both_sides(struct cluster *c) {
     char key[32];
     assert(c == NULL);
     c = add_on_both_sides(key, 2, 1);
     heal(c);
     expect_ends(c, key, 1299);
-    cluster_elapse_ms(c, 5000);
     shown_ask(c, 1, key, "ZCARD $k", "603");
     cluster_stop(&c);
 }

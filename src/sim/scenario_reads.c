@@ -27,11 +27,10 @@ static void expect_monotonic_count(struct cluster *c, unsigned node, const char 
     cluster_expect_reply(c, read, count);
 }
 
-/* A set of 8 with pages, whose homes are n1 n2 n3. `heals`: by hints and anti-entropy. */
+/* A set of 8, whose homes are n1 n2 n3. `heals`: by hints and anti-entropy. */
 static struct cluster *begin(unsigned nodes, bool heals, char key[32]) {
     struct world_conf conf;
     cluster_conf(&conf, nodes);
-    conf.node.inline_elements = 2;
     conf.node.anti_entropy = conf.node.hinted_handoff = heals;
     conf.node.trace = false;
     struct cluster *c = cluster_make(&conf);
@@ -49,8 +48,7 @@ static void fail_commits(struct cluster *c, uint64_t count) {
     }
 }
 
-/* `splits`: both sides of a partition have added to the pages, so a read finds summaries to
- * correct. */
+/* `splits`: both sides of a partition have added to it. */
 static void read_on_full_disks(unsigned nodes, bool splits) {
     char key[32];
     struct cluster *c = begin(nodes, true, key);

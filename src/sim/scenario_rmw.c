@@ -213,7 +213,6 @@ static void repeat_and_die(const char *fill, const char *write, const char *read
     struct world_conf conf;
     char key[32];
     cluster_conf(&conf, 3);
-    conf.node.inline_elements = 2;
     conf.node.anti_entropy = conf.node.hinted_handoff = conf.node.trace = false;
     struct cluster *c = cluster_make(&conf);
     cluster_form(c);
@@ -258,6 +257,6 @@ void scenario_repeated_write_changes_nothing(struct cluster *c) {
     (void)c;
     repeat_and_die(NULL, "SETNX $k first", "SETNX $k second", "0");
     repeat_and_die("SADD $k a b", "SREM $k a", "SMEMBERS $k", "b");
-    repeat_and_die("SADD $k a b c d", "SREM $k d", "SMEMBERS $k", "a b c"); /* with pages */
+    repeat_and_die("SADD $k a b c d", "SREM $k d", "SMEMBERS $k", "a b c");
     repeat_beside_fallbacks();
 }

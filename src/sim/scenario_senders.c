@@ -180,10 +180,10 @@ void scenario_repeat_without_its_copies(struct cluster *model) {
     stage_end(&s, "0a 0", "0 0");
 }
 
-/* A script finds a key with pages, which the DEL behind it in the batch has opened without them. */
-void scenario_script_finds_a_paged_key(struct cluster *model) {
+/* A script finds a key whose nodes are not in memory, which the DEL behind it does not need. */
+void scenario_script_finds_a_cold_key(struct cluster *model) {
     struct world_conf conf = stage_conf(model, true);
-    conf.node.inline_elements = 2;
+    conf.node.tree_cache_bytes = 1;
     struct stage s = stage_begin(&conf);
     stage_ask(&s, s.d, "SADD {k}big a b c d e", "5");
     cluster_elapse_ms(s.cluster, 1000);

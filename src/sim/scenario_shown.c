@@ -5,9 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/row_elements.h"
+#include "replication/values/object_elements.h"
 #include "sim/mem.h"
 #include "sim/reply.h"
+#include "sim/trees.h"
 
 #define NODES 5
 
@@ -29,38 +30,100 @@ uint64_t shown_wall_ms(struct cluster *c) {
     return world_instant(cluster_world(c), 0).wall_us / 1000;
 }
 
-void shown_text(struct cluster *c, const struct object *object, struct buf *out) {
-    const uint64_t wall_ms = shown_wall_ms(c);
-    const struct sibling *winner = object_winner(object, wall_ms);
-    struct elements elements;
-    mem_must(row_elements_read(object, winner, wall_ms, 0, &elements));
+static void object_text(struct cluster *c, const struct object *object,
+                        const struct tree_access *access, struct buf *out) {
+    const struct sibling *winner = object_winner(object, shown_wall_ms(c));
     if (winner != NULL && winner->kind == KIND_STRING) {
         mem_append(out, winner->value->bytes, winner->value->len);
+    } else if (object->collection != NULL) {
+        trees_text(object->collection, access, shown_wall_ms(c), out);
     }
-    for (uint32_t i = 0; i < elements_count(&elements); i++) {
-        const struct element *at = elements_at(&elements, i);
-        mem_append(out, " ", i > 0);
-        if (elements.kind != KIND_LIST) {
-            mem_append(out, at->name.data, at->name.len);
-            mem_append(out, "=", elements.kind != KIND_SET);
-        }
-        mem_append(out, at->value.data, at->value.len);
+}
+
+struct look {
+    struct cluster *cluster;
+    const char *key;
+    struct trees trees;
+    struct buf *text;
+};
+
+static void look_at_row(void *arg, enum store_space space, const struct store_row *row) {
+    struct look *look = arg;
+    struct object object;
+    if (space != STORE_OBJECTS || row->value == NULL ||
+        !resp_slice_equal((struct resp_slice){row->key, row->key_len},
+                          resp_slice_text(look->key))) {
+        return;
     }
-    elements_free(&elements);
+    const struct tree_access access =
+        trees_access(&look->trees, &(struct stored_head){.slot = row->slot});
+    mem_must(mem_object(row->value->bytes, row->value->len, &object));
+    object_text(look->cluster, &object, &access, look->text);
+    object_free(&object);
+}
+
+void shown_stored(struct cluster *c, unsigned node, const char *key, struct buf *out) {
+    const struct disk *disk = world_disk(cluster_world(c), node - 1);
+    struct look look = {.cluster = c, .key = key, .text = out};
+    trees_read(disk, &look.trees);
+    store_mem_each(disk->store, look_at_row, &look);
+    trees_free(&look.trees);
+}
+
+/* Frees `shown`. */
+static void expect_text(struct cluster *c, unsigned node, struct buf *shown, const char *text) {
+    char what[600];
+    mem_append(shown, "", 1);
+    snprintf(what, sizeof what, "at n%u the key holds \"%s\", and not \"%s\"", node, text,
+             (const char *)buf_data(shown));
+    cluster_expect_true(c, strcmp(text, (const char *)buf_data(shown)) == 0, what);
+    buf_free(shown);
+}
+
+void shown_expect_stored(struct cluster *c, unsigned node, const char *key, const char *text) {
+    struct buf shown = {0};
+    shown_stored(c, node, key, &shown);
+    expect_text(c, node, &shown, text);
+}
+
+size_t shown_count_nodes(struct cluster *c, unsigned node) {
+    struct trees trees;
+    trees_read(world_disk(cluster_world(c), node - 1), &trees);
+    const size_t count = trees.node_count;
+    trees_free(&trees);
+    return count;
+}
+
+/* Asks for the elements of a collection that a read has brought only the head of. */
+static void list_elements(struct cluster *c, unsigned node, const char *key, uint32_t r,
+                          enum kind kind, struct buf *out) {
+    struct resp_words words = {0};
+    struct op *op = shown_send(c, node, key,
+                               kind == KIND_HASH  ? "HGETALL $k"
+                               : kind == KIND_SET ? "SMEMBERS $k"
+                                                  : "LRANGE $k 0 -1");
+    op->r = r;
+    cluster_expect_outcome(c, op, RD_OK);
+    reply_words(op->result, &words);
+    for (size_t i = 0; i < words.count; i++) {
+        mem_append(out, kind == KIND_HASH && i % 2 == 1 ? "=" : " ", i > 0);
+        mem_append(out, words.items[i].data, words.items[i].len);
+    }
+    resp_words_free(&words);
 }
 
 void shown_expect_by(struct cluster *c, unsigned node, const char *key, uint32_t r,
                      const char *text) {
+    const struct tree_access no_store = TREE_ACCESS_ONE_LEAF;
     struct buf shown = {0};
-    char what[400];
     struct op *read = cluster_await(c, cluster_get_r_later(c, node, key, r));
-    cluster_expect_true(c, read->err == RD_OK, "the key can be read");
-    shown_text(c, &read->object, &shown);
-    mem_append(&shown, "", 1);
-    snprintf(what, sizeof what, "the key holds \"%s\", and not \"%s\"", text,
-             (const char *)buf_data(&shown));
-    cluster_expect_true(c, strcmp(text, (const char *)buf_data(&shown)) == 0, what);
-    buf_free(&shown);
+    cluster_expect_outcome(c, read, RD_OK);
+    if (object_has_nodes(&read->object)) {
+        list_elements(c, node, key, r, read->object.collection->summary.newest_kind, &shown);
+    } else {
+        object_text(c, &read->object, &no_store, &shown);
+    }
+    expect_text(c, node, &shown, text);
 }
 
 void shown_expect_in_the_end(struct cluster *c, const char *key, const char *text) {
@@ -147,7 +210,7 @@ void shown_expire_in(struct cluster *c, unsigned node, const char *key, uint64_t
 
 static void count_row(void *arg, enum store_space space, const struct store_row *row) {
     (void)row;
-    *(uint64_t *)arg += space == STORE_OBJECTS || space == STORE_HINTS;
+    *(uint64_t *)arg += space != STORE_META && space != STORE_LEAVES;
 }
 
 uint64_t shown_traces_left(struct cluster *c) {

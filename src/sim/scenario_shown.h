@@ -18,11 +18,16 @@ uint64_t shown_wall_ms(struct cluster *c);
  * has lost. */
 void shown_part(struct cluster *c);
 
-/* Appends what a reader sees in an object without pages: "x=12 y=13" by name, of a list "12 13" by
- * position, of a set "x y"; of a string its value. */
-void shown_text(struct cluster *c, const struct object *object, struct buf *out);
+/* Appends what the store of `node` has of a key: of a string its value, else as trees_text does. */
+void shown_stored(struct cluster *c, unsigned node, const char *key, struct buf *out);
 
-/* A read of `r` homes through `node` shows `text`, as shown_text writes it. */
+/* Expects `text` of that. */
+void shown_expect_stored(struct cluster *c, unsigned node, const char *key, const char *text);
+
+/* How many nodes of trees it has. */
+size_t shown_count_nodes(struct cluster *c, unsigned node);
+
+/* A read of `r` homes through `node` shows `text`, as shown_stored writes it. */
 void shown_expect_by(struct cluster *c, unsigned node, const char *key, uint32_t r,
                      const char *text);
 
@@ -46,7 +51,7 @@ struct resp_slice shown_word(struct cluster *c, struct op *op);
 /* Has the key expire in `ms`; 0: never. */
 void shown_expire_in(struct cluster *c, unsigned node, const char *key, uint64_t ms);
 
-/* Counts the rows of objects and hints, and the leaves that are not empty, on all disks. */
+/* Counts the rows of objects, hints and trees, and the leaves that are not empty, on all disks. */
 uint64_t shown_traces_left(struct cluster *c);
 
 #endif

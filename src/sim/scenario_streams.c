@@ -2,12 +2,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replication/values/row_elements.h"
+#include "replication/values/elements_tree.h"
 #include "replication/values/stream_group.h"
 #include "sim/mem.h"
 #include "sim/reply.h"
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
+#include "sim/trees.h"
 
 #define NODES 5
 #define JOBS 30
@@ -122,11 +123,14 @@ static void job_text(const struct element *entry, struct buf *out) {
 }
 
 /* No command says of each entry whether it is due, so this looks at the stored object. */
-static void entries_text(struct cluster *c, const struct object *object, struct buf *out) {
+static void entries_text(struct cluster *c, struct trees *trees, const char *key, struct buf *out) {
+    const struct stored_head *head = trees_find(trees, resp_slice_text(key));
     struct elements elements;
     struct stream_group group;
     struct stream_pending pending;
-    mem_must(row_elements_read(object, object_winner(object, 0), 0, 0, &elements));
+    cluster_expect_true(c, head != NULL, "the stream is there");
+    const struct tree_access access = trees_access(trees, head);
+    mem_must(elements_open(&head->object, &access, 0, 0, &elements));
     const struct stream_state state = stream_state(&elements);
     cluster_expect_true(c, group_open(&elements, &state, resp_slice_text("g"), &group),
                         "the group is there");
@@ -146,10 +150,13 @@ static void entries_text(struct cluster *c, const struct object *object, struct 
 
 /* Each home replica has these entries: "1" is acknowledged, "2@7" pending for 7, "3?" due. */
 static void expect_entries(const struct job_queue *q, const char *text) {
+    cluster_elapse_ms(q->c, 20);
     for (unsigned node = 1; node <= 3; node++) {
         struct buf shown = {0};
-        entries_text(q->c, &cluster_await(q->c, cluster_get_r_later(q->c, node, q->key, 1))->object,
-                     &shown);
+        struct trees trees;
+        trees_read(world_disk(cluster_world(q->c), node - 1), &trees);
+        entries_text(q->c, &trees, q->key, &shown);
+        trees_free(&trees);
         expect_text(q->c, resp_slice_of(&shown), text);
         buf_free(&shown);
     }

@@ -301,7 +301,7 @@ void scenario_long_script_deposes_its_owner(struct cluster *model) {
     stage_end(&s, "0ab 0", NULL);
 }
 
-/* The replicas of a long hash have it in different layers when B takes over with an open change. */
+/* The replicas of a long hash have it in different nodes when B takes over with an open change. */
 void scenario_delta_fits_one_encoding(struct cluster *model) {
     struct world_conf conf = stage_conf(model, true);
     conf.node.journals_changes = true;

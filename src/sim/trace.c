@@ -61,6 +61,17 @@ void trace_text_bytes(struct buf *out, const void *bytes, size_t len) {
     }
 }
 
+static void text_collection(struct buf *out, const struct collection *collection) {
+    static const char *const forms[] = {"elements", "husk", "delta", "outline"};
+    const struct btree tree = {.root = collection->roots[TREE_ELEMENTS]};
+    mem_printf(out, "(%s", forms[collection->form]);
+    if (collection->form == COLLECTION_COPY) {
+        mem_printf(out, ": %llu", (unsigned long long)btree_top(&tree).count);
+    }
+    mem_printf(out, "%s%s)", collection->clock.count > 1 ? ", in ranges" : "",
+               collection->roots[TREE_BACKLOG].len > 0 ? ", a backlog" : "");
+}
+
 void trace_text_object(struct buf *out, const struct object *object) {
     if (object_is_empty(object)) {
         mem_printf(out, "nothing");
@@ -77,6 +88,9 @@ void trace_text_object(struct buf *out, const struct object *object) {
         } else {
             trace_text_bytes(out, value->bytes, value->len);
         }
+    }
+    if (object->collection != NULL) {
+        text_collection(out, object->collection);
     }
     mem_printf(out, "}");
 }

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/values/page.h"
 #include "sim/mem.h"
 
 #define REMEMBERED 8
@@ -101,10 +100,6 @@ uint32_t workload_key_number(const struct blob *key) {
 }
 
 uint32_t workload_loss_key(struct resp_slice key) {
-    struct page_id page;
-    if (page_is_key(key)) {
-        (void)page_parse(key, &key, &page);
-    }
     return resp_slice_begins(key, "key") ? workload_number(key.data, key.len)
                                          : (uint32_t)hash_xxh64(key.data, key.len, 0) | 1U << 31;
 }
