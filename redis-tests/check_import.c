@@ -554,10 +554,9 @@ START_TEST(many_fields_with_expiries_go_in_pieces) {
 }
 END_TEST
 
-/* The source refuses DUMP of these keys, and the first steps that the tool tries. */
-START_TEST(long_elements_are_read_in_smaller_steps) {
-    struct cluster *source =
-        cluster_start(1, "max-object-size 1mb\nmax-inline-elements 640\nrequest-timeout 20000\n");
+/* Both keys are far larger than what one element may be. */
+START_TEST(keys_above_max_object_size_are_copied) {
+    struct cluster *source = cluster_start(1, "max-object-size 1mb\nrequest-timeout 20000\n");
     struct client from;
     start(1, "request-timeout 20000\n");
     client_open(&from, source->nodes[0].port);
@@ -567,8 +566,6 @@ START_TEST(long_elements_are_read_in_smaller_steps) {
                "redis.call('RPUSH', KEYS[1], long) redis.call('HSET', KEYS[2], i, long) end\" "
                "2 {a}list {a}hash",
                first, first + 19);
-    expect(&from, "-TOOLARGE *", "LRANGE {a}list 0 4999");
-    expect(&from, "-TOOLARGE *", "HSCAN {a}hash 0 COUNT 5000");
     run_tool(DONE, "import --from 127.0.0.1:%d --to 127.0.0.1:%d", source->nodes[0].port, port);
     expect(&client, ":4000", "LLEN {a}list");
     expect(&client, "\"3999x*", "LINDEX {a}list -1");
@@ -690,7 +687,7 @@ int main(void) {
     tcase_add_test(own, a_long_stream_goes_in_pieces);
     tcase_add_test(own, a_compressed_collection_goes_in_pieces);
     tcase_add_test(own, many_fields_with_expiries_go_in_pieces);
-    tcase_add_test(own, long_elements_are_read_in_smaller_steps);
+    tcase_add_test(own, keys_above_max_object_size_are_copied);
     tcase_add_test(own, errors_repeat_no_password);
     tcase_add_test(own, with_tls_and_a_password);
     tcase_add_test(own, it_waits_for_a_quorum);

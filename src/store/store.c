@@ -470,6 +470,9 @@ static bool needs_trees(const struct store_put *put) {
     if (put->at.space >= STORE_NODES || put->value == NULL) {
         return put->at.space >= STORE_NODES;
     }
+    if (put->value->len <= sizeof(uint64_t)) { /* an object has more than its checksum */
+        return false;
+    }
     if (put->at.space == STORE_HINTS) {
         return hint_object_bytes(put->value, &object) == RD_OK && object_row_has_collection(object);
     }
