@@ -60,8 +60,8 @@ enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, ui
                             struct feed_portion *out);
 
 /* Asks for nodes, by names of BACKUP_NODE_NAME_BYTES, which are copied. Those that exist come in
- * later portions. The scan ends only in a call of store_feed_next that this has not preceded. Errors
- * show there. */
+ * later portions. The scan ends only in a call of store_feed_next that this has not preceded.
+ * Errors show there. */
 void store_feed_request(struct store_feed *feed, struct resp_slice names);
 
 /* Closes and frees. NULL is fine. */

@@ -1,4 +1,5 @@
-/* Writes the steps of a patch; row_patch.c has their encoding. Private to those who find patches. */
+/* Writes the steps of a patch; row_patch.c has their encoding. Private to those who find
+ * patches. */
 #ifndef RD_STORE_PATCH_STEPS_H
 #define RD_STORE_PATCH_STEPS_H
 

@@ -1,9 +1,9 @@
 /* Values that memtables and the cache share with whoever wrote them, instead of copying them.
  *
  * These are very long values, for which memory would have to be brought and cleared first, and all
- * but the smallest collections and nodes of their trees. Such a row is read and written again for each element that
- * changes; shared, it is copied once for that and not three times, and leaves nothing behind when
- * it grows. */
+ * but the smallest collections and nodes of their trees. Such a row is read and written again for
+ * each element that changes; shared, it is copied once for that and not three times, and leaves
+ * nothing behind when it grows. */
 #ifndef RD_STORE_SHARED_VALUES_H
 #define RD_STORE_SHARED_VALUES_H
 

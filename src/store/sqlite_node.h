@@ -2,7 +2,8 @@
  *
  * The elements of a leaf are rows of element_rows and sibling_rows. An inner node lists its
  * children in branch_rows, and the views follow these from the root. So they show nothing of a
- * subtree that was dropped and waits to be erased, and a write touches only the rows of its leaf. */
+ * subtree that was dropped and waits to be erased, and a write touches only the rows of its
+ * leaf. */
 #ifndef RD_STORE_SQLITE_NODE_H
 #define RD_STORE_SQLITE_NODE_H
 

@@ -1,5 +1,6 @@
 /* The tables and views of the sqlite engine. Users write queries against the views, so these are an
- * interface: doc/reference/sqlite.md describes them. SQLite keeps the comments, and `.schema` shows them. */
+ * interface: doc/reference/sqlite.md describes them. SQLite keeps the comments, and `.schema` shows
+ * them. */
 #ifndef RD_STORE_SQLITE_SCHEMA_H
 #define RD_STORE_SQLITE_SCHEMA_H
 

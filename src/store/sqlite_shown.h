@@ -58,8 +58,8 @@ static inline bool shown_has_parts(const struct shown *shown) {
 int shown_bind(sqlite3_stmt *stmt, int first, const struct store_key *at,
                const struct shown *shown);
 
-/* Makes the rows of the object or node `id` in these tables those of `shown`; elements that are unchanged are
- * not written. Errors as sqlite_file_error. */
+/* Makes the rows of the object or node `id` in these tables those of `shown`; elements that are
+ * unchanged are not written. Errors as sqlite_file_error. */
 enum rd_err shown_write_parts(struct shown_tables *tables, int64_t id, const struct shown *shown);
 
 /* ---- for sqlite_node.c ----------------------------------------------------------------------- */

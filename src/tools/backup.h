@@ -70,7 +70,8 @@ enum rd_err backup_add_file(struct backup *backup, const char *path,
                             char reason[STORE_REASON_BYTES]);
 
 /* Reads all rows, decodes each object and hint, follows their trees, and compares the Merkle leaves
- * with those that the node had. Errors, with a sentence in `reason`: RD_ECORRUPT, RD_EIO, RD_ENOMEM. */
+ * with those that the node had. Errors, with a sentence in `reason`: RD_ECORRUPT, RD_EIO,
+ * RD_ENOMEM. */
 enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES]);
 
 /* Closes and frees all; it is zeroed again. */

@@ -60,8 +60,9 @@ static enum rd_err link_head(const struct block_row *row, struct buf *links) {
     const struct blob value = {.bytes = (uint8_t *)row->value, .len = (uint32_t)row->value_len};
     struct resp_slice bytes = {row->value, row->value_len};
     struct object object;
-    const bool has_object = row->at.space == STORE_OBJECTS ||
-                            (row->at.space == STORE_HINTS && hint_object_bytes(&value, &bytes) == RD_OK);
+    const bool has_object =
+        row->at.space == STORE_OBJECTS ||
+        (row->at.space == STORE_HINTS && hint_object_bytes(&value, &bytes) == RD_OK);
     if (!has_object || !object_row_has_collection(bytes)) {
         return RD_OK;
     }

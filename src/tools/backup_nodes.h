@@ -10,7 +10,7 @@
 
 /* Says where the nodes lie in some runs, in 48 bytes for each. Begins zeroed. */
 struct node_index {
-    uint64_t missing; /* after node_index_finish: nodes that a parent names, and that are not there */
+    uint64_t missing; /* after node_index_finish: nodes that are named, and not there */
     /* The rest is private. */
     struct buf entries, links;
 };

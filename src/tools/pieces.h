@@ -1,13 +1,13 @@
-/* A large collection in pieces, since one command with all of it would hold up a
- * node for longer than its request-timeout.
+/* A large collection in pieces, since one command with all of it would hold up a node for longer
+ * than its request-timeout.
  *
  * The first piece is a payload for RESTORE, which leaves an existing key alone unless told not to.
  * It also has fields that expire, as many as are sure to fit. The others are HSET, SADD, ZADD or
  * RPUSH, and then an HPEXPIREAT for each remaining field that expires. PEXPIREAT comes last,
  * because these would make the key anew, without its expiry, if that has passed meanwhile.
  *
- * Of a stream the first piece has the groups, with their pending entries. Then come the entries, and
- * XSETID. A script adds many entries at once, and is safe to repeat. */
+ * Of a stream the first piece has the groups, with their pending entries. Then come the entries,
+ * and XSETID. A script adds many entries at once, and is safe to repeat. */
 #ifndef RD_TOOLS_PIECES_H
 #define RD_TOOLS_PIECES_H
 

@@ -11,8 +11,8 @@
 /* Keys have the names under which they are stored (replication/values/database.h). */
 struct key_taker {
     bool (*wants)(struct transfer *transfer, struct resp_slice key);
-    /* Borrows the object, and may change it; `reader` has its nodes. After an error the key is listed
-     * as left out. */
+    /* Borrows the object, and may change it; `reader` has its nodes. After an error the key is
+     * listed as left out. */
     enum rd_err (*take)(struct transfer *transfer, struct resp_slice key, struct object *object,
                         struct tree_reader *reader);
 };

@@ -74,10 +74,12 @@ static bool take_entry(struct scan *scan, struct stream_state *state, const stru
 static bool take_entries(struct scan *scan, struct stream_state *state, struct stream_id last) {
     for (struct stream_id from = state->last; stream_id_next(&from); from = state->last) {
         char first[ID_BYTES], end[ID_BYTES], step[TRANSFER_NUMBER_BYTES];
-        const struct resp_slice words[] = {resp_slice_text("XRANGE"), scan->name,
-                                           id_text(first, from),      id_text(end, last),
-                                           resp_slice_text("COUNT"),  transfer_number(step, scan->step)};
-        const struct reply *found = scan_ask(scan, sizeof words / sizeof words[0], words, ANY_COUNT);
+        const struct resp_slice words[] = {
+            resp_slice_text("XRANGE"), scan->name,
+            id_text(first, from),      id_text(end, last),
+            resp_slice_text("COUNT"),  transfer_number(step, scan->step)};
+        const struct reply *found =
+            scan_ask(scan, sizeof words / sizeof words[0], words, ANY_COUNT);
         if (found == NULL && scan_may_ask_for_less(scan)) {
             continue;
         }
@@ -103,10 +105,11 @@ static uint64_t time_before(int64_t idle_ms) {
 static bool take_pending(struct scan *scan, const struct stream_group *group) {
     for (struct stream_id from = STREAM_NONE; stream_id_next(&from);) {
         char first[ID_BYTES], step[TRANSFER_NUMBER_BYTES];
-        const struct resp_slice words[] = {resp_slice_text("XPENDING"), scan->name, group->name,
-                                           id_text(first, from), resp_slice_text("+"),
-                                           transfer_number(step, scan->step)};
-        const struct reply *found = scan_ask(scan, sizeof words / sizeof words[0], words, ANY_COUNT);
+        const struct resp_slice words[] = {
+            resp_slice_text("XPENDING"), scan->name,           group->name,
+            id_text(first, from),        resp_slice_text("+"), transfer_number(step, scan->step)};
+        const struct reply *found =
+            scan_ask(scan, sizeof words / sizeof words[0], words, ANY_COUNT);
         if (found == NULL || found->count == 0) {
             return found != NULL;
         }
@@ -115,10 +118,10 @@ static bool take_pending(struct scan *scan, const struct stream_group *group) {
                 return scan_fail(scan, STRANGE);
             }
             from = id_in(&at->items[PENDING_ID]);
-            const struct stream_pending pending = {
-                from, scan_keep(scan, &at->items[PENDING_CONSUMER]),
-                time_before(at->items[PENDING_IDLE].integer),
-                (uint64_t)at->items[PENDING_DELIVERIES].integer};
+            const struct stream_pending pending = {from,
+                                                   scan_keep(scan, &at->items[PENDING_CONSUMER]),
+                                                   time_before(at->items[PENDING_IDLE].integer),
+                                                   (uint64_t)at->items[PENDING_DELIVERIES].integer};
             group_put_pending(group, &pending);
         }
     }
@@ -131,8 +134,9 @@ static bool take_consumers(struct scan *scan, const struct stream_group *group) 
     const struct reply *found = scan_ask(scan, sizeof words / sizeof words[0], words, ANY_COUNT);
     for (size_t i = 0; found != NULL && i < found->count; i++) {
         const uint64_t seen_ms = time_before(field_of(&found->items[i], "idle").integer);
-        const struct stream_consumer consumer = {
-            .name = name_of(scan, &found->items[i]), .seen_ms = seen_ms, .active_ms = (int64_t)seen_ms};
+        const struct stream_consumer consumer = {.name = name_of(scan, &found->items[i]),
+                                                 .seen_ms = seen_ms,
+                                                 .active_ms = (int64_t)seen_ms};
         group_put_consumer(group, &consumer);
     }
     return found != NULL;
@@ -141,7 +145,8 @@ static bool take_consumers(struct scan *scan, const struct stream_group *group) 
 /* A group's position is read before its pending entries. So an entry that is delivered in between
  * may be delivered again, and none is passed over. */
 static bool take_groups(struct scan *scan, const struct stream_state *state) {
-    const struct resp_slice words[] = {resp_slice_text("XINFO"), resp_slice_text("GROUPS"), scan->name};
+    const struct resp_slice words[] = {resp_slice_text("XINFO"), resp_slice_text("GROUPS"),
+                                       scan->name};
     const struct reply *found = scan_ask(scan, sizeof words / sizeof words[0], words, ANY_COUNT);
     bool is_read = found != NULL;
     for (size_t i = 0; is_read && i < found->count; i++) {
@@ -163,7 +168,8 @@ static bool take_groups(struct scan *scan, const struct stream_state *state) {
 }
 
 bool scan_stream(struct scan *scan) {
-    const struct resp_slice words[] = {resp_slice_text("XINFO"), resp_slice_text("STREAM"), scan->name};
+    const struct resp_slice words[] = {resp_slice_text("XINFO"), resp_slice_text("STREAM"),
+                                       scan->name};
     const struct reply *info = scan_ask(scan, sizeof words / sizeof words[0], words, ANY_COUNT);
     if (info == NULL) {
         return false;

@@ -13,11 +13,11 @@ enum { RESTORES_KEY, RESTORES_OTHER, RESTORES_ELEMENT };
 /* How far a key has come. */
 enum pieces_state { PIECES_UNSENT, PIECES_WRITTEN, PIECES_REFUSED };
 
-/* Sends some or all elements of a key, of a stream all. The first ones make the key; only if that has
- * succeeded do others follow. If the cluster refuses one of those, the key is deleted and no longer
- * counted. Errors: RD_ENOMEM, RD_ETOOLARGE (for the server's proto-max-bulk-len; none of these
- * elements was sent), RD_EUNKNOWN (the key may have been written in part; a list that may have got
- * a piece twice is deleted). */
+/* Sends some or all elements of a key, of a stream all. The first ones make the key; only if that
+ * has succeeded do others follow. If the cluster refuses one of those, the key is deleted and no
+ * longer counted. Errors: RD_ENOMEM, RD_ETOOLARGE (for the server's proto-max-bulk-len; none of
+ * these elements was sent), RD_EUNKNOWN (the key may have been written in part; a list that may
+ * have got a piece twice is deleted). */
 enum rd_err sender_add_pieces(struct sender *sender, struct pieces *pieces,
                               enum pieces_state *state);
 
