@@ -374,6 +374,7 @@ static enum rd_err pull(struct replica *replica, struct replica_entry *entry,
     struct pull_source source;
     if (trees == NULL)
         return RD_ENOMEM;
+    list_as_waiting(trees); /* or a pull that cannot begin would free the entry with its pin */
     if (trees->is_pulling && !join->is_background)
         pulls_hurry(replica->pulls, entry);
     while (!trees->is_pulling) {
