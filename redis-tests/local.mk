@@ -46,6 +46,9 @@ redis_tests_check_differential_random_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/check_counters
 redis_tests_check_counters_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_whole_keys
+redis_tests_check_whole_keys_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_collections
 redis_tests_check_collections_LDADD = $(REDIS_TEST_LIBS)
 
