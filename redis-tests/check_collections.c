@@ -201,8 +201,8 @@ static bool is_loose_field(const struct pair *pair, const struct resp_value *val
             return true;
         }
     }
-    /* Later releases count these two in another way after entries were removed. */
-    return !pair->old && value->type == RESP_BULK &&
+    /* Releases before Redis 8 count these two in another way after entries were removed. */
+    return pair->old && value->type == RESP_BULK &&
            (resp_slice_begins(value->text, "lag") ||
             resp_slice_begins(value->text, "entries-read"));
 }

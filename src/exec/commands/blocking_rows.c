@@ -41,18 +41,20 @@ static const struct command rows[] = {
      .syntax = "source destination timeout", .value = value_blmove, .joint = VALUE_PLACES},
     {"bzmpop", ROUTE(BLOCKING), -5, KEYS(0, 0, 0, "RW access delete"), .count_at = 2,
      .flags = WAITS, SORTED_SETS, .since = "7.0.0",
-     .complexity = "O(N) where N is the size of the set",
+     .complexity = "O(M*log(N)) for N members, of which M are removed",
      .summary = "Removes the members with the lowest or highest scores from the first sorted set "
                 "that has any, and replies them. Waits for some.",
      .syntax = "timeout numkeys key... <where: MIN|MAX> [COUNT count]", .value = value_bzmpop,
      .joint = VALUE_PLACES},
     {"bzpopmax", ROUTE(BLOCKING), -3, KEYS(1, -2, 1, "RW access delete"), .flags = WAITS | FAST,
-     SORTED_SETS, .since = "5.0.0", .complexity = "O(N) where N is the size of the set",
+     SORTED_SETS, .since = "5.0.0",
+     .complexity = "O(M*log(N)) for N members, of which M are removed",
      .summary = "Removes the member with the highest score from the first sorted set that has any, "
                 "and replies it. Waits for one.",
      .syntax = "key... timeout", .value = value_bzpop, .joint = VALUE_PLACES},
     {"bzpopmin", ROUTE(BLOCKING), -3, KEYS(1, -2, 1, "RW access delete"), .flags = WAITS | FAST,
-     SORTED_SETS, .since = "5.0.0", .complexity = "O(N) where N is the size of the set",
+     SORTED_SETS, .since = "5.0.0",
+     .complexity = "O(M*log(N)) for N members, of which M are removed",
      .summary = "Removes the member with the lowest score from the first sorted set that has any, "
                 "and replies it. Waits for one.",
      .syntax = "key... timeout", .value = value_bzpop, .joint = VALUE_PLACES},
