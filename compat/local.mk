@@ -2,6 +2,8 @@
 
 noinst_LIBRARIES += compat/libcompat.a
 compat_libcompat_a_SOURCES = \
+	compat/conversion.c compat/conversion.h \
+	compat/conversion_write.c \
 	compat/hidden.h \
 	compat/old_bundle.c compat/old_bundle.h \
 	compat/old_counter.c compat/old_counter.h \
@@ -16,3 +18,6 @@ SHOWN_TEXT = tests/unit/shown_text.c tests/unit/shown_text.h
 check_PROGRAMS += tests/unit/check_translate
 tests_unit_check_translate_SOURCES = tests/unit/check_translate.c $(SHOWN_TEXT)
 tests_unit_check_translate_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+
+dist_check_SCRIPTS += tests/models/conversion.py
+TESTS += tests/models/conversion.py
