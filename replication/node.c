@@ -14,6 +14,7 @@
 #include "replication/node_disk.h"
 #include "replication/node_old_keys.h"
 #include "replication/node_private.h"
+#include "replication/owner/conversions.h"
 #include "replication/requests/requests.h"
 #include "replication/requests/together.h"
 #include "replication/requests/write_begin.h"
@@ -402,6 +403,7 @@ static void next_slice(struct node *node) {
     if (has_background(node)) {
         exchange_tick(&node->exchange);
         scrub_tick(&node->scrub);
+        conversions_read_on(node->owners);
     }
 }
 
@@ -416,8 +418,10 @@ static void tick_trees(struct node *node) {
 static void read_on(struct node *node) {
     node->budget.read_on_us = UINT64_MAX;
     exchange_read_on(&node->exchange);
-    if (has_background(node))
+    if (has_background(node)) {
         scrub_tick(&node->scrub);
+        conversions_read_on(node->owners);
+    }
 }
 
 static void settle_links(struct node *node) {
@@ -538,6 +542,9 @@ static void on_scanned(struct node *node, const struct event *event) {
     case SCAN_EXPIRATIONS:
         expirations_scanned(&node->expirations, token, err, rows, count, end);
         break;
+    case SCAN_CONVERSIONS:
+        conversions_scanned(node->owners, token, err, rows, count, end);
+        break;
     case SCAN_CENSUS:
         eviction_scanned(&node->eviction, token, err, rows, count, end);
         break;
@@ -625,6 +632,7 @@ static void on_turn_end(struct node *node) {
         eviction_note_writes(&node->eviction, first);
     if (expirations_wanted(&node->expirations))
         node_notice_rows(node, first);
+    rows += may_try_store(node) && conversions_flush(node->owners);
     batch.users = must_store_users(node) && users_flush(&node->users);
     bool identity = must_store_identity(node), probe = must_probe(node);
     batch.identity = identity && identity_flush(&node->identity, core);

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "replication/node_private.h"
+#include "replication/owner/conversions.h"
 
 enum level node_level(const struct node *node) {
     return birth_level(&node->birth);
@@ -21,4 +22,8 @@ enum level node_level_possible(const struct node *node) {
 enum level node_level_of(const struct node *node, size_t index) {
     assert(index < node->members.count);
     return birth_level_of(&node->birth, (uint16_t)index);
+}
+
+void node_conversions_restore(struct node *node, const struct blob *row) {
+    conversions_restore(node->owners, row);
 }

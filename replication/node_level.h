@@ -6,6 +6,7 @@
 
 #include "replication/core/level.h"
 
+struct blob;
 struct node;
 
 /* What the cluster uses by now; it only rises. What the node stores from now on may need it. */
@@ -21,5 +22,9 @@ enum level node_level_possible(const struct node *node);
 
 /* What the member with this index (node_member) is known to understand. */
 enum level node_level_of(const struct node *node, size_t index);
+
+/* Gives the node the row STORE_META "converted" that its store has (owner/conversions.h), before
+ * the first step. NULL: there is none. */
+void node_conversions_restore(struct node *node, const struct blob *row);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "replication/node_private.h"
+#include "replication/owner/conversions.h"
 
 static_assert(OUTLOOK_REASON_BYTES == REPLACE_REASON_BYTES, "what others say fits");
 
@@ -254,6 +255,7 @@ void node_stats(const struct node *node, struct node_stats *out) {
         out->members_joining +=
             status_of(node, &node->members.items[node->placement.to_member[i]]) == MEMBER_JOINING;
     out->transfers_pending = transfer_pending(&node->transfer);
+    out->conversions_pending = conversions_pending(node->owners);
     out->born = node->birth.state == BIRTH_BORN;
     out->open = node_is_open(node);
     out->cluster_id[0] = 0;

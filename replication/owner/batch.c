@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "compat/page.h"
 #include "replication/owner/chores.h"
+#include "replication/owner/conversion_step.h"
 #include "replication/owner/pages.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/disk_space.h"
@@ -91,6 +93,8 @@ static void close_drafts(struct batch *batch, bool is_last) {
         pool_give(&batch->owners->spare_drafts, draft);
     }
     batch->drafts = NULL;
+    if (batch->arena.chunks != NULL)
+        arena_free(&batch->arena);
 }
 
 static bool needs_pages(const struct batch *batch, const struct draft *draft) {
@@ -117,7 +121,12 @@ static enum rd_err open_drafts(struct batch *batch) {
                 if (err != RD_OK)
                     return err;
             }
-            if (sees_pages && (command->task == TASK_SWEEP || needs_pages(batch, key->draft)))
+            const enum rd_err waits =
+                command->task == TASK_ORDER ? conversion_step_admit(batch, key->draft) : RD_OK;
+            if (waits != RD_OK)
+                return waits;
+            if (sees_pages && !key->draft->has_trees &&
+                (command->task == TASK_SWEEP || needs_pages(batch, key->draft)))
                 note_pages(batch, command);
         }
     }
@@ -153,6 +162,8 @@ static enum rd_err find_place(void *arg, struct resp_slice name, struct rmw_plac
     }
     if (!is_new && key->draft->large == NULL && needs_pages(batch, key->draft))
         is_ready = false; /* it was opened for a SET or DEL, which need no pages */
+    if (is_ready && collection_has_anchors(key->draft->basis.collection))
+        is_ready = conversion_step_admit(batch, key->draft) == RD_OK; /* the next attempt waits */
     if (is_new && !is_ready)
         draft_open_absent(key->draft, unique_number(batch));
     batch->lacks_keys |= !is_ready;
@@ -211,12 +222,15 @@ static enum rd_err compute(struct batch *batch, struct command *command, struct 
             return RD_EEXIST;
         compute_put(batch, command, first);
         return RD_OK;
-    case TASK_ADOPT:
-        return chores_adopt(batch->owners->co, command, first);
+    case TASK_ADOPT: {
+        const enum rd_err err = chores_adopt(batch->owners->co, command, first);
+        conversions_note_adoption(batch->owners, first->place.key, &first->adopted);
+        return err;
+    }
     case TASK_RENEW:
         return chores_renew(batch->owners->co, first);
     default:
-        return RD_OK; /* a sweep is all in pages.h */
+        return RD_OK; /* a sweep is all in pages.h, a conversion in conversion_step.h */
     }
 }
 
@@ -486,7 +500,10 @@ static enum rd_err attempt(struct batch *batch, struct entry **out) {
     run_commands(batch);
     if (batch->lacks_nodes)
         return RD_OK;
-    err = batch->lacks_keys ? RD_OK : pages_close(batch);
+    if (command_converts(batch_leader(batch)))
+        err = conversion_step_compute(batch);
+    else
+        err = batch->lacks_keys ? RD_OK : pages_close(batch);
     if (err != RD_OK || batch->must_repeat ||
         (batch->spoiled < batch->count && repeats_spoiled(batch)))
         return err;

@@ -37,6 +37,7 @@ struct batch {
     bool fears_hints;    /* only because a hint may still come has a key kept its anchors */
     uint64_t page_bytes; /* of the pages among the drafts */
     uint64_t busy_us;    /* about how long it has taken; 0: not long */
+    struct arena arena;  /* of the edits of a conversion */
     const char *why;     /* what an error means; NULL: nothing special */
 };
 

@@ -10,12 +10,14 @@
 
 /* The numbers of both enums stand in frames. */
 enum task {
-    TASK_ORDER,   /* the driver computes `order` (rmw_port.h) */
-    TASK_PUT,     /* `order` replaces the value; NULL: the key is deleted */
-    TASK_ADOPT,   /* `order` is an adoption_order */
-    TASK_RENEW,   /* writes an expiry again, or joins the siblings of a HyperLogLog */
-    TASK_SWEEP,   /* removes dead elements from pages of `sweep_kind` */
-    TASK_REFRESH, /* the owner compares its rows with the others' before it trusts them again */
+    TASK_ORDER,       /* the driver computes `order` (rmw_port.h) */
+    TASK_PUT,         /* `order` replaces the value; NULL: the key is deleted */
+    TASK_ADOPT,       /* `order` is an adoption_order */
+    TASK_RENEW,       /* writes an expiry again, or joins the siblings of a HyperLogLog */
+    TASK_SWEEP,       /* removes dead elements from pages of `sweep_kind` */
+    TASK_REFRESH,     /* the owner compares its rows with the others' before it trusts them again */
+    TASK_CONVERT,     /* a step of a conversion (conversion_step.h), in the background */
+    TASK_CONVERT_NOW, /* the same, for which commands wait */
     TASKS
 };
 
@@ -149,6 +151,11 @@ void command_drop_keys(struct command_set *commands, struct command *command, ui
 /* True if it may change a key, or must make sure that W replicas have what it has read. */
 static inline bool command_may_write(const struct command *command) {
     return !command->only_reads || command->monotonic;
+}
+
+/* True if it is a step of a conversion. */
+static inline bool command_converts(const struct command *command) {
+    return command->task == TASK_CONVERT || command->task == TASK_CONVERT_NOW;
 }
 
 /* Appends what the node needs that computes it. */

@@ -224,7 +224,7 @@ static bool is_about_counter(const struct draft *draft, const struct birth *birt
 static void take_counter(struct draft *draft) {
     struct elements *elements = &draft->elements;
     struct rmw_place *place = &draft->place;
-    elements_clear(elements); /* not freed: other keys of a transaction may borrow its bytes */
+    elements_clear(elements);    /* not freed: other keys of a transaction may borrow its bytes */
     elements->has_trees = false; /* parts and floors are written by row_elements_write */
     elements->kind = KIND_STRING;
     elements->replaced = place->increment.from != INCREMENT_FROM_READ;
@@ -262,7 +262,7 @@ static bool changes_its_kind(const struct draft *draft, uint64_t now_ms) {
 
 enum rd_err draft_conclude(struct draft *draft, const struct coordinator *co) {
     struct rmw_place *place = &draft->place;
-    draft->writes = draft->adopts;
+    draft->writes = draft->adopts || draft->conversion != NULL;
     if (!place->changed) {
         draft->change.expires_ms = draft->change.was_ms;
         draft->collects = draft->is_purged && !draft->adopts;
@@ -378,14 +378,17 @@ static enum rd_err change_object(const struct draft *draft, const struct working
     struct core *core = keys->co->core;
     const bool writes_trees =
         draft->collects && draft->has_trees && draft->elements.kind != KIND_STRING;
+    const bool converts = draft->conversion != NULL;
     const struct tree_access access =
-        draft->adopts ? working_key_access(keys, key) : TREE_ACCESS_ONE_LEAF;
+        draft->adopts || converts ? working_key_access(keys, key) : TREE_ACCESS_ONE_LEAF;
     struct collection_change trees;
+    if (converts)
+        trees = (struct collection_change){.access = access, .conversion = draft->conversion};
     struct arena arena = {0};
     const struct change change = {.value = draft->place.value,
                                   .elements =
                                       draft->collects && !writes_trees ? &draft->change : NULL,
-                                  .collection = writes_trees ? &trees : NULL,
+                                  .collection = writes_trees || converts ? &trees : NULL,
                                   .adopted = draft->adopts ? &draft->adopted : NULL,
                                   .access = &access,
                                   .expires_ms = draft->change.expires_ms,

@@ -11,6 +11,7 @@
 #include "replication/owner/entry.h"
 #include "replication/values/row_elements.h"
 
+struct conversion_edit;
 struct large;
 struct oplog;
 
@@ -33,8 +34,9 @@ struct draft {
     struct blob *shown;    /* a reference: the string that was read, then its new sum; or NULL */
     struct object adopted; /* what an old disk has, if that is to be merged */
     struct large *large;   /* owned by pages.h; NULL: its pages are not looked at */
-    uint64_t after_stamp;  /* its stamp is to come after this one */
-    uint32_t user;         /* 1 + the place in the batch of the last command that has had it */
+    const struct conversion_edit *conversion; /* all that is written, if not NULL; borrowed */
+    uint64_t after_stamp;                     /* its stamp is to come after this one */
+    uint32_t user; /* 1 + the place in the batch of the last command that has had it */
     bool is_page;
     bool is_counter;   /* `basis` has the parts or floors of a string (counter.h) */
     bool has_changed;  /* by a command before the one that runs */

@@ -29,8 +29,7 @@ static enum duty duty_of(const struct owners *owners, uint16_t partition) {
     return can ? DUTY_NOW : DUTY_LATER;
 }
 
-/* A command on `key` that nobody waits for. NULL without memory. */
-static struct command *new_command(struct owners *owners, struct blob *key, enum task task) {
+struct command *duties_new_command(struct owners *owners, struct blob *key, enum task task) {
     const struct node_conf *conf = &owners->core->conf;
     const uint16_t slot = slot_of_key(conf->partitioner, key->bytes, key->len);
     const uint16_t partition = slot_partition(slot, conf->partitions);
@@ -54,7 +53,7 @@ static enum duty begin(struct owners *owners, struct blob *key, enum task task, 
     const enum duty duty = duty_of(owners, node_conf_partition(&owners->core->conf, name));
     if (duty != DUTY_NOW)
         return duty;
-    struct command *command = new_command(owners, key, task);
+    struct command *command = duties_new_command(owners, key, task);
     if (command == NULL)
         return DUTY_LATER;
     command->sweep_kind = kind;
@@ -69,8 +68,9 @@ void owners_set_evicted(struct owners *owners, owners_evicted_fn *evicted, void 
 
 void owners_evict(struct owners *owners, struct resp_slice key, uint64_t digest) {
     struct blob *name = NULL;
-    struct command *command =
-        blob_new(key.data, key.len, &name) == RD_OK ? new_command(owners, name, TASK_PUT) : NULL;
+    struct command *command = blob_new(key.data, key.len, &name) == RD_OK
+                                  ? duties_new_command(owners, name, TASK_PUT)
+                                  : NULL;
     blob_unref(name);
     if (command == NULL) {
         owners->evicted(owners->evicted_arg, key, digest, EVICTION_FAILED);
@@ -86,7 +86,8 @@ static void tick_sweeps(struct owners *owners) {
     struct sweeps *sweeps = &owners->core->sweeps;
     enum duty duty = DUTY_NONE;
     struct sweep sweep;
-    if (owners->is_sweeping || sweeps_await_parts(sweeps, owners_now_us(owners)))
+    if (owners->is_sweeping || birth_level(owners->co->birth) >= LEVEL_TREES ||
+        sweeps_await_parts(sweeps, owners_now_us(owners)))
         return;
     for (unsigned i = 0; i < MOST_SWEEPS_PASSED && duty == DUTY_NONE && sweeps_take(sweeps, &sweep);
          i++) {
@@ -118,4 +119,5 @@ static void tick_renewals(struct owners *owners) {
 void duties_tick(struct owners *owners) {
     tick_sweeps(owners);
     tick_renewals(owners);
+    conversions_tick(owners);
 }

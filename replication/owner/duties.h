@@ -10,4 +10,7 @@
  * PEERS_TICK_US. */
 void duties_tick(struct owners *owners);
 
+/* Returns a command on `key` that nobody waits for, still to be submitted; NULL without memory. */
+struct command *duties_new_command(struct owners *owners, struct blob *key, enum task task);
+
 #endif

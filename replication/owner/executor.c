@@ -190,6 +190,8 @@ static bool is_decided(const struct batch *batch, struct command *command) {
         command_decide(command, VERDICT_DONE, RD_OK);
     } else if (is_locked_out(owners, term, command)) {
         command_decide(command, VERDICT_RETURNED, RD_EAGAIN);
+    } else if (conversions_hold_up(&owners->conversions, command)) {
+        command_decide(command, VERDICT_RETURNED, RD_ELOADING);
     } else {
         return !has_keys(command) || (command->w > term->homes.majority &&
                                       !can_be_written(owners, batch->homes, command));

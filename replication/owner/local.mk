@@ -9,6 +9,10 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/chores.h \
 	replication/owner/command.c \
 	replication/owner/command.h \
+	replication/owner/conversion_step.c \
+	replication/owner/conversion_step.h \
+	replication/owner/conversions.c \
+	replication/owner/conversions.h \
 	replication/owner/draft.c \
 	replication/owner/draft.h \
 	replication/owner/duties.c \

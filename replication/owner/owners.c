@@ -630,6 +630,7 @@ void owners_free(struct owners *owners) {
         if (owners->partitions[i] != NULL)
             free_partition(owners, owners->partitions[i]);
     refresh_free_all(owners);
+    conversions_free(&owners->conversions);
     command_set_free(&owners->commands);
     working_set_free(&owners->keys);
     outbox_free(&owners->outbox);

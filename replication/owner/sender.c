@@ -272,7 +272,8 @@ static struct client_reply *make_reply(struct owners *owners, struct command *co
 }
 
 /* A sweep or a renewal that has failed is tried again. */
-static void end_chore(struct owners *owners, const struct command *command) {
+static void end_chore(struct owners *owners, const struct command *command,
+                      const struct client_reply *reply) {
     const struct resp_slice key = {command->key->bytes, command->key->len};
     const enum rd_err err = command->result.err;
     if (command->task == TASK_SWEEP) {
@@ -281,6 +282,9 @@ static void end_chore(struct owners *owners, const struct command *command) {
             sweeps_add(&owners->core->sweeps, key, (enum kind)command->sweep_kind);
     } else if (command->task == TASK_RENEW && (err == RD_ENOQUORUM || err == RD_EUNKNOWN)) {
         renewals_add(&owners->core->renewals, key);
+    } else if (command_converts(command)) {
+        conversions_on_step(owners, command,
+                            reply != NULL ? resp_slice_of(&reply->reply) : (struct resp_slice){0});
     } else if (command->if_digest != 0) {
         const enum eviction_outcome done =
             command->result.existed ? EVICTION_DONE : EVICTION_ABSENT;
@@ -302,7 +306,7 @@ static void answer(struct owners *owners, struct command *command) {
         sender_move(owners, command, COMMAND_PAUSED);
     }
     owners->open_count--;
-    end_chore(owners, command);
+    end_chore(owners, command, reply);
     coordinator_answer(owners->co, &command->sending.from, reply);
     if (!pauses)
         retire(owners, command);

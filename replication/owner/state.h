@@ -4,6 +4,7 @@
 #define RD_REPLICATION_OWNER_STATE_H
 
 #include "base/prefetch.h"
+#include "replication/owner/conversions.h"
 #include "replication/owner/liveness.h"
 #include "replication/owner/oplog.h"
 #include "replication/owner/outbox.h"
@@ -144,6 +145,7 @@ struct owners {
     struct command_set commands;
     struct working_set keys;
     struct command *connections[CONNECTION_BUCKETS]; /* chains: the last command of each */
+    struct conversions conversions;
     struct liveness liveness;
     struct outbox outbox;
 };

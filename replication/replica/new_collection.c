@@ -2,6 +2,7 @@
 #include "replication/replica/new_collection.h"
 
 #include "base/bounds.h"
+#include "compat/conversion.h"
 
 bool new_collection_may_continue(const struct object *object, const struct dot *next) {
     const struct ormap_slices none = {0};
@@ -41,6 +42,23 @@ enum rd_err new_collection_write(struct object *object, struct collection *copy,
     if (err != RD_OK)
         return err;
     object->deleted_stamp = most(object->deleted_stamp, removes ? stamp : 0);
+    object_set_collection(object, written);
+    return RD_OK;
+}
+
+enum rd_err new_collection_convert(struct object *object, const struct collection_change *change,
+                                   uint64_t stamp, struct dot *dot) {
+    struct collection *copy = NULL, *written = NULL;
+    enum rd_err err = object_collection(object, &copy);
+    if (err == RD_OK)
+        err = conversion_write(copy, change->conversion, &change->access, stamp, dot, &written);
+    collection_unref(copy);
+    if (err == RD_OK && (err = version_advance(&object->version, dot)) != RD_OK)
+        collection_unref(written);
+    if (err != RD_OK)
+        return err;
+    if (change->conversion->replaces_all)
+        object->deleted_stamp = most(object->deleted_stamp, stamp);
     object_set_collection(object, written);
     return RD_OK;
 }

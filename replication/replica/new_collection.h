@@ -4,11 +4,14 @@
 
 #include "replication/values/object_elements.h"
 
+struct conversion_edit;
+
 /* What commands have changed in a collection. All borrowed. */
 struct collection_change {
     enum kind kind;
     struct ormap_write write; /* but for dot and stamp */
     struct tree_access access;
+    const struct conversion_edit *conversion; /* in place of `write`, and strings stay; or NULL */
 };
 
 /* True if a writer may go on with `next` as its dot: the object has all its earlier writes. */
@@ -20,6 +23,10 @@ bool new_collection_may_continue(const struct object *object, const struct dot *
 enum rd_err new_collection_write(struct object *object, struct collection *copy,
                                  const struct collection_change *change, uint64_t stamp,
                                  uint64_t now_ms, struct dot *dot);
+
+/* The same for a change that has a `conversion` (compat/conversion.h). */
+enum rd_err new_collection_convert(struct object *object, const struct collection_change *change,
+                                   uint64_t stamp, struct dot *dot);
 
 /* Gives `object`, whose strings a write with `dot` has replaced, what that write leaves of its
  * collection `copy`. `seen`: what the writer has seen, which may be the object's own

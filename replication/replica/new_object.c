@@ -280,6 +280,10 @@ static enum rd_err write_beside_collection(struct core *core, const struct chang
                                  !version_descends(&context->version, &object->version);
     const struct actor actor = choose_actor(core, change, object, leaves_elements);
     const uint64_t counter = version_get(&object->version, &actor);
+    if (change->collection != NULL && change->collection->conversion != NULL) {
+        *dot = (struct dot){actor, counter + 1};
+        return new_collection_convert(object, change->collection, stamp, dot);
+    }
     const bool had_elements = object->collection != NULL;
     struct collection *copy = NULL;
     struct change strings = *change;

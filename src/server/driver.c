@@ -526,6 +526,16 @@ static enum rd_err restore_time(struct driver *driver, char reason[256]) {
     return err;
 }
 
+static enum rd_err restore_conversions(struct driver *driver, char reason[256]) {
+    struct blob *row = NULL;
+    enum rd_err err = read_meta(driver, "converted", &row, reason);
+    if (err == RD_OK) {
+        node_conversions_restore(driver->node, row);
+        blob_unref(row);
+    }
+    return err;
+}
+
 /* A node that cannot tell who its users are does not start. */
 static enum rd_err restore_users(struct driver *driver, char reason[256]) {
     struct blob *row = NULL;
@@ -554,6 +564,9 @@ static enum rd_err make_node(struct driver *driver, const struct node_conf *conf
     }
     if (err == RD_OK) {
         err = restore_time(driver, reason);
+    }
+    if (err == RD_OK) {
+        err = restore_conversions(driver, reason);
     }
     if (err == RD_OK) {
         err = restore_users(driver, reason);

@@ -1,6 +1,7 @@
 /* From commands to requests of a node. See requests.h. */
 #include "exec/table/requests.h"
 
+#include "compat/page.h"
 #include "exec/table/command_table.h"
 #include "exec/table/transaction.h"
 #include "exec/types/values.h"
@@ -38,13 +39,15 @@ enum rd_err request_for_keys(const struct transaction_keys *keys, struct buf *ot
 }
 
 bool request_needs_replica(const struct object *object, uint64_t now_ms) {
-    const struct sibling *winner = object_has_nodes(object) ? object_winner(object, now_ms) : NULL;
+    const bool is_partial = object_has_nodes(object) || collection_has_anchors(object->collection);
+    const struct sibling *winner = is_partial ? object_winner(object, now_ms) : NULL;
     return winner != NULL && winner->kind != KIND_STRING;
 }
 
 static enum rd_err open_trees(const struct read_caches *caches, const struct object *object,
                               const struct value_op *op, struct elements *elements) {
-    if (caches->trees == NULL && request_needs_replica(object, op->now_ms)) {
+    if ((caches->trees == NULL || collection_has_anchors(object->collection)) &&
+        request_needs_replica(object, op->now_ms)) {
         return RD_EAGAIN;
     }
     const enum rd_err err =

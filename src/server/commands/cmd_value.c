@@ -21,6 +21,7 @@
 #include "server/commands/collection_read.h"
 #include "server/commands/commands.h"
 #include "server/commands/large_list.h"
+#include "server/commands/large_read.h"
 #include "server/commands/options.h"
 #include "server/commands/owner_read.h"
 #include "server/commands/reading.h"
@@ -191,7 +192,7 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
-    bool paged = anchors_are_shown(&reply->object, call_time_ms(call));
+    bool paged = large_read_is_needed(call, reply);
     bool lists = large_list_takes(call, &reply->object, paged);
     if (lists && call_put_off_until_first(call, part, reply)) {
         return CALL_WAITS;

@@ -440,6 +440,9 @@ static const struct info_field dynamo_fields[] = {
             "Keys whose version vectors were freed of entries of former processes."),
     GAUGE("transfers_pending", node.transfers_pending, PLAIN,
           "Partitions that are still to come to this node or to leave it."),
+    GAUGE("conversions_pending", node.conversions_pending, PLAIN,
+          "Large collections of an older release that this node still has to convert, plus 1 "
+          "while it looks for more."),
     COUNTER("transfers_given", node.transfers_given, PLAIN,
             "Partitions that this node has given to others."),
     COUNTER("sibling_reads", node.sibling_reads, PLAIN,

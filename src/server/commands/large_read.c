@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/node_level.h"
+#include "replication/values/object_upgrade.h"
 #include "replication/values/anchors.h"
 #include "replication/values/counter.h"
 #include "replication/values/packed.h"
@@ -11,6 +13,8 @@
 #include "server/commands/cmd_value.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
+#include "server/driver.h"
+#include "server/server.h"
 
 struct large_read {
     enum call_progress (*on_reply)(struct call *call, uint32_t part, struct client_reply *reply);
@@ -27,8 +31,12 @@ static void free_read(void *state) {
     free(read);
 }
 
-bool large_read_is_needed(const struct call *call, const struct client_reply *reply) {
-    return call->state == NULL && anchors_are_shown(&reply->object, call_time_ms(call));
+/* From LEVEL_TREES on the pages may be moved at any time, so the owner is asked. */
+bool large_read_is_needed(const struct call *call, struct client_reply *reply) {
+    if (call->state != NULL || !anchors_are_shown(&reply->object, call_time_ms(call)))
+        return false;
+    return node_level(driver_node(call_server(call)->driver)) < LEVEL_TREES ||
+           object_upgrade(&reply->object) != RD_OK;
 }
 
 /* Puts a sibling in its place among those of the object. */

@@ -6,7 +6,7 @@
 #include "server/clients/call.h"
 
 /* True if `reply` has a large collection, and has not come from large_read_element. */
-bool large_read_is_needed(const struct call *call, const struct client_reply *reply);
+bool large_read_is_needed(const struct call *call, struct client_reply *reply);
 
 /* Takes over its object, reads the pages, and calls
  * on_reply once more. The object then has the siblings of the element call->argv[element] that are
