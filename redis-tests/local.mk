@@ -149,6 +149,9 @@ check_PROGRAMS += redis-tests/check_formats
 redis_tests_check_formats_LDADD = $(REDIS_TEST_LIBS)
 
 # Skipped without the server of an older release: scripts/test --long brings it.
+check_PROGRAMS += redis-tests/check_conversion
+redis_tests_check_conversion_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_releases
 redis_tests_check_releases_LDADD = $(REDIS_TEST_LIBS)
 

@@ -67,6 +67,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_rmw.c src/sim/scenario_turns.c src/sim/scenario_two_places.c src/sim/scenario_waiting.c src/sim/scenario_wiped.c \
 	src/sim/scenario_merged.c \
 	src/sim/scenario_share.c \
+	src/sim/old_rows.c src/sim/old_rows.h src/sim/scenario_conversion.c \
 	src/sim/stage.c src/sim/stage.h \
 	src/sim/scenario_cache.c \
 	src/sim/scenario_list_owners.c \

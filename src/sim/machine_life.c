@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "replication/node_clock.h"
 #include "replication/node_stop.h"
+#include "replication/node_level.h"
 #include "replication/node_users.h"
 #include "sim/machine.h"
 #include "sim/mem.h"
@@ -58,6 +59,11 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
     struct blob *row = NULL;
     if (err == RD_OK && (err = read_meta(machine, "time", &row)) == RD_OK) {
         node_clock_restore(machine->node, row);
+    }
+    blob_unref(row);
+    row = NULL;
+    if (err == RD_OK && (err = read_meta(machine, "converted", &row)) == RD_OK) {
+        node_conversions_restore(machine->node, row);
     }
     blob_unref(row);
     row = NULL;
