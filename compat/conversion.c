@@ -3,12 +3,15 @@
 
 #include "compat/hidden.h"
 #include "replication/collection/ormap_bytes.h"
+#include "replication/version/hlc.h"
 
 /* A step takes no further page once it moves so many bytes. */
 #define ENOUGH_BYTES ((size_t)1 << 20)
 
 /* A leaf with more entries than this, and twice the bytes of a node, is sure to be split. */
 #define MOST_LEAF_ENTRIES 128
+
+#define ROOT_PATIENCE_MS (UINT64_C(24) * 3600 * 1000)
 
 #define ALL_CHILDREN ((1U << PAGE_FAN) - 1)
 
@@ -30,7 +33,7 @@ struct planner {
     size_t depth;                /* of `path` */
     struct conversion_edit head; /* so far: in no order, and a key may be there several times */
     size_t moved_bytes;
-    bool has_edits;
+    bool has_edits, is_final;
     bool retires; /* the head has anchors of this kind, which go with the last step */
 };
 
@@ -118,11 +121,17 @@ static enum rd_err retire_anchors(const struct planner *planner, struct conversi
     return err;
 }
 
+/* A root that has nothing but retired anchors was made by a conversion. */
+static bool has_root_arrived(const struct visit *root) {
+    return root->page.links != 0 || root->page.had_links ||
+           (!root->object->is_absent && !has_entries(root->object->collection));
+}
+
 static enum rd_err leave_behind(const struct planner *planner, const struct visit *visit,
                                 struct conversion_edit *edit) {
     const struct page *page = &visit->page;
     enum rd_err err = visit->id.depth == 0 ? retire_anchors(planner, edit) : RD_OK;
-    if (err == RD_OK && page->links != 0)
+    if (err == RD_OK && (visit->id.depth == 0 ? has_root_arrived(visit) : page->links != 0))
         err = add_note(planner, edit, HIDDEN_PARENT, (struct resp_slice){0});
     for (size_t i = 0; i < page->floors.count && err == RD_OK; i++)
         err = add_hidden(planner->arena, edit, page->floors.items[i]);
@@ -250,11 +259,18 @@ static unsigned children_of(const struct planner *planner, const struct visit *v
     const struct page_id id = visit->id, target = planner->target;
     if (id.depth == PAGE_MOST_DEPTH)
         return 0;
-    if (id.depth == 0 || (planner->step->is_final && visit->page.had_links))
+    if (id.depth == 0 || (planner->is_final && visit->page.had_links))
         return ALL_CHILDREN;
     const bool leads_to_target =
         id.depth < target.depth && target.first - id.first < page_width(id.depth);
     return visit->page.links | (leads_to_target ? 1U << page_branch(target.first, id.depth) : 0);
+}
+
+static bool awaits_root(const struct planner *planner, const struct visit *root) {
+    const struct collection *retired = root->object->collection;
+    return planner->anchors.count > 0 && !has_root_arrived(root) &&
+           (!has_entries(retired) ||
+            hlc_wall_ms(retired->summary.newest_stamp) + ROOT_PATIENCE_MS > planner->step->now_ms);
 }
 
 /* Reads a page, and asks for all its children at once. */
@@ -276,6 +292,7 @@ static enum rd_err enter(struct planner *planner, struct page_id id) {
     visit->is_shared = arena_calloc(planner->arena, visit->page.living.count, sizeof(bool));
     if (visit->is_shared == NULL)
         return RD_ENOMEM;
+    planner->is_final &= id.depth > 0 || !awaits_root(planner, visit);
     visit->children = children_of(planner, visit);
     for (unsigned branch = 0; branch < PAGE_FAN; branch++)
         if ((visit->children >> branch & 1) != 0 &&
@@ -287,7 +304,7 @@ static enum rd_err enter(struct planner *planner, struct page_id id) {
 /* Moves the last page of the path, whose children are done. */
 static enum rd_err leave(struct planner *planner) {
     const struct visit *visit = &planner->path[--planner->depth];
-    const bool is_final = planner->step->is_final;
+    const bool is_final = planner->is_final;
     struct conversion_edit edit = {.replaces_all = true};
     const bool has_work = is_final ? has_entries(visit->object->collection)
                                    : visit->page.living.count > 0 || visit->page.links != 0 ||
@@ -319,7 +336,8 @@ static enum rd_err walk(struct planner *planner, bool *has_ended) {
 
 enum rd_err conversion_plan(struct arena *arena, const struct conversion_step *step) {
     struct conversion_object *head = step->head;
-    struct planner planner = {.arena = arena, .step = step, .target = step->target};
+    struct planner planner = {
+        .arena = arena, .step = step, .target = step->target, .is_final = step->is_final};
     enum kind anchored = KIND_STRING;
     bool has_ended = true;
     if (conversion_should_split(head->collection))

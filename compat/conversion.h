@@ -15,6 +15,7 @@
  * - in the root the anchors, whose elements may be;
  * - a note that a page has had children;
  * - how much of each increment it has moved.
+ * A restore brings the root last, so no step is final while anchors have no root, for up to a day.
  * So no addition is lost. A removal or EXPIRE that arrives late misses what has been moved.
  * tests/models/conversion.py checks these rules with random schedules.
  *
@@ -40,10 +41,11 @@ struct conversion_edit {
     enum kind unhidden; /* else: its hidden entries of this kind go */
 };
 
-/* The head or a page. The caller fills the first two, and zeroes the rest. */
+/* The head or a page. The caller fills the first three, and zeroes the rest. */
 struct conversion_object {
     const struct collection *collection; /* NULL: it has none */
     struct tree_access access;
+    bool is_absent;                     /* there is not even a tombstone */
     const struct conversion_edit *edit; /* NULL: it stays as it is */
     enum rd_err err;                    /* of reading its nodes */
 };
@@ -67,7 +69,7 @@ bool conversion_should_split(const struct collection *collection);
 bool conversion_is_needed(struct resp_slice key, const struct collection *collection);
 
 /* Plans the next step: gives the objects their edits, which borrow from them and from `arena`. If
- * it gives none, the conversion has ended. A head that should be split gets only that. Error besides:
+ * it gives none, no more can be done now. A head that should be split gets only that. Error besides:
  * RD_ENOTFOUND, it needs the pages that `find_page` has not returned. */
 enum rd_err conversion_plan(struct arena *arena, const struct conversion_step *step);
 

@@ -230,7 +230,7 @@ START_TEST(backups_go_into_a_new_cluster) {
                               old->nodes[0].dir, proc_built("src/redynamo-tools"),
                               c->nodes[0].port),
                      0);
-    expect_converted(c);
+    expect_all(&c->nodes[0]);
     cluster_free(&c);
     cluster_free(&old);
 }

@@ -79,7 +79,9 @@ static enum rd_err reply(struct command *command, enum conversion_progress progr
 }
 
 static enum rd_err take_plan(struct attempt *attempt, enum rd_err err) {
-    enum conversion_progress progress = CONVERSION_ENDED;
+    const bool is_left = conversion_is_needed(working_key_name(attempt->command->running.keys[0]),
+                                              attempt->objects[0].collection);
+    enum conversion_progress progress = is_left ? CONVERSION_WAITS : CONVERSION_ENDED;
     if (err == RD_ENOTFOUND)
         return add_wanted(attempt);
     for (uint32_t i = 0; i < attempt->count; i++) {
@@ -143,6 +145,7 @@ enum rd_err conversion_step_compute(struct batch *batch) {
         draft->is_purged = false;
         attempt.objects[i] = (struct conversion_object){
             .collection = draft->basis.collection,
+            .is_absent = object_is_empty(&draft->basis),
             .access = working_key_access(&batch->owners->keys, draft->key)};
     }
     const enum rd_err err = plan(&attempt, target);

@@ -123,6 +123,12 @@ static bool needs_survey(const struct owners *owners) {
             (!survey->is_clean && birth_level_at_founding(birth) < LEVEL_TREES));
 }
 
+static void set_clean(struct conversion_survey *survey, bool is_clean) {
+    survey->is_unstored |= survey->is_clean != is_clean || !survey->has_row;
+    survey->is_clean = is_clean;
+    survey->has_row = true;
+}
+
 static bool is_home(const struct owners *owners, struct resp_slice key) {
     return placement_is_home(owners->co->placement, node_conf_partition(&owners->core->conf, key));
 }
@@ -148,6 +154,7 @@ void conversions_hurry(struct owners *owners, struct blob *key) {
     if (!send_step(owners, key, TASK_CONVERT_NOW))
         drop_job(&conversions->urgent, find_job(conversions->urgent, slice_of(key)));
     conversions->survey.is_wanted |= !needs_survey(owners);
+    set_clean(&conversions->survey, false);
 }
 
 bool conversions_hold_up(const struct conversions *conversions, const struct command *command) {
@@ -180,11 +187,6 @@ void conversions_on_step(struct owners *owners, const struct command *command,
 }
 
 /* ---- the survey ------------------------------------------------------------------------------ */
-
-static void set_clean(struct conversion_survey *survey, bool is_clean) {
-    survey->is_unstored |= survey->is_clean != is_clean;
-    survey->is_clean = is_clean;
-}
 
 void conversions_read_on(struct owners *owners) {
     struct conversion_survey *survey = &owners->conversions.survey;
@@ -294,6 +296,7 @@ void conversions_note_adoption(struct owners *owners, struct resp_slice key,
         if (page_is_key(key) || collection_has_anchors(copy.collection))
             conversions->adopting_until_us = owners_now_us(owners) + ADOPTION_US;
         conversions->survey.is_wanted = true;
+        set_clean(&conversions->survey, false);
     }
     object_free(&copy);
 }
@@ -308,6 +311,7 @@ uint64_t conversions_pending(const struct owners *owners) {
 void conversions_restore(struct owners *owners, const struct blob *row) {
     struct conversions *conversions = &owners->conversions;
     conversions->survey.is_clean = row != NULL && row->len == 1 && row->bytes[0] != 0;
+    conversions->survey.has_row = row != NULL;
     conversions->survey.is_wanted = row != NULL && !conversions->survey.is_clean;
 }
 

@@ -31,6 +31,7 @@ struct conversions {
     struct conversion_survey {
         bool is_wanted;    /* even if `is_clean` */
         bool is_clean;     /* the last one has found nothing */
+        bool has_row;      /* the store has been told that, or is going to be */
         bool is_unstored;  /* the store is still to be told */
         bool is_under_way; /* it has come to `slot` and `after`, */
         bool has_found;    /* and has found something so far */

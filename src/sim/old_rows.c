@@ -5,6 +5,7 @@
 #include "compat/old_row.h"
 #include "replication/collection/amount.h"
 #include "replication/collection/ormap_bytes.h"
+#include "replication/values/adoption.h"
 #include "sim/mem.h"
 #include "store/store_mem.h"
 
@@ -157,12 +158,21 @@ static struct blob *encode(const struct old_key *key, const struct old_object *o
     return encoded;
 }
 
+static bool is_among(const struct old_object *object, enum old_rows rows) {
+    return object->newest != NULL && (rows & (object->id.kind == 0 ? OLD_HEAD : OLD_PAGES)) != 0;
+}
+
+static void append_name(const struct old_key *key, const struct old_object *object,
+                        struct buf *out) {
+    mem_must(object->id.kind == 0 ? buf_append(out, key->name, strlen(key->name))
+                                  : page_key(resp_slice_text(key->name), object->id, out));
+}
+
 static void put_object(const struct old_key *key, const struct old_object *object,
                        struct store *store) {
     struct store_put put = {.value = encode(key, object), .is_live = object->id.kind == 0};
     struct buf name = {0};
-    mem_must(put.is_live ? buf_append(&name, key->name, strlen(key->name))
-                         : page_key(resp_slice_text(key->name), object->id, &name));
+    append_name(key, object, &name);
     put.at = (struct store_key){STORE_OBJECTS, key->slot, buf_data(&name), buf_len(&name), NULL, 0};
     mem_must(
         old_row_digest((struct resp_slice){put.value->bytes, put.value->len}, &put.new_digest));
@@ -186,7 +196,7 @@ void old_key_plant(const struct old_key *key, struct cluster *c, unsigned node,
         .at = {.space = STORE_META, .key = converted, .key_len = sizeof converted - 1},
         .value = mem_blob("", 1)};
     for (const struct old_object *at = key->objects; at != NULL; at = at->next)
-        if (at->newest != NULL && (rows & (at->id.kind == 0 ? OLD_HEAD : OLD_PAGES)) != 0)
+        if (is_among(at, rows))
             put_object(key, at, store);
     mem_must(store_put(store, &note));
     blob_unref(note.value);
@@ -194,4 +204,25 @@ void old_key_plant(const struct old_key *key, struct cluster *c, unsigned node,
     store_mem_release(store, SIZE_MAX);
     (void)store_poll(store, &handler, NULL, 1);
     store_mem_sync(store, SIZE_MAX);
+}
+
+void old_key_adopt(const struct old_key *key, struct cluster *c, enum old_rows rows) {
+    static const struct node_id lost = {{1}};
+    for (const struct old_object *at = key->objects; at != NULL; at = at->next) {
+        struct buf name = {0}, order = {0};
+        if (!is_among(at, rows))
+            continue;
+        struct blob *row = encode(key, at);
+        append_name(key, at, &name);
+        mem_must(adoption_pack(&lost, true, false, row, &order));
+        const struct op request = {.kind = CLIENT_ADOPT,
+                                   .key = mem_blob(buf_data(&name), buf_len(&name)),
+                                   .value = mem_blob(buf_data(&order), buf_len(&order))};
+        cluster_expect_outcome(c, cluster_ask(c, &request), RD_OK);
+        blob_unref(request.key);
+        blob_unref(request.value);
+        blob_unref(row);
+        buf_free(&name);
+        buf_free(&order);
+    }
 }

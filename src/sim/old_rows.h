@@ -40,6 +40,9 @@ void old_key_delete(struct old_key *key);
  * still to be converted. */
 void old_key_plant(const struct old_key *key, struct cluster *c, unsigned node, enum old_rows rows);
 
+/* Has the running cluster adopt them through n1, as a restore does. */
+void old_key_adopt(const struct old_key *key, struct cluster *c, enum old_rows rows);
+
 /* Frees all. */
 void old_key_free(struct old_key *key);
 

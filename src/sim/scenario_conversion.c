@@ -281,6 +281,31 @@ static void tell_kills(struct cluster *c) {
     end(&story);
 }
 
+static void restart_all(struct story *story) {
+    cluster_elapse_ms(story->c, 2000);
+    for (unsigned node = 1; node <= story->nodes; node++)
+        cluster_crash(story->c, node);
+    start_without(story, 0);
+}
+
+/* The nodes forget that a restore is under way, and the key is read meanwhile. */
+static void tell_restore(struct cluster *c) {
+    struct story story;
+    (void)c;
+    begin(&story, HOMES, KIND_HASH);
+    fill(&story, 'a', 20);
+    start_without(&story, 0);
+    old_key_adopt(&story.key, story.c, OLD_HEAD);
+    restart_all(&story);
+    ask(&story, "HLEN $k", "5");
+    cluster_elapse_ms(story.c, 5000);
+    old_key_adopt(&story.key, story.c, OLD_PAGES);
+    restart_all(&story);
+    finish(&story);
+    ask(&story, "HLEN $k", "20");
+    end(&story);
+}
+
 /* Afterwards nothing is left on any disk. */
 static void tell_deleted(struct cluster *c) {
     struct story story;
@@ -316,6 +341,8 @@ static const struct scenario scenarios[] = {
      tell_late_anchor},
     {"minority_converts", "a key with pages takes no command without a majority", 0, tell_minority},
     {"killed_during_conversion", "nothing is lost or counted twice", 0, tell_kills},
+    {"pages_restored_after_their_head", "anchors outlast a restart between the two", 0,
+     tell_restore},
     {"deleted_before_conversion", "the pages of a deleted key go, and bring nothing back", 0,
      tell_deleted},
 };
