@@ -21,3 +21,19 @@ tests_unit_check_translate_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
 dist_check_SCRIPTS += tests/models/conversion.py
 TESTS += tests/models/conversion.py
+
+check_PROGRAMS += tests/unit/check_old_rows
+tests_unit_check_old_rows_SOURCES = tests/unit/check_old_rows.c $(SHOWN_TEXT)
+tests_unit_check_old_rows_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_check_old_rows_LDFLAGS = $(OOM_LDFLAGS)
+EXTRA_DIST += tests/unit/old_rows.txt
+
+EXTRA_PROGRAMS += tests/fuzz/fuzz_old_row
+tests_fuzz_fuzz_old_row_LDADD = $(UP_TO_VALUES)
+tests_fuzz_fuzz_old_row_LDFLAGS = $(FUZZ_LDFLAGS)
+EXTRA_DIST += \
+	tests/fuzz/corpus/fuzz_old_row/anchors \
+	tests/fuzz/corpus/fuzz_old_row/counters \
+	tests/fuzz/corpus/fuzz_old_row/kinds \
+	tests/fuzz/corpus/fuzz_old_row/layers \
+	tests/fuzz/corpus/fuzz_old_row/patch
