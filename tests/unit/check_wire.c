@@ -80,6 +80,8 @@ static const struct {
     [WIRE_DISK] = {"DISK", "nn"},
     [WIRE_OWNERS] = {"OWNERS", "b"},
     [WIRE_USAGE] = {"USAGE", "nb"},
+    [WIRE_PULL] = {"PULL", "nbbbn"},
+    [WIRE_PULL_ANSWER] = {"PULL-ANSWER", "nnbb"},
 };
 
 static const char *const numbers[] = {"0", "1", "10", "4294967296", "18446744073709551615"};
@@ -175,7 +177,8 @@ END_TEST
 START_TEST(who_may_pass_whom) {
     const struct wire_msg msg = {.kind = (enum wire_kind)_i};
     bool carries = _i == WIRE_READ_ANSWER || _i == WIRE_WRITE || _i == WIRE_WRITE_ANSWER ||
-                   _i == WIRE_TOGETHER || _i == WIRE_FORWARD || _i == WIRE_FORWARD_ANSWER;
+                   _i == WIRE_TOGETHER || _i == WIRE_FORWARD || _i == WIRE_FORWARD_ANSWER ||
+                   _i == WIRE_PULL_ANSWER;
     struct blob *frame;
     ck_assert_int_eq(wire_encode(&msg, &frame), RD_OK);
     ck_assert_int_eq(wire_may_be_overtaken(frame), carries);
