@@ -29,8 +29,8 @@
     X(EARLY_REAP, "a home forgets what was deleted when its time has come, and asks nobody")       \
     X(REAP_UNCHECKED,                                                                              \
       "what all homes have agreed to once is forgotten, and they are not asked again")             \
-    X(ELEMENT_TAKEN_ALONG, "a change of a collection takes its oldest element with it")            \
-    X(REMOVALS_FORGOTTEN, "the vector of a changed collection is made anew of what is left")       \
+    X(ELEMENT_TAKEN_ALONG, "a change of a collection takes all other elements with it")            \
+    X(REMOVALS_FORGOTTEN, "a removal from a collection is acknowledged, and not written")          \
     X(FLOORS_FORGOTTEN, "who deletes a counter does not note how much of it was there")            \
     X(OTHER_PARTS_DROPPED, "an increment replaces what other nodes have counted")                  \
     X(LOST_DOTS_NOT_BURNT, "dots of entries that a log has dropped are given out again")           \
@@ -46,6 +46,13 @@
     X(PIPELINE_OVERTAKES, "a command does not wait for its predecessor")                           \
     X(REPEAT_IN_A_NEW_LOG, "a command is sent again although the log was begun anew")              \
     X(RESTART_KEEPS_ITS_VOTE, "a replica without a log counts as one that has it")                 \
+    X(REPAIR_RAISES_THE_WHOLE_CLOCK,                                                               \
+      "the first piece of a repair brings the sender's whole clock")                               \
+    X(DEL_TAKES_THE_HIGHEST_VECTOR, "a computed DEL covers all writes that its replica knows of")  \
+    X(CONTEXT_TAKES_LATER_ADDITIONS, "a deletion with a context takes all elements")               \
+    X(FOLD_BEFORE_ALL_HAVE_IT, "increments are folded that a replica lacks")                       \
+    X(DAMAGE_KEEPS_THE_VECTOR, "the range of a damaged node keeps its vector")                     \
+    X(DELETED_TREE_LEAVES_NODES, "a subtree that is dropped is never erased")                      \
     X(LATE_WRITE, "after a pause a node writes what it computes from its old reading as new")
 
 #define PLANTED_ENUM(name, text) PLANTED_##name,

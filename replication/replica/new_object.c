@@ -106,18 +106,15 @@ static void spoil_counters(const struct core *core, struct object *object,
     object->count = kept;
 }
 
-static void spoil(const struct core *core, struct object *object) {
-    if (!RD_PLANTED(core, ELEMENT_TAKEN_ALONG) && !RD_PLANTED(core, REMOVALS_FORGOTTEN))
-        return;
-    if (object_spread(object) != RD_OK)
-        return;
-    if (RD_PLANTED(core, ELEMENT_TAKEN_ALONG) && object->count > 1)
-        blob_unref(object->siblings[--object->count].value);
-    if (!RD_PLANTED(core, REMOVALS_FORGOTTEN))
-        return;
-    object->version.count = 0;
-    for (uint32_t i = 0; i < object->count; i++)
-        (void)version_advance(&object->version, &object->siblings[i].dot);
+static struct collection_change spoil(const struct core *core, struct collection_change change) {
+    struct ormap_write *write = &change.write;
+    write->clears |= RD_PLANTED(core, ELEMENT_TAKEN_ALONG);
+    if (RD_PLANTED(core, REMOVALS_FORGOTTEN) && write->count == 1 &&
+        write->changes[0].kind >= ORMAP_REMOVE)
+        write->count = 0;
+    if (RD_PLANTED(core, FOLD_BEFORE_ALL_HAVE_IT))
+        write->is_agreed = true;
+    return change;
 }
 #endif
 
@@ -175,7 +172,6 @@ static enum rd_err write_elements(struct core *core, const struct change *change
                           : row_elements_write(object, change->elements, &first, stamp,
                                                core->now.wall_us / 1000, dot);
 #ifdef RD_PLANTED_BUGS
-    spoil(core, object);
     spoil_counters(core, object, &first.actor);
 #endif
     if (err == RD_OK && core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS)
@@ -277,6 +273,7 @@ static enum rd_err write_beside_collection(struct core *core, const struct chang
                                            uint64_t stamp, struct object *object, struct dot *dot) {
     const struct context *context = change->context;
     const bool leaves_elements = context != NULL && object->collection != NULL &&
+                                 !RD_PLANTED(core, CONTEXT_TAKES_LATER_ADDITIONS) &&
                                  !version_descends(&context->version, &object->version);
     const struct actor actor = choose_actor(core, change, object, leaves_elements);
     const uint64_t counter = version_get(&object->version, &actor);
@@ -296,10 +293,16 @@ static enum rd_err write_beside_collection(struct core *core, const struct chang
     struct dot last = {actor, version_get(&object->version, &actor)};
     last.counter += change->collection != NULL || last.counter == counter;
     if (err == RD_OK && change->collection != NULL) {
-        err = new_collection_write(object, copy, change->collection, stamp,
+#ifdef RD_PLANTED_BUGS
+        const struct collection_change spoiled = spoil(core, *change->collection);
+        strings.collection = &spoiled;
+#endif
+        err = new_collection_write(object, copy, strings.collection, stamp,
                                    core->now.wall_us / 1000, &last);
     } else if (err == RD_OK) {
-        const struct version *all = change->computed ? NULL : &object->version;
+        const struct version *all =
+            change->computed && !RD_PLANTED(core, DEL_TAKES_THE_HIGHEST_VECTOR) ? NULL
+                                                                                : &object->version;
         err = new_collection_remove(object, copy, leaves_elements ? &context->version : all, &last);
         if (change->value == NULL && change->elements == NULL && had_elements)
             object->deleted_stamp = most(object->deleted_stamp, stamp);

@@ -131,6 +131,8 @@ bool replica_can_read(const struct replica_entry *entry, const struct object *ob
 static void change_row(void *arg, uint64_t tree_id, const struct btree_row *row) {
     struct entry_trees *trees = arg;
     const struct node_name name = {tree_id, row->number, trees->entry->slot};
+    if (row->fate == BTREE_DROP && RD_PLANTED(trees->replica->core, DELETED_TREE_LEAVES_NODES))
+        return;
     tree_cache_change(trees->replica->tree_cache, &trees->user, &name, row->fate, row->row);
 }
 
@@ -246,6 +248,19 @@ void replica_on_pulled(struct replica *replica, struct replica_entry *entry, boo
     make_due(trees);
 }
 
+#ifdef RD_PLANTED_BUGS
+static void close_gaps(struct object *object) {
+    struct collection *closed = NULL;
+    struct vector_room room;
+    if (vector_of(&object->version, &room) == RD_OK && object->collection != NULL &&
+        collection_set_vector(object->collection, room.vector, &closed) == RD_OK)
+        object_set_collection(object, closed);
+    vector_room_free(&room);
+}
+#else
+#define close_gaps(object) ((void)0)
+#endif
+
 /* ---- damage ---------------------------------------------------------------------------------- */
 
 static void report_damage(struct replica *replica, const struct replica_entry *entry) {
@@ -287,6 +302,8 @@ static void discard_damaged(struct entry_trees *trees) {
     if (err == RD_OK) {
         report_damage(replica, entry);
         object_set_collection(&entry->held, next);
+        if (RD_PLANTED(replica->core, DAMAGE_KEEPS_THE_VECTOR))
+            close_gaps(&entry->held);
         replica_mark_dirty(replica, entry);
     }
     if (err == RD_OK && entry->hint == NULL)
@@ -401,6 +418,8 @@ static enum rd_err join_by(struct replica *replica, struct replica_entry *entry,
     err = object_join(&out->object, sent, &access, policy, &out->result);
     if (err != RD_OK)
         object_free(&out->object);
+    else if (policy == GAP_IS_TAKEN && RD_PLANTED(replica->core, REPAIR_RAISES_THE_WHOLE_CLOCK))
+        close_gaps(&out->object);
     return replica_lacks_nodes(err) ? RD_EAGAIN : err;
 }
 

@@ -37,8 +37,8 @@ static void end_with(struct tree_stage *s, const struct values *values) {
 }
 
 /* n1 has changed all fields from 0 to 1, and n2 has only some of that. All are cut off. */
-static struct tree_stage begin_half_repaired(struct values *at_n2) {
-    struct tree_stage s = tree_begin(FILL);
+static struct tree_stage begin_half_repaired(struct cluster *model, struct values *at_n2) {
+    struct tree_stage s = tree_begin(model, FILL);
     tree_isolate_all(&s);
     tree_run(&s, 1, CHANGE_ALL);
     tree_meet_briefly(&s, 1, 2);
@@ -51,9 +51,9 @@ static struct tree_stage begin_half_repaired(struct values *at_n2) {
 /* ---- gaps ------------------------------------------------------------------------------------ */
 
 /* n3 misses a write, gets the next one, and cannot ask for the first. Then it repairs n2. */
-void scenario_delta_over_a_gap(struct cluster *c) {
-    struct tree_stage s = tree_begin(FILL);
-    c = s.c;
+void scenario_delta_over_a_gap(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, FILL);
+    struct cluster *c = s.c;
     tree_isolate(&s, 3);
     tree_run(&s, 1, "HSET $k x 1");
     cluster_elapse_ms(c, 3000);
@@ -69,11 +69,11 @@ void scenario_delta_over_a_gap(struct cluster *c) {
 }
 
 /* The hint for n3 lacks the second of three writes, and is delivered while nobody has that. */
-void scenario_hint_over_a_gap(struct cluster *c) {
-    struct world_conf conf = tree_conf(4);
+void scenario_hint_over_a_gap(struct cluster *model) {
+    struct world_conf conf = tree_conf(model, 4);
     conf.node.hinted_handoff = true;
     struct tree_stage s = tree_begin_with(&conf, FILL);
-    c = s.c;
+    struct cluster *c = s.c;
     tree_isolate(&s, 3);
     tree_run(&s, 1, "HSET $k x 1");
     tree_isolate(&s, 4);
@@ -88,19 +88,18 @@ void scenario_hint_over_a_gap(struct cluster *c) {
     tree_end(&s, TREE_SHOWN("0") " x=1 y=1 z=1");
 }
 
-void scenario_repair_raises_the_whole_clock(struct cluster *c) {
+void scenario_repair_raises_the_whole_clock(struct cluster *model) {
     struct values values;
-    struct tree_stage s = begin_half_repaired(&values);
-    (void)c;
+    struct tree_stage s = begin_half_repaired(model, &values);
     tree_meet(&s, 2, 3);
     tree_end(&s, TREE_SHOWN("1"));
 }
 
 /* n1 replaces all fields, and then makes the key persistent. At n2 that must not prolong the old
  * values that the repair has not come to. */
-void scenario_expire_overtakes_a_removal(struct cluster *c) {
-    struct tree_stage s = tree_begin(FILL);
-    c = s.c;
+void scenario_expire_overtakes_a_removal(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, FILL);
+    struct cluster *c = s.c;
     shown_expire_in(c, 1, s.key, LIFE_MS);
     cluster_elapse_ms(c, 100);
     tree_isolate_all(&s);
@@ -116,9 +115,9 @@ void scenario_expire_overtakes_a_removal(struct cluster *c) {
 /* ---- marks ----------------------------------------------------------------------------------- */
 
 /* The removal reaches n3 by way of n2, which never had that field. */
-void scenario_removal_leaves_no_mark(struct cluster *c) {
-    struct tree_stage s = tree_begin(FILL);
-    c = s.c;
+void scenario_removal_leaves_no_mark(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, FILL);
+    struct cluster *c = s.c;
     tree_isolate(&s, 2);
     tree_run(&s, 1, "HSET $k x 1");
     tree_isolate_all(&s);
@@ -130,9 +129,9 @@ void scenario_removal_leaves_no_mark(struct cluster *c) {
 }
 
 /* n1 removes a field. Then leaves around it are merged, by removals that n3 knows of. */
-void scenario_merged_leaf_forgets_a_mark(struct cluster *c) {
-    struct tree_stage s = tree_begin(FILL);
-    c = s.c;
+void scenario_merged_leaf_forgets_a_mark(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, FILL);
+    struct cluster *c = s.c;
     tree_isolate_all(&s);
     tree_run(&s, 1, "HDEL $k f");
     tree_run(&s, 2, "HDEL $k b c d e g h i j");
@@ -144,11 +143,11 @@ void scenario_merged_leaf_forgets_a_mark(struct cluster *c) {
 }
 
 /* n2 removes all but one field that it has the change of, and one that it has not. */
-void scenario_leaves_merge_across_vectors(struct cluster *c) {
+void scenario_leaves_merge_across_vectors(struct cluster *model) {
     struct values values;
-    struct tree_stage s = begin_half_repaired(&values);
+    struct tree_stage s = begin_half_repaired(model, &values);
     const char *with = strchr(values.of, '1'), *without = strchr(values.of, '0');
-    c = s.c;
+    struct cluster *c = s.c;
     for (char *at = values.of; *at != 0; at++) {
         const bool stays = at == with || at == without;
         if (!stays)
@@ -161,30 +160,27 @@ void scenario_leaves_merge_across_vectors(struct cluster *c) {
 /* ---- DEL ------------------------------------------------------------------------------------- */
 
 /* Those of n1's values go that n2 has shown, and no others. */
-static void delete_half_repaired(const char *command) {
+static void delete_half_repaired(struct cluster *model, const char *command) {
     struct values values;
-    struct tree_stage s = begin_half_repaired(&values);
+    struct tree_stage s = begin_half_repaired(model, &values);
     tree_run(&s, 2, command);
     for (char *at = values.of; *at != 0; at++)
         *at = *at == '0' ? '1' : '-';
     end_with(&s, &values);
 }
 
-void scenario_del_takes_the_highest_vector(struct cluster *c) {
-    (void)c;
-    delete_half_repaired("DEL $k\n");
+void scenario_del_takes_the_highest_vector(struct cluster *model) {
+    delete_half_repaired(model, "DEL $k\n");
 }
 
-void scenario_del_takes_the_lowest_vector(struct cluster *c) {
-    (void)c;
-    delete_half_repaired("HLEN $k\nDEL $k");
+void scenario_del_takes_the_lowest_vector(struct cluster *model) {
+    delete_half_repaired(model, "HLEN $k\nDEL $k");
 }
 
-void scenario_subtree_dropped_unseen(struct cluster *c) {
+void scenario_subtree_dropped_unseen(struct cluster *model) {
     static const char *const commands[] = {"DEL $k", "DEL $k\n", "SET $k v"};
-    (void)c;
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
-        struct tree_stage s = tree_begin(FILL);
+        struct tree_stage s = tree_begin(model, FILL);
         tree_isolate(&s, 3);
         tree_run(&s, 3, commands[i]);
         cluster_elapse_ms(s.c, 10000); /* a SET hides what is computed just after it */
@@ -194,12 +190,12 @@ void scenario_subtree_dropped_unseen(struct cluster *c) {
 }
 
 /* Through a home replica, and through a node that has no copy. */
-void scenario_context_takes_later_additions(struct cluster *c) {
-    struct world_conf conf = tree_conf(4);
+void scenario_context_takes_later_additions(struct cluster *model) {
+    struct world_conf conf = tree_conf(model, 4);
     conf.node.r = conf.node.w = 2;
     for (unsigned node = 1; node <= 4; node += 3) {
         struct tree_stage s = tree_begin_with(&conf, "SADD $k " TREE_PAIRS("m"));
-        c = s.c;
+        struct cluster *c = s.c;
         const struct op *seen = cluster_get(c, node, s.key);
         for (unsigned i = 0; i < 100; i++)
             shown_run(c, 1 + i % 4, s.key, "SADD $k later%u", i);
@@ -212,8 +208,8 @@ void scenario_context_takes_later_additions(struct cluster *c) {
 
 /* ---- increments ------------------------------------------------------------------------------ */
 
-static struct tree_stage begin_with_five(void) {
-    return tree_begin("HINCRBY $k n 5");
+static struct tree_stage begin_with_five(struct cluster *model) {
+    return tree_begin(model, "HINCRBY $k n 5");
 }
 
 static void increment_thrice(struct tree_stage *s) {
@@ -221,9 +217,8 @@ static void increment_thrice(struct tree_stage *s) {
         tree_run(s, 1, "HINCRBY $k n 10");
 }
 
-void scenario_fold_before_all_have_it(struct cluster *c) {
-    struct tree_stage s = begin_with_five();
-    (void)c;
+void scenario_fold_before_all_have_it(struct cluster *model) {
+    struct tree_stage s = begin_with_five(model);
     tree_isolate(&s, 3);
     increment_thrice(&s);
     tree_run(&s, 3, "HDEL $k n");
@@ -231,9 +226,9 @@ void scenario_fold_before_all_have_it(struct cluster *c) {
 }
 
 /* n3 is back and takes the increments, but nothing brings its removal to n1. */
-void scenario_fold_misses_a_removal(struct cluster *c) {
-    struct tree_stage s = begin_with_five();
-    c = s.c;
+void scenario_fold_misses_a_removal(struct cluster *model) {
+    struct tree_stage s = begin_with_five(model);
+    struct cluster *c = s.c;
     tree_isolate(&s, 3);
     tree_run(&s, 3, "HDEL $k n");
     cluster_lose(c, 3, 1, WIRE_READ_ANSWER, UINT32_MAX);
@@ -246,8 +241,8 @@ void scenario_fold_misses_a_removal(struct cluster *c) {
 }
 
 /* An EXPIRE has seen the 5, and not the 1. All replicas know that. */
-static struct tree_stage begin_with_two_deadlines(void) {
-    struct tree_stage s = begin_with_five();
+static struct tree_stage begin_with_two_deadlines(struct cluster *model) {
+    struct tree_stage s = begin_with_five(model);
     tree_isolate(&s, 3);
     shown_expire_in(s.c, 3, s.key, LIFE_MS);
     tree_run(&s, 1, "HINCRBY $k n 1");
@@ -255,18 +250,18 @@ static struct tree_stage begin_with_two_deadlines(void) {
     return s;
 }
 
-void scenario_fold_across_an_expire(struct cluster *c) {
-    struct tree_stage s = begin_with_two_deadlines();
-    c = s.c;
+void scenario_fold_across_an_expire(struct cluster *model) {
+    struct tree_stage s = begin_with_two_deadlines(model);
+    struct cluster *c = s.c;
     increment_thrice(&s); /* they inherit that time */
     cluster_elapse_ms(c, LIFE_MS);
     tree_end(&s, "n=1");
 }
 
 /* At n1 both go by a PERSIST. n3 lacks that, and removes the 5. */
-void scenario_fold_by_the_own_expire(struct cluster *c) {
-    struct tree_stage s = begin_with_two_deadlines();
-    c = s.c;
+void scenario_fold_by_the_own_expire(struct cluster *model) {
+    struct tree_stage s = begin_with_two_deadlines(model);
+    struct cluster *c = s.c;
     tree_run(&s, 1, "HSET $k m 0");
     tree_isolate(&s, 3);
     shown_expire_in(c, 1, s.key, 0);
@@ -277,9 +272,8 @@ void scenario_fold_by_the_own_expire(struct cluster *c) {
 }
 
 /* n3 keeps apart what n1 has folded since. */
-void scenario_narrow_increment_wins(struct cluster *c) {
-    struct tree_stage s = begin_with_five();
-    (void)c;
+void scenario_narrow_increment_wins(struct cluster *model) {
+    struct tree_stage s = begin_with_five(model);
     tree_run(&s, 1, "HINCRBY $k n 1");
     tree_isolate(&s, 3);
     increment_thrice(&s);
@@ -288,9 +282,8 @@ void scenario_narrow_increment_wins(struct cluster *c) {
 }
 
 /* One side deletes a counter, and the other adds 1. */
-void scenario_deleted_count_returns(struct cluster *c) {
-    struct tree_stage s = tree_begin(FILL);
-    (void)c;
+void scenario_deleted_count_returns(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, FILL);
     for (unsigned i = 0; i < 100; i++)
         shown_run(s.c, 1, s.key, "HINCRBY $k n 10");
     cluster_elapse_ms(s.c, 100);
@@ -303,11 +296,11 @@ void scenario_deleted_count_returns(struct cluster *c) {
 /* ---- rows ------------------------------------------------------------------------------------ */
 
 /* n1 loses a write that the others have, and writes again before it hears of that. */
-void scenario_actor_outlives_a_power_failure(struct cluster *c) {
-    struct world_conf conf = tree_conf(3);
+void scenario_actor_outlives_a_power_failure(struct cluster *model) {
+    struct world_conf conf = tree_conf(model, 3);
     conf.disk.sync_us = 1000000;
     struct tree_stage s = tree_begin_with(&conf, FILL);
-    c = s.c;
+    struct cluster *c = s.c;
     cluster_elapse_ms(c, 3000);
     tree_run(&s, 1, "HSET $k x 1");
     cluster_crash_losing_unsynced(c, 1);
@@ -320,9 +313,9 @@ void scenario_actor_outlives_a_power_failure(struct cluster *c) {
 }
 
 /* The key begins anew while its old nodes wait to be erased, also across a restart. */
-void scenario_row_number_used_again(struct cluster *c) {
-    struct tree_stage s = tree_begin(FILL);
-    c = s.c;
+void scenario_row_number_used_again(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, FILL);
+    struct cluster *c = s.c;
     for (unsigned life = 0; life < 4; life++) {
         shown_run(c, 1, s.key, "DEL $k\n");
         if (life % 2 == 1) {

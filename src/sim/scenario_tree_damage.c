@@ -21,8 +21,9 @@ static bool is_whole(struct tree_stage *s, unsigned node) {
 }
 
 /* The owner meets it while it computes; the client notices nothing. */
-static void find_by_a_command(enum collection_tree tree, uint32_t height, bool erases) {
-    struct world_conf conf = tree_conf(3);
+static void find_by_a_command(struct cluster *model, enum collection_tree tree, uint32_t height,
+                              bool erases) {
+    struct world_conf conf = tree_conf(model, 3);
     conf.node.r = conf.node.w = 2;
     struct tree_stage s = tree_begin_with(&conf, RANKING);
     tree_damage(&s, 1, tree, height, erases);
@@ -33,8 +34,9 @@ static void find_by_a_command(enum collection_tree tree, uint32_t height, bool e
 }
 
 /* A follower meets it while it joins a write. */
-static void find_by_a_delta(enum collection_tree tree, uint32_t height) {
-    struct tree_stage s = tree_begin("ZADD $k 0 a 0 b 0 c 0 d 0 e 0 f 0 g 0 h 0 i 0 j 0 k 0 l");
+static void find_by_a_delta(struct cluster *model, enum collection_tree tree, uint32_t height) {
+    struct tree_stage s =
+        tree_begin(model, "ZADD $k 0 a 0 b 0 c 0 d 0 e 0 f 0 g 0 h 0 i 0 j 0 k 0 l");
     tree_damage(&s, 3, tree, height, false);
     tree_run(&s, 1, RANKING);
     cluster_elapse_ms(s.c, 3000);
@@ -43,8 +45,8 @@ static void find_by_a_delta(enum collection_tree tree, uint32_t height) {
 }
 
 /* Nobody asks for the key. Afterwards n3 answers alone. */
-static void find_by_the_scrub(enum collection_tree tree, uint32_t height) {
-    struct world_conf conf = tree_conf(3);
+static void find_by_the_scrub(struct cluster *model, enum collection_tree tree, uint32_t height) {
+    struct world_conf conf = tree_conf(model, 3);
     conf.node.anti_entropy = true;
     struct tree_stage s = tree_begin_with(&conf, RANKING);
     tree_damage(&s, 3, tree, height, false);
@@ -59,33 +61,30 @@ static void find_by_the_scrub(enum collection_tree tree, uint32_t height) {
     tree_end(&s, STORED);
 }
 
-static void find_in_all_ways(enum collection_tree tree, uint32_t height) {
-    find_by_a_command(tree, height, false);
-    find_by_a_command(tree, height, true);
-    find_by_a_delta(tree, height);
-    find_by_the_scrub(tree, height);
+static void find_in_all_ways(struct cluster *model, enum collection_tree tree, uint32_t height) {
+    find_by_a_command(model, tree, height, false);
+    find_by_a_command(model, tree, height, true);
+    find_by_a_delta(model, tree, height);
+    find_by_the_scrub(model, tree, height);
 }
 
-void scenario_damaged_leaf_is_repaired(struct cluster *c) {
-    (void)c;
-    find_in_all_ways(TREE_ELEMENTS, 0);
+void scenario_damaged_leaf_is_repaired(struct cluster *model) {
+    find_in_all_ways(model, TREE_ELEMENTS, 0);
 }
 
-void scenario_damaged_inner_node_is_repaired(struct cluster *c) {
-    (void)c;
-    find_in_all_ways(TREE_ELEMENTS, 1);
+void scenario_damaged_inner_node_is_repaired(struct cluster *model) {
+    find_in_all_ways(model, TREE_ELEMENTS, 1);
 }
 
-void scenario_damaged_scores_are_built_again(struct cluster *c) {
-    (void)c;
-    find_in_all_ways(TREE_SCORES, 0);
+void scenario_damaged_scores_are_built_again(struct cluster *model) {
+    find_in_all_ways(model, TREE_SCORES, 0);
 }
 
 /* n1 finds the damage while it is cut off, and writes. What it cannot read must not look removed,
  * nor may that write's dot cover it. */
-void scenario_damage_keeps_the_vector(struct cluster *c) {
-    struct tree_stage s = tree_begin(NULL);
-    c = s.c;
+void scenario_damage_keeps_the_vector(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, NULL);
+    struct cluster *c = s.c;
     tree_isolate(&s, 1);
     tree_run(&s, 1, "HSET $k " TREE_PAIRS("0"));
     tree_meet(&s, 1, 2);
@@ -110,11 +109,11 @@ static void read_group(struct tree_stage *s, unsigned node, unsigned *delivered)
 }
 
 /* n1 lacks entries in the middle of a stream, and is asked for all. */
-void scenario_group_skips_a_gap(struct cluster *c) {
+void scenario_group_skips_a_gap(struct cluster *model) {
     enum { ENTRIES = 20 };
-    struct tree_stage s = tree_begin("XGROUP CREATE $k g 0 MKSTREAM");
+    struct tree_stage s = tree_begin(model, "XGROUP CREATE $k g 0 MKSTREAM");
     unsigned delivered = 0;
-    c = s.c;
+    struct cluster *c = s.c;
     for (unsigned i = 0; i < ENTRIES; i++)
         shown_run(c, 1, s.key, "XADD $k %u-1 job %u", i + 1, i);
     cluster_elapse_ms(c, 100);
@@ -137,12 +136,12 @@ static bool has_gaps(struct tree_stage *s, unsigned node) {
 }
 
 /* n2 has a part of a write when n1, which has made it, loses its row. */
-void scenario_gap_that_nobody_can_fill(struct cluster *c) {
-    struct world_conf conf = tree_conf(3);
+void scenario_gap_that_nobody_can_fill(struct cluster *model) {
+    struct world_conf conf = tree_conf(model, 3);
     struct buf left = {0};
     conf.node.tombstone_grace_ms = 0;
     struct tree_stage s = tree_begin_with(&conf, "HSET $k " TREE_PAIRS("0"));
-    c = s.c;
+    struct cluster *c = s.c;
     tree_isolate_all(&s);
     tree_run(&s, 1, "HSET $k " TREE_PAIRS("1"));
     tree_meet_briefly(&s, 1, 2);

@@ -10,8 +10,8 @@
 #define FEW_BYTES 30000
 #define FILL "HSET $k " TREE_PAIRS("0")
 
-static struct world_conf large_conf(unsigned nodes) {
-    struct world_conf conf = tree_conf(nodes);
+static struct world_conf large_conf(struct cluster *model, unsigned nodes) {
+    struct world_conf conf = tree_conf(model, nodes);
     conf.node.r = conf.node.w = 2;
     conf.node.tree_node_entries = 0;
     conf.check_every = 1024;
@@ -45,10 +45,10 @@ static void expect_count(struct tree_stage *s, unsigned node, uint64_t count) {
 
 /* ---- costs ----------------------------------------------------------------------------------- */
 
-void scenario_one_member_among_many(struct cluster *c) {
-    const struct world_conf conf = large_conf(3);
+void scenario_one_member_among_many(struct cluster *model) {
+    const struct world_conf conf = large_conf(model, 3);
     struct tree_stage s = begin_large(&conf);
-    c = s.c;
+    struct cluster *c = s.c;
     tree_isolate(&s, 3);
     tree_run(&s, 1, "SADD $k new");
     cluster_elapse_ms(c, 5000);
@@ -76,11 +76,11 @@ static bool has_a_backlog(struct tree_stage *s, unsigned node) {
 
 /* n2 and n3 are offline, so the writes rest on the hints of n4 and n5. n1 is offline when those are
  * delivered. */
-void scenario_hints_have_only_the_changes(struct cluster *c) {
-    struct world_conf conf = large_conf(5);
+void scenario_hints_have_only_the_changes(struct cluster *model) {
+    struct world_conf conf = large_conf(model, 5);
     conf.node.hinted_handoff = true;
     struct tree_stage s = begin_large(&conf);
-    c = s.c;
+    struct cluster *c = s.c;
     cluster_crash(c, 2);
     cluster_crash(c, 3);
     cluster_elapse_ms(c, 8000);
@@ -101,10 +101,10 @@ void scenario_hints_have_only_the_changes(struct cluster *c) {
 }
 
 /* n3 comes back with an empty disk, and is killed once while it is filled. */
-void scenario_tree_is_transferred_in_pieces(struct cluster *c) {
-    struct world_conf conf = large_conf(3);
+void scenario_tree_is_transferred_in_pieces(struct cluster *model) {
+    struct world_conf conf = large_conf(model, 3);
     struct tree_stage s = begin_large(&conf);
-    c = s.c;
+    struct cluster *c = s.c;
     cluster_crash(c, 3);
     cluster_wipe(c, 3);
     cluster_elapse_ms(c, 8000);
@@ -126,13 +126,34 @@ void scenario_tree_is_transferred_in_pieces(struct cluster *c) {
     tree_end(&s, NULL);
 }
 
+/* A read repair brings n3 a head. By the time its row has been read, nobody is left to ask. */
+void scenario_pull_cannot_begin(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, FILL);
+    struct cluster *c = s.c;
+    tree_isolate(&s, 3);
+    tree_run(&s, 1, "HSET $k x 1");
+    cluster_elapse_ms(c, 3000);
+    cluster_keep(c, 1, 3, WIRE_WRITE, 1);
+    tree_isolate(&s, 2);
+    cluster_heal(c, 1, 3);
+    cluster_elapse_ms(c, 6000);
+    (void)cluster_await(c, cluster_get_r_later(c, 1, s.key, 2));
+    cluster_elapse_ms(c, 5);
+    world_disk_conf(cluster_world(c))->get_min_us = 100000;
+    cluster_expect_true(c, cluster_release(c) == 1, "the repair is on its way");
+    cluster_elapse_ms(c, 5);
+    tree_isolate(&s, 3);
+    world_disk_conf(cluster_world(c))->get_min_us = 100;
+    tree_end(&s, TREE_SHOWN("0") " x=1");
+}
+
 /* ---- owners ---------------------------------------------------------------------------------- */
 
 /* n3 has missed half of the set. Then n2 dies, so that each write needs n3. */
-void scenario_follower_far_behind(struct cluster *c) {
-    const struct world_conf conf = large_conf(3);
+void scenario_follower_far_behind(struct cluster *model) {
+    const struct world_conf conf = large_conf(model, 3);
     struct tree_stage s = begin_large(&conf);
-    c = s.c;
+    struct cluster *c = s.c;
     cluster_crash(c, 3);
     add_members(&s, 'n');
     cluster_elapse_ms(c, 5000);
@@ -147,16 +168,16 @@ void scenario_follower_far_behind(struct cluster *c) {
 }
 
 /* n1 dies at any moment of three writes that split and merge leaves. Each counts once. */
-void scenario_takeover_with_open_versions(struct cluster *c) {
+void scenario_takeover_with_open_versions(struct cluster *model) {
     static const char *const commands[] = {"HDEL $k c d e f g h i j", "HSET $k w 1 x 1 y 1 z 1",
                                            "HINCRBY $k a 1"};
     static const char *const replies[] = {"8", "4", "1"};
-    struct world_conf conf = tree_conf(4);
+    struct world_conf conf = tree_conf(model, 4);
     conf.node.r = conf.node.w = 2;
     for (unsigned delay_ms = 0; delay_ms < 8; delay_ms++) {
         struct tree_stage s = tree_begin_with(&conf, FILL);
         struct op *ops[3];
-        c = s.c;
+        struct cluster *c = s.c;
         cluster_lose_writes(c, 1, 2 + delay_ms % 2);
         for (unsigned i = 0; i < 3; i++) {
             ops[i] = shown_send(c, 4, s.key, "%s", commands[i]);
@@ -174,12 +195,12 @@ void scenario_takeover_with_open_versions(struct cluster *c) {
 
 /* A read brings n1 what n3 has written alone, while n1 waits for the answers to two entries. Their
  * versions were made of the nodes that the repair replaces. */
-void scenario_repair_lands_among_open_versions(struct cluster *c) {
-    struct world_conf conf = tree_conf(3);
+void scenario_repair_lands_among_open_versions(struct cluster *model) {
+    struct world_conf conf = tree_conf(model, 3);
     conf.node.request_timeout_ms = 10000;
     for (unsigned delay_ms = 0; delay_ms < 16; delay_ms += 3) {
         struct tree_stage s = tree_begin_with(&conf, FILL);
-        c = s.c;
+        struct cluster *c = s.c;
         tree_isolate(&s, 3);
         tree_run(&s, 3, "HDEL $k c d e f g h\nHSET $k x 3");
         tree_run(&s, 1, "HSET $k b 1");
@@ -197,4 +218,13 @@ void scenario_repair_lands_among_open_versions(struct cluster *c) {
         cluster_expect_reply(c, second, "2 1");
         tree_end(&s, "a=0 b=1 i=0 j=0 k=0 x=3 y=2 z=1");
     }
+}
+
+/* The nodes of two keys come at different times, and memory keeps none by itself. */
+void scenario_command_needs_two_cold_keys(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, "SADD $k a b c d e f g h i j k l m n o p q r s t");
+    tree_run(&s, 1, "SADD {$k}few a b c");
+    world_disk(cluster_world(s.c), 0)->slow_us = 3000;
+    shown_ask(s.c, 1, s.key, "SUNIONSTORE {$k}all $k {$k}few", "20");
+    tree_end(&s, NULL);
 }

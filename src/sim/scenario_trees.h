@@ -17,14 +17,15 @@ struct tree_stage {
     char key[32];
 };
 
-/* A node that is cut off goes on alone, as R and W are 1. Only reads repair. */
-struct world_conf tree_conf(unsigned nodes);
+/* A node that is cut off goes on alone, as R and W are 1. Only reads repair. A bug that is
+ * planted in `model`, which may be NULL, is planted here too. */
+struct world_conf tree_conf(struct cluster *model, unsigned nodes);
 
 /* Forms the cluster. All home replicas have the result of `command`, unless that is NULL. */
 struct tree_stage tree_begin_with(const struct world_conf *conf, const char *command);
 
 /* The same with three nodes of tree_conf. */
-struct tree_stage tree_begin(const char *command);
+struct tree_stage tree_begin(struct cluster *model, const char *command);
 
 /* As shown_run, and then the other replicas have time to store it. */
 void tree_run(struct tree_stage *s, unsigned node, const char *command);
@@ -64,40 +65,42 @@ void tree_end(struct tree_stage *s, const char *text);
 /* ---- the stories, by file. They make their own clusters -------------------------------------- */
 
 /* scenario_traps.c */
-void scenario_delta_over_a_gap(struct cluster *c);
-void scenario_hint_over_a_gap(struct cluster *c);
-void scenario_repair_raises_the_whole_clock(struct cluster *c);
-void scenario_expire_overtakes_a_removal(struct cluster *c);
-void scenario_removal_leaves_no_mark(struct cluster *c);
-void scenario_merged_leaf_forgets_a_mark(struct cluster *c);
-void scenario_leaves_merge_across_vectors(struct cluster *c);
-void scenario_del_takes_the_highest_vector(struct cluster *c);
-void scenario_del_takes_the_lowest_vector(struct cluster *c);
-void scenario_subtree_dropped_unseen(struct cluster *c);
-void scenario_context_takes_later_additions(struct cluster *c);
-void scenario_fold_before_all_have_it(struct cluster *c);
-void scenario_fold_misses_a_removal(struct cluster *c);
-void scenario_fold_across_an_expire(struct cluster *c);
-void scenario_fold_by_the_own_expire(struct cluster *c);
-void scenario_narrow_increment_wins(struct cluster *c);
-void scenario_deleted_count_returns(struct cluster *c);
-void scenario_actor_outlives_a_power_failure(struct cluster *c);
-void scenario_row_number_used_again(struct cluster *c);
+void scenario_delta_over_a_gap(struct cluster *model);
+void scenario_hint_over_a_gap(struct cluster *model);
+void scenario_repair_raises_the_whole_clock(struct cluster *model);
+void scenario_expire_overtakes_a_removal(struct cluster *model);
+void scenario_removal_leaves_no_mark(struct cluster *model);
+void scenario_merged_leaf_forgets_a_mark(struct cluster *model);
+void scenario_leaves_merge_across_vectors(struct cluster *model);
+void scenario_del_takes_the_highest_vector(struct cluster *model);
+void scenario_del_takes_the_lowest_vector(struct cluster *model);
+void scenario_subtree_dropped_unseen(struct cluster *model);
+void scenario_context_takes_later_additions(struct cluster *model);
+void scenario_fold_before_all_have_it(struct cluster *model);
+void scenario_fold_misses_a_removal(struct cluster *model);
+void scenario_fold_across_an_expire(struct cluster *model);
+void scenario_fold_by_the_own_expire(struct cluster *model);
+void scenario_narrow_increment_wins(struct cluster *model);
+void scenario_deleted_count_returns(struct cluster *model);
+void scenario_actor_outlives_a_power_failure(struct cluster *model);
+void scenario_row_number_used_again(struct cluster *model);
 
 /* scenario_tree_damage.c */
-void scenario_damaged_leaf_is_repaired(struct cluster *c);
-void scenario_damaged_inner_node_is_repaired(struct cluster *c);
-void scenario_damaged_scores_are_built_again(struct cluster *c);
-void scenario_damage_keeps_the_vector(struct cluster *c);
-void scenario_group_skips_a_gap(struct cluster *c);
-void scenario_gap_that_nobody_can_fill(struct cluster *c);
+void scenario_damaged_leaf_is_repaired(struct cluster *model);
+void scenario_damaged_inner_node_is_repaired(struct cluster *model);
+void scenario_damaged_scores_are_built_again(struct cluster *model);
+void scenario_damage_keeps_the_vector(struct cluster *model);
+void scenario_group_skips_a_gap(struct cluster *model);
+void scenario_gap_that_nobody_can_fill(struct cluster *model);
 
 /* scenario_tree_repair.c */
-void scenario_one_member_among_many(struct cluster *c);
-void scenario_hints_have_only_the_changes(struct cluster *c);
-void scenario_tree_is_transferred_in_pieces(struct cluster *c);
-void scenario_follower_far_behind(struct cluster *c);
-void scenario_takeover_with_open_versions(struct cluster *c);
-void scenario_repair_lands_among_open_versions(struct cluster *c);
+void scenario_one_member_among_many(struct cluster *model);
+void scenario_hints_have_only_the_changes(struct cluster *model);
+void scenario_tree_is_transferred_in_pieces(struct cluster *model);
+void scenario_pull_cannot_begin(struct cluster *model);
+void scenario_command_needs_two_cold_keys(struct cluster *model);
+void scenario_follower_far_behind(struct cluster *model);
+void scenario_takeover_with_open_versions(struct cluster *model);
+void scenario_repair_lands_among_open_versions(struct cluster *model);
 
 #endif

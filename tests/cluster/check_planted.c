@@ -64,17 +64,22 @@ static bool found_by(uint64_t seed, int bug) {
     return !(WIFEXITED(status) && WEXITSTATUS(status) == 0);
 }
 
-/* Those of owners need rare schedules, so each has a scenario. NULL: this one has none. */
+/* Those of owners and of trees need rare schedules, so each has a scenario. NULL: this one has none. */
 static const struct scenario *scenario_for(int bug) {
-    size_t count;
     if (bug == PLANTED_LATE_WRITE) {
         return scenario_find("machine_is_suspended");
     }
-    const struct scenario *list = scenario_list_owners(&count);
-    const char *name = bug == PLANTED_REPEAT_IN_A_NEW_LOG ? "repeat_after_restarts" : names[bug];
-    for (size_t i = 0; i < count; i++) {
-        if (strcasecmp(list[i].name, name) == 0) {
-            return &list[i];
+    const char *name = bug == PLANTED_REPEAT_IN_A_NEW_LOG         ? "repeat_after_restarts"
+                       : bug == PLANTED_DELETED_TREE_LEAVES_NODES ? "row_number_used_again"
+                                                                  : names[bug];
+    for (unsigned of_trees = 0; of_trees < 2; of_trees++) {
+        size_t count;
+        const struct scenario *list =
+            (of_trees ? scenario_list_trees : scenario_list_owners)(&count);
+        for (size_t i = 0; i < count; i++) {
+            if (strcasecmp(list[i].name, name) == 0) {
+                return &list[i];
+            }
         }
     }
     return NULL;
