@@ -7,7 +7,6 @@
 
 #define PATIENT "request-timeout 60000\nbusy-reply-threshold 0\nscript-time-limit 60000\n"
 #define TOO_MUCH "-TOOLARGE one command, transaction or script cannot *; nothing was written"
-#define TOO_MANY_PAGES "-TOOLARGE that is too much of a large collection *"
 
 static struct cluster *cluster;
 static struct client client;
@@ -17,13 +16,13 @@ static void connect_to_node(void) {
     expect(&client, "+OK", "SELECT 1");
 }
 
-static void start_without_pages(void) {
+static void start(void) {
     cluster = cluster_start(1, PATIENT "max-object-size 8mb\n");
     connect_to_node();
 }
 
-static void start_with_pages(void) {
-    cluster = cluster_start(1, PATIENT "max-object-size 1mb\nmax-inline-elements 64\n");
+static void start_with_small_objects(void) {
+    cluster = cluster_start(1, PATIENT "max-object-size 1mb\n");
     connect_to_node();
 }
 
@@ -86,10 +85,7 @@ START_TEST(pending_entries_add_up) {
     expect(&client, "+OK", "XGROUP CREATE jobs g 0");
     loop("nil", 1, 1, "'XREADGROUP', 'GROUP', 'g', 'worker', 'STREAMS', 'jobs', '>'");
     loop("nil", 1, 1000, "'XPENDING', 'jobs', 'g'");
-    expect_too_much(2500, "XPENDING jobs g - + 1 nobody");
-    expect(&client, TOO_MUCH,
-           "EVAL \"local all = {} for i = 1, 6000 do all[i] = i > 3000 and 0 or 'jobs' end "
-           "return redis.call('XREADGROUP', 'GROUP', 'g', 'nobody', 'STREAMS', unpack(all))\" 0");
+    expect_too_much(2500, "XPENDING jobs g IDLE 9999999 - + 1");
 }
 END_TEST
 
@@ -124,18 +120,6 @@ START_TEST(many_entries_are_trimmed_beside_many_groups) {
 }
 END_TEST
 
-/* Only a hash with pages is said to be a hashtable at this size. */
-START_TEST(a_long_key_gets_no_pages) {
-    static const char script[] = "local key = ('k'):rep(ARGV[1]) "
-                                 "for i = 1, 100 do redis.call('HSET', key, i, i) end "
-                                 "return redis.call('OBJECT', 'ENCODING', key)";
-    for (int run = 0; run < 2; run++) { /* the first makes the keys */
-        expect(&client, run == 0 ? "*" : "\"hashtable\"", "EVAL \"%s\" 0 4000", script);
-        expect(&client, "\"listpack\"", "EVAL \"%s\" 0 5000", script);
-    }
-}
-END_TEST
-
 /* Adds 8 MB in elements of 2 KB. */
 static void fill(const char *arguments) {
     for (int first = 0; first < 4000; first += 200)
@@ -144,9 +128,7 @@ static void fill(const char *arguments) {
 
 START_TEST(a_list_of_long_elements_is_read_in_parts) {
     fill("'RPUSH', 'list', i .. ('x'):rep(2000)");
-    expect(&client, TOO_MANY_PAGES, "LRANGE list 0 -1");
-    expect(&client, TOO_MANY_PAGES, "RENAME list other");
-    expect(&client, TOO_MANY_PAGES, "LPOS list none");
+    expect(&client, "nil", "LPOS list none");
     expect(&client, ":1000", "EVAL \"return #redis.call('LRANGE', 'list', 2000, 2999)\" 0");
     for (int i = 0; i < 7; i++)
         expect(&client, "+OK", "LTRIM list 500 -1");
@@ -155,9 +137,9 @@ START_TEST(a_list_of_long_elements_is_read_in_parts) {
 }
 END_TEST
 
-/* The order is read in several requests, since one could not hold its pages. */
+/* After a restart its nodes come from the disk. */
 START_TEST(a_sorted_set_of_long_members_has_ranks) {
-    start_with_pages();
+    start_with_small_objects();
     fill("'ZADD', 'board', i, i .. ('x'):rep(2000)");
     client_close(&client);
     node_stop(&cluster->nodes[0]);
@@ -165,7 +147,7 @@ START_TEST(a_sorted_set_of_long_members_has_ranks) {
     cluster_wait(cluster);
     connect_to_node();
     expect(&client, "[\"3000x*", "ZRANGE board 3000 3000");
-    expect(&client, TOO_MANY_PAGES, "DUMP board");
+    expect(&client, ":1", "COPY board copy");
     expect(&client, "-TOOLARGE *max-object-size*",
            "EVAL \"return redis.call('ZADD', 'board', 1, ('y'):rep(2^20))\" 0");
     expect(&client, ":4000", "ZCARD board");
@@ -186,7 +168,7 @@ END_TEST
 
 int main(void) {
     Suite *suite = suite_create("bounds");
-    TCase *group = run_group(suite, start_without_pages, stop);
+    TCase *group = run_group(suite, start, stop);
     tcase_add_test(group, copies_add_up);
     tcase_add_test(group, sorts_add_up);
     tcase_add_test(group, searches_and_unions_add_up);
@@ -196,8 +178,7 @@ int main(void) {
     tcase_add_test(group, trimming_leaves_a_backlog_alone);
     tcase_add_test(group, many_entries_are_trimmed_beside_many_groups);
     tcase_add_test(group, extreme_numbers_get_the_replies_of_redis);
-    group = run_group(suite, start_with_pages, stop);
-    tcase_add_test(group, a_long_key_gets_no_pages);
+    group = run_group(suite, start_with_small_objects, stop);
     tcase_add_test(group, a_list_of_long_elements_is_read_in_parts);
     tcase_add_test(run_group(suite, NULL, NULL), a_sorted_set_of_long_members_has_ranks);
     return run_tests(suite);

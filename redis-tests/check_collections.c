@@ -492,12 +492,6 @@ START_TEST(same_replies_to_random_commands) {
 }
 END_TEST
 
-/* Collections with more than one element have pages. */
-START_TEST(same_replies_with_pages) {
-    compare(compare_window, COMMANDS / 2, 3, "max-inline-elements 1\n");
-}
-END_TEST
-
 /* Sends a command with the arguments 0 to `count` - 1 behind it, each `times` times. */
 static size_t differs_with_many(struct pair *pair, const char *head, unsigned count,
                                 unsigned times) {
@@ -530,7 +524,7 @@ static unsigned scan_all(struct client *c, const char *key, unsigned *seen, size
 }
 
 /* What the random commands leave out: scripts, other databases, the keyspace. */
-static const char *const paged_lines[] = {
+static const char *const large_lines[] = {
     "DBSIZE",
     "KEYS *s",
     "SCAN 0 COUNT 1000 TYPE hash",
@@ -579,11 +573,11 @@ static const char *const paged_lines[] = {
     "SADD {s}t 1",
     "SMEMBERS {s}t"};
 
-START_TEST(keys_with_pages_are_keys_like_others) {
+START_TEST(keys_with_nodes_are_keys_like_others) {
     struct pair pair;
     struct client c;
     unsigned seen[500] = {0};
-    begin_with(&pair, 3, "max-inline-elements 32\n");
+    begin_with(&pair, 3, "");
     size_t wrong = differs_with_many(&pair, "SADD {s}s", COUNT(seen), 1);
     wrong += differs_with_many(&pair, "HSET {s}h", COUNT(seen), 2);
     client_open(&c, pair.cluster->nodes[1].port);
@@ -593,12 +587,10 @@ START_TEST(keys_with_pages_are_keys_like_others) {
     }
     expect(&c, "*\"499\"*", "DYNGET {s}h ELEMENT 499");
     expect(&c, "*\"499\"*", "DYNSIBLINGS {s}h 499");
-    expect(&c, "-TOOLARGE*", "DYNSIBLINGS {s}h");
-    raw_command(&pair.ours, "SADD x \"\\xff\\xff\\x00redynamo\\x00\\xfe\\x01\\xfd\\x02a\"");
-    raw_expect(&pair.ours, "-ERR a field or member begins with bytes that the server reserves*");
+    expect(&c, "*\"499\"*", "DYNSIBLINGS {s}h");
     client_close(&c);
-    for (size_t i = 0; i < COUNT(paged_lines); i++) {
-        wrong += differs(&pair, paged_lines[i]);
+    for (size_t i = 0; i < COUNT(large_lines); i++) {
+        wrong += differs(&pair, large_lines[i]);
     }
     end(&pair);
     fflush(stdout);
@@ -760,7 +752,7 @@ END_TEST
 
 /* A node that is alone reads and writes without requests. */
 START_TEST(same_replies_of_one_node) {
-    compare(compare_window, COMMANDS / 2, 1, _i == 0 ? "" : "max-inline-elements 1\n");
+    compare(compare_window, COMMANDS / 2, 1, "");
 }
 END_TEST
 
@@ -768,12 +760,11 @@ int main(void) {
     Suite *suite = suite_create("collections");
     TCase *tcase = run_group(suite, NULL, NULL);
     tcase_add_test(tcase, same_replies_to_random_commands);
-    tcase_add_test(tcase, same_replies_with_pages);
-    tcase_add_test(tcase, keys_with_pages_are_keys_like_others);
+    tcase_add_test(tcase, keys_with_nodes_are_keys_like_others);
     tcase_add_test(tcase, same_replies_of_consumer_groups);
     tcase_add_test(tcase, large_streams_go_both_ways);
     tcase_add_test(tcase, same_hyperloglogs);
     tcase_add_test(tcase, concurrent_hyperloglogs_all_count);
-    tcase_add_loop_test(tcase, same_replies_of_one_node, 0, 2);
+    tcase_add_test(tcase, same_replies_of_one_node);
     return run_tests(suite);
 }

@@ -84,12 +84,6 @@ START_TEST(long_members_count_for_more) {
 }
 END_TEST
 
-START_TEST(scans_of_pages_add_up) {
-    expect(&client, "-TOOLARGE *",
-           "EVAL \"for i = 1, 400 do redis.call('SINTERCARD', 2, 's', 's', 'LIMIT', 1) end\" 1 s");
-}
-END_TEST
-
 /* Infinity times 0 counts as 0, except in the later sources of an intersection. */
 START_TEST(scores_that_are_no_numbers) {
     expect(&client, ":1", "ZADD a 5 m");
@@ -131,6 +125,5 @@ int main(void) {
     }
     tcase_add_test(groups[0], long_members_count_for_more);
     tcase_add_test(groups[0], scores_that_are_no_numbers);
-    tcase_add_test(groups[1], scans_of_pages_add_up);
     return run_tests(suite);
 }

@@ -219,7 +219,7 @@ END_TEST
 
 /* Reads of a hash with pages share their turns with writes, but not the errors of those. */
 START_TEST(reads_beside_a_write_that_is_too_large) {
-    struct cluster *three = cluster_start(3, "max-object-size 4kb\nmax-inline-elements 2\n");
+    struct cluster *three = cluster_start(3, "max-object-size 4kb\n");
     struct raw raws[4];
     char line[3100];
     for (size_t i = 0; i < 4; i++) {
@@ -245,7 +245,7 @@ START_TEST(reads_beside_a_write_that_is_too_large) {
 END_TEST
 
 static struct cluster *start_with_small_objects(struct client *client) {
-    struct cluster *three = cluster_start(3, "max-object-size 4kb\nmax-inline-elements 2\n");
+    struct cluster *three = cluster_start(3, "max-object-size 4kb\n");
     client_open(client, three->nodes[0].port);
     return three;
 }
@@ -267,107 +267,8 @@ START_TEST(an_element_moves_between_two_long_keys) {
 }
 END_TEST
 
-/* Makes the value of a field as long as it can be. */
-static void fill_field(struct client *client, int field) {
-    int fits = 1;
-    for (int step = 2048; step > 0; step /= 2) {
-        fits += ask(client, "HSET h %d %0*d", field, fits + step, 1)[0] == ':' ? step : 0;
-    }
-    expect(client, "-TOOLARGE*", "HSET h %d %0*d", field, fits + 100, 1);
-}
-
-/* The object of the key is full, and so is each page. */
-START_TEST(a_full_key_can_be_emptied) {
-    struct client c;
-    struct cluster *three = start_with_small_objects(&c);
-    for (int field = 0; field < 24; field++) {
-        expect(&c, ":1", "HSET h %d 1", field);
-    }
-    for (int field = 0; field < 24; field++) {
-        fill_field(&c, field);
-    }
-    expect(&c, ":1", "EXPIRE h 1000");
-    for (int field = 23; field >= 0; field--) {
-        expect(&c, ":1", "HDEL h %d", field);
-    }
-    expect(&c, ":0", "HLEN h");
-    client_close(&c);
-    cluster_free(&three);
-}
-END_TEST
-
 #define TWO_ON_THEIR_OWN                                                                           \
-    "max-inline-elements 2\nhinted-handoff no\nanti-entropy no\nread-quorum 1\nwrite-quorum 1\n"
-
-/* The second node has the head of {s}a and few of its pages, and then it is alone. The set has 14
- * members. `c` is opened at that node. */
-static struct cluster *start_with_a_part(struct client *c) {
-    struct cluster *two = cluster_start(2, TWO_ON_THEIR_OWN);
-    client_open(c, two->nodes[0].port);
-    expect(c, ":1", "SADD {s}a first");
-    node_stop(&two->nodes[1]);
-    expect(c, ":12", "SADD {s}a a b c d e f g h i j k l");
-    node_start(&two->nodes[1]);
-    cluster_wait(two);
-    expect(c, "[*", "DYNQUORUM W 2");
-    expect_soon(c, ":*", "SADD {s}a last");
-    client_close(c);
-    node_stop(&two->nodes[0]);
-    cluster_wait(two);
-    client_open(c, two->nodes[1].port);
-    return two;
-}
-
-START_TEST(a_part_of_a_key_is_not_moved) {
-    static const char *const reads[] = {"SSCAN {s}a 0 COUNT 100", "SDIFF {s}a {s}b",
-                                        "ZUNIONSTORE {s}b 1 {s}a", "ZDIFF 1 {s}a",
-                                        "SORT {s}a ALPHA"};
-    struct client c;
-    struct cluster *two = start_with_a_part(&c);
-    expect(&c, "-NOQUORUM*", "RENAME {s}a {s}b");
-    expect(&c, "-NOQUORUM*", "SUNIONSTORE {s}a {s}a {s}b");
-    expect(&c, "-NOQUORUM*", "MOVE {s}a 1");
-    expect(&c, "-NOQUORUM*", "SUNIONSTORE {s}a {s}a");
-    expect(&c, "-NOQUORUM*", "SORT {s}a ALPHA STORE {s}a");
-    expect(&c, "-NOQUORUM*", "EVAL \"%s\" 1 {s}a",
-           "redis.call('SMEMBERS', KEYS[1]) return redis.call('DEL', KEYS[1])");
-    for (size_t i = 0; i < sizeof reads / sizeof *reads; i++) {
-        expect(&c, "+OK", "MULTI");
-        expect(&c, "+QUEUED", "%s", reads[i]);
-        expect(&c, "+QUEUED", "DEL {s}a");
-        expect(&c, "-NOQUORUM*", "EXEC");
-    }
-    expect(&c, "+OK", "WATCH {s}a");
-    expect(&c, "+OK", "MULTI");
-    expect(&c, "+QUEUED", "DEL {s}a");
-    expect(&c, "-NOQUORUM*", "EXEC");
-    expect(&c, ":1", "SISMEMBER {s}a last");
-    node_start(&two->nodes[0]);
-    cluster_wait(two);
-    expect_soon(&c, "+OK", "RENAME {s}a {s}b");
-    expect_soon(&c, ":14", "SCARD {s}b");
-    client_close(&c);
-    cluster_free(&two);
-}
-END_TEST
-
-/* The set looks empty, but it is not: what is put in its place must take nothing away. */
-START_TEST(a_key_that_looks_empty_is_added_to) {
-    static const char *const commands[] = {"RENAMENX {s}b {s}a", "COPY {s}b {s}a",
-                                           "SUNIONSTORE {s}a {s}b"};
-    struct client c;
-    struct cluster *two = start_with_a_part(&c);
-    expect(&c, ":1", "SADD {s}b new");
-    expect(&c, "[*", "SPOP {s}a 100");
-    expect(&c, ":1", "%s", commands[_i]);
-    node_start(&two->nodes[0]);
-    cluster_wait(two);
-    expect_soon(&c, ":1", "SISMEMBER {s}a new");
-    expect_soon(&c, "[*:1*", "SMISMEMBER {s}a a b c d e f g h i j k l");
-    client_close(&c);
-    cluster_free(&two);
-}
-END_TEST
+    "hinted-handoff no\nanti-entropy no\nread-quorum 1\nwrite-quorum 1\n"
 
 /* Each node changes the field while the other is stopped. Then it is read, which merges copies. */
 START_TEST(a_write_outlives_a_concurrent_expiry) {
@@ -398,7 +299,7 @@ END_TEST
 START_TEST(a_hidden_string_is_no_element) {
     static const struct exchange steps[] = {{"DYNSET k old", "\"*"}, {"DYNSET k new PX 1", "\"*"}};
     struct client c;
-    struct cluster *one = cluster_start(1, "max-inline-elements 2\n");
+    struct cluster *one = cluster_start(1, "");
     client_open(&c, one->nodes[0].port);
     PLAY(&c, steps);
     expect_soon(&c, ":0", "EXISTS k");
@@ -413,7 +314,7 @@ END_TEST
 /* The script fails on anything but a member. Each of its runs writes a line to the log. */
 START_TEST(a_script_that_parses_what_it_draws_runs_few_times) {
     struct client c;
-    struct cluster *one = cluster_start(1, "max-inline-elements 160\n");
+    struct cluster *one = cluster_start(1, "");
     client_open(&c, one->nodes[0].port);
     expect(&c, ":2000", "EVAL \"%s\" 1 s",
            "for i = 1, 2000 do redis.call('SADD', KEYS[1], i) end return 2000");
@@ -428,7 +329,7 @@ START_TEST(a_script_that_parses_what_it_draws_runs_few_times) {
 END_TEST
 
 /* The copy is larger than one object, and has few elements. */
-START_TEST(long_elements_are_copied_into_pages) {
+START_TEST(long_elements_are_copied) {
     static const char *const commands[] = {"SADD", "RPUSH"}, *const counts[] = {"SCARD", "LLEN"};
     struct client c;
     struct cluster *one = cluster_start(1, "max-object-size 1mb\n");
@@ -454,13 +355,10 @@ int main(void) {
     tcase_add_test(run_group(suite, start_patient, stop), no_change_sends_the_bitmap);
     tcase_add_test(run_group(suite, NULL, NULL), reads_beside_a_write_that_is_too_large);
     tcase_add_test(run_group(suite, NULL, NULL), an_element_moves_between_two_long_keys);
-    tcase_add_test(run_group(suite, NULL, NULL), a_full_key_can_be_emptied);
-    tcase_add_test(run_group(suite, NULL, NULL), a_part_of_a_key_is_not_moved);
     tcase_add_test(run_group(suite, NULL, NULL), a_write_outlives_a_concurrent_expiry);
     tcase_add_test(run_group(suite, NULL, NULL), a_hidden_string_is_no_element);
     tcase_add_test(run_group(suite, NULL, NULL), a_script_that_parses_what_it_draws_runs_few_times);
-    tcase_add_loop_test(run_group(suite, NULL, NULL), a_key_that_looks_empty_is_added_to, 0, 3);
-    tcase_add_loop_test(run_group(suite, NULL, NULL), long_elements_are_copied_into_pages, 0, 2);
+    tcase_add_loop_test(run_group(suite, NULL, NULL), long_elements_are_copied, 0, 2);
     if (!test_is_slow()) {
         tcase_add_test(run_group(suite, NULL, NULL), more_reads_than_a_link_has_room_for);
     }

@@ -25,9 +25,8 @@ static void stop(void) {
 /* `arguments`: those of redis.call, in Lua, for each number `i` from 1 to `size`. */
 static void fill(const char *arguments) {
     for (int first = 1; first <= size; first += FILLED_AT_ONCE)
-        expect(&client, ":1",
-               "EVAL \"for i = %d, %d do redis.call(%s) end return 1\" 1 {t}key", first,
-               first + FILLED_AT_ONCE - 1, arguments);
+        expect(&client, ":1", "EVAL \"for i = %d, %d do redis.call(%s) end return 1\" 1 {t}key",
+               first, first + FILLED_AT_ONCE - 1, arguments);
 }
 
 static void begin(const char *arguments) {

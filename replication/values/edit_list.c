@@ -69,6 +69,20 @@ struct element_edit *edit_list_at(const struct edit_list *list, uint32_t number)
     return at;
 }
 
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the treap */
+static const struct element_edit **flatten(const struct element_edit *subtree,
+                                           const struct element_edit **out) {
+    for (; subtree != NULL; subtree = subtree->right) {
+        out = flatten(subtree->left, out);
+        *out++ = subtree;
+    }
+    return out;
+}
+
+void edit_list_flatten(const struct edit_list *list, const struct element_edit **out) {
+    (void)flatten(list->root, out);
+}
+
 /* ---- changing -------------------------------------------------------------------------------- */
 
 static void recount(struct element_edit *edit) {

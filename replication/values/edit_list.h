@@ -49,6 +49,9 @@ struct edit_position edit_list_seek_index(const struct edit_list *list, uint32_t
 /* The edit that has `number` others in front of it; asserts that there is one. */
 struct element_edit *edit_list_at(const struct edit_list *list, uint32_t number);
 
+/* Fills `out`, which has room for all edits, with them in their order. Takes O(n). */
+void edit_list_flatten(const struct edit_list *list, const struct element_edit **out);
+
 /* Inserts `edit` behind `number` others. Its public fields must not change while it is listed, but
  * for the contents of the element that it puts. */
 void edit_list_insert(struct edit_list *list, uint32_t number, struct element_edit *edit);

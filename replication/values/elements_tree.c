@@ -112,6 +112,7 @@ bool elements_have_additions(const struct elements *elements) {
 struct lister {
     struct elements_state *state;
     struct arena *arena;
+    const struct element_edit **edits;
     struct ormap_change *changes;
     size_t count;
     uint32_t end_rank; /* in the base, behind the last change */
@@ -176,12 +177,12 @@ static enum rd_err list_removal(struct lister *lister, uint32_t rank, uint32_t c
 /* Lists edit `*number` with the removals that continue it, and moves `*number` behind them. */
 static enum rd_err list_next(struct lister *lister, uint32_t *number) {
     const struct edit_list *edits = &lister->state->by_name.edits;
-    const struct element_edit *edit = edit_list_at(edits, (*number)++);
+    const struct element_edit *edit = lister->edits[(*number)++];
     uint32_t count = edit->removed;
     if (edit->puts)
         return list_put(lister, edit);
     for (; *number < edit_list_sums(edits).edits; ++*number) {
-        const struct element_edit *next = edit_list_at(edits, *number);
+        const struct element_edit *next = lister->edits[*number];
         if (next->puts || next->rank != edit->rank + count)
             break;
         count += next->removed;
@@ -201,7 +202,11 @@ enum rd_err elements_list_changes(const struct elements *elements, struct arena 
     const struct edit_sums sums = edit_list_sums(&overlay->edits);
     const size_t most = (size_t)sums.edits + (overlay->base.array != NULL ? sums.removed : 0);
     lister.changes = arena_alloc(arena, most * sizeof *lister.changes);
-    enum rd_err result = lister.changes != NULL ? RD_OK : RD_ENOMEM;
+    lister.edits = arena_alloc(arena, sums.edits * sizeof(struct element_edit *));
+    if (lister.changes == NULL || lister.edits == NULL)
+        return RD_ENOMEM;
+    edit_list_flatten(&overlay->edits, lister.edits);
+    enum rd_err result = RD_OK;
     for (uint32_t i = 0; i < sums.edits && (result == RD_OK || result == RD_EAGAIN);) {
         const enum rd_err err = list_next(&lister, &i);
         result = err != RD_OK ? err : result;

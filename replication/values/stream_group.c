@@ -80,7 +80,8 @@ bool group_open(struct elements *elements, const struct stream_state *state, str
 /* Finds the group of the first note from *index on, and moves *index behind that group's notes. */
 static bool next_name(struct elements *elements, uint32_t *index, struct resp_slice *name) {
     struct resp_slice rest;
-    for (uint32_t end = stream_first(elements); *index < end && elements_error(elements) == RD_OK;) {
+    for (uint32_t end = stream_first(elements);
+         *index < end && elements_error(elements) == RD_OK;) {
         if (stream_note_parse(elements_at(elements, (*index)++)->name, name, &rest)) {
             uint32_t behind = stream_notes(elements, *name, NOTE_TYPES).first;
             *index = behind > *index ? behind : *index;
@@ -220,12 +221,14 @@ static int64_t added_up_to(const struct stream_group *group, struct stream_id id
 
 void group_advance(struct stream_group *group, struct stream_id id) {
     const struct stream_state *state = group->state;
-    const struct element *entry = group->elements->has_gaps ? stream_find(group->elements, id) : NULL;
+    const struct element *entry =
+        group->elements->has_gaps ? stream_find(group->elements, id) : NULL;
     /* A mark stops at the end of its run: whatever continues the run is still to be delivered. With
      * gaps, other runs may have lower entries that have not arrived. */
     for (uint32_t i = 0; i < state->run_count; i++) {
         if (entry == NULL || state->runs[i].tag == stream_run_of(entry)) {
-            group->marks[i] = stream_id_max(group->marks[i], stream_id_min(id, state->runs[i].last));
+            group->marks[i] =
+                stream_id_max(group->marks[i], stream_id_min(id, state->runs[i].last));
         }
     }
     const bool counts = group->entries_read != GROUP_UNKNOWN &&
@@ -349,7 +352,8 @@ struct resp_slice group_owned_name(const struct stream_group *group, struct resp
         memcpy(rest + LENGTH_BYTES, consumer.data, consumer.len);
     }
     stream_id_put(rest + len - STREAM_ID_BYTES, id);
-    return stream_note_name(group->elements, group->name, NOTE_OWNED, (struct resp_slice){rest, len});
+    return stream_note_name(group->elements, group->name, NOTE_OWNED,
+                            (struct resp_slice){rest, len});
 }
 
 struct stream_pending group_owned_at(const struct stream_group *group, uint32_t index) {
@@ -408,7 +412,8 @@ static void remove_surplus_owned(const struct stream_group *group, struct stream
         const bool is_pending = group_find_pending(group, note.id, &pending);
         if (!is_pending || !resp_slice_equal(pending.consumer, note.consumer)) {
             elements_remove_range(elements, i - 1, 1);
-            elements_note(elements, buf_append(&claimed, &pending, is_pending ? sizeof pending : 0));
+            elements_note(elements,
+                          buf_append(&claimed, &pending, is_pending ? sizeof pending : 0));
         }
     }
     for (size_t at = 0; at < buf_len(&claimed); at += sizeof pending) {
@@ -424,7 +429,8 @@ static void mend_owned(const struct stream_group *group) {
     if (!elements->has_trees || elements->has_gaps) {
         return;
     }
-    const struct stream_span all = notes_of(group, NOTE_PENDING), owned = notes_of(group, NOTE_OWNED);
+    const struct stream_span all = notes_of(group, NOTE_PENDING),
+                             owned = notes_of(group, NOTE_OWNED);
     if (all.end - all.first == owned.end - owned.first ||
         !elements_have_range(elements, all.first, owned.end - all.first)) {
         return;
@@ -432,7 +438,8 @@ static void mend_owned(const struct stream_group *group) {
     remove_surplus_owned(group, owned);
     for (uint32_t i = all.first; i < all.end && elements_error(elements) == RD_OK; i++) {
         const struct stream_pending pending = group_pending_at(group, i);
-        if (elements_find(elements, group_owned_name(group, pending.consumer, pending.id)) == NULL) {
+        if (elements_find(elements, group_owned_name(group, pending.consumer, pending.id)) ==
+            NULL) {
             put_owned(group, &pending);
         }
     }

@@ -419,7 +419,8 @@ static void scan_step(struct value_op *op, const struct scan *scan, value_writer
     const struct elements *elements = op->elements;
     const uint32_t total = elements_count(elements);
     const uint32_t first = total <= AT_ONCE ? 0 : elements_index_of_hash(elements, scan->cursor);
-    uint32_t end = first + (uint32_t)least(total - first, total <= AT_ONCE ? total : (uint64_t)scan->count);
+    uint32_t end =
+        first + (uint32_t)least(total - first, total <= AT_ONCE ? total : (uint64_t)scan->count);
     struct shown_order order;
     struct resp_deferred found;
     size_t steps = MATCH_STEPS;
@@ -434,8 +435,9 @@ static void scan_step(struct value_op *op, const struct scan *scan, value_writer
     }
     bool goes_on = true;
     for (uint32_t i = first; i < end && goes_on; i++) {
-        goes_on = write_match(op, scan, is_whole ? shown_order_at(&order, i) : elements_at(elements, i),
-                              &steps, write_value);
+        goes_on =
+            write_match(op, scan, is_whole ? shown_order_at(&order, i) : elements_at(elements, i),
+                        &steps, write_value);
     }
     if (is_whole) {
         shown_order_free(&order);

@@ -221,8 +221,9 @@ static bool reach_more(const struct elements *elements, struct finder *finder) {
     }
     finder->at_hand = count;
     const uint32_t behind = elements_count(elements) - search->passed - count;
-    return count > 0 && (source == NULL ||
-                         elements_have_range(elements, search->back ? behind : search->passed, count));
+    return count > 0 &&
+           (source == NULL ||
+            elements_have_range(elements, search->back ? behind : search->passed, count));
 }
 
 /* Finds the next element that has the value, and passes it. */

@@ -174,7 +174,7 @@ static enum removal remove_entry(struct remover *remover, struct stream_id id) {
 /* How many of the first entries are beyond the threshold. */
 static uint32_t count_beyond(const struct elements *elements, const struct trim *trim) {
     const uint32_t first = stream_first(elements), length = elements_count(elements) - first;
-    const uint32_t count = trim->by == TRIM_IDS ? stream_index(elements, trim->least) - first
+    const uint32_t count = trim->by == TRIM_IDS    ? stream_index(elements, trim->least) - first
                            : length > trim->length ? length - (uint32_t)trim->length
                                                    : 0;
     return elements_error(elements) == RD_OK ? count : 0;
@@ -213,7 +213,8 @@ static void drop_references(struct elements *elements, const struct stream_state
             if (stream_id_compare(id, last) > 0) {
                 break;
             }
-            const bool is_gone = stream_find(elements, id) != NULL && group_acknowledge(&groups[i], id);
+            const bool is_gone =
+                stream_find(elements, id) != NULL && group_acknowledge(&groups[i], id);
             span.end -= is_gone;
             span.first += !is_gone;
         }

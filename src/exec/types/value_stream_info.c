@@ -124,8 +124,8 @@ static void write_full_group(struct value_op *op, const struct stream_group *gro
         write_name(op, consumers[i].name);
         write_number(op, "seen-time", (int64_t)consumers[i].seen_ms);
         write_number(op, "active-time", consumers[i].active_ms);
-        write_pending(op, group, &index, consumer_index_find(&index, consumers[i].name, STREAM_NONE),
-                      most);
+        write_pending(op, group, &index,
+                      consumer_index_find(&index, consumers[i].name, STREAM_NONE), most);
     }
 }
 

@@ -312,7 +312,8 @@ static void deliver_again(struct value_op *op, const struct reader *reader,
         return;
     }
     const struct stream_span span = consumer_index_find(&index, reader->consumer.name, after);
-    for (uint32_t i = span.first; i < span.end && left > 0 && elements_error(group->elements) == RD_OK; i++) {
+    for (uint32_t i = span.first;
+         i < span.end && left > 0 && elements_error(group->elements) == RD_OK; i++) {
         struct stream_pending pending = consumer_index_at(&index, i);
         const struct element *entry = stream_find(group->elements, pending.id);
         stream_write_entry(op, pending.id, entry);

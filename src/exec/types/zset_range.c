@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "exec/types/collections.h"
+#include "replication/collection/score.h"
 #include "replication/values/large.h"
 #include "replication/values/ranks.h"
-#include "replication/collection/score.h"
 
 #define LONGEST_BOUND 512 /* digits of a bound */
 
@@ -333,11 +333,13 @@ static struct resp_slice name_at(const struct elements *elements, const struct z
 /* Is `name` beyond the bound from which the range is gone through, and not yet beyond the other
  * one? */
 static bool begins(const struct zset_range *range, struct resp_slice name) {
-    return range->reverse ? zset_name_below(name, &range->last) : zset_name_above(name, &range->first);
+    return range->reverse ? zset_name_below(name, &range->last)
+                          : zset_name_above(name, &range->first);
 }
 
 static bool goes_on(const struct zset_range *range, struct resp_slice name) {
-    return range->reverse ? zset_name_above(name, &range->first) : zset_name_below(name, &range->last);
+    return range->reverse ? zset_name_above(name, &range->first)
+                          : zset_name_below(name, &range->last);
 }
 
 /* The first place from `at` on, counted as by name_at, of whose name `test` does not say `wanted`.
@@ -408,7 +410,7 @@ static uint32_t find_part(const struct elements *elements, const struct zset_ran
 }
 
 enum rd_err old_zset_count(const struct elements *elements, const struct zset_range *range,
-                       uint32_t *out) {
+                           uint32_t *out) {
     struct members all;
     uint32_t first;
     enum rd_err err = take(elements, range, &all);
@@ -485,7 +487,7 @@ static uint64_t name_bytes(const struct zset_found *found) {
 }
 
 enum rd_err old_zset_find(const struct elements *elements, const struct zset_range *range,
-                      struct zset_found *out) {
+                          struct zset_found *out) {
     struct ranks ranks;
     enum rd_err err = find_once(elements, range, out, &ranks);
     while (err == RD_OK && settle_doubles(elements, &ranks, out)) {
@@ -526,7 +528,7 @@ static void remove_found(struct elements *elements, const struct zset_found *fou
 }
 
 enum rd_err old_zset_pop(struct elements *elements, bool greatest, int64_t count,
-                     struct zset_found *out) {
+                         struct zset_found *out) {
     struct zset_range range = {.by = ZSET_BY_RANK, .reverse = greatest, .end = count - 1};
     *out = (struct zset_found){0};
     enum rd_err err = count > 0 ? old_zset_find(elements, &range, out) : RD_OK;

@@ -18,8 +18,8 @@
 #include "exec/types/values.h"
 #include "replication/node.h"
 #include "replication/values/anchors.h"
-#include "replication/values/row_elements.h"
 #include "replication/values/database.h"
+#include "replication/values/row_elements.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/keyspace.h"
@@ -253,16 +253,16 @@ static enum call_progress on_step(struct call *call, uint32_t part, struct clien
     }
     if (reply->err != RD_OK) {
         return part == STEP_EXPIRY || part == STEP_DUMP ? reading_fail(call, reply)
-                                 : call_fail(call, reply->err, reply->text);
+                                                        : call_fail(call, reply->err, reply->text);
     }
     if (part == STEP_REMOVE_LARGE && !exec_reply_is_carried_out(resp_slice_of(&reply->reply))) {
         return fail_in_both(call, "it was written meanwhile, so it has not been removed here");
     }
-    return part == STEP_READ    ? after_read(call, reply)
+    return part == STEP_READ     ? after_read(call, reply)
            : part == STEP_EXPIRY ? after_expiry(call, reply)
-           : part == STEP_DUMP  ? after_dump(call, reply)
-           : part == STEP_WRITE ? after_write(call, reply)
-                                : succeed(call, call->state);
+           : part == STEP_DUMP   ? after_dump(call, reply)
+           : part == STEP_WRITE  ? after_write(call, reply)
+                                 : succeed(call, call->state);
 }
 
 static enum call_progress begin(struct call *call, const struct move *how, struct resp_slice to,

@@ -11,8 +11,8 @@
 #include "exec/types/values.h"
 #include "replication/node_limit.h"
 #include "replication/values/anchors.h"
-#include "replication/version/hlc.h"
 #include "replication/values/object.h"
+#include "replication/version/hlc.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
@@ -158,10 +158,12 @@ static enum rd_err compute_here(struct call *call, struct object *object,
         (void)memory_limit_find_use(node_limit(node), key, op.now_ms, &op.use);
     }
     if (is_tracked(call)) {
-        tracking_field_expires(call->clients, key,
-                               key_events_field_expiry(call->row, call->argv, call->argc, &elements));
+        tracking_field_expires(
+            call->clients, key,
+            key_events_field_expiry(call->row, call->argv, call->argc, &elements));
     }
-    err = value_run(command_value(call->row, &elements), &op, call->proto, &call->clients->computed);
+    err =
+        value_run(command_value(call->row, &elements), &op, call->proto, &call->clients->computed);
     elements_free(&elements);
     return err;
 }
@@ -171,8 +173,9 @@ static enum call_progress large_list_now(struct call *call, struct object *objec
     struct elements elements;
     if (is_tracked(call)) {
         const enum rd_err err = collection_read_open(call, object, &elements, NULL);
-        tracking_field_expires(call->clients, call->argv[1],
-                               key_events_field_expiry(call->row, call->argv, call->argc, &elements));
+        tracking_field_expires(
+            call->clients, call->argv[1],
+            key_events_field_expiry(call->row, call->argv, call->argc, &elements));
         elements_free(&elements);
         if (err != RD_OK) {
             return call_fail(call, err, NULL);
