@@ -90,6 +90,7 @@ static void init_trees(struct node *node, const struct cluster *cluster) {
         (struct pulls){.cluster = *cluster, .own = &node->replica, .kept = &node->hints.copies};
     node->replica.tree_cache = node->hints.copies.tree_cache = &node->tree_cache;
     node->replica.pulls = &node->pulls;
+    node->replica.jobs = node->hints.copies.jobs = &node->tree_jobs;
 }
 
 static enum rd_err init_parts(struct node *node, const struct node_conf *conf, char reason[256]) {
@@ -172,6 +173,8 @@ void node_free(struct node **node) {
     if (at == NULL)
         return;
     assert(at->magic == NODE_MAGIC && !at->stepping);
+    tree_jobs_stop(&at->tree_jobs);
+    replica_end_joins(&at->replica);
     owners_free(at->owners);
     eviction_free(&at->eviction);
     reap_free(&at->reap);
@@ -758,6 +761,9 @@ static void on_other_event(struct node *node, const struct event *event) {
         break;
     case EV_STORE_SCANNED:
         on_scanned(node, event);
+        break;
+    case EV_BACKGROUND_DONE:
+        tree_jobs_go_on(&node->tree_jobs);
         break;
     case EV_LISTEN:
         messages_listen(&node->messages, event->listens);

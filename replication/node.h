@@ -55,7 +55,8 @@ enum event_kind {
     EV_MOVES,      /* some of a large frame has come over a link, or left, and more is to follow */
     EV_STORE_GOT,  /* a read has finished */
     EV_STORE_DONE, /* a commit has finished */
-    EV_STORE_SCANNED, /* a page of a scan has come */
+    EV_STORE_SCANNED,   /* a page of a scan has come */
+    EV_BACKGROUND_DONE, /* the job of EFF_BACKGROUND has returned */
     EV_LISTEN,  /* clients of this node listen to channels from now on, or none does any more */
     EV_PUBLISH, /* a client has published a message */
     EV_NOTICE,  /* for keyspace notifications and client-side caching */

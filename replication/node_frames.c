@@ -522,6 +522,9 @@ void node_on_replica_answer(struct node *node, const struct replica_answer *answ
     case ASKER_PULL:
         pulls_on_replica_answer(&node->pulls, answer);
         break;
+    case ASKER_TREE_JOB:
+        tree_jobs_go_on(&node->tree_jobs);
+        break;
     case ASKER_SCRUB:
         tree_scrub_on_answer(&node->scrub.trees, answer);
         break;

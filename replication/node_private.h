@@ -31,6 +31,7 @@
 #include "replication/replica/hints.h"
 #include "replication/replica/pulls.h"
 #include "replication/replica/replica.h"
+#include "replication/replica/tree_job.h"
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_compare.h"
 #include "replication/requests/write_queue.h"
@@ -107,6 +108,7 @@ struct node {
     } peeker; /* see node_tree_access */
     struct dropped_trees dropped_trees;
     struct pulls pulls;
+    struct tree_jobs tree_jobs;
     struct placement placement;
     struct owners *owners; /* owned */
     struct coordinator co;

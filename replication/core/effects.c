@@ -113,6 +113,7 @@ static void effect_release(struct effects *effects, struct effect *effect) {
     case EFF_STORED:
     case EFF_USERS:
     case EFF_HEARD:
+    case EFF_BACKGROUND:
         break;
     }
 }

@@ -31,7 +31,8 @@ enum effect_kind {
     EFF_FILLED,  /* a key that one of them waits for has elements */
     EFF_NOTICE,  /* keys have changed or expired, or the classes of events are others */
     EFF_USERS,   /* what node_users says has changed */
-    EFF_LOG      /* also the trace: LOG_DEBUG lines, if node_conf.trace */
+    EFF_BACKGROUND, /* a job for another thread; it ends with EV_BACKGROUND_DONE */
+    EFF_LOG         /* also the trace: LOG_DEBUG lines, if node_conf.trace */
 };
 
 /* A row address in effects; the same shape as the store's (floor 2 does not know floor 3). */
@@ -60,6 +61,7 @@ struct store_scan_order {
 struct effect {
     enum effect_kind kind;
     union {
+        struct background_job *background; /* borrowed (background.h) */
         struct {
             uint64_t dial;
             uint16_t port;

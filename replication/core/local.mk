@@ -11,6 +11,7 @@ replication_core_libcore_a_SOURCES = \
 	replication/core/due_count.h \
 	replication/core/due_walk.c \
 	replication/core/due_walk.h \
+	replication/core/background.h \
 	replication/core/effects.c \
 	replication/core/effects.h \
 	replication/core/flow.c \

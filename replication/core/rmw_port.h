@@ -18,8 +18,8 @@
 #include "base/blob.h"
 #include "base/buf.h"
 #include "base/err.h"
-#include "replication/core/memory_limit.h"
 #include "replication/collection/amount.h"
+#include "replication/core/memory_limit.h"
 #include "resp/slice.h"
 
 struct elements;
@@ -74,6 +74,7 @@ struct rmw_output {
     struct increment increment; /* RMW_SET: if it adds, `value` is a counter's (counter.h) */
     struct buf reply;           /* for the client; opaque to the core; taken over */
     uint64_t busy_us;           /* about how long it has taken, also on an error; 0: not long */
+    bool has_script;            /* set before it looks at a key: no background job can run it */
     bool only_reads;            /* it has run no command that might have changed something */
     bool is_void;               /* what it has done to the places is to be thrown away */
     bool is_partial;            /* and its client will send it again, before its later commands */

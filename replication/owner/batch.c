@@ -9,6 +9,7 @@
 #include "compat/page.h"
 #include "replication/owner/chores.h"
 #include "replication/owner/conversion_step.h"
+#include "replication/owner/long_command.h"
 #include "replication/owner/pages.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/disk_space.h"
@@ -60,6 +61,7 @@ static struct draft *add_draft(struct batch *batch, struct working_key *key) {
         return NULL;
     memset(draft, 0, offsetof(struct draft, elements));
     draft->key = key;
+    draft->place.key = working_key_name(key);
     key->draft = draft;
     if (batch->drafts == NULL)
         batch->drafts = draft;
@@ -72,8 +74,8 @@ static struct draft *add_draft(struct batch *batch, struct working_key *key) {
 
 static enum rd_err open_draft(struct batch *batch, struct draft *draft,
                               const struct clearance *clearance) {
-    const enum rd_err err =
-        draft_open(draft, &batch->owners->keys, batch->term != NULL, unique_number(batch));
+    const enum rd_err err = draft_open(draft, &batch->owners->keys, batch->term != NULL,
+                                       &batch->meter, unique_number(batch));
     draft->standing = readiness_standing(draft->key, clearance, draft->digest, batch->w);
     draft->change.agreed = draft->standing.is_agreed;
     draft->is_purged &= batch->term != NULL; /* another side may have prolonged it */
@@ -131,6 +133,30 @@ static enum rd_err open_drafts(struct batch *batch) {
         }
     }
     return batch->has_pages && !batch->must_repeat ? pages_open(batch) : RD_OK;
+}
+
+/* How old the readings may be, if this node has stood still or waited for a slow disk since the
+ * first command came; else 0. Others may have written the keys in that time. */
+static uint64_t age_us(const struct batch *batch) {
+    const struct core *core = core_of(batch);
+    const struct running *running = &batch_leader(batch)->running;
+    const bool stood_still = batch->owners->co->peers->failure.late_us >= running->queued_us ||
+                             core->slow_disks.until_us > running->queued_us;
+    if (!stood_still || core->now.wall_us <= running->wall_us || RD_PLANTED(core, LATE_WRITE))
+        return 0;
+    return core->now.wall_us - running->wall_us;
+}
+
+static struct draft_making describe_making(const struct batch *batch) {
+    const struct term *term = batch->term;
+    struct draft_making making = {.is_logged = term != NULL && batch->homes->count > 1,
+                                  .age_us = age_us(batch),
+                                  .log = term != NULL ? &batch->partition->log : NULL,
+                                  .stored_by_all = batch->partition->log.stored};
+    for (uint8_t place = 0; term != NULL && place < term->homes.count; place++)
+        if (place != term->place)
+            making.stored_by_all = least(making.stored_by_all, term->followers[place].stored);
+    return making;
 }
 
 /* ---- running commands ------------------------------------------------------------------------ */
@@ -198,6 +224,41 @@ static enum rd_err compute_order(struct batch *batch, struct command *command,
     return err;
 }
 
+static uint64_t count_changes(const struct command *command) {
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < command->running.key_count; i++)
+        count += elements_change_count(&command->running.keys[i]->draft->elements);
+    return count;
+}
+
+/* Computes an order, unless it turns out to be long, or has been computed by its job. */
+static enum rd_err compute_or_defer(struct batch *batch, struct command *command,
+                                    struct rmw_output *out) {
+    struct running *running = &command->running;
+    enum rd_err err = RD_OK;
+    if (running->job != NULL) {
+        const struct draft_making making = describe_making(batch);
+        batch->has_long = !long_command_take(batch, &making, out, &err);
+        return err;
+    }
+    const uint64_t limit = long_command_limit(batch, command);
+    if (limit == 0)
+        return compute_order(batch, command, out);
+    batch->has_long = command->order->len >= limit * BACKGROUND_BYTES_PER_NODE;
+    if (!batch->has_long) {
+        const uint64_t before = count_changes(command);
+        node_meter_start(&batch->meter, (uint32_t)limit, &out->has_script);
+        err = compute_order(batch, command, out);
+        batch->has_long = batch->meter.is_over ||
+                          (err == RD_OK && !out->has_script &&
+                           count_changes(command) >= before + limit * BACKGROUND_CHANGES_PER_NODE);
+        node_meter_start(&batch->meter, 0, NULL);
+    }
+    running->is_long = batch->has_long;
+    running->is_alone |= batch->has_long;
+    return err;
+}
+
 static void compute_put(const struct batch *batch, struct command *command, struct draft *draft) {
     const struct rmw_output out = {.change = command->order != NULL ? RMW_SET : RMW_DELETE,
                                    .value = blob_ref(command->order),
@@ -216,7 +277,7 @@ static enum rd_err compute(struct batch *batch, struct command *command, struct 
     switch (command->task) {
     case TASK_ORDER:
         command->result.existed = command->only_reads && draft_exists(first);
-        return compute_order(batch, command, out);
+        return compute_or_defer(batch, command, out);
     case TASK_PUT:
         if (is_outdated_eviction(command, first))
             return RD_EEXIST;
@@ -288,6 +349,10 @@ static bool run_command(struct batch *batch) {
     const bool is_too_much = err == RD_ETOOLARGE;
     const bool is_paused = out.is_partial || command->reserves_ms != 0;
     batch->busy_us += out.busy_us;
+    if (batch->has_long) {
+        buf_free(&out.reply);
+        return false;
+    }
     if (command->task == TASK_ORDER)
         command->result.bytes = out.reply;
     command->result.verdict = is_paused && command->connection != 0 ? VERDICT_PAUSED : VERDICT_DONE;
@@ -324,7 +389,7 @@ static void run_commands(struct batch *batch) {
             continue;
         }
         batch->spoiled = (uint32_t)least(batch->spoiled, batch->current);
-        if (!(batch->has_pages || batch->lacks_nodes) || batch->lacks_keys)
+        if (!(batch->has_pages || batch->lacks_nodes) || batch->lacks_keys || batch->has_long)
             break;
     }
     for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
@@ -354,7 +419,7 @@ static bool only_restores(const struct batch *batch) {
 /* Errors: of the elements, RD_ENOSPACE, RD_EMAXMEMORY, RD_EOLDNODES. */
 static enum rd_err conclude_draft(struct batch *batch, struct draft *draft) {
     const struct coordinator *co = batch->owners->co;
-    const enum rd_err err = draft_conclude(draft, co);
+    const enum rd_err err = draft_conclude(draft, co->birth);
     if (err != RD_OK || !draft->writes)
         return err;
     if (disk_space_is_short(co) && draft_adds_data(draft) && !only_restores(batch) &&
@@ -368,30 +433,6 @@ static enum rd_err conclude_draft(struct batch *batch, struct draft *draft) {
         return RD_OK;
     batch->why = batch->owners->why;
     return RD_EOLDNODES;
-}
-
-/* How old the readings may be, if this node has stood still or waited for a slow disk since the
- * first command came; else 0. Others may have written the keys in that time. */
-static uint64_t age_us(const struct batch *batch) {
-    const struct core *core = core_of(batch);
-    const struct running *running = &batch_leader(batch)->running;
-    const bool stood_still = batch->owners->co->peers->failure.late_us >= running->queued_us ||
-                             core->slow_disks.until_us > running->queued_us;
-    if (!stood_still || core->now.wall_us <= running->wall_us || RD_PLANTED(core, LATE_WRITE))
-        return 0;
-    return core->now.wall_us - running->wall_us;
-}
-
-static struct draft_making describe_making(const struct batch *batch) {
-    const struct term *term = batch->term;
-    struct draft_making making = {.is_logged = term != NULL && batch->homes->count > 1,
-                                  .age_us = age_us(batch),
-                                  .log = term != NULL ? &batch->partition->log : NULL,
-                                  .stored_by_all = batch->partition->log.stored};
-    for (uint8_t place = 0; term != NULL && place < term->homes.count; place++)
-        if (place != term->place)
-            making.stored_by_all = least(making.stored_by_all, term->followers[place].stored);
-    return making;
 }
 
 static enum rd_err make_changes(struct batch *batch, struct entry *entry) {
@@ -492,13 +533,31 @@ static bool repeats_spoiled(struct batch *batch) {
     return false;
 }
 
+static bool wants_job(const struct batch *batch) {
+    const struct running *running = &batch_leader(batch)->running;
+    return running->is_long && running->job == NULL && !running->stays_inline;
+}
+
+/* A draft that could not be opened has no view to give to the job. */
+static enum rd_err start_job(struct batch *batch) {
+    const struct draft_making making = describe_making(batch);
+    for (const struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
+        batch->lacks_nodes |= draft->lacks_nodes;
+    if (batch->lacks_nodes)
+        return RD_OK;
+    batch_leader(batch)->running.stays_inline = !long_command_can_start(batch);
+    return batch_leader(batch)->running.stays_inline ? RD_OK : long_command_start(batch, &making);
+}
+
 /* Error: that of the batch as a whole. Without one, `*out` is NULL if it is to be chosen again. */
 static enum rd_err attempt(struct batch *batch, struct entry **out) {
     enum rd_err err = open_drafts(batch);
     if (err != RD_OK || batch->must_repeat)
         return err;
+    if (wants_job(batch))
+        return start_job(batch);
     run_commands(batch);
-    if (batch->lacks_nodes)
+    if (batch->lacks_nodes || batch->has_long)
         return RD_OK;
     if (command_converts(batch_leader(batch)))
         err = conversion_step_compute(batch);
@@ -537,12 +596,16 @@ struct entry *batch_compute(struct batch *batch, bool *is_stuck) {
     struct entry *entry = NULL;
     memset(&batch->drafts, 0, sizeof(*batch) - offsetof(struct batch, drafts));
     batch->spoiled = batch->count;
+    node_meter_start(&batch->meter, 0, NULL);
+    const bool had_job = batch_leader(batch)->running.job != NULL;
     enum rd_err err = attempt(batch, &entry);
     if (batch->lacks_nodes)
         err = await_nodes(batch);
     for (struct draft *draft = batch->drafts; draft != NULL && entry != NULL; draft = draft->next)
         replica_release_nodes(draft->key->row);
     close_drafts(batch, err != RD_OK || entry != NULL);
+    if (had_job)
+        long_command_end(batch_leader(batch));
     *is_stuck = false;
     if (err != RD_OK && batch->computed_count > 1) {
         struct command *leader = batch_leader(batch);

@@ -24,7 +24,8 @@ struct batch {
     size_t order_bytes;
     uint8_t w; /* of those that may write; 0: none may */
 
-    enum level level; /* that its SETs need */
+    enum level level;        /* that its SETs need */
+    struct node_meter meter; /* of the command that runs */
     /* Of one attempt: */
     struct draft *drafts, *last_draft; /* list */
     uint32_t draft_count;
@@ -32,6 +33,7 @@ struct batch {
     uint32_t spoiled;    /* the first one whose changes are to be thrown away; `count`: none */
     bool lacks_keys;     /* the one that runs has looked at a key that is not ready */
     bool lacks_nodes;    /* a draft does: all is computed again when they have come */
+    bool has_long;       /* a command has turned out to be: they are to be chosen again */
     bool has_pages;      /* a draft has `large` */
     bool must_repeat;    /* it has to be computed again, with more pages or in another way */
     bool fears_hints;    /* only because a hint may still come has a key kept its anchors */

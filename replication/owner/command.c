@@ -9,6 +9,7 @@
 
 #include <utlist.h>
 
+#include "replication/owner/long_command.h"
 #include "replication/values/page.h"
 
 /* Flags of a packed command. */
@@ -90,6 +91,8 @@ struct working_key *command_add_key(struct command_set *commands, struct command
 
 void command_drop_keys(struct command_set *commands, struct command *command, uint32_t count) {
     struct running *running = &command->running;
+    if (running->job != NULL)
+        long_command_end(command);
     while (running->key_count > count)
         working_set_release(commands->keys, running->keys[--running->key_count]);
     if (count > 0)

@@ -76,16 +76,20 @@ struct running {
     struct working_key **keys; /* references: those that it names, then those that it has found */
     struct working_key *first_keys[2]; /* `keys` while there are no more */
     uint32_t key_count, key_room, named_count;
-    uint32_t loading;        /* the key whose row was last found not to be here yet */
-    uint32_t announced_keys; /* peers know that it has so many */
-    uint64_t serial;         /* reads of its keys count if they began at this one or later, */
-    uint64_t index;          /* and so do acknowledgements of this entry */
-    uint64_t wall_us;        /* when it was queued, by the node's time */
-    uint64_t queued_us;      /* and monotonic */
-    uint16_t member;         /* its sender, or the relay of that */
-    uint8_t attempts;        /* that lacked keys */
-    uint32_t node_attempts;  /* so often it has lacked nodes of a collection */
-    uint8_t rereads;         /* since pages were last added */
+    uint32_t loading;         /* the key whose row was last found not to be here yet */
+    uint32_t announced_keys;  /* peers know that it has so many */
+    uint64_t serial;          /* reads of its keys count if they began at this one or later, */
+    uint64_t index;           /* and so do acknowledgements of this entry */
+    uint64_t wall_us;         /* when it was queued, by the node's time */
+    uint64_t queued_us;       /* and monotonic */
+    uint16_t member;          /* its sender, or the relay of that */
+    uint8_t attempts;         /* that lacked keys */
+    uint32_t node_attempts;   /* so often it has lacked nodes of a collection */
+    struct long_command *job; /* owned (long_command.h); or NULL */
+    uint8_t lost_jobs;        /* whose keys changed meanwhile */
+    bool is_long;             /* it is to get a job, */
+    bool stays_inline;        /* or none any more */
+    uint8_t rereads;          /* since pages were last added */
     enum hints_found hints;
     enum rd_err err; /* of acquiring its keys: then it has none */
     bool is_alone;   /* it shares no batch */

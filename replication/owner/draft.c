@@ -73,23 +73,19 @@ static enum rd_err read_old_elements(struct draft *draft, struct core *core, uin
     return err;
 }
 
-static enum rd_err open_elements(struct draft *draft, const struct working_set *keys,
-                                 uint64_t unique) {
-    const struct coordinator *co = keys->co;
-    struct core *core = co->core;
-    const struct working_key *key = draft->key;
-    const struct tree_access access = working_key_access(keys, key);
-    draft->has_trees = draft->basis.collection != NULL || birth_level(co->birth) >= LEVEL_TREES;
+static enum rd_err open_elements(struct draft *draft, uint64_t unique) {
+    const struct draft_setting *setting = &draft->setting;
+    struct core *core = setting->core;
     enum rd_err err =
         draft->has_trees ? object_upgrade(&draft->basis) : read_old_elements(draft, core, unique);
     if (err != RD_OK)
         return err;
     if (draft->has_trees)
-        err = elements_open(&draft->basis, &access, core->now.wall_us / 1000, unique,
+        err = elements_open(&draft->basis, &setting->access, core->now.wall_us / 1000, unique,
                             &draft->elements);
     draft->place.elements = &draft->elements;
-    draft->elements.writer = new_object_writer(core, key->is_hint ? key->row : NULL);
-    draft->elements.alone = co->members->count == 1;
+    draft->elements.writer = setting->writer;
+    draft->elements.alone = setting->is_alone;
     draft->change =
         (struct row_change){.elements = &draft->elements,
                             .alone = draft->elements.alone,
@@ -97,9 +93,8 @@ static enum rd_err open_elements(struct draft *draft, const struct working_set *
     return err;
 }
 
-static enum rd_err show_collection(struct draft *draft, const struct working_set *keys) {
+static enum rd_err show_collection(struct draft *draft, uint64_t now_ms) {
     const struct collection *stored = draft->basis.collection;
-    const uint64_t now_ms = keys->co->core->now.wall_us / 1000;
     struct rmw_place *place = &draft->place;
     place->version = draft->digest;
     place->expires_ms = draft->change.was_ms =
@@ -107,16 +102,15 @@ static enum rd_err show_collection(struct draft *draft, const struct working_set
     draft->was_count = elements_count(&draft->elements);
     if (!collection_has_expired_part(stored, now_ms))
         return RD_OK;
-    const struct tree_access access = working_key_access(keys, draft->key);
     struct collection_reader reader;
-    collection_read(stored, &access, &reader);
+    collection_read(stored, &draft->setting.access, &reader);
     draft->is_purged = collection_has_nodes(stored);
     return collection_lapsed_ms(&reader, now_ms, &place->lapsed_ms);
 }
 
 /* Fills the place with what the basis shows. */
-static enum rd_err show(struct draft *draft, const struct working_set *keys) {
-    const uint64_t now_ms = keys->co->core->now.wall_us / 1000;
+static enum rd_err show(struct draft *draft) {
+    const uint64_t now_ms = draft->setting.core->now.wall_us / 1000;
     struct rmw_place *place = &draft->place;
     struct object strings = draft->basis;
     strings.collection = NULL;
@@ -124,10 +118,11 @@ static enum rd_err show(struct draft *draft, const struct working_set *keys) {
         draft->basis.collection != NULL && elements_count(&draft->elements) > 0;
     const struct sibling *winner = object_winner(has_elements ? &draft->basis : &strings, now_ms);
     draft->is_counter = counter_is_string(&strings);
-    place->use.used_ms = winner != NULL ? object_written_ms(&draft->basis, winner) : 0;
-    (void)memory_limit_find_use(&keys->co->core->limit, place->key, now_ms, &place->use);
+    place->use = draft->setting.use;
+    if (winner != NULL)
+        place->use.used_ms = most(place->use.used_ms, object_written_ms(&draft->basis, winner));
     if (has_elements)
-        return show_collection(draft, keys);
+        return show_collection(draft, now_ms);
     if (winner == NULL) {
         place->history = version_name(&draft->basis.version);
         return RD_OK;
@@ -141,21 +136,41 @@ static enum rd_err show(struct draft *draft, const struct working_set *keys) {
     return RD_OK;
 }
 
-enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool with_overlay,
-                       uint64_t unique) {
-    draft->place.key = working_key_name(draft->key);
-    draft->is_page = page_is_key(draft->place.key);
-    enum rd_err err =
-        working_set_view(keys, draft->key, with_overlay, &draft->basis, &draft->digest);
-    if (err == RD_OK)
-        err = open_elements(draft, keys, unique);
-    if (err == RD_OK)
-        err = show(draft, keys);
+static enum rd_err note_lack(struct draft *draft, enum rd_err err, uint64_t unique) {
     if (!replica_lacks_nodes(err))
         return err;
     draft_open_absent(draft, unique);
     draft->lacks_nodes = true;
     return RD_OK;
+}
+
+enum rd_err draft_show(struct draft *draft, uint64_t unique) {
+    const enum rd_err err = open_elements(draft, unique);
+    return note_lack(draft, err == RD_OK ? show(draft) : err, unique);
+}
+
+enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool with_overlay,
+                       struct node_meter *meter, uint64_t unique) {
+    const struct working_key *key = draft->key;
+    struct core *core = keys->co->core;
+    draft->is_page = page_is_key(draft->place.key);
+    const enum rd_err err =
+        working_set_view(keys, key, with_overlay, &draft->basis, &draft->digest);
+    if (err != RD_OK)
+        return note_lack(draft, err, unique);
+    draft->has_trees =
+        draft->basis.collection != NULL || birth_level(keys->co->birth) >= LEVEL_TREES;
+    draft->setting = (struct draft_setting){
+        .core = core,
+        .access = working_key_access(keys, key),
+        .writer = new_object_writer(core, key->is_hint ? key->row : NULL),
+        .is_alone = keys->co->members->count == 1,
+        .is_damaged = replica_is_damaged(key->row),
+        .has_seen = key->reading != NULL && !object_is_empty(&key->reading->seen)};
+    node_meter_attach(meter, &draft->metered, &draft->setting.access);
+    (void)memory_limit_find_use(&core->limit, draft->place.key, core->now.wall_us / 1000,
+                                &draft->setting.use);
+    return draft_show(draft, unique);
 }
 
 bool draft_lacks_nodes(const struct draft *draft) {
@@ -184,13 +199,18 @@ void draft_close(struct draft *draft) {
     object_free(&draft->basis);
     if (draft->adopts)
         object_free(&draft->adopted);
+    if (draft->made != NULL) {
+        object_free(&draft->made->object);
+        blob_unref(draft->made->row);
+        blob_unref(draft->made->delta);
+        free(draft->made);
+    }
 }
 
 void draft_open_absent(struct draft *draft, uint64_t unique) {
     draft_close(draft);
     draft->shown = NULL;
-    draft->place =
-        (struct rmw_place){.key = working_key_name(draft->key), .elements = &draft->elements};
+    draft->place = (struct rmw_place){.key = draft->place.key, .elements = &draft->elements};
     draft->change = (struct row_change){.elements = &draft->elements};
     elements_init(&draft->elements, KIND_STRING, unique);
 }
@@ -204,7 +224,7 @@ void draft_open_absent(struct draft *draft, uint64_t unique) {
 static bool may_count(const struct draft *draft, const struct birth *birth) {
     if (draft->change.alone && !draft->is_counter)
         return false;
-    return birth_level(birth) >= LEVEL_ELEMENTS ||
+    return draft->has_trees || birth_level(birth) >= LEVEL_ELEMENTS ||
            (draft->standing.missing != 0 && birth_level_at_founding(birth) >= LEVEL_ELEMENTS &&
             birth_level_possible(birth) >= LEVEL_ELEMENTS);
 }
@@ -260,8 +280,10 @@ static bool changes_its_kind(const struct draft *draft, uint64_t now_ms) {
     return winner != NULL && winner->kind != KIND_STRING && winner->kind != draft->elements.kind;
 }
 
-enum rd_err draft_conclude(struct draft *draft, const struct coordinator *co) {
+enum rd_err draft_conclude(struct draft *draft, const struct birth *birth) {
     struct rmw_place *place = &draft->place;
+    if (draft->made != NULL)
+        return RD_OK;
     draft->writes = draft->adopts || draft->conversion != NULL;
     if (!place->changed) {
         draft->change.expires_ms = draft->change.was_ms;
@@ -271,16 +293,15 @@ enum rd_err draft_conclude(struct draft *draft, const struct coordinator *co) {
     }
     const bool is_there = place->value != NULL || elements_count(&draft->elements) > 0;
     draft->change.expires_ms = is_there ? place->expires_ms : 0;
-    if (changes_its_kind(draft, co->core->now.wall_us / 1000))
+    if (changes_its_kind(draft, draft->setting.core->now.wall_us / 1000))
         draft->elements.replaced = true;
     draft->collects = is_about_elements(draft);
-    if (is_about_counter(draft, co->birth) && elements_error(&draft->elements) == RD_OK)
+    if (is_about_counter(draft, birth) && elements_error(&draft->elements) == RD_OK)
         take_counter(draft);
     else if (is_there && place->value == NULL && !draft->collects)
         place->changed = false; /* what was changed is as before: an EXPIRE to the same time */
-    const bool has_something_to_delete = draft->basis.count > 0 ||
-                                         draft->basis.collection != NULL ||
-                                         replica_is_damaged(draft->key->row);
+    const bool has_something_to_delete =
+        draft->basis.count > 0 || draft->basis.collection != NULL || draft->setting.is_damaged;
     draft->writes =
         draft->collects || (place->changed && (place->value != NULL || has_something_to_delete));
     return elements_error(&draft->elements);
@@ -349,17 +370,15 @@ static enum rd_err list_changes(const struct draft *draft, struct arena *arena,
 }
 
 /* A collection that is or was empty begins anew, and so loses its EXPIREs. */
-static enum rd_err describe_change(const struct draft *draft, const struct working_set *keys,
-                                   const struct draft_making *making, struct arena *arena,
-                                   struct collection_change *out) {
+static enum rd_err describe_change(const struct draft *draft, const struct draft_making *making,
+                                   struct arena *arena, struct collection_change *out) {
     const struct elements *elements = &draft->elements;
     const struct collection *stored = draft->basis.collection;
     const bool has_hidden = stored != NULL && (stored->summary.kinds & 1u << KIND_HIDDEN) != 0;
     const bool is_empty = draft->was_count == 0 || elements_count(elements) == 0;
     struct ormap_write *write = &out->write;
     bool has_increments = false;
-    *out = (struct collection_change){.kind = elements->kind,
-                                      .access = working_key_access(keys, draft->key)};
+    *out = (struct collection_change){.kind = elements->kind, .access = draft->setting.access};
     write->clears = elements->replaced || (is_empty && !has_hidden);
     write->key_expires_ms = draft->change.expires_ms;
     write->sets_expiry =
@@ -372,15 +391,14 @@ static enum rd_err describe_change(const struct draft *draft, const struct worki
     return err;
 }
 
-static enum rd_err change_object(const struct draft *draft, const struct working_set *keys,
-                                 const struct draft_making *making, struct key_change *out) {
+static enum rd_err change_object(const struct draft *draft, const struct draft_making *making,
+                                 struct key_change *out) {
     const struct working_key *key = draft->key;
-    struct core *core = keys->co->core;
     const bool writes_trees =
         draft->collects && draft->has_trees && draft->elements.kind != KIND_STRING;
     const bool converts = draft->conversion != NULL;
     const struct tree_access access =
-        draft->adopts || converts ? working_key_access(keys, key) : TREE_ACCESS_ONE_LEAF;
+        draft->adopts || converts ? draft->setting.access : TREE_ACCESS_ONE_LEAF;
     struct collection_change trees;
     if (converts)
         trees = (struct collection_change){.access = access, .conversion = draft->conversion};
@@ -392,20 +410,15 @@ static enum rd_err change_object(const struct draft *draft, const struct working
                                   .adopted = draft->adopts ? &draft->adopted : NULL,
                                   .access = &access,
                                   .expires_ms = draft->change.expires_ms,
-                                  .hint = key->is_hint ? key->row : NULL,
+                                  .hint = key != NULL && key->is_hint ? key->row : NULL,
+                                  .actor = draft->setting.actor,
                                   .computed = true,
                                   .logged = making->is_logged,
                                   .behind_stamp = draft->after_stamp,
                                   .age_us = making->age_us};
-    if (object_is_empty(&draft->basis) &&
-        replica_is_crowded(working_set_replica(keys, key), key->row))
-        return RD_ECROWDED;
-    remember_dots(core, key);
-    if (draft->adopts && replica_has_forgotten(core, key->row, &draft->adopted.version))
-        core_begin_incarnation(core); /* replicas that are lost may know later dots */
-    enum rd_err err = writes_trees ? describe_change(draft, keys, making, &arena, &trees) : RD_OK;
+    enum rd_err err = writes_trees ? describe_change(draft, making, &arena, &trees) : RD_OK;
     if (err == RD_OK)
-        err = new_object_make(core, &change, &out->object, &out->dot);
+        err = new_object_make(draft->setting.core, &change, &out->object, &out->dot);
     out->first_counter = version_get(&draft->basis.version, &out->dot.actor) + 1;
     arena_free(&arena);
     return err;
@@ -415,10 +428,8 @@ static enum rd_err change_object(const struct draft *draft, const struct working
  * other replicas' answers have gone into: neither need be in this node's row. A short one is sent
  * whole unless that is much longer, since a follower need not join it then. */
 static enum rd_err make_collection_delta(const struct draft *draft, struct key_change *out) {
-    const struct key_reading *reading = draft->key->reading;
     const struct collection *since = draft->basis.collection;
-    if (out->has_nodes &&
-        (!collection_has_nodes(since) || (reading != NULL && !object_is_empty(&reading->seen))))
+    if (out->has_nodes && (!collection_has_nodes(since) || draft->setting.has_seen))
         since = NULL;
     if (!out->has_nodes &&
         (since == NULL || collection_has_nodes(since) || out->object.collection->base == NULL ||
@@ -432,18 +443,16 @@ static enum rd_err make_collection_delta(const struct draft *draft, struct key_c
     return err;
 }
 
-enum rd_err draft_make(struct draft *draft, const struct working_set *keys,
-                       const struct draft_making *making, struct key_change *out) {
+/* Fills all of a zeroed `*out` but its key. */
+static enum rd_err build(struct draft *draft, const struct draft_making *making,
+                         struct key_change *out) {
     const bool writes = draft->writes;
-    *out = (struct key_change){.name = blob_ref(draft->key->name),
-                               .key = draft->key,
-                               .base_digest = draft->digest,
-                               .form = writes ? FORM_WHOLE : FORM_DIGEST,
-                               .wakes = find_wakes(draft)};
-    draft->key->refs++;
+    out->base_digest = draft->digest;
+    out->form = writes ? FORM_WHOLE : FORM_DIGEST;
+    out->wakes = find_wakes(draft);
     enum rd_err err = object_copy(&draft->basis, &out->object);
     if (err == RD_OK && writes)
-        err = change_object(draft, keys, making, out);
+        err = change_object(draft, making, out);
     if (err == RD_OK)
         err = key_change_describe(out);
     draft->lacks_nodes = replica_lacks_nodes(err);
@@ -456,4 +465,43 @@ enum rd_err draft_make(struct draft *draft, const struct working_set *keys,
     if (out->delta != NULL)
         out->form = FORM_DELTA;
     return err;
+}
+
+enum rd_err draft_make(struct draft *draft, const struct working_set *keys,
+                       const struct draft_making *making, struct key_change *out) {
+    struct working_key *key = draft->key;
+    struct core *core = keys->co->core;
+    const bool is_made = draft->made != NULL;
+    *out = is_made ? *draft->made : (struct key_change){0};
+    free(draft->made);
+    draft->made = NULL;
+    out->name = blob_ref(key->name);
+    out->key = key;
+    key->refs++;
+    if (draft->writes && object_is_empty(&draft->basis) &&
+        replica_is_crowded(working_set_replica(keys, key), key->row))
+        return RD_ECROWDED;
+    if (is_made)
+        return RD_OK;
+    if (draft->writes)
+        remember_dots(core, key);
+    if (draft->adopts && replica_has_forgotten(core, key->row, &draft->adopted.version))
+        core_begin_incarnation(core); /* replicas that are lost may know later dots */
+    return build(draft, making, out);
+}
+
+struct actor draft_choose_actor(const struct draft *draft, const struct draft_making *making) {
+    const struct working_key *key = draft->key;
+    const struct change change = {.hint = key->is_hint ? key->row : NULL,
+                                  .logged = making->is_logged};
+    remember_dots(draft->setting.core, key);
+    return new_object_actor(draft->setting.core, &change, &draft->basis);
+}
+
+enum rd_err draft_make_ahead(struct draft *draft, const struct draft_making *making) {
+    const enum rd_err err = draft_conclude(draft, NULL);
+    if (err != RD_OK)
+        return err;
+    draft->made = calloc(1, sizeof *draft->made);
+    return draft->made != NULL ? build(draft, making, draft->made) : RD_ENOMEM;
 }

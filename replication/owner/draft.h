@@ -9,6 +9,7 @@
 #define RD_REPLICATION_OWNER_DRAFT_H
 
 #include "replication/owner/entry.h"
+#include "replication/owner/node_meter.h"
 #include "replication/values/row_elements.h"
 
 struct conversion_edit;
@@ -23,6 +24,19 @@ struct key_standing {
     bool is_unstored; /* it shows a write that may be on no disk yet */
 };
 
+/* What a draft knows of its node. Between draft_show and draft_make_ahead it looks at nothing else,
+ * so that can happen on another thread (long_command.h). */
+struct draft_setting {
+    struct core *core; /* borrowed */
+    struct tree_access access;
+    struct key_use use;
+    uint64_t writer;           /* new_object_writer */
+    bool is_alone;             /* the cluster has one node */
+    bool is_damaged;           /* the key's row is */
+    bool has_seen;             /* answers of other replicas have gone into the view */
+    const struct actor *actor; /* borrowed: as in struct change */
+};
+
 struct draft {
     struct rmw_place place; /* first: commands are given its address */
     struct draft *next;     /* in its batch */
@@ -30,6 +44,9 @@ struct draft {
     struct object basis; /* the view */
     uint64_t digest;     /* of that */
     struct key_standing standing;
+    struct draft_setting setting;
+    struct metered_source metered;
+    struct key_change *made; /* owned: by draft_make_ahead; or NULL */
     struct row_change change;
     struct blob *shown;    /* a reference: the string that was read, then its new sum; or NULL */
     struct object adopted; /* what an old disk has, if that is to be merged */
@@ -54,7 +71,11 @@ struct draft {
 /* Fills a draft whose `key` is set, and whose other fields before `elements` are
  * zeroed. `unique`: as in elements_init. It is to be closed also after an error: RD_ENOMEM. */
 enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool with_overlay,
-                       uint64_t unique);
+                       struct node_meter *meter, uint64_t unique);
+
+/* The second half of that, for a draft that has its place's `key`, `basis`, `digest`, `setting` and
+ * `has_trees`. */
+enum rd_err draft_show(struct draft *draft, uint64_t unique);
 
 /* Makes it that of an absent key, for a command whose result is going to be thrown away. */
 void draft_open_absent(struct draft *draft, uint64_t unique);
@@ -69,7 +90,7 @@ void draft_read_ahead(const struct draft *draft, const struct working_set *keys,
 bool draft_exists(const struct draft *draft);
 
 /* All commands have run: decides how the place is written. An error is that of its elements. */
-enum rd_err draft_conclude(struct draft *draft, const struct coordinator *co);
+enum rd_err draft_conclude(struct draft *draft, const struct birth *birth);
 
 /* True if what is written takes more space on disk. */
 bool draft_adds_data(const struct draft *draft);
@@ -91,6 +112,13 @@ struct draft_making {
  * RD_ECROWDED. */
 enum rd_err draft_make(struct draft *draft, const struct working_set *keys,
                        const struct draft_making *making, struct key_change *out);
+
+/* The actor for the setting of a copy of the draft. */
+struct actor draft_choose_actor(const struct draft *draft, const struct draft_making *making);
+
+/* Does the long part of draft_conclude and draft_make, on a draft that has trees and an actor.
+ * Errors: as of these. */
+enum rd_err draft_make_ahead(struct draft *draft, const struct draft_making *making);
 
 /* Frees what it owns. */
 void draft_close(struct draft *draft);

@@ -7,6 +7,7 @@
 
 #include "replication/owner/batch.h"
 #include "replication/owner/fan_out.h"
+#include "replication/owner/long_command.h"
 #include "replication/owner/queue.h"
 #include "replication/owner/sender.h"
 #include "replication/owner/term.h"
@@ -20,6 +21,7 @@
 #define KEY_US 200
 
 #define LONG_ATTEMPT_US 16000
+#define SHORT_JOB_SHARE 8 /* of request-timeout: a job that ends within it extends nothing */
 #define ANNOUNCED_US 40000 /* a longer delay is worth telling */
 
 /* ---- long work ------------------------------------------------------------------------------- */
@@ -62,6 +64,18 @@ static bool allow_for_keys(const struct batch *batch, struct running *running) {
     running->announced_keys = running->key_count;
     cargo_lasts(&owners->core->cargo, owners_now_us(owners), (uint64_t)running->key_count * KEY_US);
     return announce(batch);
+}
+
+/* Extends the deadlines while a command has a job. Followers will take about as long again. */
+static void allow_for_job(const struct batch *batch, const struct command *command) {
+    struct owners *owners = batch->owners;
+    struct cargo *cargo = &owners->core->cargo;
+    const uint64_t age_us = long_command_age_us(command);
+    if (age_us < owners_timeout_us(owners) / SHORT_JOB_SHARE ||
+        cargo->until_us >= owners_now_us(owners) + age_us)
+        return;
+    cargo_lasts(cargo, owners_now_us(owners), age_us + age_us / 2);
+    (void)announce(batch);
 }
 
 /* Returns the batch's entry, or NULL. `*goes_on`: whether the next batch may be tried at once. */
@@ -219,6 +233,8 @@ static bool choose_in_order(struct batch *batch) {
                 break; /* its successors must find that in the session */
             continue;
         }
+        if (command->running.job != NULL)
+            allow_for_job(batch, command);
         if (!fits(batch, command) || allow_for_keys(batch, &command->running))
             break;
         const enum readiness readiness = readiness_judge(batch->owners, batch->homes, batch->term,
@@ -371,6 +387,8 @@ static void leave_queue(struct owners *owners, struct partition *partition, stru
 static enum readiness judge_unfenced(struct batch *batch, struct command *command) {
     struct owners *owners = batch->owners;
     struct clearance *clearance = &batch->clearances[batch->count];
+    if (command->running.job != NULL)
+        allow_for_job(batch, command);
     if (!can_be_written(owners, batch->homes, command))
         return FAILS;
     if ((sender_is_overdue(owners, command) && !RD_PLANTED(owners->core, LATE_WRITE)) ||

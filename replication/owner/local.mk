@@ -27,6 +27,10 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/follower.h \
 	replication/owner/intake.c \
 	replication/owner/intake.h \
+	replication/owner/long_command.c \
+	replication/owner/long_command.h \
+	replication/owner/node_meter.c \
+	replication/owner/node_meter.h \
 	replication/owner/liveness.c \
 	replication/owner/liveness.h \
 	replication/owner/oplog.c \

@@ -1,6 +1,7 @@
 /* Hashes and readings before a command. See readiness.h. */
 #include "replication/owner/readiness.h"
 
+#include "replication/owner/long_command.h"
 #include "replication/owner/sender.h"
 
 #include <assert.h>
@@ -151,7 +152,7 @@ static bool needs_reading(const struct working_key *key, const struct clearance 
 }
 
 bool readiness_allows(const struct working_key *key, const struct clearance *clearance) {
-    return replica_pin_state(key->row) == PIN_LOADED &&
+    return replica_pin_state(key->row) == PIN_LOADED && key->reserved_by == NULL &&
            (!needs_reading(key, clearance) ||
             (has_reading(key, clearance) && key->reading->err == RD_OK));
 }
@@ -277,6 +278,8 @@ void readiness_on_search(struct owners *owners, struct command *command,
 
 static enum readiness judge_rows(struct command *command) {
     struct running *running = &command->running;
+    if (long_command_holds_up(command))
+        return AWAITS_ANSWERS;
     if (running->loading < running->key_count &&
         replica_pin_state(running->keys[running->loading]->row) == PIN_LOADING)
         return AWAITS_ANSWERS;

@@ -47,11 +47,12 @@ struct working_key {
     struct replica_entry *row;    /* pinned */
     const struct object *overlay; /* borrowed from a change; NULL: there is none */
     uint64_t overlay_digest;
-    uint64_t covered_digest;     /* of a row that the overlay is known to include, */
-    bool is_covered;             /* if there is one */
-    struct draft *draft;         /* of the batch that is being computed, or NULL */
-    struct key_reading *reading; /* owned; NULL: it has never been read */
-    struct page_plan *plan;      /* owned; NULL: it has had nothing to do with pages */
+    uint64_t covered_digest;                /* of a row that the overlay is known to include, */
+    bool is_covered;                        /* if there is one */
+    struct draft *draft;                    /* of the batch that is being computed, or NULL */
+    const struct long_command *reserved_by; /* other commands wait for it; or NULL */
+    struct key_reading *reading;            /* owned; NULL: it has never been read */
+    struct page_plan *plan;                 /* owned; NULL: it has had nothing to do with pages */
 };
 
 /* Zeroed but for `co`: it is empty. */

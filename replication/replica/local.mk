@@ -4,6 +4,9 @@ noinst_LIBRARIES += replication/replica/libreplica.a
 replication_replica_libreplica_a_SOURCES = \
 	replication/replica/dropped_trees.c replication/replica/dropped_trees.h \
 	replication/replica/new_collection.c replication/replica/new_collection.h \
+	replication/replica/long_join.c replication/replica/long_join.h \
+	replication/replica/node_snapshot.c replication/replica/node_snapshot.h \
+	replication/replica/tree_job.c replication/replica/tree_job.h \
 	replication/replica/pulls.c replication/replica/pulls.h \
 	replication/replica/replica_trees.c \
 	replication/replica/tree_cache.c replication/replica/tree_cache.h \

@@ -258,6 +258,8 @@ static struct actor choose_actor(struct core *core, const struct change *change,
                                  const struct object *object, bool leaves_elements) {
     static const struct context none;
     const struct context *context = change->context != NULL ? change->context : &none;
+    if (change->actor != NULL)
+        return *change->actor;
     if (leaves_elements)
         return actors_fresh(&core->actors, &core->prng).actor;
     const struct dot next = next_dot(core, change, object, context);
@@ -265,6 +267,11 @@ static struct actor choose_actor(struct core *core, const struct change *change,
         return next.actor;
     core_begin_incarnation(core);
     return next_dot(core, change, object, context).actor;
+}
+
+struct actor new_object_actor(struct core *core, const struct change *change,
+                              const struct object *object) {
+    return choose_actor(core, change, object, false);
 }
 
 /* Strings are written as if there were no collection. Each write that changes one takes a dot, also

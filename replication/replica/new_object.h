@@ -27,7 +27,7 @@ struct change {
     const struct context *context; /* what it replaces; NULL: all there is */
     uint64_t newest_stamp; /* of the key, if the object comes without its siblings; else 0 */
     const struct replica_entry *hint; /* the copy of a node that stands in for the homes; or NULL */
-    const struct actor *actor;        /* private: who writes; NULL: that is still to be chosen */
+    const struct actor *actor;        /* who writes (new_object_actor); NULL: it is to be chosen */
     bool computed;                    /* by a read-modify-write, */
     uint64_t behind_stamp;            /* which wants its stamp behind this one, */
     uint64_t age_us;                  /* and has read the key so long ago */
@@ -45,6 +45,11 @@ struct change {
  * freed: RD_ENOMEM, RD_ETOOBIG, RD_ETOOMANYSIBLINGS, RD_ETOOLARGE. */
 enum rd_err new_object_make(struct core *core, const struct change *change, struct object *object,
                             struct dot *dot);
+
+/* The actor as which `change`, which has no context, would be written on `object`. With that in the
+ * change, new_object_make uses only the configuration, the time and the clock of its `core`. */
+struct actor new_object_actor(struct core *core, const struct change *change,
+                              const struct object *object);
 
 /* A number for this node as a writer of a key, which it uses only as long as its copy has all that
  * it wrote under that number; 0: it has none. `hint`: as in struct change. */

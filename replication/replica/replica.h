@@ -42,6 +42,7 @@ enum asker_kind {
     ASKER_ENTRY,     /* `entry` of a log is being applied */
     ASKER_TOGETHER,  /* writes of a peer that belong together (together.h): `id` names them */
     ASKER_PULL,      /* either side of a pull (pulls.h): `id` names it */
+    ASKER_TREE_JOB,  /* the first background job (tree_job.h) */
     ASKER_SCRUB,     /* the check of a collection's nodes (scrub.h) */
     ASKER_GATHER     /* the replica's own: see replica_gather */
 };
@@ -101,6 +102,7 @@ struct replica {
     struct mirror *mirror;          /* borrowed; set by node among these */
     struct tree_cache *tree_cache;  /* borrowed; NULL: collections stay one leaf */
     struct pulls *pulls;            /* borrowed; NULL: nobody is asked for what a merge lacks */
+    struct tree_jobs *jobs;         /* borrowed; NULL: long work is done in a step */
     struct entry_trees *waiting;    /* list: entries on which somebody waits for nodes or a pull */
     bool has_due;                   /* one of them can go on */
     uint8_t space;                  /* of its rows, as struct row_key says it */
@@ -422,6 +424,9 @@ struct replica_join replica_join_of(const struct asker *asker);
 enum rd_err replica_join(struct replica *replica, struct replica_entry *entry,
                          const struct object *base, const struct object *sent,
                          struct replica_join *join, struct replica_joined *out);
+
+/* Gives up its background jobs, after tree_jobs_stop. */
+void replica_end_joins(struct replica *replica);
 
 /* For pulls.c: as replica_merge, of a piece; and the end of the pull into an entry. */
 enum rd_err replica_merge_piece(struct replica *replica, struct replica_entry *entry,

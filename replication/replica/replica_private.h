@@ -314,6 +314,9 @@ static inline void replica_note_lifetimes(const struct replica *replica, struct 
         renewals_add(&core->renewals, key);
 }
 
+/* The entry's long join has ended (long_join.h). */
+void replica_on_joined(struct replica_entry *entry);
+
 /* ---- replica_snapshot.c ---------------------------------------------------------------------- */
 
 /* Gives a reader that is about to be admitted a copy of `held`, if its asker can do with that and

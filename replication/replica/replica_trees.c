@@ -6,6 +6,7 @@
 #include <utlist.h>
 
 #include "replication/core/question.h"
+#include "replication/replica/long_join.h"
 #include "replication/replica/pulls.h"
 #include "replication/replica/replica_private.h"
 #include "replication/values/object_elements.h"
@@ -26,10 +27,9 @@ struct entry_trees {
     struct entry_trees *prev, *next;
     bool is_pulling, has_pulled_all;
     uint64_t pulls_ended, pull_began_us;
-    bool is_damaged; /* this node is to be discarded: */
-    enum collection_tree damaged_tree;
-    struct buf damaged_range;
-    size_t damaged_low_len;
+    struct long_join *long_join; /* owned, or NULL */
+    uint64_t joined_us;          /* when that has ended */
+    struct tree_damage damage;   /* a node that is to be discarded */
     uint32_t damages;
 };
 
@@ -82,14 +82,8 @@ static enum rd_err load(struct tree_source *source, uint64_t tree_id, uint64_t n
 static void on_damage(struct tree_source *source, enum collection_tree tree,
                       struct btree_range range) {
     struct entry_trees *trees = trees_of_source(source);
-    struct buf both = {0}; /* `range` may lie in the old one */
     trees->damages++;
-    trees->is_damaged = buf_append(&both, range.low.data, range.low.len) == RD_OK &&
-                        buf_append(&both, range.high.data, range.high.len) == RD_OK;
-    buf_free(&trees->damaged_range);
-    trees->damaged_range = both;
-    trees->damaged_tree = tree;
-    trees->damaged_low_len = range.low.len;
+    tree_damage_note(&trees->damage, tree, range);
     make_due(trees);
 }
 
@@ -169,7 +163,7 @@ void replica_trees_fail(struct replica *replica, struct replica_entry *entry) {
         tree_cache_revert(replica->tree_cache, &trees->user);
     collection_unref(trees->settled);
     trees->settled = NULL;
-    trees->is_damaged = false;
+    trees->damage.is_found = false;
 }
 
 void replica_trees_free(struct replica *replica, struct replica_entry *entry) {
@@ -184,7 +178,7 @@ void replica_trees_free(struct replica *replica, struct replica_entry *entry) {
     if (replica->tree_cache != NULL)
         tree_user_free(replica->tree_cache, &trees->user);
     collection_unref(trees->settled);
-    buf_free(&trees->damaged_range);
+    buf_free(&trees->damage.ends);
     free(trees);
 }
 
@@ -195,7 +189,7 @@ void replica_trees_free(struct replica *replica, struct replica_entry *entry) {
 static bool is_late(const struct entry_trees *trees, const struct waiter *waiter) {
     const struct core *core = trees->replica->core;
     const struct asker *asker = &waiter->asker;
-    if (!waiter->has_sent || asker->kind == ASKER_PULL)
+    if (!waiter->has_sent || asker->kind == ASKER_PULL || trees->long_join != NULL)
         return false;
     if (asker->kind == ASKER_PEER && question_origin(asker->id) == QUESTION_MIRROR &&
         trees->is_pulling &&
@@ -211,7 +205,8 @@ enum rd_err replica_stall(struct replica *replica, struct replica_entry *entry,
     const bool is_owners = waiter->asker.kind == ASKER_OWNERS;
     if (trees == NULL)
         return RD_ENOMEM;
-    if (trees->stalled_count >= MOST_STALLED && !is_owners && waiter->asker.kind != ASKER_PULL)
+    if (trees->stalled_count >= MOST_STALLED && !is_owners && waiter->asker.kind != ASKER_PULL &&
+        waiter->asker.kind != ASKER_TREE_JOB)
         return RD_EOVERLOADED;
     if (waiter->stalled_us == 0)
         waiter->stalled_us = most(replica->core->now.mono_us, 1);
@@ -248,6 +243,22 @@ void replica_on_pulled(struct replica *replica, struct replica_entry *entry, boo
     make_due(trees);
 }
 
+void replica_on_joined(struct replica_entry *entry) {
+    entry->trees->joined_us = entry->trees->replica->core->now.mono_us;
+    make_due(entry->trees);
+}
+
+static void end_long_join(struct entry_trees *trees) {
+    struct long_join *join = trees->long_join;
+    trees->long_join = NULL;
+    long_join_abandon(join);
+}
+
+void replica_end_joins(struct replica *replica) {
+    for (struct entry_trees *trees = replica->waiting; trees != NULL; trees = trees->next)
+        end_long_join(trees);
+}
+
 #ifdef RD_PLANTED_BUGS
 static void close_gaps(struct object *object) {
     struct collection *closed = NULL;
@@ -274,7 +285,7 @@ static void report_damage(struct replica *replica, const struct replica_entry *e
             "A part of a stored collection of partition %u (slot %u) is damaged. It will be "
             "repaired from the other replicas",
             slot_partition(entry->slot, core->conf.partitions), entry->slot);
-    if (entry->trees->damaged_tree != TREE_SCORES)
+    if (entry->trees->damage.tree != TREE_SCORES)
         core_begin_incarnation(core);
 }
 
@@ -284,21 +295,16 @@ static void discard_damaged(struct entry_trees *trees) {
     struct replica *replica = trees->replica;
     struct replica_entry *entry = trees->entry;
     const struct tree_access access = replica_tree_access(replica, entry);
-    const struct resp_slice both = resp_slice_of(&trees->damaged_range);
-    struct btree_range range = {0};
+    const struct btree_range range = tree_damage_range(&trees->damage);
     struct collection *next = NULL;
     struct object old = {0};
-    if (both.len > 0)
-        range = (struct btree_range){
-            {both.data, trees->damaged_low_len},
-            {both.data + trees->damaged_low_len, both.len - trees->damaged_low_len}};
-    trees->is_damaged = false;
+    trees->damage.is_found = false;
     if (!replica_is_loaded(entry) || !collection_has_nodes(entry->held.collection) ||
         object_copy(&entry->held, &old) != RD_OK)
         return;
     const enum rd_err err =
-        collection_discard(old.collection, trees->damaged_tree, range, &access, &next);
-    trees->is_damaged |= err == RD_EAGAIN;
+        collection_discard(old.collection, trees->damage.tree, range, &access, &next);
+    trees->damage.is_found |= err == RD_EAGAIN;
     if (err == RD_OK) {
         report_damage(replica, entry);
         object_set_collection(&entry->held, next);
@@ -316,9 +322,9 @@ static void discard_damaged(struct entry_trees *trees) {
 static void serve_again(struct entry_trees *trees) {
     struct waiter *stalled = NULL;
     trees->is_due = false;
-    if (trees->is_damaged)
+    if (trees->damage.is_found)
         discard_damaged(trees);
-    if (trees->is_damaged)
+    if (trees->damage.is_found)
         return;
     stalled = trees->stalled;
     trees->stalled = NULL;
@@ -333,7 +339,8 @@ void replica_serve_due(struct replica *replica) {
         if (trees->is_due)
             serve_again(trees);
         next = trees->next;
-        if (trees->stalled == NULL && !trees->is_due && !trees->is_damaged) {
+        if (trees->stalled == NULL && !trees->is_due && !trees->damage.is_found &&
+            trees->long_join == NULL) {
             DL_DELETE(replica->waiting, trees);
             trees->is_listed = false;
             replica_unpin(replica, trees->entry);
@@ -343,6 +350,10 @@ void replica_serve_due(struct replica *replica) {
 
 void replica_tick(struct replica *replica) {
     for (struct entry_trees *trees = replica->waiting; trees != NULL; trees = trees->next) {
+        const struct core *core = replica->core;
+        if (trees->long_join != NULL && long_join_has_ended(trees->long_join) &&
+            core->now.mono_us >= trees->joined_us + core_timeout_us(core, trees->joined_us))
+            end_long_join(trees); /* nobody has come for it */
         if (trees->user.loading == 0 || trees->stalled_count >= MOST_STALLED)
             make_due(trees);
     }
@@ -408,9 +419,31 @@ static enum rd_err pull(struct replica *replica, struct replica_entry *entry,
     return RD_EAGAIN;
 }
 
+/* An entry has one at a time. Errors: RD_EAGAIN: one runs; as of long_join_start and _take. */
+static enum rd_err join_in_background(struct replica *replica, struct replica_entry *entry,
+                                      const struct join_operands *operands,
+                                      struct replica_joined *out) {
+    struct entry_trees *trees = open_trees(replica, entry);
+    if (trees == NULL)
+        return RD_ENOMEM;
+    if (trees->long_join != NULL) {
+        if (!long_join_has_ended(trees->long_join))
+            return RD_EAGAIN;
+        const enum rd_err err = long_join_take(trees->long_join, operands, out);
+        end_long_join(trees);
+        if (err != RD_ENOTFOUND && !replica_lacks_nodes(err))
+            return err;
+    }
+    list_as_waiting(trees);
+    const enum rd_err err = long_join_start(replica, entry, operands, &trees->long_join);
+    return err != RD_OK ? err : RD_EAGAIN;
+}
+
 static enum rd_err join_by(struct replica *replica, struct replica_entry *entry,
                            const struct object *base, const struct object *sent,
                            enum gap_policy policy, struct replica_joined *out) {
+    if (policy == GAP_STOPS && long_join_is_due(replica, base, sent))
+        return join_in_background(replica, entry, &(const struct join_operands){base, sent}, out);
     const struct tree_access access = replica_tree_access(replica, entry);
     enum rd_err err = object_copy(base, &out->object);
     if (err != RD_OK)

@@ -72,9 +72,8 @@ static uint64_t digest_of(const struct object *object) {
     return object->collection != NULL ? collection_digest(object->collection) : 0;
 }
 
-/* Merges the strings, and takes over `joined` as the collection, also on error. A new version is a
- * change even with the same digest: its scores may have been built. */
-static enum rd_err finish_join(struct object *into, const struct object *from,
+/* A new version is a change even with the same digest: its scores may have been built. */
+enum rd_err object_finish_join(struct object *into, const struct object *from,
                                struct collection *joined, struct object_merge_result *result) {
     struct collection *old = into->collection;
     struct object theirs = *from;
@@ -128,7 +127,7 @@ static enum rd_err join(struct object *into, const struct object *from,
     collection_unref(ours);
     collection_unref(theirs);
     if (err == RD_OK)
-        err = finish_join(into, from, joined, result);
+        err = object_finish_join(into, from, joined, result);
     result->lack = lack;
     return err;
 }

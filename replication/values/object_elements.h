@@ -37,6 +37,11 @@ enum rd_err object_collection(const struct object *object, struct collection **o
 /* Takes over `collection` as the object's, whose vector must cover its clock. */
 void object_set_collection(struct object *object, struct collection *collection);
 
+/* The end of object_join, once the collections have been joined: merges the strings, and takes over
+ * `joined`, also on error. Errors: RD_ENOMEM, RD_ETOOBIG, RD_EPROTO. */
+enum rd_err object_finish_join(struct object *into, const struct object *from,
+                               struct collection *joined, struct object_merge_result *result);
+
 /* As object_merge, but exact: `into` is a copy whose nodes `access` has. `result->lack` says what
  * `from` has and could not give. `result` may be NULL. */
 enum rd_err object_join(struct object *into, const struct object *from,

@@ -62,6 +62,7 @@ struct driver {
     void (*on_expected)(void *arg, const uint64_t *tags, size_t count);
     void (*on_commit)(void *arg, uint64_t took_us);
     void (*on_level)(void *arg, enum level level);
+    void (*on_background)(void *arg, struct background_job *job);
     enum level level; /* that it was told last */
     bool allows_runs; /* the store has been told so */
     void (*on_heard)(void *arg);
@@ -132,6 +133,12 @@ void driver_notice(struct driver *driver, const struct notice *notice) {
 
 void driver_pass(struct driver *driver, struct resp_slice key, uint16_t member) {
     const struct event event = {.kind = EV_PASS, .pass = {.key = key, .member = member}};
+    step(driver, &event);
+}
+
+void driver_end_background(struct driver *driver) {
+    const struct event event = {.kind = EV_BACKGROUND_DONE};
+    driver_read_clock(driver);
     step(driver, &event);
 }
 
@@ -350,6 +357,9 @@ static void carry_out(struct driver *driver, const struct effect *effect) {
                           effect->filled.member);
         break;
     }
+    case EFF_BACKGROUND:
+        driver->on_background(driver->arg, effect->background);
+        break;
     case EFF_USERS:
         give_users(driver);
         break;
@@ -640,6 +650,7 @@ enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char
     driver->on_expected = conf->on_expected;
     driver->on_commit = conf->on_commit;
     driver->on_level = conf->on_level;
+    driver->on_background = conf->on_background;
     driver->on_heard = conf->on_heard;
     driver->on_message = conf->on_message;
     driver->on_filled = conf->on_filled;

@@ -19,6 +19,7 @@
 #include <stdbool.h>
 
 #include "base/err.h"
+#include "replication/core/background.h"
 #include "replication/node.h"
 
 struct driver; /* opaque */
@@ -57,6 +58,8 @@ struct driver_conf {
     /* The cluster's level has risen, or is known since the start: called before the first commit that may
      * have what needs it. NULL: the store need not know. */
     void (*on_level)(void *arg, enum level level);
+    /* A job is to be run (core/background.h); driver_end_background follows. */
+    void (*on_background)(void *arg, struct background_job *job);
     /* EFF_HEARD, and a message for the clients, borrowed during the call. */
     void (*on_heard)(void *arg);
     void (*on_message)(void *arg, const struct message *message);
@@ -130,6 +133,9 @@ bool driver_turn(struct driver *driver);
 /* No new peers and no new dials from now on; what is in flight goes on. The members are told
  * (node_stop.h), and the time is stored for the next start. */
 void driver_stop_listening(struct driver *driver);
+
+/* The job of `on_background` has returned. */
+void driver_end_background(struct driver *driver);
 
 /* For queries (node_stats, node_member, node_seal...) and node_set_quorum; never for node_step. Borrowed. */
 struct node *driver_node(struct driver *driver);

@@ -174,6 +174,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/allocator.c src/server/allocator.h \
 	src/server/clock.c src/server/clock.h \
 	src/server/script_clock.c src/server/script_clock.h \
+	src/server/background_worker.c src/server/background_worker.h \
+	src/server/worker_thread.c src/server/worker_thread.h \
 	src/server/script_worker.c src/server/script_worker.h \
 	src/server/compute.c src/server/compute.h \
 	src/server/describe.c src/server/describe.h \

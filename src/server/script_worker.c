@@ -5,7 +5,6 @@
 
 #include <event2/event.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -19,8 +18,8 @@
 #include "server/compute.h"
 #include "server/script_clock.h"
 #include "server/server.h"
+#include "server/worker_thread.h"
 
-#define STACK_BYTES (8u << 20)    /* as the loop's: scripts may nest as deeply in both */
 #define MOST_LOG_BYTES (1u << 20) /* further lines of redis.log are dropped */
 
 struct script_worker {
@@ -109,22 +108,6 @@ static void on_ended(evutil_socket_t fd, short what, void *arg) {
     worker->work.on_end(worker->work.arg);
 }
 
-/* Signals are for the loop. */
-static bool create_thread(struct script_worker *worker) {
-    pthread_attr_t attributes;
-    sigset_t all, before;
-    if (pthread_attr_init(&attributes) != 0) {
-        return false;
-    }
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, &before);
-    bool created = pthread_attr_setstacksize(&attributes, STACK_BYTES) == 0 &&
-                   pthread_create(&worker->thread, &attributes, run, worker) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    pthread_attr_destroy(&attributes);
-    return created;
-}
-
 enum rd_err script_worker_start(struct server *server, const struct command_table *commands,
                                 const struct script_work *work, struct script_worker **out) {
     struct script_worker *worker = calloc(1, sizeof *worker);
@@ -150,7 +133,7 @@ enum rd_err script_worker_start(struct server *server, const struct command_tabl
     worker->running =
         worker->event != NULL && event_add(worker->event, NULL) == 0 &&
         buf_append(&worker->snapshot, work->snapshot.data, work->snapshot.len) == RD_OK &&
-        create_thread(worker);
+        worker_thread_start(&worker->thread, run, worker);
     if (!worker->running) {
         script_worker_free(&worker);
         return RD_ENOMEM;

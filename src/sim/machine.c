@@ -282,6 +282,13 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
     case EFF_STORED:
         say_stored(world, i, effect->stored.tag);
         break;
+    case EFF_BACKGROUND:
+        machine->job = effect->background;
+        queue_push(&world->queue, &(struct sim_event){.at_us = world->now_us + world->conf.job_us,
+                                                      .kind = WORLD_JOB,
+                                                      .node = i,
+                                                      .life = machine->life});
+        break;
     case EFF_USERS:
     case EFF_HEARD:
     case EFF_MESSAGE: /* for clients that listen: the simulator's do not */

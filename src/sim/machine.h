@@ -8,7 +8,7 @@
 #include "sim/trace.h"
 #include "sim/world_conf.h"
 
-enum world_kind { WORLD_TURN = 300, WORLD_TIMER, WORLD_CLIENT };
+enum world_kind { WORLD_TURN = 300, WORLD_TIMER, WORLD_CLIENT, WORLD_JOB };
 
 struct outgoing {
     uint64_t link;
@@ -24,7 +24,8 @@ struct machine {
     struct clock clock;
     struct disk disk;
     struct effects effects;
-    struct outgoing *out; /* frames and closes of this turn */
+    struct background_job *job; /* borrowed: a WORLD_JOB is under way for it */
+    struct outgoing *out;       /* frames and closes of this turn */
     size_t out_count, out_cap;
     bool turn_open; /* a WORLD_TURN is under way */
     bool commit_asked;
@@ -61,7 +62,7 @@ struct world {
     struct trace trace;
     struct world_hooks hooks;
     struct resp_limits limits;
-    uint64_t steps, died_unready, clean_stops;
+    uint64_t steps, died_unready, clean_stops, jobs;
     uint64_t slow_until_us;  /* as machine_slow_until_us, of the commits that have ended */
     uint64_t slowest_us;     /* that one of those has taken */
     int64_t latest_ms;       /* the latest time that a node has been seen to go by */
@@ -128,5 +129,8 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
 
 /* A disk operation has finished. */
 void machine_completion(struct world *world, uint32_t i, enum disk_lane lane);
+
+/* Runs the node's background job, and tells the node. */
+void machine_run_job(struct world *world, uint32_t i);
 
 #endif

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
+#include "replication/core/background.h"
 #include "replication/node_clock.h"
 #include "replication/node_stop.h"
 #include "replication/node_level.h"
@@ -79,6 +80,13 @@ static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_out
     struct world *world = machine->world;
     return commands_compute(&world->commands, &world->history,
                             (uint32_t)(machine - world->machines), world->now_us, in, out);
+}
+
+void machine_run_job(struct world *world, uint32_t i) {
+    struct machine *machine = &world->machines[i];
+    world->jobs++;
+    machine->job->run(machine->job, compute, machine);
+    machine_step(world, i, &(struct event){.kind = EV_BACKGROUND_DONE});
 }
 
 enum rd_err machine_start(struct world *world, uint32_t i) {

@@ -325,6 +325,10 @@ static void draw_apps(struct plan *plan, uint64_t seed) {
     static const uint32_t entries[] = {2, 2, 2, 3, 8, 0};
     plan->world.node.tree_node_entries = pick(&prng, entries, sizeof entries / sizeof *entries);
     plan->world.node.tree_cache_bytes = prng_chance(&prng, 1, 2);
+    static const uint32_t long_nodes[] = {0, 0, 1, 2, 8}, jobs_us[] = {0, 100, 2000};
+    plan->world.node.long_work_nodes =
+        pick(&prng, long_nodes, sizeof long_nodes / sizeof *long_nodes);
+    plan->world.job_us = pick(&prng, jobs_us, sizeof jobs_us / sizeof *jobs_us);
 }
 
 /* Fits the applications to all else that has been drawn. Nodes of an older release know neither

@@ -256,6 +256,9 @@ static void handle(struct world *world, const struct sim_event *event) {
     case WORLD_TIMER:
         machine_timer(world, event->node, event->a);
         break;
+    case WORLD_JOB:
+        machine_run_job(world, event->node);
+        break;
     case WORLD_CLIENT:
         handle_client(world, event);
         break;

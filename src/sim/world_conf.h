@@ -23,6 +23,7 @@ struct world_conf {
     struct disk_conf disk;
     bool mixed; /* two releases: each start draws whether the node speaks the oldest protocol */
     uint64_t turn_us; /* a turn lasts up to this long */
+    uint64_t job_us;  /* each run of a background job takes this long */
     bool
         memory; /* nodes find half of their rows in memory (store_peek); else all reads take the disk's time */
     bool resident;        /* with `memory`: they find all of their rows there */

@@ -369,6 +369,7 @@ static void on_effect(struct rig *rig, struct effect *effect) {
         on_reply(rig, effect->stored.tag, reply);
         break;
     }
+    case EFF_BACKGROUND: /* its nodes have no jobs */
     case EFF_USERS:
     case EFF_HEARD:
         rig->heard += effect->kind == EFF_HEARD;

@@ -12,8 +12,8 @@
 #include "exec/types/collection_values.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/values.h"
-#include "replication/version/bytes.h"
 #include "replication/values/database.h"
+#include "replication/version/bytes.h"
 
 /* The slowest commands, such as ZUNIONSTORE, do so many bytes of work in a microsecond. */
 #define WORK_PER_US 256
@@ -360,6 +360,7 @@ static enum rd_err run_scripts(struct run *run, enum transaction_task task,
     struct scripted scripted = {.task = task};
     run->scripted = &scripted;
     run->command = run_command;
+    out->has_script = true;
     enum rd_err err = run->tools->engine == NULL ? RD_EREFUSED : read_head(run, in);
     if (err == RD_OK) {
         err = run_task(run);

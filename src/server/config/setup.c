@@ -8,6 +8,7 @@
 
 #include "net/address.h"
 #include "net/tls.h"
+#include "replication/core/background.h"
 #include "server/config/peer_secrets.h"
 #include "store/conf.h"
 
@@ -111,6 +112,7 @@ void setup_node_conf(const struct config *config, struct node_conf *out) {
     out->failure_timeout_ms = (uint32_t)config->failure_timeout_ms;
     out->inline_elements = (uint32_t)config->max_inline_elements;
     out->ranking_bytes = config->max_order_bytes;
+    out->long_work_nodes = BACKGROUND_LEAST_NODES;
     out->max_siblings = (uint32_t)config->max_siblings;
     out->max_object_bytes = config->max_object_bytes;
     out->max_requests = MAX_REQUESTS;

@@ -23,6 +23,7 @@
 #include "replication/node_stop.h"
 #include "replication/node_users.h"
 #include "server/allocator.h"
+#include "server/background_worker.h"
 #include "server/clients/access.h"
 #include "server/clients/client_list.h"
 #include "server/clients/delivery.h"
@@ -97,6 +98,16 @@ static void on_commit(void *arg, uint64_t took_us) {
 static void on_level(void *arg, enum level level) {
     const struct clients *clients = arg;
     store_set_level(clients->server->store, level);
+}
+
+static void on_background(void *arg, struct background_job *job) {
+    struct server *server = ((const struct clients *)arg)->server;
+    const struct transaction_tools tools = server_tools(server, &server->commands.table);
+    background_worker_run(server->background, job, &tools);
+}
+
+static void on_background_done(void *arg) {
+    driver_end_background(((struct server *)arg)->driver);
 }
 
 static void on_users(void *arg, const struct users_view *users) {
@@ -334,6 +345,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
             .on_expected = clients_on_expected,
             .on_commit = on_commit,
             .on_level = on_level,
+            .on_background = on_background,
             .on_heard = delivery_on_heard,
             .on_message = delivery_on_message,
             .subscribers = delivery_count_subscribers,
@@ -350,6 +362,8 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
     }
     if (err == RD_OK) {
         node_set_rmw(driver_node(server->driver), compute, server);
+        err = background_worker_new(server->base, on_background_done, server, &server->background);
+        snprintf(why, sizeof why, "%s", rd_err_text(err));
     }
     if (err != RD_OK) {
         snprintf(reason, CONFIG_REASON_BYTES, "%s", why);
@@ -486,6 +500,7 @@ void server_free(struct server **server) {
         return;
     }
     stop_listening(s);
+    background_worker_free(&s->background);
     clients_free(&s->clients); /* first: the calls that end with them use what follows */
     heap_free(&s->heap);
     vitals_free(&s->vitals);

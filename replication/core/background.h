@@ -1,0 +1,25 @@
+/* Work that takes too long for a step of the node.
+ *
+ * The node hands a job to its driver with EFF_BACKGROUND, one at a time, and does not touch it
+ * until EV_BACKGROUND_DONE. A job shares nothing that can change with the node, not even counts of
+ * references, so it may run on any thread. It must have ended before the node is freed. */
+#ifndef RD_REPLICATION_CORE_BACKGROUND_H
+#define RD_REPLICATION_CORE_BACKGROUND_H
+
+#include "replication/core/rmw_port.h"
+
+struct background_job {
+    /* `rmw` is as for node_set_rmw, but safe on the thread that calls this. It may refuse an order
+     * with RD_EREFUSED, which the node then computes itself. */
+    void (*run)(struct background_job *job, rmw_fn *rmw, void *rmw_arg);
+};
+
+/* For node_conf's `long_work_nodes`. About 250,000 short elements. */
+#define BACKGROUND_LEAST_NODES 4096
+
+/* Work is long too with so many changed elements, or bytes of an order or a delta, for each of
+ * those nodes. */
+#define BACKGROUND_CHANGES_PER_NODE 8
+#define BACKGROUND_BYTES_PER_NODE 512
+
+#endif
