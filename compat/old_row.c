@@ -57,6 +57,11 @@ bool old_row_has_elements(struct resp_slice row) {
     return false;
 }
 
+uint32_t old_row_count_bundled(struct resp_slice row) {
+    struct old_bundle bundle;
+    return old_bundle_open(row, &bundle) ? bundle.count : 0;
+}
+
 /* ---- rows ------------------------------------------------------------------------------------ */
 
 /* Takes the format, the vector and the deletion stamp, with which both formats begin. */

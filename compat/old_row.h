@@ -50,6 +50,9 @@ struct old_row {
 /* True if the row needs old_row_translate. It allocates nothing, and verifies no checksum. */
 bool old_row_has_elements(struct resp_slice row);
 
+/* How many elements a bundle says it has; 0 of any other row. Likewise. */
+uint32_t old_row_count_bundled(struct resp_slice row);
+
 /* Decodes a row of either format into `*out` (overwritten), which borrows it. */
 enum rd_err old_row_read(struct resp_slice row, struct old_row *out);
 

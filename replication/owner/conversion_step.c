@@ -113,9 +113,11 @@ static enum rd_err plan(struct attempt *attempt, struct page_id target) {
                                          .now_ms = batch->owners->core->husks_ms};
     if (step.head == NULL)
         return add_key(attempt, attempt->head_key);
+    const bool splits = conversion_should_split(step.head->collection);
+    if (splits) /* each replica translates all of it */
+        coordinator_carries(batch->owners->co, MEMBER_SELF, step.head->collection->summary.bytes);
     const bool needs_pages =
-        !conversion_should_split(step.head->collection) &&
-        (target.kind != KIND_STRING || collection_has_anchors(step.head->collection));
+        !splits && (target.kind != KIND_STRING || collection_has_anchors(step.head->collection));
     if (needs_pages && command->running.hints == HINTS_UNASKED) {
         batch->must_repeat = command->running.has_pages = true;
         readiness_search(batch->owners, command);

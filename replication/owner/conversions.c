@@ -16,6 +16,9 @@
 #define PAGE_BYTES 65536
 #define PAGE_US 40 /* of processor time that a page of the scan takes, besides its rows */
 
+/* A bundle with so many elements is to be split, which is known without translating it. */
+#define LONG_BUNDLE_COUNT 4096
+
 #define RETRY_US 500000
 #define SCAN_PATIENCE_US 30000000
 
@@ -222,8 +225,8 @@ void conversions_tick(struct owners *owners) {
 /* Error: RD_ENOMEM. A damaged row is left to the command that uses its key. */
 static enum rd_err needs_job(struct resp_slice key, struct blob *row, bool *out) {
     struct object object = {0};
-    *out = false;
-    if (!old_row_has_elements(slice_of(row)) && !object_row_has_collection(slice_of(row)))
+    *out = old_row_count_bundled(slice_of(row)) >= LONG_BUNDLE_COUNT;
+    if (*out || (!old_row_has_elements(slice_of(row)) && !object_row_has_collection(slice_of(row))))
         return RD_OK;
     enum rd_err err = object_decode_stored(row, &object);
     if (err == RD_OK)

@@ -9,6 +9,7 @@
 #include "exec/table/requests.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/values.h"
+#include "replication/node_level.h"
 #include "replication/node_limit.h"
 #include "replication/values/anchors.h"
 #include "replication/values/object.h"
@@ -21,7 +22,6 @@
 #include "server/commands/collection_read.h"
 #include "server/commands/commands.h"
 #include "server/commands/large_list.h"
-#include "server/commands/large_read.h"
 #include "server/commands/options.h"
 #include "server/commands/owner_read.h"
 #include "server/commands/reading.h"
@@ -195,8 +195,9 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
-    bool paged = large_read_is_needed(call, reply);
-    bool lists = large_list_takes(call, &reply->object, paged);
+    bool paged = anchors_are_shown(&reply->object, call_time_ms(call));
+    bool lists = (!paged || node_level(driver_node(call_server(call)->driver)) < LEVEL_TREES) &&
+                 large_list_takes(call, &reply->object, paged);
     if (lists && call_put_off_until_first(call, part, reply)) {
         return CALL_WAITS;
     }
