@@ -369,6 +369,17 @@ static enum rd_err list_changes(const struct draft *draft, struct arena *arena,
     return err;
 }
 
+/* An element is never cut, so it must fit a row and a frame as a string does. */
+static bool has_long_element(const struct ormap_write *write, uint64_t most_bytes) {
+    for (size_t i = 0; i < write->count; i++) {
+        const struct ormap_change *change = &write->changes[i];
+        if ((change->kind == ORMAP_PUT || change->kind == ORMAP_INCREMENT) &&
+            change->name.len + change->value.len > most_bytes)
+            return true;
+    }
+    return false;
+}
+
 /* A collection that is or was empty begins anew, and so loses its EXPIREs. */
 static enum rd_err describe_change(const struct draft *draft, const struct draft_making *making,
                                    struct arena *arena, struct collection_change *out) {
@@ -385,6 +396,8 @@ static enum rd_err describe_change(const struct draft *draft, const struct draft
         !write->clears && (is_empty || draft->change.expires_ms != draft->change.was_ms);
     write->is_agreed = draft->standing.is_agreed;
     const enum rd_err err = list_changes(draft, arena, write, &has_increments);
+    if (err == RD_OK && has_long_element(write, draft->setting.core->conf.max_object_bytes))
+        return RD_ETOOLARGE;
     if (has_increments && making->log != NULL && draft->standing.missing == 0)
         write->stable_counter =
             most(oplog_first_counter_after(making->log, making->stored_by_all, draft->key), 1) - 1;
