@@ -217,18 +217,18 @@ START_TEST(more_reads_than_a_link_has_room_for) {
 }
 END_TEST
 
-/* Reads of a hash with pages share their turns with writes, but not the errors of those. */
+/* Reads of a hash may share their turns with writes, but not the errors of those. */
 START_TEST(reads_beside_a_write_that_is_too_large) {
     struct cluster *three = cluster_start(3, "max-object-size 4kb\n");
     struct raw raws[4];
-    char line[3100];
+    char line[5100];
     for (size_t i = 0; i < 4; i++) {
         raw_open(&raws[i], three->nodes[0].port);
     }
     snprintf(line, sizeof line, "HSET h a %01500d b 1 c 1", 1);
     raw_command(&raws[0], line);
     raw_expect(&raws[0], ":3");
-    snprintf(line, sizeof line, "HSET h b %03000d", 1);
+    snprintf(line, sizeof line, "HSET h b %05000d", 1);
     for (int round = 0; round < 50; round++) {
         for (size_t i = 0; i < 4; i++) {
             raw_command(&raws[i], i == 2 ? line : "HGET h c");

@@ -1,6 +1,6 @@
 /* The pending entries of a group (stream_group.h), by consumer and then by id.
  *
- * Mostly that is the order of the group's notes of type NOTE_OWNED, and costs nothing to open. While
+ * Mostly that is the order of the group's NOTE_OWNED notes, and costs nothing to open. While
  * these do not match the pending entries, which is from a partition or an upgrade until the group
  * is next read from, all pending entries are sorted instead.
  *

@@ -42,7 +42,7 @@ static inline struct edit_sums edit_list_sums(const struct edit_list *list) {
 struct edit_position edit_list_seek_element(const struct edit_list *list, uint32_t rank,
                                             bool is_in_base, const struct ordered_element *element);
 
-/* The position of the element that has `index` after all edits. `*is_put`: the next edit puts it. */
+/* The position of the element that has `index` after all edits. `*is_put`: the next puts it. */
 struct edit_position edit_list_seek_index(const struct edit_list *list, uint32_t index,
                                           bool *is_put);
 

@@ -549,8 +549,8 @@ static enum rd_err put_listed(struct elements *elements, struct resp_slice name,
     return err == RD_OK ? RD_OK : fail(elements, err);
 }
 
-enum rd_err old_elements_put(struct elements *elements, struct resp_slice name, struct resp_slice value,
-                         uint64_t expires_ms) {
+enum rd_err old_elements_put(struct elements *elements, struct resp_slice name,
+                             struct resp_slice value, uint64_t expires_ms) {
     if (unlisted_may_change(elements)) {
         unlisted_put(elements, name, value, expires_ms);
         return RD_OK;
@@ -559,8 +559,8 @@ enum rd_err old_elements_put(struct elements *elements, struct resp_slice name, 
 }
 
 enum rd_err old_elements_increment(struct elements *elements, struct resp_slice name,
-                               struct resp_slice value, uint64_t expires_ms,
-                               const struct increment *increment) {
+                                   struct resp_slice value, uint64_t expires_ms,
+                                   const struct increment *increment) {
     if (!increment->adds) {
         return elements_put(elements, name, value, expires_ms);
     }
@@ -652,8 +652,8 @@ void old_elements_clear(struct elements *elements) {
     leave_order(elements);
 }
 
-enum rd_err old_elements_add(struct elements *elements, struct resp_slice name, struct resp_slice value,
-                         uint64_t expires_ms) {
+enum rd_err old_elements_add(struct elements *elements, struct resp_slice name,
+                             struct resp_slice value, uint64_t expires_ms) {
     struct place place = locate(elements, &elements->living, name);
     assert(!place.found);
     const struct element element = {.name = name, .value = value, .expires_ms = expires_ms};
@@ -777,7 +777,8 @@ uint64_t old_elements_first_expiry_ms(const struct elements *elements) {
     if (elements->source != NULL) {
         return elements->source->first_ms;
     }
-    for (uint32_t i = 0, count = may_expire(elements) ? elements_count(elements) : 0; i < count; i++) {
+    for (uint32_t i = 0, count = may_expire(elements) ? elements_count(elements) : 0; i < count;
+         i++) {
         first_ms = lifetime_earlier(first_ms, elements_at(elements, i)->expires_ms);
     }
     return first_ms;

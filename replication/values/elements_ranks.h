@@ -1,6 +1,6 @@
 /* The members of a sorted set (elements.h) by score, and then by name.
  *
- * Their order is the collection's tree of scores with what the commands have changed. A set that has
+ * Their order is the collection's tree of scores with what commands have changed. A set that has
  * no such tree is sorted when it is first asked for. Errors are kept for elements_error; results
  * then mean nothing, but stay within the set. */
 #ifndef RD_REPLICATION_VALUES_ELEMENTS_RANKS_H

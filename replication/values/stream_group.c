@@ -5,7 +5,7 @@
  *     cursor     generation, floor, last, entries read; then a run's tag and its mark, for each
  *     consumer   seen, active
  *     pending    when it was delivered, how often; then the consumer's name
- *     owned      nothing. Its name ends with the consumer's length (4 bytes) and name, and the id */
+ *     owned      nothing. Its name ends with the consumer's length (4 bytes) and name, and id */
 #include "replication/values/stream_group.h"
 
 #include <stdlib.h>

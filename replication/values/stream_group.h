@@ -1,6 +1,6 @@
 /* The consumer groups of a stream, kept as notes (stream.h): for each group a cursor, one note per
  * consumer and one per pending entry. Acknowledging removes a note, so acknowledgements merge as
- * removals from a set do. Each pending entry also has an empty note that is named after its consumer
+ * removals from a set do. Each pending entry also has an empty note, named after its consumer
  * (consumer_index.h). Both are always put together, so concurrent claims can only leave too many of
  * the latter, which their number shows.
  *

@@ -33,8 +33,8 @@ struct read_caches {
 bool request_needs_replica(const struct object *object, uint64_t now_ms);
 
 /* Makes `op`, which has its time and seed, see what `object` holds under `key`. `winner` is
- * object_winner of it. Free `*elements` with elements_free after a success. Errors: RD_ENOMEM, those
- * of reading nodes; RD_EAGAIN if it has nodes and there are no `trees`. */
+ * object_winner of it. Free `*elements` with elements_free after a success. Errors: RD_ENOMEM,
+ * those of reading nodes; RD_EAGAIN if it has nodes and there are no `trees`. */
 enum rd_err request_open_object(const struct read_caches *caches, struct resp_slice key,
                                 struct object *object, const struct sibling *winner,
                                 struct value_op *op, struct elements *elements);

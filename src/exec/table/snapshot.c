@@ -10,9 +10,9 @@
 #include "base/hash.h"
 #include "exec/table/transaction.h"
 #include "exec/types/value.h"
-#include "replication/version/bytes.h"
 #include "replication/values/elements_tree.h"
 #include "replication/values/stream.h"
+#include "replication/version/bytes.h"
 
 enum { PART_NAME, PART_FACTS, PART_VALUE, PART_INCREMENT, PART_ELEMENTS, KEY_PARTS };
 #define ELEMENT_PARTS PART_ELEMENTS
@@ -29,7 +29,14 @@ enum {
 };
 #define ELEMENT_FACTS AT_KIND
 
-enum { HAS_VALUE = 1, IS_CHANGED = 2, IS_REPLACED = 4, HAS_FREQUENCY = 8, HAS_TREES = 16, HAS_GAPS = 32 };
+enum {
+    HAS_VALUE = 1,
+    IS_CHANGED = 2,
+    IS_REPLACED = 4,
+    HAS_FREQUENCY = 8,
+    HAS_TREES = 16,
+    HAS_GAPS = 32
+};
 
 #define INCREMENT_BYTES (2 + AMOUNT_MAX_BYTES)
 

@@ -447,7 +447,7 @@ static void scan_step(struct value_op *op, const struct scan *scan, value_writer
     }
 }
 
-/* ---- the same for elements without `has_trees`, down to collection_visit ---------------------- */
+/* ---- the same for elements without `has_trees`, down to collection_visit --------------------- */
 
 /* Moves the first of `count` numbers, the greatest of which is to be first, to where it belongs
  * among them. */

@@ -1,8 +1,8 @@
 /* The order in which a hash, set or sorted set is listed.
  *
  * Redis promises none, but programs have come to rely on two: a small set of integers is listed by
- * number, and a small sorted set is scanned by score. All others are listed by name, unless they are
- * so large that sorting would take much longer than replying. */
+ * number, and a small sorted set is scanned by score. All others are listed by name, unless they
+ * are so large that sorting would take much longer than replying. */
 #ifndef RD_EXEC_TYPES_SHOWN_ORDER_H
 #define RD_EXEC_TYPES_SHOWN_ORDER_H
 

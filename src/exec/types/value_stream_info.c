@@ -87,8 +87,8 @@ void value_xinfo_consumers(struct value_op *op) {
 
 /* ---- XINFO STREAM FULL ------------------------------ */
 
-/* Two fields about the pending entries in `span`, of which `most` are shown. `own`: they are those of
- * one consumer in that index; NULL: they are all of the group. */
+/* Two fields about the pending entries in `span`, of which `most` are shown. `own`: they are
+ * those of one consumer in that index; NULL: they are all of the group. */
 static void write_pending(struct value_op *op, const struct stream_group *group,
                           const struct consumer_index *own, struct stream_span span, int64_t most) {
     const uint32_t count = span.end - span.first, shown = most < count ? (uint32_t)most : count;

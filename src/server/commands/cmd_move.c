@@ -3,8 +3,8 @@
  * Two databases lie in two slots, so nothing takes effect in both at once. The destination is
  * written first, in one step of its own, and then the source is removed with the context it was
  * read with: a value written to it meanwhile stays, and whatever dies in between, at least one of
- * the two has the value. A collection with pages is removed only if it is still as it was read: an old
- * context would also remove some of what has been added to its pages since (anchors.h). */
+ * the two has the value. A collection with pages is removed only if it is still as it was read:
+ * an old context would also remove some of what has been added to its pages since (anchors.h). */
 #include "server/commands/cmd_move.h"
 
 #include <stdio.h>

@@ -24,7 +24,7 @@ enum rd_err collection_read_ask_dump(struct call *call, uint32_t part, struct re
 /* The string that is the reply to that; without data if it is none. Borrowed. */
 struct resp_slice collection_read_string(const struct client_reply *reply);
 
-/* Makes `*out` (overwritten) the elements in the reply to a DUMP: none, if the key has gone or holds
+/* Makes `*out` (overwritten) the elements in the reply to a DUMP: none, if the key is gone or holds
  * a string by now. Free them also after an error. Errors: RD_ENOMEM, RD_ECORRUPT, RD_EPROTO. */
 enum rd_err collection_read_restore(const struct client_reply *reply, struct elements *out);
 
