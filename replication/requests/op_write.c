@@ -338,6 +338,21 @@ static bool must_be_joined(const struct op_write *op, const struct object *held,
             (!op->is_made && next->collection != NULL));
 }
 
+/* A hint without room must say so at once: the write is sent on next, and could then no longer
+ * fail with nothing written. Takes `next` over. */
+static enum rd_err join_hint(struct coordinator *co, const struct request *request,
+                             struct replica_entry *entry, struct object *next,
+                             const struct hint_owed *owed, const struct asker *asker) {
+    struct object copy;
+    enum rd_err err = object_copy(next, &copy);
+    if (err == RD_OK)
+        err = replica_merge_loaded(co->hints, entry, &copy, owed, asker);
+    if (err == RD_EAGAIN) /* there is room, but nodes have to come */
+        return replica_keep(co->hints, request->key, next, owed, asker);
+    object_free(next);
+    return err;
+}
+
 enum rd_err op_write_store(struct coordinator *co, struct request *request,
                            struct replica_entry *entry, struct object *next) {
     struct op_write *op = &request->write;
@@ -356,7 +371,7 @@ enum rd_err op_write_store(struct coordinator *co, struct request *request,
         owed.own = op->dot.actor;
     }
     if (joins)
-        return replica_keep(co->hints, request->key, next, &owed, &asker);
+        return join_hint(co, request, entry, next, &owed, &asker);
     return replica_replace_owing(co->hints, entry, next, &owed, &asker);
 }
 

@@ -57,6 +57,8 @@ static const struct scenario scenarios[] = {
      scenario_one_member_among_many},
     {"hints_have_only_the_changes", "fallback replicas keep and deliver the deltas of a large set",
      0, scenario_hints_have_only_the_changes},
+    {"full_hint_refuses_a_write", "a write that a full hint refuses is sent to nobody", 0,
+     scenario_full_hint_refuses_a_write},
     {"tree_is_transferred_in_pieces",
      "an empty replica gets a large set in pieces, across a restart", 0,
      scenario_tree_is_transferred_in_pieces},

@@ -100,6 +100,33 @@ void scenario_hints_have_only_the_changes(struct cluster *model) {
     tree_end(&s, NULL);
 }
 
+/* Only n4 and n5 are in reach, and their hints have a backlog. n4 computes until its hint is full.
+ * What it then refuses must be nowhere. */
+void scenario_full_hint_refuses_a_write(struct cluster *model) {
+    struct world_conf conf = tree_conf(model, 5);
+    conf.node.hinted_handoff = true;
+    conf.node.tree_node_entries = 0;
+    struct tree_stage s = tree_begin_with(&conf, NULL);
+    struct cluster *c = s.c;
+    world_node_conf(cluster_world(c), 3)->max_hint_bytes = 3000;
+    cluster_crash(c, 4);
+    cluster_restart(c, 4);
+    tree_run(&s, 1, "SADD $k a");
+    shown_run(c, 1, s.key, "SADD $k %05000d", 1);
+    tree_isolate(&s, 2);
+    tree_isolate(&s, 3);
+    tree_run(&s, 1, "SADD $k b");
+    tree_isolate(&s, 1);
+    unsigned added = 0;
+    while (cluster_await(c, shown_send(c, 4, s.key, "SADD $k %0200u", added))->err == RD_OK)
+        cluster_expect_true(c, ++added < 100, "the hint becomes full");
+    cluster_expect_true(c, added > 0 && has_a_backlog(&s, 4), "n4 has computed beside a backlog");
+    tree_heal(&s);
+    cluster_elapse_ms(c, 10000);
+    cluster_expect_reply(c, shown_send(c, 1, s.key, "SISMEMBER $k %0200u", added), "0");
+    tree_end(&s, NULL);
+}
+
 /* n3 comes back with an empty disk, and is killed once while it is filled. */
 void scenario_tree_is_transferred_in_pieces(struct cluster *model) {
     struct world_conf conf = large_conf(model, 3);

@@ -5,7 +5,7 @@
 
 #include "sim/scenario_shown.h"
 
-/* The fields of most of them, with one value, as HSET takes them and as shown_stored writes them. */
+/* The fields of most of them, with one value: as HSET takes them, and as shown_stored has them. */
 #define TREE_FIELDS "abcdefghijkl"
 #define TREE_PAIRS(v)                                                                              \
     "a " v " b " v " c " v " d " v " e " v " f " v " g " v " h " v " i " v " j " v " k " v " l " v
@@ -58,7 +58,7 @@ void tree_damage(struct tree_stage *s, unsigned node, enum collection_tree tree,
 /* Ends all faults, and runs anti-entropy. */
 void tree_heal(struct tree_stage *s);
 
-/* The same. Then the home replicas are equal, have no gaps, and their trees have `text`, unless that
+/* The same. Then the home replicas are equal and whole, and their trees have `text`, unless that
  * is NULL. Frees the cluster. */
 void tree_end(struct tree_stage *s, const char *text);
 
@@ -96,6 +96,7 @@ void scenario_gap_that_nobody_can_fill(struct cluster *model);
 /* scenario_tree_repair.c */
 void scenario_one_member_among_many(struct cluster *model);
 void scenario_hints_have_only_the_changes(struct cluster *model);
+void scenario_full_hint_refuses_a_write(struct cluster *model);
 void scenario_tree_is_transferred_in_pieces(struct cluster *model);
 void scenario_pull_cannot_begin(struct cluster *model);
 void scenario_command_needs_two_cold_keys(struct cluster *model);
