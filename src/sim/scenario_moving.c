@@ -167,6 +167,7 @@ void scenario_join_beside_busy_clients(struct cluster *c) {
     cluster_restart(c, 1);
     cluster_elapse_ms(c, 3000);
     cluster_set(c, 1, "busy", "x");
+    cluster_elapse_ms(c, 10); /* the disk has nothing under way */
     (void)lab_disk_fill(world_disk(world, 0)->store, STORED_KEYS, 0);
     cluster_restart(c, 2);
     unsigned seconds = 0, promised = 0;
