@@ -69,8 +69,8 @@ bool conversion_should_split(const struct collection *collection);
 bool conversion_is_needed(struct resp_slice key, const struct collection *collection);
 
 /* Plans the next step: gives the objects their edits, which borrow from them and from `arena`. If
- * it gives none, no more can be done now. A head that should be split gets only that. Error besides:
- * RD_ENOTFOUND, it needs the pages that `find_page` has not returned. */
+ * it gives none, no more can be done now. A head that should be split gets only that.
+ * Error besides: RD_ENOTFOUND, it needs the pages that `find_page` has not returned. */
 enum rd_err conversion_plan(struct arena *arena, const struct conversion_step *step);
 
 /* Makes `*out`, a new reference, what an edit makes of `copy`. `*dot`: the next one of the writer,

@@ -9,8 +9,8 @@
  * That is the *base*. A write may have appended a *layer* to it:
  * - a new head, and the new elements;
  * - *pieces*, which list all elements that there are now. Each is three offsets: the rank of its
- *   first element; `from`; `len`. If `len` is 0 these are elements of the base, from rank `from` on.
- *   Otherwise it is one element of a layer, at the offset `from` in the row;
+ *   first element; `from`; `len`. If `len` is 0 these are elements of the base, from rank `from`
+ *   on. Otherwise it is one element of a layer, at the offset `from` in the row;
  * - five offsets: the lengths of the base and of all elements, the count of the pieces, where the
  *   layer begins, and 2^32 - 1;
  * - a checksum of the layer and of the checksum before it.

@@ -1,6 +1,6 @@
 /* Replaying patches. See old_patch.h, and old_bundle.h for the rows.
  *
- * A patch is (ormap_bytes.h): its format as a byte; the checksums of the old and of the new row; the
+ * A patch is (ormap_bytes.h): its format as a byte; the checksums of the old and the new row; the
  * new head as a string; and steps up to its end. A step is: how many old elements stay; twice the
  * count of those that go then, plus 1 if a new one comes there; that one as a string. What is left
  * of the old elements stays. */

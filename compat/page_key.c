@@ -1,7 +1,7 @@
 /* Keys of pages. See page_key.h.
  *
  * A key is: the head of the database of scripts; a zero byte, with which no other key there begins;
- * the kind and the depth, a byte each; `first` in 8 bytes, big-endian; the key of the collection. */
+ * the kind and the depth, a byte each; `first` in 8 bytes, big-endian; the collection's key. */
 #include "compat/page_key.h"
 
 #include <assert.h>

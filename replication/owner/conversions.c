@@ -318,7 +318,7 @@ void conversions_restore(struct owners *owners, const struct blob *row) {
     conversions->survey.is_wanted = row != NULL && !conversions->survey.is_clean;
 }
 
-/* If the commit fails, the next start makes one survey too many, or leaves keys to their commands. */
+/* If the commit fails, the next start surveys once more, or leaves keys to their commands. */
 bool conversions_flush(struct owners *owners) {
     static const char name[] = "converted";
     struct conversion_survey *survey = &owners->conversions.survey;

@@ -261,6 +261,7 @@ static void tell_kills(struct cluster *c) {
     old_key_count(&story.key, 2, "count", 5);
     plant(&story, 1, HOMES, OLD_ALL);
     start_without(&story, 0);
+    unsigned interrupted = 0;
     for (unsigned round = 0; round < 12; round++) {
         const unsigned victim = round % (HOMES + 1);
         struct op *op = shown_send(story.c, 1 + (round + 1) % HOMES, story.name, "HLEN $k");
@@ -271,10 +272,12 @@ static void tell_kills(struct cluster *c) {
         for (unsigned node = 1; node <= HOMES; node++)
             if (victim == node || victim == 0)
                 cluster_restart(story.c, node);
+        interrupted += op->result == NULL;
         if (op->result != NULL)
             cluster_expect_reply(story.c, op, "241");
         cluster_await_up(story.c, 1 + round % HOMES);
     }
+    cluster_expect_true(story.c, interrupted >= 4, "the first kills come before it has ended");
     finish(&story);
     ask(&story, "HLEN $k", "241");
     ask(&story, "HGET $k count", "5");

@@ -13,14 +13,14 @@
 
 enum { NOW_MS = 1000, HEX = 16, LEAST_SAMPLES = 4 };
 
-typedef void sample_fn(struct blob *row, char *rest);
+typedef void sample_fn(struct blob *row, const char *rest);
 
 static struct resp_slice slice_of(const struct blob *blob) {
     return (struct resp_slice){blob->bytes, blob->len};
 }
 
 /* Decodes the word at `*at`, and moves behind it. */
-static struct blob *take_hex(char **at) {
+static struct blob *take_hex(const char **at) {
     const size_t len = strcspn(*at, " \n") / 2;
     struct blob *bytes = NULL;
     MUST(blob_alloc(len, &bytes) == RD_OK);
@@ -38,7 +38,7 @@ static void for_each(const char *word, sample_fn *check) {
     FILE *file = fopen(path, "re");
     ck_assert_ptr_nonnull(file);
     while (getline(&line, &room, file) > 0) {
-        char *rest = line + strlen(word) + 1;
+        const char *rest = line + strlen(word) + 1;
         if (strncmp(line, word, strlen(word)) != 0)
             continue;
         struct blob *row = take_hex(&rest);
@@ -51,13 +51,13 @@ static void for_each(const char *word, sample_fn *check) {
     free(line);
 }
 
-static void expect_shown(struct blob *row, char *rest) {
+static void expect_shown(struct blob *row, const char *rest) {
     struct blob *translated = NULL;
     struct object object;
     struct buf shown = {0};
     uint64_t digest = 0;
     MUST(old_row_has_elements(slice_of(row)));
-    MUST(old_row_digest(slice_of(row), &digest) == RD_OK && digest == strtoull(rest, &rest, HEX));
+    MUST(old_row_digest(slice_of(row), &digest) == RD_OK && digest == strtoull(rest, NULL, HEX));
     MUST(old_row_translate(slice_of(row), &translated) == RD_OK);
     MUST(object_decode_blob(translated, false, &object) == RD_OK);
     const struct sibling *winner = object_winner(&object, NOW_MS);
@@ -66,13 +66,13 @@ static void expect_shown(struct blob *row, char *rest) {
     else
         MUST(buf_printf(&shown, "none") == RD_OK);
     MUST(buf_append(&shown, "\n", 2) == RD_OK);
-    ck_assert_str_eq((const char *)buf_data(&shown), rest + 1);
+    ck_assert_str_eq((const char *)buf_data(&shown), strchr(rest, ' ') + 1);
     buf_free(&shown);
     object_free(&object);
     blob_unref(translated);
 }
 
-static void expect_damage_found(struct blob *row, char *rest) {
+static void expect_damage_found(struct blob *row, const char *rest) {
     struct blob *translated = NULL;
     (void)rest;
     for (size_t i = 0; i < row->len; i++) {
@@ -82,7 +82,7 @@ static void expect_damage_found(struct blob *row, char *rest) {
     }
 }
 
-static void expect_no_leak(struct blob *row, char *rest) {
+static void expect_no_leak(struct blob *row, const char *rest) {
     struct blob *translated = NULL;
     enum rd_err err = RD_ENOMEM;
     (void)rest;
@@ -95,7 +95,7 @@ static void expect_no_leak(struct blob *row, char *rest) {
     blob_unref(translated);
 }
 
-static void expect_patched(struct blob *row, char *rest) {
+static void expect_patched(struct blob *row, const char *rest) {
     struct blob *patch = take_hex(&rest), *patched = NULL, *other = NULL;
     struct old_row read;
     MUST(old_patch_apply(row, slice_of(patch), &patched) == RD_OK);
