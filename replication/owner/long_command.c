@@ -254,10 +254,6 @@ static void exchange_draft(struct batch *batch, struct draft_start *start,
     own->standing = old->standing;
     own->user = old->user;
     own->key->draft = own;
-    struct draft **link = &batch->drafts;
-    while (*link != old)
-        link = &(*link)->next;
-    *link = own;
     batch->last_draft = batch->last_draft == old ? own : batch->last_draft;
     start->draft = old; /* to be closed with the job */
 }
@@ -273,6 +269,8 @@ bool long_command_take(struct batch *batch, const struct draft_making *making,
     }
     for (uint32_t i = 0; i < run->count; i++)
         exchange_draft(batch, &run->starts[i], &run->job.inputs[i]);
+    for (struct draft **link = &batch->drafts; *link != NULL; link = &(*link)->next)
+        *link = (*link)->key->draft;
     hlc_seen(&batch->owners->core->hlc, run->core.hlc.last);
     *out = run->out;
     out->busy_us = 0;
