@@ -130,7 +130,7 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
     hints_init(&node->hints, &cluster, &node->replica);
     init_trees(node, &cluster);
     op_compare_init(&node->compares, &node->co);
-    write_queue_init(&node->writes, &node->co, node_take_later, node);
+    write_queue_init(&node->writes, &node->co);
     init_background(node, &cluster, &copies);
     node->claim.co = &node->co;
     err = birth_init(&node->birth, core, &node->members, &node->peers, conf->meta_birth, reason);
@@ -179,12 +179,7 @@ void node_free(struct node **node) {
     eviction_free(&at->eviction);
     reap_free(&at->reap);
     husks_free(&at->husks);
-    sweeps_free(&at->core.sweeps);
     renewals_free(&at->core.renewals);
-    score_orders_free(&at->core.score_orders);
-    rankings_trim(&at->core.rankings, 0);
-    page_counts_free(&at->core.page_counts);
-    lapse_times_free(&at->core.lapse_times);
     expirations_free(&at->expirations);
     subscribers_free(&at->subscribers);
     notices_free(&at->notices);
@@ -414,8 +409,7 @@ static void tick_trees(struct node *node) {
     replica_tick(&node->replica);
     replica_tick(&node->hints.copies);
     pulls_tick(&node->pulls);
-    if (birth_level(&node->birth) >= LEVEL_TREES)
-        dropped_trees_tick(&node->dropped_trees);
+    dropped_trees_tick(&node->dropped_trees);
 }
 
 static void read_on(struct node *node) {

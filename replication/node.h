@@ -246,12 +246,6 @@ uint16_t node_slot(const struct node *node, const void *key, size_t len);
 void node_expect(const struct node *node, const struct resp_slice *keys,
                  const struct resp_slice *elements, size_t count);
 
-/* For score_orders_offer, when a command reads a collection that a reply has brought. Borrowed. */
-struct score_orders *node_score_orders(struct node *node);
-
-/* For lapse_times_offer, likewise. */
-struct lapse_times *node_lapse_times(struct node *node);
-
 /* Has the keys that expire counted, if that was not done just now, for node_stats. To be called as
  * long as somebody may want to know. */
 void node_count_expiring(struct node *node);

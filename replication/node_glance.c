@@ -10,7 +10,6 @@
 #include <assert.h>
 
 #include "replication/node_private.h"
-#include "replication/values/bundle.h"
 #include "replication/values/object_elements.h"
 #include "replication/values/slot.h"
 
@@ -64,8 +63,7 @@ bool node_open_collection(struct node *node, struct instant now, struct client_r
     assert(node->magic == NODE_MAGIC && !node->stepping && request->op == CLIENT_READ);
     if (!peek_alone(node, now, request, &row) ||
         (row.bytes.len > 0 &&
-         ((row.bytes.data[0] != BUNDLE_FORMAT && !object_row_has_collection(row.bytes)) ||
-          recent_open(&node->replica.recent, &row, out) != RD_OK)))
+         (!object_row_has_collection(row.bytes) || peeked_row_open(&row, out) != RD_OK)))
         return false;
     if (out->collection != NULL && (out->count > 0 || object_has_gaps(out))) {
         object_free(out);
@@ -96,7 +94,7 @@ bool node_read_at_once(struct node *node, struct client_request *request) {
     struct peeked_row row;
     struct object object = {0};
     if (!peek_alone(node, node->clock, request, &row) ||
-        (row.bytes.data != NULL && recent_open(&node->replica.recent, &row, &object) != RD_OK))
+        (row.bytes.data != NULL && peeked_row_open(&row, &object) != RD_OK))
         return false;
     op_compare_show(&node->co, request->tag, (struct resp_slice){request->key, request->key_len},
                     &object);

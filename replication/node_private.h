@@ -202,9 +202,6 @@ bool node_read_at_once(struct node *node, struct client_request *request);
 enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_msg *msg);
 enum rd_err node_on_together(struct node *node, struct link *link, const struct wire_msg *msg);
 
-/* As write_queue_later_fn: the delta waits like a TOGETHER of one write. `arg` is the node. */
-enum rd_err node_take_later(void *arg, const struct arrived_write *write);
-
 /* The copies of all keys of such a TOGETHER are at hand: merges them. */
 void node_together_gathered(struct node *node, const struct replica_answer *answer);
 

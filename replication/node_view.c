@@ -263,14 +263,6 @@ void node_stats(const struct node *node, struct node_stats *out) {
         text_hex(node->birth.certificate.cluster.bytes, NODE_ID_BYTES, out->cluster_id);
 }
 
-struct score_orders *node_score_orders(struct node *node) {
-    return &node->core.score_orders;
-}
-
-struct lapse_times *node_lapse_times(struct node *node) {
-    return &node->core.lapse_times;
-}
-
 void node_count_expiring(struct node *node) {
     node->reap.expiring.wanted = true;
 }

@@ -12,11 +12,10 @@
 #include "replication/node_private.h"
 #include "replication/requests/disk_space.h"
 #include "replication/requests/together.h"
-#include "replication/values/bundle.h"
 #include "replication/values/delta.h"
 #include "replication/values/object_elements.h"
 
-/* A delta waits for its row only while fewer frames wait for theirs. See also is_clogged. */
+/* So many frames that wait for their rows are a sign of a disk that hangs: see is_clogged. */
 #define MOST_WAITING 16
 
 void node_answer_write(struct node *node, const struct asker *asker, enum rd_err err,
@@ -176,14 +175,8 @@ static enum rd_err read_sent(struct node *node, uint16_t member, const struct wi
                              struct object *sent) {
     enum rd_err err = read_object(node, msg, sent);
     const struct resp_slice bytes = msg->write.object;
-    uint64_t cargo = bytes.len;
-    if (err == RD_OK && bundle_is_delta(bytes)) { /* its sender is as slow for it as this node */
-        (void)blob_new(bytes.data, bytes.len, &sent->bundle->delta); /* for the journal */
-        cargo = core_cargo_of(&node->core, sent->bundle->row, bytes.len);
-    } else if (err == RD_OK && delta_is(bytes)) {
-        cargo = object_bytes(sent);
-    }
-    coordinator_carries(&node->co, member, cargo);
+    coordinator_carries(&node->co, member,
+                        err == RD_OK && delta_is(bytes) ? object_bytes(sent) : bytes.len);
     return err;
 }
 
@@ -208,20 +201,13 @@ static enum rd_err take_object(struct node *node, const struct wire_msg *msg,
     return err;
 }
 
-static enum rd_err take_together(struct node *node, uint16_t member, const struct wire_msg *list,
-                                 size_t count);
-
 enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_msg *msg) {
     struct asker asker;
     struct hint_owed owed;
     if (refuse_conditional(node, member, msg))
         return RD_OK;
     enum rd_err err = read_head(node, member, msg, &asker, &owed);
-    if (err == RD_OK && owed.count > 0 && bundle_is_delta(msg->write.object))
-        return take_together(node, member, msg, 1); /* it waits for the hint that it changes */
-    if (err == RD_OK && owed.count == 0 && bundle_is_delta(msg->write.object))
-        err = write_queue_add_delta(&node->writes, msg->write.key, msg->write.object, &asker);
-    else if (err == RD_OK)
+    if (err == RD_OK)
         err = take_object(node, msg, &asker, &owed);
     if (err != RD_OK && err != RD_EPROTO)
         write_queue_refuse(&node->writes, &asker, err);
@@ -234,8 +220,7 @@ struct together_write {
     struct asker asker;
     struct object sent;
     struct hint_owed owed;
-    struct blob *delta; /* a reference, of which `sent` is still to be made; or NULL */
-    struct blob *key;   /* a reference */
+    struct blob *key; /* a reference */
     struct replica_join join;
 };
 
@@ -252,7 +237,6 @@ struct together_writes {
 static void writes_free(struct together_writes *writes) {
     for (size_t i = 0; i < writes->count; i++) {
         object_free(&writes->items[i].sent);
-        blob_unref(writes->items[i].delta);
         blob_unref(writes->items[i].key);
     }
     free(writes);
@@ -271,33 +255,6 @@ static void refuse(struct node *node, const struct together_writes *writes, size
     assert(err != RD_OK && first <= writes->count);
     for (size_t i = first; i < writes->count; i++)
         write_queue_refuse(&node->writes, &writes->items[i].asker, err);
-}
-
-/* Errors: RD_ENOMEM, RD_EAGAIN. */
-static enum rd_err patch(struct node *node, const struct together_writes *writes,
-                         struct together_write *write, const struct replica_entry *entry) {
-    struct blob *delta = write->delta;
-    enum rd_err err = bundle_patch(replica_held(entry),
-                                   (struct resp_slice){delta->bytes, delta->len}, &write->sent);
-    if (err != RD_OK || writes->hints)
-        return err == RD_OK || err == RD_ENOMEM ? err : RD_EAGAIN;
-    write->sent.bundle->delta = blob_ref(delta); /* for the journal */
-    coordinator_carries(&node->co, write->asker.member,
-                        core_cargo_of(&node->core, write->sent.bundle->row, delta->len));
-    return RD_OK;
-}
-
-/* Makes the objects of deltas from the copies that they change. Errors:
- * RD_ENOMEM, RD_EAGAIN. */
-static enum rd_err prepare_all(struct node *node, struct together_writes *writes,
-                               struct replica_entry **entries) {
-    enum rd_err err = RD_OK;
-    for (size_t i = 0; i < writes->count && err == RD_OK; i++) {
-        struct together_write *write = &writes->items[i];
-        if (write->delta != NULL)
-            err = patch(node, writes, write, entries[i]);
-    }
-    return err;
 }
 
 static void merge_all(struct node *node, struct together_writes *writes,
@@ -380,7 +337,6 @@ void node_together_gathered(struct node *node, const struct replica_answer *answ
         return;
     }
     DL_DELETE(node->together, writes);
-    err = err != RD_OK ? err : prepare_all(node, writes, answer->entries);
     if (err != RD_OK)
         refuse(node, writes, 0, err);
     else
@@ -394,13 +350,10 @@ static enum rd_err read_all(struct node *node, uint16_t member, const struct wir
     for (size_t i = 0; i < writes->count && err != RD_EPROTO; i++) {
         struct together_write *write = &writes->items[i];
         enum rd_err one = read_head(node, member, &list[i], &write->asker, &write->owed);
-        const struct resp_slice object = list[i].write.object;
         bool hint = write->owed.count > 0 && keeps_hint(node, &list[i]);
         if (list[i].write.condition.len > 0)
             one = RD_EPROTO;
-        if (one == RD_OK && bundle_is_delta(object))
-            one = blob_new(object.data, object.len, &write->delta);
-        else if (one == RD_OK)
+        if (one == RD_OK)
             one = read_sent(node, member, &list[i], &write->sent);
         writes->hints = i == 0 ? hint : writes->hints;
         if (one == RD_OK && hint != writes->hints)
@@ -425,8 +378,6 @@ static enum rd_err gather(struct node *node, struct together_writes *writes) {
     return err;
 }
 
-/* Each step looks at all that wait. And if the row turns out to be another one, each is followed by
- * the whole object. */
 static bool has_room_to_wait(const struct node *node) {
     unsigned count = 0;
     for (const struct together_writes *at = node->together; at != NULL; at = at->next)
@@ -439,22 +390,6 @@ static bool has_room_to_wait(const struct node *node) {
  * number of them, but one that hangs must not fill the memory, or slow down every step. */
 static bool is_clogged(const struct node *node) {
     return !has_room_to_wait(node) && is_overdue(node, node->together);
-}
-
-enum rd_err node_take_later(void *arg, const struct arrived_write *write) {
-    if (!has_room_to_wait(arg))
-        return RD_EAGAIN;
-    struct together_writes *writes = calloc(1, sizeof(*writes) + sizeof(writes->items[0]));
-    if (writes == NULL)
-        return RD_ENOMEM;
-    writes->count = 1;
-    writes->items[0].asker = write->asker;
-    writes->items[0].delta = blob_ref(write->row);
-    writes->items[0].key = blob_ref(write->key);
-    const enum rd_err err = gather(arg, writes);
-    if (err != RD_OK)
-        writes_free(writes);
-    return err;
 }
 
 static enum rd_err take_together(struct node *node, uint16_t member, const struct wire_msg *list,

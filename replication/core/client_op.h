@@ -58,7 +58,6 @@ struct client_request {
     bool thorough;  /* READ: compare all homes once the reply is out */
     bool brief;     /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
     bool by_digest; /* REPLICAS, SYNC, a monotonic READ: see op_read.h */
-    bool unpaged;   /* READ: may be RD_EAGAIN, at once, if the own copy has pages (large.h) */
     struct blob *
         value; /* WRITE: borrowed (a reference is taken if kept); NULL: delete. RMW: the order, never NULL */
     bool
@@ -171,7 +170,7 @@ struct client_glance {
 /* What is kept of the request of such a read. */
 struct glance_asker {
     uint64_t tag;
-    bool brief, unpaged;
+    bool brief;
 };
 
 /* Reads that are answered together (EFF_GLANCES). */

@@ -1,7 +1,7 @@
 /* What a node does with what all its protocols share. See core.h. */
 #include "replication/core/core.h"
 
-#include "replication/values/bundle.h"
+#include "replication/values/object.h"
 
 void core_begin_incarnation(struct core *core) {
     actors_begin(&core->actors, &core->prng);
@@ -10,12 +10,11 @@ void core_begin_incarnation(struct core *core) {
 
 static bool has_lost_a_value(const struct core *core, const struct object *held,
                              const struct object *theirs) {
-    struct sibling_walk walk = {0};
     if (object_winner(theirs, core->now.wall_us / 1000) == NULL)
         return false;
-    for (const struct sibling *at; (at = object_next(theirs, &walk)) != NULL;)
-        if (at->dot.actor.incarnation == core->actors.incarnation &&
-            !version_covers(&held->version, &at->dot))
+    for (uint32_t i = 0; i < theirs->count; i++)
+        if (theirs->siblings[i].dot.actor.incarnation == core->actors.incarnation &&
+            !version_covers(&held->version, &theirs->siblings[i].dot))
             return true;
     return false;
 }
@@ -26,10 +25,4 @@ void core_renew_names(struct core *core, const struct object *held, const struct
                     "Another replica has writes of this node that its own disk has lost. Repairs "
                     "bring them back; if this is logged again, check the disk");
     core_begin_incarnation(core);
-}
-
-uint64_t core_cargo_of(const struct core *core, const struct blob *row, uint64_t sent) {
-    if (sent >= row->len || row->bytes[0] != BUNDLE_FORMAT || !core->conf.journals_changes)
-        return row->len;
-    return sent + (layers_are_in(row->bytes, row->len) ? 0 : row->len / CARGO_COPIES);
 }

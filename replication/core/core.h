@@ -15,16 +15,12 @@
 #include "replication/core/renewals.h"
 #include "replication/core/rmw_port.h"
 #include "replication/core/store_port.h"
-#include "replication/core/sweeps.h"
 #include "replication/core/watched.h"
 #include "replication/values/actors.h"
 #include "replication/values/cargo.h"
 #include "replication/values/instant.h"
-#include "replication/values/lapse_times.h"
 #include "replication/values/node_id.h"
-#include "replication/values/page_counts.h"
-#include "replication/values/ranking.h"
-#include "replication/values/score_order.h"
+#include "replication/values/object.h"
 #include "replication/version/hlc.h"
 
 /* How many rows of this node are tombstones: counted once after a start, by a pass over the rows that are due, and kept up to date. */
@@ -71,12 +67,7 @@ struct core {
     subscribers_fn *subscribers; /* NULL: there are none */
     void *subscribers_arg;
     uint64_t keeps_gaps_until_us; /* monotonic: pieces of a collection may still be adopted */
-    struct sweeps sweeps;
     struct renewals renewals;
-    struct score_orders score_orders;
-    struct rankings rankings;
-    struct page_counts page_counts;
-    struct lapse_times lapse_times;
     struct memory_limit limit;
 };
 
@@ -146,9 +137,5 @@ void core_begin_incarnation(struct core *core);
  * name its next writes in a way that none of those can have. It warns of the disk only if `theirs`
  * still shows such a write, since replicas do not forget a deletion at the same moment. */
 void core_renew_names(struct core *core, const struct object *held, const struct object *theirs);
-
-/* What a write counts for as cargo (cargo.h), of whose `row` only `sent` bytes travel. All of it,
- * unless it is a collection that the disks get only the change of. */
-uint64_t core_cargo_of(const struct core *core, const struct blob *row, uint64_t sent);
 
 #endif

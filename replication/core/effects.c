@@ -80,7 +80,6 @@ static void effect_release(struct effects *effects, struct effect *effect) {
     case EFF_STORE_PUT:
         blob_unref(effect->store_put.at.key);
         blob_unref(effect->store_put.value);
-        blob_unref(effect->store_put.delta);
         break;
     case EFF_STORE_SCAN:
         blob_unref(effect->store_scan.after_key);

@@ -83,7 +83,6 @@ struct effect {
         struct {
             struct row_key at;
             struct blob *value; /* owned reference; NULL: erase */
-            struct blob *delta; /* owned reference: as in struct store_put */
             uint64_t old_digest, new_digest;
             uint64_t due_ms;
             bool was_live, is_live;

@@ -11,7 +11,6 @@
 
 #include "base/bounds.h"
 #include "base/hash.h"
-#include "replication/values/page.h"
 
 #define FIRST_BUCKETS 64
 #define LOG_FACTOR 10 /* the default of Redis: a million uses reach the highest frequency */
@@ -99,10 +98,8 @@ static struct key_record *open_record(struct key_usage *usage, struct resp_slice
     if (record == NULL) {
         return NULL;
     }
-    *record = (struct key_record){.hash = hash_of(usage, key),
-                                  .key_len = (uint32_t)key.len,
-                                  .list = KEYS_UNLISTED,
-                                  .is_page = page_is_key(key)};
+    *record = (struct key_record){
+        .hash = hash_of(usage, key), .key_len = (uint32_t)key.len, .list = KEYS_UNLISTED};
     if (key.len > 0) {
         memcpy(record->key, key.data, key.len);
     }
@@ -112,7 +109,7 @@ static struct key_record *open_record(struct key_usage *usage, struct resp_slice
 }
 
 static void drop_if_empty(struct key_usage *usage, struct key_record *record) {
-    if (record->row.bytes > 0 || record->page_bytes > 0 || usage->keeps_deleted) {
+    if (record->row.bytes > 0 || usage->keeps_deleted) {
         return;
     }
     struct key_record **at = bucket_of(usage, record->hash);
@@ -185,27 +182,11 @@ static void set_row(struct key_usage *usage, struct key_record *record,
     take_out(usage, record);
     record->is_leaving &= row->digest == record->row.digest;
     record->row = *row;
-    record->is_stored = true;
     put_back(usage, record);
 }
 
 void key_usage_forget(struct key_usage *usage, struct key_record *record) {
     set_row(usage, record, &(struct row_usage){0});
-}
-
-/* False without memory. */
-static bool count_page(struct key_usage *usage, const struct key_record *page, uint64_t bytes) {
-    struct resp_slice name;
-    struct page_id id;
-    (void)page_parse(key_record_name(page), &name, &id);
-    struct key_record *collection = open_record(usage, name);
-    if (collection == NULL) {
-        return false;
-    }
-    take_out(usage, collection);
-    collection->page_bytes += bytes - page->row.bytes;
-    put_back(usage, collection);
-    return true;
 }
 
 enum rd_err key_usage_store(struct key_usage *usage, struct resp_slice key,
@@ -215,10 +196,6 @@ enum rd_err key_usage_store(struct key_usage *usage, struct resp_slice key,
     }
     struct key_record *record = open_record(usage, key);
     if (record == NULL) {
-        return RD_ENOMEM;
-    }
-    if (record->is_page && !count_page(usage, record, row->bytes)) {
-        drop_if_empty(usage, record);
         return RD_ENOMEM;
     }
     if (record->row.bytes == 0) {

@@ -1,7 +1,6 @@
 /* What a node with `maxmemory` knows of each key that it stores: its size, and how it is used.
  *
- * It is kept in memory only. replication/eviction fills it, and chooses from it what to evict. The
- * pages of a large collection have records of their own, and count as part of their key. */
+ * It is kept in memory only. replication/eviction fills it, and chooses from it what to evict. */
 #ifndef RD_REPLICATION_CORE_KEY_USAGE_H
 #define RD_REPLICATION_CORE_KEY_USAGE_H
 
@@ -44,16 +43,13 @@ enum key_list { KEYS_EXPIRING, KEYS_LASTING, KEY_LISTS, KEYS_UNLISTED = KEY_LIST
 struct key_record {
     struct key_record *next; /* in its bucket */
     struct row_usage row;
-    uint64_t page_bytes; /* of all its pages */
-    uint64_t used_ms;    /* when it was last read or written */
+    uint64_t used_ms; /* when it was last read or written */
     uint32_t hash;
     uint32_t position; /* in its list */
     uint32_t key_len;
-    uint8_t list;      /* enum key_list. Not listed: pages, and keys that are deleted or leaving */
+    uint8_t list;      /* enum key_list. Not listed: keys that are deleted or leaving */
     uint8_t frequency; /* as of `used_ms`; logarithmic, as in Redis */
-    bool is_page;
-    bool is_stored;  /* `row` was given; else only its pages were */
-    bool is_leaving; /* its eviction is under way */
+    bool is_leaving;   /* its eviction is under way */
     uint8_t key[];
 };
 
@@ -69,7 +65,7 @@ struct key_usage {
     uint32_t bucket_count;       /* 0, or a power of two */
     uint32_t count;
     struct key_records lists[KEY_LISTS];
-    uint64_t bytes;         /* of all keys, with their pages */
+    uint64_t bytes;         /* of all keys */
     uint64_t leaving_bytes; /* of those that are leaving */
     bool keeps_deleted;     /* deleted rows keep their records, until key_usage_drop_deleted */
 };
@@ -79,9 +75,9 @@ static inline struct resp_slice key_record_name(const struct key_record *record)
     return (struct resp_slice){record->key, record->key_len};
 }
 
-/* What the record adds to `bytes`. The pages of a deleted key are about to be swept. */
+/* What the record adds to `bytes`. */
 static inline uint64_t key_record_bytes(const struct key_record *record) {
-    return record->is_page || record->row.bytes == 0 ? 0 : record->row.bytes + record->page_bytes;
+    return record->row.bytes;
 }
 
 /* Its frequency at `wall_ms`. */

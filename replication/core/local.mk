@@ -40,8 +40,6 @@ replication_core_libcore_a_SOURCES = \
 	replication/core/scan_page.c \
 	replication/core/scan_page.h \
 	replication/core/store_port.h \
-	replication/core/sweeps.c \
-	replication/core/sweeps.h \
 	replication/core/watched.c \
 	replication/core/watched.h \
 	replication/core/wire.c \

@@ -62,10 +62,7 @@ struct node_conf {
         joins; /* this node is to become a member of its seeds' cluster, even while some of that are away */
     uint32_t request_timeout_ms, gossip_interval_ms, failure_timeout_ms;
     uint32_t max_siblings;
-    uint32_t inline_elements; /* a collection with more gets pages (values/large.h); 0: never */
-    uint64_t ranking_bytes;   /* for the order of sorted sets that have pages (values/ranking.h) */
     uint64_t max_object_bytes;
-    uint32_t more_layer_room; /* for the simulator: see struct layering (values/bundle_layers.h) */
     /* For the simulator: so many entries a node of a collection's tree has at most; 0: any that fit. */
     uint32_t tree_node_entries;
     uint32_t long_work_nodes;  /* work on so many nodes is a job (background.h); 0: none is */
@@ -76,7 +73,6 @@ struct node_conf {
     bool hinted_handoff;     /* what homes miss is kept for them */
     uint64_t max_hint_bytes; /* of all hints together */
     uint64_t handoff_rate;   /* bytes per second of background transfer; 0: as fast as it goes */
-    bool journals_changes;   /* of a collection the store writes only what has changed */
     bool commits_sync;       /* each one waits for the disk */
     bool anti_entropy;
     uint32_t anti_entropy_interval_ms; /* of a pair of replicas, on average */

@@ -4,9 +4,9 @@
  * thrown away, and counted again. */
 #include "replication/eviction/census.h"
 
+#include "replication/values/database.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object_elements.h"
-#include "replication/values/page.h"
 
 #define SPACE_OBJECTS 0
 #define PAGE_BYTES 262144
@@ -30,7 +30,7 @@ static void start_again(struct census *census) {
 
 /* The texts of scripts and functions are no keys, and are never evicted. */
 static bool is_counted(struct resp_slice key) {
-    return database_of(key) != DATABASE_SCRIPTS || page_is_key(key);
+    return database_of(key) != DATABASE_SCRIPTS;
 }
 
 /* A stamp may be ahead of this node's clock. */
@@ -60,7 +60,7 @@ static enum rd_err count_write(struct core *core, const struct effect *put) {
     if (!is_counted(key)) {
         return RD_OK;
     }
-    if (value != NULL && (put->store_put.is_live || page_is_key(key))) {
+    if (value != NULL && put->store_put.is_live) {
         row.bytes = key.len + value->len;
         row.digest = put->store_put.new_digest;
     }
@@ -100,8 +100,8 @@ static enum rd_err count_scanned(struct census *census, const struct scanned_row
     struct core *core = census->core;
     const struct key_record *record = key_usage_find(&core->limit.usage, scanned->key);
     struct object object;
-    if (scanned->value == NULL || !is_counted(scanned->key) ||
-        !(scanned->is_live || page_is_key(scanned->key)) || (record != NULL && record->is_stored)) {
+    if (scanned->value == NULL || !is_counted(scanned->key) || !scanned->is_live ||
+        record != NULL) {
         return RD_OK;
     }
     const enum rd_err err = object_decode_stored(scanned->value, &object);

@@ -10,7 +10,6 @@
 #include "replication/owner/chores.h"
 #include "replication/owner/conversion_step.h"
 #include "replication/owner/long_command.h"
-#include "replication/owner/pages.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/disk_space.h"
 #include "replication/requests/over_limit.h"
@@ -33,7 +32,7 @@
 #define FEW_KEYS 16 /* their places fit on the stack */
 
 #define TOO_MUCH_WRITTEN                                                                           \
-    "a key would have too many elements or exceed max-object-size, or the changed keys together "  \
+    "a key would exceed max-object-size, or the changed keys together "                            \
     "would exceed three times that size"
 #define TOO_MUCH_CHANGED "one command, transaction or script can change 512 MB of elements at most"
 #define NEVER_ENDS                                                                                 \
@@ -77,20 +76,14 @@ static enum rd_err open_draft(struct batch *batch, struct draft *draft,
     const enum rd_err err = draft_open(draft, &batch->owners->keys, batch->term != NULL,
                                        &batch->meter, unique_number(batch));
     draft->standing = readiness_standing(draft->key, clearance, draft->digest, batch->w);
-    draft->change.agreed = draft->standing.is_agreed;
     draft->is_purged &= batch->term != NULL; /* another side may have prolonged it */
     return err;
 }
 
-/* `is_last`: no further attempt is made at these commands together. */
-static void close_drafts(struct batch *batch, bool is_last) {
-    if (batch->has_pages)
-        pages_free(batch);
+static void close_drafts(struct batch *batch) {
     for (struct draft *draft = batch->drafts, *next; draft != NULL; draft = next) {
         next = draft->next;
         draft->key->draft = NULL;
-        if (is_last && draft->key->plan != NULL)
-            *draft->key->plan = (struct page_plan){0};
         draft_close(draft);
         pool_give(&batch->owners->spare_drafts, draft);
     }
@@ -99,21 +92,9 @@ static void close_drafts(struct batch *batch, bool is_last) {
         arena_free(&batch->arena);
 }
 
-static bool needs_pages(const struct batch *batch, const struct draft *draft) {
-    return !draft->has_trees && !draft->lacks_nodes && pages_are_needed(batch, draft);
-}
-
-/* The first time that a command is seen to have pages, it asks for more (readiness.h). */
-static void note_pages(struct batch *batch, struct command *command) {
-    batch->has_pages = true;
-    batch->must_repeat |= !command->running.has_pages;
-    command->running.has_pages = true;
-}
-
 static enum rd_err open_drafts(struct batch *batch) {
     for (uint32_t i = 0; i < batch->count; i++) {
         struct command *command = batch->commands[i];
-        const bool sees_pages = command->task == TASK_ORDER || command->task == TASK_SWEEP;
         for (uint32_t k = 0; !command->running.is_skipped && k < command->running.key_count; k++) {
             struct working_key *key = command->running.keys[k];
             if (key->draft == NULL) {
@@ -127,12 +108,9 @@ static enum rd_err open_drafts(struct batch *batch) {
                 command->task == TASK_ORDER ? conversion_step_admit(batch, key->draft) : RD_OK;
             if (waits != RD_OK)
                 return waits;
-            if (sees_pages && !key->draft->has_trees &&
-                (command->task == TASK_SWEEP || needs_pages(batch, key->draft)))
-                note_pages(batch, command);
         }
     }
-    return batch->has_pages && !batch->must_repeat ? pages_open(batch) : RD_OK;
+    return RD_OK;
 }
 
 /* How old the readings may be, if this node has stood still or waited for a slow disk since the
@@ -184,10 +162,7 @@ static enum rd_err find_place(void *arg, struct resp_slice name, struct rmw_plac
         const enum rd_err err = open_draft(batch, key->draft, clearance);
         if (err != RD_OK)
             return err;
-        is_ready = !batch->has_pages && !needs_pages(batch, key->draft);
     }
-    if (!is_new && key->draft->large == NULL && needs_pages(batch, key->draft))
-        is_ready = false; /* it was opened for a SET or DEL, which need no pages */
     if (is_ready && collection_has_anchors(key->draft->basis.collection))
         is_ready = conversion_step_admit(batch, key->draft) == RD_OK; /* the next attempt waits */
     if (is_new && !is_ready)
@@ -291,7 +266,7 @@ static enum rd_err compute(struct batch *batch, struct command *command, struct 
     case TASK_RENEW:
         return chores_renew(batch->owners->co, first);
     default:
-        return RD_OK; /* a sweep is all in pages.h, a conversion in conversion_step.h */
+        return RD_OK; /* a conversion is all in conversion_step.h */
     }
 }
 
@@ -366,9 +341,8 @@ static bool run_command(struct batch *batch) {
         note_changes(batch, command, is_client && (!out.only_reads || command->monotonic));
     err = err != RD_OK ? err : noted;
     if (err != RD_OK) {
-        const char *why = is_too_much ? RMW_TOO_MUCH : NULL;
-        why = why == NULL && batch->has_pages && err != RD_ETOOLARGE ? pages_explain(&err) : why;
-        command_fail(command, err, "%s; nothing was written", why != NULL ? why : rd_err_text(err));
+        command_fail(command, err, "%s; nothing was written",
+                     is_too_much ? RMW_TOO_MUCH : rd_err_text(err));
     }
     return err == RD_OK && !out.is_void && !batch->lacks_keys;
 }
@@ -389,7 +363,7 @@ static void run_commands(struct batch *batch) {
             continue;
         }
         batch->spoiled = (uint32_t)least(batch->spoiled, batch->current);
-        if (!(batch->has_pages || batch->lacks_nodes) || batch->lacks_keys || batch->has_long)
+        if (!batch->lacks_nodes || batch->lacks_keys || batch->has_long)
             break;
     }
     for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
@@ -416,10 +390,10 @@ static bool only_restores(const struct batch *batch) {
     return true;
 }
 
-/* Errors: of the elements, RD_ENOSPACE, RD_EMAXMEMORY, RD_EOLDNODES. */
+/* Errors: of the elements, RD_ENOSPACE, RD_EMAXMEMORY. */
 static enum rd_err conclude_draft(struct batch *batch, struct draft *draft) {
     const struct coordinator *co = batch->owners->co;
-    const enum rd_err err = draft_conclude(draft, co->birth);
+    const enum rd_err err = draft_conclude(draft);
     if (err != RD_OK || !draft->writes)
         return err;
     if (disk_space_is_short(co) && draft_adds_data(draft) && !only_restores(batch) &&
@@ -428,11 +402,7 @@ static enum rd_err conclude_draft(struct batch *batch, struct draft *draft) {
     if (over_limit_anywhere(co->core) && draft_adds_data(draft) && !only_restores(batch) &&
         over_limit_refuses(co, batch->partition->number, draft->place.key))
         return RD_EMAXMEMORY;
-    if (birth_use_level(co->birth, (enum level)most(draft_level(draft), batch->level),
-                        batch->owners->why))
-        return RD_OK;
-    batch->why = batch->owners->why;
-    return RD_EOLDNODES;
+    return RD_OK;
 }
 
 static enum rd_err make_changes(struct batch *batch, struct entry *entry) {
@@ -455,7 +425,7 @@ static enum rd_err make_changes(struct batch *batch, struct entry *entry) {
         }
         bytes += draft->writes ? change->row->len + change->name->len : 0;
         changed_bytes += change->has_nodes && change->delta != NULL ? change->delta->len : 0;
-        string_bytes += draft->writes && !draft->collects ? change->row->len : 0;
+        string_bytes += draft->writes && !draft->collects && !draft->counts ? change->row->len : 0;
         entry->bytes += sizeof(*change) + change->name->len +
                         (change->delta != NULL ? change->delta->len : change->row->len);
     }
@@ -466,7 +436,7 @@ static enum rd_err make_changes(struct batch *batch, struct entry *entry) {
     return entry->count > 1 && (bytes > all || string_bytes > one) ? RD_ETOOLARGE : RD_OK;
 }
 
-/* A read writes only to tidy pages up. That can wait until the disk takes writes again. */
+/* A read writes only to purge what has expired. That can wait until the disk takes writes again. */
 static bool may_change(const struct batch *batch) {
     return batch->spoiled == batch->count && (batch->w != 0 || core_of(batch)->store_err == RD_OK);
 }
@@ -489,10 +459,8 @@ static enum rd_err make_entry(struct batch *batch, struct entry **out) {
     struct entry *entry = entry_new(batch->partition->number, count);
     if (entry == NULL)
         return RD_ENOMEM;
-    const uint64_t incarnation = core->actors.incarnation;
     const enum rd_err err = may_change(batch) ? make_changes(batch, entry) : RD_OK;
-    /* Anchors name the incarnation that their elements were to get. */
-    if (err != RD_OK || (batch->has_pages && incarnation != core->actors.incarnation)) {
+    if (err != RD_OK) {
         entry_free(&batch->owners->keys, entry);
         return err;
     }
@@ -516,7 +484,6 @@ static void fail_leader(const struct batch *batch, enum rd_err err) {
                      "somebody chooses such names; nothing was written",
                      KEY_PLACE_MOST);
     } else {
-        why = why == NULL && batch->has_pages ? pages_explain(&err) : why;
         command_fail(leader, err, "%s; nothing was written", why != NULL ? why : rd_err_text(err));
     }
 }
@@ -543,16 +510,13 @@ static enum rd_err start_job(struct batch *batch) {
     const struct draft_making making = describe_making(batch);
     for (const struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
         batch->lacks_nodes |= draft->lacks_nodes;
-    if (batch->lacks_nodes)
-        return RD_OK;
-    batch_leader(batch)->running.stays_inline = !long_command_can_start(batch);
-    return batch_leader(batch)->running.stays_inline ? RD_OK : long_command_start(batch, &making);
+    return batch->lacks_nodes ? RD_OK : long_command_start(batch, &making);
 }
 
 /* Error: that of the batch as a whole. Without one, `*out` is NULL if it is to be chosen again. */
 static enum rd_err attempt(struct batch *batch, struct entry **out) {
     enum rd_err err = open_drafts(batch);
-    if (err != RD_OK || batch->must_repeat)
+    if (err != RD_OK)
         return err;
     if (wants_job(batch))
         return start_job(batch);
@@ -561,15 +525,9 @@ static enum rd_err attempt(struct batch *batch, struct entry **out) {
         return RD_OK;
     if (command_converts(batch_leader(batch)))
         err = conversion_step_compute(batch);
-    else
-        err = batch->lacks_keys ? RD_OK : pages_close(batch);
     if (err != RD_OK || batch->must_repeat ||
         (batch->spoiled < batch->count && repeats_spoiled(batch)))
         return err;
-    if (batch->fears_hints && batch_leader(batch)->running.hints == HINTS_UNASKED) {
-        readiness_search(batch->owners, batch_leader(batch));
-        return RD_OK;
-    }
     return make_entry(batch, out);
 }
 
@@ -603,7 +561,7 @@ struct entry *batch_compute(struct batch *batch, bool *is_stuck) {
         err = await_nodes(batch);
     for (struct draft *draft = batch->drafts; draft != NULL && entry != NULL; draft = draft->next)
         replica_release_nodes(draft->key->row);
-    close_drafts(batch, err != RD_OK || entry != NULL);
+    close_drafts(batch);
     if (had_job)
         long_command_end(batch_leader(batch));
     *is_stuck = false;

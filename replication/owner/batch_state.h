@@ -1,4 +1,4 @@
-/* A batch while it is computed: what batch.c, pages.c and chores.c share. */
+/* A batch while it is computed: what batch.c and those who compute its commands share. */
 #ifndef RD_REPLICATION_OWNER_BATCH_STATE_H
 #define RD_REPLICATION_OWNER_BATCH_STATE_H
 
@@ -24,26 +24,22 @@ struct batch {
     size_t order_bytes;
     uint8_t w; /* of those that may write; 0: none may */
 
-    enum level level;        /* that its SETs need */
     struct node_meter meter; /* of the command that runs */
     /* Of one attempt: */
     struct draft *drafts, *last_draft; /* list */
     uint32_t draft_count;
-    uint32_t current;    /* the command that runs */
-    uint32_t spoiled;    /* the first one whose changes are to be thrown away; `count`: none */
-    bool lacks_keys;     /* the one that runs has looked at a key that is not ready */
-    bool lacks_nodes;    /* a draft does: all is computed again when they have come */
-    bool has_long;       /* a command has turned out to be: they are to be chosen again */
-    bool has_pages;      /* a draft has `large` */
-    bool must_repeat;    /* it has to be computed again, with more pages or in another way */
-    bool fears_hints;    /* only because a hint may still come has a key kept its anchors */
-    uint64_t page_bytes; /* of the pages among the drafts */
-    uint64_t busy_us;    /* about how long it has taken; 0: not long */
-    struct arena arena;  /* of the edits of a conversion */
-    const char *why;     /* what an error means; NULL: nothing special */
+    uint32_t current;   /* the command that runs */
+    uint32_t spoiled;   /* the first one whose changes are to be thrown away; `count`: none */
+    bool lacks_keys;    /* the one that runs has looked at a key that is not ready */
+    bool lacks_nodes;   /* a draft does: all is computed again when they have come */
+    bool has_long;      /* a command has turned out to be: they are to be chosen again */
+    bool must_repeat;   /* it has to be computed again, with more keys */
+    uint64_t busy_us;   /* about how long it has taken; 0: not long */
+    struct arena arena; /* of the edits of a conversion */
+    const char *why;    /* what an error means; NULL: nothing special */
 };
 
-/* The first command that is computed. Pages that the batch needs are kept with its keys. */
+/* The first command that is computed. */
 static inline struct command *batch_leader(const struct batch *batch) {
     uint32_t i = 0;
     while (i + 1 < batch->count && batch->commands[i]->running.is_skipped)

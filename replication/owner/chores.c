@@ -2,7 +2,6 @@
 #include "replication/owner/chores.h"
 
 #include "replication/values/adoption.h"
-#include "replication/values/anchors.h"
 #include "replication/values/hll.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object_elements.h"
@@ -22,8 +21,6 @@ enum rd_err chores_adopt(const struct coordinator *co, struct command *command,
         return err;
     const bool remembers = certificate_awaits(&co->birth->certificate, &order.from);
     const uint8_t verdict = (uint8_t)adoption_judge(&draft->basis, &order, remembers);
-    if (anchors_are_involved(working_key_name(draft->key), &order.object))
-        co->core->sweeps.not_before_us = co->core->now.mono_us + ADOPTION_US;
     if (object_is_delta(&order.object))
         co->core->keeps_gaps_until_us = co->core->now.mono_us + ADOPTION_US;
     draft->adopts = verdict == ADOPTION_TAKEN;
@@ -48,7 +45,7 @@ enum rd_err chores_renew(const struct coordinator *co, struct draft *draft) {
         place->changed = place->value != NULL && hll_is(place->value);
         rmw_place_forget(place, place->value);
     } else {
-        draft->change.was_ms = early_ms;
+        draft->was_ms = early_ms;
         place->expires_ms = lifetime_last_ms(&draft->basis);
         place->changed = true;
     }

@@ -10,7 +10,6 @@
 #include <utlist.h>
 
 #include "replication/owner/long_command.h"
-#include "replication/values/page.h"
 
 /* Flags of a packed command. */
 #define HAS_ORDER 1U
@@ -106,9 +105,8 @@ void command_drop_keys(struct command_set *commands, struct command *command, ui
 
 void command_pack(struct packer *packer, const struct command *command) {
     const struct blob *order = command->order;
-    const bool has_options =
-        (command->expires_ms | command->waits_us | command->behind_us | command->reserves_ms |
-         command->awaited_at | command->sweep_kind | command->if_digest) != 0;
+    const bool has_options = (command->expires_ms | command->waits_us | command->behind_us |
+                              command->reserves_ms | command->awaited_at | command->if_digest) != 0;
     pack_number(packer, (order != NULL ? HAS_ORDER : 0) | (command->only_reads ? ONLY_READS : 0) |
                             (command->monotonic ? MONOTONIC : 0) |
                             (command->keeps_reply ? KEEPS_REPLY : 0) |
@@ -130,7 +128,7 @@ void command_pack(struct packer *packer, const struct command *command) {
     pack_number(packer, command->behind_us);
     pack_number(packer, command->reserves_ms);
     pack_number(packer, command->awaited_at);
-    pack_number(packer, command->sweep_kind);
+    pack_number(packer, 0); /* of TASK_RETIRED */
     pack_number(packer, command->if_digest);
 }
 
@@ -140,7 +138,7 @@ static void unpack_options(struct unpacker *unpacker, struct command *out) {
     out->behind_us = unpack_number(unpacker, UINT64_MAX);
     out->reserves_ms = (uint32_t)unpack_number(unpacker, UINT32_MAX);
     out->awaited_at = (uint8_t)unpack_number(unpacker, UINT8_MAX);
-    out->sweep_kind = (uint8_t)unpack_number(unpacker, UINT8_MAX);
+    (void)unpack_number(unpacker, 0);
     out->if_digest = unpack_number(unpacker, UINT64_MAX);
 }
 
@@ -150,7 +148,7 @@ static bool is_well_formed(const struct command *command, bool has_order) {
            (command->task == TASK_ORDER ||
             (!command->only_reads && buf_len(&command->others) == 0)) &&
            (command->if_digest == 0 || (command->task == TASK_PUT && !has_order)) &&
-           (command->task != TASK_SWEEP || page_kind_is_paged(command->sweep_kind));
+           command->task != TASK_RETIRED;
 }
 
 enum rd_err command_unpack(struct unpacker *unpacker, const struct node_conf *conf,

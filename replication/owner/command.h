@@ -14,7 +14,7 @@ enum task {
     TASK_PUT,         /* `order` replaces the value; NULL: the key is deleted */
     TASK_ADOPT,       /* `order` is an adoption_order */
     TASK_RENEW,       /* writes an expiry again, or joins the siblings of a HyperLogLog */
-    TASK_SWEEP,       /* removes dead elements from pages of `sweep_kind` */
+    TASK_RETIRED,     /* was sent below LEVEL_TREES only */
     TASK_REFRESH,     /* the owner compares its rows with the others' before it trusts them again */
     TASK_CONVERT,     /* a step of a conversion (conversion_step.h), in the background */
     TASK_CONVERT_NOW, /* the same, for which commands wait */
@@ -96,7 +96,7 @@ struct running {
     bool is_computed;
     bool is_skipped; /* it has its result without being computed */
     bool is_repeat;  /* that is the result of an earlier run */
-    bool has_pages;  /* one of its keys has, or is to get some */
+    bool has_pages;  /* it converts a key that has (conversion_step.h) */
 };
 
 struct command {
@@ -114,7 +114,6 @@ struct command {
     uint32_t reserves_ms;
     uint8_t r, w; /* never 0 */
     uint8_t awaited_at;
-    uint8_t sweep_kind;
     enum level level;
     bool only_reads, monotonic, resumes;
 

@@ -136,7 +136,7 @@ enum rd_err conversion_step_compute(struct batch *batch) {
                               .head_key = working_key_name(running->keys[0]),
                               .count = running->key_count};
     struct page_id target = {0};
-    if (batch->term == NULL || birth_level(batch->owners->co->birth) < LEVEL_TREES)
+    if (batch->term == NULL)
         return RD_ENOQUORUM;
     (void)page_parse(attempt.head_key, &attempt.head_key, &target);
     attempt.objects = arena_calloc(&batch->arena, attempt.count, sizeof *attempt.objects);
@@ -158,7 +158,7 @@ enum rd_err conversion_step_compute(struct batch *batch) {
 
 enum rd_err conversion_step_admit(struct batch *batch, const struct draft *draft) {
     const struct collection *head = draft->basis.collection;
-    if (!collection_has_anchors(head) || draft->is_page ||
+    if (!collection_has_anchors(head) || page_is_key(draft->place.key) ||
         !collection_is_alive(head, batch->owners->core->now.wall_us / 1000))
         return RD_OK;
     if (batch->term == NULL) {

@@ -9,7 +9,6 @@
 #include "compat/old_row.h"
 #include "replication/owner/duties.h"
 #include "replication/owner/sender.h"
-#include "replication/values/object_upgrade.h"
 
 #define MOST_JOB_BYTES ((size_t)8 << 20) /* some 60,000 short keys */
 #define MOST_JOBS_PASSED 256             /* in one go, of those that cannot be begun */
@@ -121,9 +120,8 @@ static bool send_step(struct owners *owners, struct blob *key, enum task task) {
 static bool needs_survey(const struct owners *owners) {
     const struct conversion_survey *survey = &owners->conversions.survey;
     const struct birth *birth = owners->co->birth;
-    return birth_level(birth) >= LEVEL_TREES &&
-           (survey->is_wanted || survey->is_under_way || survey->has_found ||
-            (!survey->is_clean && birth_level_at_founding(birth) < LEVEL_TREES));
+    return survey->is_wanted || survey->is_under_way || survey->has_found ||
+           (!survey->is_clean && birth_level_at_founding(birth) < LEVEL_TREES);
 }
 
 static void set_clean(struct conversion_survey *survey, bool is_clean) {
@@ -228,9 +226,7 @@ static enum rd_err needs_job(struct resp_slice key, struct blob *row, bool *out)
     *out = old_row_count_bundled(slice_of(row)) >= LONG_BUNDLE_COUNT;
     if (*out || (!old_row_has_elements(slice_of(row)) && !object_row_has_collection(slice_of(row))))
         return RD_OK;
-    enum rd_err err = object_decode_stored(row, &object);
-    if (err == RD_OK)
-        err = object_upgrade(&object);
+    const enum rd_err err = object_decode_stored(row, &object);
     *out = err == RD_OK && conversion_is_needed(key, object.collection);
     object_free(&object);
     return err == RD_ENOMEM ? err : RD_OK;
@@ -293,15 +289,12 @@ void conversions_scanned(struct owners *owners, uint64_t token, enum rd_err err,
 void conversions_note_adoption(struct owners *owners, struct resp_slice key,
                                const struct object *object) {
     struct conversions *conversions = &owners->conversions;
-    struct object copy = {0};
-    if (object_copy(object, &copy) == RD_OK && object_upgrade(&copy) == RD_OK &&
-        conversion_is_needed(key, copy.collection)) {
-        if (page_is_key(key) || collection_has_anchors(copy.collection))
+    if (conversion_is_needed(key, object->collection)) {
+        if (page_is_key(key) || collection_has_anchors(object->collection))
             conversions->adopting_until_us = owners_now_us(owners) + ADOPTION_US;
         conversions->survey.is_wanted = true;
         set_clean(&conversions->survey, false);
     }
-    object_free(&copy);
 }
 
 uint64_t conversions_pending(const struct owners *owners) {

@@ -7,10 +7,7 @@
 #include "replication/values/delta.h"
 #include "replication/values/elements_tree.h"
 #include "replication/values/hll.h"
-#include "replication/values/lapse.h"
 #include "replication/values/lifetime.h"
-#include "replication/values/object_upgrade.h"
-#include "replication/values/page.h"
 #include "replication/values/stream.h"
 
 #define SHORT_ROW_BYTES 400 /* about twice the shortest delta of a collection */
@@ -21,7 +18,7 @@ static void show_string(struct draft *draft, const struct object *object,
                         const struct sibling *winner) {
     draft->place.version = object_version_name(object, winner);
     draft->place.value = blob_ref(winner->value);
-    draft->place.expires_ms = draft->change.was_ms = winner->expires_ms;
+    draft->place.expires_ms = draft->was_ms = winner->expires_ms;
     draft->shown = blob_ref(winner->value);
 }
 
@@ -63,33 +60,14 @@ static enum rd_err open_string(struct draft *draft, const struct object *strings
     return err;
 }
 
-static enum rd_err read_old_elements(struct draft *draft, struct core *core, uint64_t unique) {
-    const uint64_t now_ms = core->now.wall_us / 1000;
-    lapse_times_offer(&core->lapse_times, &draft->basis, now_ms);
-    const enum rd_err err = row_elements_read(&draft->basis, object_winner(&draft->basis, now_ms),
-                                              now_ms, unique, &draft->elements);
-    if (err == RD_OK)
-        score_orders_offer(&core->score_orders, draft->place.key, &draft->elements);
-    return err;
-}
-
 static enum rd_err open_elements(struct draft *draft, uint64_t unique) {
     const struct draft_setting *setting = &draft->setting;
-    struct core *core = setting->core;
-    enum rd_err err =
-        draft->has_trees ? object_upgrade(&draft->basis) : read_old_elements(draft, core, unique);
-    if (err != RD_OK)
-        return err;
-    if (draft->has_trees)
-        err = elements_open(&draft->basis, &setting->access, core->now.wall_us / 1000, unique,
-                            &draft->elements);
+    const enum rd_err err =
+        elements_open(&draft->basis, &setting->access, setting->core->now.wall_us / 1000, unique,
+                      &draft->elements);
     draft->place.elements = &draft->elements;
     draft->elements.writer = setting->writer;
     draft->elements.alone = setting->is_alone;
-    draft->change =
-        (struct row_change){.elements = &draft->elements,
-                            .alone = draft->elements.alone,
-                            .layering = {core->conf.max_object_bytes, core->conf.more_layer_room}};
     return err;
 }
 
@@ -97,7 +75,7 @@ static enum rd_err show_collection(struct draft *draft, uint64_t now_ms) {
     const struct collection *stored = draft->basis.collection;
     struct rmw_place *place = &draft->place;
     place->version = draft->digest;
-    place->expires_ms = draft->change.was_ms =
+    place->expires_ms = draft->was_ms =
         collection_expires_ms(elements_collection(&draft->elements));
     draft->was_count = elements_count(&draft->elements);
     if (!collection_has_expired_part(stored, now_ms))
@@ -127,13 +105,7 @@ static enum rd_err show(struct draft *draft) {
         place->history = version_name(&draft->basis.version);
         return RD_OK;
     }
-    if (winner->kind == KIND_STRING)
-        return open_string(draft, &strings, now_ms);
-    place->version =
-        draft->digest != 0 ? draft->digest : object_version_name(&draft->basis, winner);
-    place->lapsed_ms = lapse_latest_ms(&draft->basis, now_ms);
-    place->expires_ms = draft->change.was_ms = lifetime_of_key(&draft->basis, now_ms);
-    return RD_OK;
+    return open_string(draft, &strings, now_ms);
 }
 
 static enum rd_err note_lack(struct draft *draft, enum rd_err err, uint64_t unique) {
@@ -153,13 +125,10 @@ enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool
                        struct node_meter *meter, uint64_t unique) {
     const struct working_key *key = draft->key;
     struct core *core = keys->co->core;
-    draft->is_page = page_is_key(draft->place.key);
     const enum rd_err err =
         working_set_view(keys, key, with_overlay, &draft->basis, &draft->digest);
     if (err != RD_OK)
         return note_lack(draft, err, unique);
-    draft->has_trees =
-        draft->basis.collection != NULL || birth_level(keys->co->birth) >= LEVEL_TREES;
     draft->setting = (struct draft_setting){
         .core = core,
         .access = working_key_access(keys, key),
@@ -192,7 +161,7 @@ bool draft_exists(const struct draft *draft) {
 }
 
 void draft_close(struct draft *draft) {
-    if (draft->change.elements != NULL)
+    if (draft->place.elements != NULL)
         elements_free(&draft->elements);
     blob_unref(draft->place.value);
     blob_unref(draft->shown);
@@ -210,53 +179,30 @@ void draft_close(struct draft *draft) {
 void draft_open_absent(struct draft *draft, uint64_t unique) {
     draft_close(draft);
     draft->shown = NULL;
+    draft->was_ms = 0;
     draft->place = (struct rmw_place){.key = draft->place.key, .elements = &draft->elements};
-    draft->change = (struct row_change){.elements = &draft->elements};
     elements_init(&draft->elements, KIND_STRING, unique);
 }
 
 /* ---- concluding ------------------------------------------------------------------------------ */
 
-/* True if an incremented string is to be written as a counter, which older releases cannot read.
- * While every home answers an ordinary string loses nothing. So only a cluster that never had an
- * older release raises its level for that, and only when a home is missing. A cluster of one node
- * has nobody whose increments could be lost. */
-static bool may_count(const struct draft *draft, const struct birth *birth) {
-    if (draft->change.alone && !draft->is_counter)
-        return false;
-    return draft->has_trees || birth_level(birth) >= LEVEL_ELEMENTS ||
-           (draft->standing.missing != 0 && birth_level_at_founding(birth) >= LEVEL_ELEMENTS &&
-            birth_level_possible(birth) >= LEVEL_ELEMENTS);
-}
-
-/* True if the place's string is to be written as a change of a counter. */
-static bool is_about_counter(const struct draft *draft, const struct birth *birth) {
+/* True if the place's string is to be written as a change of a counter. A cluster of one node has
+ * nobody whose increments could be lost. */
+static bool is_about_counter(const struct draft *draft) {
     const struct rmw_place *place = &draft->place;
     if (!place->changed || place->value == NULL)
         return false;
     if (place->increment.adds)
-        return may_count(draft, birth);
+        return draft->is_counter || !draft->setting.is_alone;
     return draft->is_counter && place->value == draft->shown &&
            place->increment.from == INCREMENT_FROM_READ;
 }
 
-/* Makes the elements say what becomes of the counter, and takes its value from the place. */
 static void take_counter(struct draft *draft) {
-    struct elements *elements = &draft->elements;
     struct rmw_place *place = &draft->place;
-    elements_clear(elements);    /* not freed: other keys of a transaction may borrow its bytes */
-    elements->has_trees = false; /* parts and floors are written by row_elements_write */
-    elements->kind = KIND_STRING;
-    elements->replaced = place->increment.from != INCREMENT_FROM_READ;
-    if (place->increment.adds) {
-        const struct resp_slice value = {place->value->bytes, place->value->len};
-        (void)elements_increment(elements, (struct resp_slice){value.data, 0}, value, 0,
-                                 &place->increment);
-    }
-    draft->collects = place->changed =
-        place->increment.adds || place->expires_ms != draft->change.was_ms;
+    draft->counts = place->changed = place->increment.adds || place->expires_ms != draft->was_ms;
     blob_unref(draft->shown);
-    draft->shown = place->value; /* the elements borrow it */
+    draft->shown = place->value;
     place->value = NULL;
 }
 
@@ -268,72 +214,47 @@ static bool is_about_elements(const struct draft *draft) {
     if (elements->replaced)
         return elements_count(elements) > 0;
     return elements_change_count(elements) > 0 ||
-           (elements_count(elements) > 0 && draft->change.expires_ms != draft->change.was_ms);
+           (elements_count(elements) > 0 && draft->expires_ms != draft->was_ms);
 }
 
-/* True if the collection was emptied and then used as another kind, of which the key may have
- * hidden elements from a conflict. A bundle has only one kind. */
-static bool changes_its_kind(const struct draft *draft, uint64_t now_ms) {
-    if (draft->has_trees || draft->basis.bundle != NULL || draft->basis.count < 2)
-        return false;
-    const struct sibling *winner = object_winner(&draft->basis, now_ms);
-    return winner != NULL && winner->kind != KIND_STRING && winner->kind != draft->elements.kind;
-}
-
-enum rd_err draft_conclude(struct draft *draft, const struct birth *birth) {
+enum rd_err draft_conclude(struct draft *draft) {
     struct rmw_place *place = &draft->place;
     if (draft->made != NULL)
         return RD_OK;
     draft->writes = draft->adopts || draft->conversion != NULL;
     if (!place->changed) {
-        draft->change.expires_ms = draft->change.was_ms;
+        draft->expires_ms = draft->was_ms;
         draft->collects = draft->is_purged && !draft->adopts;
         draft->writes |= draft->collects;
         return elements_error(&draft->elements);
     }
     const bool is_there = place->value != NULL || elements_count(&draft->elements) > 0;
-    draft->change.expires_ms = is_there ? place->expires_ms : 0;
-    if (changes_its_kind(draft, draft->setting.core->now.wall_us / 1000))
-        draft->elements.replaced = true;
+    draft->expires_ms = is_there ? place->expires_ms : 0;
     draft->collects = is_about_elements(draft);
-    if (is_about_counter(draft, birth) && elements_error(&draft->elements) == RD_OK)
+    if (is_about_counter(draft))
         take_counter(draft);
     else if (is_there && place->value == NULL && !draft->collects)
         place->changed = false; /* what was changed is as before: an EXPIRE to the same time */
     const bool has_something_to_delete =
         draft->basis.count > 0 || draft->basis.collection != NULL || draft->setting.is_damaged;
-    draft->writes =
-        draft->collects || (place->changed && (place->value != NULL || has_something_to_delete));
+    draft->writes = draft->collects || draft->counts ||
+                    (place->changed && (place->value != NULL || has_something_to_delete));
     return elements_error(&draft->elements);
 }
 
 /* Consumers must be able to work a stream off, and a field to get an expiry. */
 static bool adds_elements(const struct elements *elements) {
-    if (elements->kind == KIND_STREAM)
-        return stream_has_grown(elements);
-    if (elements->has_trees)
-        return elements_have_additions(elements);
-    for (uint32_t i = 0; i < elements_change_count(elements); i++) {
-        const struct element *change = elements_change_at(elements, i);
-        if (!change->removed && !reserved_is(change->name) &&
-            (change->fresh || change->expires_ms == 0))
-            return true;
-    }
-    return false;
+    return elements->kind == KIND_STREAM ? stream_has_grown(elements)
+                                         : elements_have_additions(elements);
 }
 
 /* A string that only gets another expiry is written with the value that was read. */
 bool draft_adds_data(const struct draft *draft) {
     if (draft->collects)
         return adds_elements(&draft->elements);
+    if (draft->counts)
+        return draft->place.increment.adds;
     return draft->adopts || (draft->place.value != NULL && draft->place.value != draft->shown);
-}
-
-enum level draft_level(const struct draft *draft) {
-    if (draft->adopts && draft->adopted.collection != NULL)
-        return LEVEL_TREES;
-    const bool is_plain = draft->adopts ? object_is_plain(&draft->adopted) : !draft->collects;
-    return is_plain ? level_of_key(working_key_name(draft->key)) : LEVEL_ELEMENTS;
 }
 
 /* ---- the new object -------------------------------------------------------------------------- */
@@ -361,7 +282,7 @@ static enum rd_err list_changes(const struct draft *draft, struct arena *arena,
     struct ormap_change *changes = NULL;
     const enum rd_err err = elements_list_changes(&draft->elements, arena, &changes, &out->count);
     for (size_t i = 0; err == RD_OK && i < out->count; i++) {
-        if (changes[i].kind == ORMAP_INCREMENT && draft->change.alone)
+        if (changes[i].kind == ORMAP_INCREMENT && draft->setting.is_alone)
             changes[i].kind = ORMAP_PUT;
         *has_increments |= changes[i].kind == ORMAP_INCREMENT;
     }
@@ -391,9 +312,8 @@ static enum rd_err describe_change(const struct draft *draft, const struct draft
     bool has_increments = false;
     *out = (struct collection_change){.kind = elements->kind, .access = draft->setting.access};
     write->clears = elements->replaced || (is_empty && !has_hidden);
-    write->key_expires_ms = draft->change.expires_ms;
-    write->sets_expiry =
-        !write->clears && (is_empty || draft->change.expires_ms != draft->change.was_ms);
+    write->key_expires_ms = draft->expires_ms;
+    write->sets_expiry = !write->clears && (is_empty || draft->expires_ms != draft->was_ms);
     write->is_agreed = draft->standing.is_agreed;
     const enum rd_err err = list_changes(draft, arena, write, &has_increments);
     if (err == RD_OK && has_long_element(write, draft->setting.core->conf.max_object_bytes))
@@ -404,34 +324,42 @@ static enum rd_err describe_change(const struct draft *draft, const struct draft
     return err;
 }
 
+static struct counter_change describe_count(const struct draft *draft) {
+    return (struct counter_change){.increment = draft->place.increment,
+                                   .value = {draft->shown->bytes, draft->shown->len},
+                                   .was_ms = draft->was_ms,
+                                   .expires_ms = draft->expires_ms,
+                                   .is_agreed = draft->standing.is_agreed};
+}
+
 static enum rd_err change_object(const struct draft *draft, const struct draft_making *making,
                                  struct key_change *out) {
     const struct working_key *key = draft->key;
-    const bool writes_trees =
-        draft->collects && draft->has_trees && draft->elements.kind != KIND_STRING;
-    const bool converts = draft->conversion != NULL;
-    const struct tree_access access =
-        draft->adopts || converts ? draft->setting.access : TREE_ACCESS_ONE_LEAF;
-    struct collection_change trees;
-    if (converts)
-        trees = (struct collection_change){.access = access, .conversion = draft->conversion};
+    const struct draft_setting *setting = &draft->setting;
+    struct collection_change elements;
+    struct counter_change counter;
     struct arena arena = {0};
-    const struct change change = {.value = draft->place.value,
-                                  .elements =
-                                      draft->collects && !writes_trees ? &draft->change : NULL,
-                                  .collection = writes_trees || converts ? &trees : NULL,
-                                  .adopted = draft->adopts ? &draft->adopted : NULL,
-                                  .access = &access,
-                                  .expires_ms = draft->change.expires_ms,
-                                  .hint = key != NULL && key->is_hint ? key->row : NULL,
-                                  .actor = draft->setting.actor,
-                                  .computed = true,
-                                  .logged = making->is_logged,
-                                  .behind_stamp = draft->after_stamp,
-                                  .age_us = making->age_us};
-    enum rd_err err = writes_trees ? describe_change(draft, making, &arena, &trees) : RD_OK;
+    const struct change change = {
+        .value = draft->place.value,
+        .counter = draft->counts ? &counter : NULL,
+        .collection = draft->collects || draft->conversion != NULL ? &elements : NULL,
+        .adopted = draft->adopts ? &draft->adopted : NULL,
+        .access = &setting->access,
+        .expires_ms = draft->expires_ms,
+        .hint = key != NULL && key->is_hint ? key->row : NULL,
+        .actor = setting->actor,
+        .computed = true,
+        .logged = making->is_logged,
+        .behind_stamp = draft->after_stamp,
+        .age_us = making->age_us};
+    if (draft->counts)
+        counter = describe_count(draft);
+    if (draft->conversion != NULL)
+        elements =
+            (struct collection_change){.access = setting->access, .conversion = draft->conversion};
+    enum rd_err err = draft->collects ? describe_change(draft, making, &arena, &elements) : RD_OK;
     if (err == RD_OK)
-        err = new_object_make(draft->setting.core, &change, &out->object, &out->dot);
+        err = new_object_make(setting->core, &change, &out->object, &out->dot);
     out->first_counter = version_get(&draft->basis.version, &out->dot.actor) + 1;
     arena_free(&arena);
     return err;
@@ -469,7 +397,7 @@ static enum rd_err build(struct draft *draft, const struct draft_making *making,
     if (err == RD_OK)
         err = key_change_describe(out);
     draft->lacks_nodes = replica_lacks_nodes(err);
-    if (err != RD_OK || !writes || draft->change.alone)
+    if (err != RD_OK || !writes || draft->setting.is_alone)
         return err;
     if (out->object.collection != NULL)
         err = make_collection_delta(draft, out);
@@ -512,7 +440,7 @@ struct actor draft_choose_actor(const struct draft *draft, const struct draft_ma
 }
 
 enum rd_err draft_make_ahead(struct draft *draft, const struct draft_making *making) {
-    const enum rd_err err = draft_conclude(draft, NULL);
+    const enum rd_err err = draft_conclude(draft);
     if (err != RD_OK)
         return err;
     draft->made = calloc(1, sizeof *draft->made);

@@ -1,19 +1,17 @@
 /* A key while a batch of commands is computed on it: what a reader would see, and what becomes of
  * it (rmw_port.h).
  *
- * What has been computed is written in one of three ways: a string in the place of all there is; a
- * deletion of all there is; or a collection, of which only the elements that have changed take
- * notice. A string that has only been incremented, or is a counter and only gets another expiry, is
- * written like a collection (row_elements.h). */
+ * What has been computed is written in one of four ways: a string in the place of all there is; a
+ * deletion of all there is; the elements of a collection that have changed; or the change of a
+ * counter (counting.h), if a string has been incremented, or is one and gets another expiry. */
 #ifndef RD_REPLICATION_OWNER_DRAFT_H
 #define RD_REPLICATION_OWNER_DRAFT_H
 
 #include "replication/owner/entry.h"
 #include "replication/owner/node_meter.h"
-#include "replication/values/row_elements.h"
+#include "replication/values/elements.h"
 
 struct conversion_edit;
-struct large;
 struct oplog;
 
 /* What is known of the other home replicas' copies of a key. */
@@ -46,22 +44,20 @@ struct draft {
     struct key_standing standing;
     struct draft_setting setting;
     struct metered_source metered;
-    struct key_change *made; /* owned: by draft_make_ahead; or NULL */
-    struct row_change change;
+    struct key_change *made;     /* owned: by draft_make_ahead; or NULL */
+    uint64_t was_ms, expires_ms; /* the key's expiry as it was read, and from now on; 0: never */
     struct blob *shown;    /* a reference: the string that was read, then its new sum; or NULL */
     struct object adopted; /* what an old disk has, if that is to be merged */
-    struct large *large;   /* owned by pages.h; NULL: its pages are not looked at */
     const struct conversion_edit *conversion; /* all that is written, if not NULL; borrowed */
     uint64_t after_stamp;                     /* its stamp is to come after this one */
-    uint32_t user; /* 1 + the place in the batch of the last command that has had it */
-    bool is_page;
+    uint32_t user;     /* 1 + the place in the batch of the last command that has had it */
     bool is_counter;   /* `basis` has the parts or floors of a string (counter.h) */
     bool has_changed;  /* by a command before the one that runs */
     bool is_relied_on; /* a command that means to write has looked at it */
     bool writes;       /* it has a new object */
     bool collects;     /* its elements are written, which stay beside whatever there is */
+    bool counts;       /* likewise the change of a counter, whose value is `shown` */
     bool adopts;
-    bool has_trees;           /* its collection, if it has or gets one, lies in trees */
     bool lacks_nodes;         /* it could not be opened, and is shown as absent */
     bool is_purged;           /* some of a large collection has expired, which is worth a write */
     uint64_t was_count;       /* of its elements */
@@ -73,8 +69,7 @@ struct draft {
 enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool with_overlay,
                        struct node_meter *meter, uint64_t unique);
 
-/* The second half of that, for a draft that has its place's `key`, `basis`, `digest`, `setting` and
- * `has_trees`. */
+/* The second half of that, for a draft that has its place's `key`, `basis`, `digest` and `setting`. */
 enum rd_err draft_show(struct draft *draft, uint64_t unique);
 
 /* Makes it that of an absent key, for a command whose result is going to be thrown away. */
@@ -90,13 +85,10 @@ void draft_read_ahead(const struct draft *draft, const struct working_set *keys,
 bool draft_exists(const struct draft *draft);
 
 /* All commands have run: decides how the place is written. An error is that of its elements. */
-enum rd_err draft_conclude(struct draft *draft, const struct birth *birth);
+enum rd_err draft_conclude(struct draft *draft);
 
 /* True if what is written takes more space on disk. */
 bool draft_adds_data(const struct draft *draft);
-
-/* The level that the cluster needs for it. */
-enum level draft_level(const struct draft *draft);
 
 /* How a new object is to be made. */
 struct draft_making {
@@ -116,7 +108,7 @@ enum rd_err draft_make(struct draft *draft, const struct working_set *keys,
 /* The actor for the setting of a copy of the draft. */
 struct actor draft_choose_actor(const struct draft *draft, const struct draft_making *making);
 
-/* Does the long part of draft_conclude and draft_make, on a draft that has trees and an actor.
+/* Does the long part of draft_conclude and draft_make, on a draft that has an actor.
  * Errors: as of these. */
 enum rd_err draft_make_ahead(struct draft *draft, const struct draft_making *making);
 

@@ -1,10 +1,9 @@
-/* Sweeps, renewals and evictions, until they become commands. See duties.h. */
+/* Renewals and evictions, until they become commands. See duties.h. */
 #include "replication/owner/duties.h"
 
 #include "replication/owner/sender.h"
 
 /* In one tick. Most keys that are looked at are the duty of another home. */
-#define MOST_SWEEPS_PASSED 64
 #define MOST_RENEWALS_PASSED 1024
 #define MOST_RENEWALS_BEGUN 128
 
@@ -48,15 +47,14 @@ struct command *duties_new_command(struct owners *owners, struct blob *key, enum
 }
 
 /* Submits the command if that is this node's duty now. */
-static enum duty begin(struct owners *owners, struct blob *key, enum task task, uint8_t kind) {
+static enum duty begin_renewal(struct owners *owners, struct blob *key) {
     const struct resp_slice name = {key->bytes, key->len};
     const enum duty duty = duty_of(owners, node_conf_partition(&owners->core->conf, name));
     if (duty != DUTY_NOW)
         return duty;
-    struct command *command = duties_new_command(owners, key, task);
+    struct command *command = duties_new_command(owners, key, TASK_RENEW);
     if (command == NULL)
         return DUTY_LATER;
-    command->sweep_kind = kind;
     sender_submit(owners, command);
     return DUTY_NOW;
 }
@@ -82,24 +80,6 @@ void owners_evict(struct owners *owners, struct resp_slice key, uint64_t digest)
     sender_submit(owners, command);
 }
 
-static void tick_sweeps(struct owners *owners) {
-    struct sweeps *sweeps = &owners->core->sweeps;
-    enum duty duty = DUTY_NONE;
-    struct sweep sweep;
-    if (owners->is_sweeping || birth_level(owners->co->birth) >= LEVEL_TREES ||
-        sweeps_await_parts(sweeps, owners_now_us(owners)))
-        return;
-    for (unsigned i = 0; i < MOST_SWEEPS_PASSED && duty == DUTY_NONE && sweeps_take(sweeps, &sweep);
-         i++) {
-        duty = begin(owners, sweep.key, TASK_SWEEP, sweep.kind);
-        if (duty == DUTY_LATER)
-            sweeps_add(sweeps, (struct resp_slice){sweep.key->bytes, sweep.key->len},
-                       (enum kind)sweep.kind);
-        blob_unref(sweep.key);
-    }
-    owners->is_sweeping = duty == DUTY_NOW;
-}
-
 static void tick_renewals(struct owners *owners) {
     struct renewals *renewals = &owners->core->renewals;
     unsigned begun = 0;
@@ -108,7 +88,7 @@ static void tick_renewals(struct owners *owners) {
         struct blob *key = renewals_take(renewals);
         if (key == NULL)
             return;
-        const enum duty duty = begin(owners, key, TASK_RENEW, 0);
+        const enum duty duty = begin_renewal(owners, key);
         begun += duty == DUTY_NOW;
         if (duty == DUTY_LATER)
             renewals_add(renewals, (struct resp_slice){key->bytes, key->len});
@@ -117,7 +97,6 @@ static void tick_renewals(struct owners *owners) {
 }
 
 void duties_tick(struct owners *owners) {
-    tick_sweeps(owners);
     tick_renewals(owners);
     conversions_tick(owners);
 }

@@ -1,12 +1,12 @@
 /* Commands that a node gives itself, as the first home replica of a key, while all are online:
- * sweeps of dead elements in pages (core/sweeps.h), and renewals (core/renewals.h). Evictions
+ * renewals (core/renewals.h). Evictions
  * (owners_evict) are begun here too, by any home replica. */
 #ifndef RD_REPLICATION_OWNER_DUTIES_H
 #define RD_REPLICATION_OWNER_DUTIES_H
 
 #include "replication/owner/state.h"
 
-/* Begins some of those that are listed; one sweep at a time. To be called about each
+/* Begins some of those that are listed. To be called about each
  * PEERS_TICK_US. */
 void duties_tick(struct owners *owners);
 

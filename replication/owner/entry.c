@@ -6,7 +6,6 @@
 
 #include "base/hash.h"
 #include "replication/owner/sessions.h"
-#include "replication/values/bundle.h"
 #include "replication/values/delta.h"
 #include "replication/values/object_elements.h"
 
@@ -192,8 +191,6 @@ static enum rd_err join_sent(const struct working_set *keys, struct key_change *
 
 static enum rd_err patch(struct key_change *change, const struct object *view) {
     const enum rd_err err = delta_patch(view, bytes_of(change->delta), &change->object);
-    if (err == RD_OK && change->object.bundle != NULL)
-        change->object.bundle->delta = blob_ref(change->delta); /* for the journal */
     return err == RD_OK || err == RD_ENOMEM ? err : RD_EREFUSED;
 }
 

@@ -21,7 +21,7 @@
 #define KEY_US 200
 
 #define LONG_ATTEMPT_US 16000
-#define SHORT_JOB_SHARE 8 /* of request-timeout: a job that ends within it extends nothing */
+#define SHORT_JOB_SHARE 8  /* of request-timeout: a job that ends within it extends nothing */
 #define ANNOUNCED_US 40000 /* a longer delay is worth telling */
 
 /* ---- long work ------------------------------------------------------------------------------- */
@@ -105,7 +105,6 @@ static void begin_batch(struct batch *batch, struct owners *owners, struct parti
     batch->count = batch->computed_count = 0;
     batch->order_bytes = 0;
     batch->w = 0;
-    batch->level = LEVEL_FIRST;
 }
 
 static bool has_room(const struct batch *batch) {
@@ -131,8 +130,6 @@ static void add(struct batch *batch, struct command *command, bool is_skipped) {
     batch->order_bytes += command->order != NULL ? command->order->len : 0;
     if (command_may_write(command))
         batch->w = command->w;
-    if (command->task == TASK_PUT && command->level > batch->level)
-        batch->level = command->level;
 }
 
 /* False: it has been given its error. */

@@ -41,10 +41,6 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/outbox.h \
 	replication/owner/owners.c \
 	replication/owner/owners.h \
-	replication/owner/page_waves.c \
-	replication/owner/page_waves.h \
-	replication/owner/pages.c \
-	replication/owner/pages.h \
 	replication/owner/queue.c \
 	replication/owner/queue.h \
 	replication/owner/readiness.c \

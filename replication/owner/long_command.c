@@ -55,11 +55,10 @@ static enum rd_err open_one(const struct long_command *run, struct draft_start *
     draft->digest = start->digest;
     draft->standing = start->standing;
     draft->setting = start->setting;
-    draft->has_trees = start->is_open = true;
+    start->is_open = true;
     enum rd_err err = object_copy(&input->object, &draft->basis);
     if (err == RD_OK)
         err = draft_show(draft, start->unique);
-    draft->change.agreed = draft->standing.is_agreed;
     draft->is_purged &= !run->is_unfenced;
     draft->after_stamp = run->after_stamp;
     return err;
@@ -162,17 +161,9 @@ static enum rd_err add_key(struct long_command *run, const struct draft *open,
 
 uint32_t long_command_limit(const struct batch *batch, const struct command *command) {
     const struct running *running = &command->running;
-    if (command->task != TASK_ORDER || running->stays_inline || batch->has_pages ||
-        !running->keys[0]->draft->has_trees)
+    if (command->task != TASK_ORDER || running->stays_inline)
         return 0;
     return batch->owners->core->conf.long_work_nodes;
-}
-
-bool long_command_can_start(const struct batch *batch) {
-    for (const struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
-        if (!draft->has_trees)
-            return false;
-    return !batch->has_pages;
 }
 
 enum rd_err long_command_start(struct batch *batch, const struct draft_making *making) {

@@ -13,9 +13,6 @@
  * 0: it is computed in a step in any case. */
 uint32_t long_command_limit(const struct batch *batch, const struct command *command);
 
-/* False if a draft has an old form. */
-bool long_command_can_start(const struct batch *batch);
-
 /* Starts the job for the batch's only command, whose drafts are open. Errors: RD_ENOMEM,
  * RD_ETOOBIG. */
 enum rd_err long_command_start(struct batch *batch, const struct draft_making *making);

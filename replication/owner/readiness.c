@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "replication/values/object_elements.h"
-#include "replication/values/page.h"
 
 #define MOST_OPEN_READS 4096
 
@@ -196,8 +195,7 @@ static void begin_reading(struct owners *owners, const struct homes *homes, cons
     reading->open_r = r;
     reading->voters = term != NULL ? promised_places(term) : 0;
     request->silent = liveness_silent_places(&owners->liveness, homes);
-    op_read_for_command(owners->co, request, r,
-                        term == NULL && !page_is_key(working_key_name(key)));
+    op_read_for_command(owners->co, request, r, term == NULL);
 }
 
 void readiness_read(struct owners *owners, const struct homes *homes, const struct term *term,
@@ -380,8 +378,6 @@ static enum readiness judge_as_owner(struct owners *owners, struct term *term,
 
 enum readiness readiness_judge(struct owners *owners, const struct homes *homes, struct term *term,
                                struct command *command, struct clearance *out) {
-    if (command->task == TASK_SWEEP && command->running.hints == HINTS_UNASKED)
-        readiness_search(owners, command);
     const enum readiness rows = judge_rows(command);
     if (rows == FAILS)
         return FAILS;

@@ -14,6 +14,7 @@
 
 #include "replication/owner/draft.h"
 #include "replication/owner/state.h"
+#include "replication/values/database.h"
 
 /* A head and its pages are read again so often at most, to have them as of one moment. */
 #define READINESS_MOST_REREADS 3

@@ -186,8 +186,7 @@ void route_on_forwarded(struct owners *owners, struct command *command,
 /* A peer that has chosen this node would not learn of a second choice in time. */
 static bool stays_here(const struct owners *owners, const struct command *command) {
     const struct coordinator *co = owners->co;
-    if (command->task == TASK_SWEEP || command->task == TASK_RENEW || command_converts(command) ||
-        command->if_digest != 0)
+    if (command->task == TASK_RENEW || command_converts(command) || command->if_digest != 0)
         return true;
     return command->sending.is_chosen && !mirror_is_closing(co->mirror, command->partition) &&
            placement_is_home(co->placement, command->partition);

@@ -271,16 +271,12 @@ static struct client_reply *make_reply(struct owners *owners, struct command *co
     return reply;
 }
 
-/* A sweep or a renewal that has failed is tried again. */
+/* A renewal that has failed is tried again. */
 static void end_chore(struct owners *owners, const struct command *command,
                       const struct client_reply *reply) {
     const struct resp_slice key = {command->key->bytes, command->key->len};
     const enum rd_err err = command->result.err;
-    if (command->task == TASK_SWEEP) {
-        owners->is_sweeping = false;
-        if (err != RD_OK)
-            sweeps_add(&owners->core->sweeps, key, (enum kind)command->sweep_kind);
-    } else if (command->task == TASK_RENEW && (err == RD_ENOQUORUM || err == RD_EUNKNOWN)) {
+    if (command->task == TASK_RENEW && (err == RD_ENOQUORUM || err == RD_EUNKNOWN)) {
         renewals_add(&owners->core->renewals, key);
     } else if (command_converts(command)) {
         conversions_on_step(owners, command,

@@ -135,7 +135,6 @@ struct owners {
     uint32_t open_reads;
     uint32_t scoped_count, unscoped_count; /* lists of connections: of one partition, of all */
     bool awaits_store;                     /* an entry has a `store_batch` that has not ended */
-    bool is_sweeping;                      /* a TASK_SWEEP is open */
     struct command *resting;               /* list */
     struct refresh *refreshes;             /* list, owned */
     char why[BIRTH_WHY_BYTES];             /* room for the sentence of RD_EOLDNODES */

@@ -115,8 +115,6 @@ static void free_key(struct working_set *set, struct working_key *key) {
         free(key->reading->text);
         free(key->reading);
     }
-    if (key->plan != NULL)
-        free(key->plan);
     pool_give(&set->spare, key);
 }
 

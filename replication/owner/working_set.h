@@ -11,16 +11,6 @@
 
 struct draft;
 
-/* What one attempt at a collection with pages has learnt for the next one (pages.h). */
-struct page_plan {
-    bool overflows;  /* it has no pages yet, and needs some */
-    bool all;        /* a command looks at all its elements */
-    bool surveys;    /* its summaries are not to be believed (rule 6 in large.h) */
-    uint64_t unique; /* so that each attempt draws the same by chance; 0: there was none */
-    uint64_t loaded; /* so many members have been read into its ranking */
-    size_t wave;     /* see page_wave_size */
-};
-
 /* A read of a key at the other replicas (readiness.h). */
 struct key_reading {
     uint64_t serial;       /* at which the last one that has ended began; 0: there was none */
@@ -52,7 +42,6 @@ struct working_key {
     struct draft *draft;                    /* of the batch that is being computed, or NULL */
     const struct long_command *reserved_by; /* other commands wait for it; or NULL */
     struct key_reading *reading;            /* owned; NULL: it has never been read */
-    struct page_plan *plan;                 /* owned; NULL: it has had nothing to do with pages */
 };
 
 /* Zeroed but for `co`: it is empty. */

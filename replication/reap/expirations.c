@@ -4,10 +4,8 @@
 #include "base/hash.h"
 #include "replication/reap/field_times.h"
 #include "replication/replica/shrink.h"
-#include "replication/values/bundle.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object_elements.h"
-#include "replication/values/row_elements.h"
 #include "replication/values/slot.h"
 
 #define PAGE_BYTES 262144
@@ -104,27 +102,6 @@ static uint64_t end_ms(const struct object *object) {
                                                         : shrink_gone_ms(object);
 }
 
-static struct field_times times_of_fields(const struct object *object, const struct sibling *winner,
-                                          uint64_t since_ms, uint64_t now_ms) {
-    const struct bundle *bundle = object->bundle;
-    struct field_times times = {.next_ms = UINT64_MAX};
-    struct elements fields;
-    if (bundle != NULL && bundle->first_ms > now_ms &&
-        bundle->first_ms != lifetime_of_key(object, now_ms))
-        return (struct field_times){.next_ms = bundle->first_ms}; /* as after each write */
-    if (row_elements_read(object, winner, since_ms + 1, 0, &fields) != RD_OK)
-        return times;
-    for (uint32_t i = 0; i < elements_count(&fields); i++) {
-        uint64_t at_ms = elements_at(&fields, i)->expires_ms;
-        if (at_ms > now_ms)
-            times.next_ms = at_ms < times.next_ms ? at_ms : times.next_ms;
-        else
-            times.last_ms = at_ms > times.last_ms ? at_ms : times.last_ms;
-    }
-    elements_free(&fields);
-    return times;
-}
-
 /* Without `access` no node is read. If one is needed, the key gets a deadline that has passed. */
 static void find_times(const struct collection *hash, const struct tree_access *access,
                        uint64_t since_ms, uint64_t now_ms, struct field_times *out) {
@@ -139,18 +116,14 @@ static void find_times(const struct collection *hash, const struct tree_access *
 static void look_at_fields(struct expirations *expirations, const struct row_name *row,
                            const struct object *object, const struct tree_access *access,
                            uint64_t since_ms) {
-    if (!events_wanted(expirations) || object_is_plain(object) ||
-        (object->collection != NULL && object->collection->summary.own.first_ms == UINT64_MAX) ||
-        (object->bundle != NULL && object->bundle->own == 0))
+    if (!events_wanted(expirations) || object->collection == NULL ||
+        object->collection->summary.own.first_ms == UINT64_MAX)
         return;
     const struct sibling *winner = object_winner(object, since_ms + 1);
     if (winner == NULL || winner->kind != KIND_HASH || !is_first_home(expirations, row->slot))
         return;
     struct field_times times;
-    if (object->collection != NULL)
-        find_times(object->collection, access, since_ms, passed_ms(expirations), &times);
-    else
-        times = times_of_fields(object, winner, since_ms, passed_ms(expirations));
+    find_times(object->collection, access, since_ms, passed_ms(expirations), &times);
     if (times.last_ms > since_ms && object_winner(object, times.last_ms) != NULL &&
         is_first_time(expirations, ~hash_key(expirations, row), times.last_ms))
         (void)client_reply_add_key(&expirations->thinned, row->key);

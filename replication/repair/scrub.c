@@ -4,9 +4,7 @@
 
 #include <assert.h>
 
-#include "replication/values/bundle.h"
 #include "replication/values/object.h"
-#include "replication/values/page.h"
 #include "replication/version/bytes.h"
 
 #define PAGE_ROWS 128
@@ -200,14 +198,6 @@ static void end_slot(struct scrub *scrub) {
         begin_slot(scrub);
 }
 
-/* The root of a tree of pages: the sweep that its key once wanted may have been forgotten. */
-static void note_root(struct scrub *scrub, const struct scanned_row *row) {
-    struct resp_slice owner;
-    struct page_id id;
-    if (page_parse(row->key, &owner, &id) && id.depth == 0 && row->value->bytes[0] == BUNDLE_FORMAT)
-        sweeps_add(&scrub->core->sweeps, owner, (enum kind)id.kind);
-}
-
 void scrub_scanned(struct scrub *scrub, uint64_t token, enum rd_err err,
                    const struct scanned_row *rows, size_t count, bool end) {
     const struct store_view *view = &scrub->core->view;
@@ -229,7 +219,6 @@ void scrub_scanned(struct scrub *scrub, uint64_t token, enum rd_err err,
         budget_work(scrub->budget, BUDGET_ROW_US);
         if (scrub_digest(&rows[i], &digest)) {
             scrub->counted[leaf] ^= view->leaf_share(view->arg, scrub->slot, rows[i].key, digest);
-            note_root(scrub, &rows[i]);
             if (scrub->trees.replica != NULL)
                 tree_scrub_add(&scrub->trees, &rows[i]);
         } else {

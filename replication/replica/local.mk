@@ -20,8 +20,6 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/mirror.h \
 	replication/replica/new_object.c \
 	replication/replica/new_object.h \
-	replication/replica/recent.c \
-	replication/replica/recent.h \
 	replication/replica/replica.c \
 	replication/replica/replica.h \
 	replication/replica/replica_check.c \

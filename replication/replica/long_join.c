@@ -3,7 +3,6 @@
 
 #include "replication/replica/replica_private.h"
 #include "replication/values/object_elements.h"
-#include "replication/values/object_upgrade.h"
 
 struct long_join {
     struct tree_job job; /* first */
@@ -44,10 +43,8 @@ static void free_join(struct tree_job *job) {
     free(join);
 }
 
-bool long_join_is_due(const struct replica *replica, const struct object *base,
-                      const struct object *sent) {
+bool long_join_is_due(const struct replica *replica, const struct object *sent) {
     return object_is_delta(sent) && tree_jobs_are_possible(replica) &&
-           !object_has_old_elements(base) &&
            sent->collection->encoded.len >=
                (size_t)replica->core->conf.long_work_nodes * BACKGROUND_BYTES_PER_NODE;
 }

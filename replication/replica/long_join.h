@@ -12,8 +12,7 @@ struct join_operands {
 };
 
 /* True if it would take too long for a step. */
-bool long_join_is_due(const struct replica *replica, const struct object *base,
-                      const struct object *sent);
+bool long_join_is_due(const struct replica *replica, const struct object *sent);
 
 /* Starts one, which ends with replica_on_joined. Errors: RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err long_join_start(struct replica *replica, struct replica_entry *entry,

@@ -4,13 +4,7 @@
 #include <assert.h>
 
 #include "replication/replica/replica.h"
-#include "replication/values/bundle.h"
 #include "replication/values/counting.h"
-#include "replication/values/object_upgrade.h"
-#include "replication/values/page.h"
-#include "replication/values/stream.h"
-
-#define LONG_ROW_BYTES 65536
 
 /* The next dot of a fallback: it goes on as the actor that its hint names, as long as nobody has
  * seen more of that one than the hint holds; else as a new one (scenarios
@@ -60,7 +54,7 @@ static uint64_t new_stamp(struct core *core, const struct change *change, uint64
         hlc_seen(&core->hlc, newest + PLAIN_LEAD);
     uint64_t stamp = hlc_next(&core->hlc, core->now.wall_us);
     if (!change->computed ||
-        (change->value == NULL && change->elements == NULL && change->collection == NULL))
+        (change->value == NULL && change->counter == NULL && change->collection == NULL))
         return stamp;
     struct hlc then = {.last = newest > change->behind_stamp ? newest : change->behind_stamp};
     return hlc_next(&then, core->now.wall_us > early_us ? core->now.wall_us - early_us : 0);
@@ -91,8 +85,7 @@ static struct dot next_dot(struct core *core, const struct change *change,
 static void spoil_counters(const struct core *core, struct object *object,
                            const struct actor *writer) {
     uint32_t kept = 0;
-    if ((!RD_PLANTED(core, FLOORS_FORGOTTEN) && !RD_PLANTED(core, OTHER_PARTS_DROPPED)) ||
-        object_spread(object) != RD_OK)
+    if (!RD_PLANTED(core, FLOORS_FORGOTTEN) && !RD_PLANTED(core, OTHER_PARTS_DROPPED))
         return;
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *at = &object->siblings[i];
@@ -118,67 +111,19 @@ static struct collection_change spoil(const struct core *core, struct collection
 }
 #endif
 
-/* True if an element is put that is not the server's own, as anchors and summaries are. */
-static bool puts_for_a_client(const struct elements *elements, bool only_new) {
-    for (uint32_t i = 0; i < elements_change_count(elements); i++) {
-        const struct element *change = elements_change_at(elements, i);
-        if (!change->removed && (change->fresh || !only_new) && !reserved_is(change->name))
-            return true;
-    }
-    return false;
-}
-
-/* True if consumers only note their progress, which they must do to empty a full stream. */
-static bool works_off_a_stream(const struct elements *elements) {
-    return elements->kind == KIND_STREAM && !stream_has_grown(elements) &&
-           stream_first(elements) <= COLLECTION_MOST - STREAM_BACKLOG_MOST;
-}
-
-/* `object`: with the changes of `elements`. */
-static bool is_too_large(const struct core *core, const struct object *object,
-                         const struct elements *elements) {
-    const uint32_t count = object->bundle != NULL ? object->bundle->names : object->count;
-    const bool is_long = object_bytes(object) > core->conf.max_object_bytes;
-    return (is_long || count > COLLECTION_MOST) && puts_for_a_client(elements, !is_long) &&
-           !works_off_a_stream(elements);
-}
-
-/* As row_elements_write, of a long collection, which would take milliseconds to be made and only then
- * be found too large. Beside its row an object counts its vector, which may get one more entry. */
-static enum rd_err write_within_limits(const struct core *core, const struct change *change,
-                                       const struct dot *first, uint64_t stamp,
-                                       struct object *object, struct dot *dot) {
-    struct row_change limited = *change->elements;
-    const struct elements *elements = limited.elements;
-    const uint64_t beside =
-        sizeof(*object) + (object->version.count + UINT64_C(1)) * sizeof(*object->version.entries);
-    if (puts_for_a_client(elements, false) && !works_off_a_stream(elements)) {
-        if (elements->source == NULL && elements_count(elements) > COLLECTION_MOST &&
-            puts_for_a_client(elements, true))
-            return RD_ETOOLARGE;
-        limited.most_row_bytes = most(core->conf.max_object_bytes, beside + 1) - beside;
-    }
-    return row_elements_write(object, &limited, first, stamp, core->now.wall_us / 1000, dot);
-}
-
-/* Changes elements. What only removes some, or sets the key's expiry, is never refused. */
-static enum rd_err write_elements(struct core *core, const struct change *change, uint64_t stamp,
-                                  struct object *object, struct dot *dot) {
+static enum rd_err write_counter(struct core *core, const struct change *change, uint64_t stamp,
+                                 struct object *object, struct dot *dot) {
     static const struct context none;
     const struct dot first = next_dot(core, change, object, &none);
-    const bool is_long = object->bundle != NULL && object->bundle->row->len >= LONG_ROW_BYTES;
-    enum rd_err err = is_long && !change->again
-                          ? write_within_limits(core, change, &first, stamp, object, dot)
-                          : row_elements_write(object, change->elements, &first, stamp,
-                                               core->now.wall_us / 1000, dot);
+    *dot = first;
+    const enum rd_err err =
+        counting_write(object, change->counter, stamp, core->now.wall_us / 1000, dot);
 #ifdef RD_PLANTED_BUGS
     spoil_counters(core, object, &first.actor);
 #endif
     if (err == RD_OK && core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS)
         object_keep_newest(object);
-    if (err != RD_OK || change->again || dot->counter == 0)
-        return err;
-    return is_too_large(core, object, change->elements->elements) ? RD_ETOOLARGE : RD_OK;
+    return err;
 }
 
 /* Old dots stay; whoever writes the key from now on has a later stamp than these. */
@@ -235,8 +180,8 @@ static enum rd_err write_siblings(struct core *core, const struct change *change
                                   struct object *object, struct dot *dot) {
     static const struct context none;
     const struct context *context = change->context != NULL ? change->context : &none;
-    if (change->elements != NULL)
-        return write_elements(core, change, stamp, object, dot);
+    if (change->counter != NULL)
+        return write_counter(core, change, stamp, object, dot);
     if (!object_is_plain(object))
         return replace_counters(core, change, context, stamp, object, dot);
     if (change->value == NULL)
@@ -248,7 +193,7 @@ static enum rd_err write_siblings(struct core *core, const struct change *change
 /* A context that this copy does not cover may be about elements that it has never had. */
 static bool involves_collection(const struct change *change, const struct object *object) {
     return object->collection != NULL || change->collection != NULL ||
-           (change->value == NULL && change->context != NULL && !object_has_old_elements(object) &&
+           (change->value == NULL && change->context != NULL &&
             !version_descends(&object->version, &change->context->version));
 }
 
@@ -311,7 +256,7 @@ static enum rd_err write_beside_collection(struct core *core, const struct chang
             change->computed && !RD_PLANTED(core, DEL_TAKES_THE_HIGHEST_VECTOR) ? NULL
                                                                                 : &object->version;
         err = new_collection_remove(object, copy, leaves_elements ? &context->version : all, &last);
-        if (change->value == NULL && change->elements == NULL && had_elements)
+        if (change->value == NULL && change->counter == NULL && had_elements)
             object->deleted_stamp = most(object->deleted_stamp, stamp);
     }
     if (change->value == NULL)

@@ -10,16 +10,16 @@
 #include "replication/core/core.h"
 #include "replication/replica/new_collection.h"
 #include "replication/values/context.h"
+#include "replication/values/counting.h"
 #include "replication/values/object.h"
-#include "replication/values/row_elements.h"
 
 struct replica_entry;
 
 /* What is written. All borrowed. */
 struct change {
     struct blob *value;                         /* NULL: it is deleted, unless there are: */
-    const struct row_change *elements;          /* what changes in a collection; or NULL */
-    const struct collection_change *collection; /* the same, of a collection in trees */
+    const struct counter_change *counter;       /* what changes in a counter; or NULL */
+    const struct collection_change *collection; /* the same, of a collection */
     const struct object
         *adopted; /* what an old disk has: it is merged, and nothing else is written */
     const struct tree_access *access; /* for that: to the nodes of the key */
@@ -35,13 +35,9 @@ struct change {
     bool again;  /* a later round of the same write: no limit turns it away any more */
 };
 
-/* So many elements a collection has at most, since all of them are in one object that travels
- * whole. What two sides of a partition have added may be more; then it takes no new ones. */
-#define COLLECTION_MOST 131072
-
 /* Makes the new object out of `object`, which is all that is known of the key; where the change
- * replaces all there is, its siblings may be missing. `*dot`: the value's, or that of the last new
- * element, zeroed if there is none; untouched by a deletion. Errors, with the object still to be
+ * replaces all there is, its siblings may be missing. `*dot`: the value's, or that of the last
+ * change of a counter or collection, zeroed if there is none; untouched by a deletion. Errors, with the object still to be
  * freed: RD_ENOMEM, RD_ETOOBIG, RD_ETOOMANYSIBLINGS, RD_ETOOLARGE. */
 enum rd_err new_object_make(struct core *core, const struct change *change, struct object *object,
                             struct dot *dot);

@@ -12,9 +12,10 @@
 
 #include "base/bounds.h"
 #include "base/hash.h"
+#include "compat/old_row.h"
+#include "compat/page_key.h"
 #include "replication/core/question.h"
 #include "replication/replica/replica_private.h"
-#include "replication/values/anchors.h"
 #include "replication/values/counter.h"
 #include "replication/values/key_order.h"
 
@@ -164,7 +165,6 @@ static void entry_free(struct replica *replica, struct replica_entry *entry) {
 #endif
     blob_unref(entry->key);
     blob_unref(entry->row);
-    blob_unref(entry->delta);
     if (entry->hint != NULL) {
         blob_unref(entry->hint->row);
         free(entry->hint);
@@ -218,7 +218,6 @@ void replica_free(struct replica *replica) {
     free(replica->buckets);
     free(replica->births);
     free(replica->answers);
-    recent_free(&replica->recent);
     pool_free(&replica->spare_entries);
     pool_free(&replica->spare_waiters);
     *replica = (struct replica){0};
@@ -308,12 +307,17 @@ void replica_loaded(struct replica *replica, struct replica_entry *entry, enum r
     entry->load_err = err;
     hlc_seen(&replica->core->hlc, object_newest_stamp(&entry->held));
     entry->digest = entry->stored_digest = digest != 0 ? digest : object_digest(&entry->held);
-    const bool is_page = page_is_key(text_of(entry));
-    entry->stored_live = object_has_value(&entry->held) && !is_page;
-    entry->oldest_anchor = is_page || object_is_plain(&entry->held)
-                               ? 0
-                               : anchors_oldest(&entry->held, 0, &entry->anchored);
+    entry->stored_live = object_has_value(&entry->held) && !page_is_key(text_of(entry));
     entry->stored_due_ms = replica_due_ms(replica, &entry->held);
+}
+
+/* The store has such a row under another digest than its translation has. It is written anew with
+ * its next merge, so that the Merkle trees of two replicas become equal again. */
+void replica_note_old_row(struct replica_entry *entry, struct resp_slice row) {
+    if (entry->hint != NULL || !old_row_has_elements(row))
+        return;
+    entry->digest = object_digest(&entry->held);
+    entry->is_old = old_row_digest(row, &entry->stored_digest) == RD_OK;
 }
 
 enum rd_err replica_unpack(struct replica_entry *entry) {
@@ -332,11 +336,14 @@ enum rd_err replica_unpack(struct replica_entry *entry) {
 
 static bool open_row(struct replica *replica, struct replica_entry *entry,
                      const struct peeked_row *row) {
-    if (recent_open(&replica->recent, row, &entry->held) == RD_OK &&
-        replica_trees_loaded(replica, entry) == RD_OK)
-        return true;
-    object_free(&entry->held);
-    return false;
+    if (peeked_row_open(row, &entry->held) != RD_OK ||
+        replica_trees_loaded(replica, entry) != RD_OK) {
+        object_free(&entry->held);
+        return false;
+    }
+    replica_loaded(replica, entry, RD_OK, row->digest);
+    replica_note_old_row(entry, row->bytes);
+    return true;
 }
 
 /* Loads a new entry's object: at once if the store has it in memory. */
@@ -348,9 +355,7 @@ static void begin_load(struct replica *replica, struct replica_entry *entry) {
         replica_ask_store(replica, entry);
     else if (row.bytes.data == NULL)
         replica_loaded(replica, entry, RD_ENOTFOUND, 0);
-    else if (open_row(replica, entry, &row))
-        replica_loaded(replica, entry, RD_OK, row.digest);
-    else
+    else if (!open_row(replica, entry, &row))
         replica_ask_store(replica, entry); /* whatever is wrong shows there too */
 }
 
@@ -423,7 +428,7 @@ void replica_mark_changed(struct replica *replica, struct replica_entry *entry, 
     if (entry->held.collection != NULL || entry->trees != NULL)
         (void)replica_trees_settle(replica, entry); /* without memory the flush tries again */
     entry->digest = digest;
-    entry->logged = false;
+    entry->logged = entry->is_old = false;
     blob_unref(entry->row);
     entry->row = NULL;
     if (entry->dirty)
@@ -442,8 +447,7 @@ void replica_settle(struct replica *replica, struct object *object) {
     if (replica->core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS ||
         RD_PLANTED(replica->core, LWW_BY_WALL_CLOCK))
         object_keep_newest(object);
-    if (RD_PLANTED(replica->core, SIBLING_DROPPED_IN_MERGE) && object->count > 1 &&
-        object_spread(object) == RD_OK)
+    if (RD_PLANTED(replica->core, SIBLING_DROPPED_IN_MERGE) && object->count > 1)
         blob_unref(object->siblings[--object->count].value);
 }
 
@@ -451,15 +455,14 @@ void replica_settle(struct replica *replica, struct object *object) {
 static bool has_won(const struct object *held, const struct object *sent) {
     if (held->count == 0 || sent->count == 0)
         return false;
-    const struct sibling kept = object_newest(held), brought = object_newest(sent);
-    return dot_compare(&kept.dot, &brought.dot) == 0 && brought.stamp >= held->deleted_stamp;
+    return dot_compare(&held->siblings->dot, &sent->siblings->dot) == 0 &&
+           sent->siblings->stamp >= held->deleted_stamp;
 }
 
-/* Only requests of peers look at what a write has not covered, and in a long collection that takes
- * milliseconds to find. */
+/* Only requests of peers look at what a write has not covered. */
 static bool wants_report(const struct waiter *waiter) {
     const struct asker *asker = &waiter->asker;
-    return (waiter->sent.bundle == NULL && waiter->sent.collection == NULL) ||
+    return waiter->sent.collection == NULL ||
            (asker->kind == ASKER_PEER && question_origin(asker->id) == QUESTION_REQUEST);
 }
 
@@ -532,7 +535,7 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
     hlc_seen(&core->hlc, object_newest_stamp(&waiter->sent));
     bool lost = entry->load_err == RD_ECORRUPT && !object_is_empty(&entry->held);
     uint64_t digest = object_digest(&entry->held);
-    if (digest != before || lost || owed || is_new) {
+    if (digest != before || lost || owed || is_new || entry->is_old) {
         core->stats.antientropy_keys_repaired += waiter->asker.repair;
         entry->load_err = RD_OK;
         replica_mark_changed(replica, entry, digest);

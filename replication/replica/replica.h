@@ -23,7 +23,6 @@
 #include "replication/core/core.h"
 #include "replication/replica/hint_ledger.h"
 #include "replication/replica/mirror.h"
-#include "replication/replica/recent.h"
 #include "replication/replica/tree_cache.h"
 
 /* Who asked, and so where the answer goes. */
@@ -125,7 +124,6 @@ struct replica {
     bool any_lost;         /* else `lost` is not looked at, which would wait for memory */
     uint64_t packed_bytes; /* see node_unstored_bytes */
     struct pool spare_entries, spare_waiters;
-    struct recent recent;
 };
 
 /* Starts empty. Borrows core for its life. */
@@ -177,9 +175,6 @@ enum rd_err replica_merge(struct replica *replica, struct blob *key, struct obje
  * as replica_load, and nothing changed. */
 enum rd_err replica_replace(struct replica *replica, struct replica_entry *entry,
                             struct object *next, struct blob *row, const struct asker *asker);
-
-/* True if replica_load would not have to read the disk. */
-bool replica_has_at_hand(const struct replica *replica, const struct row_name *name);
 
 /* The hash by which a key is found. */
 uint64_t replica_hash(const struct replica *replica, struct resp_slice key);
@@ -233,16 +228,6 @@ struct replica_past {
  * or there is no memory. */
 bool replica_past(struct replica *replica, struct resp_slice key, uint16_t slot,
                   struct replica_past *out);
-
-/* The same for replica_succeed: past->object is all of the copy, which may be a tombstone. */
-bool replica_past_for(struct replica *replica, struct resp_slice key, uint16_t slot,
-                      struct replica_past *out);
-
-/* After replica_past_for, within the same step: takes a peer's write of `sent`, which was made of
- * past->object. Both are taken over, also on error. `row` is the encoding of `sent`; a reference is
- * taken. Answers as replica_merge. Error: RD_ENOMEM. */
-enum rd_err replica_succeed(struct replica *replica, struct blob *key, struct replica_past *past,
-                            struct object *sent, struct blob *row, const struct asker *asker);
 
 /* Makes `*out` (overwritten) the newest object of `key`, durable or not, if it is at hand. False: it
  * is not, or there is none. */
@@ -427,6 +412,13 @@ enum rd_err replica_join(struct replica *replica, struct replica_entry *entry,
 
 /* Gives up its background jobs, after tree_jobs_stop. */
 void replica_end_joins(struct replica *replica);
+
+/* Makes `*out` (overwritten) the object of a row that memory has. Errors: as of
+ * object_decode_whole. */
+static inline enum rd_err peeked_row_open(const struct peeked_row *row, struct object *out) {
+    return row->large != NULL ? object_decode_blob(row->large, true, out)
+                              : object_decode_whole(row->bytes.data, row->bytes.len, out);
+}
 
 /* For pulls.c: as replica_merge, of a piece; and the end of the pull into an entry. */
 enum rd_err replica_merge_piece(struct replica *replica, struct replica_entry *entry,

@@ -173,25 +173,15 @@ void replica_hint_lost(struct replica *replica) {
                 "replica; check this disk");
 }
 
-/* What it counts for as cargo (cargo.h) to store that row in the place of the last one. A
- * busy collection's is written whole again and again, and in full would stretch all timeouts. */
-static uint64_t cargo_of(const struct replica *replica, const struct replica_entry *entry,
-                         const struct blob *row) {
-    const struct blob *old = entry->hint->row;
-    if (old == NULL || entry->held.bundle == NULL || !replica->core->conf.journals_changes)
-        return row->len;
-    return old->bytes == row->bytes ? row->len - old->len : row->len / CARGO_COPIES;
-}
-
 enum rd_err replica_hint_row(struct replica *replica, struct replica_entry *entry,
                              struct blob **out) {
     struct entry_hint *hint = entry->hint;
     struct blob *row = NULL;
     if (hint->owed.count > 0) {
-        enum rd_err err = hint_encode_blob(&hint->owed, &entry->held, hint->row, &row);
+        enum rd_err err = hint_encode_blob(&hint->owed, &entry->held, &row);
         if (err != RD_OK)
             return err;
-        cargo_add(&replica->core->cargo, replica->core->now.mono_us, cargo_of(replica, entry, row));
+        cargo_add(&replica->core->cargo, replica->core->now.mono_us, row->len);
     }
     keep_row(hint, row);
     uint64_t len = row == NULL ? 0 : row->len + object_node_bytes(&entry->held);

@@ -1,16 +1,6 @@
 /* Entries that stay in memory while commands use them. See replica_pin in replica.h. */
 #include "replication/replica/replica_private.h"
 
-bool replica_has_at_hand(const struct replica *replica, const struct row_name *name) {
-    const struct store_view *view = &replica->core->view;
-    struct peeked_row row;
-    uint64_t hash;
-    const struct replica_entry *entry = replica_find(replica, name->key, &hash);
-    if (entry != NULL)
-        return entry->loaded;
-    return view->peek != NULL && view->peek(view->arg, name->slot, name->key, &row);
-}
-
 struct replica_entry *replica_pin(struct replica *replica, struct blob *key, uint16_t slot,
                                   uint64_t hash, const struct asker *asker) {
     struct replica_entry *entry;

@@ -5,7 +5,6 @@
 
 #include "replication/replica/replica.h"
 #include "replication/replica/shrink.h"
-#include "replication/values/bundle.h"
 #include "replication/values/hll.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object_elements.h"
@@ -73,16 +72,14 @@ struct replica_entry {
     uint64_t mirroring;  /* to whom it was sent up to this one; 0: to nobody */
     uint32_t pins;       /* answers that name it */
     struct object held;
-    struct blob *row;   /* of a dirty one: the encoding of `held`; NULL: not at hand */
-    struct blob *delta; /* of a dirty, packed one: that of its bundle (bundle.h); or NULL */
+    struct blob *row; /* of a dirty one: the encoding of `held`; NULL: not at hand */
     bool packed; /* `held` is empty, and what it should be only in `row`: an object with a value */
     uint64_t packed_due_ms; /* shrink_due_ms of that */
     uint64_t digest;        /* of `held` */
+    bool is_old; /* the store has a row of release 0.2.0, and `held` is its translation */
     uint64_t stored_digest; /* of the row, as of the last flush */
     uint64_t stored_due_ms;
     bool stored_live;
-    enum kind anchored;     /* of the row: the kind of its pages, */
-    uint64_t oldest_anchor; /* and anchors_oldest; 0: it has none */
     struct waiter *first, **tail;
     struct replica_gather *changing; /* a peer's write that is about to change it, or NULL; */
     struct waiter *readers;          /* list, the newest first: they wait for that */
@@ -115,11 +112,6 @@ static inline enum rd_err replica_admit_to_disk(const struct replica *replica,
                        sent->collection->summary.bytes > held->collection->summary.bytes
                    ? RD_EFULL
                    : RD_OK;
-    if (held->bundle != NULL && sent->bundle != NULL)
-        return sent->bundle->names < held->bundle->names ||
-                       bundle_all_bytes(sent->bundle) <= bundle_all_bytes(held->bundle)
-                   ? RD_OK
-                   : RD_EFULL;
     const size_t actor_bytes = sizeof(*sent->version.entries);
     const uint64_t sent_bytes = object_bytes(sent) - sent->version.count * actor_bytes;
     return sent_bytes <= object_bytes(held) - held->version.count * actor_bytes ? RD_OK : RD_EFULL;
@@ -313,6 +305,9 @@ static inline void replica_note_lifetimes(const struct replica *replica, struct 
          hll_expires_in_part(object, core->now.wall_us / 1000)))
         renewals_add(&core->renewals, key);
 }
+
+/* After replica_loaded, with the bytes of the row. */
+void replica_note_old_row(struct replica_entry *entry, struct resp_slice row);
 
 /* The entry's long join has ended (long_join.h). */
 void replica_on_joined(struct replica_entry *entry);

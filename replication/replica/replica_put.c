@@ -8,8 +8,6 @@
 
 #include "replication/core/due_count.h"
 #include "replication/replica/replica_private.h"
-#include "replication/values/anchors.h"
-#include "replication/values/bundle.h"
 #include "replication/values/key_order.h"
 #include "replication/values/slot.h"
 
@@ -24,7 +22,7 @@ static uint64_t read_due_ms(struct replica *replica, const struct peeked_row *ro
     struct object object;
     if (object_glance(row->bytes.data, row->bytes.len, 0, &seen) == RD_OK && seen.count == 1)
         return seen.expires_ms;
-    if (recent_open(&replica->recent, row, &object) != RD_OK)
+    if (peeked_row_open(row, &object) != RD_OK)
         return 0;
     const uint64_t due_ms = replica_due_ms(replica, &object);
     object_free(&object);
@@ -99,23 +97,6 @@ static bool copy_of_entry(struct replica_entry *entry, struct object *out) {
            object_copy(&entry->held, out) == RD_OK;
 }
 
-bool replica_past_for(struct replica *replica, struct resp_slice key, uint16_t slot,
-                      struct replica_past *out) {
-    struct peeked_row row;
-    *out = (struct replica_past){.slot = slot};
-    out->entry = replica_find(replica, key, &out->hash);
-    out->digest = out->entry != NULL ? out->entry->digest : 0;
-    if (out->entry != NULL)
-        return out->entry->loaded && !may_be_refused(replica, key, out) &&
-               copy_of_entry(out->entry, &out->object);
-    if (!replica_peek_row(replica, &(struct row_name){slot, key}, &row))
-        return false;
-    note_row(replica, &row, out);
-    if (row.digest == 0)
-        return !may_be_refused(replica, key, out);
-    return recent_open(&replica->recent, &row, &out->object) == RD_OK;
-}
-
 bool replica_at_hand(struct replica *replica, struct resp_slice key, struct object *out) {
     const struct store_view *view = &replica->core->view;
     struct peeked_row row;
@@ -125,7 +106,7 @@ bool replica_at_hand(struct replica *replica, struct resp_slice key, struct obje
         return copy_of_entry(entry, out);
     uint16_t slot = slot_of_key(replica->core->conf.partitioner, key.data, key.len);
     return view->peek != NULL && view->peek(view->arg, slot, key, &row) && row.bytes.data != NULL &&
-           recent_open(&replica->recent, &row, out) == RD_OK;
+           peeked_row_open(&row, out) == RD_OK;
 }
 
 /* Stores `next`, which has a value and is encoded in `row`, in place of the row of `past`, which
@@ -150,7 +131,6 @@ static enum rd_err store_packed(struct replica *replica, struct blob *key,
     replica_mark_changed(replica, entry, object_digest(next));
     entry->packed = true;
     entry->row = blob_ref(row);
-    entry->delta = next->bundle != NULL ? blob_ref(next->bundle->delta) : NULL;
     entry->packed_due_ms = replica_due_ms(replica, next);
     replica->packed_bytes += row->len + PACKED_ENTRY_BYTES;
     watched_touch(&replica->core->watched, key);
@@ -170,58 +150,6 @@ enum rd_err replica_put(struct replica *replica, struct blob *key, struct replic
         err = store_packed(replica, key, past, &past->object, row != NULL ? row : made, asker);
     blob_unref(made);
     object_free(&past->object);
-    return err;
-}
-
-/* As replica_put after replica_past_for, whose object was `old`. */
-static enum rd_err put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
-                             const struct object *old, struct blob *row,
-                             const struct asker *asker) {
-    bool packs = object_has_value(&past->object) && (past->digest == 0 || object_has_value(old));
-    if (past->entry != NULL || packs)
-        return replica_put(replica, key, past, row, asker);
-    /* A tombstone comes or goes, which only an entry that holds its object keeps count of. */
-    struct object held = {0};
-    if (object_copy(old, &held) == RD_OK)
-        past->entry = replica_entry_new(replica, key, past->slot, past->hash);
-    if (past->entry == NULL) {
-        object_free(&held);
-        object_free(&past->object);
-        return RD_ENOMEM;
-    }
-    past->entry->held = held;
-    replica_loaded(replica, past->entry, past->digest == 0 ? RD_ENOTFOUND : RD_OK, past->digest);
-    enum rd_err err = replica_put(replica, key, past, row, asker);
-    replica_free_if_idle(replica, past->entry);
-    return err;
-}
-
-/* True if `sent`, which was made of `old`, can take its place. */
-static bool may_succeed(const struct core *core, struct resp_slice key, const struct object *old,
-                        const struct object *sent, const struct asker *asker) {
-    if (!version_descends(&sent->version, &old->version) || asker->repair ||
-        core->disk_state == DISK_FULL || /* replica_admit_to_disk */
-        anchors_are_involved(key, old) || anchors_are_involved(key, sent)) /* describe_collection */
-        return false;
-    return core->conf.conflict_resolution == CONFLICT_SIBLINGS &&
-           !actors_forgot(&core->actors, &old->version, &sent->version);
-}
-
-enum rd_err replica_succeed(struct replica *replica, struct blob *key, struct replica_past *past,
-                            struct object *sent, struct blob *row, const struct asker *asker) {
-    struct core *core = replica->core;
-    struct object old = past->object;
-    enum rd_err err;
-    past->object = *sent;
-    *sent = (struct object){0};
-    if (may_succeed(core, (struct resp_slice){key->bytes, key->len}, &old, &past->object, asker)) {
-        hlc_seen(&core->hlc, object_newest_stamp(&past->object));
-        err = put_whole(replica, key, past, &old, row, asker);
-    } else {
-        err = replica_merge(replica, key, &past->object, asker);
-    }
-    object_free(&past->object);
-    object_free(&old);
     return err;
 }
 
@@ -252,25 +180,20 @@ static bool follows_row(struct replica *replica, struct resp_slice key, const st
         return false;
     if (sent->count == 1 && object_is_plain(sent)) {
         good = past_of_row(replica, key, slot, past) && follows(core, sent, &past->object);
-    } else if (anchors_are_involved(key, sent) || /* see describe_collection */
-               !replica_peek_row(replica, &(struct row_name){slot, key}, &row) || row.digest == 0) {
+    } else if (!replica_peek_row(replica, &(struct row_name){slot, key}, &row) || row.digest == 0) {
         return false;
-    } else if (sent->count == 1 && sent->bundle == NULL &&
+    } else if (sent->count == 1 &&
                object_decode_string_past(row.bytes.data, row.bytes.len, &past->object)) {
         note_row(replica, &row, past);
         good = follows(core, sent, &past->object);
     } else if (object_row_has_collection(row.bytes)) {
         return false;
-    } else if (sent->bundle != NULL) {
-        note_row(replica, &row, past);
-        good = bundle_follows(sent->bundle, row.bytes, &past->object.version) &&
-               !actors_forgot(&core->actors, &past->object.version, &sent->version);
     } else {
         note_row(replica, &row, past);
         good = sent->count <= FEW_SIBLINGS && !object_is_plain(sent) &&
-               recent_open(&replica->recent, &row, &past->object) == RD_OK &&
-               past->object.collection == NULL && past->object.count <= FEW_SIBLINGS &&
-               object_has_value(&past->object) && follows(core, sent, &past->object);
+               peeked_row_open(&row, &past->object) == RD_OK && past->object.collection == NULL &&
+               past->object.count <= FEW_SIBLINGS && object_has_value(&past->object) &&
+               follows(core, sent, &past->object);
     }
     object_free(&past->object);
     return good;

@@ -5,11 +5,9 @@
 
 #include <utlist.h>
 
+#include "compat/page_key.h"
 #include "replication/core/due_count.h"
 #include "replication/replica/replica_private.h"
-#include "replication/values/anchors.h"
-#include "replication/values/bundle.h"
-#include "replication/values/page.h"
 
 /* Takes all who wait off the entry; those that are to wait on are appended again. */
 static struct waiter *take_waiters(struct replica_entry *entry) {
@@ -105,6 +103,8 @@ void replica_got(struct replica *replica, uint64_t token, enum rd_err err, struc
         return;
     }
     replica_loaded(replica, entry, err, 0);
+    if (err == RD_OK)
+        replica_note_old_row(entry, (struct resp_slice){value->bytes, value->len});
     serve_all(replica, entry);
     replica_free_if_idle(replica, entry);
 }
@@ -169,32 +169,6 @@ static uint64_t due_ms(const struct replica *replica, const struct replica_entry
     return entry->packed ? entry->packed_due_ms : replica_due_ms(replica, &entry->held);
 }
 
-/* A page counts as no key. A collection that has lost its oldest anchor has dead elements. */
-static void describe_collection(struct replica *replica, struct replica_entry *entry,
-                                struct effect *effect) {
-    const struct resp_slice key = {entry->key->bytes, entry->key->len};
-    if (page_is_key(key)) {
-        effect->store_put.is_live = false;
-        return;
-    }
-    replica_note_lifetimes(replica, key, &entry->held);
-    enum kind before = entry->anchored;
-    uint64_t oldest = anchors_oldest(&entry->held, 0, &entry->anchored);
-    if (entry->oldest_anchor != 0 && entry->oldest_anchor != oldest)
-        sweeps_add(&replica->core->sweeps, key, before);
-    entry->oldest_anchor = oldest;
-}
-
-/* The last change of the entry's collection, a new reference; or NULL. */
-static struct blob *take_delta(struct replica_entry *entry) {
-    struct blob *delta = entry->delta;
-    entry->delta = NULL;
-    if (entry->packed)
-        return delta;
-    blob_unref(delta);
-    return entry->held.bundle != NULL ? blob_ref(entry->held.bundle->delta) : NULL;
-}
-
 /* What the store is to know of the row beside its bytes. */
 static void describe_row(struct replica *replica, struct replica_entry *entry, uint64_t due,
                          struct effect *effect) {
@@ -203,11 +177,10 @@ static void describe_row(struct replica *replica, struct replica_entry *entry, u
     effect->store_put.old_digest = entry->stored_digest;
     effect->store_put.new_digest = entry->digest;
     effect->store_put.due_ms = due;
-    effect->store_put.delta = take_delta(entry);
     effect->store_put.was_live = entry->stored_live;
     effect->store_put.is_live = entry->packed || object_has_value(&entry->held);
-    if (entry->oldest_anchor != 0 || !object_is_plain(&entry->held))
-        describe_collection(replica, entry, effect);
+    if (!object_is_plain(&entry->held) && page_is_key(replica_name(entry).key))
+        effect->store_put.is_live = false; /* it counts as no key */
     else
         replica_note_lifetimes(replica, replica_name(entry).key, &entry->held);
     count_expiring(replica->core->expiring, effect, entry->stored_due_ms);
@@ -249,12 +222,8 @@ static enum rd_err flush_entry(struct replica *replica, struct replica_entry *en
     if (entry->hint == NULL)
         describe_row(replica, entry, due, effect);
     *bytes += entry->key->len + (value == NULL ? 0 : value->len);
-    if (entry->hint == NULL && value != NULL && value->len >= CARGO_LEAST_BYTES) {
-        const struct blob *written =
-            effect->store_put.delta != NULL ? effect->store_put.delta : value;
-        cargo_add(&replica->core->cargo, replica->core->now.mono_us,
-                  core_cargo_of(replica->core, value, written->len));
-    }
+    if (entry->hint == NULL && value != NULL)
+        cargo_add(&replica->core->cargo, replica->core->now.mono_us, value->len);
     if (replica->any_lost && *lost_place(replica, entry) == entry->hash)
         *lost_place(replica, entry) = 0;
     entry->stored_digest = effect->store_put.new_digest;

@@ -442,7 +442,7 @@ static enum rd_err join_in_background(struct replica *replica, struct replica_en
 static enum rd_err join_by(struct replica *replica, struct replica_entry *entry,
                            const struct object *base, const struct object *sent,
                            enum gap_policy policy, struct replica_joined *out) {
-    if (policy == GAP_STOPS && long_join_is_due(replica, base, sent))
+    if (policy == GAP_STOPS && long_join_is_due(replica, sent))
         return join_in_background(replica, entry, &(const struct join_operands){base, sent}, out);
     const struct tree_access access = replica_tree_access(replica, entry);
     enum rd_err err = object_copy(base, &out->object);

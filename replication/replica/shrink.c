@@ -12,10 +12,8 @@ bool shrink_is_gone(const struct object *object, uint64_t wall_ms) {
 }
 
 static bool has_living_dot(const struct object *object, const struct actor *actor) {
-    struct sibling_walk walk = {0};
-    const struct sibling *sibling;
-    while ((sibling = object_next(object, &walk)) != NULL)
-        if (actor_compare(&sibling->dot.actor, actor) == 0)
+    for (uint32_t i = 0; i < object->count; i++)
+        if (actor_compare(&object->siblings[i].dot.actor, actor) == 0)
             return true;
     return object->collection != NULL && collection_has_actor(object->collection, actor);
 }
@@ -141,10 +139,8 @@ static bool fits(const struct object *object, const struct version *kept) {
     for (uint32_t i = 0; i < kept->count; i++)
         if (version_get(&object->version, &kept->entries[i].actor) != kept->entries[i].counter)
             return false;
-    struct sibling_walk walk = {0};
-    const struct sibling *sibling;
-    while ((sibling = object_next(object, &walk)) != NULL)
-        if (!version_covers(kept, &sibling->dot))
+    for (uint32_t i = 0; i < object->count; i++)
+        if (!version_covers(kept, &object->siblings[i].dot))
             return false;
     for (uint32_t i = 0; object->collection != NULL && i < object->version.count; i++) {
         const struct actor *actor = &object->version.entries[i].actor;
@@ -174,10 +170,9 @@ enum rd_err shrink_apply(struct object *object, const struct version *kept, uint
     }
     if (!fits(object, kept))
         return RD_EREFUSED;
-    enum rd_err err = object_spread(object);
     struct collection *shrunk = NULL;
-    if (err == RD_OK && object->collection != NULL)
-        err = with_vector(object->collection, kept, &shrunk);
+    enum rd_err err =
+        object->collection != NULL ? with_vector(object->collection, kept, &shrunk) : RD_OK;
     if (err == RD_OK)
         err = version_copy(kept, &copy);
     if (err != RD_OK) {

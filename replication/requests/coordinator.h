@@ -171,7 +171,6 @@ struct coordinator {
     struct request *moved;     /* of those, the last whose deadline was moved; may be NULL */
     struct request *hedges;    /* list, earliest first */
     struct coordinator_hooks hooks;
-    uint64_t catching_up_us; /* until then: see write_targets_lag */
     struct awaited awaited;
     bool checking;     /* a forward may be waiting for a home that answers */
     bool may_go_on;    /* one may go on now: see coordinator_wake_soon */

@@ -11,9 +11,8 @@
 #include "base/bounds.h"
 #include "base/prefetch.h"
 #include "replication/requests/coordinator.h"
-#include "replication/values/anchors.h"
-#include "replication/version/bytes.h"
 #include "replication/values/slot.h"
+#include "replication/version/bytes.h"
 #include "replication/version/varint.h"
 
 #define LONGEST_KEY 512 /* others are worth a request of their own */
@@ -210,8 +209,7 @@ bool op_compare_start(struct compares *compares, const struct client_request *cl
         member == MEMBER_NONE ? NULL : open_for(compares, member, row.key.len);
     if (compare == NULL)
         return false;
-    add(compares, compare, (struct glance_asker){client->tag, client->brief, client->unpaged}, &row,
-        0);
+    add(compares, compare, (struct glance_asker){client->tag, client->brief}, &row, 0);
     compare->patience_us = patience_us < compare->patience_us ? patience_us : compare->patience_us;
     return true;
 }
@@ -289,11 +287,11 @@ static void end(struct compares *compares, struct compare *compare, const uint8_
 
 static const uint8_t nothing[GLANCES_MAX / 8];
 
-enum copied { COPIED, NO_ROOM, NOT_PLAIN, PAGED };
+enum copied { COPIED, NO_ROOM, NOT_PLAIN };
 
 /* Keeps what memory has of a row for the compare's next read; `*digest`: 0 if there is none. */
 static enum copied copy_row(struct coordinator *co, const struct row_name *name,
-                            struct compare *compare, bool unpaged, uint64_t *digest) {
+                            struct compare *compare, uint64_t *digest) {
     const struct core *core = co->core;
     struct client_glances *reads = compare->reads;
     struct client_glance *out = &reads->items[reads->count].glance;
@@ -307,12 +305,8 @@ static enum copied copy_row(struct coordinator *co, const struct row_name *name,
         return COPIED;
     if (object_glance(row.bytes.data, row.bytes.len, core->now.wall_us / 1000, &seen) != RD_OK) {
         struct object *object = &compare->objects[reads->count];
-        if (recent_open(&co->replica->recent, &row, object) != RD_OK)
+        if (peeked_row_open(&row, object) != RD_OK)
             return NOT_PLAIN;
-        if (unpaged && anchors_are_shown(object, core->now.wall_us / 1000)) {
-            object_free(object);
-            return PAGED;
-        }
         compare->decoded |= UINT64_C(1) << reads->count;
         return COPIED;
     }
@@ -345,13 +339,9 @@ static void look(struct compares *compares, struct compare *compare) {
     compare->len = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct glance_asker asker = reads->items[i].asker;
-        enum copied copied =
-            rest != NULL ? NO_ROOM : copy_row(co, &rows[i], compare, asker.unpaged, &digest);
+        enum copied copied = rest != NULL ? NO_ROOM : copy_row(co, &rows[i], compare, &digest);
         if (copied == COPIED)
             add(compares, compare, asker, &rows[i], digest);
-        else if (copied == PAGED)
-            coordinator_turn_away(co, &(struct requester){.tag = asker.tag}, RD_EAGAIN,
-                                  "the collection has pages");
         else if (copied == NO_ROOM &&
                  (rest != NULL || (rest = open_new(compares, compare->member)) != NULL))
             add(compares, rest, asker, &rows[i], 0);

@@ -3,9 +3,9 @@
 
 #include <assert.h>
 
+#include "compat/old_row.h"
 #include "replication/requests/coordinator.h"
 #include "replication/requests/read_repair.h"
-#include "replication/values/bundle.h"
 #include "replication/values/counter.h"
 #include "replication/values/object_elements.h"
 
@@ -20,7 +20,7 @@
 bool op_read_is_long(struct resp_slice row) {
     if (object_row_has_collection(row))
         return row.len >= LONG_BYTES || object_row_has_nodes(row);
-    return row.len >= LONG_BYTES && row.data[0] == BUNDLE_FORMAT;
+    return row.len >= LONG_BYTES && old_row_has_elements(row);
 }
 
 uint64_t op_read_living_digest(struct resp_slice row, uint64_t wall_ms) {
@@ -295,7 +295,7 @@ struct client_reply *op_read_show(struct coordinator *co, struct blob *key, stru
         object_free(object);
         return NULL;
     }
-    co->core->stats.sibling_reads += object->bundle == NULL && object->count > 1;
+    co->core->stats.sibling_reads += object->count > 1;
     out->object = *object;
     out->key = blob_ref(key);
     *object = (struct object){0};

@@ -11,9 +11,8 @@
 #include "base/bounds.h"
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_scan_wave.h"
-#include "replication/values/bundle.h"
+#include "replication/values/database.h"
 #include "replication/values/key_order.h"
-#include "replication/values/page.h"
 
 #define REPLY_BYTES (1u << 20) /* of keys */
 #define COUNT_MOST SCAN_ANSWER_ROWS
@@ -279,8 +278,7 @@ static enum rd_err merge_copies(struct op_scan *op, uint16_t slot, struct resp_s
         out->kinds |= kinds & ~(1u << KIND_HIDDEN);
         out->differ |= last.data != NULL && resp_slice_compare(last, bytes) != 0;
         last = bytes;
-        out->kinds |= copy.bundle != NULL ? 1u << copy.bundle->kind : 0;
-        for (uint32_t k = 0; copy.bundle == NULL && k < copy.count; k++)
+        for (uint32_t k = 0; k < copy.count; k++)
             out->kinds |= 1u << copy.siblings[k].kind;
         err = object_merge(merged, &copy, NULL);
         object_free(&copy);
@@ -297,8 +295,6 @@ static bool needs_all_elements(const struct listed *listed, const struct sibling
 
 static bool is_wanted(const struct op_scan *op, struct resp_slice key) {
     uint32_t database = database_of(key);
-    if (page_is_key(key))
-        return false;
     return op->all_databases ? database != DATABASE_SCRIPTS : database == op->database;
 }
 

@@ -207,9 +207,6 @@ static enum rd_err clear_elements_beside(struct coordinator *co, const struct re
 static enum rd_err clear_beside(struct coordinator *co, struct request *request,
                                 const struct replica_entry *entry, struct object *next) {
     struct core *core = co->core;
-    enum rd_err err = object_spread(next);
-    if (err != RD_OK)
-        return err;
     if (next->count > 0 && next->siblings[0].stamp >= request->write.stamp)
         version_retreat(&request->write.met.version, &next->siblings[0].dot);
     if (next->collection != NULL)
@@ -295,7 +292,7 @@ static enum rd_err encode_lone(const struct object *next, struct blob **out) {
 static enum rd_err encode(const struct coordinator *co, struct request *request,
                           const struct object *next) {
     struct blob *encoded;
-    bool lone = RD_PLANTED(co->core, LONE_SIBLING_SENT) && next->count > 0 && next->bundle == NULL;
+    bool lone = RD_PLANTED(co->core, LONE_SIBLING_SENT) && next->count > 0;
     enum rd_err err = lone ? encode_lone(next, &encoded) : object_encode_blob(next, &encoded);
     if (err != RD_OK)
         return err;
@@ -574,7 +571,7 @@ static void go_on(struct coordinator *co, struct request *request) {
         return;
     if (verdict == QUORUM_LOST) {
         fail_unknown(co, request);
-    } else if (op->stored && !write_targets_lag(co, request)) {
+    } else if (op->stored) {
         if (!is_blind(request) || is_covered(request) || RD_PLANTED(co->core, NO_SECOND_ROUND)) {
             reply(co, request);
             return;
@@ -689,11 +686,6 @@ static void stop_catching(struct coordinator *co, struct request *request) {
     }
     if (op->catching_up == 0)
         give_up_catching(co, request);
-}
-
-void op_write_hedge(struct coordinator *co, struct request *request) {
-    if (!request->replied && request->write.state == WRITE_WRITING)
-        go_on(co, request);
 }
 
 void op_write_review(struct coordinator *co, struct request *request) {

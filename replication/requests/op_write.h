@@ -126,9 +126,6 @@ void op_write_lost(struct coordinator *co, struct request *request, uint16_t mem
  * answered. */
 void op_write_review(struct coordinator *co, struct request *request);
 
-/* It waits no longer for a replica that lags (write_targets_lag). */
-void op_write_hedge(struct coordinator *co, struct request *request);
-
 /* A member is gone with its disk: what it acknowledged does not count any more. */
 void op_write_gone(struct coordinator *co, struct request *request, uint16_t member);
 

@@ -8,9 +8,6 @@
 
 #include "replication/requests/coordinator.h"
 #include "replication/requests/together.h"
-#include "replication/values/bundle.h"
-#include "replication/values/delta.h"
-#include "replication/values/page.h"
 
 static uint32_t bit(uint8_t home) {
     return UINT32_C(1) << home;
@@ -162,7 +159,7 @@ static bool send(struct coordinator *co, const struct request *request, uint16_t
                  struct blob *frame) {
     if (!peers_send(co->peers, member, frame))
         return false;
-    coordinator_carries(co, member, core_cargo_of(co->core, request->write.encoded, frame->len));
+    coordinator_carries(co, member, request->write.encoded->len);
     if (request->write.together != 0)
         together_mark(co->core->effects, request->write.together);
     return true;
@@ -176,18 +173,6 @@ static void expect(struct request *request, struct write_target *target, bool ho
     target->has_number = true;
 }
 
-static bool is_long_collection(const struct blob *row) {
-    return row->bytes[0] == BUNDLE_FORMAT &&
-           (layers_room(row->len) > 0 || layers_are_in(row->bytes, row->len));
-}
-
-/* A fallback replica refuses the first delta of a key, which costs a round trip. That pays for a
- * long collection, but not for its pages: there are many, and they are short. */
-static bool is_worth_a_delta(const struct request *request) {
-    return is_long_collection(request->write.encoded) &&
-           !page_is_key((struct resp_slice){request->key->bytes, request->key->len});
-}
-
 /* Asks a fallback; says whether it could be. */
 static bool ask_fallback(struct coordinator *co, struct request *request,
                          struct write_target *target) {
@@ -199,7 +184,7 @@ static bool ask_fallback(struct coordinator *co, struct request *request,
         expect(request, target, false);
         return true;
     }
-    if (make_frame(request, &owed, !target->whole && is_worth_a_delta(request), &frame) != RD_OK)
+    if (make_frame(request, &owed, false, &frame) != RD_OK)
         return false;
     target->asked = send(co, request, target->member, frame);
     blob_unref(frame);
@@ -257,18 +242,6 @@ static void make_room(struct coordinator *co, struct request *request) {
             to->all[i].answered = true;
 }
 
-/* All homes are sent one frame, so all that have a link must be able to read it. */
-static bool may_send_delta(const struct coordinator *co, const struct request *request) {
-    const struct write_targets *to = &request->write.to;
-    for (uint8_t i = 0; i < to->home_count; i++) {
-        uint16_t home = to->all[i].member;
-        uint64_t protocol = home == MEMBER_SELF ? 0 : peers_protocol(co->peers, home);
-        if (protocol != 0 && protocol < DELTA_PROTOCOL)
-            return false;
-    }
-    return true;
-}
-
 void write_targets_have(struct request *request, uint32_t stored) {
     struct write_targets *to = &request->write.to;
     for (uint8_t i = 0; i < to->home_count; i++) {
@@ -288,14 +261,14 @@ void write_targets_send(struct coordinator *co, struct request *request) {
     struct blob *frame = NULL;
     uint8_t planned = to->count;
     uint32_t kept = to->kept;
-    bool made = true, delta = request->write.delta != NULL && may_send_delta(co, request);
+    bool made = true;
     assert(to->home_count > 0 && planned >= to->home_count);
     for (uint8_t i = 0; i < to->home_count; i++) {
         struct write_target *home = &to->all[i];
         bool self = home->member == MEMBER_SELF;
         if (!home->asked) { /* else it has the object */
             if (!self && made && frame == NULL)
-                made = make_frame(request, &nothing, delta, &frame) == RD_OK;
+                made = make_frame(request, &nothing, true, &frame) == RD_OK;
             home->asked = self || (made && send(co, request, home->member, frame));
             home->asked_us = co->core->now.mono_us;
         }
@@ -329,9 +302,6 @@ static bool send_again(struct coordinator *co, struct request *request,
     target->whole = sent;
     if (sent)
         target->asked_us = co->core->now.mono_us;
-    if (is_long_collection(request->write.encoded))
-        co->catching_up_us =
-            co->core->now.mono_us + (uint64_t)co->core->conf.request_timeout_ms * 1000;
     return sent;
 }
 
@@ -369,22 +339,6 @@ bool write_targets_repeat(struct coordinator *co, struct request *request,
         return write_targets_send_again(co, request, target);
     target->whole = false;
     return send_again(co, request, target);
-}
-
-bool write_targets_lag(struct coordinator *co, struct request *request) {
-    const uint64_t until_us =
-        request->started_us + (uint64_t)co->core->conf.request_timeout_ms * 1000 / 2;
-    const struct write_targets *to = &request->write.to;
-    if (co->core->now.mono_us >= co->catching_up_us || request->write.delta == NULL ||
-        !is_long_collection(request->write.encoded) || co->core->now.mono_us >= until_us)
-        return false;
-    for (const struct write_target *at = to->all; at < to->all + to->count; at++)
-        if (at->asked && !at->answered && at->member != MEMBER_SELF &&
-            coordinator_healthy(co, at->member)) {
-            coordinator_hedge_at(co, request, until_us);
-            return true;
-        }
-    return false;
 }
 
 /* ---- answers ------------------------------------------------------------------------------------- */

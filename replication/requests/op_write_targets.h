@@ -85,12 +85,6 @@ bool write_targets_repeat(struct coordinator *co, struct request *request,
 bool write_targets_send_again(struct coordinator *co, struct request *request,
                               struct write_target *target);
 
-/* True if a write that has its quorum is to wait for the other replicas all the same, for half a
- * request-timeout at most. That is so for long collections just after a replica has refused a delta
- * of one. Else the next delta would leave before the whole row has arrived and be refused too, and
- * so on for as long as the key is written. */
-bool write_targets_lag(struct coordinator *co, struct request *request);
-
 /* The target that answers as `member` in `round`; NULL if nobody was asked like that, or has
  * answered before. */
 struct write_target *write_targets_find(struct request *request, uint16_t member, uint64_t round);

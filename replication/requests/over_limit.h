@@ -3,7 +3,7 @@
 #define RD_REPLICATION_REQUESTS_OVER_LIMIT_H
 
 #include "replication/requests/coordinator.h"
-#include "replication/values/page.h"
+#include "replication/values/database.h"
 
 /* True if some member is above its limit, and has nothing to evict. Cheap. */
 static inline bool over_limit_anywhere(const struct core *core) {
@@ -15,7 +15,7 @@ static inline bool over_limit_anywhere(const struct core *core) {
 static inline bool over_limit_refuses(const struct coordinator *co, uint16_t partition,
                                       struct resp_slice key) {
     uint16_t homes[PREFLIST_MAX_N];
-    if (database_of(key) == DATABASE_SCRIPTS && !page_is_key(key)) {
+    if (database_of(key) == DATABASE_SCRIPTS) {
         return false;
     }
     for (size_t i = placement_homes(co->placement, partition, homes); i > 0; i--) {

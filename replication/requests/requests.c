@@ -70,7 +70,6 @@ static const struct request_row rows[] = {
                        .lost = op_write_lost,
                        .gone = op_write_gone,
                        .review = op_write_review,
-                       .hedge = op_write_hedge,
                        .expired = op_write_expired,
                        .make_way = op_write_make_way,
                        .release = op_write_release,

@@ -4,21 +4,18 @@
 #include <assert.h>
 #include <string.h>
 
+#include "compat/old_row.h"
 #include "replication/core/lent.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/coordinator.h"
 #include "replication/requests/over_limit.h"
 #include "replication/requests/write_begin.h"
-#include "replication/values/bundle.h"
 #include "replication/values/delta.h"
 #include "replication/values/slot.h"
 
-void write_queue_init(struct write_queue *queue, struct coordinator *co,
-                      write_queue_later_fn *later, void *later_arg) {
+void write_queue_init(struct write_queue *queue, struct coordinator *co) {
     memset(queue, 0, sizeof(*queue));
     queue->co = co;
-    queue->later = later;
-    queue->later_arg = later_arg;
 }
 
 void write_queue_free(struct write_queue *queue) {
@@ -182,39 +179,6 @@ void write_queue_refuse(const struct write_queue *queue, const struct asker *ask
     peers_say(queue->co->peers, asker->member, &msg);
 }
 
-/* Makes the object of a write that has only its delta. Errors: RD_ENOMEM, RD_EAGAIN. */
-static enum rd_err patch(struct coordinator *co, const struct object *old,
-                         struct arrived_write *write) {
-    enum rd_err err = bundle_patch(old, name_of(write->row), &write->sent);
-    if (err != RD_OK)
-        return err == RD_ENOMEM ? err : RD_EAGAIN;
-    write->sent.bundle->delta = write->row; /* for the journal */
-    write->row = blob_ref(write->sent.bundle->row);
-    /* the sender has as much to do, and is as slow for it */
-    coordinator_carries(co, write->asker.member,
-                        core_cargo_of(co->core, write->row, write->sent.bundle->delta->len));
-    return RD_OK;
-}
-
-/* Has the write stored. A delta waits for its row: after a refusal the whole object would be sent,
- * and the row would have to be read all the same. Errors: RD_ENOMEM, RD_EAGAIN. */
-static enum rd_err take(const struct write_queue *queue, struct arrived_write *write,
-                        const struct row_name *name) {
-    struct coordinator *co = queue->co;
-    const struct asker *asker = &write->asker;
-    struct replica_past past;
-    if (!bundle_is_delta(name_of(write->row)))
-        return replica_take(co->replica, write->key, write->slot, &write->sent, write->row, asker);
-    if (!replica_past_for(co->replica, name->key, name->slot, &past))
-        return replica_has_at_hand(co->replica, name) ? RD_EAGAIN
-                                                      : queue->later(queue->later_arg, write);
-    const enum rd_err err = patch(co, &past.object, write);
-    if (err == RD_OK)
-        return replica_succeed(co->replica, write->key, &past, &write->sent, write->row, asker);
-    object_free(&past.object);
-    return err;
-}
-
 static void run_peers(struct write_queue *queue) {
     struct row_name rows[WRITE_QUEUE_MAX];
     uint32_t count = queue->arrived_count;
@@ -225,7 +189,8 @@ static void run_peers(struct write_queue *queue) {
     for (uint32_t i = 0; i < count; i++) {
         struct arrived_write *write = &queue->arrived[i];
         const struct asker *asker = &write->asker;
-        const enum rd_err err = take(queue, write, &rows[i]);
+        const enum rd_err err = replica_take(queue->co->replica, write->key, write->slot,
+                                             &write->sent, write->row, asker);
         blob_unref(write->key);
         blob_unref(write->row);
         object_free(&write->sent);
@@ -252,8 +217,8 @@ enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice ke
     assert(queue->arrived_count < WRITE_QUEUE_MAX);
     enum rd_err err = blob_new(key.data, key.len, &write->key);
     if (err == RD_OK) {
-        err = sent->bundle != NULL || delta_is(row) ? object_encode_blob(sent, &write->row)
-                                                    : lent_keep(core->lent, row, &write->row);
+        err = old_row_has_elements(row) || delta_is(row) ? object_encode_blob(sent, &write->row)
+                                                         : lent_keep(core->lent, row, &write->row);
         if (err != RD_OK)
             blob_unref(write->key);
     }
@@ -262,23 +227,6 @@ enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice ke
         return err;
     }
     write->sent = *sent;
-    line_up(queue, asker);
-    return RD_OK;
-}
-
-enum rd_err write_queue_add_delta(struct write_queue *queue, struct resp_slice key,
-                                  struct resp_slice delta, const struct asker *asker) {
-    struct arrived_write *write = &queue->arrived[queue->arrived_count];
-    assert(queue->arrived_count < WRITE_QUEUE_MAX);
-    enum rd_err err = blob_new(key.data, key.len, &write->key);
-    if (err != RD_OK)
-        return err;
-    err = blob_new(delta.data, delta.len, &write->row);
-    if (err != RD_OK) {
-        blob_unref(write->key);
-        return err;
-    }
-    write->sent = (struct object){0};
     line_up(queue, asker);
     return RD_OK;
 }

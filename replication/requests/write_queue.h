@@ -46,18 +46,12 @@ struct waiting_write {
 struct arrived_write {
     struct asker asker;
     struct blob *key, *row; /* references; `row`: the object as it was sent */
-    struct object sent;     /* the same; owned. Empty while `row` is a bundle_delta */
+    struct object sent;     /* the same; owned */
     uint16_t slot;
 };
 
-/* Has a delta taken once its row has been read from the disk. Takes references of its own. Errors,
- * of which the sender is still to be told: RD_ENOMEM; RD_EAGAIN: too many wait. */
-typedef enum rd_err write_queue_later_fn(void *arg, const struct arrived_write *write);
-
 struct write_queue {
     struct coordinator *co; /* borrowed */
-    write_queue_later_fn *later;
-    void *later_arg;
     uint32_t waiting_count, arrived_count;
     struct waiting_write waiting[WRITE_QUEUE_MAX];
     struct arrived_write arrived[WRITE_QUEUE_MAX];
@@ -65,8 +59,7 @@ struct write_queue {
 };
 
 /* Starts empty. */
-void write_queue_init(struct write_queue *queue, struct coordinator *co,
-                      write_queue_later_fn *later, void *later_arg);
+void write_queue_init(struct write_queue *queue, struct coordinator *co);
 
 /* Frees what waits; nobody is answered. */
 void write_queue_free(struct write_queue *queue);
@@ -81,11 +74,6 @@ void write_queue_add(struct write_queue *queue, const struct client_request *cli
 enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice key,
                                  struct resp_slice row, struct object *sent,
                                  const struct asker *asker);
-
-/* The same for a write that says what has changed in a collection (bundle_delta). If that does not
- * fit the copy that this node has by then, the peer is asked for the whole object. */
-enum rd_err write_queue_add_delta(struct write_queue *queue, struct resp_slice key,
-                                  struct resp_slice delta, const struct asker *asker);
 
 /* Carries out what clients have written, or all. To be called before anything else is done that
  * could see a difference. */

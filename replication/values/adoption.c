@@ -47,12 +47,12 @@ enum rd_err adoption_unpack(struct resp_slice packed, struct adoption_order *out
 
 /* True if merging `old` would add a sibling. */
 static bool adds(const struct object *known, const struct object *old) {
-    struct sibling_walk walk = {0};
-    const struct sibling *at = object_next(old, &walk);
-    while (at != NULL && version_covers(&known->version, &at->dot)) {
-        at = object_next(old, &walk);
+    for (uint32_t i = 0; i < old->count; i++) {
+        if (!version_covers(&known->version, &old->siblings[i].dot)) {
+            return true;
+        }
     }
-    return at != NULL;
+    return false;
 }
 
 /* True if the collection of `old` has writes that `known` lacks, in the range that it is about. */

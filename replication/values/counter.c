@@ -7,10 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/bundle.h"
 #include "replication/version/bytes.h"
 #include "replication/version/hlc.h"
-#include "replication/values/packed.h"
 #include "replication/version/varint.h"
 
 size_t part_write(const struct part *part, uint8_t *at) {
@@ -39,46 +37,23 @@ bool part_read(struct resp_slice value, struct part *out) {
            at == tail.len;
 }
 
-/* ---- siblings by name ------------------------------------------------------------------------ */
+/* ---- siblings -------------------------------------------------------------------------------- */
 
 bool term_at(const struct object *object, const struct lifetimes *lifetimes, uint32_t index,
              uint64_t wall_ms, struct term *out) {
-    const struct bundle *bundle = object->bundle;
-    struct packed element;
-    if (bundle != NULL) {
-        struct bundle_element bundled;
-        if (index >= bundle->count)
-            return false;
-        bundle_at(bundle, index, &bundled);
-        out->sibling = bundle_sibling(bundle, &object->version, &bundled);
-        element = (struct packed){bundled.name, bundled.value};
-    } else {
-        out->sibling = object->siblings[index];
-        if (out->sibling.kind == KIND_TTL || out->sibling.value == NULL ||
-            packed_read_kind(out->sibling.kind, out->sibling.value, &element) != RD_OK)
-            return false;
-    }
-    out->name = element.name;
-    out->value = element.value;
-    out->alive = !expiry_passed(lifetime_ms(lifetimes, &out->sibling), wall_ms);
+    const struct sibling *sibling = &object->siblings[index];
+    if (sibling->kind == KIND_TTL || sibling->value == NULL)
+        return false;
+    *out = (struct term){sibling,
+                         {sibling->value->bytes, sibling->value->len},
+                         !expiry_passed(lifetime_ms(lifetimes, sibling), wall_ms)};
     return true;
-}
-
-static int compare_names(const struct term *a, const struct term *b) {
-    return a->sibling.kind != b->sibling.kind ? a->sibling.kind - b->sibling.kind
-                                              : resp_slice_compare(a->name, b->name);
-}
-
-static int by_name(const void *left, const void *right) {
-    const struct term *a = left, *b = right;
-    int order = compare_names(a, b);
-    return order != 0 ? order : sibling_compare(&a->sibling, &b->sibling);
 }
 
 /* True if the newest string that is no part has expired: older ones do not take its place. */
 static bool string_is_over(const struct object *object, const struct lifetimes *lifetimes,
                            uint64_t wall_ms) {
-    for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++)
+    for (uint32_t i = 0; i < object->count; i++)
         if (object->siblings[i].kind == KIND_STRING && !object->siblings[i].part)
             return lifetime_is_over(lifetimes, &object->siblings[i], wall_ms);
     return false;
@@ -96,21 +71,12 @@ enum rd_err terms_of(const struct object *object, uint64_t wall_ms, struct term 
         struct term *term = &terms[n];
         if (!term_at(object, &lifetimes, i, wall_ms, term))
             continue;
-        term->alive &= !over || term->sibling.kind != KIND_STRING || term->sibling.part;
+        term->alive &= !over || term->sibling->part;
         n++;
     }
-    if (object->bundle == NULL && n > 1)
-        qsort(terms, n, sizeof *terms, by_name);
     *out = terms;
     *count = n;
     return RD_OK;
-}
-
-uint32_t terms_alike(const struct term *terms, uint32_t count) {
-    uint32_t alike = 1;
-    while (alike < count && compare_names(&terms[0], &terms[alike]) == 0)
-        alike++;
-    return alike;
 }
 
 /* ---- adding up ------------------------------------------------------------------------------- */
@@ -120,7 +86,7 @@ static enum counter_role take_base(struct counter *counter, struct resp_slice va
         return COUNTER_BEATEN;
     counter->has_base = true;
     counter->based = value;
-    if (amount_parse(value, counter->score, &counter->base))
+    if (amount_parse(value, false, &counter->base))
         return COUNTER_BASE;
     counter->hidden = counter->parts == 0;
     return COUNTER_TEXT;
@@ -164,7 +130,7 @@ struct resp_slice counter_value(const struct counter *counter, uint8_t room[AMOU
     const struct amount total = total_of(counter);
     if (amount_hash(&total) == counter->total)
         return counter->shown;
-    return (struct resp_slice){room, amount_print(&total, counter->score, room)};
+    return (struct resp_slice){room, amount_print(&total, false, room)};
 }
 
 /* ---- for readers ----------------------------------------------------------------------------- */
@@ -184,18 +150,17 @@ static struct sibling *show(struct fold *fold, const struct term *term, struct r
     struct sibling *sibling = &fold->shown.siblings[fold->shown.count];
     if (fold->err != RD_OK)
         return NULL;
-    *sibling = term->sibling;
+    *sibling = *term->sibling;
     sibling->part = false;
-    if (sibling->kind == KIND_STRING)
-        sibling->expires_ms = lifetime_ms(&fold->lifetimes, &term->sibling);
-    fold->err = packed_new_kind(sibling->kind, term->name, value, &sibling->value);
+    sibling->expires_ms = lifetime_ms(&fold->lifetimes, term->sibling);
+    fold->err = blob_new(value.data, value.len, &sibling->value);
     if (fold->err != RD_OK)
         return NULL;
     fold->shown.count++;
     return sibling;
 }
 
-/* Adds the value of a counter as the newest of its name, with the dot of `term`. */
+/* Adds the value of a counter as the newest sibling, with the dot of `term`. */
 static void show_value(struct fold *fold, const struct counter *counter, const struct term *term,
                        const struct term *newest) {
     uint8_t room[AMOUNT_TEXT_BYTES];
@@ -203,31 +168,27 @@ static void show_value(struct fold *fold, const struct counter *counter, const s
     if (sibling == NULL)
         return;
     if (term != newest)
-        sibling->stamp = newest->sibling.stamp + (newest->sibling.stamp < HLC_MAX_STAMP);
+        sibling->stamp = newest->sibling->stamp + (newest->sibling->stamp < HLC_MAX_STAMP);
     sibling->summed = true;
-    if (sibling->kind == KIND_STRING && counter_adds(counter))
+    if (counter_adds(counter))
         sibling->expires_ms = lifetime_of_key(fold->object, fold->wall_ms);
 }
 
-/* Adds what is seen of the siblings of one name: the value; bases that it does not include; and
+/* Adds what is seen of the siblings: the value; bases that it does not include; and
  * what the newest part showed that it does not include. */
-static void fold_name(struct fold *fold, const struct term *terms, uint32_t count) {
-    const struct counter none = {.floors = &fold->floors,
-                                 .score = terms[0].sibling.kind == KIND_ZSET};
+static void fold_terms(struct fold *fold, const struct term *terms, uint32_t count) {
+    const struct counter none = {.floors = &fold->floors};
     struct counter all = none, again = none;
     bool has_value = false, has_part = false;
     for (uint32_t i = 0; i < count; i++)
         if (terms[i].alive)
-            (void)counter_take(&all, terms[i].value, terms[i].sibling.part);
+            (void)counter_take(&all, terms[i].value, terms[i].sibling->part);
     for (uint32_t i = 0; i < count; i++) {
         const struct term *term = &terms[i];
         struct part part;
-        if (!term->alive) {
-            if (!term->sibling.part && term->sibling.kind != KIND_STRING)
-                (void)show(fold, term, term->value);
+        if (!term->alive)
             continue;
-        }
-        enum counter_role role = counter_take(&again, term->value, term->sibling.part);
+        enum counter_role role = counter_take(&again, term->value, term->sibling->part);
         bool included = counter_adds(&all) ? role == COUNTER_BASE || role == COUNTER_PART
                         : all.has_base     ? role == COUNTER_BASE || role == COUNTER_TEXT
                                            : true;
@@ -251,9 +212,8 @@ static int by_order(const void *a, const void *b) {
     return sibling_compare(a, b);
 }
 
-/* Puts what is seen of the strings, or of the elements, in the place of all siblings. EXPIREs stay
- * with elements. */
-static enum rd_err fold_all(struct object *object, uint64_t wall_ms, bool strings) {
+/* Puts what is seen in the place of all siblings. */
+static enum rd_err fold_all(struct object *object, uint64_t wall_ms) {
     struct fold fold = {.object = object, .lifetimes = lifetimes_of(object), .wall_ms = wall_ms};
     struct object *shown = &fold.shown;
     struct term *terms = NULL;
@@ -265,18 +225,7 @@ static enum rd_err fold_all(struct object *object, uint64_t wall_ms, bool string
     fold.err = floors_of(object, wall_ms, &fold.floors);
     if (fold.err == RD_OK)
         fold.err = terms_of(object, wall_ms, &terms, &count);
-    for (uint32_t i = 0, alike; i < count; i += alike) {
-        alike = terms_alike(terms + i, count - i);
-        if (!strings || terms[i].sibling.kind == KIND_STRING)
-            fold_name(&fold, terms + i, alike);
-    }
-    for (uint32_t i = 0; !strings && i < object->count; i++) {
-        const struct sibling *sibling = &object->siblings[i];
-        if (sibling->value == NULL || (sibling->kind == KIND_TTL && !sibling_is_floors(sibling))) {
-            shown->siblings[shown->count++] = *sibling;
-            blob_ref(sibling->value);
-        }
-    }
+    fold_terms(&fold, terms, count);
     if (fold.err == RD_OK) {
         const struct object old = {
             .siblings = object->siblings, .count = object->count, .cap = object->cap};
@@ -294,7 +243,7 @@ static enum rd_err fold_all(struct object *object, uint64_t wall_ms, bool string
 
 bool counter_is_string(const struct object *object) {
     bool strings = false, ttls = false;
-    for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++) {
+    for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
         if (sibling_is_floors(sibling) || (sibling->kind == KIND_STRING && sibling->part))
             return true;
@@ -306,7 +255,7 @@ bool counter_is_string(const struct object *object) {
 
 bool counter_take_simple(struct counter *counter, const struct object *object,
                          const struct sibling *but, uint64_t wall_ms) {
-    if (object->bundle != NULL || object->count == 0 || !object->siblings[0].part)
+    if (object->count == 0 || !object->siblings[0].part)
         return false;
     for (const struct sibling *at = object->siblings; at < object->siblings + object->count; at++) {
         if (at->kind != KIND_STRING || sibling_expired(at, wall_ms))
@@ -345,13 +294,5 @@ enum rd_err counter_fold_string(struct object *object, uint64_t wall_ms) {
     if (!counter_is_string(object))
         return RD_OK;
     const struct sibling *winner = object_winner(object, wall_ms);
-    return winner != NULL && winner->kind != KIND_STRING ? RD_OK : fold_all(object, wall_ms, true);
-}
-
-enum rd_err counter_fold_elements(struct object *object, uint64_t wall_ms) {
-    enum rd_err err = object_spread(object);
-    for (uint32_t i = 0; err == RD_OK && i < object->count; i++)
-        if (object->siblings[i].part)
-            return fold_all(object, wall_ms, false);
-    return err;
+    return winner != NULL && winner->kind != KIND_STRING ? RD_OK : fold_all(object, wall_ms);
 }

@@ -1,8 +1,9 @@
-/* Counters: numbers whose concurrent increments add up (INCR, HINCRBY, ZINCRBY and their kin).
- * How they are read; counting.h says how they are written.
+/* Counters: numbers whose concurrent increments add up (INCR and its kin).
+ * How they are read; counting.h says how they are written. Fields and scores count in
+ * another way (collection/ormap.h).
  *
- * A counter is a string, a field or a score with several siblings:
- * - the *base*: an ordinary value, as SET or HSET wrote it. Increments leave it where it is. Of
+ * A counter is a string with several siblings:
+ * - the *base*: an ordinary value, as SET wrote it. Increments leave it where it is. Of
  *   several the newest counts; without one it is 0;
  * - a *part* for each actor that has incremented it (sibling->part): the sum of its increments. The
  *   actor replaces its own part with each increment, and nobody else's.
@@ -41,12 +42,12 @@ size_t part_write(const struct part *part, uint8_t *at);
 /* Decodes one; `out->shown` points into `value`. False: it is none, and counts as a base. */
 bool part_read(struct resp_slice value, struct part *out);
 
-/* ---- siblings by name ------------------------------------------------------------------------ */
+/* ---- siblings -------------------------------------------------------------------------------- */
 
-/* A sibling that holds something, whether or not it lies in a bundle. Borrowed from the object. */
+/* A base or a part that is no husk. Borrowed from the object. */
 struct term {
-    struct sibling sibling;        /* its `value` is not to be used */
-    struct resp_slice name, value; /* a string has no name */
+    const struct sibling *sibling;
+    struct resp_slice value;
     bool alive;
 };
 
@@ -54,13 +55,10 @@ struct term {
 bool term_at(const struct object *object, const struct lifetimes *lifetimes, uint32_t index,
              uint64_t wall_ms, struct term *out);
 
-/* Returns all terms in `*out` (free it): by kind and name, and of one name the newest first. A
- * string that is no part is not alive if a newer one has expired. Error: RD_ENOMEM. */
+/* Returns all terms in `*out` (free it), the newest first. A base is not alive if a newer one has
+ * expired. Error: RD_ENOMEM. */
 enum rd_err terms_of(const struct object *object, uint64_t wall_ms, struct term **out,
                      uint32_t *count);
-
-/* How many of `count` > 0 such terms have the kind and the name of the first. */
-uint32_t terms_alike(const struct term *terms, uint32_t count);
 
 /* ---- adding up ------------------------------------------------------------------------------- */
 
@@ -73,10 +71,9 @@ enum counter_role {
     COUNTER_OVERRULED, /* one that does not */
 };
 
-/* Takes in the living siblings of one name, newest first. Begins zeroed but for the first two. */
+/* Takes in the living siblings, newest first. Begins zeroed but for the first. */
 struct counter {
     const struct floors *floors; /* borrowed; NULL: there are none */
-    bool score;                  /* values are scores (score.h), and no texts */
     bool has_base, hidden;       /* `hidden`: the base is no number, and the newest */
     uint32_t parts;              /* that add */
     struct amount base, added;
@@ -108,10 +105,6 @@ bool counter_is_string(const struct object *object);
  * It is never to be stored or sent. Any other object stays as it is, also one that shows a
  * collection. Error: RD_ENOMEM, nothing changed. */
 enum rd_err counter_fold_string(struct object *object, uint64_t wall_ms);
-
-/* The same for the elements of a collection, which are spread afterwards: for those who show
- * siblings. Errors: RD_ENOMEM, RD_ETOOBIG. */
-enum rd_err counter_fold_elements(struct object *object, uint64_t wall_ms);
 
 /* Takes in the siblings of a *simple* counter, as most are, except `but` (may be NULL). That is a
  * string with parts, of which one is newest, and at most one base, a number. All are alive at

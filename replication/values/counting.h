@@ -13,56 +13,25 @@
 #ifndef RD_REPLICATION_VALUES_COUNTING_H
 #define RD_REPLICATION_VALUES_COUNTING_H
 
-#include "replication/values/row_elements.h"
 #include "replication/values/floors.h"
 
 #define COUNTING_PARTS 4
 #define COUNTING_FLOORS 64
 
-/* An EXPIRE notes floors in a key of so many siblings at most: they travel with each write. */
-#define COUNTING_EXPIRE_SIBLINGS 256
-
-/* What becomes of one changed name. */
-struct counted {
-    struct resp_slice part; /* the value of its new sibling, a part; no data: it is no part */
-    uint32_t keeps;         /* so many of its old siblings stay */
+/* What commands have done to a string that is, or is to become, a counter. */
+struct counter_change {
+    struct increment increment; /* unless it `adds`, only the expiry is new */
+    struct resp_slice value;    /* borrowed: the result of the increment */
+    uint64_t was_ms;            /* the key's expiry as it was read; 0: never, or there was no key */
+    uint64_t expires_ms;        /* the key's expiry from now on */
+    bool is_agreed;             /* all home replicas are known to have just the object */
 };
 
-/* What a change of a collection has to do for counters. Zeroed: nothing. */
-struct counting {
-    struct counted *names; /* one for each change of the elements; NULL: nothing is to be done */
-    struct dot *kept;      /* sorted: parts, bases and floors that stay, the added ones too */
-    uint32_t kept_count;
-    struct sibling *added; /* floors, then bases: they take the writer's first dots */
-    uint32_t added_count;
-    bool tangled;           /* bases are added, or a sibling stays that is newer than one of its
-                               name that goes: that is too much for bundle_write */
-    struct floors expiring; /* for the sibling of a new EXPIRE */
-    struct arena bytes;     /* of the arrays */
-};
-
-/* Makes `*out` (overwritten) the plan for a change of `object`, from which it borrows nothing.
- * `dot`, `stamp`: as for row_elements_write. Free it with counting_free, also on error. Errors:
- * RD_ENOMEM, RD_ETOOBIG. */
-enum rd_err counting_plan(const struct object *object, const struct row_change *change,
-                          const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
-                          struct counting *out);
-
-/* As row_elements_write, without a plan, where the writer goes on with its own part of a simple
- * counter (counter.h). RD_EAGAIN: it is another change, and nothing was done. */
-enum rd_err counting_go_on(struct object *object, const struct row_change *change,
-                           const struct dot *dot, uint64_t stamp, uint64_t wall_ms);
-
-/* Frees all; it is zeroed again. */
-void counting_free(struct counting *counting);
-
-/* True if the sibling with that dot is to stay. */
-bool counting_keeps(const struct counting *counting, const struct dot *dot);
-
-/* What becomes of the name of change `index`. */
-static inline struct counted counting_name(const struct counting *counting, uint32_t index) {
-    return counting->names != NULL ? counting->names[index] : (struct counted){.keeps = 0};
-}
+/* Makes the change in `object`, which has no collection, and of which the writer has seen all.
+ * `*dot`: the next one of the writer's actor, and afterwards the last one that it has taken; zeroed
+ * if it has written no part or EXPIRE. Errors: RD_ENOMEM, RD_ETOOBIG, nothing changed. */
+enum rd_err counting_write(struct object *object, const struct counter_change *change,
+                           uint64_t stamp, uint64_t wall_ms, struct dot *dot);
 
 /* To be called before a string or a deletion replaces what `context` covers in `object` (NULL: all
  * there is). `*floors`: the value of the sibling for counting_leave_floors; NULL: none is needed.

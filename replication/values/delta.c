@@ -1,4 +1,4 @@
-/* Deltas of strings, and the choice between them and those of bundles. See delta.h.
+/* Deltas of strings. See delta.h.
  *
  * Encoding, integers as varints unless said otherwise:
  *   format byte 16
@@ -15,7 +15,6 @@
 
 #include "base/bounds.h"
 #include "base/hash.h"
-#include "replication/values/bundle.h"
 #include "replication/version/bytes.h"
 #include "replication/version/varint.h"
 
@@ -26,7 +25,7 @@
 #define GRAIN 32                         /* a run of new bytes is made of such pieces */
 
 bool delta_is(struct resp_slice bytes) {
-    return bundle_is_delta(bytes) || (bytes.len > 0 && bytes.data[0] == STRING_FORMAT);
+    return bytes.len > 0 && bytes.data[0] == STRING_FORMAT;
 }
 
 /* The value of an object that is one string and nothing else; else NULL. */
@@ -119,8 +118,6 @@ static enum rd_err finish(const struct dot *old, const struct object *to, const 
 }
 
 struct blob *delta_make(const struct object *from, const struct object *to) {
-    if (to->bundle != NULL)
-        return blob_ref(to->bundle->delta);
     const struct blob *now = only_string(to);
     if (now == NULL || now->len < DELTA_LEAST_STRING_BYTES || from->count == 0 ||
         !object_is_plain(from) || from->siblings[0].value == NULL)
@@ -209,8 +206,6 @@ static enum rd_err refill(struct object *emptied, const struct blob *old,
 enum rd_err delta_patch(const struct object *old, struct resp_slice delta, struct object *out) {
     struct string_delta parts;
     struct object made;
-    if (bundle_is_delta(delta))
-        return bundle_patch(old, delta, out);
     if (take_apart(delta, &parts) != RD_OK)
         return RD_EPROTO;
     const struct blob *value = find_string(old, &parts.old);

@@ -1,17 +1,14 @@
 /* Deltas: what a write has changed, sent in place of the whole object to a replica that has the
  * one before. A replica that has another one says so, and is sent all of it.
  *
- * There are two kinds: the elements of a collection that have changed (bundle.h), and the bytes of
- * a long string that have (SETBIT, SETRANGE, APPEND, BITFIELD, PFADD). A string's delta is found by
- * comparing the two values, so it does not matter which command or script made the change.
+ * These are the bytes of a long string that have changed (SETBIT, SETRANGE, APPEND, BITFIELD,
+ * PFADD). They are found by comparing the two values, so it does not matter which command or script
+ * made the change. Collections have deltas of their own (collection.h).
  */
 #ifndef RD_REPLICATION_VALUES_DELTA_H
 #define RD_REPLICATION_VALUES_DELTA_H
 
 #include "replication/values/object.h"
-
-/* The first protocol of peers that has deltas. */
-#define DELTA_PROTOCOL 14
 
 /* Shorter strings are always sent whole. */
 #define DELTA_LEAST_STRING_BYTES 4096

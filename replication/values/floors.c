@@ -6,7 +6,6 @@
 
 #include <stdlib.h>
 
-#include "replication/values/bundle.h"
 #include "replication/version/bytes.h"
 #include "replication/version/varint.h"
 
@@ -120,22 +119,12 @@ static enum rd_err add_all(const struct blob *value, struct floors *floors) {
     return err == RD_ENOMEM ? err : RD_OK;
 }
 
-bool floors_may_be_in(const struct bundle *bundle, uint64_t wall_ms) {
-    for (const struct sibling *ttl = bundle->ttls; ttl < bundle->ttls + bundle->ttl_count; ttl++)
-        if (sibling_is_floors(ttl) || expiry_passed(ttl->key_expires_ms, wall_ms))
-            return true;
-    return false;
-}
-
 enum rd_err floors_of(const struct object *object, uint64_t wall_ms, struct floors *out) {
-    const struct bundle *bundle = object->bundle;
-    const struct sibling *siblings = bundle != NULL ? bundle->ttls : object->siblings;
-    uint32_t count = bundle != NULL ? bundle->ttl_count : object->count;
     bool met_expire = false;
     enum rd_err err = RD_OK;
     *out = (struct floors){0};
-    for (uint32_t i = 0; i < count && err == RD_OK; i++) {
-        const struct sibling *sibling = &siblings[i];
+    for (uint32_t i = 0; i < object->count && err == RD_OK; i++) {
+        const struct sibling *sibling = &object->siblings[i];
         if (sibling->kind != KIND_TTL)
             continue;
         if (sibling_is_floors(sibling) ||

@@ -1,6 +1,6 @@
 /* Floors: how much of a counter's part (counter.h) has been removed.
  *
- * SET, DEL and HDEL drop the parts that they see. The actor of such a part may not know that yet,
+ * SET and DEL drop the parts that they see. The actor of such a part may not know that yet,
  * and go on with it: then a later sibling of the part turns up, whose sum includes what was
  * removed. So whoever drops a part of another actor notes what its sum was, and readers take that
  * away. Of two floors of one part the later one counts.
@@ -61,8 +61,5 @@ enum rd_err floors_encode(const struct version *version, const struct floors *fl
 
 /* Looks at such a value that comes from outside. Errors: RD_EPROTO, RD_ETOOBIG, RD_ENOMEM. */
 enum rd_err floors_check(const struct blob *value);
-
-/* False if floors_of would surely find none in the object of this bundle. */
-bool floors_may_be_in(const struct bundle *bundle, uint64_t wall_ms);
 
 #endif

@@ -9,7 +9,6 @@
 #include <assert.h>
 #include <string.h>
 
-#include "replication/values/bundle.h"
 #include "replication/version/varint.h"
 
 #define FORMAT 1
@@ -139,34 +138,9 @@ static enum rd_err wrap_large(const struct hint_owed *owed, const struct object 
     return err;
 }
 
-/* Makes `*out` of `head` and the row of a long collection, with room for more layers. */
-static enum rd_err join_long(struct resp_slice head, const struct blob *row, const struct blob *old,
-                             struct blob **out) {
-    const size_t room = layers_room(row->len);
-    const bool grows =
-        old != NULL && old->len > head.len && memcmp(old->bytes, head.data, head.len) == 0 &&
-        layers_lie_on(row->bytes, row->len, old->bytes + head.len, old->len - head.len);
-    const size_t there = grows ? old->len - head.len : 0;
-    enum rd_err err = grows ? blob_grow(old, row->len - there, room, out)
-                            : blob_alloc_growing(head.len + row->len, room, out);
-    if (err == RD_OK && !grows)
-        memcpy((*out)->bytes, head.data, head.len);
-    if (err == RD_OK)
-        memcpy((*out)->bytes + head.len + there, row->bytes + there, row->len - there);
-    return err;
-}
-
 enum rd_err hint_encode_blob(const struct hint_owed *owed, const struct object *object,
-                             const struct blob *old, struct blob **out) {
+                             struct blob **out) {
     struct buf bytes = {0};
-    const struct bundle *bundle = object->bundle;
-    if (bundle != NULL && (bundle_is_layered(bundle) || layers_room(bundle->row->len) > 0)) {
-        enum rd_err err = encode_owed(owed, &bytes);
-        if (err == RD_OK)
-            err = join_long(resp_slice_of(&bytes), bundle->row, old, out);
-        buf_free(&bytes);
-        return err;
-    }
     if (object_bytes(object) >= BLOB_LARGE_BYTES)
         return wrap_large(owed, object, out);
     enum rd_err err = hint_encode(owed, object, &bytes);
@@ -236,14 +210,11 @@ enum rd_err hint_decode_blob(struct blob *row, struct hint_owed *owed, struct ob
     struct hint_owed read = {0};
     struct blob *inner = NULL;
     size_t at;
-    const bool is_believed = blob_has_room(row);
     enum rd_err err = decode_owed(row->bytes, row->len, &read, &at);
     if (err == RD_OK)
-        err = is_believed ? blob_part(row, at, row->len - at, &inner)
-                          : blob_new(row->bytes + at, row->len - at, &inner);
+        err = blob_new(row->bytes + at, row->len - at, &inner);
     if (err == RD_OK)
-        err = is_believed ? object_decode_blob(inner, true, object)
-                          : object_decode_stored(inner, object);
+        err = object_decode_stored(inner, object);
     if (err == RD_OK)
         *owed = read;
     blob_unref(inner);

@@ -45,19 +45,16 @@ enum rd_err hint_unpack(const uint8_t *bytes, size_t len, struct hint_owed *owed
 /* Appends a row: a format byte, what is owed, the object's own encoding. Error: RD_ENOMEM. */
 enum rd_err hint_encode(const struct hint_owed *owed, const struct object *object, struct buf *out);
 
-/* The same, into a new blob. `old`: the row before, or NULL. If the object has only got more layers
- * (bundle_layers.h), the new row is that one with them, in the same memory. */
+/* The same, into a new blob. */
 enum rd_err hint_encode_blob(const struct hint_owed *owed, const struct object *object,
-                             const struct blob *old, struct blob **out);
+                             struct blob **out);
 
 /* Decodes all of a row into `*owed` and `*object` (both overwritten). Only canonical bytes are
  * accepted. Errors: RD_EPROTO, RD_ECORRUPT, RD_ETOOBIG, RD_ENOMEM; then nothing is owned. */
 enum rd_err hint_decode(const void *bytes, size_t len, struct hint_owed *owed,
                         struct object *object);
 
-/* The same, of a row from the store. One that has room (blob_has_room) is believed, and not copied:
- * hint_encode_blob has made it, or a start from the journal's patches. What a store reads from its
- * table has none, and is checked as by object_decode_stored. */
+/* The same, of a row from the store, which is checked as by object_decode_stored. */
 enum rd_err hint_decode_blob(struct blob *row, struct hint_owed *owed, struct object *object);
 
 /* The encoding of the object in a row, borrowed and not checked. Errors: RD_EPROTO, RD_ETOOBIG. */

@@ -169,7 +169,7 @@ static bool holds_one(const struct sibling *sibling, uint64_t wall_ms) {
 }
 
 bool hll_expires_in_part(const struct object *object, uint64_t wall_ms) {
-    if (object->count < 2 || object->bundle != NULL || !holds_one(&object->siblings[0], wall_ms)) {
+    if (object->count < 2 || !holds_one(&object->siblings[0], wall_ms)) {
         return false;
     }
     const uint64_t key_ms = object->siblings[0].expires_ms;
@@ -184,7 +184,7 @@ bool hll_expires_in_part(const struct object *object, uint64_t wall_ms) {
 }
 
 enum rd_err hll_join_several(struct object *object, uint64_t wall_ms) {
-    if (object->bundle != NULL || !holds_one(&object->siblings[0], wall_ms)) {
+    if (!holds_one(&object->siblings[0], wall_ms)) {
         return RD_OK;
     }
     struct hll all = {0};

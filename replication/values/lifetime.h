@@ -1,18 +1,15 @@
-/* When the siblings of a collection expire.
+/* When the siblings of a counter (counter.h) expire, and when a whole key does.
  *
- * EXPIRE on a collection adds one sibling of KIND_TTL: `key_expires_ms` is the time (0: PERSIST),
- * its value the vector of the object that the writer saw. An element goes by the newest such
+ * EXPIRE on a counter adds one sibling of KIND_TTL: `key_expires_ms` is the time (0: PERSIST), its
+ * value the vector of the object that the writer saw. A base or a part goes by the newest such
  * sibling whose vector covers its dot. One that no EXPIRE has seen goes by the expiry that its key
- * had when it was written
- * (`key_expires_ms` of its own). So an EXPIRE that arrives late takes no new element with it, and
- * an element that turns up late does not escape. A field may have an expiry of its own
- * (`expires_ms`) beside that; the earlier one counts.
+ * had when it was written (its `expires_ms`). So an EXPIRE that arrives late takes no new increment
+ * with it, and an increment that turns up late does not escape.
  *
  * That inherited expiry may be too early, if the key was prolonged meanwhile. A replica that sees
  * this has the EXPIRE written again (owner/duties.h).
  *
- * The strings of a counter (counter.h) go by EXPIREs in the same way; `expires_ms` is the expiry
- * that their key had.
+ * The elements of a collection follow the same rules (collection/ormap.h).
  *
  * Stamps say which EXPIRE is the newest, and are never compared with times of expiry. */
 #ifndef RD_REPLICATION_VALUES_LIFETIME_H
@@ -32,13 +29,6 @@ struct lifetimes {
 /* Looks them up. */
 struct lifetimes lifetimes_of(const struct object *object);
 
-/* The newest one; NULL: there is none. Floors stand among them, but say nothing about any element,
- * and are passed over. */
-const struct sibling *lifetimes_newest(const struct lifetimes *lifetimes);
-
-/* The last counter of `actor` that the writer of that EXPIRE had seen; 0: none. */
-uint64_t lifetime_seen(const struct sibling *ttl, const struct actor *actor);
-
 /* True if the writer of that EXPIRE had seen the dot. */
 bool lifetime_covers(const struct sibling *ttl, const struct dot *dot);
 
@@ -49,7 +39,7 @@ uint64_t lifetime_ms(const struct lifetimes *lifetimes, const struct sibling *si
 bool lifetime_is_over(const struct lifetimes *lifetimes, const struct sibling *sibling,
                       uint64_t wall_ms);
 
-/* The expiry of the whole collection, as TTL shows it at `wall_ms` and as a new element takes it
+/* The expiry of the whole key, as TTL shows it at `wall_ms` and as a new element takes it
  * over; 0: never. */
 uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms);
 

@@ -7,22 +7,13 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/element_base.c replication/values/element_base.h \
 	replication/values/overlay.c replication/values/overlay.h \
 	replication/values/elements_ranks.c replication/values/elements_ranks.h \
-	replication/values/elements_old.c replication/values/elements_old.h \
 	replication/values/elements_state.h \
 	replication/values/elements_tree.c replication/values/elements_tree.h \
-	replication/values/object_upgrade.c replication/values/object_upgrade.h \
 	replication/values/actors.c \
 	replication/values/actors.h \
 	replication/values/adoption.c \
 	replication/values/adoption.h \
-	replication/values/bundle_ahead.c \
-	replication/values/bundle.c \
-	replication/values/bundle.h \
-	replication/values/bundle_delta.c replication/values/bundle_diff.c \
 	replication/values/delta.c replication/values/delta.h \
-	replication/values/bundle_layers.c replication/values/bundle_layers.h \
-	replication/values/bundle_lines.h replication/values/bundle_make.c replication/values/bundle_one.c \
-	replication/values/bundle_merge.c \
 	replication/values/counter.c \
 	replication/values/counter.h \
 	replication/values/counting.c \
@@ -31,14 +22,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/first_homes.h \
 	replication/values/floors.c \
 	replication/values/floors.h \
-	replication/values/bundle_pen.c \
-	replication/values/bundle_pen.h \
-	replication/values/bundle_tally.c \
-	replication/values/bundle_tally.h \
-	replication/values/bundle_walk.c \
 	replication/values/cargo.h \
-	replication/values/row_elements.c \
-	replication/values/row_elements.h \
 	replication/values/context.c \
 	replication/values/context.h \
 	replication/values/database.c \
@@ -46,41 +30,6 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/hint.c \
 	replication/values/hint.h \
 	replication/values/instant.h \
-	replication/values/anchors.c \
-	replication/values/anchors.h \
-	replication/values/lapse.c \
-	replication/values/lapse.h \
-	replication/values/lapse_times.c \
-	replication/values/lapse_times.h \
-	replication/values/large.c \
-	replication/values/large.h \
-	replication/values/large_draw.c \
-	replication/values/large_indexes.c \
-	replication/values/large_path.c \
-	replication/values/large_peek.c \
-	replication/values/large_ranks.c \
-	replication/values/large_tree.c \
-	replication/values/large_tree.h \
-	replication/values/large_trust.c \
-	replication/values/large_walk.c \
-	replication/values/large_walk.h \
-	replication/values/large_write.c \
-	replication/values/list_pages.c \
-	replication/values/list_pages.h \
-	replication/values/rank_changes.c \
-	replication/values/rank_changes.h \
-	replication/values/rank_list.c \
-	replication/values/rank_list.h \
-	replication/values/ranking.c \
-	replication/values/ranking.h \
-	replication/values/ranks.c \
-	replication/values/ranks.h \
-	replication/values/page.c \
-	replication/values/page.h \
-	replication/values/page_counts.c \
-	replication/values/page_counts.h \
-	replication/values/summary.c \
-	replication/values/summary.h \
 	replication/values/key_order.c \
 	replication/values/key_order.h \
 	replication/values/lifetime.c \
@@ -92,8 +41,6 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/object.h \
 	replication/values/object_codec.c \
 	replication/values/object_life.c \
-	replication/values/packed.c \
-	replication/values/packed.h \
 	replication/values/preflist.c \
 	replication/values/preflist.h \
 	replication/values/quorum.c \

@@ -6,8 +6,7 @@
  * 2. no dot appears twice, and the vector covers every sibling's dot;
  * 3. every string that does not expire is there, no stamp exceeds HLC_MAX_STAMP;
  * 4. without a vector there is nothing: no siblings, no deletion;
- * 5. count <= cap, and siblings is NULL exactly while cap is 0; but with a bundle both are 0, whatever
- *    count says, and vector and deletion stamp are those of its row.
+ * 5. count <= cap, and siblings is NULL exactly while cap is 0.
  *
  * One dot means one write, so both sides of a merge carry it with one stamp, meet it at one place
  * of their order, and a merge is one pass over both. Should damage or a bug give a dot two stamps,
@@ -23,7 +22,6 @@
 #include <string.h>
 
 #include "base/bounds.h"
-#include "replication/values/bundle.h"
 #include "replication/values/floors.h"
 #include "replication/values/object_elements.h"
 #include "replication/version/hlc.h"
@@ -36,20 +34,15 @@
 
 void object_check(const struct object *object) {
     version_check(&object->version);
-    if (object->bundle != NULL) {
-        assert(object->siblings == NULL && object->cap == 0 && bundle_check(object) != RD_EPROTO);
-        return;
-    }
     assert(object->count <= object->cap);
     assert((object->siblings == NULL) == (object->cap == 0));
     assert(object->deleted_stamp <= HLC_MAX_STAMP);
     assert(object->version.count > 0 || (object->count == 0 && object->deleted_stamp == 0));
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
-        assert(sibling->kind < KIND_COUNT);
-        assert(sibling->value == NULL
-                   ? sibling->expires_ms != 0 || sibling->kind != KIND_STRING || sibling->part
-                   : sibling->value->refs > 0);
+        assert(sibling->kind == KIND_STRING || sibling->kind == KIND_TTL);
+        assert(sibling->value == NULL ? sibling->expires_ms != 0 || sibling->part
+                                      : sibling->value->refs > 0);
         assert(sibling->stamp <= HLC_MAX_STAMP);
         assert(sibling->dot.counter > 0);
         assert(version_covers(&object->version, &sibling->dot));
@@ -62,11 +55,6 @@ void object_check(const struct object *object) {
 
 /* Gives up all siblings. Only their array stays, if there is one. */
 static void unref_values(struct object *object) {
-    if (object->bundle != NULL) {
-        bundle_unref(object->bundle);
-        object->bundle = NULL;
-        return;
-    }
     for (uint32_t i = 0; i < object->count; i++) {
         blob_unref(object->siblings[i].value);
     }
@@ -103,13 +91,6 @@ static enum rd_err reserve_siblings(struct object *object, size_t count) {
 enum rd_err object_copy(const struct object *from, struct object *to) {
     struct object copy = {.deleted_stamp = from->deleted_stamp};
     enum rd_err err = version_copy(&from->version, &copy.version);
-    if (err == RD_OK && from->bundle != NULL) {
-        copy.bundle = from->bundle;
-        copy.bundle->refs++;
-        copy.count = from->count;
-        *to = copy;
-        return RD_OK;
-    }
     if (err == RD_OK) {
         err = reserve_siblings(&copy, from->count);
     }
@@ -127,40 +108,9 @@ enum rd_err object_copy(const struct object *from, struct object *to) {
     return RD_OK;
 }
 
-enum rd_err object_copy_spread(const struct object *from, struct object *to) {
-    enum rd_err err = object_copy(from, to);
-    if (err == RD_OK) {
-        err = object_spread(to);
-        if (err != RD_OK) {
-            object_free(to);
-        }
-    }
-    return err;
-}
-
-const struct sibling *object_next(const struct object *object, struct sibling_walk *walk) {
-    const struct bundle *bundle = object->bundle;
-    uint32_t index = walk->index++;
-    if (index >= object->count) {
-        return NULL;
-    }
-    if (bundle == NULL) {
-        return &object->siblings[index];
-    }
-    if (index >= bundle->count) {
-        return &bundle->ttls[index - bundle->count];
-    }
-    struct bundle_element element;
-    bundle_at(bundle, index, &element);
-    walk->now = bundle_sibling(bundle, &object->version, &element);
-    return &walk->now;
-}
-
 bool object_has_dot(const struct object *object, const struct dot *dot) {
-    struct sibling_walk walk = {0};
-    const struct sibling *sibling;
-    while ((sibling = object_next(object, &walk)) != NULL) {
-        if (dot_compare(&sibling->dot, dot) == 0) {
+    for (uint32_t i = 0; i < object->count; i++) {
+        if (dot_compare(&object->siblings[i].dot, dot) == 0) {
             return true;
         }
     }
@@ -168,24 +118,11 @@ bool object_has_dot(const struct object *object, const struct dot *dot) {
 }
 
 uint32_t object_count_values(const struct object *object) {
-    struct sibling_walk walk = {0};
-    const struct sibling *sibling;
     uint32_t count = 0;
-    while ((sibling = object_next(object, &walk)) != NULL) {
-        count += !sibling->part && !sibling_is_floors(sibling);
+    for (uint32_t i = 0; i < object->count; i++) {
+        count += !object->siblings[i].part && !sibling_is_floors(&object->siblings[i]);
     }
     return count;
-}
-
-struct sibling object_newest(const struct object *object) {
-    const struct bundle *bundle = object->bundle;
-    assert(object->count > 0);
-    struct sibling newest = bundle == NULL ? object->siblings[0] : bundle->newest;
-    if (bundle != NULL && bundle->ttl_count > 0 && sibling_compare(&bundle->ttls[0], &newest) < 0) {
-        newest = bundle->ttls[0];
-    }
-    newest.value = NULL;
-    return newest;
 }
 
 bool object_is_empty(const struct object *object) {
@@ -199,9 +136,6 @@ bool object_equal(const struct object *a, const struct object *b) {
     }
     if (a->collection != NULL || b->collection != NULL) {
         return object_digest(a) == object_digest(b);
-    }
-    if (a->bundle != NULL || b->bundle != NULL) {
-        return a->bundle == b->bundle || siblings_digest(a) == siblings_digest(b);
     }
     for (uint32_t i = 0; i < a->count; i++) {
         if (sibling_compare(&a->siblings[i], &b->siblings[i]) != 0 ||
@@ -334,13 +268,6 @@ static void sieve_clashes(struct sieve *sieve, const struct object *into,
     }
 }
 
-/* True if no decoder would take so many. */
-static bool is_too_many(const struct sieve *sieve) {
-    const struct object kept = {.siblings = sieve->siblings, .count = sieve->kept};
-    return sieve->kept > OBJECT_MAX_SIBLINGS &&
-           (sieve->kept > OBJECT_MAX_ELEMENTS || object_is_plain(&kept));
-}
-
 /* Puts the kept siblings in the place of the object's own. `object` has room for them. */
 static void adopt(struct object *object, const struct sieve *sieve) {
     assert(sieve->kept <= object->cap);
@@ -354,60 +281,6 @@ static void adopt(struct object *object, const struct sieve *sieve) {
     object->count = sieve->kept;
 }
 
-/* Makes `into` what `from` is. Error: RD_ENOMEM, nothing changed. */
-static enum rd_err become(struct object *into, const struct object *from) {
-    struct object copy;
-    enum rd_err err = object_copy(from, &copy);
-    if (err == RD_OK) {
-        object_free(into);
-        *into = copy;
-    }
-    return err;
-}
-
-/* True if `later`, which is no bundle, has seen all of `earlier` and has nothing of it, as after a
- * DEL or SET. Then it is the join. */
-static bool replaces_all(const struct object *later, const struct object *earlier) {
-    for (uint32_t i = 0; i < later->count; i++) {
-        if (version_covers(&earlier->version, &later->siblings[i].dot)) {
-            return false;
-        }
-    }
-    return later->deleted_stamp >= earlier->deleted_stamp &&
-           version_descends(&later->version, &earlier->version);
-}
-
-/* Merges where a bundle is on one side, or on both: if the join is one of them that is it, else
- * they are taken apart. */
-static enum rd_err merge_bundles(struct object *into, const struct object *from,
-                                 struct object_merge_result *result) {
-    struct object apart;
-    enum bundle_join join = BUNDLE_NEITHER;
-    if (object_is_empty(into)) {
-        join = BUNDLE_RIGHT;
-    } else if (into->bundle != NULL && from->bundle != NULL) {
-        join = bundle_join(into, from);
-    } else if (into->bundle != NULL ? replaces_all(from, into) : replaces_all(into, from)) {
-        join = into->bundle != NULL ? BUNDLE_RIGHT : BUNDLE_LEFT;
-    }
-    if (join != BUNDLE_NEITHER) {
-        if (result != NULL) {
-            *result = (struct object_merge_result){.changed = (join & BUNDLE_LEFT) == 0,
-                                                   .from_behind = (join & BUNDLE_RIGHT) == 0};
-        }
-        return (join & BUNDLE_LEFT) != 0 ? RD_OK : become(into, from);
-    }
-    enum rd_err err = object_spread(into);
-    if (err == RD_OK) {
-        err = object_copy_spread(from, &apart);
-    }
-    if (err == RD_OK) {
-        err = object_merge(into, &apart, result);
-        object_free(&apart);
-    }
-    return err;
-}
-
 enum rd_err object_merge(struct object *into, const struct object *from,
                          struct object_merge_result *result) {
     if (object_is_empty(from)) {
@@ -418,9 +291,6 @@ enum rd_err object_merge(struct object *into, const struct object *from,
     }
     if (into->collection != NULL || from->collection != NULL) {
         return object_merge_collections(into, from, result);
-    }
-    if (into->bundle != NULL || from->bundle != NULL) {
-        return merge_bundles(into, from, result);
     }
     return object_merge_siblings(into, from, result);
 }
@@ -449,7 +319,7 @@ enum rd_err object_merge_siblings(struct object *into, const struct object *from
                        sieve.from_lost > 0 || into->deleted_stamp > from->deleted_stamp,
         .dot_clash = sieve.clash,
     };
-    enum rd_err err = is_too_many(&sieve) ? RD_ETOOBIG : RD_OK;
+    enum rd_err err = sieve.kept > OBJECT_MAX_SIBLINGS ? RD_ETOOBIG : RD_OK;
     if (err == RD_OK && found.changed) {
         err = reserve_siblings(into, sieve.kept);
         if (err == RD_OK && (order & VERSION_RIGHT_AHEAD) != 0) {
@@ -547,10 +417,8 @@ enum rd_err object_write(struct object *object, const struct context *context,
                          uint64_t expires_ms) {
     assert((value != NULL || expires_ms != 0) && stamp <= HLC_MAX_STAMP);
     assert(!version_covers(&object->version, dot) && !context_covers(context, dot));
-    enum rd_err err = object_spread(object);
-    if (err == RD_OK) {
-        err = reserve_siblings(object, (size_t)object->count - count_covered(object, context) + 1);
-    }
+    enum rd_err err =
+        reserve_siblings(object, (size_t)object->count - count_covered(object, context) + 1);
     if (err == RD_OK) {
         err = reserve_entries(object, context, dot);
     }
@@ -569,10 +437,7 @@ enum rd_err object_write(struct object *object, const struct context *context,
 
 enum rd_err object_add(struct object *object, const struct sibling *const *siblings,
                        uint32_t count) {
-    enum rd_err err = count == 0 ? RD_OK : object_spread(object);
-    if (err == RD_OK && count > 0) {
-        err = reserve_siblings(object, (size_t)object->count + count);
-    }
+    enum rd_err err = reserve_siblings(object, (size_t)object->count + count);
     if (err == RD_OK && count > 0) {
         err = version_reserve(&object->version, (size_t)object->version.count + count);
     }
@@ -611,17 +476,9 @@ enum rd_err object_remove(struct object *object, const struct context *context, 
                           uint32_t *removed) {
     assert(stamp <= HLC_MAX_STAMP);
     uint32_t before = object->count;
-    bool all = object->bundle != NULL && version_descends(&context->version, &object->version);
-    enum rd_err err = all ? RD_OK : object_spread(object);
-    if (err == RD_OK) {
-        err = reserve_entries(object, context, NULL);
-    }
+    const enum rd_err err = reserve_entries(object, context, NULL);
     if (err != RD_OK) {
         return err;
-    }
-    if (all) {
-        unref_values(object);
-        object->count = 0;
     }
     absorb(object, context);
     uint32_t gone = before - object->count;
@@ -667,33 +524,9 @@ static enum rd_err note_older(const struct object *merged, const struct object *
     return err;
 }
 
-/* The same where there are bundles: nothing is reported if `merged` is what was sent, as nearly
- * always. */
-static enum rd_err report_bundles(const struct object *merged, const struct object *sent,
-                                  bool siblings, uint32_t *count, struct version *met) {
-    struct object a, b;
-    if (merged->bundle == sent->bundle) {
-        return RD_OK;
-    }
-    enum rd_err err = object_copy_spread(merged, &a);
-    if (err != RD_OK) {
-        return err;
-    }
-    err = object_copy_spread(sent, &b);
-    if (err == RD_OK) {
-        err = object_report(&a, &b, siblings, count, met);
-        object_free(&b);
-    }
-    object_free(&a);
-    return err;
-}
-
 enum rd_err object_report(const struct object *merged, const struct object *sent, bool siblings,
                           uint32_t *count, struct version *met) {
     *count = 0;
-    if (merged->bundle != NULL || sent->bundle != NULL) {
-        return report_bundles(merged, sent, siblings, count, met);
-    }
     if (sent->count > 0 && !carries(merged, &sent->siblings[0])) {
         return siblings ? note_older(merged, sent, count, met) : RD_OK;
     }
@@ -707,28 +540,28 @@ enum rd_err object_report(const struct object *merged, const struct object *sent
 }
 
 uint64_t object_newest_stamp(const struct object *object) {
-    const struct bundle *bundle = object->bundle;
-    uint64_t newest = object->count == 0 ? 0
-                      : bundle == NULL   ? object->siblings[0].stamp
-                                         : bundle->newest.stamp;
-    if (bundle != NULL && bundle->ttl_count > 0 && newest < bundle->ttls[0].stamp) {
-        newest = bundle->ttls[0].stamp;
-    }
+    uint64_t newest = object->count == 0 ? 0 : object->siblings[0].stamp;
     if (object->collection != NULL) {
         newest = most(newest, collection_newest_stamp(object->collection));
     }
     return most(newest, object->deleted_stamp);
 }
 
+uint64_t object_version_name(const struct object *object, const struct sibling *winner) {
+    return winner->kind == KIND_STRING && !winner->summed ? dot_name(&winner->dot)
+                                                          : object_digest(object);
+}
+
+uint64_t object_written_ms(const struct object *object, const struct sibling *winner) {
+    return hlc_wall_ms(winner->kind == KIND_STRING
+                           ? winner->stamp
+                           : most(object->deleted_stamp, object->collection->summary.newest_stamp));
+}
+
 uint64_t object_bytes(const struct object *object) {
     uint64_t bytes =
         sizeof *object + (uint64_t)object->version.count * sizeof *object->version.entries;
-    const struct bundle *bundle = object->bundle;
     bytes += object->collection != NULL ? object->collection->encoded.len : 0;
-    if (bundle != NULL) { /* the same with and without layers */
-        return bytes +
-               bundle_plain_len(bundle_head(bundle).len, bundle_all_bytes(bundle), bundle->count);
-    }
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
         bytes += sizeof *sibling;
@@ -751,7 +584,7 @@ enum rd_err object_context(const struct object *object, struct context *out) {
 enum rd_err object_context_after(const struct object *object, const struct context *before,
                                  const struct dot *dot, struct context *out) {
     uint32_t count = object->count;
-    for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++) {
+    for (uint32_t i = 0; i < object->count; i++) {
         count -= sibling_is_floors(&object->siblings[i]);
     }
     count += object->collection != NULL;

@@ -14,8 +14,10 @@
  * sibling: the value goes; dot, stamp and expiry stay. A husk and the whole sibling are equal, and have one
  * digest: each replica does it by itself, and nothing is repaired because one has and another has not.
  *
- * A collection (hash, set, sorted set, list, stream) is an object whose siblings have a kind and a name: one for each
- * element (row_elements.h). Merging takes no notice of that. When such a sibling goes depends on others (lifetime.h).
+ * A collection (hash, set, sorted set, list, stream) stands beside the siblings, under the same
+ * vector (object_elements.h). Counters have siblings that are no values: see counter.h.
+ *
+ * The decoders also take rows of release 0.2.0 with elements, and translate them (compat/).
  */
 #ifndef RD_REPLICATION_VALUES_OBJECT_H
 #define RD_REPLICATION_VALUES_OBJECT_H
@@ -27,11 +29,9 @@
 #include "replication/version/version.h"
 #include "resp/slice.h"
 
-/* What a sibling is: one of enum kind, whose numbers stand in rows and frames, or the expiry of a whole collection (lifetime.h). */
+/* A sibling is of KIND_STRING, or else an EXPIRE or the floors of a counter (lifetime.h). The number
+ * stands in rows and frames. */
 #define KIND_TTL 5
-#define KIND_COUNT 7
-
-struct bundle;
 
 struct sibling {
     struct dot dot;
@@ -40,37 +40,26 @@ struct sibling {
     struct blob *
         value; /* one reference held, may be empty; NULL: this is a husk, which expires_ms is not 0 of */
 
-    /* Of collections. A string has zeros here. */
-    uint64_t
-        key_expires_ms; /* an element's: the expiry of its key when it was written; KIND_TTL: that of the key. 0: never */
-    uint8_t kind; /* KIND_... */
-
     /* Of counters (counter.h). */
+    uint64_t key_expires_ms; /* KIND_TTL: the expiry of the key; 0: never */
+    uint8_t kind;
     bool part;   /* the value is what one actor has added */
     bool summed; /* only in a reader's copy: the value was made of several siblings */
 };
 
-/* For object_spread. */
-struct object;
-enum rd_err bundle_spread(struct object *object);
-
 /* A zeroed struct is the object of a key never written. */
 struct object {
     struct version version;
-    struct sibling *siblings; /* owned, newest first; NULL if there is a bundle */
-    uint32_t count;           /* of the siblings, wherever they are */
+    struct sibling *siblings; /* owned, newest first */
+    uint32_t count;
     uint32_t cap;
     uint64_t deleted_stamp;        /* HLC; 0: never deleted */
     struct collection *collection; /* a reference: its elements (object_elements.h); or NULL */
-    struct bundle *bundle;         /* a reference: the siblings in one piece (bundle.h); or NULL */
 };
 
 /* What a decoder accepts at most; far above max-siblings, since limits bind clients and never
  * repair. */
 #define OBJECT_MAX_SIBLINGS 65536
-
-/* The same of a collection; a replica merges what both sides of a partition have added. */
-#define OBJECT_MAX_ELEMENTS (1 << 20)
 
 /* What object_merge found. */
 struct object_merge_result {
@@ -95,33 +84,11 @@ static inline void object_free(struct object *object) {
 /* Makes `*to` (overwritten) a copy that shares the values. Error: RD_ENOMEM. */
 enum rd_err object_copy(const struct object *from, struct object *to);
 
-/* Sees to it that the siblings are there one by one. Errors: RD_ENOMEM, RD_ETOOBIG, nothing
- * changed. */
-static inline enum rd_err object_spread(struct object *object) {
-    return object->bundle == NULL ? RD_OK : bundle_spread(object);
-}
-
-/* Makes `*to` (overwritten) a copy of `from` that is spread. Errors: as object_spread. */
-enum rd_err object_copy_spread(const struct object *from, struct object *to);
-
-/* A walk over the siblings of an object, in any order. Begins zeroed. */
-struct sibling_walk {
-    uint32_t index;
-    struct sibling now;
-};
-
-/* The next sibling, or NULL behind the last. Borrowed until the next call; its value may be
- * missing. */
-const struct sibling *object_next(const struct object *object, struct sibling_walk *walk);
-
 /* True if there is a sibling with that dot. */
 bool object_has_dot(const struct object *object, const struct dot *dot);
 
 /* How many siblings there are beside the parts and floors of counters. */
 uint32_t object_count_values(const struct object *object);
-
-/* The newest sibling, without its value; asserts that there is one. */
-struct sibling object_newest(const struct object *object);
 
 /* True if nothing was ever written: no vector, no siblings. */
 bool object_is_empty(const struct object *object);
@@ -143,7 +110,7 @@ static inline int sibling_compare(const struct sibling *a, const struct sibling 
 /* True if all siblings are strings: there is nothing of a collection, or of a counter. */
 static inline bool object_is_plain(const struct object *object) {
     uint32_t i = 0;
-    if (object->bundle != NULL || object->collection != NULL)
+    if (object->collection != NULL)
         return false;
     while (i < object->count && object->siblings[i].kind == KIND_STRING &&
            !object->siblings[i].part)
@@ -155,12 +122,11 @@ static inline bool object_is_plain(const struct object *object) {
  * is kept, so the result is exact only if it has none.
  *
  * Joins `from` into `into`: a sibling stays if both have it, or if the other side's vector does not
- * cover its dot. If one of them has a husk of it, `into` keeps what it has; of an element the value, for whose life was prolonged elsewhere. `result` may be NULL. Errors: RD_ENOMEM, RD_ETOOBIG (no decoder would take it), nothing changed. */
+ * cover its dot. If one of them has a husk of it, `into` keeps what it has; of a counter the value, whose life was prolonged elsewhere. `result` may be NULL. Errors: RD_ENOMEM, RD_ETOOBIG (no decoder would take it), nothing changed. */
 enum rd_err object_merge(struct object *into, const struct object *from,
                          struct object_merge_result *result);
 
-/* Drops all siblings but the newest, of a collection all but the newest of each name, but no
- * part of a counter, and returns how many went: what last-write-wins does after
+/* Drops all siblings but the newest, but no part of a counter, and returns how many went: what last-write-wins does after
  * each merge or write. */
 uint32_t object_keep_newest(struct object *object);
 
@@ -200,16 +166,15 @@ static inline bool sibling_expired(const struct sibling *sibling, uint64_t wall_
     return sibling->value == NULL || expiry_passed(sibling->expires_ms, wall_ms);
 }
 
-/* Makes husks of the siblings that had expired at `wall_ms`, and returns how many more there are now. Those of a collection go together, when all have. */
+/* Makes husks of the siblings that had expired at `wall_ms`, and returns how many more there are now. Those of a counter or a collection go together, when all have. */
 uint32_t object_make_husks(struct object *object, uint64_t wall_ms);
 
 /* True if there is a sibling that is no husk, and holds something. */
 static inline bool object_has_value(const struct object *object) {
     uint32_t i = 0;
     const struct collection *collection = object->collection;
-    if (object->bundle != NULL ||
-        (collection != NULL && collection->form != COLLECTION_HUSK &&
-         (collection->summary.kinds != 0 || collection->form == COLLECTION_DELTA)))
+    if (collection != NULL && collection->form != COLLECTION_HUSK &&
+        (collection->summary.kinds != 0 || collection->form == COLLECTION_DELTA))
         return true;
     while (i < object->count &&
            (object->siblings[i].value == NULL || object->siblings[i].kind == KIND_TTL))
@@ -219,8 +184,8 @@ static inline bool object_has_value(const struct object *object) {
 
 /* What plain commands see at `wall_ms`: the newest sibling, the same on every node. NULL: the key is gone, since there is none or it has expired.
  * An older one does not take its place: it had lost. Borrowed.
- * If there is something of a collection: the newest one that has not expired. Its kind is what the key is; its value is one element, or missing. Where
- * some elements have expired and others have not, it may be one of the former. */
+ * Of a counter: the newest one that has not expired. If a collection is newer, a sibling that has
+ * only its kind. */
 const struct sibling *object_winner(const struct object *object, uint64_t wall_ms);
 
 /* True if no sibling can be read any more at `wall_ms`, by DYNGET either. */
@@ -250,8 +215,7 @@ enum rd_err object_report(const struct object *merged, const struct object *sent
 /* The highest stamp in the object (siblings and deletion); 0 if there is none. */
 uint64_t object_newest_stamp(const struct object *object);
 
-/* Bytes of all values together, and an estimate of the rest: what max-object-size bounds. A row
- * with layers (bundle_layers.h) may be an eighth longer. */
+/* Bytes of all values together, and an estimate of the rest: what max-object-size bounds. */
 uint64_t object_bytes(const struct object *object);
 
 /* The context of a client that has just been shown the whole object. `*out` is overwritten. Error:
@@ -263,6 +227,14 @@ enum rd_err object_context(const struct object *object, struct context *out);
  * `*out` is overwritten. Error: RD_ENOMEM. */
 enum rd_err object_context_after(const struct object *object, const struct context *before,
                                  const struct dot *dot, struct context *out);
+
+/* Names what a reader sees, so that it has another name when that has changed, whoever is asked: of
+ * a string its dot, of a collection or a counter the whole object. `winner`: object_winner.
+ * Never 0. */
+uint64_t object_version_name(const struct object *object, const struct sibling *winner);
+
+/* When what a reader sees was last written, in wall time. `winner`: object_winner. */
+uint64_t object_written_ms(const struct object *object, const struct sibling *winner);
 
 /* A 64-bit digest over vector, dots, stamps, expiries and deletion stamp, never over value bytes.
  * The empty object's is 0. */
@@ -286,13 +258,11 @@ enum rd_err object_decode(const void *bytes, size_t len, struct object *out);
 /* The same, but all values are empty. The digest is that of the whole object. */
 enum rd_err object_decode_bare(const void *bytes, size_t len, struct object *out);
 
-/* The same, but of a collection only one element is there: one that expires last.
- * So it lives as long as the whole object, and an element that is alive after such samples
- * are merged is alive after the whole objects are. */
+/* The same, but of a collection only its outline is there (collection.h). */
 enum rd_err object_decode_sample(const void *bytes, size_t len, struct object *out);
 
-/* The object_digest of a row of this node's own store, at the cost of its checksum: the elements
- * of a collection are not read one by one. Errors as of object_decode. */
+/* The digest under which this node's own store has a row. That is the object_digest of what it
+ * decodes to, unless it is one of release 0.2.0. Errors as of object_decode. */
 enum rd_err object_digest_of_row(const void *bytes, size_t len, uint64_t *digest);
 
 /* As object_decode for bytes that are known to be whole, as those in this process's own memory: their checksum is not counted again. */

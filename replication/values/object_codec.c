@@ -1,8 +1,7 @@
 /* The bytes of an object: its digest and its canonical encoding (see object.h).
  *
  * Encoding, integers as varints unless said otherwise:
- *   format byte 1; 2 if there are husks; 3 if there is something of a collection or counter;
- *   4 if that is all, and can be a bundle: then the rest is as bundle.c says
+ *   format byte 1; 2 if there are husks; 3 if there is something of a counter;
  *   7 if it has a collection: siblings are as in format 3, and the collection follows them
  *   the vector (version_write)
  *   deletion stamp
@@ -14,23 +13,21 @@
  *     length of the value, the value; in formats 2 and 3 the length is one more, and 0 says that this is a husk
  *   XXH3 of all before it, 8 bytes big-endian
  *
- * Equal objects give equal bytes, and the decoder takes nothing else; only a long bundle may also
- * be written in layers (bundle_layers.h). The checksum finds accidents on disk or wire; it is no defence against
+ * Equal objects give equal bytes, and the decoder takes nothing else, but for rows of release
+ * 0.2.0 (compat/old_row.h). The checksum finds accidents on disk or wire; it is no defence against
  * forgers.
  */
 #include "replication/values/object.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/uio.h>
 
 #include "base/hash.h"
-#include "replication/values/bundle.h"
+#include "compat/translate.h"
 #include "replication/values/floors.h"
-#include "replication/values/lapse.h"
-#include "replication/values/object_upgrade.h"
-#include "replication/values/packed.h"
 #include "replication/version/bytes.h"
 #include "replication/version/hlc.h"
 #include "replication/version/varint.h"
@@ -38,7 +35,7 @@
 #define FORMAT 1
 #define FORMAT_HUSKS 2
 #define FORMAT_KINDS 3
-#define FORMAT_COLLECTION 7 /* 5 and 6 are deltas of bundles, which travel in place of objects */
+#define FORMAT_COLLECTION 7 /* 4 to 6 were used by release 0.2.0 */
 #define IS_PART 0x80
 #define CHECKSUM_BYTES 8
 #define MIN_SIBLING_BYTES (1 + 1 + 8 + 1 + 1)
@@ -83,10 +80,16 @@ static inline void digest_words(struct digest *digest, const uint64_t *words, si
     digest->used = used + 8 * count;
 }
 
-/* Of a collection: what its siblings add up to, so that it can be told anew when a few of them have
- * changed. */
-static uint64_t digest_of_elements(const struct digest *digest, const struct object *object) {
-    uint64_t hash = hash_xxh64(digest->bytes, digest->used, digest->hash) + siblings_digest(object);
+/* Of a counter, or of what has a collection. */
+static uint64_t digest_by_sum(const struct digest *digest, const struct object *object) {
+    uint64_t hash = hash_xxh64(digest->bytes, digest->used, digest->hash);
+    for (uint32_t i = 0; i < object->count; i++) {
+        const struct sibling *at = &object->siblings[i];
+        const uint64_t words[] = {htole64(at->dot.actor.incarnation), htole64(at->dot.actor.epoch),
+                                  htole64(at->dot.counter), htole64(at->stamp),
+                                  htole64(at->expires_ms)};
+        hash += hash_xxh64(words, sizeof words, 0);
+    }
     return hash != 0 ? hash : 1;
 }
 
@@ -108,7 +111,7 @@ uint64_t object_digest(const struct object *object) {
         digest_word(&digest, collection_digest(object->collection));
     }
     if (!object_is_plain(object)) {
-        return digest_of_elements(&digest, object);
+        return digest_by_sum(&digest, object);
     }
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
@@ -198,31 +201,9 @@ static size_t write_object(const struct object *object, uint8_t format, uint8_t 
     return n + CHECKSUM_BYTES;
 }
 
-/* The row of a collection that is a bundle, or can be one; NULL: it cannot. Errors: RD_ENOMEM,
- * RD_ETOOBIG. */
-static enum rd_err encode_bundle(const struct object *object, struct blob **out) {
-    *out = NULL;
-    if (object->bundle != NULL) {
-        *out = blob_ref(object->bundle->row);
-        return RD_OK;
-    }
-    return object_is_plain(object) || object->collection != NULL ? RD_OK
-                                                                 : bundle_encode(object, out);
-}
-
 enum rd_err object_encode(const struct object *object, struct buf *out) {
     uint8_t *at;
     uint8_t format;
-    struct blob *row;
-    enum rd_err bundled = encode_bundle(object, &row);
-    if (bundled == RD_OK && row != NULL) {
-        bundled = buf_append(out, row->bytes, row->len);
-        blob_unref(row);
-        return bundled;
-    }
-    if (bundled != RD_OK) {
-        return bundled;
-    }
     size_t room = encoded_most(object, &format);
     enum rd_err err = buf_reserve(out, room, &at);
     if (err != RD_OK) {
@@ -250,18 +231,13 @@ static enum rd_err wrap_value(const struct object *object, struct blob **out) {
 enum rd_err object_encode_blob(const struct object *object, struct blob **out) {
     struct blob *blob;
     uint8_t format;
-    enum rd_err err = encode_bundle(object, &blob);
-    if (err != RD_OK || blob != NULL) {
-        *out = blob;
-        return err;
-    }
     size_t room = encoded_most(object, &format);
     if (object->count == 1 && format == FORMAT &&
         object->siblings[0].value->len >= BLOB_LARGE_BYTES &&
         room - object->siblings[0].value->len <= MOST_AROUND) {
         return wrap_value(object, out);
     }
-    err = blob_alloc(room, &blob);
+    const enum rd_err err = blob_alloc(room, &blob);
     if (err != RD_OK) {
         return err;
     }
@@ -294,26 +270,15 @@ static inline bool is_husk(uint64_t *value_len) {
 /* In FORMAT_KINDS: reads what a string doesn't have. */
 static enum rd_err read_kind(const uint8_t *bytes, size_t len, size_t *at,
                              struct sibling *sibling) {
-    if (*at == len || (bytes[*at] & ~IS_PART) >= KIND_COUNT) {
+    if (*at == len || ((bytes[*at] & ~IS_PART) != KIND_STRING && bytes[*at] != KIND_TTL)) {
         return RD_EPROTO;
     }
     sibling->part = (bytes[*at] & IS_PART) != 0;
     sibling->kind = bytes[(*at)++] & ~IS_PART;
     enum rd_err err = varint_get(bytes, len, at, &sibling->key_expires_ms);
-    bool stray = sibling->kind == KIND_STRING
-                     ? sibling->key_expires_ms != 0
-                     : sibling->kind == KIND_TTL && (sibling->expires_ms != 0 || sibling->part);
+    const bool stray =
+        (sibling->kind == KIND_STRING ? sibling->key_expires_ms : sibling->expires_ms) != 0;
     return stray ? RD_EPROTO : err;
-}
-
-/* Refuses a value that is not what its kind says. */
-static enum rd_err check_value(const struct sibling *sibling) {
-    const struct blob *value = sibling->value;
-    struct packed element;
-    if (sibling->kind == KIND_STRING) {
-        return RD_OK;
-    }
-    return sibling->kind != KIND_TTL ? packed_read(value, &element) : floors_check(value);
 }
 
 static enum rd_err read_string(const uint8_t *bytes, size_t len, struct manner manner,
@@ -324,26 +289,17 @@ static enum rd_err read_string(const uint8_t *bytes, size_t len, struct manner m
     return blob_part(manner.whole, (size_t)(bytes - manner.whole->bytes), len, out);
 }
 
-/* Gives the sibling its value. A bare element keeps an empty name, and an EXPIRE all it has: who lives depends on it. */
+/* Gives the sibling its value. A bare EXPIRE keeps all it has: who lives depends on it. */
 static enum rd_err take_value(const uint8_t *bytes, size_t len, struct manner manner,
                               struct sibling *sibling) {
-    struct blob *value;
-    enum rd_err err = sibling->kind == KIND_STRING ? read_string(bytes, len, manner, &value)
-                                                   : blob_new(bytes, len, &value);
-    if (err != RD_OK) {
-        return err;
+    if (sibling->kind == KIND_STRING) {
+        return read_string(bytes, len, manner, &sibling->value);
     }
-    sibling->value = value;
-    err = check_value(sibling);
-    if (err != RD_OK) {
-        blob_unref(value);
-        return err;
+    enum rd_err err = blob_new(bytes, len, &sibling->value);
+    if (err == RD_OK && (err = floors_check(sibling->value)) != RD_OK) {
+        blob_unref(sibling->value);
     }
-    if (manner.bare && sibling->kind != KIND_STRING && sibling->kind != KIND_TTL) {
-        value->bytes[0] = 0;
-        blob_shorten(value, 1);
-    }
-    return RD_OK;
+    return err;
 }
 
 /* True if `sibling` may stand behind those that the object has. */
@@ -375,8 +331,7 @@ static enum rd_err read_sibling(const uint8_t *bytes, size_t len, size_t *at, st
         return RD_EPROTO;
     }
     bool husk = manner.format != FORMAT && is_husk(&value_len);
-    bool may_be_husk = sibling.kind == KIND_STRING ? sibling.expires_ms != 0 || sibling.part
-                                                   : sibling.kind != KIND_TTL;
+    bool may_be_husk = sibling.kind == KIND_STRING && (sibling.expires_ms != 0 || sibling.part);
     if (value_len > len - *at || (husk && !may_be_husk) || !is_in_order(object, &sibling)) {
         return RD_EPROTO;
     }
@@ -449,10 +404,7 @@ static enum rd_err read_collection(struct resp_slice encoded, struct manner mann
         err = collection_decode(bytes, encoded, manner.is_trusted, &object->collection);
     }
     blob_unref(bytes);
-    return err == RD_OK && !manner.is_trusted &&
-                   (!covers_clock(object) || object_has_old_elements(object))
-               ? RD_EPROTO
-               : err;
+    return err == RD_OK && !manner.is_trusted && !covers_clock(object) ? RD_EPROTO : err;
 }
 
 /* Reads all behind the vector, and makes room for it once its size has been found possible. */
@@ -463,7 +415,7 @@ static enum rd_err read_siblings(const uint8_t *bytes, size_t len, size_t at, st
         object->deleted_stamp > HLC_MAX_STAMP || varint_get(bytes, len, &at, &count) != RD_OK) {
         return RD_EPROTO;
     }
-    if (count > (manner.format == FORMAT_KINDS ? OBJECT_MAX_ELEMENTS : OBJECT_MAX_SIBLINGS)) {
+    if (count > OBJECT_MAX_SIBLINGS) {
         return RD_ETOOBIG;
     }
     if (count > (len - at) / MIN_SIBLING_BYTES ||
@@ -494,21 +446,19 @@ static enum rd_err read_siblings(const uint8_t *bytes, size_t len, size_t at, st
     return refuse_double_dots(object);
 }
 
-static bool is_bundle(const uint8_t *bytes, size_t len) {
-    return len >= MIN_OBJECT_BYTES && bytes[0] == BUNDLE_FORMAT;
-}
-
+/* An old row is verified when it is translated. */
 static bool is_whole(const uint8_t *bytes, size_t len) {
-    len = is_bundle(bytes, len) ? layers_verify(bytes, len) : len;
-    return len >= MIN_OBJECT_BYTES && bytes_get_u64(bytes + len - CHECKSUM_BYTES) ==
-                                          hash_xxh64(bytes, len - CHECKSUM_BYTES, 0);
+    return len >= MIN_OBJECT_BYTES &&
+           (bytes[0] == OLD_FORMAT_BUNDLE || bytes_get_u64(bytes + len - CHECKSUM_BYTES) ==
+                                                 hash_xxh64(bytes, len - CHECKSUM_BYTES, 0));
 }
 
 bool object_row_has_collection(struct resp_slice row) {
     return row.len > 0 && row.data[0] == FORMAT_COLLECTION;
 }
 
-static enum rd_err decode(const void *bytes, size_t len, struct manner manner, struct object *out) {
+static enum rd_err decode_current(const void *bytes, size_t len, struct manner manner,
+                                  struct object *out) {
     const uint8_t *at = bytes;
     if (len < MIN_OBJECT_BYTES || at[0] < FORMAT ||
         (at[0] > FORMAT_KINDS && at[0] != FORMAT_COLLECTION)) {
@@ -530,54 +480,27 @@ static enum rd_err decode(const void *bytes, size_t len, struct manner manner, s
     return RD_OK;
 }
 
-/* `known_whole`: what the encoder wrote is believed. */
-static enum rd_err open_bundle(struct blob *row, bool known_whole, struct object *out) {
-    struct object object;
-    enum rd_err err = bundle_open(row, known_whole, &object);
-    if (err == RD_OK && !known_whole) {
-        err = bundle_check(&object);
-        if (err != RD_OK) {
-            object_free(&object);
-        }
-    }
-    if (err == RD_OK) {
-        *out = object;
-    }
-    return err;
+static bool is_old(const uint8_t *bytes, size_t len) {
+    return len > 0 && bytes[0] >= FORMAT_KINDS &&
+           old_row_has_elements((struct resp_slice){bytes, len});
 }
 
-/* The same of bytes that have to be copied. */
-static enum rd_err copy_bundle(const void *bytes, size_t len, bool known_whole,
-                               struct object *out) {
-    struct blob *row;
-    enum rd_err err = blob_new(bytes, len, &row);
-    if (err == RD_OK) {
-        err = open_bundle(row, known_whole, out);
-        blob_unref(row);
+static enum rd_err decode(const void *bytes, size_t len, struct manner manner, struct object *out) {
+    struct blob *row = NULL;
+    if (!is_old(bytes, len)) {
+        return decode_current(bytes, len, manner, out);
     }
+    enum rd_err err = old_row_translate((struct resp_slice){bytes, len}, &row);
+    if (err == RD_OK) {
+        manner = (struct manner){.bare = manner.bare, .is_trusted = true, .whole = row};
+        err = decode_current(row->bytes, row->len, manner, out);
+    }
+    blob_unref(row);
     return err;
 }
 
 enum rd_err object_decode(const void *bytes, size_t len, struct object *out) {
-    if (!is_whole(bytes, len)) {
-        return RD_ECORRUPT;
-    }
-    return is_bundle(bytes, len) ? copy_bundle(bytes, len, false, out)
-                                 : decode(bytes, len, (struct manner){0}, out);
-}
-
-/* Takes name and value from each element, and makes an EXPIRE stay what it is. */
-static enum rd_err make_bare(struct object *object, bool samples) {
-    enum rd_err err =
-        samples ? bundle_spread_some(object, lapse_survivor(object), 1) : object_spread(object);
-    for (uint32_t i = 0; i < object->count && err == RD_OK; i++) {
-        struct blob *value = object->siblings[i].value;
-        if (object->siblings[i].kind != KIND_TTL) {
-            value->bytes[0] = 0;
-            blob_shorten(value, 1);
-        }
-    }
-    return err;
+    return is_whole(bytes, len) ? decode(bytes, len, (struct manner){0}, out) : RD_ECORRUPT;
 }
 
 static enum rd_err make_outline(struct object *object) {
@@ -592,39 +515,17 @@ static enum rd_err make_outline(struct object *object) {
     return err;
 }
 
-static enum rd_err decode_bare(const void *bytes, size_t len, bool samples, struct object *out) {
-    if (!is_whole(bytes, len)) {
-        return RD_ECORRUPT;
-    }
-    if (!is_bundle(bytes, len)) {
-        enum rd_err err =
-            decode(bytes, len, (struct manner){.bare = true, .is_trusted = true}, out);
-        if (err == RD_OK && samples && (err = make_outline(out)) != RD_OK) {
-            object_free(out);
-        }
-        return err;
-    }
-    struct blob row = {.refs = 1, .len = (uint32_t)len, .bytes = (uint8_t *)bytes}; /* lent */
-    struct object object;
-    enum rd_err err = bundle_open(&row, false, &object); /* a scan meets many, all its own */
-    if (err == RD_OK) {
-        err = make_bare(&object, samples);
-        if (err == RD_OK) {
-            *out = object;
-        } else {
-            object_free(&object);
-        }
-    }
-    assert(row.refs == 1);
-    return err;
-}
-
 enum rd_err object_decode_bare(const void *bytes, size_t len, struct object *out) {
-    return decode_bare(bytes, len, false, out);
+    const struct manner manner = {.bare = true, .is_trusted = true};
+    return is_whole(bytes, len) ? decode(bytes, len, manner, out) : RD_ECORRUPT;
 }
 
 enum rd_err object_decode_sample(const void *bytes, size_t len, struct object *out) {
-    return decode_bare(bytes, len, true, out);
+    enum rd_err err = object_decode_bare(bytes, len, out);
+    if (err == RD_OK && (err = make_outline(out)) != RD_OK) {
+        object_free(out);
+    }
+    return err;
 }
 
 enum rd_err object_digest_of_row(const void *bytes, size_t len, uint64_t *digest) {
@@ -633,11 +534,11 @@ enum rd_err object_digest_of_row(const void *bytes, size_t len, uint64_t *digest
     if (!is_whole(bytes, len)) {
         return RD_ECORRUPT;
     }
-    enum rd_err err =
-        is_bundle(bytes, len)
-            ? bundle_open(&row, false, &object)
-            : decode(bytes, len, (struct manner){.bare = true, .is_trusted = true, .whole = &row},
-                     &object);
+    if (is_old(bytes, len)) {
+        return old_row_digest((struct resp_slice){bytes, len}, digest);
+    }
+    const struct manner manner = {.bare = true, .is_trusted = true, .whole = &row};
+    const enum rd_err err = decode_current(bytes, len, manner, &object);
     if (err == RD_OK) {
         *digest = object_digest(&object);
         object_free(&object);
@@ -647,18 +548,15 @@ enum rd_err object_digest_of_row(const void *bytes, size_t len, uint64_t *digest
 }
 
 enum rd_err object_decode_whole(const void *bytes, size_t len, struct object *out) {
-    return is_bundle(bytes, len) ? copy_bundle(bytes, len, true, out)
-                                 : decode(bytes, len, (struct manner){.is_trusted = true}, out);
+    return decode(bytes, len, (struct manner){.is_trusted = true}, out);
 }
 
 enum rd_err object_decode_blob(struct blob *row, bool known_whole, struct object *out) {
     if (!known_whole && !is_whole(row->bytes, row->len)) {
         return RD_ECORRUPT;
     }
-    return is_bundle(row->bytes, row->len)
-               ? open_bundle(row, known_whole, out)
-               : decode(row->bytes, row->len,
-                        (struct manner){.is_trusted = known_whole, .whole = row}, out);
+    return decode(row->bytes, row->len, (struct manner){.is_trusted = known_whole, .whole = row},
+                  out);
 }
 
 enum rd_err object_decode_stored(struct blob *row, struct object *out) {

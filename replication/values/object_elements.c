@@ -1,8 +1,6 @@
 /* Joins of objects that have a collection. See object_elements.h. */
 #include "replication/values/object_elements.h"
 
-#include "replication/values/object_upgrade.h"
-
 bool object_row_has_nodes(struct resp_slice row) {
     struct blob lent = {.refs = 1, .len = (uint32_t)row.len, .bytes = (uint8_t *)row.data};
     struct object object = {0};
@@ -116,6 +114,8 @@ static enum rd_err join(struct object *into, const struct object *from,
     const struct tree_access one_leaf = TREE_ACCESS_ONE_LEAF;
     struct collection *ours = NULL, *theirs = NULL, *joined = NULL;
     enum collection_lack lack = LACKS_NOTHING;
+    struct object_merge_result unused;
+    result = result != NULL ? result : &unused;
     enum rd_err err = object_collection(into, &ours);
     if (err == RD_OK)
         err = object_collection(from, &theirs);
@@ -132,37 +132,19 @@ static enum rd_err join(struct object *into, const struct object *from,
     return err;
 }
 
-static enum rd_err join_upgraded(struct object *into, const struct object *from,
-                                 const struct tree_access *access, enum gap_policy policy,
-                                 struct object_merge_result *result) {
-    struct object_merge_result unused;
-    struct object upgraded = {0};
-    result = result != NULL ? result : &unused;
-    enum rd_err err = object_upgrade(into);
-    if (err == RD_OK && object_has_old_elements(from)) {
-        err = object_copy(from, &upgraded);
-        err = err == RD_OK ? object_upgrade(&upgraded) : err;
-        from = &upgraded;
-    }
-    if (err == RD_OK)
-        err = join(into, from, access, policy, result);
-    object_free(&upgraded);
-    return err;
-}
-
 enum rd_err object_join(struct object *into, const struct object *from,
                         const struct tree_access *access, enum gap_policy policy,
                         struct object_merge_result *result) {
     if (into->collection == NULL && from->collection == NULL)
         return object_merge(into, from, result);
-    return join_upgraded(into, from, access, policy, result);
+    return join(into, from, access, policy, result);
 }
 
 enum rd_err object_merge_collections(struct object *into, const struct object *from,
                                      struct object_merge_result *result) {
     if (!object_is_empty(into) || object_is_delta(from) ||
         from->collection->roots[TREE_BACKLOG].len > 0)
-        return join_upgraded(into, from, NULL, GAP_IS_TAKEN, result);
+        return join(into, from, NULL, GAP_IS_TAKEN, result);
     if (result != NULL)
         *result = (struct object_merge_result){.changed = true};
     object_free(into);

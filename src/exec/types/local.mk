@@ -1,12 +1,10 @@
 # What commands on collections see of a key.
 replication_values_libvalues_a_SOURCES += \
 	replication/values/elements.c replication/values/elements.h \
-	replication/values/elements_borrow.c replication/values/elements_draw.c \
-	replication/values/elements_unlisted.c replication/values/elements_private.h \
+	replication/values/elements_draw.c \
 	replication/values/hll.c replication/values/hll.h \
 	replication/values/position.c replication/values/position.h \
 	replication/collection/score.h \
-	replication/values/score_order.c replication/values/score_order.h \
 	replication/values/consumer_index.c replication/values/consumer_index.h \
 	replication/values/stream.c replication/values/stream.h \
 	replication/values/stream_group.c replication/values/stream_group.h \
