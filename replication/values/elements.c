@@ -3,7 +3,6 @@
  * a sorted set. */
 #include "replication/values/elements.h"
 
-#include "replication/values/elements_old.h"
 #include "replication/values/elements_state.h"
 
 /* What stands for an element that could not be read. */
@@ -13,20 +12,11 @@ static const struct element unknown = {.name = {(const uint8_t *)"", 0},
 /* ---- life cycle ------------------------------------------------------------------------------ */
 
 void elements_init(struct elements *elements, enum kind kind, uint64_t unique) {
-    memset(elements, 0, offsetof(struct elements, seen));
-    elements->kind = kind;
-    elements->unique = unique;
-}
-
-void elements_init_trees(struct elements *elements, enum kind kind, uint64_t unique) {
-    elements_init(elements, kind, unique);
-    elements->has_trees = true;
+    *elements = (struct elements){.kind = kind, .unique = unique};
 }
 
 void elements_free(struct elements *elements) {
     struct elements_state *state = elements->state;
-    if (!elements->has_trees)
-        old_elements_free(elements);
     if (state != NULL) {
         element_base_free(&state->by_name.base);
         element_base_free(&state->by_score.base);
@@ -68,14 +58,10 @@ struct resp_slice elements_keep(struct elements *elements, const void *bytes, si
 /* ---- reading --------------------------------------------------------------------------------- */
 
 uint32_t elements_count(const struct elements *elements) {
-    if (!elements->has_trees)
-        return old_elements_count(elements);
     return elements->state != NULL ? overlay_count(&elements->state->by_name) : 0;
 }
 
 uint64_t elements_first_expiry_ms(const struct elements *elements) {
-    if (!elements->has_trees)
-        return old_elements_first_expiry_ms(elements);
     return elements->state != NULL ? elements->state->first_expiry_ms : 0;
 }
 
@@ -94,8 +80,6 @@ static const struct element *show(const struct elements *elements,
 }
 
 const struct element *elements_at(const struct elements *elements, uint32_t index) {
-    if (!elements->has_trees)
-        return old_elements_at(elements, index);
     elements_mutable(elements)->effort.looks++;
     if (elements->err != RD_OK && index >= elements_count(elements))
         return &unknown; /* the index stems from what could not be read or changed */
@@ -105,16 +89,12 @@ const struct element *elements_at(const struct elements *elements, uint32_t inde
 }
 
 bool elements_have_range(const struct elements *elements, uint32_t first, uint32_t count) {
-    if (!elements->has_trees)
-        return old_elements_have_range(elements, first, count);
     if (elements->err != RD_OK || count == 0) /* after an error the range may be far too wide */
         return elements->err == RD_OK;
     return elements_check(elements, overlay_load(&elements_state(elements)->by_name, first, count));
 }
 
 bool elements_have_all(const struct elements *elements) {
-    if (!elements->has_trees)
-        return old_elements_have_all(elements);
     return elements_have_range(elements, 0, elements_count(elements));
 }
 
@@ -130,15 +110,11 @@ static bool find_slot(const struct elements *elements, struct resp_slice name,
 
 const struct element *elements_find(const struct elements *elements, struct resp_slice name) {
     struct overlay_slot slot;
-    if (!elements->has_trees)
-        return old_elements_find(elements, name);
     return find_slot(elements, name, &slot) && slot.is_there ? show(elements, &slot) : NULL;
 }
 
 uint32_t elements_index(const struct elements *elements, struct resp_slice name) {
     struct overlay_slot slot;
-    if (!elements->has_trees)
-        return old_elements_index(elements, name);
     return find_slot(elements, name, &slot) ? slot.index : elements_count(elements);
 }
 
@@ -148,7 +124,7 @@ uint32_t elements_index_of_hash(const struct elements *elements, uint64_t hash) 
     struct overlay_slot slot;
     if (count == 0 || hash >> 8 * ELEMENT_HASH_BYTES != 0)
         return count;
-    assert(elements->has_trees && kind_is_hashed(elements->state->kind));
+    assert(kind_is_hashed(elements->state->kind));
     const enum rd_err err = overlay_find(&elements_state(elements)->by_name, &first, &slot);
     return elements_check(elements, err) ? slot.index : count;
 }
@@ -164,9 +140,6 @@ static void empty_overlay(struct overlay *overlay) {
 
 void elements_clear(struct elements *elements) {
     struct elements_state *state = elements->state;
-    if (!elements->has_trees)
-        old_elements_clear(elements);
-    elements->consumed |= elements->examined && !elements->replaced;
     elements->replaced = true;
     if (state != NULL) {
         empty_overlay(&state->by_name);
@@ -230,18 +203,10 @@ static enum rd_err put(struct elements *elements, struct element element,
 
 enum rd_err elements_put(struct elements *elements, struct resp_slice name, struct resp_slice value,
                          uint64_t expires_ms) {
-    if (!elements->has_trees)
-        return old_elements_put(elements, name, value, expires_ms);
     const enum rd_err err = put(
         elements, (struct element){.name = name, .value = value, .expires_ms = expires_ms}, NULL);
     elements_note(elements, err);
     return err;
-}
-
-enum rd_err elements_add(struct elements *elements, struct resp_slice name, struct resp_slice value,
-                         uint64_t expires_ms) {
-    return elements->has_trees ? elements_put(elements, name, value, expires_ms)
-                               : old_elements_add(elements, name, value, expires_ms);
 }
 
 enum rd_err elements_put_member(struct elements *elements, struct resp_slice name) {
@@ -253,8 +218,6 @@ enum rd_err elements_put_member(struct elements *elements, struct resp_slice nam
 enum rd_err elements_increment(struct elements *elements, struct resp_slice name,
                                struct resp_slice value, uint64_t expires_ms,
                                const struct increment *increment) {
-    if (!elements->has_trees)
-        return old_elements_increment(elements, name, value, expires_ms, increment);
     const enum rd_err err =
         put(elements, (struct element){.name = name, .value = value, .expires_ms = expires_ms},
             increment->adds && !elements->alone ? increment : NULL);
@@ -264,8 +227,6 @@ enum rd_err elements_increment(struct elements *elements, struct resp_slice name
 
 bool elements_remove(struct elements *elements, struct resp_slice name) {
     struct overlay_slot slot;
-    if (!elements->has_trees)
-        return old_elements_remove(elements, name);
     if (!find_slot(elements, name, &slot) || !slot.is_there)
         return false;
     if (elements->state->has_scores)
@@ -274,10 +235,6 @@ bool elements_remove(struct elements *elements, struct resp_slice name) {
 }
 
 void elements_remove_range(struct elements *elements, uint32_t first, uint32_t count) {
-    if (!elements->has_trees) {
-        old_elements_remove_range(elements, first, count);
-        return;
-    }
     if (count == 0 ||
         (elements->err != RD_OK && (uint64_t)first + count > elements_count(elements)))
         return;
@@ -291,14 +248,10 @@ void elements_remove_range(struct elements *elements, uint32_t first, uint32_t c
 /* ---- what has changed ------------------------------------------------------------------------ */
 
 uint32_t elements_change_count(const struct elements *elements) {
-    if (!elements->has_trees)
-        return old_elements_change_count(elements);
     return elements->state != NULL ? edit_list_sums(&elements->state->by_name.edits).edits : 0;
 }
 
 const struct element *elements_last_put(const struct elements *elements) {
-    if (!elements->has_trees)
-        return old_elements_last_put(elements);
     const uint32_t count = elements_count(elements);
     const struct element_edit *edit =
         count > 0 ? overlay_slot_at(&elements->state->by_name, count - 1).edit : NULL;
@@ -306,10 +259,6 @@ const struct element *elements_last_put(const struct elements *elements) {
 }
 
 void elements_settle(struct elements *elements) {
-    if (!elements->has_trees) {
-        old_elements_settle(elements);
-        return;
-    }
     struct elements_state *state = elements_state(elements);
     const uint32_t count = elements_count(elements);
     elements->replaced = false;

@@ -7,7 +7,7 @@
 #define RD_REPLICATION_VALUES_ELEMENTS_RANKS_H
 
 #include "replication/values/elements.h"
-#include "replication/values/rank_list.h"
+#include "replication/values/zset_member.h"
 
 /* How many members come before `member`, which need not be there. */
 uint32_t elements_rank(const struct elements *elements, const struct zset_member *member);

@@ -51,7 +51,7 @@ static enum rd_err open_collection(struct collection *copy, const struct tree_ac
 
 enum rd_err elements_open(const struct object *object, const struct tree_access *access,
                           uint64_t now_ms, uint64_t unique, struct elements *out) {
-    elements_init_trees(out, KIND_STRING, unique);
+    elements_init(out, KIND_STRING, unique);
     const struct sibling *winner =
         object->collection != NULL ? object_winner(object, now_ms) : NULL;
     if (winner == NULL || !kind_is_collection(winner->kind))

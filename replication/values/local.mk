@@ -6,6 +6,8 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/edit_list.c replication/values/edit_list.h \
 	replication/values/element_base.c replication/values/element_base.h \
 	replication/values/overlay.c replication/values/overlay.h \
+	replication/values/elements.c replication/values/elements.h \
+	replication/values/zset_member.h \
 	replication/values/elements_ranks.c replication/values/elements_ranks.h \
 	replication/values/elements_state.h \
 	replication/values/elements_tree.c replication/values/elements_tree.h \

@@ -18,7 +18,7 @@
 #define LONG_RUN_BYTES (RUN_BYTES + STREAM_ID_BYTES) /* with `after` */
 #define NO_GROUP ((struct resp_slice){0})
 
-enum { STATE_IS_FORKED = 1, STATE_HAS_LONG_RUNS = 2 };
+enum { STATE_IS_FORKED = 1, STATE_HAS_LONG_RUNS = 2 /* not in states of release 0.2.0 */ };
 
 /* ---- ids ------------------------------ */
 
@@ -349,9 +349,7 @@ struct stream_state stream_state(struct elements *elements) {
 }
 
 void stream_set_state(struct elements *elements, const struct stream_state *state) {
-    const bool is_long = elements->has_trees; /* older nodes cannot read that */
-    const size_t run_bytes = is_long ? LONG_RUN_BYTES : RUN_BYTES;
-    size_t len = STATE_BYTES + state->run_count * run_bytes;
+    size_t len = STATE_BYTES + state->run_count * LONG_RUN_BYTES;
     uint8_t *value = stream_room(elements, len);
     if (value == NULL) {
         return;
@@ -359,16 +357,13 @@ void stream_set_state(struct elements *elements, const struct stream_state *stat
     stream_id_put(value, state->last);
     stream_id_put(value + STREAM_ID_BYTES, state->deleted);
     bytes_put_u64(value + 2 * STREAM_ID_BYTES, state->added);
-    value[STATE_BYTES - 1] =
-        (uint8_t)((state->forked ? STATE_IS_FORKED : 0) | (is_long ? STATE_HAS_LONG_RUNS : 0));
+    value[STATE_BYTES - 1] = (uint8_t)((state->forked ? STATE_IS_FORKED : 0) | STATE_HAS_LONG_RUNS);
     for (uint32_t i = 0; i < state->run_count; i++) {
-        uint8_t *at = value + STATE_BYTES + i * run_bytes;
+        uint8_t *at = value + STATE_BYTES + i * LONG_RUN_BYTES;
         bytes_put_u64(at, state->runs[i].tag);
         bytes_put_u64(at + TAG_BYTES, state->runs[i].writer);
         stream_id_put(at + TAG_BYTES + 8, state->runs[i].last);
-        if (is_long) {
-            stream_id_put(at + RUN_BYTES, state->runs[i].after);
-        }
+        stream_id_put(at + RUN_BYTES, state->runs[i].after);
     }
     stream_replace_notes(elements, NO_GROUP, NOTE_STATE, (struct resp_slice){value, len});
 }

@@ -39,10 +39,6 @@ struct stream_id {
 #define STREAM_FIRST ((struct stream_id){0, 1})
 #define STREAM_LAST ((struct stream_id){UINT64_MAX, UINT64_MAX})
 
-/* Entries of a stream without `has_trees` that nobody trims. Pending entries take room in the
- * key, too, so this is below its limit of elements: consumers can still work the backlog off. */
-#define STREAM_BACKLOG_MOST 120000
-
 struct stream_run {
     uint64_t tag;          /* in each of its entries */
     uint64_t writer;       /* who may continue it; 0: nobody */

@@ -381,13 +381,11 @@ void group_put_pending(const struct stream_group *group, const struct stream_pen
     stream_id_put(id, pending->id);
     const struct numbered note = {
         {id, sizeof id}, pending->delivered_ms, pending->deliveries, pending->consumer};
-    if (group->elements->has_trees) {
-        if (group_find_pending(group, pending->id, &old) &&
-            !resp_slice_equal(old.consumer, pending->consumer)) {
-            remove_owned(group, &old);
-        }
-        put_owned(group, pending);
+    if (group_find_pending(group, pending->id, &old) &&
+        !resp_slice_equal(old.consumer, pending->consumer)) {
+        remove_owned(group, &old);
     }
+    put_owned(group, pending);
     put_numbered(group, NOTE_PENDING, &note);
 }
 
@@ -426,7 +424,7 @@ static void remove_surplus_owned(const struct stream_group *group, struct stream
 /* With gaps the missing notes may be on their way. */
 static void mend_owned(const struct stream_group *group) {
     struct elements *elements = group->elements;
-    if (!elements->has_trees || elements->has_gaps) {
+    if (elements->has_gaps) {
         return;
     }
     const struct stream_span all = notes_of(group, NOTE_PENDING),

@@ -7,7 +7,7 @@
 #include "exec/types/rdb_stream.h"
 #include "exec/types/rdb_types.h"
 #include "replication/collection/element_key.h"
-#include "replication/values/score_order.h"
+#include "replication/values/zset_member.h"
 
 #define TIMED_FIELD_BYTES 16 /* lengths and time */
 #define MOST_COMPRESSED 100  /* LZF makes a string less than so many times shorter */
@@ -95,7 +95,7 @@ enum rd_err pieces_first(struct pieces *pieces, uint64_t bulk_bytes, struct buf 
         if (i >= pieces->next && bytes > bulk_bytes / 2) {
             break;
         }
-        err = elements_add(&first, element->name, element->value, element->expires_ms);
+        err = elements_put(&first, element->name, element->value, element->expires_ms);
     }
     pieces->timed_end = pieces->next_time = i;
     err = err == RD_OK ? rdb_dump_elements(&first, payload) : err;

@@ -87,7 +87,7 @@ static enum rd_err read_timed_fields(struct resp_slice payload, uint64_t *first_
         const struct element *field = elements_at(&fields, i);
         *first_ms = key_table_earlier(*first_ms, field->expires_ms);
         if (postponed != NULL) {
-            err = elements_add(&later, field->name, field->value,
+            err = elements_put(&later, field->name, field->value,
                                source_command_postponed(field->expires_ms));
         }
     }

@@ -39,7 +39,7 @@ static void note_incomplete(struct job *job, struct resp_slice key) {
     struct page_id id;
     owner = page_is_key(key) && page_parse(key, &owner, &id) ? owner : key;
     if (elements_find(&job->incomplete, owner) == NULL &&
-        elements_add(&job->incomplete, elements_keep(&job->incomplete, owner.data, owner.len),
+        elements_put(&job->incomplete, elements_keep(&job->incomplete, owner.data, owner.len),
                      (struct resp_slice){0}, 0) != RD_OK) {
         transfer_fail(&job->sender.transfer, "%s", rd_err_text(RD_ENOMEM));
     }

@@ -30,7 +30,7 @@ static enum rd_err add_element(struct elements *elements, struct btree_entry ent
     const struct resp_slice name = element_key_name(entry.key);
     const struct resp_slice value =
         ormap_siblings_value(entry.value, elements->kind == KIND_ZSET, room);
-    return elements_add(elements, elements_keep(elements, name.data, name.len),
+    return elements_put(elements, elements_keep(elements, name.data, name.len),
                         elements_keep(elements, value.data, value.len),
                         ormap_siblings_own_expiry(entry.value));
 }

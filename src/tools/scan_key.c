@@ -48,7 +48,7 @@ const struct reply *scan_ask(struct scan *scan, size_t count, const struct resp_
 /* A scan may give an element twice. */
 static void add(struct scan *scan, struct resp_slice name, struct resp_slice value, int64_t ms) {
     if (ms != NO_FIELD && elements_find(&scan->elements, name) == NULL) {
-        (void)elements_add(&scan->elements, name, value, ms > 0 ? (uint64_t)ms : 0);
+        (void)elements_put(&scan->elements, name, value, ms > 0 ? (uint64_t)ms : 0);
     }
 }
 

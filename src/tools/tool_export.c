@@ -91,7 +91,7 @@ static enum rd_err put_timed_hash(struct export *export, struct transfer_key key
     enum rd_err err = rdb_restore_elements(key.payload, TRANSFER_MOST_STRING_BYTES, &timed);
     for (uint32_t i = 0; err == RD_OK && i < elements_count(&timed); i++) {
         const struct element *field = elements_at(&timed, i);
-        err = elements_add(&plain, field->name, field->value, 0);
+        err = elements_put(&plain, field->name, field->value, 0);
     }
     err = err == RD_OK ? rdb_dump_elements(&plain, &payload) : err;
     if (err == RD_OK) {

@@ -197,7 +197,7 @@ START_TEST(what_is_filled_in_is_no_change) {
     model_init(&model);
     elements_init(&elements, KIND_SET, 1);
     for (uint32_t i = 0; i < NAMES; i++) {
-        MUST(elements_add(&elements, name_of(&model, i * 7 % NAMES), (struct resp_slice){0}, 0) ==
+        MUST(elements_put(&elements, name_of(&model, i * 7 % NAMES), (struct resp_slice){0}, 0) ==
              RD_OK);
     }
     ck_assert_uint_eq(elements_count(&elements), NAMES);
@@ -214,7 +214,7 @@ static enum rd_err use(struct elements *elements) {
     struct model model;
     model_init(&model);
     for (uint32_t i = 0; i < 1500; i++) {
-        elements_add(elements, name_of(&model, i), (struct resp_slice){0}, 0);
+        elements_put(elements, name_of(&model, i), (struct resp_slice){0}, 0);
     }
     for (uint32_t i = 0; i < 20; i++) {
         elements_put(elements, name_of(&model, i * 90), elements_keep(elements, "value", 5), 0);

@@ -285,7 +285,7 @@ START_TEST(elements_in_memory_agree_with_the_oracle) {
     struct oracle oracle;
     struct elements elements;
     oracle_init(&oracle, kinds[_i % 3]);
-    elements_init_trees(&elements, oracle.kind, 0);
+    elements_init(&elements, oracle.kind, 0);
     for (uint64_t round = 0; round < 16; round++) {
         run_commands(&oracle, &elements, round + 16 * (uint64_t)_i);
         check_all(&oracle, &elements);

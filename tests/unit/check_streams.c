@@ -298,7 +298,7 @@ static void dump(const struct side *side, struct buf *payload) {
 static bool restore(const struct buf *payload, struct side *out) {
     struct elements elements;
     *out = (struct side){.actor = 9, .now_ms = 2000};
-    elements_init_trees(&elements, KIND_STRING, 1);
+    elements_init(&elements, KIND_STRING, 1);
     bool taken = rdb_restore_elements(resp_slice_of(payload), 1000, &elements) == RD_OK;
     if (taken) {
         write_changes(out, &elements);

@@ -338,8 +338,8 @@ static void open_filled(struct table *table) {
     add_place(table, "{k}c");
     ck_assert_int_eq(blob_new("5", 1, &table->places[0].value), RD_OK);
     table->elements[1].kind = KIND_HASH;
-    elements_add(&table->elements[1], resp_slice_text("f"), resp_slice_text("1"), 0);
-    elements_add(&table->elements[1], resp_slice_text("g"), resp_slice_text("2"), 0);
+    elements_put(&table->elements[1], resp_slice_text("f"), resp_slice_text("1"), 0);
+    elements_put(&table->elements[1], resp_slice_text("g"), resp_slice_text("2"), 0);
 }
 
 /* Runs commands on a snapshot of the table. */

@@ -71,7 +71,7 @@ static void empty(struct kept_key *key) {
 /* Shows a command what is alive, in any order. */
 static enum rd_err fill(struct collection_keys *keys, struct kept_key *key,
                         struct elements *elements) {
-    elements_init_trees(elements, key->string ? KIND_STRING : key->kind, ++keys->writes);
+    elements_init(elements, key->string ? KIND_STRING : key->kind, ++keys->writes);
     for (uint32_t i = 0; i < key->count; i++) {
         uint32_t other = i + (uint32_t)prng_below(&keys->prng, key->count - i);
         struct kept_element moved = key->elements[i];
@@ -86,7 +86,7 @@ static enum rd_err fill(struct collection_keys *keys, struct kept_key *key,
     }
     for (uint32_t i = 0; i < key->count; i++) {
         const struct kept_element *at = &key->elements[i];
-        elements_add(elements, resp_slice_of(&at->name), resp_slice_of(&at->value), at->expires_ms);
+        elements_put(elements, resp_slice_of(&at->name), resp_slice_of(&at->value), at->expires_ms);
     }
     elements_settle(elements);
     return elements_error(elements);

@@ -228,7 +228,7 @@ static enum rd_err take_elements(struct resp_slice bytes, bool changes, struct e
             return RD_EREFUSED;
         }
         if (!changes) {
-            (void)elements_add(to, one.name, one.value, expires_ms);
+            (void)elements_put(to, one.name, one.value, expires_ms);
         } else if ((one.facts[AT_FLAGS] & HAS_VALUE) != 0) {
             (void)elements_increment(to, one.name, one.value, expires_ms, &one.increment);
         } else {

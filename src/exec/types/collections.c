@@ -155,7 +155,7 @@ struct resp_slice collection_draw_one(const struct value_op *op) {
     collection_chance(op, &prng);
     uint32_t drawn = (uint32_t)prng_below(&prng, elements_count(op->elements));
     elements_draw(op->elements, op->seed, &drawn, 1, false);
-    return elements_drawn(op->elements, drawn)->name;
+    return elements_at(op->elements, drawn)->name;
 }
 
 bool collection_parse_draw(struct value_op *op, const char *word, struct collection_draw *out) {
@@ -238,7 +238,7 @@ bool collection_values_fit(struct value_op *op, size_t first, size_t count) {
 static bool draw_fits(struct value_op *op, const uint32_t *drawn, uint32_t count) {
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < count; i++) {
-        const struct element *element = elements_drawn(op->elements, drawn[i]);
+        const struct element *element = elements_at(op->elements, drawn[i]);
         bytes += element->name.len + element->value.len;
     }
     return collection_repeats_fit(op, bytes);
@@ -252,7 +252,7 @@ static void write_drawn(struct value_op *op, bool values, const uint32_t *drawn,
     resp_write_array(&op->w, values && !nested ? 2 * (size_t)order->count : order->count);
     for (uint32_t i = 0; i < order->count; i++) {
         const struct element *element =
-            drawn != NULL ? elements_drawn(op->elements, drawn[i]) : shown_order_at(order, i);
+            drawn != NULL ? elements_at(op->elements, drawn[i]) : shown_order_at(order, i);
         if (nested) {
             resp_write_array(&op->w, 2);
         }
@@ -551,7 +551,7 @@ static void take_stretch(struct elements *elements, struct scan *scan, struct el
     for (uint32_t i = 0; i < elements_count(elements) - source->count; i++) { /* the taken ones */
         const struct element *at = elements_taken_at(elements, i);
         if (page_hash(at->name) >= scan->cursor && page_hash(at->name) <= last) {
-            (void)elements_add(out, at->name, at->value, at->expires_ms);
+            (void)elements_put(out, at->name, at->value, at->expires_ms);
         }
     }
     scan->beyond = (last + 1) % page_width(0);

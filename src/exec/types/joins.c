@@ -82,14 +82,14 @@ static bool merge(struct value_op *op, struct elements *into, const struct eleme
         if (!join_pay_member(op, 1, name, true))
             return false;
         if (elements_find(into, name) == NULL)
-            (void)elements_add(into, name, (struct resp_slice){0}, 0);
+            (void)elements_put(into, name, (struct resp_slice){0}, 0);
     }
     op->err = elements_error(into);
     return op->err == RD_OK;
 }
 
 bool difference_open(struct value_op *op, size_t first, struct difference *out) {
-    elements_init_trees(&out->merged, KIND_SET, 0);
+    elements_init(&out->merged, KIND_SET, 0);
     out->apart_count = 0;
     out->apart = calloc(op->place_count, sizeof(const struct elements *));
     if (out->apart == NULL) {

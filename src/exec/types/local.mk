@@ -1,7 +1,5 @@
 # What commands on collections see of a key.
 replication_values_libvalues_a_SOURCES += \
-	replication/values/elements.c replication/values/elements.h \
-	replication/values/elements_draw.c \
 	replication/values/hll.c replication/values/hll.h \
 	replication/values/position.c replication/values/position.h \
 	replication/collection/score.h \

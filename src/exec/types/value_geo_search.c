@@ -302,7 +302,7 @@ static void write_hits(struct value_op *op, const struct search *search, const s
 static void store_hits(struct value_op *op, const struct search *search, const struct hit *hits,
                        uint32_t count) {
     struct elements result;
-    elements_init_trees(&result, KIND_ZSET, 0);
+    elements_init(&result, KIND_ZSET, 0);
     for (uint32_t i = 0; i < count; i++) {
         const struct zset_member *member = &hits[i].member;
         zset_put(&result, member->name,

@@ -69,7 +69,7 @@ static size_t bytes_of(const struct elements *elements) {
     }
     elements_draw(elements, 0, samples, SAMPLED_ELEMENTS, true);
     for (size_t i = 0; count > 0 && i < SAMPLED_ELEMENTS; i++) {
-        bytes += element_bytes(elements_drawn(elements, samples[i]));
+        bytes += element_bytes(elements_at(elements, samples[i]));
     }
     return bytes * count / SAMPLED_ELEMENTS;
 }

@@ -84,7 +84,7 @@ static void pop(struct value_op *op, struct prng *prng, uint32_t count) {
     }
     elements_draw(op->elements, op->seed, drawn, count, false);
     for (uint32_t i = 0; i < count; i++) { /* each removal moves the others */
-        members[i] = elements_drawn(op->elements, drawn[i])->name;
+        members[i] = elements_at(op->elements, drawn[i])->name;
     }
     resp_write_set(&op->w, count);
     for (uint32_t i = 0; i < count; i++) {

@@ -45,7 +45,7 @@ static bool combine_member(void *arg, struct resp_slice member) {
     if (c->how == 'u'   ? elements_find(c->out, member) == NULL
         : c->how == 'i' ? all_have(c->op, c->first, c->own, member)
                         : difference_keeps(&c->difference, member)) {
-        elements_add(c->out, member, NO_VALUE, 0);
+        elements_put(c->out, member, NO_VALUE, 0);
     }
     return elements_count(c->out) < c->limit;
 }
@@ -87,7 +87,7 @@ void value_set_join(struct value_op *op) {
     if (value_checked(op) || !all_are_sets(op, stores)) {
         return;
     }
-    elements_init_trees(&found, KIND_SET, 0);
+    elements_init(&found, KIND_SET, 0);
     const bool is_whole = combine(op, stores, op->name[1], UINT64_MAX, &found);
     uint32_t count = elements_count(&found);
     if (is_whole && stores) {
@@ -127,7 +127,7 @@ void value_sintercard(struct value_op *op) {
         !parse_limit(op, 2 + keys, &limit) || value_checked(op) || !all_are_sets(op, 0)) {
         return;
     }
-    elements_init_trees(&found, KIND_SET, 0);
+    elements_init(&found, KIND_SET, 0);
     if (combine(op, 0, 'i', limit > 0 ? (uint64_t)limit : UINT64_MAX, &found)) {
         resp_write_int(&op->w, elements_count(&found));
     }

@@ -282,7 +282,7 @@ void value_zset_join(struct value_op *op) {
         free(join.weights);
         return;
     }
-    elements_init_trees(&found, KIND_ZSET, 0);
+    elements_init(&found, KIND_ZSET, 0);
     bool is_whole = join_all(op, &join, &found);
     if (is_whole && stores) {
         op->err = place_store(op->places[0], &found);
@@ -309,7 +309,7 @@ void value_zrangestore(struct value_op *op) {
         !place_is(op, 1, KIND_ZSET)) {
         return;
     }
-    elements_init_trees(&part, KIND_ZSET, 0);
+    elements_init(&part, KIND_ZSET, 0);
     const struct elements *from = op->places[1]->elements;
     op->err = place_count(op, 1) > 0 ? zset_find(from, &range, &found) : RD_OK;
     if (op->err == RD_OK && place_count(op, 1) > 0) {

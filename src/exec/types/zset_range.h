@@ -10,8 +10,7 @@
 #include <stdint.h>
 
 #include "exec/types/value.h"
-#include "replication/values/rank_list.h"
-#include "replication/values/score_order.h"
+#include "replication/values/zset_member.h"
 
 enum zset_by { ZSET_BY_RANK, ZSET_BY_SCORE, ZSET_BY_NAME };
 
@@ -88,16 +87,5 @@ enum rd_err zset_remove(struct elements *elements, const struct zset_range *rang
 
 /* Puts a member with its score into the set. */
 void zset_put(struct elements *elements, struct resp_slice member, double score);
-
-/* The same functions for elements without `has_trees`. */
-enum rd_err old_zset_find(const struct elements *elements, const struct zset_range *range,
-                          struct zset_found *out);
-enum rd_err old_zset_count(const struct elements *elements, const struct zset_range *range,
-                           uint32_t *out);
-uint32_t old_zset_rank(const struct elements *elements, struct resp_slice name, double score);
-enum rd_err old_zset_pop(struct elements *elements, bool greatest, int64_t count,
-                         struct zset_found *out);
-enum rd_err old_zset_remove(struct elements *elements, const struct zset_range *range,
-                            uint32_t *out);
 
 #endif

@@ -228,7 +228,7 @@ static enum call_progress sort_here(struct call *call) {
     struct rmw_place *places[] = {&to, &from};
     struct sort_op sort = make_sort(call);
     struct buf reply = {0};
-    elements_init_trees(&list, KIND_STRING, 1);
+    elements_init(&list, KIND_STRING, 1);
     sort.op.places = keys.count > 1 ? places : places + 1;
     sort.op.place_count = keys.count;
     sort.find = find;

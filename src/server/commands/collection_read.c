@@ -53,6 +53,6 @@ struct resp_slice collection_read_string(const struct client_reply *reply) {
 
 enum rd_err collection_read_restore(const struct client_reply *reply, struct elements *out) {
     const struct resp_slice payload = collection_read_string(reply);
-    elements_init_trees(out, KIND_STRING, 0);
+    elements_init(out, KIND_STRING, 0);
     return rdb_collects(payload) ? rdb_restore_elements(payload, UINT32_MAX, out) : RD_OK;
 }
