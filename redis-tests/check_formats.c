@@ -68,9 +68,16 @@ START_TEST(an_old_backup_is_restored) {
 }
 END_TEST
 
+/* The old release founds the cluster: one that this release has founded uses trees at once. */
 START_TEST(the_old_release_reads_what_is_written_today) {
-    struct cluster *c = cluster_start(1, stores[_i].directives);
+    struct cluster *c = cluster_make(1, stores[_i].directives);
     struct node *node = &c->nodes[0];
+    node->program = node_old_server();
+    node_start(node);
+    ck_assert_int_eq(proc_run(NULL, "redis-cli -p %d del nothing >/dev/null", node->port), 0);
+    node_stop(node);
+    node->program = NULL;
+    node_start(node);
     write_each_type(node);
     ck_assert_int_eq(node_info(node, "store_format"), stores[_i].format);
     if (_i == 1) {

@@ -460,7 +460,7 @@ START_TEST(a_large_table_is_taken_over) {
 END_TEST
 
 START_TEST(runs_written_today_are_read_by_the_old_release) {
-    struct cluster *c = start_large(NULL);
+    struct cluster *c = start_large(node_old_server());
     restart_as(c, node_old_server());
     ck_assert_int_gt(node_info(&c->nodes[0], "store_runs"), 0);
     visit_large(&c->nodes[0], false, 2);
