@@ -78,7 +78,7 @@ spec:
               app.kubernetes.io/name: redynamo
       containers:
         - name: redynamo
-          image: redynamo:0.3.0
+          image: redynamo:0.4.0
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

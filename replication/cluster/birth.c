@@ -217,6 +217,8 @@ static void adopt(struct birth *birth, struct certificate *certificate) {
         if (birth->certificate.level > certificate->level)
             certificate->level = birth->certificate.level;
     }
+    if (certificate->level < LEVEL_LOWEST)
+        certificate->level = LEVEL_LOWEST;
     certificate_free(&birth->certificate);
     birth->certificate = *certificate;
     *certificate = (struct certificate){0};
@@ -518,6 +520,13 @@ void birth_message(struct birth *birth, uint16_t member, struct link *link,
 }
 
 void birth_tick(struct birth *birth) {
+    if (birth->raised_at_load)
+        effects_log(
+            birth->core->effects, LOG_WARNING,
+            "The data directory is from an older release, and cannot go back to it. Members "
+            "with a release before %s are refused: if any still run, upgrade them now",
+            level_release(LEVEL_LOWEST));
+    birth->raised_at_load = false;
     birth_tell_again(birth);
     bool cast_out = birth->state == BIRTH_UNBORN && birth->peers->outcast && !birth->outcast_stored;
     if (cast_out)
@@ -661,6 +670,11 @@ static enum rd_err read_born(struct birth *birth, const struct blob *row, char r
         !certificate_has_holder(&birth->certificate, &birth->core->self);
     birth_begin_anew_if_lost(birth, &birth->certificate);
     birth->peers->birth = &birth->certificate;
+    if (birth->certificate.level < LEVEL_LOWEST) {
+        birth->certificate.level = LEVEL_LOWEST;
+        birth->raised_at_load = true;
+        birth_store(birth);
+    }
     if (err == RD_OK && birth->certificate.level > birth_level_of(birth, MEMBER_SELF)) {
         snprintf(reason, 256,
                  "the cluster of this node uses what came with release %s: start that one, or a "

@@ -59,10 +59,12 @@ struct birth {
 
     bool outcast_stored; /* UNBORN: the row says that a cluster has turned this node away */
     bool gone;           /* BORN: another has this node's places */
-    bool news;           /* BORN: more is known of the members than the row says */
-    uint64_t epoch; /* counts the changes of the certificate and its records in this process, */
-    uint64_t seats; /* those of who is a member since, */
-    uint64_t moves; /* and those of who holds which place */
+    bool
+        raised_at_load; /* BORN: the stored level was below LEVEL_LOWEST, and the log is to say so */
+    bool news;          /* BORN: more is known of the members than the row says */
+    uint64_t epoch;     /* counts the changes of the certificate and its records in this process, */
+    uint64_t seats;     /* those of who is a member since, */
+    uint64_t moves;     /* and those of who holds which place */
 
     struct birth_ask *answers; /* owned: promises to be said when they are on disk */
     size_t answer_count, answer_cap;

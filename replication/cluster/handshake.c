@@ -119,6 +119,13 @@ static bool share_protocol(const struct node_conf *conf, const struct handshake_
     const struct handshake_facts mine = {.oldest = NODE_PROTOCOL_OLDEST,
                                          .newest = node_conf_protocol(conf)};
     char ours[64], said[64];
+    if (level_of_protocol(theirs->newest) < LEVEL_LOWEST) {
+        snprintf(reason, HANDSHAKE_REASON_BYTES,
+                 "your release is too old: upgrade all nodes to release %s first, or stop them all "
+                 "and start this one",
+                 level_release(LEVEL_LOWEST));
+        return false;
+    }
     if (handshake_protocol(&mine, theirs) == 0) {
         show_protocols(&mine, ours);
         show_protocols(theirs, said);

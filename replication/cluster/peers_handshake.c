@@ -81,6 +81,13 @@ static enum refusal refusal_of(const struct peers *peers, const struct wire_hell
     return waits ? REFUSED_OUTCAST : REFUSED;
 }
 
+/* True if the speaker belongs to a cluster, and has a release that is refused. */
+static bool is_of_old_cluster(const struct wire_hello *hello) {
+    struct handshake_facts facts;
+    return handshake_facts_of(hello, &facts) && facts.born &&
+           level_of_protocol(facts.newest) < LEVEL_LOWEST;
+}
+
 /* HELLO arrives at the acceptor. */
 static void on_hello(struct peers *peers, struct link *link, const struct wire_hello *hello) {
     char reason[HANDSHAKE_REASON_BYTES];
@@ -198,6 +205,8 @@ static void on_challenge(struct peers *peers, struct link *link, const struct wi
             return;
         }
     }
+    if (peers->birth == NULL && is_of_old_cluster(hello))
+        peers->outcast = true; /* this node must not found another beside it */
     /* An unknown node of the same cluster has joined while this one was away. It may be the only
      * one that can tell what has changed since, so the handshake goes on: see PEERS_GONE. */
     if (!known && !(outcast && link->theirs.born)) {

@@ -36,6 +36,10 @@ enum level {
     LEVELS
 };
 
+/* This release runs at no lower level. It raises a cluster that it founds, joins or loads to this
+ * one at once, and refuses peers that do not understand it. */
+#define LEVEL_LOWEST LEVEL_TREES
+
 /* The level of the cluster from which on the key can be written: all nodes know then where it lies
  * (values/database.h). */
 enum level level_of_key(struct resp_slice key);
