@@ -299,12 +299,12 @@ static bool has_joined_parts(const struct blob *row) {
     struct object object;
     struct term term;
     bool joined = false;
-    if (mem_object(row->bytes, row->len, &object) != RD_OK) {
+    if (object_decode(row->bytes, row->len, &object) != RD_OK) {
         return false;
     }
     const struct lifetimes lifetimes = lifetimes_of(&object);
     for (uint32_t i = 0; i < object.count && !joined; i++) {
-        joined = term_at(&object, &lifetimes, i, 0, &term) && !term.sibling.part &&
+        joined = term_at(&object, &lifetimes, i, 0, &term) && !term.sibling->part &&
                  term.value.len > 0 && term.value.data[0] != '0';
     }
     object_free(&object);

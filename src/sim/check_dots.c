@@ -92,8 +92,8 @@ void dots_see(struct dots *dots, const struct effect *put, struct buf *violation
     if ((put->store_put.at.space != STORE_OBJECTS && !hint) || row == NULL) {
         return;
     }
-    enum rd_err err = hint ? mem_hint(row->bytes, row->len, &owed, &object)
-                           : mem_object(row->bytes, row->len, &object);
+    enum rd_err err = hint ? hint_decode(row->bytes, row->len, &owed, &object)
+                           : object_decode(row->bytes, row->len, &object);
     if (err != RD_OK) {
         mem_printf(violation, "undecodable: a node stores a row that is no object or hint");
         return;

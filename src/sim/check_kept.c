@@ -149,10 +149,10 @@ static void look_at_row(void *arg, enum store_space space, const struct store_ro
         return;
     }
     if (space == STORE_OBJECTS) {
-        look->has_object = mem_object(row->value->bytes, row->value->len, &look->object) == RD_OK;
+        look->has_object = object_decode(row->value->bytes, row->value->len, &look->object) == RD_OK;
     } else if (space == STORE_HINTS) {
         look->has_hint =
-            mem_hint(row->value->bytes, row->value->len, &look->owed, &look->hint) == RD_OK;
+            hint_decode(row->value->bytes, row->value->len, &look->owed, &look->hint) == RD_OK;
     }
 }
 
@@ -310,9 +310,9 @@ void kept_see(struct kept *kept, uint32_t node, const struct effect *put, struct
     uint8_t space = put->store_put.at.space;
     enum rd_err err = RD_OK;
     if (space == STORE_OBJECTS && row != NULL) {
-        err = mem_object(row->bytes, row->len, &object);
+        err = object_decode(row->bytes, row->len, &object);
     } else if (space == STORE_HINTS && row != NULL) {
-        err = mem_hint(row->bytes, row->len, &owed, &object);
+        err = hint_decode(row->bytes, row->len, &owed, &object);
     }
     if (err != RD_OK) {
         return; /* check_dots has words for it */

@@ -319,7 +319,7 @@ static void look_at_row(void *arg, enum store_space space, const struct store_ro
         memcmp(row->key, look->key, row->key_len) != 0) {
         return;
     }
-    if (row->value == NULL || mem_object(row->value->bytes, row->value->len, &object) != RD_OK) {
+    if (row->value == NULL || object_decode(row->value->bytes, row->value->len, &object) != RD_OK) {
         mem_printf(&look->text, "damaged");
         return;
     }

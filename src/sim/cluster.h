@@ -155,9 +155,6 @@ uint64_t cluster_repair(struct cluster *c);
 /* The row of `key` on the disk of `node` is damaged from now on. */
 void cluster_damage(struct cluster *c, unsigned node, const char *key);
 
-/* The same for a key that is no text, such as that of a page. */
-void cluster_damage_hidden(struct cluster *c, unsigned node, struct resp_slice key);
-
 /* Time passes. */
 void cluster_elapse_ms(struct cluster *c, uint64_t ms);
 

@@ -107,16 +107,12 @@ void cluster_erase(struct cluster *c, unsigned node, const char *key) {
 
 void cluster_damage(struct cluster *c, unsigned node, const char *key) {
     note(c, "the row of %s on n%u is damaged", key, node);
-    cluster_damage_hidden(c, node, resp_slice_text(key));
-}
-
-void cluster_damage_hidden(struct cluster *c, unsigned node, struct resp_slice key) {
     struct node *running = world_node(c->world, node - 1);
     assert(running != NULL);
     struct store_key at = {.space = STORE_OBJECTS,
-                           .slot = node_slot(running, key.data, key.len),
-                           .key = key.data,
-                           .key_len = key.len};
+                           .slot = node_slot(running, key, strlen(key)),
+                           .key = key,
+                           .key_len = strlen(key)};
     bool had = trees_hurt_row(world_disk(c->world, node - 1), &at, false);
     cluster_expect_true(c, had, "there is a row to damage");
 }

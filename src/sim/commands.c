@@ -12,7 +12,6 @@
 #include "exec/table/requests.h"
 #include "exec/table/transaction.h"
 #include "exec/table/value_compute.h"
-#include "replication/values/anchors.h"
 #include "replication/values/elements.h"
 #include "replication/version/bytes.h"
 #include "resp/words.h"
@@ -217,8 +216,7 @@ static bool compute_read(struct node *node, uint64_t now_ms, const struct op *op
                          const struct line *line, struct client_reply *reply) {
     const struct resp_slice key = line->argv[line->row->first_key];
     const struct tree_access trees = node_tree_access(node, key);
-    const struct read_caches caches = {node_lapse_times(node), node_score_orders(node),
-                                       op->is_from_memory ? &trees : NULL};
+    const struct read_caches caches = {.trees = op->is_from_memory ? &trees : NULL};
     struct value_op read = {.argv = line->argv,
                             .argc = line->argc,
                             .name = line->row->name,
@@ -239,20 +237,18 @@ static bool compute_read(struct node *node, uint64_t now_ms, const struct op *op
 
 static bool answer_read(const struct commands *commands, struct node *node, uint64_t now_ms,
                         struct op *op, struct client_reply *reply) {
-    const bool has_pages = op->brief && anchors_are_shown(&reply->object, now_ms);
     bool is_long = op->brief && (reply->err == RD_ETOOBIG || reply->err == RD_EAGAIN);
     struct line line = {0};
     size_t at = 0;
     (void)line_next(commands, op, &at, &line);
-    if (reply->err == RD_OK && !has_pages) {
+    if (reply->err == RD_OK) {
         is_long = !compute_read(node, now_ms, op, &line, reply);
     }
-    if (is_long || has_pages) {
-        op->w = is_long ? op->w : 1;
+    if (is_long) {
         prepare_computed(op, &line);
     }
     line_free(&line);
-    return !is_long && !has_pages;
+    return !is_long;
 }
 
 bool commands_answer(const struct commands *commands, struct node *node, uint64_t now_ms,

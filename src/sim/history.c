@@ -73,7 +73,6 @@ void history_answer(struct history *history, struct op *op, struct client_reply 
     op->existed = reply->existed;
     op->stand_ins = reply->stand_ins;
     op->number = reply->number;
-    mem_must(object_spread(&reply->object));
     op->object = reply->object;
     reply->object = (struct object){0};
     if (buf_len(&reply->context) > 0) {

@@ -53,7 +53,7 @@ static void put_line(struct world *world, uint32_t i, const struct effect *put) 
     if (put->store_put.value == NULL) {
         mem_printf(&text, "erased");
     } else if (at->space == STORE_OBJECTS &&
-               mem_object(put->store_put.value->bytes, put->store_put.value->len, &object) ==
+               object_decode(put->store_put.value->bytes, put->store_put.value->len, &object) ==
                    RD_OK) {
         trace_text_object(&text, &object);
         object_free(&object);
@@ -351,14 +351,16 @@ bool machine_glance(struct world *world, uint32_t i, struct client_request *requ
     const struct instant now = clock_read(&machine->clock, world->now_us);
     struct client_glance glance;
     struct client_reply reply;
+    struct op *op = history_op(&world->history, request->tag);
+    const bool reads_elements = op->brief && op->command != NULL;
     client_reply_init(&reply);
-    if (request->unpaged && node_open_collection(machine->node, now, request, &reply.object)) {
-        history_op(&world->history, request->tag)->is_from_memory = true;
+    if (reads_elements && node_open_collection(machine->node, now, request, &reply.object)) {
+        op->is_from_memory = true;
         give_reply(world, i, request->tag, &reply);
         client_reply_release(&reply);
         return true;
     }
-    if (request->unpaged || !node_glance(machine->node, now, request, &glance)) {
+    if (reads_elements || !node_glance(machine->node, now, request, &glance)) {
         return false;
     }
     give_glance(world, i, request->tag, &glance);

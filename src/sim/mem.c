@@ -67,19 +67,3 @@ void mem_printf(struct buf *buf, const char *format, ...) {
     mem_append(buf, longer, (size_t)len);
     free(longer);
 }
-
-enum rd_err mem_object(const void *bytes, size_t len, struct object *out) {
-    enum rd_err err = object_decode(bytes, len, out);
-    if (err == RD_OK) {
-        mem_must(object_spread(out));
-    }
-    return err;
-}
-
-enum rd_err mem_hint(const void *bytes, size_t len, struct hint_owed *owed, struct object *out) {
-    enum rd_err err = hint_decode(bytes, len, owed, out);
-    if (err == RD_OK) {
-        mem_must(object_spread(out));
-    }
-    return err;
-}

@@ -8,8 +8,6 @@
 
 #include "base/blob.h"
 #include "base/buf.h"
-#include "replication/values/hint.h"
-#include "replication/values/object.h"
 
 /* Returns `bytes` zeroed bytes, to be freed with free. Never NULL. */
 void *mem_zero(size_t bytes);
@@ -30,12 +28,6 @@ void mem_append(struct buf *buf, const void *bytes, size_t len);
 
 /* Appends formatted text to a buffer, without the terminating zero. */
 void mem_printf(struct buf *buf, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-/* As object_decode, with the siblings one by one. */
-enum rd_err mem_object(const void *bytes, size_t len, struct object *out);
-
-/* The same of hint_decode. */
-enum rd_err mem_hint(const void *bytes, size_t len, struct hint_owed *owed, struct object *out);
 
 /* Ends the process because of `err`, which a call that only fails for want of memory has returned;
  * RD_OK returns. */

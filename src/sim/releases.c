@@ -25,8 +25,8 @@ void releases_see(const struct plan *plan, const struct world *world, uint32_t n
         node_level_of(world_node(world, node), 0) > LEVEL_FIRST) {
         return;
     }
-    enum rd_err err = hint ? mem_hint(row->bytes, row->len, &owed, &object)
-                           : mem_object(row->bytes, row->len, &object);
+    enum rd_err err = hint ? hint_decode(row->bytes, row->len, &owed, &object)
+                           : object_decode(row->bytes, row->len, &object);
     if (err != RD_OK) {
         return; /* others say so */
     }

@@ -61,7 +61,6 @@ void scenario_two_pops_leave_no_trace(struct cluster *c);
 void scenario_delta_meets_an_older_copy(struct cluster *c);
 void scenario_scan_meets_other_samples(struct cluster *c);
 void scenario_long_string_changes_a_little(struct cluster *c);
-void scenario_old_release_gets_no_delta(struct cluster *c);
 void scenario_late_hint_gets_a_short_answer(struct cluster *c);
 void scenario_next_expire_revives(struct cluster *c);
 void scenario_expired_returns_by_the_register(struct cluster *c);

@@ -6,21 +6,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/delta.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
 
 #define LONG_BYTES ((size_t)100000)
 
-/* Three nodes that all have a long string under `key`. The third speaks `protocol`. */
-static struct cluster *begin(uint64_t protocol, char key[32]) {
+/* Three nodes that all have a long string under `key`. */
+static struct cluster *begin(char key[32]) {
     static const unsigned homes[] = {1, 2, 3};
     struct world_conf conf;
     cluster_conf(&conf, 3);
     conf.node.anti_entropy = conf.node.read_repair = conf.node.hinted_handoff = false;
     conf.memory = conf.resident = true;
     struct cluster *c = cluster_make(&conf);
-    world_node_conf(cluster_world(c), 2)->protocol = protocol;
     cluster_form(c);
     cluster_key_at(c, homes, 3, key);
     char *value = mem_zero(LONG_BYTES + 1);
@@ -61,7 +59,7 @@ static void expect_end(struct cluster *c, const char *key, const char *text) {
 void scenario_long_string_changes_a_little(struct cluster *c) {
     char key[32];
     assert(c == NULL);
-    c = begin(DELTA_PROTOCOL, key);
+    c = begin(key);
     cluster_expect_true(c, copies_for_two(c, key) == 0, "the changes have come as deltas");
     expect_end(c, key, "ab");
     cluster_erase(c, 3, key);
@@ -93,17 +91,4 @@ void scenario_late_hint_gets_a_short_answer(struct cluster *c) {
     network_stats(world_network(cluster_world(c)), &after);
     cluster_expect_true(c, hints > 0 && (after.bytes - before.bytes) / LONG_BYTES == hints,
                         "n3 does not send the hash back");
-}
-
-/* Release 0.1.0 would take a delta for a damaged object, and drop the link. */
-void scenario_old_release_gets_no_delta(struct cluster *c) {
-    char key[32];
-    assert(c == NULL);
-    c = begin(DELTA_PROTOCOL - 1, key);
-    cluster_expect_true(c, copies_for_two(c, key) == 4, "the whole string is sent each time");
-    expect_end(c, key, "ab");
-    cluster_crash(c, 3);
-    cluster_elapse_ms(c, 20);
-    cluster_expect_true(c, copies_for_two(c, key) == 0, "without n3 deltas are sent");
-    cluster_stop(&c);
 }

@@ -105,7 +105,7 @@ static void count_row(void *arg, enum store_space space, const struct store_row 
         return;
     }
     struct resp_slice key = {row->key, row->key_len};
-    mem_must(mem_object(row->value->bytes, row->value->len, &object));
+    mem_must(object_decode(row->value->bytes, row->value->len, &object));
     unsigned leaf = recount->view.leaf_of(recount->view.arg, row->slot, key);
     recount->leaves[row->slot * recount->view.leaves_per_slot + leaf] ^=
         recount->view.leaf_share(recount->view.arg, row->slot, key, object_digest(&object));

@@ -29,8 +29,6 @@ static const struct scenario scenarios[] = {
      scenario_scan_meets_other_samples},
     {"long_string_changes_a_little", "only the bytes that have changed are sent", 0,
      scenario_long_string_changes_a_little},
-    {"old_release_gets_no_delta", "a node of release 0.1.0 is sent the whole string", 0,
-     scenario_old_release_gets_no_delta},
     {"removals_survive_splits",
      "what one side has removed stays gone where the other splits leaves", 0,
      scenario_removals_survive_splits},

@@ -57,7 +57,7 @@ static void look_at_row(void *arg, enum store_space space, const struct store_ro
     }
     const struct tree_access access =
         trees_access(&look->trees, &(struct stored_head){.slot = row->slot});
-    mem_must(mem_object(row->value->bytes, row->value->len, &object));
+    mem_must(object_decode(row->value->bytes, row->value->len, &object));
     object_text(look->cluster, &object, &access, look->text);
     object_free(&object);
 }

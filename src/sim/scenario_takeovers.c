@@ -304,7 +304,6 @@ void scenario_long_script_deposes_its_owner(struct cluster *model) {
 /* The replicas of a long hash have it in different nodes when B takes over with an open change. */
 void scenario_delta_fits_one_encoding(struct cluster *model) {
     struct world_conf conf = stage_conf(model, true);
-    conf.node.journals_changes = true;
     struct stage s = stage_begin(&conf);
     cluster_expect_reply(s.cluster, stage_send(&s, s.d, "HSET {k}h long %020000d", 1), "1");
     cluster_crash(s.cluster, s.b);

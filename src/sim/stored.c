@@ -18,7 +18,7 @@ static void look_at_row(void *arg, enum store_space space, const struct store_ro
         return;
     }
     bool reads = row->value != NULL &&
-                 mem_object(row->value->bytes, row->value->len, &look->copy->object) == RD_OK;
+                 object_decode(row->value->bytes, row->value->len, &look->copy->object) == RD_OK;
     look->copy->state = reads ? STORED_OBJECT : STORED_DAMAGED;
 }
 

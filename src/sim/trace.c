@@ -101,7 +101,7 @@ static void encoded_object(struct buf *out, struct resp_slice bytes) {
         mem_printf(out, "{what has changed}");
         return;
     }
-    enum rd_err err = mem_object(bytes.data, bytes.len, &object);
+    enum rd_err err = object_decode(bytes.data, bytes.len, &object);
     if (err != RD_OK) {
         mem_printf(out, "(%s)", rd_err_text(err));
         return;

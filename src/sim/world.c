@@ -38,7 +38,6 @@ void world_conf_default(struct world_conf *conf, uint32_t nodes, uint64_t seed) 
     node->gossip_interval_ms = 1000;
     node->failure_timeout_ms = 5000;
     node->max_siblings = 100;
-    node->ranking_bytes = UINT64_C(1) << 30;
     node->max_object_bytes = 64 << 20;
     node->max_requests = 10000;
     node->read_repair = true;
@@ -209,7 +208,6 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         .w = op->w,
         .monotonic = op->monotonic,
         .brief = op->brief,
-        .unpaged = op->brief && op->command != NULL,
         .by_digest = op->by_digest,
         .others = op->others != NULL ? (struct resp_slice){op->others->bytes, op->others->len}
                                      : (struct resp_slice){0},

@@ -1,7 +1,7 @@
 /* The decoders of objects and of hints, which end with one: whatever they accept is sound and encodes
- * to the very same bytes, but for elements that could lie in one piece and do not: they encode to
- * an equal object. Merging an object is a join. The last 8 bytes of the input are replaced by the
- * right checksum, otherwise nothing would get past it. */
+ * to the very same bytes, but for rows of release 0.2.0 with elements: they encode to an equal
+ * object. Merging an object is a join. The last 8 bytes of the input are replaced by the right
+ * checksum, otherwise nothing would get past it. */
 #include "replication/values/hint.h"
 #include "replication/values/object.h"
 
@@ -10,12 +10,12 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "compat/old_row.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Elements that lie one by one are written in one piece where they can be (bundle.h). */
-static bool lies_apart(const struct object *object) {
-    return !object_is_plain(object) && object->bundle == NULL;
+static bool is_translated(const uint8_t *bytes, size_t len) {
+    return old_row_has_elements((struct resp_slice){bytes, len});
 }
 
 static void must_encode_to(const struct object *object, const uint8_t *bytes, size_t len) {
@@ -23,7 +23,7 @@ static void must_encode_to(const struct object *object, const uint8_t *bytes, si
     enum rd_err err = object_encode(object, &buf);
     assert(err == RD_OK);
     bool same = buf_len(&buf) == len && memcmp(buf_data(&buf), bytes, len) == 0;
-    assert(same || lies_apart(object));
+    assert(same || is_translated(bytes, len));
     if (!same) {
         struct object again;
         err = object_decode(buf_data(&buf), buf_len(&buf), &again);
@@ -79,7 +79,7 @@ static void must_have_string_past(const struct object *object, const uint8_t *by
     struct object past;
     const bool is_string = object_decode_string_past(bytes, len, &past);
     if (object != NULL) {
-        bool expected = object->count > 0 && object->bundle == NULL && !has_husks(object);
+        bool expected = object->count > 0 && object->collection == NULL && !has_husks(object);
         for (uint32_t i = 0; expected && i < object->count; i++)
             expected = object->siblings[i].kind == KIND_STRING;
         assert(is_string == expected);
@@ -116,7 +116,11 @@ static void try_hint(const uint8_t *bytes, size_t len) {
     object_check(&object);
     enum rd_err err = hint_encode(&owed, &object, &buf);
     assert(err == RD_OK);
-    assert(lies_apart(&object) ||
+    const struct blob lent = {.refs = 1, .len = len, .bytes = (uint8_t *)bytes};
+    struct resp_slice row;
+    err = hint_object_bytes(&lent, &row);
+    assert(err == RD_OK);
+    assert(is_translated(row.data, row.len) ||
            (buf_len(&buf) == len && memcmp(buf_data(&buf), bytes, len) == 0));
     buf_free(&buf);
     object_free(&object);
@@ -147,7 +151,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     uint64_t digest;
     bool has_digest = object_digest_of_row(bytes, size, &digest) == RD_OK;
     if (object_decode(bytes, size, &object) == RD_OK) {
-        assert(has_digest && digest == object_digest(&object));
+        assert(has_digest && (digest == object_digest(&object) || is_translated(bytes, size)));
         object_check(&object);
         must_glance(&object, bytes, size);
         must_have_past(&object, bytes, size);

@@ -222,7 +222,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     run->end = data + size;
     const uint8_t how = take(run);
     conf.max_requests = 8;
-    conf.inline_elements = 1 + how % 2 * 100;
+    conf.tree_node_entries = how % 2 * 2;
     conf.partitioner = (how & 2) != 0 ? PARTITIONER_DATABASE : conf.partitioner;
     run->cluster.has_cold_stores = (how & 4) != 0;
     run->cluster.lets_pass = remember;
