@@ -14,6 +14,7 @@
 
 #define ROOM_BEFORE ((size_t)1024)
 #define ROOM_BEHIND ((size_t)256)
+#define GROWTH_SHARE 8
 
 struct room {
     uint32_t from, to;
@@ -109,10 +110,6 @@ enum rd_err blob_alloc_roomy(size_t len, struct blob **out) {
     return alloc_with_room(ROOM_BEFORE, len, ROOM_BEHIND, out);
 }
 
-enum rd_err blob_alloc_growing(size_t len, size_t room, struct blob **out) {
-    return alloc_with_room(0, len, room, out);
-}
-
 static void put(uint8_t *to, const void *bytes, size_t len) {
     if (len > 0) {
         memcpy(to, bytes, len);
@@ -160,13 +157,13 @@ enum rd_err blob_wrap(struct blob *inner, const void *before, size_t before_len,
     return RD_OK;
 }
 
-enum rd_err blob_grow(const struct blob *front, size_t more, size_t room, struct blob **out) {
+enum rd_err blob_grow(const struct blob *front, size_t more, struct blob **out) {
     struct room *behind = room_around(front, 0, more);
     if (more > BLOB_MAX_BYTES - front->len) {
         return RD_ETOOBIG;
     }
     const size_t len = front->len + more;
-    enum rd_err err = behind == NULL ? blob_alloc_growing(len, room, out)
+    enum rd_err err = behind == NULL ? alloc_with_room(0, len, front->len / GROWTH_SHARE, out)
                                      : make_part(blob_ref(((const struct part *)front)->whole),
                                                  front->bytes, len, true, out);
     if (err == RD_OK && behind == NULL) {
@@ -175,11 +172,4 @@ enum rd_err blob_grow(const struct blob *front, size_t more, size_t room, struct
         behind->to += (uint32_t)more;
     }
     return err;
-}
-
-void blob_settle(struct blob *blob, size_t len) {
-    struct room *room = room_around(blob, 0, 0);
-    assert(room != NULL && len <= blob->len);
-    room->to -= (uint32_t)(blob->len - len);
-    blob_shorten(blob, len);
 }

@@ -8,7 +8,7 @@
  *     blob_part   some bytes of a blob as one of their own
  *     blob_wrap   a blob with other bytes before and behind it; these are written around it where
  *                 it was made with room for that (blob_alloc_roomy)
- *     blob_grow   a blob with more bytes behind it, in the same way (blob_alloc_growing)
+ *     blob_grow   a blob with more bytes behind it, in the same way
  */
 #ifndef RD_BASE_BLOB_H
 #define RD_BASE_BLOB_H
@@ -52,22 +52,16 @@ enum rd_err blob_part(struct blob *whole, size_t from, size_t len, struct blob *
 enum rd_err blob_wrap(struct blob *inner, const void *before, size_t before_len, const void *behind,
                       size_t behind_len, struct blob **out);
 
-/* Like blob_alloc, with `room` bytes behind, which blob_grow can use. */
-enum rd_err blob_alloc_growing(size_t len, size_t room, struct blob **out);
-
 /* The bytes of `front`, which stays as it is, and `more` for the caller to fill. If there is no
- * room behind them, or others have taken it, they are copied to where there is `room` besides.
+ * room behind them, or others have taken it, they are copied to where there is an eighth more.
  * Errors: RD_ENOMEM, RD_ETOOBIG. */
-enum rd_err blob_grow(const struct blob *front, size_t more, size_t room, struct blob **out);
+enum rd_err blob_grow(const struct blob *front, size_t more, struct blob **out);
 
 /* Says that only the first `len` bytes are used, before anyone else sees the blob. */
 static inline void blob_shorten(struct blob *blob, size_t len) {
     assert(blob->refs == 1 && len <= blob->len);
     blob->len = (uint32_t)len;
 }
-
-/* The same of a blob from blob_alloc_growing or blob_grow: the rest becomes room again. */
-void blob_settle(struct blob *blob, size_t len);
 
 /* Takes one more reference and returns `blob`; NULL is passed through. */
 static inline struct blob *blob_ref(struct blob *blob) {
@@ -86,7 +80,7 @@ static inline bool blob_is_part(const struct blob *blob) {
 /* How many bytes a part keeps in memory: those of the blob that it is inside. */
 size_t blob_whole_len(const struct blob *part);
 
-/* True of a blob that was made with room: blob_alloc_roomy, blob_alloc_growing, and their kin. */
+/* True of a blob that was made with room: by blob_alloc_roomy, blob_wrap or blob_grow. */
 bool blob_has_room(const struct blob *blob);
 
 /* For blob_unref. */

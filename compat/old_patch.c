@@ -11,9 +11,6 @@
 #define MAKES_PLAIN_ROW 5
 #define APPENDS_LAYER 6
 
-/* A row that gets a layer is given room for further ones, by this share of its length. */
-#define ROOM_SHARE 8
-
 /* What follows the old row if the patch appends a layer; otherwise all of the new row. */
 struct writer {
     const struct old_bundle *old;
@@ -100,8 +97,7 @@ static enum rd_err make_row(const struct writer *writer, const struct blob *old,
                             struct blob **out) {
     const size_t len = buf_len(&writer->bytes) + buf_len(&writer->offsets) + OLD_CHECKSUM_BYTES;
     struct blob *row = NULL;
-    const enum rd_err err =
-        writer->appends ? blob_grow(old, len, old->len / ROOM_SHARE, &row) : blob_alloc(len, &row);
+    const enum rd_err err = writer->appends ? blob_grow(old, len, &row) : blob_alloc(len, &row);
     if (err != RD_OK)
         return err;
     uint8_t *first = row->bytes + row->len - len;

@@ -198,11 +198,12 @@ void node_expect(const struct node *node, const struct resp_slice *keys,
                  const struct resp_slice *elements, size_t count) {
     const struct store_view *view = &node->core.view;
     struct row_name rows[ROWS_PREFETCHED];
+    (void)elements;
     if (view->prefetch == NULL)
         return;
     for (size_t i = 0; i < count; i++)
         rows[i] = (struct row_name){node_slot(node, keys[i].data, keys[i].len), keys[i]};
-    view->prefetch(view->arg, rows, count, true, elements);
+    view->prefetch(view->arg, rows, count, true);
 }
 
 uint64_t node_unstored_bytes(const struct node *node) {

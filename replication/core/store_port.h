@@ -82,10 +82,8 @@ struct store_view {
     /* The same of a row of SPACE_TREE_NODES, which has no digest. NULL: all have to be read. */
     bool (*peek_node)(void *arg, uint16_t slot, struct resp_slice key, struct peeked_row *out);
     /* So many rows, at most ROWS_PREFETCHED, are going to be peeked at: memory brings them closer,
-     * all at once. NULL: it does not. `whole`: their values are read, not only their digests.
-     * `elements`, unless NULL: for each the name that is likely to be looked for in it, or none. */
-    void (*prefetch)(void *arg, const struct row_name *rows, size_t count, bool whole,
-                     const struct resp_slice *elements);
+     * all at once. NULL: it does not. `whole`: their values are read, not only their digests. */
+    void (*prefetch)(void *arg, const struct row_name *rows, size_t count, bool whole);
     /* See core_is_synced. NULL: each commit is synced. */
     bool (*sync_behind)(void *arg, uint64_t *ticket);
     /* NULL: it is always DISK_OK. */

@@ -200,7 +200,7 @@ void sender_prepare(struct owners *owners, uint32_t count) {
         command = command != oldest ? command->older : NULL;
     }
     if (view->prefetch != NULL && row_count > 1)
-        view->prefetch(view->arg, rows, row_count, true, NULL);
+        view->prefetch(view->arg, rows, row_count, true);
     while (found > 0) {
         command = fresh[--found];
         struct sending *sending = &command->sending;

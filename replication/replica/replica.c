@@ -657,7 +657,7 @@ static void expect_rows(const struct replica *replica, struct blob *const *keys,
     count = least(count, ROWS_PREFETCHED);
     for (size_t i = 0; i < count; i++)
         rows[i] = (struct row_name){slot, {keys[i]->bytes, keys[i]->len}};
-    core->view.prefetch(core->view.arg, rows, count, true, NULL);
+    core->view.prefetch(core->view.arg, rows, count, true);
 }
 
 enum rd_err replica_gather(struct replica *replica, struct blob *const *keys, size_t count,

@@ -121,7 +121,7 @@ static uint32_t take_keys(const struct core *core, struct resp_slice left, bool 
         if (count == GLANCES_MAX || !take_key(&left, &digests[count], &rows[count]))
             return 0;
     if (core->view.prefetch != NULL)
-        core->view.prefetch(core->view.arg, rows, count, whole, NULL);
+        core->view.prefetch(core->view.arg, rows, count, whole);
     return count;
 }
 

@@ -38,7 +38,7 @@ static struct resp_slice name_of(const struct blob *key) {
 /* Memory may bring these rows while the first of them is worked on. */
 static void expect_rows(const struct core *core, const struct row_name *rows, uint32_t count) {
     if (core->view.prefetch != NULL && count > 1)
-        core->view.prefetch(core->view.arg, rows, count, true, NULL);
+        core->view.prefetch(core->view.arg, rows, count, true);
 }
 
 /* ---- clients --------------------------------------------------------------------------------- */

@@ -101,8 +101,6 @@ enum rd_err batch_put(struct batch *batch, const struct store_put *put) {
     }
     blob_unref(row->now.value);
     row->now = (struct row_value){.value = blob_ref(put->value)};
-    blob_unref(row->delta);
-    row->delta = blob_ref(put->delta);
     if (at->space == STORE_OBJECTS && put->value != NULL) {
         row->now.digest = put->new_digest;
         row->now.due_ms = put->due_ms > INT64_MAX ? INT64_MAX : put->due_ms;
@@ -123,7 +121,6 @@ void batch_clear(struct batch *batch) {
     for (size_t i = 0; i < batch->count; i++) {
         blob_unref(batch->rows[i].now.value);
         blob_unref(batch->rows[i].patch);
-        blob_unref(batch->rows[i].delta);
     }
     if (batch->count > 0) {
         memset(batch->places, 0, 2 * batch->cap * sizeof *batch->places);
@@ -137,7 +134,6 @@ void batch_free(struct batch *batch) {
     for (size_t i = 0; i < batch->count; i++) {
         blob_unref(batch->rows[i].now.value);
         blob_unref(batch->rows[i].patch);
-        blob_unref(batch->rows[i].delta);
     }
     free(batch->rows);
     free(batch->places);

@@ -19,7 +19,6 @@ struct batch_row {
     struct store_key at;  /* points into the arena */
     struct row_value now; /* now.value NULL: erase */
     struct blob *patch;   /* a reference, for the engine to set: it stores that (row_patch.h) */
-    struct blob *delta;   /* a reference, as it was put; or NULL. It may become the patch */
     uint64_t old_digest;
     uint64_t hash; /* row_hash */
     bool was_live;

@@ -143,8 +143,7 @@ enum rd_err engine_fetch_huge(struct store *store, const struct store_key *at,
 void engine_collect(struct store *store);
 bool engine_peek(struct store *store, const struct store_key *at, const struct blob **out,
                  uint64_t *digest);
-void engine_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole,
-                     const struct resp_slice *elements);
+void engine_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole);
 
 /* As store_ops. */
 enum rd_err engine_scan(struct store *store, const struct store_range *range,

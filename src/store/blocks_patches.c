@@ -3,17 +3,6 @@
 #include "store/row_patch.h"
 #include "store/tree_patch.h"
 
-/* Of rows that are no part of a tree. */
-static struct blob *patch_of(const struct batch_row *row, const struct blob *old) {
-    const struct blob *now = row->now.value;
-    if (row->at.space != STORE_OBJECTS && !row_patch_has_grown(old, now)) {
-        return NULL;
-    }
-    return row->delta != NULL && bundle_delta_leads(row->delta, old, now)
-               ? blob_ref(row->delta)
-               : row_patch_make(old, now);
-}
-
 void engine_find_patches(struct store_blocks *engine, const struct batch *batch) {
     const struct memtable *mem = &engine_active(engine)->mem;
     if (engine->format_level == 0) { /* release 0.1.0 can still open the folder */
@@ -28,12 +17,12 @@ void engine_find_patches(struct store_blocks *engine, const struct batch *batch)
             continue;
         }
         const bool is_of_tree = tree_patch_applies(row->at.space, now);
-        const struct mem_row *old = is_of_tree || row_patch_pays(now)
-                                        ? memtable_find(mem, &row->at, batch_place(row))
-                                        : NULL;
+        const bool may_be_string = row->at.space == STORE_OBJECTS && row_patch_pays(now);
+        const struct mem_row *old =
+            is_of_tree || may_be_string ? memtable_find(mem, &row->at, batch_place(row)) : NULL;
         if (old != NULL && old->value != NULL) {
             row->patch = is_of_tree ? tree_patch_make(row->at.space, old->value, now)
-                                    : patch_of(row, old->value);
+                                    : row_patch_make(old->value, now);
         }
     }
 }

@@ -236,28 +236,9 @@ static void fetch_whole(const struct blob *const *values, size_t count) {
     }
 }
 
-/* Of a long one the elements on the way to a name. */
-static void fetch_elements(const struct blob *const *values, const struct resp_slice *elements,
-                           size_t count) {
-    const struct blob *rows[BUNDLE_EXPECTED];
-    struct resp_slice names[BUNDLE_EXPECTED];
-    size_t found = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (values[i] != NULL && values[i]->len > FETCHED_BYTES && elements[i].data != NULL) {
-            rows[found] = values[i];
-            names[found++] = elements[i];
-        }
-        if (found == BUNDLE_EXPECTED || (found > 1 && i + 1 == count)) {
-            bundle_expect(rows, names, found);
-            found = 0;
-        }
-    }
-}
-
 /* A value that is shared, or has outgrown its room in a memtable, lies apart from its row. */
 static void fetch_values(struct store_blocks *engine, const struct store_key *rows,
-                         const uint64_t *places, size_t count, bool whole,
-                         const struct resp_slice *elements) {
+                         const uint64_t *places, size_t count, bool whole) {
     const struct blob *values[STORE_PREFETCHED];
     for (size_t i = 0; i < count; i++) {
         const struct mem_row *row = memtable_guess(&engine_active(engine)->mem, places[i]);
@@ -278,16 +259,12 @@ static void fetch_values(struct store_blocks *engine, const struct store_key *ro
     if (whole && engine->shares) {
         fetch_whole(values, count);
     }
-    if (elements != NULL && engine->shares) {
-        fetch_elements(values, elements, count);
-    }
 }
 
 /* Finding a value waits for memory three times: for its bucket, its row and itself. Of many rows
  * each is asked for while the others are on their way. The loops are short, since a processor looks
  * only some hundred instructions ahead, and may wait for its page tables even to prefetch. */
-void engine_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole,
-                     const struct resp_slice *elements) {
+void engine_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole) {
     struct store_blocks *engine = (struct store_blocks *)store;
     const struct memtable *active = &engine->sides[engine->active].mem;
     const struct memtable *frozen = engine->frozen ? &engine->sides[1 - engine->active].mem : NULL;
@@ -315,7 +292,7 @@ void engine_prefetch(struct store *store, const struct store_key *rows, size_t c
         }
         cache_fetch_row(&engine->cache, places[i]);
     }
-    fetch_values(engine, rows, places, count, whole, elements);
+    fetch_values(engine, rows, places, count, whole);
     if (count > 1) {
         expect_blocks(engine, rows, places, count);
     }

@@ -252,11 +252,6 @@ tests_unit_check_row_patch_SOURCES = tests/unit/check_row_patch.c \
 tests_unit_check_row_patch_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_check_row_patch_LDFLAGS = $(SHIM_WRAPS)
 
-check_PROGRAMS += tests/unit/check_layers
-tests_unit_check_layers_SOURCES = tests/unit/check_layers.c tests/unit/must.h
-tests_unit_check_layers_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_layers_LDFLAGS = $(OOM_LDFLAGS)
-
 check_PROGRAMS += tests/unit/check_store_shared
 tests_unit_check_store_shared_SOURCES = tests/unit/check_store_shared.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h

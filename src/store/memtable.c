@@ -411,8 +411,7 @@ static void unshare(struct memtable *mem, struct mem_row *row) {
 }
 
 static void set_value(struct memtable *mem, struct mem_row *row, const struct mem_put *put) {
-    if (put->whole != NULL && (shared_value_pays(put->at.space, put->whole) ||
-                               (put->at.space == STORE_HINTS && shared_hint_pays(put->whole)))) {
+    if (put->whole != NULL && shared_value_pays(put->at.space, put->whole)) {
         assert(put->whole->len == put->value_len);
         share(mem, row, put->whole);
         return;
@@ -459,9 +458,7 @@ struct mem_row *memtable_put(struct memtable *mem, const struct mem_put *put) {
     if (row == NULL) {
         row = insert(mem, &put->at, place);
     }
-    const bool has_grown =
-        row->shares && row->value->bytes == put->value; /* so it will at a start */
-    mem->patched_bytes += put->patched && !has_grown ? put->value_len : 0;
+    mem->patched_bytes += put->patched ? put->value_len : 0;
     set_value(mem, row, put);
     set_due(mem, row, put->due_ms);
     row->live = put->live;

@@ -24,7 +24,6 @@ void port_get(struct store *store, const struct effect *effect) {
 enum rd_err port_put(struct store *store, const struct effect *effect) {
     const struct store_put row = {.at = key_of(&effect->store_put.at),
                                   .value = effect->store_put.value,
-                                  .delta = effect->store_put.delta,
                                   .old_digest = effect->store_put.old_digest,
                                   .new_digest = effect->store_put.new_digest,
                                   .due_ms = effect->store_put.due_ms,
@@ -121,14 +120,13 @@ static bool peek_node(void *arg, uint16_t slot, struct resp_slice key, struct pe
     return peek_row(arg, &at, out);
 }
 
-static void prefetch(void *arg, const struct row_name *rows, size_t count, bool whole,
-                     const struct resp_slice *elements) {
+static void prefetch(void *arg, const struct row_name *rows, size_t count, bool whole) {
     struct store_key names[ROWS_PREFETCHED];
     assert(count <= ROWS_PREFETCHED);
     for (size_t i = 0; i < count; i++) {
         names[i] = object_row(rows[i].slot, rows[i].key);
     }
-    store_prefetch(arg, names, count, whole, elements);
+    store_prefetch(arg, names, count, whole);
 }
 
 static bool sync_behind(void *arg, uint64_t *ticket) {

@@ -4,7 +4,7 @@
  *              length of the value (32)
  *        if LONG: length of the key; if HAS_SUB: length of the sub; objects only: old digest, new digest; if HAS_DUE: due time
  *        key, sub, value; if IS_PATCH in place of the value its patch (row_patch.h),
- *        or if IS_DELTA too its bundle_delta
+ *        or if IS_DELTA too a patch of release 0.2.0 (compat/old_patch.h), which is only read
  */
 #include "store/record.h"
 
@@ -85,8 +85,7 @@ static inline uint8_t *put_head(uint8_t *to, const struct batch_row *row) {
                      (at->sub_len > 0 ? HAS_SUB : 0) | (row->now.due_ms != 0 ? HAS_DUE : 0) |
                      (row->patch != NULL ? IS_PATCH : 0);
     uint64_t key_len = at->key_len < LONG ? at->key_len : LONG;
-    uint64_t slot = at->slot | ((unsigned)at->space > SPACE ? HIGH_SPACE : 0) |
-                    (row->patch != NULL && row->patch == row->delta ? IS_DELTA : 0);
+    uint64_t slot = at->slot | ((unsigned)at->space > SPACE ? HIGH_SPACE : 0);
     to = put_number(to, (uint64_t)flags << 56 | slot << 40 | key_len << 32 |
                             (value == NULL ? 0 : value->len));
     if (key_len == LONG) {

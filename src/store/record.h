@@ -15,7 +15,7 @@
 struct record_row {
     struct mem_put put;
     uint64_t old_digest;
-    bool is_delta; /* the patch is a bundle_delta */
+    bool is_delta; /* the patch is one of compat/old_patch.h */
     bool was_live;
 };
 

@@ -16,7 +16,7 @@
 #include <string.h>
 
 #include "base/bounds.h"
-#include "replication/values/bundle.h"
+#include "replication/values/object.h"
 #include "replication/version/bytes.h"
 #include "store/patch_steps.h"
 
@@ -64,64 +64,16 @@ static void walk_strings(struct walk *walk, const struct blob *old, const struct
     }
 }
 
-static void pass(struct walk *walk, struct walk *index, const struct bundle_difference *found) {
-    keep(walk, found->same_bytes);
-    if (found->same > 0) {
-        shift(index, found->same);
-    }
-    if (found->dropped_bytes + found->added_bytes > 0) {
-        replace(walk, found->dropped_bytes, found->added_bytes);
-        replace(index, found->dropped_bytes > 0 ? PATCH_NUMBER_BYTES : 0,
-                found->added_bytes > 0 ? PATCH_NUMBER_BYTES : 0);
-    }
-}
-
-/* Goes through the elements, and at the same time through the indexes. Stops behind these. */
-static void walk_bundles(struct walk *walk, const struct bundle *old, const struct bundle *now) {
-    /* The steps of the index wait behind the room of the others, which is as long again. */
-    uint8_t *const index_steps = walk->end;
-    struct walk index = {walk->old + old->index_at, walk->now + now->index_at, index_steps,
-                         index_steps + (walk->end - walk->to), false};
-    struct bundle_diff diff = {.old = old, .now = now};
-    struct bundle_difference found;
-    replace(walk, old->elements_at, now->elements_at);
-    for (bool more = true; more && !walk->failed;) {
-        more = bundle_diff_next(&diff, &found);
-        pass(walk, &index, &found);
-    }
-    walk->failed = walk->failed || index.failed || walk->old != old->row->bytes + old->index_at ||
-                   walk->now != now->row->bytes + now->index_at;
-    note_bytes(walk, index_steps, (size_t)(index.to - index_steps));
-    walk->old = index.old;
-    walk->now = index.now;
-}
-
-/* Stops where the layers begin. */
-static void walk_collections(struct walk *walk, const struct blob *old, const struct blob *now) {
-    struct bundle before, after;
-    if (bundle_outline(old, &before) && bundle_outline(now, &after)) {
-        bundle_outline_base(&before);
-        bundle_outline_base(&after);
-        walk_bundles(walk, &before, &after);
-    } else {
-        walk->failed = true;
-    }
-}
-
-/* A patch of at most `most` bytes, or NULL. `room` has twice as many. */
+/* A patch of at most `most` bytes, which `room` has; or NULL. */
 static struct blob *make_in(uint8_t *room, size_t most, const struct blob *old,
                             const struct blob *now) {
     struct walk walk = walk_begin(old, now, room, most);
-    if (row_patch_has_grown(old, now)) {
-        keep(&walk, old->len);
-    } else {
-        (now->bytes[0] == BUNDLE_FORMAT ? walk_collections : walk_strings)(&walk, old, now);
-    }
+    walk_strings(&walk, old, now);
     return walk_end(&walk, old, now, room);
 }
 
 struct blob *row_patch_make(const struct blob *old, const struct blob *now) {
-    uint8_t usual[2 * USUAL_BYTES];
+    uint8_t usual[USUAL_BYTES];
     const size_t most = now->len / 2;
     if (!row_patch_pays(old) || !row_patch_pays(now)) {
         return NULL;
@@ -130,7 +82,7 @@ struct blob *row_patch_make(const struct blob *old, const struct blob *now) {
     if (patch != NULL || most <= USUAL_BYTES) {
         return patch;
     }
-    uint8_t *room = malloc(2 * most);
+    uint8_t *room = malloc(most);
     patch = room == NULL ? NULL : make_in(room, most, old, now);
     free(room);
     return patch;
@@ -191,7 +143,8 @@ static void write_shifted(uint8_t *to, const uint8_t *from, const struct step *s
     }
 }
 
-/* Makes room for the new value. One that only has more layers grows where the old one is. */
+/* Makes room for the new value. Journals of release 0.2.0 append to a row many times, so such a
+ * value grows where the old one is. */
 static enum rd_err begin_value(const struct blob *old, struct resp_slice patch, struct blob **out) {
     size_t len, at = PATCH_CHECKSUM_BYTES;
     struct step first;
@@ -199,8 +152,7 @@ static enum rd_err begin_value(const struct blob *old, struct resp_slice patch, 
         return RD_ECORRUPT;
     }
     const bool grows = read_step(patch, &at, &first) && first.kind == KEEP && first.len == old->len;
-    return grows ? blob_grow(old, len - old->len, layers_room(old->len), out)
-                 : blob_alloc(len, out);
+    return grows ? blob_grow(old, len - old->len, out) : blob_alloc(len, out);
 }
 
 enum rd_err row_patch_apply(const struct blob *old, struct resp_slice patch, struct blob **out) {

@@ -1,5 +1,5 @@
-/* A row's new value as the changes to its old one, which is what a journal keeps where one element
- * of a collection, or a few bytes of a long string, have changed.
+/* A row's new value as the changes to its old one, which is what a journal keeps where a few bytes
+ * of a long string have changed, or one element of a collection (tree_patch.h).
  *
  * A patch only says which bytes stay, go and come. What the bytes mean is used to find a short
  * patch, never to apply one. */
@@ -8,7 +8,6 @@
 
 #include "base/blob.h"
 #include "base/err.h"
-#include "replication/values/bundle.h"
 #include "resp/slice.h"
 
 /* A shorter value is written as quickly as it is compared. */
@@ -17,18 +16,12 @@
 
 /* False if row_patch_make would not even try. */
 static inline bool row_patch_pays(const struct blob *value) {
-    return value->len >= ROW_PATCH_LEAST_BYTES &&
-           (value->bytes[0] == BUNDLE_FORMAT || value->len >= ROW_PATCH_LEAST_STRING_BYTES);
+    return value->len >= ROW_PATCH_LEAST_STRING_BYTES;
 }
 
-/* True if `now` is `old` with more bytes behind it, in the same memory (blob_grow). */
-static inline bool row_patch_has_grown(const struct blob *old, const struct blob *now) {
-    return old->bytes == now->bytes && old->len <= now->len;
-}
-
-/* The patch from `old` to `now`: two encoded objects that are known to be whole, or any value that
- * has grown. The caller owns the reference. NULL: it would be longer than half of `now`, or memory
- * has run out. */
+/* The patch from `old` to `now`, two encoded strings that are known to be whole. The caller owns
+ * the reference. NULL: one is something else, the patch would be longer than half of `now`, or
+ * memory has run out. */
 struct blob *row_patch_make(const struct blob *old, const struct blob *now);
 
 /* Makes `*out`, a new reference, of `old` what the patch says. Errors: RD_ECORRUPT (it is no patch,

@@ -8,7 +8,7 @@
 #define RD_STORE_SHARED_VALUES_H
 
 #include "base/blob.h"
-#include "replication/values/bundle.h"
+#include "replication/values/object.h"
 #include "store/types.h"
 
 /* From this size on a value is shared. */
@@ -23,8 +23,7 @@ struct shared_values {
 
 /* True of a collection or a node. `len` is not 0. */
 static inline bool row_has_elements(enum store_space space, const uint8_t *bytes, size_t len) {
-    return space == STORE_NODES || bytes[0] == BUNDLE_FORMAT ||
-           object_row_has_collection((struct resp_slice){bytes, len});
+    return space == STORE_NODES || object_row_has_collection((struct resp_slice){bytes, len});
 }
 
 /* True if a value with these bytes is to be shared. */
@@ -33,7 +32,7 @@ static inline bool shared_bytes_pay(enum store_space space, const uint8_t *bytes
            (len >= SHARED_ANY_BYTES || row_has_elements(space, bytes, len));
 }
 
-/* True of a blob that is no part of a much longer one. A row's room for layers does not count. */
+/* True of a blob that is no part of a much longer one. */
 static inline bool shared_value_is_snug(const struct blob *value) {
     return !blob_is_part(value) || blob_whole_len(value) <= (size_t)value->len + value->len / 4;
 }
@@ -42,11 +41,6 @@ static inline bool shared_value_is_snug(const struct blob *value) {
 static inline bool shared_value_pays(enum store_space space, const struct blob *value) {
     return shared_bytes_pay(space, value->bytes, value->len) &&
            (value->len >= SHARED_ANY_BYTES || shared_value_is_snug(value));
-}
-
-/* True of the hint of a long collection, which grows where it lies (hint_encode_blob). */
-static inline bool shared_hint_pays(const struct blob *value) {
-    return blob_has_room(value) && layers_room(value->len) > 0 && shared_value_is_snug(value);
 }
 
 /* What the allocator takes for `bytes` > 16: it has four sizes between two powers of two. */

@@ -1,16 +1,11 @@
 /* What the sqlite engine writes for people; see sqlite_shown.h. */
 #include "store/sqlite_shown.h"
 
-#include "base/hash.h"
 #include "base/show.h"
 #include "replication/collection/score.h"
-#include "replication/values/bundle.h"
 #include "replication/values/counter.h"
 #include "replication/values/database.h"
 #include "replication/values/lifetime.h"
-#include "replication/values/packed.h"
-#include "replication/values/row_elements.h"
-#include "replication/values/stream.h"
 #include "replication/version/hlc.h"
 #include "store/entry_text.h"
 #include "store/sqlite_file.h"
@@ -38,35 +33,11 @@ enum rd_err shown_prepare(struct shown_tables *tables, sqlite3 *db) {
 
 /* ---- reading an object ----------------------------------------------------------------------- */
 
-/* True if the sibling can be read and is not what clients see. `*out`: its name and value. The
- * same element, written twice with the same value, is no conflict. */
+/* True of a string that can be read and is not what clients see. */
 static bool has_lost(const struct shown *shown, const struct lifetimes *lifetimes,
-                     const struct sibling *sibling, struct packed *out) {
-    if (sibling->kind == KIND_TTL || lifetime_is_over(lifetimes, sibling, shown->wall_ms)) {
-        return false;
-    }
-    if (sibling->kind == KIND_STRING) {
-        *out = (struct packed){.value = {sibling->value->bytes, sibling->value->len}};
-        return sibling != shown->winner;
-    }
-    struct stream_id id;
-    if (packed_read(sibling->value, out) != RD_OK ||
-        (sibling->kind == KIND_STREAM && !stream_id_of(out->name, &id))) {
-        return false; /* readers merge the notes of a stream */
-    }
-    const struct element *seen = elements_find(&shown->elements, out->name);
-    return sibling->kind != shown->winner->kind || seen == NULL ||
-           resp_slice_compare(seen->value, out->value) != 0;
-}
-
-/* Decodes the object as readers get it: the parts of each counter are added up to one sibling. In a
- * bundle that has each name once there is no conflict to look for. */
-static enum rd_err decode(struct blob *row, uint64_t wall_ms, struct object *out) {
-    enum rd_err err = object_decode_blob(row, false, out);
-    err = err == RD_OK ? counter_fold_string(out, wall_ms) : err;
-    bool is_simple = out->collection != NULL ||
-                     (out->bundle != NULL && out->bundle->names == out->bundle->count);
-    return err != RD_OK || is_simple ? err : counter_fold_elements(out, wall_ms);
+                     const struct sibling *sibling) {
+    return sibling->kind == KIND_STRING && sibling != shown->winner &&
+           !lifetime_is_over(lifetimes, sibling, shown->wall_ms);
 }
 
 enum rd_err shown_read(struct blob *row, uint64_t wall_ms, struct shown *out) {
@@ -80,7 +51,8 @@ enum rd_err shown_read(struct blob *row, uint64_t wall_ms, struct shown *out) {
         out->value = glance.value;
         return RD_OK;
     }
-    enum rd_err err = decode(row, wall_ms, object);
+    enum rd_err err = object_decode_blob(row, false, object);
+    err = err == RD_OK ? counter_fold_string(object, wall_ms) : err;
     if (err != RD_OK || (out->winner = object_winner(object, wall_ms)) == NULL) {
         return err == RD_ENOMEM ? err : RD_OK;
     }
@@ -88,29 +60,22 @@ enum rd_err shown_read(struct blob *row, uint64_t wall_ms, struct shown *out) {
     if (out->winner->kind == KIND_STRING) {
         out->value = (struct resp_slice){out->winner->value->bytes, out->winner->value->len};
         out->expires_ms = out->winner->expires_ms;
-    } else if (object->collection != NULL) {
-        out->expires_ms = collection_expires_ms(object->collection);
     } else {
-        out->expires_ms = lifetime_of_key(object, wall_ms);
-        err = row_elements_read(object, out->winner, wall_ms, 0, &out->elements);
+        out->expires_ms = collection_expires_ms(object->collection);
     }
     if (object->collection != NULL) {
         shown_read_root(out);
     }
-    if (err == RD_OK && object->bundle == NULL && object->count > (object->collection == NULL)) {
+    if (object->count > (object->collection == NULL)) {
         const struct lifetimes lifetimes = lifetimes_of(object);
-        struct packed lost;
         for (uint32_t i = 0; i < object->count; i++) {
-            out->siblings += has_lost(out, &lifetimes, &object->siblings[i], &lost);
+            out->siblings += has_lost(out, &lifetimes, &object->siblings[i]);
         }
     }
-    return err;
+    return RD_OK;
 }
 
 void shown_free(struct shown *shown) {
-    if (shown->winner != NULL && shown->value.data == NULL) {
-        elements_free(&shown->elements);
-    }
     object_free(&shown->object);
 }
 
@@ -144,7 +109,7 @@ static int bind_bytes(sqlite3_stmt *stmt, int index, struct resp_slice bytes) {
 }
 
 const char *shown_type_name(enum kind kind) {
-    static const char *const names[KIND_COUNT] = {
+    static const char *const names[] = {
         [KIND_STRING] = "string", [KIND_HASH] = "hash", [KIND_SET] = "set",
         [KIND_ZSET] = "zset",     [KIND_LIST] = "list", [KIND_STREAM] = "stream"};
     return names[kind];
@@ -201,53 +166,10 @@ enum rd_err shown_put_part(struct shown_tables *tables, sqlite3_stmt *stmt, enum
     return sqlite_file_finish(stmt, rc);
 }
 
-/* Tells whether the row of an element has to be written again. */
-static int64_t checksum_of(const struct elements *elements, const struct element *element) {
-    return (int64_t)hash_xxh64(element->value.len == 0 ? "" : (const char *)element->value.data,
-                               element->value.len,
-                               element->expires_ms * KIND_COUNT + elements->kind);
-}
-
-static enum rd_err put_element(struct shown_tables *tables, const struct elements *elements,
-                               const struct element *element) {
-    sqlite3_stmt *put = tables->stmts[SHOWN_PUT_ELEMENT];
-    sqlite3_bind_int64(put, 3, checksum_of(elements, element));
-    sqlite_file_bind_time(put, 4, element->expires_ms);
-    return shown_put_part(tables, put, elements->kind, element->name, element);
-}
-
 enum rd_err shown_step_list(sqlite3_stmt *list, bool *listed) {
     enum rd_err err = sqlite_file_next(list);
     *listed = err == RD_OK;
     return err == RD_ENOTFOUND ? RD_OK : err;
-}
-
-/* Walks the rows that are there and the elements side by side: both are sorted by name. A row is
- * written only when the walk has passed it, or the walk might meet it again. */
-static enum rd_err write_elements(struct shown_tables *tables, const struct elements *elements) {
-    sqlite3_stmt *list = tables->stmts[SHOWN_LIST_ELEMENTS];
-    sqlite3_stmt *drop = tables->stmts[SHOWN_DROP_ELEMENT];
-    uint32_t count = elements_count(elements);
-    uint32_t next = 0;
-    bool listed = false;
-    enum rd_err err = shown_step_list(list, &listed);
-    while (err == RD_OK && (listed || next < count)) {
-        const struct element *element = next < count ? elements_at(elements, next) : NULL;
-        struct resp_slice sort = listed ? sqlite_file_column(list, 0) : (struct resp_slice){0};
-        int order = element == NULL ? -1 : !listed ? 1 : resp_slice_compare(sort, element->name);
-        if (order < 0) {
-            err = sqlite_file_finish(drop,
-                                     sqlite3_bind_value(drop, 2, sqlite3_column_value(list, 0)));
-            err = err == RD_OK ? shown_step_list(list, &listed) : err;
-            continue;
-        }
-        bool same = order == 0 && sqlite3_column_int64(list, 1) == checksum_of(elements, element);
-        err = order == 0 ? shown_step_list(list, &listed) : RD_OK;
-        err = err == RD_OK && !same ? put_element(tables, elements, element) : err;
-        next++;
-    }
-    sqlite3_reset(list);
-    return err == RD_OK ? elements_error(elements) : err;
 }
 
 static enum rd_err write_siblings(struct shown_tables *tables, const struct shown *shown) {
@@ -256,13 +178,12 @@ static enum rd_err write_siblings(struct shown_tables *tables, const struct show
     enum rd_err err = sqlite_file_finish(tables->stmts[SHOWN_DROP_SIBLINGS], SQLITE_OK);
     for (uint32_t i = 0; shown->siblings > 0 && i < shown->object.count && err == RD_OK; i++) {
         const struct sibling *sibling = &shown->object.siblings[i];
-        struct packed lost;
-        if (has_lost(shown, &lifetimes, sibling, &lost)) {
-            const struct element element = {.name = lost.name, .value = lost.value};
+        if (has_lost(shown, &lifetimes, sibling)) {
+            const struct element element = {.value = {sibling->value->bytes, sibling->value->len}};
             sqlite3_bind_int64(put, 3, i);
             sqlite_file_bind_time(put, 4, hlc_wall_ms(sibling->stamp));
             bind_type(put, 7, sibling);
-            err = shown_put_part(tables, put, (enum kind)sibling->kind, lost.name, &element);
+            err = shown_put_part(tables, put, KIND_STRING, element.name, &element);
         }
     }
     return err;
@@ -273,9 +194,5 @@ enum rd_err shown_write_parts(struct shown_tables *tables, int64_t id, const str
         sqlite3_bind_int64(tables->stmts[i], 1, id);
     }
     enum rd_err err = write_siblings(tables, shown);
-    if (err == RD_OK && elements_count(&shown->elements) > 0) {
-        err = sqlite_file_finish(tables->stmts[SHOWN_DROP_BRANCH], SQLITE_OK);
-        return err == RD_OK ? write_elements(tables, &shown->elements) : err;
-    }
     return err == RD_OK ? shown_write_node(tables, shown) : err;
 }

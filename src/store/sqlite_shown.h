@@ -29,7 +29,6 @@ struct shown_tables {
 /* One object, or one node (sqlite_node.h), as a reader sees it. Zeroed: there is no key. */
 struct shown {
     struct object object;         /* owned */
-    struct elements elements;     /* owned */
     const struct sibling *winner; /* NULL: there is no key */
     struct resp_slice value;      /* of a string; data is NULL otherwise */
     uint64_t wall_ms, expires_ms;

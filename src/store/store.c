@@ -445,11 +445,10 @@ bool store_peek(struct store *store, const struct store_key *at, const struct bl
     return store->ops->peek(store, at, out, digest);
 }
 
-void store_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole,
-                    const struct resp_slice *elements) {
+void store_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole) {
     assert(count <= STORE_PREFETCHED);
     if (store->ops->prefetch != NULL) {
-        store->ops->prefetch(store, rows, count, whole, elements);
+        store->ops->prefetch(store, rows, count, whole);
     }
 }
 

@@ -73,10 +73,8 @@ bool store_peek(struct store *store, const struct store_key *at, const struct bl
 
 /* So many rows, at most STORE_PREFETCHED, are going to be looked at, one after the other: brings
  * what memory has of them closer, all at once. Changes nothing. `whole`: their values are going to
- * be read, and not only their digests. `elements`, unless NULL: for each the name that is likely to
- * be looked for if it is a collection, or one without data. */
-void store_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole,
-                    const struct resp_slice *elements);
+ * be read, and not only their digests. */
+void store_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole);
 
 /* Adds one row to the open batch; a later put of the same row in the batch replaces an earlier one. Error: RD_ENOMEM (the
  * batch is poisoned: its commit will fail with RD_ENOMEM). */

@@ -44,8 +44,7 @@ struct store_ops {
     bool (*peek)(struct store *store, const struct store_key *at, const struct blob **out,
                  uint64_t *digest);
     /* As store_prefetch; may be NULL. */
-    void (*prefetch)(struct store *store, const struct store_key *rows, size_t count, bool whole,
-                     const struct resp_slice *elements);
+    void (*prefetch)(struct store *store, const struct store_key *rows, size_t count, bool whole);
     /* All rows of a batch or none; `batch` stays the caller's. `probe`: write something even if the batch is empty. RD_EINCOMPLETE: it is under way,
      * `finish` says how it ends, and until then nothing else is committed. */
     enum rd_err (*commit)(struct store *store, const struct batch *batch, bool probe);

@@ -165,9 +165,8 @@ static bool sqlite_peek(struct store *store, const struct store_key *at, const s
 }
 
 static void sqlite_prefetch(struct store *store, const struct store_key *rows, size_t count,
-                            bool whole, const struct resp_slice *elements) {
+                            bool whole) {
     (void)whole;
-    (void)elements;
     const struct cache *cache = &((struct store_sqlite *)store)->cache;
     uint64_t places[STORE_PREFETCHED];
     for (size_t i = 0; i < count; i++) {

@@ -12,7 +12,6 @@
 #include "replication/values/adoption.h"
 #include "replication/values/counter.h"
 #include "replication/values/database.h"
-#include "replication/values/object_upgrade.h"
 #include "store/disk.h"
 #include "store/timing.h"
 #include "tools/restore_checks.h"
@@ -302,13 +301,12 @@ static enum rd_err write_anew(struct transfer *transfer, struct resp_slice key,
     if (job->paged.count > 0 && job->paged.items->reader.slot != reader->slot) {
         write_paged(job);
     }
-    enum rd_err err = object_upgrade(object);
-    if (err == RD_OK && page_is_key(key)) {
+    if (page_is_key(key)) {
         return object->collection == NULL
                    ? RD_OK
                    : paged_slot_add(&job->paged, key, object->collection, reader);
     }
-    err = err == RD_OK ? name_anew(job, key) : err;
+    enum rd_err err = name_anew(job, key);
     err = err == RD_OK ? counter_fold_string(object, now_ms) : err;
     const struct sibling *winner = object_winner(object, now_ms);
     if (err != RD_OK || winner == NULL) {

@@ -294,7 +294,7 @@ START_TEST(rows_are_prefetched_and_looked_at) {
     }
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
     for (unsigned round = 0; round < 3; round++) {
-        store_prefetch(rig.store, rows, 40, true, NULL);
+        store_prefetch(rig.store, rows, 40, true);
         for (unsigned i = 0; i < 40; i++) {
             expect_peek(i);
         }
@@ -319,7 +319,7 @@ START_TEST(what_was_read_ahead_grows_old) {
         unsigned other = i + SOME;
         rig_expect(&rig, key_of(&other), &other, sizeof other); /* misses, so that it is worth it */
     }
-    store_prefetch(rig.store, rows, SOME, true, NULL);
+    store_prefetch(rig.store, rows, SOME, true);
     rig_expect(&rig, rows[0], &numbers[0], sizeof numbers[0]);
     for (unsigned i = 0; i < SOME; i++) {
         ck_assert_int_eq(rig_put(&rig, rows[i], NULL, 0), RD_OK);

@@ -16,9 +16,7 @@ static char key[16], other[16];
 static size_t fetched; /* rows in the last batch that memory was to bring, */
 static unsigned fetches;
 
-static void prefetch(void *arg, const struct row_name *rows, size_t count, bool whole,
-                     const struct resp_slice *elements) {
-    (void)elements;
+static void prefetch(void *arg, const struct row_name *rows, size_t count, bool whole) {
     (void)whole;
     (void)arg;
     (void)rows;
