@@ -151,8 +151,6 @@ static const struct {
     {"partitioner md5", "partitioner", "md5"},
     {"partitioner database", "partitioner", "database"},
     {"conflict-resolution last-write-wins", "conflict-resolution", "last-write-wins"},
-    {"max-inline-elements 7", "max-inline-elements", "7"},
-    {"max-order-memory 2mb", "max-order-memory", "2097152"},
     {"max-siblings 7", "max-siblings", "7"},
     {"maxmemory 100mb", "maxmemory", "104857600"},
     {"maxmemory-policy Volatile-TTL", "maxmemory-policy", "volatile-ttl"},

@@ -23,7 +23,7 @@
 
 #define CONFIG_REASON_BYTES 512
 #define CONFIG_MOST_MISTAKES 100
-#define CONFIG_INERT_VALUES 20
+#define CONFIG_INERT_VALUES 22
 
 /* What a node announces if it was given both an address and a name. */
 enum endpoint_type { ENDPOINT_IP, ENDPOINT_HOSTNAME, ENDPOINT_UNKNOWN /* like ENDPOINT_IP */ };
@@ -121,8 +121,6 @@ struct config {
     int partitioner;         /* enum partitioner */
     int conflict_resolution; /* enum conflict_resolution */
     int64_t max_siblings;
-    int64_t max_inline_elements;
-    uint64_t max_order_bytes;
     uint64_t max_object_bytes;
     int64_t request_timeout_ms, gossip_interval_ms, failure_timeout_ms;
     bool read_repair;
@@ -142,7 +140,7 @@ struct config {
     uint64_t cache_bytes;
     bool huge_pages;
 
-    /* Redis's tuning, which CONFIG GET and SET know and nothing else reads. */
+    /* Tuning of Redis and of older releases, which CONFIG GET and SET know and nothing else reads. */
     union {
         int64_t number;
         uint64_t bytes;

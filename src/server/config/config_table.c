@@ -270,20 +270,10 @@ static const struct config_directive directives[] = {
      "founded."},
     {"max-siblings", CONFIG_INT, CONFIG_AT_START, AT(max_siblings), "100", 1, 65536, NULL, NULL,
      "Past it a write is refused with TOOMANYSIBLINGS."},
-    {"max-inline-elements", CONFIG_INT, CONFIG_AT_START, AT(max_inline_elements), "100000", 1,
-     100000, NULL, NULL,
-     "A hash, set, sorted set or list keeps so many elements in the object of its key, and\n"
-     "further ones in pages; fewer, if they fill half of max-object-size. A lower number\n"
-     "makes large keys quicker to repair and to move, but a key with pages is slower, and has\n"
-     "weaker promises during a partition: see doc/concepts/types.md. Below 8192 the pages get "
-     "smaller\n"
-     "too, and commands reach their limits with fewer elements."},
-    {"max-order-memory", CONFIG_BYTES, CONFIG_AT_START, AT(max_order_bytes), "1gb", 1 * MB,
-     1024 * GB, NULL, NULL,
-     "Memory for the order of sorted sets that have pages: about 100 bytes a member, and\n"
-     "its name. Ranks and ranges of a set that needs more are refused with TOOLARGE."},
     {"max-object-size", CONFIG_BYTES, CONFIG_AT_START, AT(max_object_bytes), "64mb", 1 * KB,
-     512 * MB, NULL, NULL, "All siblings of a key together; past it a client's write is refused."},
+     512 * MB, NULL, NULL,
+     "All siblings of a string together, or one element of a collection; past it a\n"
+     "client's write is refused."},
     {"request-timeout", CONFIG_INT, CONFIG_AT_START, AT(request_timeout_ms), "500", 1, DAY_MS, NULL,
      NULL,
      "Milliseconds a coordinator gives one request. While large values are being moved\n"
@@ -365,6 +355,9 @@ static const struct config_directive directives[] = {
     INERT(17, "lazyfree-lazy-server-del", CONFIG_BOOL, "no", 0),
     INERT(18, "lazyfree-lazy-user-del", CONFIG_BOOL, "no", 0),
     INERT(19, "lazyfree-lazy-user-flush", CONFIG_BOOL, "no", 0),
+    /* Of release 0.2.0. */
+    INERT(20, "max-inline-elements", CONFIG_INT, "100000", 1),
+    INERT(21, "max-order-memory", CONFIG_BYTES, "1gb", 0),
 };
 
 #define NOT_YET "this version does not have it yet"

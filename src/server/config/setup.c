@@ -110,14 +110,11 @@ void setup_node_conf(const struct config *config, struct node_conf *out) {
     out->request_timeout_ms = (uint32_t)config->request_timeout_ms;
     out->gossip_interval_ms = (uint32_t)config->gossip_interval_ms;
     out->failure_timeout_ms = (uint32_t)config->failure_timeout_ms;
-    out->inline_elements = (uint32_t)config->max_inline_elements;
-    out->ranking_bytes = config->max_order_bytes;
     out->long_work_nodes = BACKGROUND_LEAST_NODES;
     out->max_siblings = (uint32_t)config->max_siblings;
     out->max_object_bytes = config->max_object_bytes;
     out->max_requests = MAX_REQUESTS;
     out->read_repair = config->read_repair;
-    out->journals_changes = config->storage_engine == STORE_ENGINE_BLOCKS;
     out->commits_sync = setup_fsync(config) == STORE_FSYNC_ALWAYS;
     out->anti_entropy = config->anti_entropy;
     out->anti_entropy_interval_ms = (uint32_t)config->anti_entropy_interval_ms;
