@@ -140,7 +140,7 @@ struct config {
     uint64_t cache_bytes;
     bool huge_pages;
 
-    /* Tuning of Redis and of older releases, which CONFIG GET and SET know and nothing else reads. */
+    /* Settings without effect, which CONFIG GET and SET know and nothing else reads. */
     union {
         int64_t number;
         uint64_t bytes;
