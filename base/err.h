@@ -32,7 +32,7 @@
     X(RD_ECROWDED, "too many other keys have the same hash as this one")                           \
     X(RD_EOLDNODES, "not all nodes of the cluster have a release that understands this")           \
     X(RD_EAGAIN, "not accepted at this moment; it can be sent again at once")                      \
-    X(RD_ELOADING, "the order of a large sorted set is still being read")                          \
+    X(RD_ELOADING, "the key is still being fetched or converted")                                  \
     X(RD_ELOCKED, "another program holds the write lock of data.db")                               \
     X(RD_ENOSPACE, "the disk is full: only writes that remove data are accepted")                  \
     X(RD_EMAXMEMORY, "command not allowed when used memory > 'maxmemory'")

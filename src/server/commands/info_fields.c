@@ -451,7 +451,7 @@ static const struct info_field dynamo_fields[] = {
             "Reads that too few replicas answered."),
     COUNTER("quorum_failures_write", node.quorum_failures_write, PLAIN,
             "Writes that ended with `-NOQUORUM` or `-UNKNOWN`. Failed reads in scripts and "
-            "transactions, and of several collections or of pages, count here too."),
+            "transactions, and of several collections, count here too."),
     COUNTER("requests_forwarded", node.requests_forwarded, PLAIN,
             "Requests that another node coordinated, because it has the key."),
     GAUGE("node_requests_in_flight", node.requests_in_flight, PLAIN,
@@ -471,7 +471,7 @@ static const struct info_field dynamo_fields[] = {
             "How often this node has sent its open commands again, to a new owner."),
     COUNTER("commands_without_owner", node.commands_unfenced, PLAIN,
             "Commands that this node has computed while no majority of the home replicas was in "
-            "reach, or before the cluster was upgraded."),
+            "reach."),
     COUNTER("entries_repeated", node.entries_repeated, PLAIN,
             "How often a follower needed entries of this node's logs again."),
     COUNTER("conditional_writes", node.never, PLAIN, "Always 0; for older dashboards."),
