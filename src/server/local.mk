@@ -117,14 +117,10 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/cmd_function_load.c \
 	src/server/commands/cmd_script_flush.c \
 	src/server/commands/cmd_sort.c src/server/commands/cmd_sort.h \
-	src/server/commands/large_list.c \
-	src/server/commands/large_list.h \
 	src/server/commands/collection_read.c \
 	src/server/commands/collection_read.h \
 	src/server/commands/sibling_list.c \
 	src/server/commands/sibling_list.h \
-	src/server/commands/large_read.c \
-	src/server/commands/large_read.h \
 	src/server/commands/lease.c src/server/commands/lease.h \
 	src/server/commands/library_set.c src/server/commands/library_set.h \
 	src/server/commands/script_copies.c src/server/commands/script_copies.h \

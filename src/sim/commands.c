@@ -216,7 +216,6 @@ static bool compute_read(struct node *node, uint64_t now_ms, const struct op *op
                          const struct line *line, struct client_reply *reply) {
     const struct resp_slice key = line->argv[line->row->first_key];
     const struct tree_access trees = node_tree_access(node, key);
-    const struct read_caches caches = {.trees = op->is_from_memory ? &trees : NULL};
     struct value_op read = {.argv = line->argv,
                             .argc = line->argc,
                             .name = line->row->name,
@@ -224,8 +223,8 @@ static bool compute_read(struct node *node, uint64_t now_ms, const struct op *op
                             .seed = op->tag,
                             .max_bytes = MOST_BYTES};
     struct elements elements;
-    if (request_open_object(&caches, key, &reply->object, object_winner(&reply->object, now_ms),
-                            &read, &elements) != RD_OK) {
+    if (request_open_object(&reply->object, op->is_from_memory ? &trees : NULL, &read, &elements) !=
+        RD_OK) {
         return false;
     }
     const enum rd_err err =

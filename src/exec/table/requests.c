@@ -5,12 +5,8 @@
 #include "exec/table/command_table.h"
 #include "exec/table/transaction.h"
 #include "exec/types/values.h"
-#include "replication/values/row_elements.h"
 #include "replication/values/elements_tree.h"
-#include "replication/values/lapse_times.h"
 #include "replication/values/object_elements.h"
-#include "replication/values/lifetime.h"
-#include "replication/values/score_order.h"
 
 enum rd_err request_for_command(const struct command *row, const struct resp_slice *argv,
                                 size_t argc, int proto, struct client_request *request) {
@@ -44,56 +40,29 @@ bool request_needs_replica(const struct object *object, uint64_t now_ms) {
     return winner != NULL && winner->kind != KIND_STRING;
 }
 
-static enum rd_err open_trees(const struct read_caches *caches, const struct object *object,
-                              const struct value_op *op, struct elements *elements) {
-    if ((caches->trees == NULL || collection_has_anchors(object->collection)) &&
-        request_needs_replica(object, op->now_ms)) {
-        return RD_EAGAIN;
-    }
-    const enum rd_err err =
-        elements_open(object, caches->trees != NULL ? caches->trees : &TREE_ACCESS_ONE_LEAF,
-                      op->now_ms, op->seed, elements);
-    if (err != RD_OK) {
-        elements_free(elements);
-    }
-    return err;
-}
-
-static enum rd_err open_old_row(const struct read_caches *caches, struct resp_slice key,
-                                struct object *object, const struct sibling *winner,
-                                const struct value_op *op, struct elements *elements) {
-    if (caches->lapse_times != NULL) {
-        lapse_times_offer(caches->lapse_times, object, op->now_ms);
-    }
-    const enum rd_err err = row_elements_read(object, winner, op->now_ms, op->seed, elements);
-    if (err == RD_OK) {
-        score_orders_offer(caches->score_orders, key, elements);
-    }
-    return err;
-}
-
-static uint64_t collection_expiry(const struct object *object, const struct value_op *op) {
-    if (object->collection == NULL) {
-        return lifetime_of_key(object, op->now_ms);
-    }
-    const struct collection *purged = elements_collection(op->elements);
+static uint64_t collection_expiry(const struct elements *elements) {
+    const struct collection *purged = elements_collection(elements);
     return purged != NULL ? collection_expires_ms(purged) : 0;
 }
 
-enum rd_err request_open_object(const struct read_caches *caches, struct resp_slice key,
-                                struct object *object, const struct sibling *winner,
+enum rd_err request_open_object(const struct object *object, const struct tree_access *trees,
                                 struct value_op *op, struct elements *elements) {
-    const enum rd_err err = object->collection != NULL
-                                ? open_trees(caches, object, op, elements)
-                                : open_old_row(caches, key, object, winner, op, elements);
+    if ((trees == NULL || collection_has_anchors(object->collection)) &&
+        request_needs_replica(object, op->now_ms)) {
+        return RD_EAGAIN;
+    }
+    const enum rd_err err = elements_open(object, trees != NULL ? trees : &TREE_ACCESS_ONE_LEAF,
+                                          op->now_ms, op->seed, elements);
     if (err != RD_OK) {
+        elements_free(elements);
         return err;
     }
+    const struct sibling *winner = object_winner(object, op->now_ms);
     op->elements = elements;
     if (winner != NULL) {
         const bool is_string = winner->kind == KIND_STRING;
         op->value = is_string ? winner->value : NULL;
-        op->expires_ms = is_string ? winner->expires_ms : collection_expiry(object, op);
+        op->expires_ms = is_string ? winner->expires_ms : collection_expiry(elements);
         op->use.used_ms = object_written_ms(object, winner);
     }
     return RD_OK;

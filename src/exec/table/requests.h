@@ -7,9 +7,8 @@
 #include "exec/table/command.h"
 #include "replication/core/client_op.h"
 
-struct lapse_times;
-struct score_orders;
 struct transaction_keys;
+struct tree_access;
 
 /* Fills `request` so that a home replica computes a command on one key. request->value is a new
  * reference, and the key is borrowed from `argv`. Errors: RD_ENOMEM, RD_ETOOBIG. */
@@ -22,21 +21,14 @@ enum rd_err request_for_command(const struct command *row, const struct resp_sli
 enum rd_err request_for_keys(const struct transaction_keys *keys, struct buf *others,
                              struct client_request *request);
 
-/* What a node keeps in order to read long collections faster. */
-struct read_caches {
-    struct lapse_times *lapse_times;
-    struct score_orders *score_orders;
-    const struct tree_access *trees; /* for the nodes of this object; NULL: they are elsewhere */
-};
-
 /* True if what `object` shows at `now_ms` is a collection that only a replica can read. */
 bool request_needs_replica(const struct object *object, uint64_t now_ms);
 
-/* Makes `op`, which has its time and seed, see what `object` holds under `key`. `winner` is
- * object_winner of it. Free `*elements` with elements_free after a success. Errors: RD_ENOMEM,
- * those of reading nodes; RD_EAGAIN if it has nodes and there are no `trees`. */
-enum rd_err request_open_object(const struct read_caches *caches, struct resp_slice key,
-                                struct object *object, const struct sibling *winner,
+/* Makes `op`, which has its time and seed, see what `object` holds. `trees`: for its nodes; NULL:
+ * they are elsewhere. Free `*elements` with elements_free after a success. Errors: RD_ENOMEM,
+ * those of reading nodes; RD_EAGAIN if it has nodes and there are no `trees`, or still has pages
+ * (compat/page.h). */
+enum rd_err request_open_object(const struct object *object, const struct tree_access *trees,
                                 struct value_op *op, struct elements *elements);
 
 #endif

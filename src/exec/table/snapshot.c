@@ -34,7 +34,7 @@ enum {
     IS_CHANGED = 2,
     IS_REPLACED = 4,
     HAS_FREQUENCY = 8,
-    HAS_TREES = 16,
+    HAS_TREES = 16, /* always set with elements: release 0.3.0 looks for it */
     HAS_GAPS = 32
 };
 
@@ -63,15 +63,14 @@ static enum rd_err put_record(struct buf *out, const struct resp_slice *parts, s
                : value_add_args(out, parts, count);
 }
 
-static enum rd_err put_element(const struct element *element, bool is_change, struct buf *out) {
+static enum rd_err put_element(const struct element *element, bool has_value, struct buf *out) {
     uint8_t facts[ELEMENT_FACTS], room[INCREMENT_BYTES];
     struct resp_slice parts[ELEMENT_PARTS] = {element->name, {facts, sizeof facts}};
-    bool has_value = !is_change || !element->removed;
     bytes_put_u64(facts + AT_EXPIRES, has_value ? element->expires_ms : 0);
     facts[AT_FLAGS] = has_value ? HAS_VALUE : 0;
     if (has_value) {
         parts[PART_VALUE] = element->value;
-        parts[PART_INCREMENT] = put_increment(is_change ? element->increment : NULL, room);
+        parts[PART_INCREMENT] = put_increment(element->increment, room);
     }
     return put_record(out, parts, ELEMENT_PARTS);
 }
@@ -83,7 +82,9 @@ static enum rd_err put_all(const struct elements *elements, struct buf *out) {
     enum rd_err err = RD_OK;
     for (uint32_t i = 0; i < count && err == RD_OK; i++) {
         if (i < first_entry || !elements_is_behind_gap(elements, i)) {
-            err = put_element(elements_at(elements, i), false, out);
+            struct element element = *elements_at(elements, i);
+            element.increment = NULL;
+            err = put_element(&element, true, out);
         }
     }
     return err;
@@ -94,21 +95,13 @@ static enum rd_err put_changes(const struct elements *elements, struct buf *out)
     struct arena arena = {0};
     struct ormap_change *changes = NULL;
     size_t count = 0;
-    enum rd_err err = RD_OK;
-    if (!elements->has_trees) {
-        for (uint32_t i = 0; i < elements_change_count(elements) && err == RD_OK; i++) {
-            err = put_element(elements_change_at(elements, i), true, out);
-        }
-        return err;
-    }
-    err = elements_list_changes(elements, &arena, &changes, &count);
+    enum rd_err err = elements_list_changes(elements, &arena, &changes, &count);
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         const struct element change = {.name = element_key_name(changes[i].name),
                                        .value = changes[i].value,
                                        .expires_ms = changes[i].expires_ms,
-                                       .increment = changes[i].increment,
-                                       .removed = changes[i].kind == ORMAP_REMOVE};
-        err = put_element(&change, true, out);
+                                       .increment = changes[i].increment};
+        err = put_element(&change, changes[i].kind != ORMAP_REMOVE, out);
     }
     arena_free(&arena);
     return err;
@@ -129,7 +122,7 @@ static enum rd_err put_place(const struct rmw_place *place, uint64_t version, bo
     bytes_put_u64(facts + AT_EXPIRES, place->expires_ms);
     facts[AT_FLAGS] = (uint8_t)((has_value ? HAS_VALUE : 0) | (place->changed ? IS_CHANGED : 0) |
                                 (elements != NULL && elements->replaced ? IS_REPLACED : 0) |
-                                (elements != NULL && elements->has_trees ? HAS_TREES : 0) |
+                                (elements != NULL ? HAS_TREES : 0) |
                                 (elements != NULL && elements->has_gaps ? HAS_GAPS : 0) |
                                 (place->use.has_frequency ? HAS_FREQUENCY : 0));
     facts[AT_KIND] = (uint8_t)(elements != NULL ? elements->kind : KIND_STRING);
@@ -251,7 +244,6 @@ static enum rd_err take_place(const struct record *record, bool changes, struct 
         place->changed = true;
     }
     if (changes && (flags & (IS_REPLACED | HAS_VALUE)) != 0) {
-        place->elements->examined = true; /* the script had them all */
         elements_clear(place->elements);
     }
     if (record->elements.len > 0) {
@@ -285,7 +277,6 @@ enum rd_err snapshot_load(struct resp_slice bytes, struct snapshot *out) {
         }
         hash_random_bytes(&unique, sizeof unique);
         elements_init(&source->elements, KIND_STRING, unique);
-        source->elements.has_trees = (record.facts[AT_FLAGS] & HAS_TREES) != 0;
         source->elements.has_gaps = (record.facts[AT_FLAGS] & HAS_GAPS) != 0;
         place->key = record.name;
         place->elements = &source->elements;

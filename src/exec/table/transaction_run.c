@@ -53,7 +53,7 @@ static uint64_t take_effort(const struct run *run, struct elements *elements, ui
 }
 
 static bool lacks_nodes(const struct elements *elements) {
-    return elements != NULL && elements->has_trees && elements_error(elements) == RD_EAGAIN;
+    return elements != NULL && elements_error(elements) == RD_EAGAIN;
 }
 
 /* A script that runs again is to meet the same chance. */
@@ -281,8 +281,6 @@ static enum rd_err check_watched(struct run *run, bool *same) {
             err = RD_EREFUSED;
         } else if (!is_as_watched(place, pair[1])) {
             *same = false;
-        } else if (place->elements != NULL) {
-            place->elements->examined = true; /* the client has most likely read it */
         }
         free(pair);
     }

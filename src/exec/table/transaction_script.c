@@ -25,9 +25,9 @@
 #include "exec/types/sort.h"
 #include "exec/types/values.h"
 #include "replication/core/client_op.h"
-#include "replication/version/bytes.h"
 #include "replication/values/database.h"
 #include "replication/values/elements.h"
+#include "replication/version/bytes.h"
 
 /* ---- places ---------------------------------------------------------------------------------- */
 
@@ -102,9 +102,6 @@ static enum rd_err need_places(struct run *run, const struct command_keys *keys,
         }
         place = place != NULL ? place : any_place(run, key);
         run->scripted->is_keyless &= place != run->places; /* it has named that very key */
-        if (place->elements != NULL && place->elements->source != NULL) {
-            place->elements->source->branches = true;
-        }
     }
     return RD_OK;
 }

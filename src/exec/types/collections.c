@@ -12,9 +12,6 @@
 #include "base/text.h"
 #include "exec/types/shown_order.h"
 #include "replication/collection/element_key.h"
-#include "replication/values/page.h"
-
-#define MOST_VISITED_IN_STRETCHES 32768 /* then it is quicker to read all elements */
 
 #define FEW_NAMES 8 /* so few cannot multiply a value much: they are not looked up twice */
 
@@ -25,7 +22,6 @@ static bool is_of_kind(const struct blob *string, struct elements *elements, enu
         return false;
     }
     elements->kind = kind;
-    elements->examined = true;
     return true;
 }
 
@@ -154,7 +150,6 @@ struct resp_slice collection_draw_one(const struct value_op *op) {
     struct prng prng;
     collection_chance(op, &prng);
     uint32_t drawn = (uint32_t)prng_below(&prng, elements_count(op->elements));
-    elements_draw(op->elements, op->seed, &drawn, 1, false);
     return elements_at(op->elements, drawn)->name;
 }
 
@@ -296,7 +291,6 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
         op->err = RD_ENOMEM;
         return;
     }
-    elements_draw(op->elements, op->seed, drawn, order.count, draw->repeats);
     if (!draw->repeats || draw_fits(op, drawn, order.count)) {
         write_drawn(op, draw->values, drawn, &order, write_value);
     }
@@ -318,9 +312,8 @@ struct scan {
     uint64_t cursor;
     int64_t count;
     struct resp_slice pattern;
-    bool match;      /* only names that fit the pattern */
-    bool names;      /* NOVALUES */
-    uint64_t beyond; /* the cursor behind the elements that are looked at; 0: there are no others */
+    bool match; /* only names that fit the pattern */
+    bool names; /* NOVALUES */
 };
 
 /* As Redis does, with strtoul. */
@@ -447,152 +440,18 @@ static void scan_step(struct value_op *op, const struct scan *scan, value_writer
     }
 }
 
-/* ---- the same for elements without `has_trees`, down to collection_visit --------------------- */
-
-/* Moves the first of `count` numbers, the greatest of which is to be first, to where it belongs
- * among them. */
-static void sink(uint64_t *heap, size_t count, size_t at) {
-    for (size_t child; (child = 2 * at + 1) < count; at = child) {
-        child += child + 1 < count && heap[child + 1] > heap[child];
-        if (heap[at] >= heap[child]) {
-            return;
-        }
-        uint64_t moved = heap[at];
-        heap[at] = heap[child];
-        heap[child] = moved;
-    }
-}
-
-/* The last place of a page: that of the count-th element from the cursor on; UINT64_MAX: there
- * are no more than these. `heap` has room for `count` numbers. */
-static uint64_t page_end(const uint64_t *places, uint32_t total, uint64_t cursor, uint64_t *heap,
-                         size_t count) {
-    size_t held = 0;
-    bool more = false;
-    for (uint32_t i = 0; i < total; i++) {
-        if (places[i] < cursor) {
-            continue;
-        }
-        if (held < count) {
-            heap[held++] = places[i];
-            for (size_t k = held / 2; held == count && k > 0; k--) {
-                sink(heap, count, k - 1);
-            }
-            continue;
-        }
-        more = true;
-        if (places[i] < heap[0]) {
-            heap[0] = places[i];
-            sink(heap, count, 0);
-        }
-    }
-    return more ? heap[0] : UINT64_MAX;
-}
-
-/* Finds where each element has its place in the walk, and where this page ends. Returns the
- * places, to be freed; NULL without memory. */
-static uint64_t *find_page(const struct elements *elements, const struct scan *scan,
-                           uint64_t *end) {
-    uint32_t total = elements_count(elements);
-    size_t count = least(most((uint64_t)scan->count, total / ELEMENTS_SCAN_STEPS), total);
-    uint64_t *places = calloc(total + count + 1, sizeof *places);
-    if (places == NULL) {
-        return NULL;
-    }
-    for (uint32_t i = 0; i < total; i++) {
-        places[i] = page_hash(elements_at(elements, i)->name);
-    }
-    *end = total <= AT_ONCE ? UINT64_MAX
-                            : page_end(places, total, scan->cursor, places + total, count);
-    return places;
-}
-
-static void write_page(struct value_op *op, const struct scan *scan, const uint64_t *places,
-                       uint64_t end,
-                       void (*write_value)(struct value_op *, const struct element *)) {
-    struct resp_deferred found;
-    struct shown_order order;
-    uint64_t next = scan->beyond;
-    size_t steps = MATCH_STEPS;
-    uint32_t total = elements_count(op->elements);
-    for (uint32_t i = 0; i < total; i++) {
-        next = places[i] > end && (next == 0 || places[i] < next) ? places[i] : next;
-    }
-    op->looks += (uint64_t)ELEMENTS_SCAN_LOOKS * total;
-    begin_step(op, next, &found);
-    const bool is_small = total <= SHOWN_BY_NUMBER_MOST; /* else they are by name already */
-    if (is_small) {
-        shown_order_find(op->elements, true, &order);
-    }
-    bool goes_on = true;
-    for (uint32_t i = 0; i < (is_small ? order.count : total) && goes_on; i++) {
-        const struct element *element =
-            is_small ? shown_order_at(&order, i) : elements_at(op->elements, i);
-        const uint64_t place = is_small ? page_hash(element->name) : places[i];
-        if (place <= end && (place >= scan->cursor || total <= AT_ONCE)) {
-            goes_on = write_match(op, scan, element, &steps, write_value);
-        }
-    }
-    if (is_small) {
-        shown_order_free(&order);
-    }
-    if (goes_on) {
-        resp_write_close_array(&op->w, &found);
-    }
-}
-
-/* Makes `*out` the elements of a large collection that come next. */
-static void take_stretch(struct elements *elements, struct scan *scan, struct elements *out) {
-    struct elements_source *source = elements->source;
-    uint64_t last = 0;
-    if (!source->scan(source, scan->cursor, (uint64_t)scan->count, out, &last)) {
-        return;
-    }
-    for (uint32_t i = 0; i < elements_count(elements) - source->count; i++) { /* the taken ones */
-        const struct element *at = elements_taken_at(elements, i);
-        if (page_hash(at->name) >= scan->cursor && page_hash(at->name) <= last) {
-            (void)elements_put(out, at->name, at->value, at->expires_ms);
-        }
-    }
-    scan->beyond = (last + 1) % page_width(0);
-    scan->count = INT64_MAX; /* they have been read, so all are replied */
-}
-
-/* False: `visit` has had enough. */
-static bool visit_all(const struct elements *elements, collection_visit_fn *visit, void *arg) {
-    bool goes_on = true;
+void collection_visit(const struct elements *elements, bool may_stop, collection_visit_fn *visit,
+                      void *arg) {
+    bool goes_on = may_stop || elements_have_all(elements);
     for (uint32_t i = 0; goes_on && i < elements_count(elements); i++) {
         const struct resp_slice name = elements_at(elements, i)->name;
         goes_on = elements_error(elements) == RD_OK && visit(arg, name);
     }
-    return goes_on;
-}
-
-void collection_visit(struct elements *elements, bool may_stop, collection_visit_fn *visit,
-                      void *arg) {
-    if (!may_stop || elements->source == NULL || elements->source->reach != NULL) {
-        (void)((may_stop || elements_have_all(elements)) && visit_all(elements, visit, arg));
-        return;
-    }
-    struct scan scan = {0};
-    uint32_t seen = 0;
-    bool goes_on;
-    do {
-        struct elements stretch = {0};
-        scan = (struct scan){.cursor = scan.beyond, .count = 1 + 3 * (int64_t)seen};
-        take_stretch(elements, &scan, &stretch);
-        seen += elements_count(&stretch);
-        goes_on = visit_all(&stretch, visit, arg) && scan.beyond != 0;
-        elements_note(elements, elements_error(&stretch));
-        elements_free(&stretch);
-    } while (goes_on && (seen < MOST_VISITED_IN_STRETCHES || elements_have_all(elements)));
 }
 
 void collection_scan(struct value_op *op, enum kind kind,
                      void (*write_value)(struct value_op *, const struct element *)) {
     struct scan scan = {0};
-    struct elements *all = op->elements, stretch = {0};
-    uint64_t end = 0;
     if (!parse_cursor(op, &scan.cursor) || value_checked(op) || !collection_is(op, kind)) {
         return;
     }
@@ -602,24 +461,7 @@ void collection_scan(struct value_op *op, enum kind kind,
         resp_write_array(&op->w, 0);
         return;
     }
-    if (!parse_scan(op, &scan)) {
-        return;
-    }
-    if (all->has_trees) {
+    if (parse_scan(op, &scan)) {
         scan_step(op, &scan, write_value);
-        return;
     }
-    if (all->source != NULL && all->source->reach == NULL) { /* else it was a list just before */
-        take_stretch(all, &scan, &stretch);
-        op->elements = &stretch;
-    }
-    uint64_t *places = find_page(op->elements, &scan, &end);
-    if (places == NULL || elements_error(&stretch) != RD_OK) {
-        op->err = RD_ENOMEM;
-    } else {
-        write_page(op, &scan, places, end, write_value);
-    }
-    op->elements = all;
-    elements_free(&stretch);
-    free(places);
 }

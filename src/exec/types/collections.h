@@ -95,7 +95,7 @@ typedef bool collection_visit_fn(void *arg, struct resp_slice name);
 
 /* Visits each name once. `may_stop`: `visit` is likely to want only some, in any order. Then the
  * collection is read a part at a time. */
-void collection_visit(struct elements *elements, bool may_stop, collection_visit_fn *visit,
+void collection_visit(const struct elements *elements, bool may_stop, collection_visit_fn *visit,
                       void *arg);
 
 #endif

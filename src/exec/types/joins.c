@@ -3,18 +3,13 @@
 
 #include <stdlib.h>
 
-#include "base/bounds.h"
 #include "exec/types/places.h"
-#include "replication/values/large.h"
 
 /* Looking for one member counts as so many bytes of work: a transaction has 5 million looks. */
 #define LOOK_BYTES 107
 
 /* Comparing a long member counts as one more look for each so many of its bytes. */
 #define COMPARED_BYTES 4096
-
-/* The first members of a key with pages take as long to find as so many looks. */
-#define SCAN_LOOKS 16384
 
 /* With fewer sources than this, merging them saves nothing. */
 #define LEAST_MERGED 5
@@ -30,20 +25,10 @@ static bool pay(struct value_op *op, uint64_t looks) {
     return false;
 }
 
-static bool has_pages(const struct value_op *op, size_t index) {
-    return place_count(op, index) > 0 && op->places[index]->elements->source != NULL;
-}
-
-/* True if a difference merges the source at `index`. One with pages is only asked by name. */
+/* True if a difference merges the source at `index`. */
 static bool is_merged(const struct value_op *op, size_t first, size_t index) {
     return op->place_count - first >= LEAST_MERGED &&
-           place_count(op, index) < place_count(op, first) && !has_pages(op, index);
-}
-
-/* A key with pages is not visited beyond LARGE_MOST_AT_ONCE: that is an error of its own. */
-static uint64_t most_visited(const struct value_op *op, size_t index) {
-    const uint64_t count = place_count(op, index);
-    return has_pages(op, index) ? least(count, LARGE_MOST_AT_ONCE) : count;
+           place_count(op, index) < place_count(op, first);
 }
 
 size_t join_first_visited(const struct value_op *op, size_t first, char how) {
@@ -56,11 +41,11 @@ size_t join_first_visited(const struct value_op *op, size_t first, char how) {
 bool join_pay(struct value_op *op, size_t first, char how, bool may_stop) {
     const size_t from = join_first_visited(op, first, how);
     if (may_stop)
-        return pay(op, has_pages(op, from) ? SCAN_LOOKS : 0);
-    const uint64_t visited = most_visited(op, from);
+        return true;
+    const uint64_t visited = place_count(op, from);
     uint64_t looks = 0;
     for (size_t i = first; i < op->place_count; i++) {
-        const uint64_t count = most_visited(op, i);
+        const uint64_t count = place_count(op, i);
         const bool is_whole = how == 'u' || count == 0 || (how == 'd' && is_merged(op, first, i));
         looks += is_whole ? count : visited;
     }

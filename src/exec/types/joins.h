@@ -8,11 +8,14 @@
 #include "exec/types/value.h"
 #include "replication/values/elements.h"
 
+/* A join with a LIMIT below this may stop early, and reads only what it comes to. */
+#define JOIN_SMALL_LIMIT 8192
+
 /* The place of the source that a join goes through first: of an intersection the smallest. */
 size_t join_first_visited(const struct value_op *op, size_t first, char how);
 
-/* Takes all that the join may cost from op->work_left. If it `may_stop` early, that is only the
- * cost of beginning. False: it is too much, and the error is written. */
+/* Takes all that the join may cost from op->work_left. If it `may_stop` early, it pays member by
+ * member instead. False: it is too much, and the error is written. */
 bool join_pay(struct value_op *op, size_t first, char how, bool may_stop);
 
 /* The same before a member is looked for in so many sources. `is_paid`: join_pay has covered that,

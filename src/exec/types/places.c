@@ -13,9 +13,6 @@ bool place_is(struct value_op *op, size_t index, enum kind kind) {
         value_error(op, VALUE_WRONG_TYPE);
         return false;
     }
-    if (place->elements != NULL) {
-        place->elements->examined = true;
-    }
     return true;
 }
 
@@ -37,7 +34,7 @@ enum rd_err place_store(struct rmw_place *place, const struct elements *from) {
     if (place->value == NULL && !value_collects(to) && elements_count(from) == 0) {
         return RD_OK;
     }
-    value_make_room(place);
+    value_clear_place(place);
     to->kind = from->kind;
     for (uint32_t i = 0; i < elements_count(from); i++) {
         const struct element *at = elements_at(from, i);

@@ -9,7 +9,6 @@
 #include "exec/types/places.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/zset_range.h"
-#include "replication/values/large.h"
 
 #define FIRST_OF_ANY 256 /* members that a search with ANY looks at first */
 
@@ -240,10 +239,8 @@ static enum rd_err find_among(const struct elements *elements, const struct sear
         range.limit = search->any ? range.offset + FIRST_OF_ANY : -1;
         err = zset_find(elements, &range, &found);
         *looked_at += found.count;
-        more = err == RD_OK && (elements->source == NULL || *looked_at <= LARGE_MOST_AT_ONCE ||
-                                elements_have_all(elements));
-        err = more ? sift(&found, search, hits) : err;
-        more &= found.count == range.limit;
+        err = err != RD_OK ? err : sift(&found, search, hits);
+        more = found.count == range.limit;
         range.offset += found.count;
         zset_found_free(&found);
     }

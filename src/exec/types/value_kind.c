@@ -59,9 +59,9 @@ const char *value_collection_encoding(const struct elements *elements) {
     if (elements->kind == KIND_STREAM)
         return "stream";
     if (elements->kind == KIND_LIST)
-        return elements->source == NULL && is_compact_list(elements) ? "listpack" : "quicklist";
+        return is_compact_list(elements) ? "listpack" : "quicklist";
     const uint32_t count = elements_count(elements);
-    if (elements->source != NULL || count > COMPACT_MOST)
+    if (count > COMPACT_MOST)
         return large;
     bool short_ones = true, integers = true, timed = false;
     for (uint32_t i = 0; i < count; i++) {
@@ -114,9 +114,8 @@ enum rd_err value_copy_place(const struct rmw_place *from, struct rmw_place *to)
         value_put(to, from->value != NULL ? blob_ref(from->value) : NULL, from->expires_ms);
         return RD_OK;
     }
-    value_make_room(to);
+    value_clear_place(to);
     to->expires_ms = from->expires_ms;
-    from->elements->copied = true;
     const enum rd_err err = value_copy_elements(from->elements, to->elements);
     if (err != RD_OK || to->elements->kind != KIND_STREAM)
         return err;
@@ -131,14 +130,4 @@ void value_clear_place(struct rmw_place *place) {
     value_put(place, NULL, 0);
     if (place->elements != NULL)
         elements_clear(place->elements);
-}
-
-void value_clear_for_others(struct elements *elements) {
-    if (elements->source == NULL || elements_count(elements) > 0)
-        elements_clear(elements);
-}
-
-void value_make_room(struct rmw_place *place) {
-    value_put(place, NULL, 0);
-    value_clear_for_others(place->elements);
 }

@@ -41,11 +41,4 @@ enum rd_err value_copy_place(const struct rmw_place *from, struct rmw_place *to)
 /* Makes a place hold nothing. */
 void value_clear_place(struct rmw_place *place);
 
-/* Removes the elements, so that others can be put in their place. A key with pages that shows none
- * is not replaced, but added to: a replica that is offline may have more. */
-void value_clear_for_others(struct elements *elements);
-
-/* The same for a place, which may hold a string. */
-void value_make_room(struct rmw_place *place);
-
 #endif

@@ -6,7 +6,6 @@
 #include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
 #include "exec/types/list.h"
-#include "replication/values/large.h"
 #include "replication/values/position.h"
 
 static void write_value(struct value_op *op, struct resp_slice value) {
@@ -194,49 +193,22 @@ void value_ltrim(struct value_op *op) {
 
 /* ---- by value -------------------------------------------------------------------------------- */
 
+/* A search of a list for a value, from one of its ends. */
 struct finder {
-    struct list_search search;
-    uint32_t at_hand; /* so many of the next elements can be looked at */
-    bool is_cut;      /* it ends early, since the list is too long */
+    struct resp_slice value;
+    bool back;       /* from the last element */
+    uint32_t passed; /* so many elements are behind it */
+    uint32_t left;   /* it is to look at so many more */
 };
-
-/* One that looks at `count` elements. */
-static struct finder finder_for(const struct elements *elements, struct resp_slice value, bool back,
-                                uint32_t count) {
-    const bool is_cut = elements->source != NULL && count > LARGE_MOST_AT_ONCE;
-    return (struct finder){
-        .search = {.value = value, .back = back, .left = is_cut ? LARGE_MOST_AT_ONCE : count},
-        .is_cut = is_cut};
-}
-
-/* Of a list with pages only those parts are taken that may have the value. False: there are no
- * more, or they have to be read first. */
-static bool reach_more(const struct elements *elements, struct finder *finder) {
-    struct elements_source *source = elements->source;
-    struct list_search *search = &finder->search;
-    const bool passes = source != NULL && source->pass != NULL && search->left > 0;
-    const uint32_t count = passes ? source->pass(source, search) : search->left;
-    if (search->left == 0 && finder->is_cut) {
-        (void)elements_have_all(elements); /* which is refused */
-    }
-    finder->at_hand = count;
-    const uint32_t behind = elements_count(elements) - search->passed - count;
-    return count > 0 &&
-           (source == NULL ||
-            elements_have_range(elements, search->back ? behind : search->passed, count));
-}
 
 /* Finds the next element that has the value, and passes it. */
 static bool find_next(const struct elements *elements, struct finder *finder, uint32_t *index) {
-    struct list_search *search = &finder->search;
     const uint32_t last = elements_count(elements) - 1;
-    while (elements_error(elements) == RD_OK &&
-           (finder->at_hand > 0 || reach_more(elements, finder))) {
-        *index = search->back ? last - search->passed : search->passed;
-        search->passed++;
-        search->left--;
-        finder->at_hand--;
-        if (resp_slice_equal(elements_at(elements, *index)->value, search->value)) {
+    while (elements_error(elements) == RD_OK && finder->left > 0) {
+        *index = finder->back ? last - finder->passed : finder->passed;
+        finder->passed++;
+        finder->left--;
+        if (resp_slice_equal(elements_at(elements, *index)->value, finder->value)) {
             return true;
         }
     }
@@ -251,10 +223,10 @@ void value_lrem(struct value_op *op) {
     }
     bool back = count < 0;
     int64_t most = count == 0 ? INT64_MAX : back ? -count : count;
-    struct finder finder =
-        finder_for(op->elements, op->argv[3], back, elements_count(op->elements));
+    struct finder finder = {
+        .value = op->argv[3], .back = back, .left = elements_count(op->elements)};
     for (uint32_t at; removed < most && find_next(op->elements, &finder, &at); removed++) {
-        finder.search.passed -= elements_remove(op->elements, elements_at(op->elements, at)->name);
+        finder.passed -= elements_remove(op->elements, elements_at(op->elements, at)->name);
     }
     resp_write_int(&op->w, removed);
 }
@@ -268,7 +240,7 @@ void value_linsert(struct value_op *op) {
         return;
     }
     uint32_t total = elements_count(op->elements), at = 0;
-    struct finder finder = finder_for(op->elements, op->argv[3], false, total);
+    struct finder finder = {.value = op->argv[3], .left = total};
     const bool found = find_next(op->elements, &finder, &at);
     if (found && elements_error(op->elements) == RD_OK) {
         op->err = insert(op->elements, at + behind, op->argv[4]);
@@ -327,7 +299,7 @@ void value_lpos(struct value_op *op) {
     if (list) {
         resp_write_open(&op->w, &found);
     }
-    struct finder finder = finder_for(op->elements, op->argv[2], back, most);
+    struct finder finder = {.value = op->argv[2], .back = back, .left = most};
     for (uint32_t index; count < wanted && find_next(op->elements, &finder, &index);) {
         if (skip-- <= 0) {
             resp_write_int(&op->w, index);

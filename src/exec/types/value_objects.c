@@ -57,19 +57,14 @@ static size_t element_bytes(const struct element *element) {
 /* Of all elements; of a large collection an estimate. */
 static size_t bytes_of(const struct elements *elements) {
     size_t bytes = 0, count = elements_count(elements);
-    uint32_t samples[SAMPLED_ELEMENTS];
-    if (elements->source == NULL && count <= MOST_MEASURED_ELEMENTS) {
+    if (count <= MOST_MEASURED_ELEMENTS) {
         for (uint32_t i = 0; i < count; i++) {
             bytes += element_bytes(elements_at(elements, i));
         }
         return bytes;
     }
     for (size_t i = 0; i < SAMPLED_ELEMENTS; i++) {
-        samples[i] = (uint32_t)(i * count / SAMPLED_ELEMENTS);
-    }
-    elements_draw(elements, 0, samples, SAMPLED_ELEMENTS, true);
-    for (size_t i = 0; count > 0 && i < SAMPLED_ELEMENTS; i++) {
-        bytes += element_bytes(elements_at(elements, samples[i]));
+        bytes += element_bytes(elements_at(elements, (uint32_t)(i * count / SAMPLED_ELEMENTS)));
     }
     return bytes * count / SAMPLED_ELEMENTS;
 }
@@ -105,9 +100,6 @@ void value_dump(struct value_op *op) {
         return;
     }
     struct buf payload = {0};
-    if (op->value == NULL) {
-        op->elements->copied = true;
-    }
     op->err = op->value != NULL ? rdb_dump(op->value->bytes, op->value->len, &payload)
                                 : rdb_dump_elements(op->elements, &payload);
     resp_write_bulk(&op->w, buf_data(&payload), buf_len(&payload));
@@ -173,12 +165,11 @@ static bool parse_ttl(struct value_op *op, bool absolute, uint64_t *out) {
 static enum rd_err restore_elements(struct value_op *op, uint64_t expires_ms) {
     struct elements fresh;
     elements_init(&fresh, KIND_STRING, op->seed);
-    fresh.has_trees = op->elements != NULL && op->elements->has_trees;
     enum rd_err err = rdb_restore_for_client(op->argv[3], op->max_bytes, &fresh);
     if (err == RD_OK && op->elements == NULL)
         err = RD_EREFUSED;
     if (err == RD_OK) {
-        value_clear_for_others(op->elements);
+        elements_clear(op->elements);
         err = value_copy_elements(&fresh, op->elements);
         op->change = RMW_ELEMENTS;
         op->next_expires_ms = expires_ms;

@@ -82,7 +82,6 @@ static void pop(struct value_op *op, struct prng *prng, uint32_t count) {
         op->err = RD_ENOMEM;
         return;
     }
-    elements_draw(op->elements, op->seed, drawn, count, false);
     for (uint32_t i = 0; i < count; i++) { /* each removal moves the others */
         members[i] = elements_at(op->elements, drawn[i])->name;
     }

@@ -38,7 +38,7 @@ struct combining {
 static bool combine_member(void *arg, struct resp_slice member) {
     struct combining *c = arg;
     const size_t sources = c->how == 'u' ? 1 : c->op->place_count - c->first;
-    if (!join_pay_member(c->op, sources, member, c->limit >= ELEMENTS_BULK)) {
+    if (!join_pay_member(c->op, sources, member, c->limit >= JOIN_SMALL_LIMIT)) {
         c->is_refused = true;
         return false;
     }
@@ -57,7 +57,7 @@ static bool combine(struct value_op *op, size_t first, char how, uint64_t limit,
     struct combining c = {.op = op, .first = first, .how = how, .limit = limit, .out = out};
     const size_t from = join_first_visited(op, first, how);
     const size_t to = how == 'u' ? op->place_count : from + 1;
-    const bool may_stop = limit < ELEMENTS_BULK;
+    const bool may_stop = limit < JOIN_SMALL_LIMIT;
     if (!join_pay(op, first, how, may_stop)) {
         return false;
     }

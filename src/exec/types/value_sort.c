@@ -238,8 +238,7 @@ static enum rd_err take_texts(const struct elements *elements, struct item *item
     struct zset_found ranks = {0};
     struct shown_order order;
     if (elements->kind == KIND_ZSET) {
-        const bool is_there = elements->source == NULL || elements_have_all(elements);
-        const enum rd_err err = is_there ? zset_find(elements, &all, &ranks) : RD_OK;
+        const enum rd_err err = zset_find(elements, &all, &ranks);
         for (uint32_t i = 0; i < ranks.count; i++) {
             items[i].text = ranks.members[i].name;
         }
@@ -328,7 +327,7 @@ static void store(struct value_op *op, struct resp_slice *values, size_t count) 
     for (size_t i = 0; i < count; i++) { /* they may lie in the same place */
         values[i] = elements_keep(to, values[i].data, values[i].len);
     }
-    value_make_room(place);
+    value_clear_place(place);
     to->kind = KIND_LIST;
     for (size_t i = 0; i < count && op->err == RD_OK; i++) {
         op->err = list_push(to, false, values[i]);
@@ -387,7 +386,6 @@ static void sort(struct value_op *op, struct sorting *sorting) {
         return;
     }
     uint32_t total = elements_count(elements);
-    from->elements->examined = true;
     if (total > 0 && elements->kind == KIND_SET && sorting->unsorted && sorting->stores) {
         sorting->unsorted = false; /* so that each time the same comes of it */
         sorting->by_name = true;

@@ -296,12 +296,6 @@ void value_xadd(struct value_op *op) {
         resp_write_null(&op->w);
         return;
     }
-    if (!op->elements->has_trees && addition.trim.by == TRIM_NOT &&
-        stream_length(op->elements) >= STREAM_BACKLOG_MOST) {
-        value_error(op, "TOOLARGE the stream is full: trim it, or give XADD a MAXLEN; nothing was "
-                        "written");
-        return;
-    }
     struct stream_state state = stream_state(op->elements);
     if (!choose_id(op, state.last, &addition)) {
         return;

@@ -11,8 +11,8 @@
 #include "exec/types/places.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/zset_range.h"
-#include "replication/values/database.h"
 #include "replication/collection/score.h"
+#include "replication/values/database.h"
 
 enum aggregate { SUM, MIN, MAX };
 
@@ -238,7 +238,7 @@ static bool join_all(struct value_op *op, struct join *join, struct elements *ou
     const size_t visited = join->how == 'u' ? op->place_count - join->target : 1;
     struct joining j = {.op = op,
                         .join = join,
-                        .may_stop = join->limit > 0 && join->limit < ELEMENTS_BULK,
+                        .may_stop = join->limit > 0 && join->limit < JOIN_SMALL_LIMIT,
                         .out = out};
     if (!join_pay(op, join->target, join->how, j.may_stop)) {
         return false;

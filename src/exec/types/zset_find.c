@@ -134,28 +134,20 @@ static enum rd_err copy_span(const struct elements *elements, struct rank_span s
 
 enum rd_err zset_find(const struct elements *elements, const struct zset_range *range,
                       struct zset_found *out) {
-    if (!elements->has_trees)
-        return old_zset_find(elements, range, out);
     return copy_span(elements, span_of(elements, range), range->reverse, out);
 }
 
 enum rd_err zset_count(const struct elements *elements, const struct zset_range *range,
                        uint32_t *out) {
-    if (!elements->has_trees)
-        return old_zset_count(elements, range, out);
     *out = span_of(elements, range).count;
     return elements_error(elements);
 }
 
 uint32_t zset_rank(const struct elements *elements, struct resp_slice name, double score) {
-    if (!elements->has_trees)
-        return old_zset_rank(elements, name, score);
     return elements_rank(elements, &(struct zset_member){name, score});
 }
 
 enum rd_err zset_remove(struct elements *elements, const struct zset_range *range, uint32_t *out) {
-    if (!elements->has_trees)
-        return old_zset_remove(elements, range, out);
     const struct rank_span span = span_of(elements, range);
     elements_remove_ranks(elements, span.first, span.count);
     *out = span.count;
@@ -165,8 +157,6 @@ enum rd_err zset_remove(struct elements *elements, const struct zset_range *rang
 enum rd_err zset_pop(struct elements *elements, bool greatest, int64_t count,
                      struct zset_found *out) {
     const struct zset_range range = {.by = ZSET_BY_RANK, .reverse = greatest, .end = count - 1};
-    if (!elements->has_trees)
-        return old_zset_pop(elements, greatest, count, out);
     const struct rank_span span = count > 0 ? span_of(elements, &range) : (struct rank_span){0};
     const enum rd_err err = copy_span(elements, span, greatest, out);
     if (err == RD_OK)

@@ -10,7 +10,6 @@
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/commands/commands.h"
-#include "server/commands/large_read.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
 #include "server/commands/sibling_list.h"
@@ -114,9 +113,6 @@ static enum call_progress dynget_reply(struct call *call, uint32_t part,
         return call_fail(call, reply->err, reply->text);
     }
     size_t named = find_element(call);
-    if (named != 0 && large_read_is_needed(call, reply)) {
-        return large_read_element(call, reply, named);
-    }
     const struct sibling *winner = reading_winner(call, reply);
     if (named == 0 && winner != NULL && winner->kind != KIND_STRING) {
         return call_error(call, "WRONGTYPE this key holds a collection; DYNGET key ELEMENT element "

@@ -4,13 +4,12 @@
 #include <stdlib.h>
 
 #include "replication/node.h"
-#include "replication/version/hlc.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
+#include "replication/version/hlc.h"
 #include "server/clients/call.h"
 #include "server/clock.h"
 #include "server/commands/commands.h"
-#include "server/commands/large_read.h"
 #include "server/commands/options.h"
 #include "server/commands/sibling_list.h"
 #include "server/describe.h"
@@ -83,8 +82,7 @@ static enum call_progress write_siblings(struct call *call, const struct object 
     }
     for (size_t i = 0; i < count; i++) {
         const struct element_sibling *sibling = &siblings[i];
-        if (sibling_view(sibling, &view) &&
-            (call->argc == 2 || is_element(&view, call->argv[2]))) {
+        if (sibling_view(sibling, &view) && (call->argc == 2 || is_element(&view, call->argv[2]))) {
             write_sibling(w, object, sibling, &view, &clock);
         }
     }
@@ -98,12 +96,6 @@ static enum call_progress siblings_reply(struct call *call, uint32_t part,
     (void)part;
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
-    }
-    if (large_read_is_needed(call, reply)) {
-        return call->argc > 2
-                   ? large_read_element(call, reply, 2)
-                   : call_error(call, "TOOLARGE this collection is too large to show all "
-                                      "its siblings; ask for one field or member");
     }
     return sibling_list(call, reply,
                         &(struct sibling_request){true, call->argc > 2 ? 2 : 0, write_siblings});

@@ -3,8 +3,7 @@
  * Two databases lie in two slots, so nothing takes effect in both at once. The destination is
  * written first, in one step of its own, and then the source is removed with the context it was
  * read with: a value written to it meanwhile stays, and whatever dies in between, at least one of
- * the two has the value. A collection with pages is removed only if it is still as it was read:
- * an old context would also remove some of what has been added to its pages since (anchors.h). */
+ * the two has the value. */
 #include "server/commands/cmd_move.h"
 
 #include <stdio.h>
@@ -17,16 +16,13 @@
 #include "exec/types/rdb_string.h"
 #include "exec/types/values.h"
 #include "replication/node.h"
-#include "replication/values/anchors.h"
 #include "replication/values/database.h"
-#include "replication/values/row_elements.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/keyspace.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/collection_read.h"
 #include "server/commands/commands.h"
-#include "server/commands/exec_reply.h"
 #include "server/commands/master_view.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
@@ -66,7 +62,7 @@ enum call_progress cmd_swapdb(struct call *call) {
 
 /* ---- MOVE, COPY ------------------------------------------------------------------------------ */
 
-enum move_step { STEP_READ, STEP_EXPIRY, STEP_DUMP, STEP_WRITE, STEP_REMOVE, STEP_REMOVE_LARGE };
+enum move_step { STEP_READ, STEP_EXPIRY, STEP_DUMP, STEP_WRITE, STEP_REMOVE };
 
 struct move {
     bool removes, only_new;
@@ -75,7 +71,6 @@ struct move {
     struct object object;     /* that was read */
     struct resp_slice dumped; /* all of it, if it is a large collection; borrowed from that reply */
     uint64_t expires_ms;      /* likewise, from the key's owner; 0: never */
-    uint64_t version;         /* of that object, as WATCH notes it */
 };
 
 static void free_move(void *arg) {
@@ -159,7 +154,6 @@ static enum call_progress write_copy(struct call *call) {
     if (winner == NULL) {
         return reply_number(call, 0);
     }
-    move->version = object_version_name(&move->object, winner);
     const struct resp_slice from = call->argv[1];
     struct transaction transaction = {0};
     enum rd_err err = node_seal(driver_node(call_server(call)->driver), from.data, from.len,
@@ -206,19 +200,6 @@ static enum call_progress after_dump(struct call *call, const struct client_repl
     return move->dumped.len > 0 ? write_copy(call) : reply_number(call, 0);
 }
 
-/* Deletes the source unless it has been written since it was read. */
-static enum call_progress remove_large(struct call *call, const struct move *move) {
-    const struct resp_slice argv[] = {resp_slice_text("del"), call->argv[1]};
-    struct transaction transaction = {0};
-    enum rd_err err = transaction_watch(&transaction, argv[1], move->version, UINT64_MAX);
-    err = err != RD_OK ? err : transaction_add(&transaction, argv, 2, UINT64_MAX);
-    enum call_progress progress = err != RD_OK
-                                      ? fail_in_both(call, rd_err_text(err))
-                                      : multi_submit(call, STEP_REMOVE_LARGE, &transaction);
-    transaction_free(&transaction);
-    return progress;
-}
-
 /* EXEC's reply: nil if the destination was there already, else an array that begins with what
  * RESTORE replied. */
 static enum call_progress after_write(struct call *call, const struct client_reply *reply) {
@@ -236,9 +217,6 @@ static enum call_progress after_write(struct call *call, const struct client_rep
     if (!move->removes) {
         return succeed(call, move);
     }
-    if (move->dumped.len > 0 && move->object.collection == NULL) {
-        return remove_large(call, move);
-    }
     struct client_request request = {.op = CLIENT_WRITE,
                                      .with_context = true,
                                      .context = (const char *)buf_data(&move->context),
@@ -248,15 +226,12 @@ static enum call_progress after_write(struct call *call, const struct client_rep
 
 static enum call_progress on_step(struct call *call, uint32_t part, struct client_reply *reply) {
     reading_join(call, reply);
-    if (reply->err != RD_OK && (part == STEP_REMOVE || part == STEP_REMOVE_LARGE)) {
+    if (reply->err != RD_OK && part == STEP_REMOVE) {
         return fail_in_both(call, reply->text[0] != '\0' ? reply->text : rd_err_text(reply->err));
     }
     if (reply->err != RD_OK) {
         return part == STEP_EXPIRY || part == STEP_DUMP ? reading_fail(call, reply)
                                                         : call_fail(call, reply->err, reply->text);
-    }
-    if (part == STEP_REMOVE_LARGE && !exec_reply_is_carried_out(resp_slice_of(&reply->reply))) {
-        return fail_in_both(call, "it was written meanwhile, so it has not been removed here");
     }
     return part == STEP_READ     ? after_read(call, reply)
            : part == STEP_EXPIRY ? after_expiry(call, reply)

@@ -7,7 +7,6 @@
 
 #include "exec/table/command_table.h"
 #include "replication/node_level.h"
-#include "replication/values/row_elements.h"
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
 #include "server/clients/client.h"

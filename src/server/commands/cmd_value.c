@@ -9,9 +9,7 @@
 #include "exec/table/requests.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/values.h"
-#include "replication/node_level.h"
 #include "replication/node_limit.h"
-#include "replication/values/anchors.h"
 #include "replication/values/object.h"
 #include "replication/version/hlc.h"
 #include "server/clients/call.h"
@@ -21,7 +19,6 @@
 #include "server/clients/tracking.h"
 #include "server/commands/collection_read.h"
 #include "server/commands/commands.h"
-#include "server/commands/large_list.h"
 #include "server/commands/options.h"
 #include "server/commands/owner_read.h"
 #include "server/commands/reading.h"
@@ -139,18 +136,16 @@ static enum call_progress read_long(struct call *call, uint32_t part, struct cli
     return compute_at_home(call, 0, long_reply);
 }
 
-/* Leaves the reply in clients->computed. `trees`: as in struct read_caches. */
+/* Leaves the reply in clients->computed. `trees`: as for request_open_object. */
 static enum rd_err compute_here(struct call *call, struct object *object,
                                 const struct tree_access *trees) {
     const struct resp_slice key = call->argv[call->row->first_key];
     struct node *node = driver_node(call_server(call)->driver);
-    const struct read_caches caches = {node_lapse_times(node), node_score_orders(node), trees};
     struct value_op op = make_op(call);
     struct elements elements;
     op.seed = driver_now(call_server(call)->driver).mono_us ^
               call_server(call)->counters.commands_processed << 40;
-    enum rd_err err =
-        request_open_object(&caches, key, object, object_winner(object, op.now_ms), &op, &elements);
+    enum rd_err err = request_open_object(object, trees, &op, &elements);
     if (err != RD_OK) {
         return err;
     }
@@ -168,43 +163,15 @@ static enum rd_err compute_here(struct call *call, struct object *object,
     return err;
 }
 
-/* Of a row from before trees. */
-static enum call_progress large_list_now(struct call *call, struct object *object, bool paged) {
-    struct elements elements;
-    if (is_tracked(call)) {
-        const enum rd_err err = collection_read_open(call, object, &elements, NULL);
-        tracking_field_expires(
-            call->clients, call->argv[1],
-            key_events_field_expiry(call->row, call->argv, call->argc, &elements));
-        elements_free(&elements);
-        if (err != RD_OK) {
-            return call_fail(call, err, NULL);
-        }
-    }
-    return large_list(call, object, call_time_ms(call), paged ? read_at_home : NULL);
-}
-
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     reading_join(call, reply);
     if (reply->err == RD_ETOOBIG && call->brief) {
         return read_long(call, part, reply);
     }
-    if (reply->err == RD_EAGAIN && call->brief) { /* it has pages */
-        return compute_at_home(call, 0, long_reply);
-    }
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
-    bool paged = anchors_are_shown(&reply->object, call_time_ms(call));
-    bool lists = (!paged || node_level(driver_node(call_server(call)->driver)) < LEVEL_TREES) &&
-                 large_list_takes(call, &reply->object, paged);
-    if (lists && call_put_off_until_first(call, part, reply)) {
-        return CALL_WAITS;
-    }
     (void)reading_winner(call, reply);
-    if (lists) {
-        return large_list_now(call, &reply->object, paged);
-    }
     if (collection_read_needs_owner(call, &reply->object)) { /* PFCOUNT needs only the type */
         return call->row->joint == VALUE_PLACES ? call_error(call, VALUE_WRONG_TYPE)
                                                 : read_at_home(call);
@@ -216,8 +183,7 @@ static struct client_request begin_read(struct call *call, bool brief) {
     const struct resp_slice key = call->argv[call->row->first_key];
     call->brief = brief;
     call->on_reply = read_reply;
-    return (struct client_request){
-        .op = CLIENT_READ, .key = key.data, .key_len = key.len, .unpaged = brief};
+    return (struct client_request){.op = CLIENT_READ, .key = key.data, .key_len = key.len};
 }
 
 static enum call_progress submit(struct call *call, struct client_request *request) {
@@ -228,12 +194,6 @@ static enum call_progress submit(struct call *call, struct client_request *reque
 static enum call_progress read_whole(struct call *call) {
     struct client_request request = begin_read(call, false);
     return submit(call, &request);
-}
-
-/* Only a large collection may have to wait, and be read again. */
-static bool is_large(const struct call *call, const struct object *object) {
-    return object_bytes(object) >= CALL_LARGE_BYTES ||
-           anchors_are_shown(object, call_time_ms(call));
 }
 
 /* The owner reads the nodes that are not in memory here. It also holds a long reply back while the
@@ -257,7 +217,7 @@ static enum call_progress read_opened(struct call *call, struct client_reply *re
     if (request_needs_replica(&reply->object, call_time_ms(call))) {
         return read_nodes(call, reply);
     }
-    if (is_large(call, &reply->object)) {
+    if (object_bytes(&reply->object) >= CALL_LARGE_BYTES) { /* it may have to wait */
         if (call_follows(call)) {
             return owner_read(call);
         }
@@ -275,7 +235,7 @@ enum call_progress cmd_value_read(struct call *call) {
     if (!cmd_value_check(call)) {
         return CALL_DONE;
     }
-    struct client_request request = begin_read(call, !large_list_is_for(call));
+    struct client_request request = begin_read(call, true);
     struct client_reply reply;
     client_reply_init(&reply);
     if ((call->row->acl & COMMAND_ACL_COLLECTIONS) != 0 &&

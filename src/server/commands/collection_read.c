@@ -6,20 +6,16 @@
 #include "exec/table/requests.h"
 #include "exec/types/rdb_collection.h"
 #include "exec/types/value.h"
-#include "replication/values/anchors.h"
 #include "server/commands/options.h"
 
 bool collection_read_needs_owner(const struct call *call, const struct object *object) {
-    return request_needs_replica(object, call_time_ms(call)) ||
-           anchors_are_shown(object, call_time_ms(call));
+    return request_needs_replica(object, call_time_ms(call));
 }
 
 enum rd_err collection_read_open(const struct call *call, struct object *object,
                                  struct elements *out, uint64_t *expires_ms) {
-    const struct read_caches none = {0};
     struct value_op op = {.now_ms = call_time_ms(call)};
-    const enum rd_err err = request_open_object(&none, (struct resp_slice){0}, object,
-                                                object_winner(object, op.now_ms), &op, out);
+    const enum rd_err err = request_open_object(object, NULL, &op, out);
     if (err != RD_OK)
         elements_init(out, KIND_STRING, 0);
     if (expires_ms != NULL)

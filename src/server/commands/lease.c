@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "replication/node.h"
-#include "replication/values/row_elements.h"
 #include "server/clients/call.h"
 #include "server/commands/collection_read.h"
 #include "server/commands/options.h"

@@ -7,7 +7,6 @@
 #include "server/clients/client.h"
 #include "server/clients/keyspace.h"
 #include "server/commands/exec_reply.h"
-#include "server/commands/large_list.h"
 #include "server/commands/reading.h"
 #include "server/commands/slot_submit.h"
 #include "server/driver.h"
@@ -23,7 +22,7 @@ bool owner_read_is_needed(const struct call *call) {
         return false;
     }
     node_quorum(node, &n, &r, &w);
-    return (call->r != 0 ? call->r : r) > 1 && !large_list_is_for(call);
+    return (call->r != 0 ? call->r : r) > 1;
 }
 
 /* For a command that can have several keys, though this one has not. */

@@ -3,7 +3,6 @@
 #define RD_SERVER_COMMANDS_READING_H
 
 #include "replication/values/hll.h"
-#include "replication/values/page.h"
 #include "server/clients/call.h"
 #include "server/commands/options.h"
 
@@ -34,8 +33,5 @@ static inline enum call_progress reading_fail(struct call *call, const struct cl
     return reply->err == RD_EUNKNOWN ? call_fail(call, RD_ENOQUORUM, reading_failure(call))
                                      : call_fail(call, reply->err, reply->text);
 }
-
-/* Submits the read of a page of the large collection call->argv[1]. An error is written. */
-enum call_progress reading_ask_page(struct call *call, struct page_id page);
 
 #endif

@@ -4,9 +4,7 @@
 #include <stdlib.h>
 
 #include "compat/page.h"
-#include "replication/values/counter.h"
 #include "replication/values/object_elements.h"
-#include "replication/values/packed.h"
 #include "server/commands/collection_read.h"
 #include "server/commands/reading.h"
 
@@ -32,7 +30,6 @@ static enum rd_err add_own(const struct object *object, struct buf *all) {
     enum rd_err err = RD_OK;
     for (uint32_t i = 0; i < object->count && err == RD_OK; i++) {
         const struct sibling *own = &object->siblings[i];
-        struct packed packed;
         if (own->kind == KIND_TTL)
             continue;
         struct element_sibling sibling = {.kind = (enum kind)own->kind,
@@ -41,9 +38,6 @@ static enum rd_err add_own(const struct object *object, struct buf *all) {
                                           .expires_ms = lifetime_ms(&lifetimes, own)};
         if (own->value != NULL && own->kind == KIND_STRING) {
             sibling.value = (struct resp_slice){own->value->bytes, own->value->len};
-        } else if (own->value != NULL && packed_read(own->value, &packed) == RD_OK) {
-            sibling.name = packed.name;
-            sibling.value = packed.value;
         }
         err = buf_append(all, &sibling, sizeof sibling);
     }
@@ -54,8 +48,7 @@ static enum call_progress finish(struct call *call, const struct sibling_request
                                  struct object *object, struct resp_slice listed) {
     struct buf all = {0};
     struct element_sibling sibling;
-    enum rd_err err = counter_fold_elements(object, call_time_ms(call));
-    err = err != RD_OK ? err : add_own(object, &all);
+    enum rd_err err = add_own(object, &all);
     for (size_t at = 0; err == RD_OK && element_siblings_next(listed, &at, &sibling);)
         err = buf_append(&all, &sibling, sizeof sibling);
     struct element_sibling *siblings = (struct element_sibling *)(void *)all.base;
