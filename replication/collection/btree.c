@@ -9,9 +9,12 @@
  * 3. a node's mark covers those of its children. */
 #include "replication/collection/btree.h"
 
+#include "base/bounds.h"
+#include "base/touch.h"
 #include "replication/version/bytes.h"
 
 #define LENGTH_BYTES 4
+#define MOST_TOUCHED_BYTES 4096
 
 static struct resp_slice description_of(struct resp_slice root) {
     return (struct resp_slice){root.data + LENGTH_BYTES, bytes_get_le32(root.data)};
@@ -58,6 +61,8 @@ enum rd_err btree_open(const struct btree *tree, const struct btree_child *child
     enum rd_err err = tree->pager->load(tree->pager, child->number, &row);
     if (err == RD_OK) {
         const struct resp_slice bytes = {row->bytes, row->len};
+        if (child->height == 0) /* a search would wait for one line after the other */
+            touch(bytes.data, least(bytes.len, MOST_TOUCHED_BYTES));
         struct btree_node node = btree_node_of(bytes);
         node.high = child->range.high;
         node.row = row;

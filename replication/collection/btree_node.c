@@ -86,12 +86,27 @@ struct btree_entry btree_node_entry(const struct btree_node *node, uint32_t inde
     return entry_at(node, index);
 }
 
+/* As resp_slice_compare. Most keys differ in their first bytes, and a call would cost more. */
+static inline int compare_keys(struct resp_slice a, struct resp_slice b) {
+    size_t at = 0;
+    const size_t common = a.len < b.len ? a.len : b.len;
+    for (; at + sizeof(uint64_t) <= common; at += sizeof(uint64_t)) {
+        const uint64_t left = bytes_get_u64(a.data + at), right = bytes_get_u64(b.data + at);
+        if (left != right)
+            return left < right ? -1 : 1;
+    }
+    for (; at < common; at++)
+        if (a.data[at] != b.data[at])
+            return a.data[at] - b.data[at];
+    return (a.len > b.len) - (a.len < b.len);
+}
+
 /* How many keys are below `key`, or with `limit` 1 not above it. */
 static uint32_t search(const struct btree_node *node, struct resp_slice key, int limit) {
     uint32_t low = 0, high = node->count;
     while (low < high) {
         const uint32_t middle = low + (high - low) / 2;
-        if (resp_slice_compare(entry_at(node, middle).key, key) < limit)
+        if (compare_keys(entry_at(node, middle).key, key) < limit)
             low = middle + 1;
         else
             high = middle;
