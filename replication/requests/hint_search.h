@@ -1,10 +1,9 @@
-/* Asks whether a hint may still bring a part of a large collection (values/large.h).
+/* Asks whether a hint may still bring a part of a key with pages (compat/conversion.h).
  *
- * An element in a page and its anchor are stored apart, and when their writer has lost one of them,
- * that may be in nothing but a hint. The other one then looks superfluous to all homes (scenarios
- * anchor_only_in_a_hint, page_only_in_a_hint). So before either is removed, all members that may
- * have been fallbacks list their hints in the key's slot, homes too (hint_at_a_new_home). If
- * there are none, a later reading of the homes finds all that has been acknowledged. */
+ * An element in a page and its anchor are stored apart, and one of them may be in nothing but a
+ * hint. The other one then looks superfluous to all homes. So before a conversion gives up either,
+ * all members that may have been fallbacks list their hints in the key's slot, homes too. If there
+ * are none, a later reading of the homes finds all that has been acknowledged. */
 #ifndef RD_REPLICATION_REQUESTS_HINT_SEARCH_H
 #define RD_REPLICATION_REQUESTS_HINT_SEARCH_H
 

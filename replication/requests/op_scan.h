@@ -12,7 +12,7 @@
  * Waves go on in that way as long as each settles several disputes. Behind a dispute they are
  * short at first, since the next one throws the rest of its wave away.
  *
- * Of a collection only one element is listed (object_decode_sample). Where that does not tell
+ * Of a collection only the outline is listed (object_decode_sample). Where that does not tell
  * whether the key is live, or of which type, the wave is asked again in the same way, for all.
  *
  * A page ends between two slots where that can be. A slot of very many keys is cut behind a key, and the cursor names that key by a hash
