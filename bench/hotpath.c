@@ -94,7 +94,7 @@ static struct server *start(const char *dir, size_t number, size_t count, const 
     int len = snprintf(text, sizeof text,
                        "bind 127.0.0.1\nport %u\ncluster-port %u\ndir %s/%zu\nlogfile %s/log\n"
                        "appendfsync everysec\nreplication-factor %zu\nread-quorum %d\n"
-                       "write-quorum %d\nanti-entropy no\nmax-inline-elements 1000\n"
+                       "write-quorum %d\nanti-entropy no\n"
                        /* else chance picks some reads that ask all replicas */
                        "read-repair no\n",
                        client_port, ports[number], dir, number, dir, count, count > 1 ? 2 : 1,
