@@ -2,7 +2,7 @@
  * one: from folders, from backups, and in a cluster that is upgraded while it serves.
  *
  * $RD_OLD_SERVER names the old server, beside which its tools lie. $RD_BRIDGE_SERVER names the
- * release through which a cluster is upgraded without a stop; without it that is this one. */
+ * release through which a cluster is upgraded without a stop. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -259,8 +259,7 @@ START_TEST(a_cluster_is_upgraded_without_a_stop) {
     roll(c, &load, bridge, BATCHES / 2);
     raise_level(&c->nodes[1]);
     write_batches(&c->nodes[2], BATCHES / 2 + 3, BATCHES);
-    if (bridge != NULL)
-        roll(c, &load, NULL, BATCHES);
+    roll(c, &load, NULL, BATCHES);
     write_removals(&c->nodes[0]);
     await_conversion(c);
     load_stop(&load);
@@ -287,6 +286,7 @@ int main(void) {
     tcase_add_loop_test(own, nodes_are_killed_during_the_conversion, 0, engine_count);
     tcase_add_loop_test(own, backups_become_folders, 0, engine_count);
     tcase_add_loop_test(own, backups_go_into_a_new_cluster, 0, engine_count);
-    tcase_add_loop_test(own, a_cluster_is_upgraded_without_a_stop, 0, engine_count);
+    if (getenv("RD_BRIDGE_SERVER") != NULL)
+        tcase_add_loop_test(own, a_cluster_is_upgraded_without_a_stop, 0, engine_count);
     return run_tests(suite);
 }

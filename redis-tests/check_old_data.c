@@ -145,9 +145,9 @@ START_TEST(all_that_was_written_is_there) {
     for (int i = 0; i < NODES; i++) {
         expect_all(&c->nodes[i]);
     }
-    cluster_stop(c); /* nothing has needed more: the old release can have it back */
+    cluster_stop(c); /* the old release would refuse it now */
     for (int i = 0; i < NODES; i++) {
-        ck_assert_int_eq(format_of(&c->nodes[i]), OLD_FORMAT);
+        ck_assert_int_gt(format_of(&c->nodes[i]), OLD_FORMAT);
     }
     cluster_free(&c);
 }

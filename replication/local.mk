@@ -19,8 +19,6 @@ replication_libreplication_a_SOURCES = \
 	replication/node_limit.c \
 	replication/node_limit.h \
 	replication/node_notices.c \
-	replication/node_old_keys.c \
-	replication/node_old_keys.h \
 	replication/node_places.c \
 	replication/node_private.h \
 	replication/node_ready.c \

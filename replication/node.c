@@ -12,7 +12,6 @@
 
 #include "base/text.h"
 #include "replication/node_disk.h"
-#include "replication/node_old_keys.h"
 #include "replication/node_private.h"
 #include "replication/owner/conversions.h"
 #include "replication/requests/requests.h"
@@ -263,12 +262,6 @@ static void compute_placement(struct node *node) {
     members_free(&known);
 }
 
-/* Nothing stored depends on the order of homes, so it need not wait for the cluster's level to rise,
- * and a node can still go back to its old release. */
-static void choose_order(struct node *node) {
-    placement_set_balanced(&node->placement, !birth_has_member_below(&node->birth, LEVEL_OWNERS));
-}
-
 static void place_anew(struct node *node) {
     const struct birth *birth = &node->birth;
     if (birth->state != BIRTH_BORN || node->layout_epoch != birth->epoch + birth->seats)
@@ -282,7 +275,6 @@ static void place_anew(struct node *node) {
     }
     if (node->layout_epoch == birth->epoch + birth->seats && node->layout_moves == birth->moves)
         node->placement.version = birth_version(birth);
-    choose_order(node);
     transfer_resume(&node->transfer);
 }
 
@@ -469,7 +461,6 @@ static void on_timer(struct node *node) {
         peers_tick(&node->peers);
         settle_links(node);
         birth_tick(&node->birth);
-        choose_order(node);
         messages_tick(&node->messages);
         subscribers_flush(&node->subscribers);
         notices_tick(&node->notices);
@@ -682,20 +673,15 @@ static void on_frame(struct node *node, const struct event *event) {
     struct peers_news news = {0};
     if (link == NULL)
         return; /* closed from this side while the frame was under way */
-    if (wire_decode_as(node_conf_protocol(&node->core.conf), event->frame.argv, event->frame.argc,
-                       &msg) != RD_OK) {
+    if (wire_decode(event->frame.argv, event->frame.argc, &msg) != RD_OK) {
         peers_drop(&node->peers, link, "it sent a frame that cannot be decoded");
         return;
     }
     if (msg.kind != WIRE_WRITE)
         write_queue_run(&node->writes);
     core_trace(&node->core, "frame %s from %s", wire_name(msg.kind), link->host);
-    struct buf key = {0}; /* without memory for it the frame is lost, as any may be */
-    if (!peers_message(&node->peers, link, &msg, &news) &&
-        node_old_keys_escape(link, &msg, &key) == RD_OK)
+    if (!peers_message(&node->peers, link, &msg, &news))
         node_on_message(node, link, &msg);
-    if (buf_len(&key) > 0)
-        buf_free(&key);
     node_on_news(node, &news);
 }
 

@@ -302,9 +302,6 @@ void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg);
  * later ones need not wait for its reply: in a whole database, and in a cluster of one node. */
 bool node_orders_sets(const struct node *node, struct resp_slice key);
 
-/* Optional: says how other nodes learn of its subscribers. `arg` is borrowed for its life. */
-void node_set_subscribers(struct node *node, subscribers_fn *subscribers, void *arg);
-
 /* The subscribers at the other nodes (cluster/subscribers.h). Borrowed. */
 const struct subscriber_counts *node_subscribers_elsewhere(const struct node *node);
 

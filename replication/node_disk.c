@@ -25,9 +25,7 @@ static void tell_peers(struct node *node, uint64_t commit_us) {
         .disk = {.full = node->core.disk_state == DISK_FULL, .commit_ms = commit_us / 1000}};
     node->disk_told_us = node->core.now.mono_us;
     for (uint16_t member = MEMBER_SELF + 1; member < node->peers.peer_count; member++) {
-        if (peers_protocol(&node->peers, member) >= WIRE_DISK_SINCE) {
-            (void)peers_say(&node->peers, member, &msg);
-        }
+        (void)peers_say(&node->peers, member, &msg);
     }
 }
 

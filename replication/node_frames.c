@@ -36,8 +36,7 @@ static void say_read_answer(struct node *node, const struct asker *asker, enum r
     msg.read_answer.same = is_known(asker, err, digest);
     const bool sends = err == RD_OK && !msg.read_answer.same;
     const bool is_long = sends && op_read_is_long(object);
-    if (is_long && asker->by_digest &&
-        peers_protocol(&node->peers, asker->member) >= READ_BRIEF_SINCE)
+    if (is_long && asker->by_digest)
         msg.read_answer.digest = op_read_living_digest(object, node->core.now.wall_us / 1000);
     if (is_long && (asker->brief || msg.read_answer.digest != 0))
         msg.read_answer.err = RD_ETOOBIG;
@@ -382,7 +381,6 @@ static enum rd_err dispatch(struct node *node, struct link *link, const struct w
         return node_on_scan(node, member, msg);
     case WIRE_SCAN_ANSWER:
         return node_on_scan_answer(node, member, msg);
-    case WIRE_ROOTS:
     case WIRE_NODES:
     case WIRE_NODES_ANSWER:
     case WIRE_ROWS:

@@ -66,7 +66,7 @@ void node_gossip_with(struct node *node, uint16_t member) {
     struct wire_msg msg = {.kind = WIRE_GOSSIP};
     msg.gossip.hash = known_hash(node);
     msg.gossip.wall_ms = node->clock.wall_us / 1000;
-    if (node->time.sure && peers_protocol(&node->peers, member) >= TIME_TOLD_SINCE)
+    if (node->time.sure)
         msg.gossip.time_ms = node->core.now.wall_us / 1000;
     peers_say(&node->peers, member, &msg);
 }
@@ -89,8 +89,7 @@ void node_on_gossip(struct node *node, uint16_t member, uint64_t hash) {
         node_note_same_layout(node, member);
         return;
     }
-    if (node->birth.certificate.successors.count > 0 || birth_level(&node->birth) > LEVEL_FIRST)
-        birth_tell(&node->birth, member);
+    birth_tell(&node->birth, member);
     if (node->birth.certificate.layout.hash != 0)
         birth_tell_layout(&node->birth, member, LAYOUT_MORE);
     if (members_digest(&node->members, &lines) == RD_OK) {

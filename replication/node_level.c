@@ -10,10 +10,6 @@ enum level node_level(const struct node *node) {
     return birth_level(&node->birth);
 }
 
-bool node_keeps_way_back(const struct node *node) {
-    return node_level(node) == LEVEL_FIRST && birth_level_at_founding(&node->birth) == LEVEL_FIRST;
-}
-
 enum level node_level_possible(const struct node *node) {
     enum level possible = birth_level_possible(&node->birth), used = node_level(node);
     return possible > used ? possible : used;

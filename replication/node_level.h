@@ -12,10 +12,6 @@ struct node;
 /* What the cluster uses by now; it only rises. What the node stores from now on may need it. */
 enum level node_level(const struct node *node);
 
-/* True while an upgrade may be taken back: a founder had the first release, and the level has not
- * risen. Also before the founding. */
-bool node_keeps_way_back(const struct node *node);
-
 /* What the cluster could use: all members are known to understand it. Never less than
  * node_level. */
 enum level node_level_possible(const struct node *node);

@@ -1,5 +1,4 @@
 /* Scans between nodes: what peers ask this node's replica to list, and what theirs have listed. */
-#include "replication/node_old_keys.h"
 #include "replication/node_private.h"
 #include "replication/requests/requests.h"
 
@@ -66,9 +65,7 @@ enum rd_err node_on_scan_answer(struct node *node, uint16_t member, const struct
         return RD_EPROTO;
     uint16_t slot = (uint16_t)msg->scan_answer.slot;
     const struct resp_slice page = msg->scan_answer.page;
-    enum rd_err err = peers_protocol(&node->peers, member) == NODE_PROTOCOL_OLDEST
-                          ? node_old_keys_copy_page(page, &answer.page)
-                          : buf_append(&answer.page, page.data, page.len);
+    enum rd_err err = buf_append(&answer.page, page.data, page.len);
     scan_position_slot(&answer.to, slot);
     if (err == RD_OK && msg->scan_answer.behind_key == 1)
         err = scan_position_key(&answer.to, slot, msg->scan_answer.key);

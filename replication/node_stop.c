@@ -20,8 +20,7 @@ void node_begin_stop(struct node *node) {
 }
 
 static bool is_awaited(const struct node *node, uint16_t member) {
-    return peers_protocol(&node->peers, member) >= WIRE_STOPPING_SINCE &&
-           !node->peers.peers[member].lets_go;
+    return peers_reachable(&node->peers, member) && !node->peers.peers[member].lets_go;
 }
 
 void node_tick_stop(struct node *node) {

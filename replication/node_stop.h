@@ -1,6 +1,6 @@
 /* A clean stop: how a node ends without failing the writes of its peers' clients.
  *
- * A write that a peer has forwarded or proposed to this node, or sent it on a condition, has an
+ * A write that a peer has forwarded or proposed to this node has an
  * unknown outcome if the link ends before the answer. So the node says STOPPING to all members,
  * each tick until they have answered. From then on they give such writes to other home replicas,
  * and answer when none of theirs waits for this node any more.
@@ -18,7 +18,7 @@ struct node;
 void node_begin_stop(struct node *node);
 
 /* After that: true if it has no request, and no member is worth waiting for. Members that do not
- * answer are given a second. Those of release 0.1.0 cannot be told. */
+ * answer are given a second. */
 bool node_may_end(const struct node *node);
 
 #endif

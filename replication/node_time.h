@@ -26,8 +26,6 @@
 
 #include "replication/cluster/clocks.h"
 
-#define TIME_TOLD_SINCE 14 /* the protocol in which gossip has the sender's time */
-
 enum time_pace { TIME_FOLLOWS, TIME_SLOW, TIME_HELD };
 
 struct node_time {

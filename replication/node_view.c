@@ -364,8 +364,3 @@ void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg) {
 const struct subscriber_counts *node_subscribers_elsewhere(const struct node *node) {
     return &node->subscribers.elsewhere;
 }
-
-void node_set_subscribers(struct node *node, subscribers_fn *subscribers, void *arg) {
-    node->core.subscribers = subscribers;
-    node->core.subscribers_arg = arg;
-}

@@ -8,7 +8,6 @@
 #include "replication/core/lent.h"
 #include "replication/core/question.h"
 #include "replication/node_lend.h"
-#include "replication/node_old_keys.h"
 #include "replication/node_private.h"
 #include "replication/requests/disk_space.h"
 #include "replication/requests/together.h"
@@ -27,7 +26,6 @@ void node_answer_write(struct node *node, const struct asker *asker, enum rd_err
         transfer_fills_again(&node->transfer, asker->partition))
         err = RD_OK;
     if (question_origin(asker->id) == QUESTION_MIRROR && err == RD_OK &&
-        peers_protocol(&node->peers, asker->member) >= WIRE_SYNC_SINCE &&
         !transfer_will_sync(&node->transfer, asker->partition)) {
         const struct synced_answer answer = {
             .kind = msg.kind, .member = asker->member, .id = asker->id};
@@ -68,18 +66,6 @@ bool node_is_counted(uint64_t id) {
     return question_origin(id) == QUESTION_REQUEST;
 }
 
-/* Nodes with protocol 14 or 15 send writes that are to be stored only on a condition. If that is
- * refused they read the replicas instead, or forward the command. One answer stands for a frame. */
-static bool refuse_conditional(struct node *node, uint16_t member, const struct wire_msg *msg) {
-    const struct asker asker = {
-        .kind = ASKER_PEER, .member = member, .id = msg->write.id, .round = msg->write.round};
-    if (msg->write.condition.len == 0)
-        return false;
-    if (forwarded_first(&node->writes.forwarded, member, msg->write.id))
-        write_queue_refuse(&node->writes, &asker, RD_EAGAIN);
-    return true;
-}
-
 bool node_refuse_unaware(struct node *node, struct link *link, const struct wire_msg *msg) {
     struct asker asker = {
         .kind = ASKER_PEER, .member = link->member, .id = msg->write.id, .round = msg->write.round};
@@ -87,8 +73,7 @@ bool node_refuse_unaware(struct node *node, struct link *link, const struct wire
         node->birth.certificate.successors.count == 0)
         return false;
     birth_tell_over(&node->birth, link, true);
-    if (!refuse_conditional(node, link->member, msg))
-        write_queue_refuse(&node->writes, &asker, RD_EREFUSED);
+    write_queue_refuse(&node->writes, &asker, RD_EREFUSED);
     return true;
 }
 
@@ -133,10 +118,9 @@ static enum rd_err read_object(struct node *node, const struct wire_msg *msg, st
 
 /* True if this node's disk is full, and the coordinator of a WRITE lets none through that adds
  * data (disk_space.h). */
-static bool only_removes(const struct node *node, uint16_t member, const struct wire_msg *msg) {
+static bool only_removes(const struct node *node, const struct wire_msg *msg) {
     const struct core *core = &node->core;
     return core->disk_state == DISK_FULL && node_is_counted(msg->write.id) &&
-           peers_protocol(&node->peers, member) >= WIRE_DISK_SINCE &&
            !disk_space_has_quorum(&node->co, node_conf_partition(&core->conf, msg->write.key), 0);
 }
 
@@ -158,7 +142,7 @@ static enum rd_err read_head(struct node *node, uint16_t member, const struct wi
         return RD_EPROTO;
     if (node->birth.state != BIRTH_BORN)
         return RD_ECLUSTERDOWN;
-    asker->removes = only_removes(node, member, msg);
+    asker->removes = only_removes(node, msg);
     if (has_moved(node, msg)) {
         uint16_t partition = node_conf_partition(&node->core.conf, msg->write.key);
         node_tell_homes(node, member, partition, partition);
@@ -204,8 +188,6 @@ static enum rd_err take_object(struct node *node, const struct wire_msg *msg,
 enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_msg *msg) {
     struct asker asker;
     struct hint_owed owed;
-    if (refuse_conditional(node, member, msg))
-        return RD_OK;
     enum rd_err err = read_head(node, member, msg, &asker, &owed);
     if (err == RD_OK)
         err = take_object(node, msg, &asker, &owed);
@@ -351,8 +333,6 @@ static enum rd_err read_all(struct node *node, uint16_t member, const struct wir
         struct together_write *write = &writes->items[i];
         enum rd_err one = read_head(node, member, &list[i], &write->asker, &write->owed);
         bool hint = write->owed.count > 0 && keeps_hint(node, &list[i]);
-        if (list[i].write.condition.len > 0)
-            one = RD_EPROTO;
         if (one == RD_OK)
             one = read_sent(node, member, &list[i], &write->sent);
         writes->hints = i == 0 ? hint : writes->hints;
@@ -412,20 +392,6 @@ static enum rd_err take_together(struct node *node, uint16_t member, const struc
     return err == RD_EPROTO ? err : RD_OK;
 }
 
-/* The same for a frame of release 0.1.0. Without memory the frame is lost, as any may be. */
-static enum rd_err take_old_together(struct node *node, const struct link *link,
-                                     struct wire_msg *list, size_t count) {
-    struct buf *keys = calloc(count, sizeof(*keys));
-    enum rd_err err = keys == NULL ? RD_ENOMEM : RD_OK;
-    for (size_t i = 0; err == RD_OK && i < count; i++)
-        err = node_old_keys_escape(link, &list[i], &keys[i]);
-    err = err == RD_OK ? take_together(node, link->member, list, count) : RD_OK;
-    for (size_t i = 0; keys != NULL && i < count; i++)
-        buf_free(&keys[i]);
-    free(keys);
-    return err;
-}
-
 enum rd_err node_on_together(struct node *node, struct link *link, const struct wire_msg *msg) {
     struct wire_msg *list;
     size_t count;
@@ -433,16 +399,10 @@ enum rd_err node_on_together(struct node *node, struct link *link, const struct 
     enum rd_err err = together_split(msg->together.frames, &list, &count);
     if (err != RD_OK)
         return err;
-    const struct wire_msg *first = list; /* with an object */
-    while (first < list + count - 1 && first->write.object.len == 0)
-        first++;
-    const bool is_conditional = refuse_conditional(node, link->member, first);
-    for (size_t i = 0; i < count && !is_conditional; i++)
+    for (size_t i = 0; i < count; i++)
         refused |= node_refuse_unaware(node, link, &list[i]);
-    if (!refused && !is_conditional)
-        err = link->protocol == NODE_PROTOCOL_OLDEST
-                  ? take_old_together(node, link, list, count)
-                  : take_together(node, link->member, list, count);
+    if (!refused)
+        err = take_together(node, link->member, list, count);
     free(list);
     return err;
 }

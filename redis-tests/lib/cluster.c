@@ -193,6 +193,15 @@ void cluster_free(struct cluster **cluster) {
     *cluster = NULL;
 }
 
+void cluster_upgrade(struct cluster *cluster) {
+    cluster_stop(cluster);
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->nodes[i].program = NULL;
+        node_launch(&cluster->nodes[i]);
+    }
+    cluster_wait(cluster);
+}
+
 const char *node_old_server(void) {
     return getenv("RD_OLD_SERVER");
 }

@@ -82,6 +82,9 @@ const char *node_old_server(void);
 /* True if that is release 0.1.0, which has only strings. May be called outside of tests. */
 bool node_old_server_is_first(void);
 
+/* Stops all nodes that run, starts all with this release, and waits for the cluster. */
+void cluster_upgrade(struct cluster *cluster);
+
 /* Lines of the node's log that contain `text`. */
 size_t node_log_lines(const struct node *node, const char *text);
 

@@ -675,21 +675,13 @@ static enum rd_err read_born(struct birth *birth, const struct blob *row, char r
         birth->raised_at_load = true;
         birth_store(birth);
     }
-    if (err == RD_OK && birth->certificate.level > birth_level_of(birth, MEMBER_SELF)) {
-        snprintf(reason, 256,
-                 "the cluster of this node uses what came with release %s: start that one, or a "
-                 "newer one",
-                 level_release(birth->certificate.level));
-        return RD_ECONF;
-    }
     return err;
 }
 
 enum rd_err birth_init(struct birth *birth, struct core *core, struct members *members,
                        struct peers *peers, struct blob *row, char reason[256]) {
     *birth = (struct birth){.core = core, .members = members, .peers = peers};
-    member_set_level(&members->items[MEMBER_SELF],
-                     level_of_protocol(node_conf_protocol(&core->conf)));
+    member_set_level(&members->items[MEMBER_SELF], LEVEL_HIGHEST);
     if (row == NULL)
         return RD_OK;
     if (row->len == 0)

@@ -153,15 +153,9 @@ static inline enum level birth_level(const struct birth *birth) {
  * False: not every member is known to understand it; `why` names those that do not. Always false before the birth. */
 bool birth_use_level(struct birth *birth, enum level level, char why[BIRTH_WHY_BYTES]);
 
-/* The same question, and nothing rises: for who does not know yet whether it will be needed. */
-bool birth_can_use_level(const struct birth *birth, enum level level, char why[BIRTH_WHY_BYTES]);
-
 /* The newest level that `member` is known to understand; and that all members are known to: LEVEL_FIRST before the birth. */
 enum level birth_level_of(const struct birth *birth, uint16_t member);
 enum level birth_level_possible(const struct birth *birth);
-
-/* True if a member is known not to understand `level`. One of which only the id is known yet does not count. */
-bool birth_has_member_below(const struct birth *birth, enum level level);
 
 /* The newest level that all founders understood when they founded the cluster. */
 enum level birth_level_at_founding(const struct birth *birth);

@@ -14,15 +14,11 @@
 #define NAME_BYTES 48 /* of a node in a sentence: longer addresses do not help anybody */
 #define NAMES_END (BIRTH_WHY_BYTES - 24) /* a client is told more behind them */
 
-static enum level own_level(const struct birth *birth) {
-    return level_of_protocol(node_conf_protocol(&birth->core->conf));
-}
-
 /* Who is linked has just proven what it speaks; of all others their last entries say it. */
 static enum level level_of(const struct birth *birth, uint16_t member) {
     const struct link *link = peers_link(birth->peers, peers_link_to(birth->peers, member));
     if (member == MEMBER_SELF)
-        return own_level(birth);
+        return LEVEL_HIGHEST;
     return link != NULL ? level_of_protocol(link->theirs.newest)
                         : member_level(&birth->members->items[member]);
 }
@@ -39,24 +35,16 @@ enum level birth_level_of(const struct birth *birth, uint16_t member) {
 }
 
 enum level birth_level_possible(const struct birth *birth) {
-    enum level least = own_level(birth);
+    enum level least = LEVEL_HIGHEST;
     for (uint16_t i = 0; birth->state == BIRTH_BORN && i < birth->members->count; i++)
         if (counts(birth, i) && level_of(birth, i) < least)
             least = level_of(birth, i);
     return birth->state == BIRTH_BORN ? least : LEVEL_FIRST;
 }
 
-bool birth_has_member_below(const struct birth *birth, enum level level) {
-    for (uint16_t i = 0; birth_level(birth) < level && i < birth->members->count; i++)
-        if (birth->members->items[i].generation != 0 && level_of(birth, i) < level &&
-            (i == MEMBER_SELF || counts(birth, i)))
-            return true;
-    return false;
-}
-
 enum level birth_level_at_founding(const struct birth *birth) {
     const struct members *founders = &birth->certificate.members;
-    enum level least = birth->state == BIRTH_BORN ? own_level(birth) : LEVEL_FIRST;
+    enum level least = birth->state == BIRTH_BORN ? LEVEL_HIGHEST : LEVEL_FIRST;
     for (uint16_t i = 0; i < founders->count; i++)
         if (member_level(&founders->items[i]) < least)
             least = member_level(&founders->items[i]);
@@ -124,7 +112,7 @@ static void rise(struct birth *birth, enum level level) {
     birth_tell_all(birth);
 }
 
-bool birth_can_use_level(const struct birth *birth, enum level level, char why[BIRTH_WHY_BYTES]) {
+static bool can_use_level(const struct birth *birth, enum level level, char why[BIRTH_WHY_BYTES]) {
     if (birth->certificate.level >= level)
         return true;
     if (birth->state != BIRTH_BORN) {
@@ -138,7 +126,7 @@ bool birth_can_use_level(const struct birth *birth, enum level level, char why[B
 }
 
 bool birth_use_level(struct birth *birth, enum level level, char why[BIRTH_WHY_BYTES]) {
-    if (!birth_can_use_level(birth, level, why))
+    if (!can_use_level(birth, level, why))
         return false;
     if (birth->certificate.level < level)
         rise(birth, level);
@@ -146,7 +134,7 @@ bool birth_use_level(struct birth *birth, enum level level, char why[BIRTH_WHY_B
 }
 
 bool birth_take_level(struct birth *birth, struct link *link, uint64_t level) {
-    if (level > (uint64_t)own_level(birth)) {
+    if (level > (uint64_t)LEVEL_HIGHEST) {
         peers_refuse(birth->peers, link,
                      "your cluster uses what came with a newer release than mine", REFUSED);
         return false;

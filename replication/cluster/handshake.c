@@ -10,10 +10,10 @@
 #include "base/text.h"
 #include "replication/version/bytes.h"
 
-/* How the nonce of a node ends that speaks more than the oldest protocol. That of an older one does
- * so by chance, once in 2^48 links: it dials again. */
-static const uint8_t newer_mark[HANDSHAKE_MARK_BYTES] = {'n', 'e', 'w', 'e', 'r', '!'};
-#define MARKED_FROM (HANDSHAKE_NONCE_BYTES - HANDSHAKE_MARK_BYTES)
+/* What a greeting names as the oldest protocol. It is that of release 0.1.0, although such peers are
+ * refused: so they answer, and this node learns whether they have a cluster, and tells them what
+ * to install. */
+#define GREETED_PROTOCOL 12
 
 void handshake_own(struct core *core, const struct certificate *birth,
                    struct handshake_facts *out) {
@@ -21,12 +21,9 @@ void handshake_own(struct core *core, const struct certificate *birth,
                                     .process = core->process,
                                     .generation = core->generation,
                                     .born = birth != NULL,
-                                    .oldest = NODE_PROTOCOL_OLDEST,
-                                    .newest = node_conf_protocol(&core->conf)};
-    assert(out->oldest <= out->newest);
+                                    .oldest = GREETED_PROTOCOL,
+                                    .newest = NODE_PROTOCOL_NEWEST};
     prng_fill(&core->prng, out->nonce, sizeof(out->nonce));
-    if (out->newest > NODE_PROTOCOL_OLDEST)
-        memcpy(out->nonce + MARKED_FROM, newer_mark, sizeof(newer_mark));
     if (birth != NULL)
         out->cluster = birth->cluster;
 }
@@ -113,13 +110,11 @@ static void show_protocols(const struct handshake_facts *facts, char out[64]) {
                  (unsigned long long)facts->newest);
 }
 
-/* Whether the two have a protocol in common, and the peer's hello came as it was said. */
-static bool share_protocol(const struct node_conf *conf, const struct handshake_facts *theirs,
-                           char *reason) {
+static bool share_protocol(const struct handshake_facts *theirs, char *reason) {
     const struct handshake_facts mine = {.oldest = NODE_PROTOCOL_OLDEST,
-                                         .newest = node_conf_protocol(conf)};
+                                         .newest = NODE_PROTOCOL_NEWEST};
     char ours[64], said[64];
-    if (level_of_protocol(theirs->newest) < LEVEL_LOWEST) {
+    if (theirs->newest < NODE_PROTOCOL_OLDEST) {
         snprintf(reason, HANDSHAKE_REASON_BYTES,
                  "your release is too old: upgrade all nodes to release %s first, or stop them all "
                  "and start this one",
@@ -132,12 +127,6 @@ static bool share_protocol(const struct node_conf *conf, const struct handshake_
         snprintf(reason, HANDSHAKE_REASON_BYTES,
                  "your protocol version is %s, mine is %s: upgrade the node with the lower one",
                  said, ours);
-        return false;
-    }
-    if (mine.newest > NODE_PROTOCOL_OLDEST && theirs->newest == NODE_PROTOCOL_OLDEST &&
-        memcmp(theirs->nonce + MARKED_FROM, newer_mark, sizeof(newer_mark)) == 0) {
-        snprintf(reason, HANDSHAKE_REASON_BYTES,
-                 "your greeting was changed on its way: it lacks your newest protocol version");
         return false;
     }
     return true;
@@ -232,8 +221,7 @@ bool handshake_check(const struct core *core, const struct certificate *birth,
         return false;
     }
     bool self = node_id_compare(&facts.node, &core->self) == 0;
-    if (!self && (!share_protocol(&core->conf, &facts, reason) ||
-                  !same_settings(&core->conf, hello, reason)))
+    if (!self && (!share_protocol(&facts, reason) || !same_settings(&core->conf, hello, reason)))
         return false;
     if (!self &&
         (!same_cluster(birth, &facts, reason) || !handshake_reads_level(birth, &facts, reason)))
@@ -266,17 +254,13 @@ static uint8_t *put_facts(uint8_t *at, const struct handshake_facts *facts) {
 void handshake_prove(const char *secret, bool by_dialler, const struct handshake_facts *dialler,
                      const struct handshake_facts *acceptor, uint8_t out[HASH_HMAC_BYTES]) {
     uint8_t text[32 + 2 * (2 * NODE_ID_BYTES + HANDSHAKE_NONCE_BYTES + 16 + 1) + 5 * 8];
-    uint64_t protocol = handshake_protocol(dialler, acceptor);
-    bool numbered = protocol > NODE_PROTOCOL_OLDEST;
-    uint8_t *at = put(text, numbered ? "redynamo/proof/3" : "redynamo/proof/2", 16);
+    const uint64_t numbers[] = {handshake_protocol(dialler, acceptor), dialler->oldest,
+                                dialler->newest, acceptor->oldest, acceptor->newest};
+    uint8_t *at = put(text, "redynamo/proof/3", 16);
     *at++ = by_dialler ? 'd' : 'a';
     at = put_facts(at, dialler);
     at = put_facts(at, acceptor);
-    if (numbered) {
-        const uint64_t numbers[] = {protocol, dialler->oldest, dialler->newest, acceptor->oldest,
-                                    acceptor->newest};
-        for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
-            at = put_number(at, numbers[i]);
-    }
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+        at = put_number(at, numbers[i]);
     hash_hmac(secret, strlen(secret), text, (size_t)(at - text), out);
 }

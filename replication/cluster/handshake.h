@@ -9,10 +9,8 @@
  * A proof is an HMAC under the cluster secret over both nonces, ids and clusters and the speaker's role, so that it can be neither replayed nor
  * reflected. Whoever does not like what it reads says REFUSE with one sentence, which both sides log.
  *
- * The link speaks the newest protocol that both know. HELLO and CHALLENGE name the oldest and the newest one of their speaker. Nodes that speak 12 alone read the
- * newest one in neither, and so get what they know: HELLO has it in a field that is empty when they say it and that they pass over, CHALLENGE has it only for who
- * has said one. From 13 on the proofs cover all four numbers. Whoever could take them out of both greetings, to push two newer nodes down to 12, whose proofs
- * do not cover them, is found out by the nonces, which those proofs do cover: that of a node that knows more than 12 ends with a mark.
+ * The link speaks the newest protocol that both know. HELLO and CHALLENGE name the oldest and the newest one of their speaker. The proofs cover all four
+ * numbers. A peer whose newest is below NODE_PROTOCOL_OLDEST is refused.
  *
  * A fresh node that a born cluster does not know hears so only when it has proven itself: in place of PROOF it may say CLAIM, and ask for the places of a
  * member that is gone (claim.h).
@@ -29,7 +27,6 @@
 
 #define HANDSHAKE_NONCE_BYTES 16
 #define HANDSHAKE_REASON_BYTES 240
-#define HANDSHAKE_MARK_BYTES 6 /* at the end of a nonce */
 
 /* What one side said of itself and goes into the proofs. */
 struct handshake_facts {
@@ -45,8 +42,7 @@ struct handshake_facts {
 /* The node's own facts with a fresh nonce. `birth`: its certificate, NULL if unborn. */
 void handshake_own(struct core *core, const struct certificate *birth, struct handshake_facts *out);
 
-/* The hello that states `facts` and the configuration; borrows both. `kind`: WIRE_HELLO or WIRE_CHALLENGE, the latter with `proof` of HASH_HMAC_BYTES (HELLO: NULL).
- * In a CHALLENGE for a node that speaks 12 alone the caller sets `newest` to 0. */
+/* The hello that states `facts` and the configuration; borrows both. `kind`: WIRE_HELLO or WIRE_CHALLENGE, the latter with `proof` of HASH_HMAC_BYTES (HELLO: NULL). */
 void handshake_hello(const struct core *core, const struct handshake_facts *facts,
                      enum wire_kind kind, const uint8_t *proof, struct wire_msg *out);
 

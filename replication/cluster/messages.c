@@ -6,8 +6,6 @@
 
 #include "replication/core/effects.h"
 
-#define SINCE 13 /* the protocol that brings these frames */
-
 void messages_init(struct messages *messages, struct core *core, struct peers *peers) {
     *messages = (struct messages){.core = core, .peers = peers};
 }
@@ -42,8 +40,7 @@ static void tell(struct messages *messages, uint16_t member) {
     msg.listen.number = messages->listen;
     msg.listen.listens = messages->told;
     msg.listen.tracks = messages->told_tracks;
-    if (hearer == NULL || peers_protocol(messages->peers, member) < SINCE ||
-        !peers_say(messages->peers, member, &msg))
+    if (hearer == NULL || !peers_say(messages->peers, member, &msg))
         return;
     bool answers = messages->told || messages->told_tracks;
     hearer->owes = answers && peers_healthy(messages->peers, member) ? messages->listen : 0;
@@ -177,7 +174,7 @@ static struct link *choose_link(const struct messages *messages, uint16_t member
         hearer->link = peers_link_to(messages->peers, member);
         link = peers_link(messages->peers, hearer->link);
     }
-    return link != NULL && link->protocol >= SINCE ? link : NULL;
+    return link;
 }
 
 void messages_publish(struct messages *messages, const struct message *message) {

@@ -12,7 +12,7 @@
  *
  * Messages of one node come in the order in which they were published there, or not at all: they
  * are numbered, go over one link as long as that stands, and one that comes behind a later one is
- * dropped. Who speaks protocol 12 is told nothing, and gets no messages.
+ * dropped.
  *
  * LISTEN also says whether clients of the node cache keys, so that it wants the names of those that
  * change (notices.h). Until a member has answered that, and whenever a link to it is lost, changes
@@ -31,7 +31,6 @@
 
 #define MESSAGES_PATIENCE_US 1000000
 #define MESSAGES_LINGER_US 60000000
-#define MESSAGES_TRACKING_SINCE 14 /* the protocol that brings notices */
 
 /* What is known of a member, by its index. */
 struct hearer {

@@ -21,7 +21,7 @@ void notices_met(struct notices *notices, uint16_t member) {
     struct wire_msg msg = {.kind = WIRE_CLASSES};
     msg.classes.stamp = notices->stamp;
     msg.classes.classes = notices->classes;
-    if (notices->stamp != 0 && peers_protocol(peers, member) >= MESSAGES_TRACKING_SINCE)
+    if (notices->stamp != 0)
         (void)peers_say(peers, member, &msg);
 }
 
@@ -57,8 +57,7 @@ static void send_changed(struct notices *notices, uint16_t member, struct resp_s
     struct wire_msg msg = {.kind = WIRE_CHANGED};
     struct hearer *hearer = &messages->hearers[member];
     msg.changed.keys = hearer->missed ? (struct resp_slice){0} : keys;
-    hearer->missed = peers_protocol(messages->peers, member) < MESSAGES_TRACKING_SINCE ||
-                     !peers_say(messages->peers, member, &msg);
+    hearer->missed = !peers_say(messages->peers, member, &msg);
 }
 
 static void send_to_trackers(struct notices *notices, struct resp_slice keys) {
@@ -141,22 +140,9 @@ void notices_give(struct notices *notices, const struct notice *notice) {
         all_changed(notices);
 }
 
-static bool has_old_member(const struct peers *peers) {
-    for (uint16_t i = MEMBER_SELF + 1; i < peers->members->count; i++)
-        if (peers_reachable(peers, i) && peers_protocol(peers, i) < MESSAGES_TRACKING_SINCE)
-            return true;
-    return false;
-}
-
 void notices_tick(struct notices *notices) {
     struct messages *messages = notices->messages;
-    uint64_t now_us = messages->core->now.mono_us;
     for (uint16_t i = MEMBER_SELF + 1; i < messages->hearer_count; i++)
         if (messages->hearers[i].tracks && messages->hearers[i].missed)
             send_changed(notices, i, (struct resp_slice){0});
-    if (messages->tracks && now_us - notices->emptied_us >= NOTICES_OLD_MEMBER_US &&
-        has_old_member(messages->peers)) {
-        notices->emptied_us = now_us;
-        messages_empty_caches(messages);
-    }
 }

@@ -9,9 +9,7 @@
  * Classes of events. CONFIG SET notify-keyspace-events holds for the whole cluster. The value goes
  * to all members with a stamp (CLASSES), now and whenever a link is made; the highest stamp wins,
  * and of equal stamps the highest value. It is not stored: a node that starts has the value of its
- * configuration file until a member tells it one that has a stamp.
- *
- * Both need protocol 14. */
+ * configuration file until a member tells it one that has a stamp. */
 #ifndef RD_REPLICATION_CLUSTER_NOTICES_H
 #define RD_REPLICATION_CLUSTER_NOTICES_H
 
@@ -24,16 +22,11 @@
 /* A CHANGED is sent as soon as it has so many bytes. */
 #define NOTICES_FRAME_BYTES 65536
 
-/* While a member of an older release is linked, which reports nothing, caches are emptied so
- * often. */
-#define NOTICES_OLD_MEMBER_US 1000000
-
 struct notices {
     struct messages *messages; /* borrowed: knows who listens and who tracks */
     uint64_t classes, stamp;   /* stamp 0: the value is this node's own */
     struct buf changed;        /* as in a notice: not sent yet */
     bool incomplete;           /* there was no memory to add a key to them */
-    uint64_t emptied_us;       /* when caches were last emptied because of an older release */
 };
 
 /* Frees what it owns. A zeroed one with `messages` set is ready for use. */

@@ -22,7 +22,6 @@
 #define MEET_PATIENCE_US 10000000
 #define SAID_US 10000000 /* in so long no more than SAID_MOST refusals are worth a line */
 #define SAID_MOST 20
-#define SHARED_LINK_SINCE 14 /* before that protocol a node sends over the link it has dialled */
 
 enum rd_err peers_init(struct peers *peers, struct core *core, struct members *members,
                        const struct node_address *seeds, size_t seed_count) {
@@ -136,8 +135,7 @@ uint64_t peers_protocol(const struct peers *peers, uint16_t member) {
  * it can be lost with the member's other link. */
 static bool is_shared(struct peers *peers, uint64_t link) {
     const struct link *found = peers_link(peers, link);
-    return found != NULL && found->dialled_by_lower && found->retired_us == 0 &&
-           found->protocol >= SHARED_LINK_SINCE;
+    return found != NULL && found->dialled_by_lower && found->retired_us == 0;
 }
 
 bool peers_can_answer(struct peers *peers, uint64_t link, uint64_t turn) {
@@ -311,10 +309,6 @@ void peers_retire(struct peers *peers, struct link *link) {
     assert(link->state == LINK_READY);
     if (link->retired_us != 0)
         return;
-    if (link->protocol == NODE_PROTOCOL_OLDEST) {
-        peers_close(peers, link);
-        return;
-    }
     peers_note_retired(peers, link);
     peers_say_on(peers, link, &msg);
 }

@@ -293,14 +293,10 @@ static inline uint8_t peers_limit_state(const struct peers *peers, uint16_t memb
     return member < peers->peer_count ? peers->peers[member].limit_state : 0;
 }
 
-/* The protocol of the link over which a frame for `member` goes now: the newest that both know, from NODE_PROTOCOL_OLDEST to NODE_PROTOCOL_NEWEST; 0: there
- * is no link. To be asked in the step that sends, since a node may come back with another release. What each protocol allows, beside what the one before it does:
- *
- *   12  the frames and fields of wire.c's table that have no number there. Anything else ends the link.
- *   13  those marked with 13. Fields at the end that the peer does not know are passed over, unknown frames still end the link.
- *   14  the object of a WRITE may be a delta (values/delta.h).
- *
- * What goes to all members, or is handed on by them (entries, layouts, objects), has to wait until all of them can read it. */
+/* The protocol of the link over which a frame for `member` goes now: the newest that both know; 0:
+ * there is no link. To be asked in the step that sends a frame of a protocol after
+ * NODE_PROTOCOL_OLDEST, since a node may come back with another release. What goes to all members,
+ * or is handed on by them (entries, layouts, objects), needs a level instead (core/level.h). */
 uint64_t peers_protocol(const struct peers *peers, uint16_t member);
 
 /* The link over which a frame for `member` goes now; 0: none. */

@@ -81,13 +81,6 @@ static enum refusal refusal_of(const struct peers *peers, const struct wire_hell
     return waits ? REFUSED_OUTCAST : REFUSED;
 }
 
-/* True if the speaker belongs to a cluster, and has a release that is refused. */
-static bool is_of_old_cluster(const struct wire_hello *hello) {
-    struct handshake_facts facts;
-    return handshake_facts_of(hello, &facts) && facts.born &&
-           level_of_protocol(facts.newest) < LEVEL_LOWEST;
-}
-
 /* HELLO arrives at the acceptor. */
 static void on_hello(struct peers *peers, struct link *link, const struct wire_hello *hello) {
     char reason[HANDSHAKE_REASON_BYTES];
@@ -108,9 +101,7 @@ static void on_hello(struct peers *peers, struct link *link, const struct wire_h
     link->protocol = handshake_protocol(&link->mine, &link->theirs);
     handshake_hello(peers->core, &link->mine, WIRE_CHALLENGE, NULL, &msg);
     peers_prove_all(peers, link, proofs, &msg.hello);
-    if (link->protocol == NODE_PROTOCOL_OLDEST)
-        msg.hello.newest = 0; /* who knows no other one takes no field more */
-    if (link->protocol >= WIRE_CHALLENGE_HOST_SINCE && !link->mine.born)
+    if (!link->mine.born)
         msg.hello.host = resp_slice_text(peers->core->conf.announce_host);
     link->state = LINK_AWAIT_PROOF;
     peers_say_on(peers, link, &msg);
@@ -180,6 +171,12 @@ static void prove(struct peers *peers, struct link *link) {
     buf_free(&entry);
 }
 
+/* True if the speaker belongs to a cluster, and has a release that is refused. */
+static bool is_of_old_cluster(const struct wire_hello *hello) {
+    struct handshake_facts facts;
+    return handshake_facts_of(hello, &facts) && facts.born && facts.newest < NODE_PROTOCOL_OLDEST;
+}
+
 /* CHALLENGE arrives at the dialler. A node met twice, as a seed and as a member, gets one link:
  * the second ends before the peer would use it, since what the peer sent over it would be lost. */
 static void on_challenge(struct peers *peers, struct link *link, const struct wire_hello *hello,
@@ -190,7 +187,7 @@ static void on_challenge(struct peers *peers, struct link *link, const struct wi
     assert(link->outgoing && link->state == LINK_AWAIT_CHALLENGE);
     link->protocol = handshake_protocol(&link->mine, &link->theirs);
     if (outcast && link->member != MEMBER_NONE &&
-        peers_take_proof(peers, link, hello->proof, hello->proofs, false)) {
+        peers_take_proof(peers, link, hello->proof, hello->proofs)) {
         if (handshake_has_other_name(hello, peers->members->items[link->member].address.host)) {
             peers_refuse(peers, link,
                          "the name of an offline member leads to your address, but you announce "
@@ -214,7 +211,7 @@ static void on_challenge(struct peers *peers, struct link *link, const struct wi
         return;
     }
     if (node_id_compare(&link->theirs.node, &peers->core->self) == 0 ||
-        !peers_take_proof(peers, link, hello->proof, hello->proofs, known)) {
+        !peers_take_proof(peers, link, hello->proof, hello->proofs)) {
         peers_refuse_secret(peers, link);
         return;
     }
@@ -387,7 +384,7 @@ static void on_proof(struct peers *peers, struct link *link, const struct wire_m
     bool known = peers->birth == NULL || certificate_names(peers->birth, &link->theirs.node);
     const struct resp_slice none = {NULL, 0};
     assert(!link->outgoing && link->state == LINK_AWAIT_PROOF);
-    if (!peers_take_proof(peers, link, claims ? msg->claim.proof : msg->proof.proof, none, known)) {
+    if (!peers_take_proof(peers, link, claims ? msg->claim.proof : msg->proof.proof, none)) {
         peers_refuse_secret(peers, link);
         return;
     }

@@ -46,9 +46,9 @@ void peers_prove_all(struct peers *peers, struct link *link, uint8_t proofs[PEER
                      struct wire_hello *hello);
 
 /* True if the peer has proven a secret that counts, which becomes that of the link. `others`:
- * further proofs; `known`: it is a member, or nobody can tell yet. */
+ * further proofs. */
 bool peers_take_proof(struct peers *peers, struct link *link, struct resp_slice proof,
-                      struct resp_slice others, bool known);
+                      struct resp_slice others);
 
 /* Refuses a peer that has proven none. `link` is gone afterwards. */
 void peers_refuse_secret(struct peers *peers, struct link *link);

@@ -23,31 +23,15 @@ void peers_set_secrets(struct peers *peers, const struct node_secrets *secrets) 
     peers->secrets.changed = true;
 }
 
-/* True if this node has nothing to ask of the peer, nor to prove to it: a member of a release that
- * can prove no more than a cluster-secret, which is not set. Such a one is recognised by its id and
- * by where it comes from, or by answering where it is looked for. */
-static bool is_excused(const struct peers *peers, const struct link *link) {
-    if (!peers->secrets.set.by_birth || link->protocol != NODE_PROTOCOL_OLDEST)
-        return false;
-    if (link->outgoing)
-        return true;
-    uint16_t member = members_find(peers->members, &link->theirs.node);
-    return member != MEMBER_NONE &&
-           (peers->birth == NULL || certificate_has_holder(peers->birth, &link->theirs.node)) &&
-           strcmp(peers->members->items[member].address.host, link->host) == 0;
-}
-
 void peers_prove_all(struct peers *peers, struct link *link, uint8_t proofs[PEERS_PROOFS_BYTES],
                      struct wire_hello *hello) {
     struct secret_list list;
     secrets_list(&peers->secrets, peers->birth, &list);
-    if (is_excused(peers, link))
-        list.items[0] = "";
     for (size_t i = 0; i < list.count; i++)
         handshake_prove(list.items[i], false, &link->theirs, &link->mine,
                         proofs + i * HASH_HMAC_BYTES);
     hello->proof = (struct resp_slice){proofs, HASH_HMAC_BYTES};
-    if (link->protocol > NODE_PROTOCOL_OLDEST && list.count > 1)
+    if (list.count > 1)
         hello->proofs =
             (struct resp_slice){proofs + HASH_HMAC_BYTES, (list.count - 1) * HASH_HMAC_BYTES};
 }
@@ -68,15 +52,13 @@ static bool proves(const struct link *link, const char *secret, struct resp_slic
 }
 
 bool peers_take_proof(struct peers *peers, struct link *link, struct resp_slice proof,
-                      struct resp_slice others, bool known) {
+                      struct resp_slice others) {
     struct secret_list list;
     const char *proven = NULL;
     secrets_list(&peers->secrets, peers->birth, &list);
     for (size_t i = 0; i < list.count && proven == NULL; i++)
         if (proves(link, list.items[i], proof, others))
             proven = list.items[i];
-    if (proven == NULL && known && is_excused(peers, link) && proves(link, "", proof, others))
-        proven = "";
     if (proven != NULL)
         snprintf(link->secret, sizeof(link->secret), "%s", proven);
     return proven != NULL;
@@ -96,10 +78,8 @@ void peers_refuse_secret(struct peers *peers, struct link *link) {
 
 /* ---- changes --------------------------------------------------------------------------------- */
 
-static bool is_stale(const struct peers *peers, const struct secret_list *list,
-                     const struct link *link) {
-    return link != NULL && !secrets_have(list, link->secret) &&
-           !(link->secret[0] == 0 && is_excused(peers, link));
+static bool is_stale(const struct secret_list *list, const struct link *link) {
+    return link != NULL && !secrets_have(list, link->secret);
 }
 
 /* Who has dialled closes; if that one does not, the other end does. */
@@ -129,8 +109,8 @@ void peers_tend_secrets(struct peers *peers) {
     peers->secrets.changed = false;
     for (uint16_t i = 0; i < peers->peer_count; i++) {
         const struct peer *peer = &peers->peers[i];
-        bool out = is_stale(peers, &list, peer->outgoing);
-        bool in = is_stale(peers, &list, peer->incoming);
+        bool out = is_stale(&list, peer->outgoing);
+        bool in = is_stale(&list, peer->incoming);
         peers->secrets.changed |= out || in;
         if (out)
             peers_retire(peers, peer->outgoing);

@@ -181,9 +181,7 @@ static void order_homes_of(struct placement *placement, uint16_t partition) {
     uint16_t *homes = placement->homes + (size_t)partition * placement->n;
     const size_t held = placement_holders(placement, partition, holders);
     const size_t preferred =
-        placement->balanced
-            ? seating_balanced_homes(placement_seating(placement), partition, wanted)
-            : 0;
+        seating_balanced_homes(placement_seating(placement), partition, wanted);
     size_t count = 0;
     for (size_t i = 0; i < preferred; i++)
         if (preflist_contains(holders, held, wanted[i]))
@@ -201,14 +199,6 @@ static void order_homes(struct placement *placement) {
     placement->order_hash =
         hash_xxh64(placement->homes,
                    (size_t)placement->partitions * placement->n * sizeof(*placement->homes), 0);
-}
-
-void placement_set_balanced(struct placement *placement, bool balanced) {
-    if (placement->balanced == balanced)
-        return;
-    placement->balanced = balanced;
-    if (placement_is_known(placement))
-        order_homes(placement);
 }
 
 /* ---- places ---------------------------------------------------------------------------------------- */
@@ -261,10 +251,7 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
 enum rd_err placement_compute(struct placement *placement, const struct node_conf *conf,
                               const struct members *founders, const struct successors *successors,
                               const struct layout *layout, const struct members *known) {
-    struct placement made = {.partitions = conf->partitions,
-                             .n = conf->n,
-                             .known = known->count,
-                             .balanced = placement->balanced};
+    struct placement made = {.partitions = conf->partitions, .n = conf->n, .known = known->count};
     enum rd_err err = seat_founders(&made, founders, successors, known);
     if (err == RD_OK)
         err = seat_members(&made, founders, successors, layout, known);

@@ -4,8 +4,7 @@
  * gives for the members of now: `wanted`.
  *
  * The homes of a partition have an order, and the first healthy one does most of its work. A joining member gets whichever place becomes free, mostly not the first. So
- * in the *balanced* order homes stand as they will when all places have moved (first_homes.h), and those that are to give theirs away stand last. Releases before
- * LEVEL_OWNERS go by the numbers of the places, and while one of them is a member all nodes do.
+ * homes stand as they will when all places have moved (first_homes.h), and those that are to give theirs away stand last.
  */
 #ifndef RD_REPLICATION_CLUSTER_PLACEMENT_H
 #define RD_REPLICATION_CLUSTER_PLACEMENT_H
@@ -33,7 +32,6 @@ struct placement {
     uint64_t version;    /* birth_version of what it was computed from: noted by node */
     bool leaving;        /* some of them are to have no places, */
     bool estates;        /* and estates have some still */
-    bool balanced;       /* `homes` is in the balanced order */
     bool complete;       /* enough is known of all members to say what is wanted */
 };
 
@@ -54,9 +52,6 @@ enum rd_err placement_compute(struct placement *placement, const struct node_con
 /* The same where nothing but places has changed, which is quick. Errors: RD_ENOMEM, RD_ENOTFOUND: then it is of no use any more. */
 enum rd_err placement_move(struct placement *placement, const struct successors *successors,
                            const struct layout *layout, const struct members *known);
-
-/* Chooses the balanced order of homes, or that of their places; it stays until placement_free. O(partitions) if that is a change. */
-void placement_set_balanced(struct placement *placement, bool balanced);
 
 /* Where places belong by the members of now. */
 const struct seating *placement_seating(const struct placement *placement);

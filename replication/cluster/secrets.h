@@ -1,8 +1,7 @@
 /* What peers prove to each other in the handshake: that they know a secret, without saying it.
  *
  * A node may know several at a time. It proves all of them when it is dialled, and who has dialled
- * answers with the first that it knows too: so the cluster-secret can be changed node by node. Over
- * links that speak protocol 12 there is room for one proof, that of the newest secret.
+ * answers with the first that it knows too: so the cluster-secret can be changed node by node.
  *
  * Where no cluster-secret is set, what the members have in common since the birth of their cluster
  * is a secret as well: then only newcomers have to know the one that was made of the password.

@@ -126,8 +126,8 @@ static void send_next(struct subscribers *subscribers, uint16_t member, struct o
 /* Sends the member what it lacks. Returns the last change that need not wait for it. */
 static uint64_t serve(struct subscribers *subscribers, uint16_t member) {
     const uint64_t now_us = subscribers->core->now.mono_us;
-    const bool takes_counts = peers_protocol(subscribers->peers, member) >= WIRE_SUBSCRIBERS_SINCE;
-    struct subscriber_peer *peer = takes_counts ? peer_of(subscribers, member) : NULL;
+    const bool is_linked = peers_reachable(subscribers->peers, member);
+    struct subscriber_peer *peer = is_linked ? peer_of(subscribers, member) : NULL;
     if (peer == NULL)
         return subscribers->change;
     struct outgoing *out = &peer->out;

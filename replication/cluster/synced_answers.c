@@ -27,10 +27,7 @@ static void say_all(const struct buf *all, struct peers *peers) {
         const struct wire_msg stored = {.kind = answer.kind, .write_answer = {.id = answer.id}};
         const struct wire_msg synced = {.kind = answer.kind,
                                         .sync = {.id = answer.id, .synced = 1}};
-        if (answer.kind == WIRE_WRITE_ANSWER)
-            (void)peers_say(peers, answer.member, &stored);
-        else if (peers_protocol(peers, answer.member) >= WIRE_SYNC_SINCE)
-            (void)peers_say(peers, answer.member, &synced);
+        (void)peers_say(peers, answer.member, answer.kind == WIRE_WRITE_ANSWER ? &stored : &synced);
     }
 }
 

@@ -13,7 +13,6 @@
 
 #include "replication/values/roster.h"
 
-#define SINCE 14          /* the protocol that brings these frames */
 #define MOST_CHANGES 1024 /* that wait */
 
 struct users_change {
@@ -87,10 +86,6 @@ static enum rd_err merge(struct users *users, struct resp_slice entries, bool ma
     return RD_OK;
 }
 
-static bool say(struct users *users, uint16_t member, const struct wire_msg *msg) {
-    return peers_protocol(users->peers, member) >= SINCE && peers_say(users->peers, member, msg);
-}
-
 /* ---- changes of this node's clients ---------------------------------------------------------- */
 
 static void answer(struct users *users, uint64_t tag, enum rd_err err, const char *text) {
@@ -115,7 +110,8 @@ static void send_to_all(struct users *users, struct resp_slice entries) {
     msg.users.number = users->number;
     for (uint16_t i = MEMBER_SELF + 1; i < users->known_count; i++) {
         users->known[i].confirmed = false;
-        users->known[i].awaited = say(users, i, &msg) && peers_healthy(users->peers, i);
+        users->known[i].awaited =
+            peers_say(users->peers, i, &msg) && peers_healthy(users->peers, i);
     }
 }
 
@@ -127,9 +123,9 @@ static enum rd_err begin(struct users *users, struct users_change *change,
     struct buf stamped = {0};
     if (change->seen != users->version || users->behind)
         return RD_EAGAIN;
-    if (!birth_can_use_level(users->birth, LEVEL_ELEMENTS, why)) {
-        snprintf(why + strlen(why), BIRTH_WHY_BYTES - strlen(why), "; nothing was changed");
-        return users->birth->state == BIRTH_BORN ? RD_EOLDNODES : RD_ECLUSTERDOWN;
+    if (users->birth->state != BIRTH_BORN) {
+        snprintf(why, BIRTH_WHY_BYTES, "the cluster has not been founded yet; nothing was changed");
+        return RD_ECLUSTERDOWN;
     }
     if (reached < needed(users, change)) {
         snprintf(why, BIRTH_WHY_BYTES,
@@ -142,10 +138,8 @@ static enum rd_err begin(struct users *users, struct users_change *change,
     if (err == RD_OK)
         err = roster_stamp(entries, resp_slice_of(&users->roster), users->core->now.wall_us,
                            &stamped);
-    if (err == RD_OK) {
-        (void)birth_use_level(users->birth, LEVEL_ELEMENTS, why);
+    if (err == RD_OK)
         err = merge(users, resp_slice_of(&stamped), false);
-    }
     if (err == RD_OK) {
         change->version = users->version;
         send_to_all(users, resp_slice_of(&stamped));
@@ -261,7 +255,7 @@ void users_compare(struct users *users, uint16_t member, uint64_t hash) {
         effects_push(users->core->effects, EFF_USERS);
     }
     msg.users.wanted = 1;
-    say(users, member, &msg);
+    peers_say(users->peers, member, &msg);
 }
 
 /* Tells members of their changes that are on disk by now. */
@@ -273,7 +267,7 @@ static void confirm(struct users *users) {
             continue;
         msg.users.number = peer->its_change;
         peer->its_change = 0;
-        say(users, i, &msg);
+        peers_say(users->peers, i, &msg);
     }
 }
 
@@ -307,7 +301,7 @@ enum rd_err users_take(struct users *users, uint16_t member, const struct wire_m
     } else if (msg->users.wanted == 1) {
         struct wire_msg all = {.kind = WIRE_USERS};
         all.users.entries = resp_slice_of(&users->roster);
-        say(users, member, &all);
+        peers_say(users->peers, member, &all);
     } else {
         take_entries(users, member, msg);
     }

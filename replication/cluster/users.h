@@ -13,8 +13,7 @@
  * with that member. It is then `behind`, and serves nobody until it has the roster, or has
  * lost all members again.
  *
- * A cluster in which no user was ever changed sends and stores nothing of this. The first change
- * needs LEVEL_ELEMENTS, so nodes that could not read the frames are gone by then. */
+ * A cluster in which no user was ever changed sends and stores nothing of this. */
 #ifndef RD_REPLICATION_CLUSTER_USERS_H
 #define RD_REPLICATION_CLUSTER_USERS_H
 

@@ -11,20 +11,13 @@
 #include "replication/values/object.h"
 #include "resp/slice.h"
 
-/* What CLIENT_COUNT counts. The numbers stand in frames. */
-enum count_of {
-    COUNTED_KEYS,
-    COUNTED_SUBSCRIBERS,      /* of the channel that `key` names, at nodes with protocol 14 */
-    COUNTED_SHARD_SUBSCRIBERS /* the same of a shard channel */
-};
-
 enum client_op {
     CLIENT_READ,     /* read R replicas, merge */
     CLIENT_WRITE,    /* set or delete one key */
     CLIENT_REPLICAS, /* what every replica of the key holds (DYNREPLICAS) */
     CLIENT_RMW,      /* read-modify-write of one key: `value` says how (rmw_port.h) */
     CLIENT_ADOPT,    /* merges what an old disk has of one key: `value` is an adoption_order */
-    CLIENT_COUNT,    /* live keys of the whole cluster (DBSIZE), or subscribers: enum count_of */
+    CLIENT_COUNT,    /* live keys of the whole cluster (DBSIZE) */
     CLIENT_SCAN,     /* one page of the keys of the whole cluster */
     CLIENT_FLUSH,    /* deletes the keys of such a page */
     CLIENT_REPLACE, /* of a fresh node: it takes the places of the member whose id begins with `key`, in hex digits (claim.h) */
@@ -65,9 +58,7 @@ struct client_request {
     const char *context; /* WRITE with_context: a sealed token; borrowed; NULL: covers nothing */
     size_t context_len;
     uint64_t expires_ms; /* WRITE: absolute wall ms; 0: never */
-    enum level
-        level; /* WRITE: what it makes needs this level of the cluster (level.h); RMW: may need it. If
-                       * the cluster cannot have it the answer is RD_EOLDNODES */
+    enum level level; /* WRITE: the cluster is to rise to it first, or the answer is RD_EOLDNODES */
     struct resp_slice
         others; /* RMW: the other keys of a transaction, as client_reply_add_key packs them: of the slot of `key`, and all in
                                * ascending order (resp_slice_compare); borrowed; empty: there are none */
@@ -102,7 +93,6 @@ struct client_request {
     uint32_t count;     /* so many keys are enough; at most 1024 */
     uint32_t database;  /* only keys of this one (values/database.h); COUNT, too */
     bool all_databases; /* ... or of any */
-    uint8_t counted;    /* COUNT: enum count_of */
     bool exact;         /* SCAN: the caller keeps after_key, so the page may end anywhere */
     bool forced;     /* REMOVE: even if others may lack some of what the member had acknowledged */
     uint32_t losing; /* REMOVE, forced: and if nobody else has anything of so many partitions */

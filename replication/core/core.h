@@ -64,8 +64,6 @@ struct core {
     uint64_t users_hash; /* of the roster of users (users.h); 0: there are none */
     rmw_fn *rmw;         /* NULL: there is none */
     void *rmw_arg;
-    subscribers_fn *subscribers; /* NULL: there are none */
-    void *subscribers_arg;
     uint64_t keeps_gaps_until_us; /* monotonic: pieces of a collection may still be adopted */
     struct renewals renewals;
     struct memory_limit limit;

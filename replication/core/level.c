@@ -3,8 +3,6 @@
 
 #include <assert.h>
 
-#include "replication/values/database.h"
-
 static const struct {
     uint64_t protocol; /* the first that brings it */
     const char *release;
@@ -15,20 +13,11 @@ static const struct {
     [LEVEL_TREES] = {17, "0.3.0"},
 };
 
-enum level level_of_key(struct resp_slice key) {
-    return database_of(key) != 0 ? LEVEL_ELEMENTS : LEVEL_FIRST;
-}
-
 enum level level_of_protocol(uint64_t protocol) {
     enum level level = LEVEL_FIRST;
     while (level + 1 < LEVELS && levels[level + 1].protocol <= protocol)
         level++;
     return level;
-}
-
-uint64_t level_protocol(enum level level) {
-    assert((unsigned)level < LEVELS);
-    return levels[level].protocol;
 }
 
 const char *level_release(enum level level) {

@@ -1,7 +1,7 @@
 /* Levels: what a cluster may use only when each of its nodes can read it.
  *
  * A new kind of object comes to all nodes in the end, by writes, repairs and hints, and is on their
- * disks. So a cluster has a level. It begins at LEVEL_FIRST, which every release understands. When
+ * disks. So a cluster has a level. It begins at LEVEL_LOWEST. When
  * something that needs more is used for the first time, and every member, also one that is away, is
  * known to understand that, the level rises, for good: it is kept on all disks, and nodes that are
  * too old are turned away. Until something needs it nothing rises, and each node can go back to its
@@ -15,7 +15,7 @@
  *   2. Before it is made, ask birth_use_level(birth, LEVEL_..., why) in the same step, at a node
  *      that is born. True: go on, all who hear of it understand it. False: answer the client
  *      RD_EOLDNODES with `why`, which names the nodes to be upgraded.
- *   3. When all of it is there raise NODE_PROTOCOL_NEWEST to that protocol. Before that nobody
+ *   3. When all of it is there raise NODE_PROTOCOL_NEWEST and LEVEL_HIGHEST. Before that nobody
  *      understands the level, and birth_use_level is false everywhere.
  * Who only wants to know what is in use asks birth_level(birth) >= LEVEL_..., or, from outside,
  * node_level(node) >= LEVEL_...
@@ -24,8 +24,6 @@
 #define RD_REPLICATION_CORE_LEVEL_H
 
 #include <stdint.h>
-
-#include "resp/slice.h"
 
 enum level {
     LEVEL_FIRST = 0,
@@ -40,15 +38,11 @@ enum level {
  * one at once, and refuses peers that do not understand it. */
 #define LEVEL_LOWEST LEVEL_TREES
 
-/* The level of the cluster from which on the key can be written: all nodes know then where it lies
- * (values/database.h). */
-enum level level_of_key(struct resp_slice key);
+/* What this release understands: the level of NODE_PROTOCOL_NEWEST. */
+#define LEVEL_HIGHEST LEVEL_TREES
 
 /* The newest level that a node understands whose newest protocol is `protocol`. */
 enum level level_of_protocol(uint64_t protocol);
-
-/* The first protocol that brings `level`. */
-uint64_t level_protocol(enum level level);
 
 /* The oldest release that understands `level`, such as "0.2.0"; static storage. */
 const char *level_release(enum level level);

@@ -22,7 +22,4 @@ struct message {
     struct resp_slice channel, text; /* borrowed */
 };
 
-/* How many clients of this node are subscribed to a channel. It must not step the node. */
-typedef uint64_t subscribers_fn(void *arg, bool sharded, struct resp_slice channel);
-
 #endif

@@ -12,9 +12,9 @@
 #include "replication/values/slot.h"
 #include "resp/slice.h"
 
-/* Protocols of peers: a link speaks the newest that both of its ends know (handshake.h). The newest grows with each change of what peers say. Releases
- * that speak 12 alone are installed. */
-#define NODE_PROTOCOL_OLDEST 12
+/* Protocols of peers: a link speaks the newest that both of its ends know (handshake.h). The newest
+ * grows with each change of what peers say. */
+#define NODE_PROTOCOL_OLDEST 17
 #define NODE_PROTOCOL_NEWEST 17
 #define NODE_HOST_BYTES 256 /* with the terminating zero: a DNS name or a numeric address */
 #define NODE_NAME_BYTES 64
@@ -78,19 +78,13 @@ struct node_conf {
     uint32_t anti_entropy_interval_ms; /* of a pair of replicas, on average */
     uint64_t tombstone_grace_ms;       /* a deletion is remembered at least so long */
     bool trace;                        /* emit TRACE_DEBUG lines */
-    uint64_t
-        protocol; /* the newest that is spoken; 0: NODE_PROTOCOL_NEWEST. Only the simulator sets it, to play an older release */
+    bool has_no_owners; /* only for tests: all commands run unfenced, as without a majority */
     enum planted_bug planted_bug; /* read only where RD_PLANTED_BUGS is defined: tests of tests */
     uint64_t hash_secret; /* random: so nobody can choose keys that are hard to find in memory */
     /* Rows of STORE_META as the store held them at the start; NULL: absent. Borrowed by node_new. */
     struct blob *meta_identity; /* row "identity": node id and last incarnation */
     struct blob *meta_birth;    /* row "birth": the birth certificate, if the cluster was born */
 };
-
-/* The newest protocol that the node speaks with peers. */
-static inline uint64_t node_conf_protocol(const struct node_conf *conf) {
-    return conf->protocol != 0 ? conf->protocol : NODE_PROTOCOL_NEWEST;
-}
 
 /* The partition that a key belongs to. */
 static inline uint16_t node_conf_partition(const struct node_conf *conf, struct resp_slice key) {

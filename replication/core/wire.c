@@ -22,29 +22,22 @@ enum field_type {
 
 struct field {
     enum field_type type;
-    uint16_t since;  /* the protocol that brought it; 0: the oldest */
-    uint16_t offset; /* in struct wire_msg */
+    bool is_optional; /* even in the handshake: release 0.1.0 does not send it */
+    uint16_t offset;  /* in struct wire_msg */
 };
 
 struct form {
-    uint64_t since; /* as of a field */
     const char *name;
     size_t name_len;
     struct field fields[MAX_FIELDS + 1]; /* up to FIELD_END */
 };
 
-#define NAME(text) NAME_SINCE(0, text)
-#define NAME_SINCE(protocol, text) protocol, text, sizeof(text) - 1
-#define NUM(member)                                                                                \
-    { FIELD_NUMBER, 0, offsetof(struct wire_msg, member) }
-#define NUM_SINCE(protocol, member)                                                                \
-    { FIELD_NUMBER, protocol, offsetof(struct wire_msg, member) }
-#define BYTES_SINCE(protocol, member)                                                              \
-    { FIELD_BYTES, protocol, offsetof(struct wire_msg, member) }
-#define BYTES(member)                                                                              \
-    { FIELD_BYTES, 0, offsetof(struct wire_msg, member) }
-#define OFFER(member)                                                                              \
-    { FIELD_OFFER, 0, offsetof(struct wire_msg, member) }
+#define NAME(text) text, sizeof(text) - 1
+#define FIELD(type, is_optional, member)                                                           \
+    { type, is_optional, offsetof(struct wire_msg, member) }
+#define NUM(member) FIELD(FIELD_NUMBER, false, member)
+#define BYTES(member) FIELD(FIELD_BYTES, false, member)
+#define OFFER(member) FIELD(FIELD_OFFER, false, member)
 #define HELLO_FIELDS                                                                               \
     NUM(hello.protocol), BYTES(hello.cluster_name), BYTES(hello.node), BYTES(hello.nonce),         \
         BYTES(hello.cluster), NUM(hello.process), NUM(hello.generation), NUM(hello.n),             \
@@ -55,8 +48,9 @@ static const struct form forms[WIRE_KINDS] = {
      * one. */
     [WIRE_HELLO] = {NAME("HELLO"), {HELLO_FIELDS, OFFER(hello.newest)}},
     [WIRE_CHALLENGE] = {NAME("CHALLENGE"),
-                        {HELLO_FIELDS, BYTES(hello.proof), NUM_SINCE(13, hello.newest),
-                         BYTES_SINCE(13, hello.proofs), BYTES_SINCE(16, hello.host)}},
+                        {HELLO_FIELDS, BYTES(hello.proof), FIELD(FIELD_NUMBER, true, hello.newest),
+                         FIELD(FIELD_BYTES, true, hello.proofs),
+                         FIELD(FIELD_BYTES, true, hello.host)}},
     [WIRE_PROOF] = {NAME("PROOF"),
                     {BYTES(proof.proof), NUM(proof.port), BYTES(proof.host), NUM(proof.joins),
                      NUM(proof.status)}},
@@ -65,12 +59,11 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_CLAIM] = {NAME("CLAIM"), {BYTES(claim.proof), BYTES(claim.gone), BYTES(claim.entry)}},
     [WIRE_PING] = {NAME("PING"), {{FIELD_END, 0, 0}}},
     [WIRE_PONG] = {NAME("PONG"), {{FIELD_END, 0, 0}}},
-    [WIRE_RETIRE] = {NAME_SINCE(13, "RETIRE"), {{FIELD_END, 0, 0}}},
+    [WIRE_RETIRE] = {NAME("RETIRE"), {{FIELD_END, 0, 0}}},
     [WIRE_PROBE] = {NAME("PROBE"), {NUM(probe.sent_us), BYTES(probe.asker), BYTES(probe.target)}},
     [WIRE_PROBE_ANSWER] = {NAME("PROBE-ANSWER"),
                            {NUM(probe.sent_us), BYTES(probe.asker), BYTES(probe.target)}},
-    [WIRE_GOSSIP] = {NAME("GOSSIP"),
-                     {NUM(gossip.hash), NUM(gossip.wall_ms), NUM_SINCE(14, gossip.time_ms)}},
+    [WIRE_GOSSIP] = {NAME("GOSSIP"), {NUM(gossip.hash), NUM(gossip.wall_ms), NUM(gossip.time_ms)}},
     [WIRE_DIGEST] = {NAME("DIGEST"), {BYTES(digest.lines)}},
     [WIRE_ENTRIES] = {NAME("ENTRIES"), {BYTES(entries.entries), BYTES(entries.wanted)}},
     [WIRE_BIRTH_ASK] = {NAME("BIRTH-ASK"),
@@ -81,45 +74,41 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_BORN] = {NAME("BORN"),
                    {NUM(born.text), BYTES(born.certificate), BYTES(born.successors),
                     NUM(born.wanted), NUM(born.layout), BYTES(born.changes), BYTES(born.came),
-                    NUM_SINCE(13, born.level), NUM_SINCE(14, born.users)}},
+                    NUM(born.level), NUM(born.users)}},
     [WIRE_LAYOUT] = {NAME("LAYOUT"), {BYTES(layout.changes), NUM(layout.hash), NUM(layout.wanted)}},
     [WIRE_TRANSFER] = {NAME("TRANSFER"),
                        {NUM(transfer.step), NUM(transfer.number), BYTES(transfer.partitions),
                         BYTES(transfer.keys)}},
     [WIRE_READ] = {NAME("READ"),
                    {NUM(read.id), BYTES(read.key), NUM(read.digest), NUM(read.turn),
-                    NUM(read.fallback), NUM_SINCE(14, read.brief)}},
+                    NUM(read.fallback), NUM(read.brief)}},
     [WIRE_READ_ANSWER] = {NAME("READ-ANSWER"),
                           {NUM(read_answer.id), NUM(read_answer.err), NUM(read_answer.same),
-                           BYTES(read_answer.object), NUM_SINCE(14, read_answer.digest)}},
+                           BYTES(read_answer.object), NUM(read_answer.digest)}},
     [WIRE_WRITE] = {NAME("WRITE"),
                     {NUM(write.id), NUM(write.round), BYTES(write.key), BYTES(write.object),
-                     BYTES(write.targets), NUM(write.must), BYTES_SINCE(14, write.condition)}},
+                     BYTES(write.targets), NUM(write.must)}},
     [WIRE_WRITE_ANSWER] = {NAME("WRITE-ANSWER"),
                            {NUM(write_answer.id), NUM(write_answer.round), NUM(write_answer.err),
                             NUM(write_answer.uncovered), BYTES(write_answer.object),
                             BYTES(write_answer.met)}},
     [WIRE_TOGETHER] = {NAME("TOGETHER"), {BYTES(together.frames)}},
     [WIRE_STORED] = {NAME("STORED"), {BYTES(stored.acks)}},
-    [WIRE_COMPARE] = {NAME("COMPARE"),
-                      {NUM(compare.id), BYTES(compare.keys), NUM_SINCE(14, compare.turns)}},
+    [WIRE_COMPARE] = {NAME("COMPARE"), {NUM(compare.id), BYTES(compare.keys)}},
     [WIRE_COMPARE_ANSWER] = {NAME("COMPARE-ANSWER"),
                              {NUM(compare_answer.id), BYTES(compare_answer.same)}},
     [WIRE_FORWARD] = {NAME("FORWARD"),
                       {NUM(forward.id), NUM(forward.flags), NUM(forward.r), NUM(forward.w),
                        NUM(forward.expires_ms), BYTES(forward.key), BYTES(forward.value),
-                       BYTES(forward.context), BYTES(forward.others),
-                       NUM_SINCE(13, forward.waits_us), NUM_SINCE(13, forward.behind_us),
-                       NUM_SINCE(14, forward.awaited_at)}},
+                       BYTES(forward.context), BYTES(forward.others), NUM(forward.waits_us),
+                       NUM(forward.behind_us), NUM(forward.awaited_at)}},
     [WIRE_FORWARD_ANSWER] = {NAME("FORWARD-ANSWER"),
                              {NUM(forward_answer.id), NUM(forward_answer.err),
                               NUM(forward_answer.handled), NUM(forward_answer.existed),
                               BYTES(forward_answer.text), BYTES(forward_answer.context),
                               NUM(forward_answer.stand_ins), BYTES(forward_answer.reply),
-                              NUM_SINCE(14, forward_answer.incarnation)}},
-    [WIRE_COUNT] = {NAME("COUNT"),
-                    {NUM(count.id), NUM_SINCE(14, count.database), NUM_SINCE(14, count.counted),
-                     BYTES_SINCE(14, count.channel)}},
+                              NUM(forward_answer.incarnation)}},
+    [WIRE_COUNT] = {NAME("COUNT"), {NUM(count.id), NUM(count.database)}},
     [WIRE_COUNT_ANSWER] = {NAME("COUNT-ANSWER"), {NUM(count_answer.id), NUM(count_answer.number)}},
     [WIRE_SCAN] = {NAME("SCAN"),
                    {NUM(scan.id), NUM(scan.round), NUM(scan.flags), NUM(scan.slot), BYTES(scan.key),
@@ -128,15 +117,13 @@ static const struct form forms[WIRE_KINDS] = {
                           {NUM(scan_answer.id), NUM(scan_answer.round), NUM(scan_answer.err),
                            NUM(scan_answer.slot), NUM(scan_answer.behind_key),
                            BYTES(scan_answer.key), BYTES(scan_answer.page)}},
-    [WIRE_ROOTS] = {NAME("TREE-ROOTS"), {NUM(roots.id), NUM(roots.hash), NUM(roots.fill)}},
     [WIRE_NODES] = {NAME("TREE-NODES"), {NUM(nodes.id), BYTES(nodes.nodes)}},
     [WIRE_NODES_ANSWER] = {NAME("TREE-NODES-ANSWER"),
                            {NUM(nodes_answer.id), NUM(nodes_answer.err),
                             BYTES(nodes_answer.nodes)}},
     [WIRE_ROWS] = {NAME("TREE-ROWS"),
                    {NUM(rows.id), NUM(rows.slot), NUM(rows.leaves), NUM(rows.resumed),
-                    BYTES(rows.after), NUM_SINCE(14, rows.sums), NUM_SINCE(14, rows.first),
-                    NUM_SINCE(14, rows.width)}},
+                    BYTES(rows.after), NUM(rows.sums), NUM(rows.first), NUM(rows.width)}},
     [WIRE_ROWS_ANSWER] = {NAME("TREE-ROWS-ANSWER"),
                           {NUM(rows_answer.id), NUM(rows_answer.err), NUM(rows_answer.end),
                            BYTES(rows_answer.last), BYTES(rows_answer.rows)}},
@@ -150,38 +137,33 @@ static const struct form forms[WIRE_KINDS] = {
                            NUM(reap_answer.mark), BYTES(reap_answer.states),
                            BYTES(reap_answer.fences)}},
     [WIRE_REAP_FENCE] = {NAME("REAP-FENCE"), {NUM(fence.start), NUM(fence.number)}},
-    [WIRE_LISTEN] = {NAME_SINCE(13, "LISTEN"),
-                     {NUM(listen.number), NUM(listen.listens), NUM_SINCE(14, listen.tracks)}},
-    [WIRE_HEARD] = {NAME_SINCE(13, "HEARD"), {NUM(heard.number)}},
-    [WIRE_MESSAGE] = {NAME_SINCE(13, "MESSAGE"),
+    [WIRE_LISTEN] = {NAME("LISTEN"), {NUM(listen.number), NUM(listen.listens), NUM(listen.tracks)}},
+    [WIRE_HEARD] = {NAME("HEARD"), {NUM(heard.number)}},
+    [WIRE_MESSAGE] = {NAME("MESSAGE"),
                       {NUM(message.number), NUM(message.sharded), BYTES(message.channel),
                        BYTES(message.text)}},
-    [WIRE_FILLED] = {NAME_SINCE(13, "FILLED"), {BYTES(awaited.key)}},
-    [WIRE_PASS] = {NAME_SINCE(13, "PASS"), {BYTES(awaited.key)}},
-    [WIRE_CHANGED] = {NAME_SINCE(14, "CHANGED"), {BYTES(changed.keys)}},
-    [WIRE_CLASSES] = {NAME_SINCE(14, "CLASSES"), {NUM(classes.stamp), NUM(classes.classes)}},
-    [WIRE_USERS] = {NAME_SINCE(14, "USERS"),
-                    {NUM(users.number), BYTES(users.entries), NUM(users.wanted)}},
-    [WIRE_USERS_STORED] = {NAME_SINCE(14, "USERS-STORED"), {NUM(users.number)}},
-    [WIRE_SYNC] = {NAME_SINCE(WIRE_SYNC_SINCE, "SYNC"), {NUM(sync.id)}},
-    [WIRE_SYNC_ANSWER] = {NAME_SINCE(WIRE_SYNC_SINCE, "SYNC-ANSWER"),
-                          {NUM(sync.id), NUM(sync.synced)}},
-    [WIRE_DELAY] = {NAME_SINCE(WIRE_DELAY_SINCE, "DELAY"), {NUM(delay.id), NUM(delay.more_ms)}},
-    [WIRE_STOPPING] = {NAME_SINCE(WIRE_STOPPING_SINCE, "STOPPING"), {NUM(stopping.process)}},
-    [WIRE_STOPPING_ANSWER] = {NAME_SINCE(WIRE_STOPPING_SINCE, "STOPPING-ANSWER"),
-                              {NUM(stopping.process)}},
-    [WIRE_SUBSCRIBERS] = {NAME_SINCE(WIRE_SUBSCRIBERS_SINCE, "SUBSCRIBERS"),
+    [WIRE_FILLED] = {NAME("FILLED"), {BYTES(awaited.key)}},
+    [WIRE_PASS] = {NAME("PASS"), {BYTES(awaited.key)}},
+    [WIRE_CHANGED] = {NAME("CHANGED"), {BYTES(changed.keys)}},
+    [WIRE_CLASSES] = {NAME("CLASSES"), {NUM(classes.stamp), NUM(classes.classes)}},
+    [WIRE_USERS] = {NAME("USERS"), {NUM(users.number), BYTES(users.entries), NUM(users.wanted)}},
+    [WIRE_USERS_STORED] = {NAME("USERS-STORED"), {NUM(users.number)}},
+    [WIRE_SYNC] = {NAME("SYNC"), {NUM(sync.id)}},
+    [WIRE_SYNC_ANSWER] = {NAME("SYNC-ANSWER"), {NUM(sync.id), NUM(sync.synced)}},
+    [WIRE_DELAY] = {NAME("DELAY"), {NUM(delay.id), NUM(delay.more_ms)}},
+    [WIRE_STOPPING] = {NAME("STOPPING"), {NUM(stopping.process)}},
+    [WIRE_STOPPING_ANSWER] = {NAME("STOPPING-ANSWER"), {NUM(stopping.process)}},
+    [WIRE_SUBSCRIBERS] = {NAME("SUBSCRIBERS"),
                           {NUM(subscribers.number), NUM(subscribers.follows),
                            BYTES(subscribers.counts)}},
-    [WIRE_SUBSCRIBERS_ACK] = {NAME_SINCE(WIRE_SUBSCRIBERS_SINCE, "SUBSCRIBERS-ACK"),
-                              {NUM(subscribers.number)}},
-    [WIRE_DISK] = {NAME_SINCE(WIRE_DISK_SINCE, "DISK"), {NUM(disk.full), NUM(disk.commit_ms)}},
-    [WIRE_OWNERS] = {NAME_SINCE(WIRE_OWNERS_SINCE, "OWNERS"), {BYTES(owners.messages)}},
-    [WIRE_USAGE] = {NAME_SINCE(WIRE_USAGE_SINCE, "USAGE"), {NUM(usage.state), BYTES(usage.reads)}},
-    [WIRE_PULL] = {NAME_SINCE(WIRE_PULL_SINCE, "PULL"),
+    [WIRE_SUBSCRIBERS_ACK] = {NAME("SUBSCRIBERS-ACK"), {NUM(subscribers.number)}},
+    [WIRE_DISK] = {NAME("DISK"), {NUM(disk.full), NUM(disk.commit_ms)}},
+    [WIRE_OWNERS] = {NAME("OWNERS"), {BYTES(owners.messages)}},
+    [WIRE_USAGE] = {NAME("USAGE"), {NUM(usage.state), BYTES(usage.reads)}},
+    [WIRE_PULL] = {NAME("PULL"),
                    {NUM(pull.id), BYTES(pull.key), BYTES(pull.clock), BYTES(pull.position),
                     NUM(pull.hint)}},
-    [WIRE_PULL_ANSWER] = {NAME_SINCE(WIRE_PULL_SINCE, "PULL-ANSWER"),
+    [WIRE_PULL_ANSWER] = {NAME("PULL-ANSWER"),
                           {NUM(pull_answer.id), NUM(pull_answer.err), BYTES(pull_answer.object),
                            BYTES(pull_answer.position)}},
 };
@@ -190,8 +172,6 @@ const char *wire_name(enum wire_kind kind) {
     assert((unsigned)kind < WIRE_KINDS);
     return forms[kind].name;
 }
-
-#define WIRE_PIECES_SINCE 13
 
 /* The bytes that one bulk string takes besides its content, at most: marker, length, two line ends. */
 #define BULK_OVERHEAD (1 + DIGITS_MAX + 4)
@@ -239,7 +219,7 @@ static uint8_t *put_field(uint8_t *at, const struct wire_msg *msg, const struct 
 }
 
 /* What nodes of other versions must be able to read, or they could not be told why they are
- * refused. Of these all fields are there that the oldest protocol has. */
+ * refused. Of these all fields are there that are not optional. */
 static bool is_whole(enum wire_kind kind) {
     return kind <= WIRE_REFUSE;
 }
@@ -275,7 +255,7 @@ static size_t count_fields(const struct wire_msg *msg, const struct blob *large,
         *bound += BULK_OVERHEAD + (bytes ? bytes_of(msg, field).len : DIGITS_MAX);
         if (bytes && is_all_of(bytes_of(msg, field), large))
             *bound -= large->len;
-        if ((is_whole(msg->kind) && field->since == 0) || !is_default(msg, field))
+        if ((is_whole(msg->kind) && !field->is_optional) || !is_default(msg, field))
             count = i + 1;
     }
     return count;
@@ -340,10 +320,9 @@ static size_t kind_of(struct resp_slice name) {
     return WIRE_KINDS;
 }
 
-/* How many fields of the form the oldest protocol has. */
-static size_t oldest_count(const struct form *form) {
+static size_t required_count(const struct form *form) {
     size_t count = 0;
-    while (form->fields[count].type != FIELD_END && form->fields[count].since == 0)
+    while (form->fields[count].type != FIELD_END && !form->fields[count].is_optional)
         count++;
     return count;
 }
@@ -363,43 +342,30 @@ static enum rd_err take_field(const struct field *field, struct resp_slice arg,
     return RD_OK;
 }
 
-enum rd_err wire_decode_as(uint64_t protocol, const struct resp_slice *argv, size_t argc,
-                           struct wire_msg *out) {
+enum rd_err wire_decode(const struct resp_slice *argv, size_t argc, struct wire_msg *out) {
     size_t kind = argc == 0 ? WIRE_KINDS : kind_of(argv[0]);
-    if (kind == WIRE_KINDS || forms[kind].since > protocol)
+    if (kind == WIRE_KINDS)
         return RD_EPROTO;
     const struct field *fields = forms[kind].fields;
-    size_t needed = is_whole((enum wire_kind)kind) ? oldest_count(&forms[kind]) : 0;
+    size_t needed = is_whole((enum wire_kind)kind) ? required_count(&forms[kind]) : 0;
     size_t said = argc - 1, known = 0;
     struct wire_msg msg;
     if (said < needed)
         return RD_EPROTO;
     memset(&msg, 0, sizeof(msg));
     msg.kind = (enum wire_kind)kind;
-    while (known < said && fields[known].type != FIELD_END && fields[known].since <= protocol) {
+    while (known < said && fields[known].type != FIELD_END) {
         if (take_field(&fields[known], argv[known + 1], &msg) != RD_OK)
             return RD_EPROTO;
         known++;
     }
-    if (known < said ? protocol <= NODE_PROTOCOL_OLDEST
-                     : said > needed && is_default(&msg, &fields[said - 1]))
-        return RD_EPROTO; /* a field too many, or a second spelling */
+    if (known == said && said > needed && is_default(&msg, &fields[said - 1]))
+        return RD_EPROTO; /* a second spelling */
     for (const struct field *left_out = &fields[known]; left_out->type != FIELD_END; left_out++)
         if (left_out->type == FIELD_BYTES) /* an empty key must not be a null pointer */
             (void)take_field(left_out, resp_slice_text(""), &msg);
     *out = msg;
     return RD_OK;
-}
-
-enum rd_err wire_decode(const struct resp_slice *argv, size_t argc, struct wire_msg *out) {
-    return wire_decode_as(NODE_PROTOCOL_NEWEST, argv, argc, out);
-}
-
-bool wire_offers_pieces(const struct resp_slice *argv, size_t argc) {
-    struct wire_msg msg;
-    return wire_decode(argv, argc, &msg) == RD_OK &&
-           (msg.kind == WIRE_HELLO || msg.kind == WIRE_CHALLENGE) &&
-           msg.hello.newest >= WIRE_PIECES_SINCE;
 }
 
 /* The argument at `index` of an encoded frame, where those before it are names or numbers. Empty if

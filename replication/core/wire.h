@@ -6,8 +6,8 @@
  * the bytes of its frame. An unknown name, a field at the end that should have been left out, or one that is no number is RD_EPROTO; the caller logs it and drops the link. What the
  * fields mean is checked by whoever handles the message.
  *
- * New fields come at the end. Who speaks protocol 13 or a newer one passes over those that it does not know; with 12 they are RD_EPROTO too. So what the table
- * marks as of a newer protocol may be sent over links that speak it, and over no others: peers_protocol.
+ * New fields come at the end: a peer passes over those that it does not know. A new kind of frame
+ * may be sent only over links that speak its protocol: peers_protocol.
  */
 #ifndef RD_REPLICATION_CORE_WIRE_H
 #define RD_REPLICATION_CORE_WIRE_H
@@ -31,7 +31,7 @@ enum wire_kind {
     /* is anybody there */
     WIRE_PING,
     WIRE_PONG,
-    /* this link is to end without a loss: nothing more is asked over it (from 13 on) */
+    /* this link is to end without a loss: nothing more is asked over it */
     WIRE_RETIRE,
     /* failure detection: does `target` answer? */
     WIRE_PROBE,
@@ -65,7 +65,6 @@ enum wire_kind {
     WIRE_SCAN,
     WIRE_SCAN_ANSWER,
     /* anti-entropy (Dynamo 4.7) */
-    WIRE_ROOTS,
     WIRE_NODES,
     WIRE_NODES_ANSWER,
     WIRE_ROWS,
@@ -77,37 +76,37 @@ enum wire_kind {
     WIRE_REAP_REPLACE,
     WIRE_REAP_ANSWER,
     WIRE_REAP_FENCE,
-    /* publish and subscribe (messages.h), from 13 on */
+    /* publish and subscribe (messages.h) */
     WIRE_LISTEN,
     WIRE_HEARD,
     WIRE_MESSAGE,
-    /* clients that wait for a key (awaited.h), from 13 on */
+    /* clients that wait for a key (awaited.h) */
     WIRE_FILLED,
     WIRE_PASS,
-    /* keyspace notifications and client-side caching (notices.h), from 14 on */
+    /* keyspace notifications and client-side caching (notices.h) */
     WIRE_CHANGED,
     WIRE_CLASSES,
-    /* users (users.h), from 14 on */
+    /* users (users.h) */
     WIRE_USERS,
     WIRE_USERS_STORED,
-    /* WAITAOF (syncs.h), from 14 on */
+    /* WAITAOF (syncs.h) */
     WIRE_SYNC,
     WIRE_SYNC_ANSWER,
-    /* a forwarded request takes longer (op_forward.h), from 14 on */
+    /* a forwarded request takes longer (op_forward.h) */
     WIRE_DELAY,
-    /* a node is about to stop (node_stop.h), from 14 on */
+    /* a node is about to stop (node_stop.h) */
     WIRE_STOPPING,
     WIRE_STOPPING_ANSWER,
-    /* counts of subscribers (subscribers.h), from 15 on */
+    /* counts of subscribers (subscribers.h) */
     WIRE_SUBSCRIBERS,
     WIRE_SUBSCRIBERS_ACK,
-    /* the sender's disk is full, or slow (node_disk.h), from 15 on */
+    /* the sender's disk is full, or slow (node_disk.h) */
     WIRE_DISK,
-    /* owners of partitions, their followers and senders (owner/message.h), from 16 on */
+    /* owners of partitions, their followers and senders (owner/message.h) */
     WIRE_OWNERS,
-    /* maxmemory, and keys that were read (eviction/reports.h), from 16 on */
+    /* maxmemory, and keys that were read (eviction/reports.h) */
     WIRE_USAGE,
-    /* pieces of a collection (replica/pulls.h), from 17 on */
+    /* pieces of a collection (replica/pulls.h) */
     WIRE_PULL,
     WIRE_PULL_ANSWER,
     WIRE_KINDS
@@ -125,7 +124,7 @@ enum refusal {
 /* HELLO and CHALLENGE: who speaks, and what must be equal in one cluster. */
 struct wire_hello {
     uint64_t protocol; /* the oldest that the speaker knows; the only one if newest is 0 */
-    uint64_t newest;   /* from 13 on: the newest that it knows */
+    uint64_t newest;   /* the newest that it knows */
     struct resp_slice cluster_name;
     struct resp_slice node;       /* node id */
     struct resp_slice nonce;      /* 16 fresh random bytes */
@@ -134,12 +133,9 @@ struct wire_hello {
     uint64_t n, partitions, partitioner, conflict_resolution;
     struct resp_slice proof; /* HELLO: empty */
     struct resp_slice
-        proofs; /* CHALLENGE, from 13 on: of the other secrets that the speaker knows, as long as the first each */
-    struct resp_slice
-        host; /* CHALLENGE, from 16 on: what the speaker announces, if it is not born */
+        proofs; /* CHALLENGE: of the other secrets that the speaker knows, as long as the first each */
+    struct resp_slice host; /* CHALLENGE: what the speaker announces, if it is not born */
 };
-
-#define WIRE_CHALLENGE_HOST_SINCE 16
 
 /* FORWARD flags. */
 #define WIRE_FORWARD_DELETE 1u
@@ -155,16 +151,6 @@ struct wire_hello {
 #define WIRE_SCAN_BEHIND_KEY 1u
 #define WIRE_SCAN_TOMBSTONES 2u
 #define WIRE_SCAN_HINTS 4u
-
-/* The first protocol that has SYNC, DELAY, STOPPING, and SUBSCRIBERS. */
-#define WIRE_SYNC_SINCE 14
-#define WIRE_DELAY_SINCE 14
-#define WIRE_STOPPING_SINCE 14
-#define WIRE_SUBSCRIBERS_SINCE 15
-#define WIRE_DISK_SINCE 15
-#define WIRE_OWNERS_SINCE 16
-#define WIRE_USAGE_SINCE 16
-#define WIRE_PULL_SINCE 17
 
 /* What a READ wants of a long collection: all, only RD_ETOOBIG, or that and its digest. */
 enum wire_brief { WIRE_WHOLE, WIRE_BRIEF, WIRE_BY_DIGEST };
@@ -228,8 +214,8 @@ struct wire_msg {
             struct resp_slice changes;    /* all of it, for who was not born */
             struct resp_slice
                 came; /* packed member entries of those who took places, as far as they are known */
-            uint64_t level; /* that the cluster uses (level.h), from 13 on */
-            uint64_t users; /* hash of the roster of users, from 14 on; 0: there are none */
+            uint64_t level; /* that the cluster uses (level.h) */
+            uint64_t users; /* hash of the roster of users; 0: there are none */
         } born;
         struct {
             struct resp_slice changes; /* a packed layout, or some of it */
@@ -267,7 +253,6 @@ struct wire_msg {
             struct resp_slice targets; /* packed ids, sorted: kept as a hint for these; empty: the
                                         * receiver's own copy */
             uint64_t must; /* 1: an acknowledgement is to rest on the hint: it is kept for good */
-            struct resp_slice condition; /* sent only by protocols 14 and 15; then it is refused */
         } write;
         struct {
             uint64_t id;
@@ -287,7 +272,6 @@ struct wire_msg {
         struct {
             uint64_t id;
             struct resp_slice keys; /* packed, each with the digest of what the asker holds */
-            uint64_t turns;         /* 1, sent only by protocols 14 and 15: the answer is no */
         } compare;
         struct {
             uint64_t id;
@@ -300,8 +284,8 @@ struct wire_msg {
             uint64_t expires_ms;
             struct resp_slice key, value, context;
             struct resp_slice others;     /* keys of a transaction, as in struct client_request */
-            uint64_t waits_us, behind_us; /* likewise, from 13 on, */
-            uint64_t awaited_at;          /* and from 14 on */
+            uint64_t waits_us, behind_us; /* likewise */
+            uint64_t awaited_at;          /* likewise */
         } forward;
         struct {
             uint64_t id;
@@ -316,8 +300,6 @@ struct wire_msg {
         struct {
             uint64_t id;
             uint64_t database;
-            uint64_t counted; /* enum count_of */
-            struct resp_slice channel;
         } count;
         struct {
             uint64_t id;
@@ -343,11 +325,6 @@ struct wire_msg {
             struct resp_slice page; /* see scan_page.h */
         } scan_answer;
         struct {
-            uint64_t id;   /* of the exchange */
-            uint64_t hash; /* over the sender's roots of all partitions that the two share, */
-            uint64_t fill; /* or, if 1, of those in which one takes the other's place */
-        } roots;
-        struct {
             uint64_t id;
             struct resp_slice nodes; /* packed nodes of trees with the sender's hashes */
         } nodes;
@@ -362,8 +339,8 @@ struct wire_msg {
             uint64_t leaves;         /* a bit for each leaf of the slot that is wanted */
             uint64_t resumed;        /* 1: only rows behind `after` */
             struct resp_slice after; /* a key */
-            uint64_t sums;           /* from 14 on; 1: sums of parts (slot_parts.h), not rows */
-            uint64_t first, width;   /* from 14 on: only of this range of the slot */
+            uint64_t sums;           /* 1: sums of parts (slot_parts.h), not rows */
+            uint64_t first, width;   /* only of this range of the slot */
         } rows;
         struct {
             uint64_t id, err;
@@ -471,14 +448,6 @@ enum rd_err wire_encode_around(const struct wire_msg *msg, struct blob *large, s
 
 /* Decodes the arguments of one frame into `*out`, which borrows them. Error: RD_EPROTO. */
 enum rd_err wire_decode(const struct resp_slice *argv, size_t argc, struct wire_msg *out);
-
-/* The same as a node does whose newest protocol is `protocol`. */
-enum rd_err wire_decode_as(uint64_t protocol, const struct resp_slice *argv, size_t argc,
-                           struct wire_msg *out);
-
-/* True of a HELLO or CHALLENGE whose speaker puts together what comes in pieces (net/pieces.h): it
- * knows protocol 13. */
-bool wire_offers_pieces(const struct resp_slice *argv, size_t argc);
 
 /* True of a frame that carries values: what is sent later may be dealt with before it, as on a network that lets frames overtake each other. Of all others the
  * order counts: news of members and places come before answers that rest on them. */

@@ -68,8 +68,7 @@ static void send_to(struct reports *reports, uint16_t member, bool tells_state) 
     if (reads != NULL) {
         msg.usage.reads = resp_slice_of(reads);
     }
-    if ((tells_state || msg.usage.reads.len > 0) &&
-        peers_protocol(reports->peers, member) >= WIRE_USAGE_SINCE) {
+    if (tells_state || msg.usage.reads.len > 0) {
         (void)peers_say(reports->peers, member, &msg);
     }
     if (reads != NULL) {

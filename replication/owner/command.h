@@ -114,7 +114,6 @@ struct command {
     uint32_t reserves_ms;
     uint8_t r, w; /* never 0 */
     uint8_t awaited_at;
-    enum level level;
     bool only_reads, monotonic, resumes;
 
     uint64_t sender;  /* the process number of that node */

@@ -8,7 +8,7 @@
  * A job sends steps to the owner of its key until that says it has ended. Each home replica has a
  * job of its own for a key, so any of them can finish it. Nothing but the rows tells how far it is.
  *
- * The survey runs in a cluster that has had an older release, from LEVEL_TREES on. Once it has
+ * The survey runs in a cluster that has had an older release. Once it has
  * found nothing, the row STORE_META "converted" says so to later starts. */
 #ifndef RD_REPLICATION_OWNER_CONVERSIONS_H
 #define RD_REPLICATION_OWNER_CONVERSIONS_H

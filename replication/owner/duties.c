@@ -75,7 +75,6 @@ void owners_evict(struct owners *owners, struct resp_slice key, uint64_t digest)
         return;
     }
     command->if_digest = digest;
-    command->level = level_of_key(key);
     command->r = command->w; /* as a DEL */
     sender_submit(owners, command);
 }

@@ -13,8 +13,7 @@ static void flush_one(struct outbox *outbox, uint16_t member) {
     struct buf *frame = &outbox->frames[member];
     struct wire_msg msg = {.kind = WIRE_OWNERS};
     msg.owners.messages = resp_slice_of(frame);
-    if (buf_len(frame) > 0 && peers_protocol(co->peers, member) >= WIRE_OWNERS_SINCE &&
-        peers_say(co->peers, member, &msg))
+    if (buf_len(frame) > 0 && peers_say(co->peers, member, &msg))
         coordinator_carries(co, member, buf_len(frame));
     buf_reset(frame, 2 * FRAME_BYTES);
 }

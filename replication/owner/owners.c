@@ -60,8 +60,6 @@ static enum rd_err describe(const struct owners *owners, const struct client_req
     partition_prefetch(owners->partitions[out->partition]);
     out->order = blob_ref(client->value);
     out->expires_ms = client->expires_ms;
-    out->level =
-        (enum level)most(adopts ? LEVEL_ELEMENTS : client->level, level_of_key(key_of(client)));
     out->only_reads = client->only_reads && out->task == TASK_ORDER;
     out->monotonic = out->only_reads && client->monotonic;
     out->r = (uint8_t)(adopts ? conf->n : client->r != 0 ? client->r : conf->r);
@@ -284,7 +282,6 @@ static enum rd_err take_messages(struct owners *owners, uint16_t member, struct 
     return unpacker.has_failed ? RD_EPROTO : err;
 }
 
-/* A peer says BORN with the level before it sends what needs that level. */
 enum rd_err owners_on_frame(struct owners *owners, uint16_t member, struct resp_slice messages) {
     if (owners->co->birth->state != BIRTH_BORN || !placement_is_known(owners->co->placement))
         return RD_OK;

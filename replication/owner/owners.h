@@ -14,7 +14,7 @@
  *                                          follower.h
  *
  * takeover.h says how a node becomes the owner, and readiness.h when its rows will do. Where no
- * majority is in reach, or some members have an older release, the same executor runs *unfenced*:
+ * majority is in reach, the same executor runs *unfenced*:
  * without a log, and with plain writes (fan_out.h). doc/internals/requests.md has the reasons.
  *
  * Events only note what has happened. The work is done in owners_run, so that all commands of one

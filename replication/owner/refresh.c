@@ -47,7 +47,7 @@ bool refresh_delays_reply(struct owners *owners, const struct request *request,
                           struct client_reply *reply) {
     const bool is_write = request->kind == REQUEST_WRITE || request->kind == REQUEST_FORWARD;
     const struct op_flush *flush = request->kind == REQUEST_SCAN ? &request->scan.deletion : NULL;
-    if (birth_level(owners->co->birth) < LEVEL_OWNERS || owners->core->conf.n == 1 ||
+    if (owners->core->conf.has_no_owners || owners->core->conf.n == 1 ||
         !(is_write ? readiness_is_whole(owners->core, request_key(request))
                    : flush != NULL && flush->count > 0))
         return false;

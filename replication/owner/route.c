@@ -310,33 +310,13 @@ static void find_owner(struct owners *owners, struct partition *partition,
     route->asked_us = now_us;
 }
 
-static void refuse_by_level(struct owners *owners, struct route *route) {
-    const struct birth *birth = owners->co->birth;
-    for (struct command *command = route->ready, *next; command != NULL; command = next) {
-        next = command->sending.next;
-        if (birth_can_use_level(birth, command->level, owners->why))
-            continue;
-        command_fail(command, RD_EOLDNODES, "%s; nothing was written", owners->why);
-        sender_finish(owners, command);
-    }
-}
-
-/* A cluster that never had an older release uses owners and trees from its first command on. */
-static bool prepare_cluster(struct owners *owners, struct route *route) {
+/* False until the cluster is founded, which the first command asks for. */
+static bool prepare_cluster(struct owners *owners) {
     struct birth *birth = owners->co->birth;
-    if (birth->state != BIRTH_BORN || !placement_is_known(owners->co->placement)) {
-        birth_want(birth);
-        return false;
-    }
-    if (birth_level(birth) >= LEVEL_OWNERS)
+    if (birth->state == BIRTH_BORN && placement_is_known(owners->co->placement))
         return true;
-    const enum level founded = birth_level_at_founding(birth);
-    if (founded >= LEVEL_TREES)
-        (void)birth_use_level(birth, LEVEL_TREES, owners->why);
-    if (founded >= LEVEL_OWNERS && owners->co->members->count > 1)
-        (void)birth_use_level(birth, LEVEL_OWNERS, owners->why);
-    refuse_by_level(owners, route);
-    return true;
+    birth_want(birth);
+    return false;
 }
 
 /* What is sent to an owner that has been cut off cannot be served without one any more. So a route
@@ -355,7 +335,7 @@ static bool is_outdated(const struct owners *owners, const struct route *route,
 void route_advance(struct owners *owners, struct partition *partition, const struct homes *homes) {
     struct route *route = &partition->route;
     if ((route->ready == NULL && (route->is_valid || route->sent == NULL)) ||
-        !prepare_cluster(owners, route))
+        !prepare_cluster(owners))
         return;
     release_impatient(owners, partition, homes);
     if (route->ready == NULL && route->sent == NULL)

@@ -46,7 +46,7 @@ void partition_make_untidy(struct owners *owners, struct partition *partition) {
 }
 
 bool partition_has_log(const struct owners *owners, const struct homes *homes) {
-    return birth_level(owners->co->birth) >= LEVEL_OWNERS ||
+    return !owners->core->conf.has_no_owners ||
            (homes->count == 1 && homes->members[0] == MEMBER_SELF);
 }
 

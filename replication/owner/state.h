@@ -137,7 +137,6 @@ struct owners {
     bool awaits_store;                     /* an entry has a `store_batch` that has not ended */
     struct command *resting;               /* list */
     struct refresh *refreshes;             /* list, owned */
-    char why[BIRTH_WHY_BYTES];             /* room for the sentence of RD_EOLDNODES */
     owners_evicted_fn *evicted;
     void *evicted_arg;
     struct pool spare_drafts;
@@ -188,8 +187,8 @@ void partition_make_due(struct owners *owners, struct partition *partition);
 /* Has it looked at in the following sweeps. */
 void partition_make_untidy(struct owners *owners, struct partition *partition);
 
-/* True if commands of a partition with these home replicas go through a log. Otherwise some members
- * may have an older release. */
+/* True if commands of a partition with these home replicas go through a log. Only tests
+ * turn that off. */
 bool partition_has_log(const struct owners *owners, const struct homes *homes);
 
 /* A hash over this node's rows of the partition, as of the last commit; 0: it cannot tell. */

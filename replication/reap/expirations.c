@@ -63,8 +63,7 @@ static bool is_first_home(const struct expirations *expirations, uint16_t slot) 
             continue;
         if (homes[i] == MEMBER_SELF)
             return true;
-        if (peers_healthy(peers, homes[i]) &&
-            peers_protocol(peers, homes[i]) >= MESSAGES_TRACKING_SINCE)
+        if (peers_healthy(peers, homes[i]) && peers_reachable(peers, homes[i]))
             return false;
     }
     return false;

@@ -496,9 +496,6 @@ enum rd_err exchange_message(struct exchange *x, uint16_t member, const struct w
     struct exchange_session *s = x->session;
     enum rd_err err = RD_OK;
     switch (msg->kind) {
-    case WIRE_ROOTS:
-        exchange_serve_roots(x, member, msg);
-        return RD_OK;
     case WIRE_NODES:
         return exchange_serve_nodes(x, member, msg);
     case WIRE_ROWS:

@@ -10,7 +10,6 @@
 
 #include "replication/core/question.h"
 #include "replication/repair/exchange_private.h"
-#include "replication/values/database.h"
 #include "replication/values/object_elements.h"
 
 #define KEY_COST 128
@@ -129,32 +128,14 @@ void exchange_own_answer(struct exchange *x, const struct replica_answer *answer
 
 /* ---- the other copy, and mending ------------------------------------------------------------------ */
 
-/* The name under which this node keeps the peer's key, as a new reference; NULL: no memory. Release
- * 0.1.0 knows no databases, and does not escape names that begin like theirs. */
-static struct blob *own_name(const struct exchange *x, struct blob *key) {
-    const struct resp_slice name = {key->bytes, key->len};
-    if (database_of(name) == 0 ||
-        peers_protocol(x->peers, x->session->member) != NODE_PROTOCOL_OLDEST)
-        return blob_ref(key);
-    struct buf escaped = {0};
-    struct blob *own = NULL;
-    if (database_append_key(&escaped, 0, name) == RD_OK)
-        (void)blob_new(buf_data(&escaped), buf_len(&escaped), &own);
-    buf_free(&escaped);
-    return own;
-}
-
 static bool merge_own(struct exchange *x, struct exchange_key *key, const struct object *merged) {
     const struct asker asker = {.kind = ASKER_EXCHANGE,
                                 .member = x->session->member,
                                 .id = key_id(x->session, key),
                                 .repair = true};
     struct object copy;
-    struct blob *name = own_name(x, key->key);
-    const bool merges = name != NULL && object_copy(merged, &copy) == RD_OK &&
-                        replica_merge(x->replica, name, &copy, &asker) == RD_OK;
-    blob_unref(name);
-    return merges;
+    return object_copy(merged, &copy) == RD_OK &&
+           replica_merge(x->replica, key->key, &copy, &asker) == RD_OK;
 }
 
 static bool send_merged(struct exchange *x, struct exchange_key *key, const struct object *merged) {

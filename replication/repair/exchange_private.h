@@ -19,7 +19,7 @@ struct tree_node {
 #define TREE_NODE_BYTES 15 /* packed */
 
 /* Above partitions less is enough, and there are many of them: marker and level, index, six bytes of the hash. The marker is above all that a partition's number
- * can begin with. Only peers with protocol 13 and newer ones know them. */
+ * can begin with. */
 #define TREE_ROOTS_BYTES 9
 #define TREE_ROOTS_MARK 0x40u
 #define TREE_ROOTS_FILLED 0x20u
@@ -142,8 +142,6 @@ enum rd_err exchange_pack(struct buf *out, const struct tree_node *node);
 /* Unpacks the next node of *at and moves on; false at the end or where it is cut off. */
 bool exchange_unpack(struct resp_slice *at, struct tree_node *out);
 
-/* Answers ROOTS of a peer, and NODES. Error: RD_EPROTO. */
-void exchange_serve_roots(struct exchange *x, uint16_t member, const struct wire_msg *msg);
 enum rd_err exchange_serve_nodes(struct exchange *x, uint16_t member, const struct wire_msg *msg);
 
 /* Sends one hash over all roots, or the root of the tree over them. False: nothing is shared, or it

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "replication/repair/exchange_private.h"
-#include "replication/version/bytes.h"
 #include "replication/values/key_order.h"
+#include "replication/version/bytes.h"
 
 #define PAGE_ROWS SCAN_MAX_ROWS
 #define PAGE_BYTES 262144
@@ -375,10 +375,7 @@ static void ask_theirs(struct exchange *x, struct exchange_lane *lane) {
     msg.rows.first = range_of(lane).first;
     msg.rows.width = range_of(lane).width;
     lane->since_us = x->core->now.mono_us;
-    /* A peer that has come back with an older release is not asked: the session times out. */
-    bool understood =
-        lane->descent == NULL || peers_protocol(x->peers, s->member) >= SLOT_PARTS_SINCE;
-    lane->awaiting = understood && exchange_say(x, s->member, &msg);
+    lane->awaiting = exchange_say(x, s->member, &msg);
     lane->again_us = lane->awaiting ? 0 : lane->since_us + AGAIN_US;
 }
 
@@ -524,8 +521,7 @@ enum rd_err exchange_take_rows(struct exchange *x, const struct wire_msg *msg) {
 static void end_sizing(struct exchange *x, struct exchange_lane *lane,
                        const struct scanned_row *rows, size_t count, bool end) {
     lane->sizing = false;
-    if (!end && count > 0 && slot_is_large(lane->slot, count, rows[count - 1].key) &&
-        peers_protocol(x->peers, x->session->member) >= SLOT_PARTS_SINCE)
+    if (!end && count > 0 && slot_is_large(lane->slot, count, rows[count - 1].key))
         lane->descent = calloc(1, sizeof *lane->descent); /* without memory it is listed */
     ask_theirs(x, lane);
 }

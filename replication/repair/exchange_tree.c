@@ -232,22 +232,6 @@ static enum rd_err answer_node(struct exchange *x, const struct tree_node *node,
     return err;
 }
 
-/* Packs the own roots of all partitions shared with `member`, in order; `fill`: of those that are on their way. */
-static enum rd_err pack_roots(struct exchange *x, uint16_t member, bool fill, struct buf *out) {
-    enum rd_err err = RD_OK;
-    for (uint32_t p = 0; p < x->core->conf.partitions && err == RD_OK; p++) {
-        struct tree_node root = {.partition = (uint16_t)p};
-        if (fill ? !mirror_is_between(x->mirror, root.partition, member)
-                 : !exchange_shares(x, root.partition, member))
-            continue;
-        if (!read_root(x, root.partition, &root.hash))
-            return RD_EREFUSED;
-        root.level = (uint8_t)(x->tree.levels - 1);
-        err = exchange_pack(out, &root);
-    }
-    return err;
-}
-
 /* The same for a node above partitions: nothing, if it does not differ. */
 static enum rd_err answer_above(struct exchange *x, uint16_t member, const struct tree_node *node,
                                 struct buf *out) {
@@ -262,10 +246,6 @@ static enum rd_err answer_above(struct exchange *x, uint16_t member, const struc
     return err;
 }
 
-static uint64_t hash_roots(const struct buf *roots) {
-    return hash_xxh64(buf_data(roots), buf_len(roots), 0);
-}
-
 static void answer(struct exchange *x, uint16_t member, uint64_t id, enum rd_err err,
                    const struct buf *nodes) {
     struct wire_msg msg = {.kind = WIRE_NODES_ANSWER};
@@ -274,17 +254,6 @@ static void answer(struct exchange *x, uint16_t member, uint64_t id, enum rd_err
     if (err == RD_OK)
         msg.nodes_answer.nodes = resp_slice_of(nodes);
     exchange_say(x, member, &msg);
-}
-
-void exchange_serve_roots(struct exchange *x, uint16_t member, const struct wire_msg *msg) {
-    struct buf roots = {0};
-    enum rd_err err = x->core->store_err != RD_OK
-                          ? RD_EREFUSED
-                          : pack_roots(x, member, msg->roots.fill == 1, &roots);
-    if (err == RD_OK && hash_roots(&roots) == msg->roots.hash)
-        buf_free(&roots);
-    answer(x, member, msg->roots.id, err, &roots);
-    buf_free(&roots);
 }
 
 /* True if packed nodes end where a node does. */
@@ -351,7 +320,7 @@ static bool has_any(const struct exchange *x, enum tree_kind kind) {
     return false;
 }
 
-static bool send_top(struct exchange *x) {
+bool exchange_send_roots(struct exchange *x) {
     struct tree_node top = {.kind = x->session->fills ? TREE_OF_FILLED : TREE_OF_SHARED,
                             .level = top_level(x)};
     struct buf nodes = {0};
@@ -360,20 +329,6 @@ static bool send_top(struct exchange *x) {
     ok = ok && send_nodes(x, &nodes);
     buf_free(&nodes);
     return ok;
-}
-
-bool exchange_send_roots(struct exchange *x) {
-    if (peers_protocol(x->peers, x->session->member) >= 13)
-        return send_top(x);
-    struct wire_msg msg = {.kind = WIRE_ROOTS};
-    struct buf roots = {0};
-    bool fill = x->session->fills;
-    bool ok = pack_roots(x, x->session->member, fill, &roots) == RD_OK && buf_len(&roots) > 0;
-    msg.roots.id = next_question(x);
-    msg.roots.fill = fill;
-    msg.roots.hash = hash_roots(&roots);
-    buf_free(&roots);
-    return ok && ask(x, &msg);
 }
 
 /* Packs nodes [from, end) of a list with this node's hashes of now. */

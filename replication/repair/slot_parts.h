@@ -19,7 +19,6 @@
 #include "replication/values/key_order.h"
 
 #define SLOT_PARTS 16
-#define SLOT_PARTS_SINCE 14 /* the protocol */
 #define SLOT_HASHES (UINT64_C(1) << KEY_PLACE_BITS)
 
 /* The hashes from `first` on, `width` of them. Zeroed: all of the slot. */

@@ -38,11 +38,7 @@ void hint_receipts_free(struct hint_receipts *receipts) {
 }
 
 void hint_receipts_add(struct hint_receipts *receipts, const struct hint_receipt *receipt) {
-    const uint64_t protocol =
-        receipt->member == MEMBER_SELF ? 0 : peers_protocol(receipts->peers, receipt->member);
-    if (protocol != 0 && protocol < WIRE_SYNC_SINCE)
-        strike(receipts, receipt);
-    else if (buf_append(&receipts->all, receipt, sizeof *receipt) == RD_OK)
+    if (buf_append(&receipts->all, receipt, sizeof *receipt) == RD_OK)
         receipts->key_bytes += blob_ref(receipt->key)->len;
 }
 

@@ -48,8 +48,7 @@ static uint64_t next_id(struct pulls *pulls) {
 static bool say(struct pulls *pulls, uint16_t member, const struct wire_msg *msg) {
     if (member == MEMBER_SELF)
         return pulls_on_frame(pulls, member, msg) == RD_OK;
-    return peers_protocol(pulls->cluster.peers, member) >= WIRE_PULL_SINCE &&
-           peers_say(pulls->cluster.peers, member, msg);
+    return peers_say(pulls->cluster.peers, member, msg);
 }
 
 /* ---- the side that asks ---------------------------------------------------------------------- */

@@ -13,8 +13,6 @@
 #include "replication/core/effects.h"
 #include "replication/core/wire.h"
 
-#define SINCE 13 /* the protocol that brings these frames */
-
 struct awaited_key {
     UT_hash_handle hh;
     struct awaiter *oldest; /* list through `prev` and `next`: who waits longest comes first */
@@ -151,8 +149,7 @@ static bool say(const struct awaited *awaited, uint16_t member, enum wire_kind k
                 struct resp_slice key) {
     struct wire_msg msg = {.kind = kind};
     msg.awaited.key = key;
-    return peers_protocol(awaited->peers, member) >= SINCE &&
-           peers_say(awaited->peers, member, &msg);
+    return peers_say(awaited->peers, member, &msg);
 }
 
 void awaited_pass(struct awaited *awaited, uint16_t member, struct resp_slice key) {

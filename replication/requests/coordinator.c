@@ -269,7 +269,7 @@ void coordinator_announce_delay_to(struct coordinator *co, const struct requeste
     if (more_ms <= *told_ms)
         return;
     *told_ms = (uint32_t)more_ms;
-    if (from->kind != FROM_PEER || peers_protocol(co->peers, from->member) < WIRE_DELAY_SINCE)
+    if (from->kind != FROM_PEER)
         return;
     struct wire_msg msg = {.kind = WIRE_DELAY};
     msg.delay.id = from->id;
@@ -378,12 +378,6 @@ static void answer_peer(struct coordinator *co, const struct requester *from,
     struct wire_msg msg = {.kind = WIRE_FORWARD_ANSWER};
     msg.forward_answer.id = from->id;
     msg.forward_answer.err = reply == NULL ? RD_ENOMEM : reply->err;
-    if (msg.forward_answer.err == RD_ENOSPACE &&
-        peers_protocol(co->peers, from->member) < WIRE_DISK_SINCE)
-        msg.forward_answer.err = RD_EFULL; /* the one that it knows as -DISKFULL */
-    if (msg.forward_answer.err == RD_EMAXMEMORY &&
-        peers_protocol(co->peers, from->member) < WIRE_USAGE_SINCE)
-        msg.forward_answer.err = RD_EFULL;
     msg.forward_answer.handled = handled;
     if (reply != NULL) {
         msg.forward_answer.existed = reply->existed;

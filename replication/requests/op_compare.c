@@ -446,7 +446,7 @@ enum rd_err op_compare_asked(struct compares *compares, uint16_t member,
     uint32_t count = take_keys(co->core, msg->compare.keys, false, digests, rows);
     if (count == 0)
         return RD_EPROTO;
-    bool can_tell = placement_is_known(co->placement) && msg->compare.turns == 0;
+    bool can_tell = placement_is_known(co->placement);
     for (uint32_t i = 0; can_tell && i < count; i++)
         if (has_same(co, &rows[i], digests[i]))
             same[i / 8] |= (uint8_t)(1u << i % 8);

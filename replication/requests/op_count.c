@@ -1,12 +1,10 @@
-/* DBSIZE and PUBSUB NUMSUB. Approximate while replicas differ or members are out of reach. */
+/* DBSIZE. Approximate while replicas differ or members are out of reach. */
 #include "replication/requests/op_count.h"
 
 #include <assert.h>
 
 #include "replication/requests/coordinator.h"
 #include "replication/values/database.h"
-
-#define SUBSCRIBERS_PROTOCOL 14 /* its nodes are asked for their subscribers */
 
 static void finish(struct coordinator *co, struct request *request) {
     struct client_reply *reply = coordinator_reply_new(co, RD_OK);
@@ -55,34 +53,18 @@ static uint64_t count_own(const struct coordinator *co, uint32_t database) {
 }
 
 uint64_t op_count_for_peer(const struct coordinator *co, const struct wire_msg *question) {
-    const struct core *core = co->core;
-    const uint64_t counted = question->count.counted, database = question->count.database;
-    if (counted == COUNTED_KEYS)
-        return count_own(co, database < DATABASE_MOST ? (uint32_t)database : DATABASE_MOST);
-    if (counted > COUNTED_SHARD_SUBSCRIBERS || core->subscribers == NULL)
-        return 0;
-    return core->subscribers(core->subscribers_arg, counted == COUNTED_SHARD_SUBSCRIBERS,
-                             question->count.channel);
+    const uint64_t database = question->count.database;
+    return count_own(co, database < DATABASE_MOST ? (uint32_t)database : DATABASE_MOST);
 }
 
 void op_count_start(struct coordinator *co, struct request *request,
                     const struct client_request *client) {
     struct op_count *op = &request->count;
-    const bool of_keys = client->counted == COUNTED_KEYS;
     struct wire_msg msg = {.kind = WIRE_COUNT};
     msg.count.id = request_id(request);
     msg.count.database = client->database;
-    msg.count.counted = client->counted;
-    if (!of_keys)
-        msg.count.channel = (struct resp_slice){client->key, client->key_len};
-    if (client->database != 0 && co->birth->certificate.level < LEVEL_ELEMENTS) {
-        finish(co, request); /* nobody has written to it so far, and not all nodes know of it */
-        return;
-    }
-    op->sum = of_keys ? count_own(co, client->database) : 0;
+    op->sum = count_own(co, client->database);
     for (uint16_t i = 1; i < co->members->count; i++) {
-        if (!of_keys && peers_protocol(co->peers, i) != SUBSCRIBERS_PROTOCOL)
-            continue; /* an older one would count its keys, and a newer one sends its counts */
         if (!coordinator_healthy(co, i) || !peers_say(co->peers, i, &msg))
             continue; /* others count for it */
         op->awaited[i / 8] |= (uint8_t)(1u << i % 8);

@@ -1,8 +1,5 @@
 /* DBSIZE: every healthy member counts the live keys of the partitions whose first healthy home it is, and the sum is the answer. All keys of a
- * database above 0 lie in one of them, so all but one answer 0.
- *
- * The subscribers of a channel (PUBSUB NUMSUB) at members with protocol 14 are added up in the same
- * way. Those at newer ones are known without asking: cluster/subscribers.h. */
+ * database above 0 lie in one of them, so all but one answer 0. */
 #ifndef RD_REPLICATION_REQUESTS_OP_COUNT_H
 #define RD_REPLICATION_REQUESTS_OP_COUNT_H
 

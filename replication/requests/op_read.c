@@ -89,12 +89,12 @@ static struct read_home *find_home(struct op_read *op, uint16_t member) {
 
 /* A read that checks all homes has a long collection sent after all, if it has not been written
  * lately: else nothing but anti-entropy would repair it. A busy one is repaired by its writes. */
-static bool asks_briefly(const struct coordinator *co, const struct op_read *op, uint16_t member) {
+static bool asks_briefly(const struct coordinator *co, const struct op_read *op) {
     const uint64_t written_ms = hlc_wall_ms(object_newest_stamp(&op->merged));
     const uint64_t quiet_ms = (uint64_t)co->core->conf.request_timeout_ms + QUIET_MS;
     const bool checks = op->ask_all && op->homes[0].member == MEMBER_SELF &&
                         written_ms + quiet_ms < co->core->now.wall_us / 1000;
-    return !checks && peers_protocol(co->peers, member) >= READ_BRIEF_SINCE;
+    return !checks;
 }
 
 static bool ask_peer(struct coordinator *co, struct request *request, struct read_home *home) {
@@ -103,8 +103,7 @@ static bool ask_peer(struct coordinator *co, struct request *request, struct rea
     msg.read.digest = request->read.own_digest;
     msg.read.turn = request->read.is_turn;
     msg.read.fallback = home->fallback;
-    if ((request->read.brief || request->read.by_digest) &&
-        asks_briefly(co, &request->read, home->member))
+    if ((request->read.brief || request->read.by_digest) && asks_briefly(co, &request->read))
         msg.read.brief = request->read.by_digest ? WIRE_BY_DIGEST : WIRE_BRIEF;
     msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
     if (!peers_say(co->peers, home->member, &msg))

@@ -85,9 +85,6 @@ struct op_read {
 /* One read in so many asks all homes. */
 #define READ_CHECKED_SHARE 64
 
-/* Nodes of an older protocol do not know brief reads, nor collections. */
-#define READ_BRIEF_SINCE 14
-
 /* The text of RD_ETOOBIG for a request by digest. */
 #define READ_DIGESTS_DIFFER "the replicas have different copies of a long collection"
 

@@ -49,7 +49,7 @@ bool op_report_ask(struct coordinator *co, struct request *request, uint16_t mem
     msg.read.digest = tally->own.digest;
     msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
     msg.read.fallback = !home;
-    if (tally->by_digest && peers_protocol(co->peers, member) >= READ_BRIEF_SINCE)
+    if (tally->by_digest)
         msg.read.brief = WIRE_BY_DIGEST;
     return peers_say(co->peers, member, &msg);
 }

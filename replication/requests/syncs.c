@@ -20,8 +20,7 @@ bool syncs_ask(struct coordinator *co, uint16_t member, uint64_t id) {
     if (member == MEMBER_SELF)
         return syncs_take(&co->syncs, member, id);
     const struct wire_msg msg = {.kind = WIRE_SYNC, .sync = {.id = id}};
-    return peers_protocol(co->peers, member) >= WIRE_SYNC_SINCE &&
-           peers_say(co->peers, member, &msg);
+    return peers_say(co->peers, member, &msg);
 }
 
 void syncs_flush(struct syncs *syncs) {
@@ -39,7 +38,7 @@ void syncs_stored(struct coordinator *co, bool synced, syncs_answer_fn *own) {
                                      .sync = {.id = question.id, .synced = synced}};
         if (question.member == MEMBER_SELF)
             own(co, question.id, MEMBER_SELF, synced);
-        else if (peers_protocol(co->peers, question.member) >= WIRE_SYNC_SINCE)
+        else
             peers_say(co->peers, question.member, &msg);
     }
     buf_free(questions);

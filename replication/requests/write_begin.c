@@ -38,8 +38,7 @@ static enum rd_err fill_order(const struct coordinator *co, const struct client_
                               const struct blob *key, struct write_order *order) {
     order->with_context = client->with_context;
     order->expires_ms = client->expires_ms;
-    order->level = level_of_key((struct resp_slice){key->bytes, key->len});
-    order->level = client->level > order->level ? client->level : order->level;
+    order->level = client->level;
     order->w = client->w != 0 ? client->w : co->core->conf.w;
     if (client->with_context && client->context != NULL) {
         enum rd_err err = open_context(co, client, key, &order->context);

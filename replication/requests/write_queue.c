@@ -50,8 +50,7 @@ static bool let_wait(struct write_queue *queue, const struct client_request *cli
     const struct core *core = co->core;
     bool plain = client->op == CLIENT_WRITE && client->value != NULL && !client->with_context &&
                  client->level == LEVEL_FIRST;
-    if (!plain || level_of_key((struct resp_slice){client->key, client->key_len}) >
-                      co->birth->certificate.level)
+    if (!plain)
         return false;
     struct waiting_write *write = &queue->waiting[queue->waiting_count];
     write->slot = slot_of_key(core->conf.partitioner, client->key, client->key_len);

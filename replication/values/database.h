@@ -9,8 +9,7 @@
  * any number of escapes, is stored behind one more *escape*: 16 random bytes. These have no '{', so
  * the key keeps its hash tag, and is an ordinary key to all releases.
  *
- * All nodes must agree on heads and slots, and data on disk rests on both. Nodes older than
- * LEVEL_ELEMENTS know neither: before the cluster has that level no such key is written.
+ * All nodes must agree on heads and slots, and data on disk rests on both.
  */
 #ifndef RD_REPLICATION_VALUES_DATABASE_H
 #define RD_REPLICATION_VALUES_DATABASE_H

@@ -60,7 +60,6 @@ struct link {
     struct pieces_in arriving;
     struct blob *whole; /* link_long */
     bool piece_came;    /* to be told, once for all that one read has brought */
-    bool joins;         /* the peer puts pieces together */
 
     struct pieces_out large;
     struct blob **queue;
@@ -132,9 +131,6 @@ static enum rd_err take_joined(struct link *link) {
 
 static enum rd_err take_frame(struct link *link, const struct resp_slice *argv, size_t argc) {
     bool proven = link->stats.frames_in >= LINK_PROVING_FRAMES;
-    if (!proven) {
-        link->joins |= wire_offers_pieces(argv, argc);
-    }
     if (!proven || argc != 3 || !pieces_is(argv, argc)) {
         link->stats.frames_in++;
         if (link->stats.frames_in == LINK_PROVING_FRAMES) {
@@ -335,7 +331,7 @@ enum rd_err link_send_by(struct link *link, struct blob *frame, enum link_way wa
 
 enum rd_err link_send(struct link *link, struct blob *frame) {
     enum link_way way = LINK_IN_ORDER;
-    if (link->joins && frame->len > PIECE_BYTES && wire_may_be_overtaken(frame)) {
+    if (frame->len > PIECE_BYTES && wire_may_be_overtaken(frame)) {
         way = LINK_IN_PIECES;
     } else if (link->large.first != NULL && wire_is_fence(frame)) {
         way = LINK_BEHIND;

@@ -5,7 +5,7 @@
  * Raw events rather than libevent's bufferevents, because the moment of writing matters: frames leave before this node's own commit
  * begins, so that the peers' work runs beside it; a bufferevent would write them in the next pass of the loop.
  *
- * Large frames that carry values go in pieces (pieces.h) if the peer's greeting says that it puts them together: what is sent later passes between them. Fences
+ * Large frames that carry values go in pieces (pieces.h): what is sent later passes between them. Fences
  * pass nobody. Never more than LINK_AHEAD_BYTES of pieces wait before a small frame here, and about as many in the kernel.
  *
  * What a stranger may cost is bounded: a frame may have LINK_UNPROVEN_FRAME_BYTES until LINK_PROVING_FRAMES have been taken
@@ -35,7 +35,7 @@
 /* How a frame goes. */
 enum link_way {
     LINK_IN_ORDER,  /* whole, behind what was sent in order before it */
-    LINK_IN_PIECES, /* it may be overtaken; only for peers that put pieces together */
+    LINK_IN_PIECES, /* it may be overtaken */
     LINK_BEHIND     /* whole, behind all that was sent before it, in pieces too */
 };
 

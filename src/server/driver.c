@@ -64,7 +64,6 @@ struct driver {
     void (*on_level)(void *arg, enum level level);
     void (*on_background)(void *arg, struct background_job *job);
     enum level level; /* that it was told last */
-    bool allows_runs; /* the store has been told so */
     void (*on_heard)(void *arg);
     void (*on_message)(void *arg, const struct message *message);
     void (*on_filled)(void *arg, struct resp_slice key, uint16_t member);
@@ -432,10 +431,6 @@ static void commit(struct driver *driver, bool early) {
         driver->level = node_level(driver->node);
         driver->on_level(driver->arg, driver->level);
     }
-    if (!driver->allows_runs && !node_keeps_way_back(driver->node)) {
-        driver->allows_runs = true;
-        store_allow_runs(driver->store);
-    }
     driver->committing = false;
     driver->stats.commits++;
     driver->rows_in_commit = driver->stats.unsaved_rows;
@@ -650,6 +645,7 @@ enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char
     driver->on_expected = conf->on_expected;
     driver->on_commit = conf->on_commit;
     driver->on_level = conf->on_level;
+    store_allow_runs(driver->store);
     driver->on_background = conf->on_background;
     driver->on_heard = conf->on_heard;
     driver->on_message = conf->on_message;
@@ -666,7 +662,6 @@ enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char
         err = make_node(driver, conf->node, reason);
     }
     if (err == RD_OK) {
-        node_set_subscribers(driver->node, conf->subscribers, conf->arg);
         const struct event event = {.kind = EV_TIMER};
         driver->stats.saved_wall_us = driver_read_clock(driver).wall_us;
         store_tidy(driver->store); /* allocates its reserve */

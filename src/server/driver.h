@@ -63,7 +63,6 @@ struct driver_conf {
     /* EFF_HEARD, and a message for the clients, borrowed during the call. */
     void (*on_heard)(void *arg);
     void (*on_message)(void *arg, const struct message *message);
-    subscribers_fn *subscribers; /* NULL: there are none */
     /* EFF_FILLED; `key` is borrowed during the call. `member` goes with driver_pass. */
     void (*on_filled)(void *arg, struct resp_slice key, uint16_t member);
     /* EFF_NOTICE, borrowed during the call. */

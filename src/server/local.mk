@@ -81,7 +81,6 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/exec_steps.c src/server/commands/exec_steps.h \
 	src/server/commands/exec_reply.c src/server/commands/exec_reply.h \
 	src/server/commands/slot_submit.c src/server/commands/slot_submit.h \
-	src/server/commands/cmd_numsub.c \
 	src/server/commands/cmd_pairs.c \
 	src/server/commands/cmd_plan.c \
 	src/server/commands/cmd_pubsub.c src/server/commands/cmd_pubsub.h \

@@ -6,14 +6,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "replication/node_level.h"
 #include "sim/ledger.h"
 #include "sim/reply.h"
 
 enum verb { INCREMENT, RESET, GET, EXPIRE };
 
 #define DIGITS 24 /* a score has 53 bits */
-#define STRINGS 2
 #define NEVER_MS UINT64_C(9000000000000000)
 
 static const struct counter {
@@ -38,17 +36,6 @@ static const struct counter {
 };
 #define COUNTERS (sizeof counters / sizeof *counters)
 
-/* Increments of strings add up from that level of the cluster on. */
-static bool strings_add_up(const struct world *world) {
-    for (uint32_t i = 0; i < world_nodes(world); i++) {
-        const struct node *node = world_node(world, i);
-        if (node != NULL && node_level(node) < LEVEL_ELEMENTS) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static unsigned increments_of(const struct app *app, size_t which) {
     unsigned count = 0;
     for (size_t i = 0; i < app->count; i++) {
@@ -58,8 +45,7 @@ static unsigned increments_of(const struct app *app, size_t which) {
 }
 
 static void begin(struct step *step) {
-    const size_t first = strings_add_up(step->world) ? 0 : STRINGS;
-    const size_t which = first + prng_below(step->prng, COUNTERS - first);
+    const size_t which = prng_below(step->prng, COUNTERS);
     const struct counter *counter = &counters[which];
     const unsigned digit = increments_of(step->app, which);
     const uint64_t drawn = prng_below(step->prng, 30);

@@ -19,9 +19,6 @@
 
 struct cluster; /* opaque */
 
-/* If a node speaks this protocol, all commands run without an owner, as they do in a partition. */
-#define PROTOCOL_WITHOUT_OWNERS (WIRE_OWNERS_SINCE - 1)
-
 /* ---- begin and end --------------------------------------------------------------------------- */
 
 /* A configuration for stories: `nodes` nodes, the quiet network and leaves of two elements; for cluster_make. */

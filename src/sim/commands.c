@@ -89,7 +89,6 @@ static void take_request(struct op *op, const struct client_request *request) {
     op->kind = CLIENT_RMW;
     op->order = request->value;
     op->only_reads = request->only_reads;
-    op->level = request->level;
     op->w = op->w != 0 ? op->w : request->w;
     op->brief = false;
     blob_unref(op->key);

@@ -44,9 +44,9 @@ static void exchange(struct lab *lab) {
 }
 
 static double sum(const uint64_t counts[WIRE_KINDS]) {
-    static const enum wire_kind kinds[] = {
-        WIRE_ROOTS,       WIRE_NODES, WIRE_NODES_ANSWER, WIRE_ROWS,         WIRE_ROWS_ANSWER,
-        WIRE_READ_ANSWER, WIRE_READ,  WIRE_WRITE,        WIRE_WRITE_ANSWER, WIRE_RECOUNT};
+    static const enum wire_kind kinds[] = {WIRE_NODES,       WIRE_NODES_ANSWER, WIRE_ROWS,
+                                           WIRE_ROWS_ANSWER, WIRE_READ_ANSWER,  WIRE_READ,
+                                           WIRE_WRITE,       WIRE_WRITE_ANSWER, WIRE_RECOUNT};
     double all = 0;
     for (size_t i = 0; i < COUNT(kinds); i++) {
         all += (double)counts[kinds[i]];
@@ -90,8 +90,7 @@ static void run_case(const struct full *full, uint32_t differ, uint64_t seed, do
     } while (repaired(lab) - before < differ && exchanges < MOST_EXCHANGES);
     figures[MESSAGES] = sum(lab->frames);
     figures[BYTES] = sum(lab->bytes);
-    figures[QUESTIONS] =
-        (double)(lab->frames[WIRE_ROOTS] + lab->frames[WIRE_NODES] + lab->frames[WIRE_ROWS]);
+    figures[QUESTIONS] = (double)(lab->frames[WIRE_NODES] + lab->frames[WIRE_ROWS]);
     figures[EXCHANGES] = exchanges;
     figures[SECONDS] = (double)(world_now_us(lab->world) - from_us) / SECOND_US;
     figures[FULL] = (double)full->listed;

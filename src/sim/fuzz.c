@@ -22,7 +22,6 @@
 #include "sim/faults.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
-#include "sim/releases.h"
 #include "sim/run.h"
 #include "sim/workload.h"
 
@@ -69,7 +68,6 @@ static void on_row(void *arg, uint32_t node, const struct effect *put) {
     run->rows += put->store_put.at.space == STORE_OBJECTS && workload_is_key(put->store_put.at.key);
     dots_see(run->dots, put, &run->violation);
     apps_see(run->apps, put);
-    releases_see(&run->plan, run->world, node, put, &run->violation);
     if (!run->judged) {
         kept_see(run->kept, node, put, &run->violation);
     }
@@ -133,8 +131,8 @@ static void settle(struct run *run, uint64_t bound_us, const char *what) {
     uint64_t until_us = world_now_us(run->world) + bound_us, since_us = world_now_us(run->world);
     uint64_t lasting_us = run->grown && run->plan.members_us > 0 ? 30 * SECOND_US : 0;
     for (;;) {
-        bool calm = !releases_catch_up(run->world) && faults_rejoin(run->faults) &&
-                    all_up(run, false) && world_history(run->world)->open == 0;
+        bool calm = faults_rejoin(run->faults) && all_up(run, false) &&
+                    world_history(run->world)->open == 0;
         if (!calm) {
             since_us = world_now_us(run->world);
         }

@@ -41,7 +41,6 @@ struct op {
     bool exact;        /* SCAN: pages may end anywhere */
     bool forced;       /* REMOVE */
     uint32_t losing;   /* REMOVE */
-    enum level level;  /* WRITE, RMW */
     uint64_t waits_us; /* RMW: as in struct client_request, like the next */
     bool only_reads, resumes;
     uint32_t reserves_ms;

@@ -9,8 +9,8 @@
 #include "base/hash.h"
 #include "replication/core/background.h"
 #include "replication/node_clock.h"
-#include "replication/node_stop.h"
 #include "replication/node_level.h"
+#include "replication/node_stop.h"
 #include "replication/node_users.h"
 #include "sim/machine.h"
 #include "sim/mem.h"
@@ -24,14 +24,6 @@ static enum rd_err read_meta(struct machine *machine, const char *name, struct b
     return err == RD_ENOTFOUND ? RD_OK : err;
 }
 
-/* Whether the machine runs an old release this time. Drawn by the seed alone: other draws are as
- * they would be without it. */
-static bool runs_old_release(const struct world *world, const struct machine *machine) {
-    const uint64_t draw[] = {world->conf.seed, (uint64_t)(machine - world->machines),
-                             machine->life / 2};
-    return world->conf.mixed && hash_xxh64(draw, sizeof draw, 12) % 2 == 0;
-}
-
 static enum rd_err make_node(struct world *world, struct machine *machine) {
     uint64_t seed[4];
     for (int k = 0; k < 4; k++) {
@@ -39,20 +31,11 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
     }
     snprintf(machine->start_reason, sizeof machine->start_reason, "the store cannot be read");
     struct node_conf conf = machine->conf;
-    if (world->conf.mixed && conf.protocol == 0) {
-        conf.protocol =
-            runs_old_release(world, machine) ? NODE_PROTOCOL_OLDEST : NODE_PROTOCOL_NEWEST;
-    }
     enum rd_err err = read_meta(machine, "identity", &conf.meta_identity);
     if (err == RD_OK) {
         err = read_meta(machine, "birth", &conf.meta_birth);
     }
     if (err == RD_OK) {
-        err = node_new(&conf, seed, &machine->node, machine->start_reason);
-    }
-    if (err == RD_ECONF && conf.protocol == NODE_PROTOCOL_OLDEST && world->conf.mixed) {
-        conf.protocol =
-            level_protocol(LEVELS - 1); /* the old release has said that it needs this one */
         err = node_new(&conf, seed, &machine->node, machine->start_reason);
     }
     blob_unref(conf.meta_identity);

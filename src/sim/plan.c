@@ -9,8 +9,7 @@
 #include "sim/mem.h"
 #include "sim/world.h"
 
-#define LEVEL_NEEDED 5 /* one in so many values needs a level, once any does */
-#define LATE_MS 100    /* a node may answer so long after its request-timeout, by true time */
+#define LATE_MS 100 /* a node may answer so long after its request-timeout, by true time */
 
 /* 0 with the chance of `off` in 100, else 1..most. */
 static uint32_t swarm(struct prng *prng, uint32_t off, uint32_t most) {
@@ -278,20 +277,11 @@ static void draw_members(struct plan *plan, uint64_t seed, enum plan_mode mode) 
     }
 }
 
-/* In a sixth of the plans two releases meet. By a generator of its own, too. */
-static void draw_releases(struct plan *plan, uint64_t seed) {
-    struct prng prng;
-    prng_seed(&prng, seed ^ UINT64_C(0x72656c6561736573));
-    plan->world.mixed = prng_chance(&prng, 1, 6);
-    if (plan->world.mixed && prng_chance(&prng, 2, 3))
-        plan->level_from = 1 + prng_below(&prng, 2000);
-}
-
-/* Replica groups of any size, in a third of the plans without an older release. */
+/* Replica groups of any size, in a third of the plans. */
 static void draw_groups(struct plan *plan, uint64_t seed) {
     struct prng prng;
     prng_seed(&prng, seed ^ UINT64_C(0x67726f757073));
-    if (prng_chance(&prng, 1, 3) && !plan->world.mixed && plan->world.nodes > 3) {
+    if (prng_chance(&prng, 1, 3) && plan->world.nodes > 3) {
         plan->world.group_size = 2 + (uint32_t)prng_below(&prng, 3);
     }
 }
@@ -302,12 +292,6 @@ static void draw_stops(struct plan *plan, uint64_t seed) {
     struct prng prng;
     prng_seed(&prng, seed ^ UINT64_C(0x73746f7073));
     plan->stop_percent = pick(&prng, percents, sizeof percents / sizeof *percents);
-}
-
-enum level plan_level_of(const struct plan *plan, uint64_t value_id) {
-    bool needs =
-        plan->level_from > 0 && value_id >= plan->level_from && value_id % LEVEL_NEEDED == 0;
-    return needs ? LEVELS - 1 : LEVEL_FIRST;
 }
 
 /* The applications; drawn apart, so that the others stay as they are. */
@@ -331,17 +315,10 @@ static void draw_apps(struct plan *plan, uint64_t seed) {
     plan->world.job_us = pick(&prng, jobs_us, sizeof jobs_us / sizeof *jobs_us);
 }
 
-/* Fits the applications to all else that has been drawn. Nodes of an older release know neither
- * collections nor databases, and FLUSHDB is for database 0. */
+/* Fits the applications to all else that has been drawn. FLUSHDB is for database 0. */
 static void fit_apps(struct plan *plan) {
     const bool flushes = plan->request_weights[REQUEST_FLUSH] > 0;
-    if (plan->world.mixed && plan->world.node.partitioner == PARTITIONER_DATABASE) {
-        plan->world.node.partitioner = PARTITIONER_CRC16; /* the oldest release does not know it */
-    }
-    plan->app_database = !plan->world.mixed && (flushes || plan->app_database != 0);
-    for (int i = flushes ? 0 : APP_FIRST_OF_COLLECTIONS; i < APP_KINDS && plan->world.mixed; i++) {
-        plan->app_weights[i] = 0;
-    }
+    plan->app_database = flushes || plan->app_database != 0;
     /* A step and what follows from it are one and a half calls. */
     plan->rush_period_us = plan->attack_us * plan->app_clients * 3 / 2 / plan->app_calls;
 }
@@ -364,8 +341,7 @@ static void calm_down(struct plan *plan, struct prng *prng) {
 static void keep_serial(struct plan *plan) {
     struct node_conf *node = &plan->world.node;
     plan->serial = true;
-    plan->stormy = plan->beyond = plan->world.mixed = false;
-    plan->level_from = 0;
+    plan->stormy = plan->beyond = false;
     plan->fault_mean_us = plan->birth_us = plan->members_us = plan->night_us = 0;
     plan->skew_us = plan->late = 0;
     plan->night = NIGHT_NONE;
@@ -380,8 +356,6 @@ static void keep_serial(struct plan *plan) {
 
 /* Mostly counters, on all sides of partitions, and nothing that excuses a wrong sum. */
 static void count_much(struct plan *plan) {
-    plan->world.mixed = false;
-    plan->level_from = 0;
     plan->ops /= 2;
     plan->think_us *= 2;
     plan->app_weights[APP_COUNTERS] = 400 >> plan->seed % 4;
@@ -399,8 +373,7 @@ static void compute_much(struct plan *plan, bool together) {
     struct node_conf *node = &plan->world.node;
     plan->world.nodes = plan->seed % 3 == 0 ? 5 : 3;
     plan->world.resident = true;
-    plan->world.mixed = false;
-    plan->level_from = plan->late = 0;
+    plan->late = 0;
     plan->members_us = 0;
     plan->night = NIGHT_NONE;
     node->n = 3;
@@ -432,7 +405,6 @@ static void suspend_often(struct plan *plan) {
     plan->fault_length_us = plan->world.node.request_timeout_ms * UINT64_C(3000);
     plan->fault_mean_us = plan->fault_length_us / 2;
     plan->skew_us = 0;
-    plan->world.mixed = false;
     plan->world.resident = true; /* a node then needs no disk between a reading and its write */
     plan->patience_us = 100000;
     plan->app_calls = 2500;
@@ -477,7 +449,6 @@ static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     if (!suspends) {
         draw_members(plan, seed, mode);
     }
-    draw_releases(plan, seed);
     draw_groups(plan, seed);
     draw_stops(plan, seed);
     if (suspends) {
@@ -515,8 +486,7 @@ static void sync_seldom(struct plan *plan) {
     uint32_t others = 0;
     plan->world.disk.sync_us = plan->seed % 5 < 3 ? 1000000 : 10000000;
     plan->world.node.commits_sync = false;
-    plan->world.mixed = plan->beyond = false; /* the old release does not sync on request */
-    plan->level_from = 0;
+    plan->beyond = false;
     for (int i = 0; i < FAULT_KINDS; i++) {
         plan->fault_weights[i] = i < PLAN_BEYOND_FAULTS ? plan->fault_weights[i] : 0;
         others += plan->fault_weights[i];
@@ -597,13 +567,6 @@ void plan_text(const struct plan *plan, struct buf *out) {
                node->conflict_resolution == CONFLICT_SIBLINGS ? "siblings" : "last-write-wins",
                node->max_siblings, node->tree_node_entries,
                node->tree_cache_bytes == 1 ? "no" : "a", world->group_size);
-    if (world->mixed) {
-        mem_printf(out, "  nodes of two releases, which change when they start again\n");
-        if (plan->level_from > 0) {
-            mem_printf(out, "  from value w%llu on some need the newer one\n",
-                       (unsigned long long)plan->level_from);
-        }
-    }
     mem_printf(out, "  %s quorums, hints %s, at most %llu bytes of them, %llu bytes/s\n",
                node->sloppy_quorum ? "sloppy" : "strict",
                node->hinted_handoff ? "kept" : "not kept", (unsigned long long)node->max_hint_bytes,

@@ -149,17 +149,12 @@ struct plan {
     uint64_t fault_length_us;            /* mean, of those that last */
     uint32_t stop_percent;               /* so many of FAULT_KILL are clean stops */
     enum plan_night night;
-    uint64_t night_us; /* so long; 0: there is none */
-    uint64_t
-        level_from; /* from this value on some need the newest level (releases.h); 0: none does */
-    uint32_t late;  /* so many machines, the last ones, join later */
+    uint64_t night_us;       /* so long; 0: there is none */
+    uint32_t late;           /* so many machines, the last ones, join later */
     uint64_t members_us;     /* mean time between two that join or leave; 0: none does */
     int64_t skew_us;         /* wall clocks are wrong by up to this */
     uint32_t sticky_percent; /* so many clients stay with one node while it answers */
 };
-
-/* The level that the write of the value with this id asks for. */
-enum level plan_level_of(const struct plan *plan, uint64_t value_id);
 
 /* Draws the plan of `seed`. */
 void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode);

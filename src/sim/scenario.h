@@ -112,7 +112,6 @@ void scenario_increment_keeps_the_old_expiry(struct cluster *c);
 void scenario_additions_keep_the_old_expiry(struct cluster *c);
 void scenario_renewal_overrules_a_persist(struct cluster *c);
 void scenario_a_part_for_each_start(struct cluster *c);
-void scenario_counters_begin_with_a_fault(struct cluster *c);
 void scenario_context_of_a_counter(struct cluster *c);
 
 /* scenario_streams.c: consumer groups. */
@@ -263,7 +262,6 @@ void scenario_tree_moves_under_exchange(struct cluster *c);
 void scenario_cost_of_exchange(struct cluster *c);
 void scenario_cost_in_a_large_slot(struct cluster *c);
 void scenario_large_slot_repaired_slowly(struct cluster *c);
-void scenario_large_slot_of_an_old_release(struct cluster *c);
 void scenario_cursor_restart(struct cluster *c);
 
 /* scenario_disks.c: disks that are cut short, put back, or not there for a while. */
@@ -384,7 +382,6 @@ void scenario_news_of_one_place_missed(struct cluster *c);
 
 /* scenario_share.c: each member is the first home replica of its share of the partitions. */
 void scenario_joiners_get_their_share(struct cluster *c);
-void scenario_upgrade_shares_the_work(struct cluster *c);
 
 /* scenario_moving.c: requests that are under way while the places of their keys change hands. */
 void scenario_former_home_says_nothing(struct cluster *none);
@@ -400,20 +397,10 @@ void scenario_tree_answers_come_twice(struct cluster *c);
 void scenario_write_waits_for_the_next_home(struct cluster *c);
 void scenario_strangers_introduced_by_a_leaver(struct cluster *none);
 
-/* scenario_levels.c: two releases in one cluster. */
-void scenario_upgraded_one_by_one(struct cluster *c);
-void scenario_databases_need_all_nodes(struct cluster *c);
-void scenario_taken_back_while_away(struct cluster *c);
-void scenario_risen_on_one_side(struct cluster *c);
-void scenario_level_known_by_hearsay(struct cluster *c);
-void scenario_too_old_to_join(struct cluster *c);
-void scenario_turned_away_and_restarted(struct cluster *c);
-
 /* scenario_users.c: users are the same on all nodes. */
 void scenario_users_are_stored_when_answered(struct cluster *c);
 void scenario_users_reach_who_was_away(struct cluster *c);
 void scenario_users_on_both_sides(struct cluster *c);
-void scenario_users_need_all_nodes(struct cluster *c);
 void scenario_users_at_random(struct cluster *c);
 void scenario_users_lost_while_fetched(struct cluster *c);
 

@@ -141,8 +141,8 @@ static void eviction_without_owners(struct cluster *none) {
     struct world_conf conf;
     (void)none;
     cluster_conf(&conf, 3);
+    conf.node.has_no_owners = true;
     struct cluster *c = cluster_make(&conf);
-    world_node_conf(cluster_world(c), 2)->protocol = PROTOCOL_WITHOUT_OWNERS;
     cluster_form(c);
     set_limits(c, 2, LIMIT, POLICY_ALLKEYS_LRU);
     churn(c, "a", 0, NULL);
@@ -183,7 +183,7 @@ static const struct scenario scenarios[] = {
      eviction_by_a_stale_replica},
     {"evicted_keys_count_once", "replicas that choose the same keys announce each once", 3,
      evicted_keys_count_once},
-    {"eviction_without_owners", "a cache keeps its size beside a node of an older release", 0,
+    {"eviction_without_owners", "a cache keeps its size while commands run unfenced", 0,
      eviction_without_owners},
     {"full_replica_refuses_everywhere", "no node adds to a replica that is above its limit", 4,
      full_replica_refuses_everywhere},

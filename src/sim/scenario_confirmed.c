@@ -8,14 +8,14 @@
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
 
-/* A cluster in which the key is what the command `first` makes of it. `n3_speaks`: its protocol. */
-static struct cluster *begin_with(char key[32], const char *first, uint64_t n3_speaks) {
+/* A cluster in which the key is what the command `first` makes of it. */
+static struct cluster *begin_with(char key[32], const char *first, bool has_owners) {
     struct world_conf conf;
     cluster_conf(&conf, 5);
     conf.memory = conf.resident = true;
     conf.node.r = 3;
+    conf.node.has_no_owners = !has_owners;
     struct cluster *c = cluster_make(&conf);
-    world_node_conf(cluster_world(c), 2)->protocol = n3_speaks;
     cluster_form(c);
     shown_begin(c, key);
     shown_run(c, 1, key, "%s", first);
@@ -24,7 +24,7 @@ static struct cluster *begin_with(char key[32], const char *first, uint64_t n3_s
 }
 
 static struct cluster *begin(char key[32], const char *first) {
-    return begin_with(key, first, NODE_PROTOCOL_NEWEST);
+    return begin_with(key, first, true);
 }
 
 /* Keeps the next frame of a kind from n1 to each of the other homes. */
@@ -69,7 +69,7 @@ static void race(struct cluster *c, const char *key, const char *command, unsign
 
 void scenario_removal_without_a_dot(struct cluster *c) {
     char key[32], got[32] = "";
-    c = begin_with(key, "RPUSH $k a b c d e f g h i j k l m n o p", PROTOCOL_WITHOUT_OWNERS);
+    c = begin_with(key, "RPUSH $k a b c d e f g h i j k l m n o p", false);
     cluster_cut(c, 4, 1);
     cluster_elapse_ms(c, 10);
     for (unsigned i = 0; i < 8; i++) {
@@ -87,7 +87,7 @@ void scenario_removal_without_a_dot(struct cluster *c) {
 
 void scenario_counts_its_own_attempt(struct cluster *c) {
     char key[32];
-    c = begin_with(key, "APPEND $k 0", PROTOCOL_WITHOUT_OWNERS);
+    c = begin_with(key, "APPEND $k 0", false);
     cluster_cut(c, 4, 1);
     cluster_elapse_ms(c, 10);
     for (unsigned i = 0; i < 8; i++) {

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replication/node_level.h"
 #include "replication/values/counting.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
@@ -62,7 +61,7 @@ static struct object stored(const struct tale *t) {
 static void tell_twice(struct cluster *c, void (*story)(const struct tale *t)) {
     struct tale t = {.c = c, .field = "f"};
     shown_begin(c, t.key);
-    story(&t); /* the hash raises the level */
+    story(&t);
     cluster_del(c, 1, t.key);
     t.field = "";
     expect(&t, "");
@@ -246,28 +245,6 @@ static void a_part_for_each_start(const struct tale *t) {
 
 void scenario_a_part_for_each_start(struct cluster *c) {
     tell_twice(c, a_part_for_each_start);
-}
-
-/* A cluster without owners keeps ordinary strings while all homes answer, and counters when one
- * does not. */
-void scenario_counters_begin_with_a_fault(struct cluster *c) {
-    struct world_conf conf;
-    cluster_conf(&conf, 5);
-    conf.node.protocol = PROTOCOL_WITHOUT_OWNERS;
-    c = cluster_make(&conf);
-    cluster_form(c);
-    struct tale t = {.c = c, .field = ""};
-    shown_begin(c, t.key);
-    add(&t, 2, 5);
-    add(&t, 3, 5);
-    cluster_expect_stored(c, 1, t.key, "{10}");
-    cluster_expect_true(c, node_level(world_node(cluster_world(c), 0)) == LEVEL_FIRST,
-                        "an older release could still join");
-    shown_part(c);
-    add(&t, 1, 1);
-    add(&t, 2, 100);
-    expect(&t, "111");
-    cluster_stop(&c);
 }
 
 /* A client reads a counter, which is incremented before it writes with that context. */

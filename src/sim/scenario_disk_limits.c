@@ -71,33 +71,29 @@ void scenario_full_disks_one_by_one(struct cluster *c) {
     expect_on_all(c, key, "{c}");
 }
 
-/* n3 is a home of the key and n4 is none. They are too old for DISK frames, or have got none. */
+/* n3 is a home of the key and n4 is none. They have got no DISK frames. */
 void scenario_full_disk_unknown_to_sender(struct cluster *none) {
     (void)none;
-    for (uint64_t protocol = WIRE_DISK_SINCE - 1; protocol <= WIRE_DISK_SINCE; protocol++) {
-        char key[32];
-        struct world_conf conf;
-        cluster_conf(&conf, 4);
-        struct cluster *c = cluster_make(&conf);
-        for (unsigned node = 3; node <= 4; node++) {
-            world_node_conf(cluster_world(c), node - 1)->protocol = protocol;
-            cluster_lose(c, 1, node, WIRE_DISK, 1000);
-        }
-        cluster_form(c);
-        cluster_key_at(c, n123, 3, key);
-        set_disk(c, 1, DISK_FULL);
-        cluster_set(c, 4, key, "a");
-        cluster_append(c, 3, key, "+");
-        cluster_append(c, 4, key, "+");
-        cluster_expect(c, 2, key, "a++");
-
-        set_disk(c, 2, DISK_FULL); /* no quorum has space: n1 coordinates again */
-        cluster_expect_outcome(c, cluster_append_later(c, 4, key, "+"),
-                               protocol < WIRE_DISK_SINCE ? RD_EFULL : RD_ENOSPACE);
-        cluster_del(c, 4, key);
-        expect_on_all(c, key, "{}");
-        cluster_stop(&c);
+    char key[32];
+    struct world_conf conf;
+    cluster_conf(&conf, 4);
+    struct cluster *c = cluster_make(&conf);
+    for (unsigned node = 3; node <= 4; node++) {
+        cluster_lose(c, 1, node, WIRE_DISK, 1000);
     }
+    cluster_form(c);
+    cluster_key_at(c, n123, 3, key);
+    set_disk(c, 1, DISK_FULL);
+    cluster_set(c, 4, key, "a");
+    cluster_append(c, 3, key, "+");
+    cluster_append(c, 4, key, "+");
+    cluster_expect(c, 2, key, "a++");
+
+    set_disk(c, 2, DISK_FULL); /* no quorum has space: n1 coordinates again */
+    cluster_expect_outcome(c, cluster_append_later(c, 4, key, "+"), RD_ENOSPACE);
+    cluster_del(c, 4, key);
+    expect_on_all(c, key, "{}");
+    cluster_stop(&c);
 }
 
 /* The fourth node has no copy of the key, and a disk with nothing to do. */

@@ -23,7 +23,7 @@ static void strand_append(int64_t ahead_ms, const char *values) {
     char key[32];
     cluster_conf(&conf, 3);
     conf.node.sloppy_quorum = false;
-    conf.node.protocol = PROTOCOL_WITHOUT_OWNERS;
+    conf.node.has_no_owners = true;
     struct cluster *c = cluster_make(&conf);
     cluster_form(c);
     cluster_key_at(c, n123, 3, key);

@@ -97,15 +97,3 @@ void scenario_large_slot_repaired_slowly(struct cluster *c) {
     cluster_expect_true(c, totals(c).antientropy_keys_repaired == wanted, "between the cuts too");
     cluster_stop(&c);
 }
-
-/* A node of release 0.1.0 knows nothing below the leaves, and would drop the link. */
-void scenario_large_slot_of_an_old_release(struct cluster *c) {
-    enum { ROWS = 3000 };
-    struct world_conf conf;
-    assert(c == NULL);
-    cluster_conf(&conf, 2);
-    conf.node.protocol = NODE_PROTOCOL_OLDEST;
-    c = make_slot(&conf, ROWS);
-    (void)cost(c, ROWS, 2, 1);
-    cluster_stop(&c);
-}

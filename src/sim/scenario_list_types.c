@@ -131,9 +131,6 @@ static const struct scenario scenarios[] = {
      scenario_expire_takes_what_it_saw},
     {"a_part_for_each_start", "a counter does not grow with restarts, and leaves nothing", 5,
      scenario_a_part_for_each_start},
-    {"counters_begin_with_a_fault",
-     "a new cluster raises its level for INCR when a home is missing", 0,
-     scenario_counters_begin_with_a_fault},
     {"context_of_a_counter", "DYNSET and DYNDEL leave an increment that they have not seen", 5,
      scenario_context_of_a_counter},
 };

@@ -31,7 +31,7 @@ static struct stage begin(const struct pause *pause) {
         conf.node.planted_bug = world_node_conf(cluster_world(pause->model), 0)->planted_bug;
     }
     conf.seed = pause->seed;
-    conf.node.protocol = pause->has_owner ? NODE_PROTOCOL_NEWEST : PROTOCOL_WITHOUT_OWNERS;
+    conf.node.has_no_owners = !pause->has_owner;
     struct stage stage = {.c = cluster_make(&conf)};
     cluster_form(stage.c);
     cluster_set(stage.c, 1, "founded", "yes");

@@ -2,7 +2,6 @@
  * (replication/cluster/placement.h). */
 #include <assert.h>
 
-#include "replication/core/level.h"
 #include "replication/values/preflist.h"
 #include "sim/scenario.h"
 #include "sim/scenario_places.h"
@@ -61,17 +60,6 @@ static void expect_fair_shares(struct cluster *c, unsigned count) {
     }
 }
 
-/* Appends through the first `count` nodes at once. */
-static void append_everywhere(struct cluster *c, unsigned count) {
-    struct op *appends[MACHINES];
-    for (unsigned node = 1; node <= count; node++) {
-        appends[node - 1] = cluster_append_later(c, node, "log", "x");
-    }
-    for (unsigned i = 0; i < count; i++) {
-        cluster_expect_outcome(c, appends[i], RD_OK);
-    }
-}
-
 /* ---- joiners_get_their_share ----------------------------------------------------------------- */
 
 static void join(struct cluster *c, unsigned node) {
@@ -98,47 +86,5 @@ void scenario_joiners_get_their_share(struct cluster *c) {
     join(c, 2);
     expect_fair_shares(c, MACHINES - 1);
     places_expect_whole(c, "v");
-    cluster_stop(&c);
-}
-
-/* ---- upgrade_shares_the_work ----------------------------------------------------------------- */
-
-static void restart_as(struct cluster *c, unsigned node, enum level release) {
-    cluster_crash(c, node);
-    world_node_conf(cluster_world(c), node - 1)->protocol = level_protocol(release);
-    cluster_restart(c, node);
-    cluster_elapse_ms(c, 1000);
-}
-
-/* A cluster of the older release has grown from one node, which is first everywhere. That stays so
- * until its last node is upgraded, and is so again when one goes back. */
-void scenario_upgrade_shares_the_work(struct cluster *c) {
-    struct world_conf conf;
-    assert(c == NULL);
-    cluster_conf(&conf, 3);
-    conf.node.protocol = level_protocol(LEVEL_ELEMENTS);
-    c = places_begin_with(&conf, 1);
-    places_write(c, 1, "v");
-    join(c, 2);
-    join(c, 3);
-    for (unsigned node = 1; node <= 3; node++) {
-        expect_one_order(c, 3);
-        cluster_expect_true(c, count_firsts(c, 1) == conf.node.partitions,
-                            "beside an older node the founder stays first");
-        append_everywhere(c, 3);
-        restart_as(c, node, LEVEL_OWNERS);
-    }
-    expect_fair_shares(c, 3);
-    append_everywhere(c, 3);
-
-    cluster_crash(c, 3);
-    restart_as(c, 2, LEVEL_OWNERS);
-    expect_one_order(c, 2);
-    cluster_restart(c, 3);
-
-    restart_as(c, 2, LEVEL_ELEMENTS);
-    expect_one_order(c, 3);
-    append_everywhere(c, 3);
-    cluster_expect(c, 1, "log", "xxxxxxxxxxxxxxx");
     cluster_stop(&c);
 }

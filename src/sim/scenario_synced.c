@@ -7,12 +7,11 @@
 
 static const unsigned n123[] = {1, 2, 3};
 
-/* Four nodes; n4 is no home of `key`, whose value is "old". n3 speaks `protocol`. */
-static struct cluster *begin(uint64_t protocol, char key[32]) {
+/* Four nodes; n4 is no home of `key`, whose value is "old". */
+static struct cluster *begin(char key[32]) {
     struct world_conf conf;
     cluster_conf(&conf, NODES);
     struct cluster *c = cluster_make(&conf);
-    world_node_conf(cluster_world(c), 2)->protocol = protocol;
     cluster_form(c);
     cluster_key_at(c, n123, 3, key);
     cluster_set(c, 4, key, "old");
@@ -50,7 +49,7 @@ static void power_fails(struct cluster *c, unsigned first, unsigned last) {
 static void all_are_synced(void) {
     static const unsigned n423[] = {4, 2, 3};
     char key[32], other[32];
-    struct cluster *c = begin(NODE_PROTOCOL_NEWEST, key);
+    struct cluster *c = begin(key);
     cluster_key_at(c, n423, 3, other);
     set(c, other);
     cluster_expect_true(c, synced(c, set(c, key)) == 3, "all homes count");
@@ -66,7 +65,7 @@ static void all_are_synced(void) {
 /* The homes have lost the write before they are asked, and agree on the old value. */
 static void all_have_restarted(void) {
     char key[32];
-    struct cluster *c = begin(NODE_PROTOCOL_NEWEST, key);
+    struct cluster *c = begin(key);
     const struct op *write = set(c, key);
     power_fails(c, 1, 3);
     cluster_form(c);
@@ -78,7 +77,7 @@ static void all_have_restarted(void) {
 /* n3 has missed the write; then its SYNC is lost; then it is offline. */
 static void one_is_behind(void) {
     char key[32];
-    struct cluster *c = begin(NODE_PROTOCOL_NEWEST, key);
+    struct cluster *c = begin(key);
     cluster_lose(c, 1, 3, WIRE_WRITE, 1);
     const struct op *write = cluster_set(c, 1, key, "new");
     cluster_expect_true(c, synced(c, write) == 2, "a home without the write does not count");
@@ -90,20 +89,9 @@ static void one_is_behind(void) {
     cluster_stop(&c);
 }
 
-static void one_is_old(void) {
-    char key[32];
-    struct cluster *c = begin(NODE_PROTOCOL_OLDEST, key);
-    const struct op *write = set(c, key);
-    cluster_keep(c, 4, 3, WIRE_SYNC, 1);
-    cluster_expect_true(c, synced(c, write) == 2, "release 0.1.0 does not count");
-    cluster_expect_true(c, cluster_release(c) == 0, "and is not asked to sync");
-    cluster_stop(&c);
-}
-
 void scenario_power_fails_after_waitaof(struct cluster *c) {
     (void)c;
     all_are_synced();
     all_have_restarted();
     one_is_behind();
-    one_is_old();
 }

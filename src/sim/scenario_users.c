@@ -141,24 +141,6 @@ void scenario_users_on_both_sides(struct cluster *c) {
     expect_all(c, "ann", "last");
 }
 
-void scenario_users_need_all_nodes(struct cluster *c) {
-    struct world_conf conf;
-    assert(c == NULL);
-    cluster_conf(&conf, 3);
-    c = cluster_make(&conf);
-    world_node_conf(cluster_world(c), 2)->protocol = NODE_PROTOCOL_OLDEST;
-    cluster_form(c);
-    cluster_expect_outcome(c, change_later(c, 1, "ann", "one"), RD_EOLDNODES);
-    expect_all(c, "ann", "");
-    cluster_crash(c, 3);
-    world_node_conf(cluster_world(c), 2)->protocol = NODE_PROTOCOL_NEWEST;
-    cluster_form(c);
-    cluster_elapse_ms(c, 3000);
-    change(c, 1, "ann", "one");
-    expect_all(c, "ann", "one");
-    cluster_stop(&c);
-}
-
 /* Each round changes a name of its own, and one that all share. */
 void scenario_users_at_random(struct cluster *c) {
     enum { ROUNDS = 150, NODES = 5 };

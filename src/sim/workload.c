@@ -163,7 +163,6 @@ static void send(struct workload *workload, uint32_t i, struct op *request) {
     }
     request->node = client->node;
     request->client = i;
-    request->level = plan_level_of(workload->plan, request->value_id);
     workload->asked++;
     struct op *op = world_ask(workload->world, request);
     blob_unref(request->key);

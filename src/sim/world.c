@@ -216,7 +216,6 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         .context = op->context != NULL ? (const char *)op->context->bytes : NULL,
         .context_len = op->context != NULL ? op->context->len : 0,
         .expires_ms = op->expires_ms,
-        .level = op->level,
         .cursor = op->cursor,
         .last_slot = SLOT_COUNT - 1,
         .count = op->count,

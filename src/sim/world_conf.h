@@ -21,7 +21,6 @@ struct world_conf {
     struct node_conf node; /* of each; seeds and meta rows are filled in: every node is a seed */
     struct network_conf network;
     struct disk_conf disk;
-    bool mixed; /* two releases: each start draws whether the node speaks the oldest protocol */
     uint64_t turn_us; /* a turn lasts up to this long */
     uint64_t job_us;  /* each run of a background job takes this long */
     bool

@@ -85,11 +85,6 @@ static struct resp_slice take_key(struct input *input) {
     return rig_slice(keys[take(input) % 3]);
 }
 
-/* By the id of a WRITE: none, or one as protocols 14 and 15 send it. */
-static struct resp_slice take_condition(const struct wire_msg *msg) {
-    return rig_slice(msg->write.id < 192 ? "" : "a digest");
-}
-
 /* What replicas and coordinators say to each other. */
 static void replica_frame(struct rig *rig, struct input *input, uint64_t link) {
     static const enum wire_kind kinds[] = {WIRE_READ,         WIRE_READ_ANSWER, WIRE_WRITE,
@@ -116,7 +111,6 @@ static void replica_frame(struct rig *rig, struct input *input, uint64_t link) {
         msg.write.key = take_key(input);
         make_object(input, &object);
         msg.write.object = resp_slice_of(&object);
-        msg.write.condition = take_condition(&msg);
         break;
     case WIRE_STORED:
         msg.stored.acks = take_bytes(input, take(input) % 32);
@@ -233,9 +227,8 @@ static void make_writes(struct input *input, struct buf *out) {
         msg.write.round = take(input) % 4;
         msg.write.key = rig_slice(pair[take(input) % 2]);
         make_object(input, &object);
-        if (msg.write.round > 0) /* else it is only a condition */
+        if (msg.write.round > 0) /* else it lacks its object */
             msg.write.object = resp_slice_of(&object);
-        msg.write.condition = take_condition(&msg);
         if (wire_encode(&msg, &frame) != RD_OK ||
             buf_append(out, frame->bytes, frame->len) != RD_OK)
             abort();

@@ -227,7 +227,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     run->cluster.has_cold_stores = (how & 4) != 0;
     run->cluster.lets_pass = remember;
     run->cluster.arg = run;
-    rig_cluster_start(&run->cluster, &conf, NODES, LEVEL_OWNERS);
+    rig_cluster_start(&run->cluster, &conf, NODES);
     (void)rig_command(&run->cluster.nodes[how / 8 % NODES], (struct client_request){0}, "{k}", NULL,
                       "a");
     if (how < 192)

@@ -1,5 +1,4 @@
-/* Fuzzes replication/wire: any arguments; what decodes is encoded to the same frame again, without the fields that nobody knows. What a node of the oldest protocol
- * takes a newer one takes too, and reads the same in it.
+/* Fuzzes replication/wire: any arguments; what decodes is encoded to the same frame again, without the fields that nobody knows.
  *
  * The input is cut into arguments: a byte for the length of each, or 0xff and two bytes.
  */
@@ -46,8 +45,8 @@ static void check_frame(const struct blob *frame, const struct resp_slice *argv,
     resp_command_init(&reader, &limits);
     must(resp_command_read(&reader, frame->bytes, frame->len, &consumed, &again, &again_count) ==
          RD_OK);
-    must(consumed == frame->len && again_count == argc);
-    for (size_t i = 0; i < argc; i++) {
+    must(consumed == frame->len && again_count <= argc);
+    for (size_t i = 0; i < again_count; i++) {
         must(again[i].len == argv[i].len);
         must(argv[i].len == 0 || memcmp(again[i].data, argv[i].data, argv[i].len) == 0);
     }
@@ -74,20 +73,16 @@ static void check_again(const struct blob *frame) {
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct resp_slice argv[MAX_ARGS];
-    struct wire_msg msg, old;
+    struct wire_msg msg;
     struct blob *frame;
     size_t argc = cut(data, size, argv);
     enum rd_err err = wire_decode(argv, argc, &msg);
-    enum rd_err old_err = wire_decode_as(NODE_PROTOCOL_OLDEST, argv, argc, &old);
     if (err != RD_OK) {
-        must(err == RD_EPROTO && old_err == RD_EPROTO);
+        must(err == RD_EPROTO);
         return 0;
     }
     must(wire_encode(&msg, &frame) == RD_OK);
-    if (old_err == RD_OK) {
-        must(memcmp(&msg, &old, sizeof msg) == 0);
-        check_frame(frame, argv, argc);
-    }
+    check_frame(frame, argv, argc);
     check_again(frame);
     blob_unref(frame);
     return 0;

@@ -482,6 +482,7 @@ void rig_store_birth(struct rig *rig, unsigned peers) {
     struct buf row = {0};
     struct blob *blob;
     make_certificate(rig, peers, &certificate);
+    certificate.level = LEVEL_LOWEST;
     assert(birth_born_row(&rig->conf, &certificate, false, NULL, &row) == RD_OK);
     assert(blob_new(buf_data(&row), buf_len(&row), &blob) == RD_OK);
     set_row(rig, 2, "birth", 5, blob);

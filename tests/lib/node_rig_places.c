@@ -62,8 +62,8 @@ void rig_play(struct rig *rig, uint64_t ms) {
 
 void rig_answer_same(struct rig *rig, unsigned peer) {
     struct wire_msg ask, msg = {.kind = WIRE_NODES_ANSWER}; /* nothing differs */
-    while (rig_find(rig, peer, WIRE_ROOTS, &ask) || rig_find(rig, peer, WIRE_NODES, &ask)) {
-        msg.nodes_answer.id = ask.kind == WIRE_ROOTS ? ask.roots.id : ask.nodes.id;
+    while (rig_find(rig, peer, WIRE_NODES, &ask)) {
+        msg.nodes_answer.id = ask.nodes.id;
         rig_say(rig, peer, &msg);
     }
 }

@@ -191,7 +191,6 @@ void rig_cluster_restart(struct rig_cluster *cluster, unsigned node) {
     rig->next_link = ++cluster->starts; /* the seed */
     rig_start(rig, &conf);
     rig->node->core.actors.incarnation += cluster->starts;
-    rig->node->birth.certificate.level = cluster->level;
     node_set_rmw(rig->node, rig_compute, NULL);
     if (!cluster->has_cold_stores) {
         rig_show_rows(rig);
@@ -202,11 +201,9 @@ void rig_cluster_restart(struct rig_cluster *cluster, unsigned node) {
     rig_step(rig, &(struct event){.kind = EV_TIMER});
 }
 
-void rig_cluster_start(struct rig_cluster *cluster, const struct node_conf *conf, unsigned count,
-                       enum level level) {
+void rig_cluster_start(struct rig_cluster *cluster, const struct node_conf *conf, unsigned count) {
     assert(count <= RIG_CLUSTER_NODES && cluster->count == 0);
     cluster->count = count;
-    cluster->level = level;
     for (unsigned i = 0; i < count; i++) {
         struct rig *rig = &cluster->nodes[i];
         rig->conf = *conf;

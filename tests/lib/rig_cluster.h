@@ -31,12 +31,10 @@ struct rig_cluster {
     struct rig nodes[RIG_CLUSTER_NODES]; /* `node` is NULL in one that is down */
     struct rig_cluster_link links[RIG_CLUSTER_LINKS];
     uint64_t links_made, starts;
-    enum level level;
 };
 
-/* Starts `count` nodes of a cluster that has this level, and connects them. */
-void rig_cluster_start(struct rig_cluster *cluster, const struct node_conf *conf, unsigned count,
-                       enum level level);
+/* Starts `count` nodes of a cluster, and connects them. */
+void rig_cluster_start(struct rig_cluster *cluster, const struct node_conf *conf, unsigned count);
 
 /* Frees everything, and zeroes it. */
 void rig_cluster_free(struct rig_cluster *cluster);

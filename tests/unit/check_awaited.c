@@ -34,7 +34,7 @@ static enum rd_err push_or_pop(void *arg, const struct rmw_input *in, struct rmw
 
 static void setup(void) {
     struct node_conf conf = rig_conf();
-    conf.protocol = 14;
+    conf.has_no_owners = true;
     conf.n = conf.r = conf.w = 1;
     rig_start_born(&rig, &conf, 2, true);
     node_set_rmw(rig.node, push_or_pop, NULL);

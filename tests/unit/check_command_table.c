@@ -362,29 +362,6 @@ START_TEST(categories_follow_flags) {
 }
 END_TEST
 
-/* The level that `name key 0 payload` needs. */
-static enum level level_of(const char *name, const char *payload) {
-    const char *const words[] = {name, "key", "0", payload};
-    struct resp_slice argv[4];
-    for (size_t i = 0; i < 4; i++) {
-        argv[i] = (struct resp_slice){(const uint8_t *)words[i], strlen(words[i])};
-    }
-    return command_level(command_find(command_rows(), name, strlen(name)), argv, 4);
-}
-
-START_TEST(what_older_releases_cannot_compute_needs_a_level) {
-    ck_assert_int_eq(level_of("hset", ""), LEVEL_ELEMENTS);
-    ck_assert_int_eq(level_of("lpop", ""), LEVEL_ELEMENTS);
-    ck_assert_int_eq(level_of("xadd", ""), LEVEL_ELEMENTS);
-    ck_assert_int_eq(level_of("copy", ""), LEVEL_ELEMENTS);
-    ck_assert_int_eq(level_of("publish", ""), LEVEL_ELEMENTS);
-    ck_assert_int_eq(level_of("incr", ""), LEVEL_FIRST);
-    ck_assert_int_eq(level_of("del", ""), LEVEL_FIRST);
-    ck_assert_int_eq(level_of("restore", "\x04"), LEVEL_ELEMENTS); /* a hash */
-    ck_assert_int_eq(level_of("restore", ""), LEVEL_FIRST);
-}
-END_TEST
-
 /* Each bit of each name is flipped, and of a zero behind it. */
 START_TEST(the_index_takes_no_similar_name) {
     struct command_index index;
@@ -422,7 +399,6 @@ int main(void) {
     tcase_add_test(tcase, each_command_of_redis_is_here_or_explained);
     tcase_add_loop_test(tcase, the_document_is_up_to_date, 0, 2);
     tcase_add_test(tcase, categories_follow_flags);
-    tcase_add_test(tcase, what_older_releases_cannot_compute_needs_a_level);
     tcase_add_test(tcase, the_index_takes_no_similar_name);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

@@ -52,9 +52,8 @@ static void we_have(const char *text) {
     rig_count_leaves(&rig, &ours);
 }
 
-static void setup_with(uint64_t protocol) {
+static void setup(void) {
     struct node_conf conf = rig_conf();
-    conf.protocol = protocol;
     conf.n = conf.r = conf.w = 2;
     rig_reset(&rig);
     rig_start_born(&rig, &conf, 1, true);
@@ -66,14 +65,6 @@ static void setup_with(uint64_t protocol) {
                          RD_OK);
     we_have(NULL);
     other_has(NULL);
-}
-
-static void setup(void) {
-    setup_with(0);
-}
-
-static void setup_old(void) {
-    setup_with(NODE_PROTOCOL_OLDEST);
 }
 
 static void teardown(void) {
@@ -139,14 +130,9 @@ static void pack_children(struct buf *out, struct resp_slice nodes) {
 static void answer_nodes(const struct wire_msg *ask) {
     struct wire_msg msg = {.kind = WIRE_NODES_ANSWER};
     struct buf nodes = {0};
-    if (ask->kind == WIRE_ROOTS)
-        pack_roots(&nodes);
-    else
-        pack_children(&nodes, ask->nodes.nodes);
-    msg.nodes_answer.id = ask->kind == WIRE_ROOTS ? ask->roots.id : ask->nodes.id;
-    if (ask->kind != WIRE_ROOTS ||
-        hash_xxh64(buf_data(&nodes), buf_len(&nodes), 0) != ask->roots.hash)
-        msg.nodes_answer.nodes = resp_slice_of(&nodes);
+    pack_children(&nodes, ask->nodes.nodes);
+    msg.nodes_answer.id = ask->nodes.id;
+    msg.nodes_answer.nodes = resp_slice_of(&nodes);
     rig_say(&rig, PEER, &msg);
     buf_free(&nodes);
 }
@@ -166,7 +152,7 @@ static void answer_rows(const struct wire_msg *ask) {
 static void answer(struct wire_msg *ask) {
     asked[ask->kind]++;
     asked_us[ask->kind] = rig.now.mono_us;
-    if (ask->kind == WIRE_ROOTS || ask->kind == WIRE_NODES)
+    if (ask->kind == WIRE_NODES)
         answer_nodes(ask);
     else if (ask->kind == WIRE_ROWS)
         answer_rows(ask);
@@ -228,8 +214,7 @@ START_TEST(equal_replicas_exchange_one_hash) {
     we_have("A1 | A1@5=a");
     other_has("A1 | A1@5=a");
     compare();
-    ck_assert_uint_eq(asked[WIRE_ROOTS], rig.conf.protocol == NODE_PROTOCOL_OLDEST);
-    ck_assert_uint_eq(asked[WIRE_ROOTS] + asked[WIRE_NODES], 1);
+    ck_assert_uint_eq(asked[WIRE_NODES], 1);
     ck_assert_uint_eq(asked[WIRE_ROWS] + asked[WIRE_READ], 0);
     ck_assert_uint_eq(rig_stats(&rig).antientropy_exchanges, 1);
     ck_assert_uint_lt(rig_stats(&rig).antientropy_bytes, 100);
@@ -383,16 +368,11 @@ static size_t nodes_answered(const struct wire_msg *ask) {
 }
 
 START_TEST(questions_are_answered) {
-    struct wire_msg ask = {.kind = WIRE_ROOTS};
+    struct wire_msg ask = {.kind = WIRE_NODES};
     struct buf nodes = {0};
     we_have("A1 | A1@5=a");
     other_has("A1 | A1@5=a");
     pack_roots(&nodes);
-    ask.roots.hash = hash_xxh64(buf_data(&nodes), buf_len(&nodes), 0);
-    ck_assert_uint_eq(nodes_answered(&ask), 0);
-    ask.roots.hash++;
-    ck_assert_uint_eq(nodes_answered(&ask), rig.conf.partitions);
-    ask = (struct wire_msg){.kind = WIRE_NODES};
     ask.nodes.nodes = resp_slice_of(&nodes);
     ck_assert_uint_eq(nodes_answered(&ask), 0);
     buf_reset(&nodes, 0);
@@ -653,12 +633,6 @@ int main(void) {
     tcase_add_loop_test(tcase, own_scans_pause_between_pages, 0, 2);
     tcase_add_test(tcase, roots_are_a_tree_too);
     suite_add_tcase(suite, tcase);
-    TCase *old = tcase_create("older releases");
-    tcase_add_checked_fixture(old, setup_old, teardown);
-    tcase_add_test(old, equal_replicas_exchange_one_hash);
-    tcase_add_loop_test(old, what_differs_is_merged_both_ways, 0,
-                        sizeof(differences) / sizeof(differences[0]));
-    suite_add_tcase(suite, old);
     TCase *scrub = tcase_create("scrub");
     tcase_add_checked_fixture(scrub, setup, teardown);
     tcase_add_test(scrub, a_leaf_that_has_drifted_is_set_right);

@@ -1,9 +1,9 @@
-/* The frames of a peer protocol never change: frames.txt has those of each number, and new frames
- * or fields need a new number. Only the newest protocol may be missing there, while it is being
- * made.
+/* The frames of a peer protocol never change: frames.txt has those of each number that is spoken,
+ * and new frames or fields need a new number. Only the newest protocol may be missing there, while
+ * it is being made.
  *
  * A line has the protocol, the frame's name, and a letter for each field: n for a number, b for
- * bytes. `check_frames NUMBER` prints the lines of a protocol. */
+ * bytes. `check_frames NUMBER` prints the lines of today under that number. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,24 +15,23 @@
 #define MOST_FIELDS 32
 #define LINE_BYTES 128
 
-/* Decodes a frame of `count` fields as a node of `protocol` does. Field `text` (from 1; 0: none)
+/* Decodes a frame of `count` fields. Field `text` (from 1; 0: none)
  * is no number. */
-static bool decode(uint64_t protocol, enum wire_kind kind, size_t count, size_t text,
-                   struct wire_msg *out) {
+static bool decode(enum wire_kind kind, size_t count, size_t text, struct wire_msg *out) {
     struct resp_slice argv[1 + MOST_FIELDS] = {resp_slice_text(wire_name(kind))};
     for (size_t i = 1; i <= count; i++) {
         argv[i] = resp_slice_text(i == text ? "x" : "1");
     }
-    return wire_decode_as(protocol, argv, 1 + count, out) == RD_OK;
+    return wire_decode(argv, 1 + count, out) == RD_OK;
 }
 
-/* How many fields of the frame the protocol has; -1: it has no such frame. A node passes over
- * fields that it does not know, or refuses them, so the decoded frame is encoded again. */
-static long count_fields(uint64_t protocol, enum wire_kind kind) {
+/* How many fields the frame has; -1: it cannot be decoded. A node passes over
+ * fields that it does not know, so the decoded frame is encoded again. */
+static long count_fields(enum wire_kind kind) {
     for (long count = MOST_FIELDS; count >= 0; count--) {
         struct wire_msg msg;
         struct blob *frame = NULL;
-        if (decode(protocol, kind, (size_t)count, 0, &msg) && wire_encode(&msg, &frame) == RD_OK) {
+        if (decode(kind, (size_t)count, 0, &msg) && wire_encode(&msg, &frame) == RD_OK) {
             const char count_text[] = {(char)frame->bytes[1], (char)frame->bytes[2], 0};
             const long known = strtol(count_text, NULL, 10) - 1;
             blob_unref(frame);
@@ -46,11 +45,11 @@ static long count_fields(uint64_t protocol, enum wire_kind kind) {
 static enum rd_err describe(uint64_t protocol, struct buf *out) {
     enum rd_err err = RD_OK;
     for (int kind = 0; kind < WIRE_KINDS && err == RD_OK; kind++) {
-        const long count = count_fields(protocol, kind);
+        const long count = count_fields(kind);
         char types[MOST_FIELDS + 1] = "-";
         struct wire_msg msg;
         for (long i = 0; i < count; i++) {
-            types[i] = decode(protocol, kind, (size_t)count, (size_t)i + 1, &msg) ? 'b' : 'n';
+            types[i] = decode(kind, (size_t)count, (size_t)i + 1, &msg) ? 'b' : 'n';
         }
         if (count >= 0) {
             err = buf_printf(out, "%u %s %s\n", (unsigned)protocol, wire_name(kind), types);
@@ -68,18 +67,17 @@ START_TEST(a_protocol_has_the_recorded_frames) {
     (void)snprintf(path, sizeof path, "%s/tests/unit/frames.txt", top == NULL ? "." : top);
     FILE *file = fopen(path, "re");
     ck_assert_ptr_nonnull(file);
-    ck_assert_int_eq(describe((uint64_t)_i, &frames), RD_OK);
+    ck_assert_int_eq(describe(NODE_PROTOCOL_NEWEST, &frames), RD_OK);
     const char *today = (const char *)buf_data(&frames);
     while (fgets(line, sizeof line, file) != NULL) {
-        if (strtol(line, NULL, 10) == _i) {
+        if (strtol(line, NULL, 10) == NODE_PROTOCOL_NEWEST) {
             ck_assert_msg(strstr(today, line) != NULL, "this frame has changed: %s", line);
             recorded_bytes += strlen(line);
         }
     }
     ck_assert_int_eq(fclose(file), 0);
-    ck_assert_msg(recorded_bytes == strlen(today) ||
-                      (recorded_bytes == 0 && _i == NODE_PROTOCOL_NEWEST),
-                  "protocol %d has frames that frames.txt does not have", _i);
+    ck_assert_msg(recorded_bytes == strlen(today) || recorded_bytes == 0,
+                  "protocol %d has frames that frames.txt does not have", NODE_PROTOCOL_NEWEST);
     buf_free(&frames);
 }
 END_TEST
@@ -94,8 +92,7 @@ int main(int argc, char **argv) {
     }
     Suite *suite = suite_create("frames");
     TCase *tcase = tcase_create("frames");
-    tcase_add_loop_test(tcase, a_protocol_has_the_recorded_frames, NODE_PROTOCOL_OLDEST,
-                        NODE_PROTOCOL_NEWEST + 1);
+    tcase_add_test(tcase, a_protocol_has_the_recorded_frames);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

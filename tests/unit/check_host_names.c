@@ -56,8 +56,7 @@ START_TEST(an_empty_node_with_another_name_replaces_nobody) {
 }
 END_TEST
 
-/* Nodes of the oldest protocol refuse a frame with a field that they do not know. */
-START_TEST(only_nodes_that_know_the_field_are_told_the_name) {
+START_TEST(an_empty_node_tells_its_name) {
     struct node_conf conf = rig_conf();
     struct core core = {.conf = conf, .self = rig_id(1)};
     struct event event = {.kind = EV_LINK_UP, .link_up = {.link = 1, .host = "10.0.0.9"}};
@@ -66,13 +65,12 @@ START_TEST(only_nodes_that_know_the_field_are_told_the_name) {
     rig_start(&rig, &conf);
     rig_settle(&rig);
     rig_step(&rig, &event);
-    core.conf.protocol = (uint64_t)_i;
     prng_seed(&core.prng, 1);
     handshake_own(&core, NULL, &facts);
     handshake_hello(&core, &facts, WIRE_HELLO, NULL, &msg);
     rig_say_on(&rig, 1, &msg);
     msg = rig_take_on(&rig, 1, WIRE_CHALLENGE);
-    ck_assert_int_eq(msg.hello.host.len > 0, _i >= WIRE_CHALLENGE_HOST_SINCE);
+    ck_assert_uint_gt(msg.hello.host.len, 0);
     rig_reset(&rig);
 }
 END_TEST
@@ -82,8 +80,7 @@ int main(void) {
     TCase *tcase = tcase_create("host_names");
     tcase_add_loop_test(tcase, an_empty_node_with_another_name_replaces_nobody, 0,
                         sizeof hosts / sizeof *hosts);
-    tcase_add_loop_test(tcase, only_nodes_that_know_the_field_are_told_the_name,
-                        NODE_PROTOCOL_OLDEST, NODE_PROTOCOL_NEWEST + 1);
+    tcase_add_test(tcase, an_empty_node_tells_its_name);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

@@ -13,12 +13,6 @@ static void setup(void) {
     rig_start_born(&rig, &conf, 2, true);
 }
 
-static void setup_old(void) {
-    struct node_conf conf = rig_conf();
-    conf.protocol = 12;
-    rig_start_born(&rig, &conf, 2, true);
-}
-
 static void teardown(void) {
     rig_reset(&rig);
 }
@@ -166,18 +160,6 @@ START_TEST(who_comes_back_is_told) {
 }
 END_TEST
 
-START_TEST(older_releases_are_told_nothing) {
-    listen_to_all(true);
-    publish("c", "1", false);
-    ck_assert_uint_eq(rig.heard, 1);
-    for (unsigned peer = 1; peer <= 2; peer++) {
-        ck_assert_uint_eq(rig_waiting(&rig, peer, WIRE_LISTEN), 0);
-        ck_assert_uint_eq(rig_waiting(&rig, peer, WIRE_MESSAGE), 0);
-    }
-    expect_messages("c=1 ");
-}
-END_TEST
-
 START_TEST(nonsense_ends_the_link) {
     uint64_t link = rig.peers[1];
     struct wire_msg msg = {.kind = _i == 0 ? WIRE_LISTEN : WIRE_MESSAGE};
@@ -192,7 +174,7 @@ END_TEST
 
 int main(void) {
     Suite *suite = suite_create("messages");
-    TCase *tcase = tcase_create("messages"), *old = tcase_create("older releases");
+    TCase *tcase = tcase_create("messages");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, clients_wait_until_all_know);
     tcase_add_loop_test(tcase, nobody_waits_for_the_dead_or_for_ever, 0, 2);
@@ -203,8 +185,5 @@ int main(void) {
     tcase_add_test(tcase, who_comes_back_is_told);
     tcase_add_loop_test(tcase, nonsense_ends_the_link, 0, 3);
     suite_add_tcase(suite, tcase);
-    tcase_add_checked_fixture(old, setup_old, teardown);
-    tcase_add_test(old, older_releases_are_told_nothing);
-    suite_add_tcase(suite, old);
     return test_run(suite);
 }

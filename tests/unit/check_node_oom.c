@@ -192,7 +192,7 @@ static void live_unborn(void) {
 static struct rig_cluster cluster;
 static struct {
     unsigned place; /* of the node without memory: 0 owner, 1 its successor, 2 sender */
-    enum level level;
+    bool has_owners;
     bool has_cold_stores;
 } casting;
 
@@ -241,7 +241,8 @@ static void live_in_a_cluster(void) {
     uint64_t tags[sizeof(LETTERS)];
     conf.inline_elements = 1;
     cluster.has_cold_stores = casting.has_cold_stores;
-    rig_cluster_start(&cluster, &conf, 3, casting.level);
+    conf.has_no_owners = !casting.has_owners;
+    rig_cluster_start(&cluster, &conf, 3);
     for (unsigned place = 0; place < 3; place++)
         homes[place] = rig_cluster_home(&cluster, KEY, place);
     struct rig *sender = &cluster.nodes[homes[2]];
@@ -251,12 +252,12 @@ static void live_in_a_cluster(void) {
     rig_command(sender, request, "{k}set", NULL, "+a");
     rig_command(sender, request, "{k}set", NULL, "+b");
     await_replies(sender);
-    for (unsigned i = 0; i < 3 && casting.level == LEVEL_OWNERS; i++)
+    for (unsigned i = 0; i < 3 && casting.has_owners; i++)
         check_whole(&cluster.nodes[i]);
     tags[2] = rig_command(sender, request, KEY, NULL, "c");
     rig_cluster_iterate(&cluster, homes[2]);
     rig_cluster_iterate(&cluster, homes[0]);
-    cluster.is_cut_off[homes[0]] = casting.level == LEVEL_OWNERS;
+    cluster.is_cut_off[homes[0]] = casting.has_owners;
     tags[3] = rig_command(sender, request, KEY, NULL, "d");
     rig_set(sender, "{k}set", NULL);
     await_replies(sender);
@@ -300,7 +301,7 @@ END_TEST
 START_TEST(an_owner_a_follower_or_a_sender) {
     casting.place = (unsigned)_i / 2 % 3;
     casting.has_cold_stores = _i / 6 % 2 == 1;
-    casting.level = _i < 12 ? LEVEL_OWNERS : LEVEL_ELEMENTS;
+    casting.has_owners = _i < 12;
     const bool is_complete = test_long() || (_i < 6 && _i % 2 == 0 && !test_is_slow());
     run_all(live_in_a_cluster, _i % 2 == 1, is_complete ? 1 : 23);
 }

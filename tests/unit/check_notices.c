@@ -10,16 +10,11 @@
 
 static struct rig rig;
 
-static void start(uint64_t protocol) {
+static void setup(void) {
     struct node_conf conf = rig_conf();
-    conf.protocol = protocol;
     rig_start_born(&rig, &conf, 2, true);
     rig_show_rows(&rig);
     rig.now.wall_us = UINT64_C(1000) * START_MS;
-}
-
-static void setup(void) {
-    start(0);
 }
 
 static void teardown(void) {
@@ -136,19 +131,6 @@ START_TEST(a_late_answer_empties_them_too) {
     buf_truncate(&rig.notices, 0);
     confirm(2);
     expect_notices("all ");
-}
-END_TEST
-
-START_TEST(older_releases_report_nothing_so_caches_are_emptied) {
-    rig_reset(&rig);
-    start(12);
-    give(NOTICE_TRACK, 0);
-    give(NOTICE_CLASSES, 5);
-    ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_KINDS), 0);
-    play(NOTICES_OLD_MEMBER_US / 1000);
-    buf_truncate(&rig.notices, 0);
-    play(2 * NOTICES_OLD_MEMBER_US / 1000);
-    expect_notices("all all ");
 }
 END_TEST
 
@@ -346,7 +328,6 @@ int main(void) {
     tcase_add_test(tcase, stored_rows_are_reported_to_who_tracks);
     tcase_add_test(tcase, caches_are_emptied_around_a_lost_link);
     tcase_add_test(tcase, a_late_answer_empties_them_too);
-    tcase_add_test(tcase, older_releases_report_nothing_so_caches_are_emptied);
     tcase_add_test(tcase, the_newest_classes_win);
     tcase_add_test(tcase, the_first_home_announces_an_expiry);
     tcase_add_test(tcase, each_of_many_short_keys_is_announced);

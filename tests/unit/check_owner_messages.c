@@ -214,7 +214,7 @@ static void run(const char *order, const char *expected) {
 
 static void setup(void) {
     const struct node_conf conf = rig_conf();
-    rig_cluster_start(&cluster, &conf, 3, LEVEL_OWNERS);
+    rig_cluster_start(&cluster, &conf, 3);
     cluster.lets_pass = note_entries;
     owner = rig_cluster_home(&cluster, KEY, 0);
     follower = rig_cluster_home(&cluster, KEY, 1);

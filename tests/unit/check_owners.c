@@ -18,14 +18,18 @@ static struct rig_cluster cluster;
 
 /* ---- words ----------------------------------------------------------------------------------- */
 
-static void start_with(const struct node_conf *conf, unsigned count, enum level level) {
-    rig_cluster_start(&cluster, conf, count, level);
+enum fencing { FENCED, UNFENCED };
+
+static void start_with(const struct node_conf *conf, unsigned count, enum fencing fencing) {
+    struct node_conf own = *conf;
+    own.has_no_owners = fencing == UNFENCED;
+    rig_cluster_start(&cluster, &own, count);
     rig_cluster_elapse(&cluster, LONG_MS + 200); /* nodes that have just met expect hints */
 }
 
-static void start(unsigned count, enum level level) {
+static void start(unsigned count, enum fencing fencing) {
     const struct node_conf conf = rig_conf();
-    start_with(&conf, count, level);
+    start_with(&conf, count, fencing);
 }
 
 static unsigned home(unsigned place) {
@@ -37,7 +41,7 @@ static unsigned home(unsigned place) {
 #define WAYS 16
 static struct rig *start_way(int way) {
     cluster.has_cold_stores = (way & 4) != 0;
-    start(4, (way & 8) != 0 ? LEVEL_ELEMENTS : LEVEL_OWNERS);
+    start(4, (way & 8) != 0 ? UNFENCED : FENCED);
     return &cluster.nodes[way % 4];
 }
 
@@ -102,14 +106,14 @@ START_TEST(the_commands_of_a_connection_run_in_order) {
     for (size_t i = 0; i < 4; i++)
         expect_reply(rig, tags[i], replies[i]);
     expect_stored(KEY, "abc");
-    ck_assert_uint_eq(stats_at(0).partitions_led, cluster.level == LEVEL_OWNERS);
-    ck_assert_uint_eq(stats_at(0).commands_unfenced, cluster.level == LEVEL_OWNERS ? 0 : 4);
+    ck_assert_uint_eq(stats_at(0).partitions_led, !cluster.nodes[0].conf.has_no_owners);
+    ck_assert_uint_eq(stats_at(0).commands_unfenced, !cluster.nodes[0].conf.has_no_owners ? 0 : 4);
     ck_assert_uint_eq(stats_at(0).owner_takeovers, 0);
 }
 END_TEST
 
 START_TEST(commands_that_come_together_share_a_commit) {
-    start(3, LEVEL_OWNERS);
+    start(3, FENCED);
     struct rig *rig = &cluster.nodes[home((unsigned)_i)];
     const struct core *follower = &cluster.nodes[home(2)].node->core;
     run(rig, "a", "a");
@@ -171,7 +175,7 @@ static const struct {
 };
 
 START_TEST(a_delete_says_what_there_was) {
-    start(3, _i % 2 == 0 ? LEVEL_OWNERS : LEVEL_ELEMENTS);
+    start(3, _i % 2 == 0 ? FENCED : UNFENCED);
     for (unsigned place = 0; place < 3; place++) {
         const char *held = place == 0 ? deletions[_i / 2].first : deletions[_i / 2].others;
         if (held != NULL)
@@ -196,7 +200,7 @@ START_TEST(a_value_that_is_too_large_spoils_no_other_command) {
     char large[300] = "";
     struct node_conf conf = rig_conf();
     conf.max_object_bytes = 256;
-    start_with(&conf, 3, _i == 0 ? LEVEL_OWNERS : LEVEL_ELEMENTS);
+    start_with(&conf, 3, _i == 0 ? FENCED : UNFENCED);
     struct rig *rig = &cluster.nodes[home(1)];
     memset(large, 'x', sizeof(large) - 1);
     const uint64_t tags[] = {ask(rig, "a"), ask(rig, large), ask(rig, "b")};
@@ -208,7 +212,7 @@ START_TEST(a_value_that_is_too_large_spoils_no_other_command) {
 END_TEST
 
 START_TEST(open_commands_have_a_limit) {
-    start(3, LEVEL_OWNERS);
+    start(3, FENCED);
     struct rig *rig = &cluster.nodes[home(1)];
     for (uint32_t i = 0; i < rig->conf.max_requests; i++)
         (void)ask(rig, "?");
@@ -231,7 +235,7 @@ END_TEST
 
 /* The owner dies after _i loop iterations: before it has the command, in between, or afterwards. */
 START_TEST(a_command_runs_once_whenever_its_owner_dies) {
-    start(3, LEVEL_OWNERS);
+    start(3, FENCED);
     const unsigned homes[] = {home(0), home(1), home(2)};
     struct rig *rig = &cluster.nodes[homes[2]];
     run(rig, "a", "a");
@@ -254,7 +258,7 @@ static bool parts_the_first_two(void *arg, unsigned from, unsigned to, const str
 
 /* One follower has a link to it again before it has missed it, and names it to the other. */
 START_TEST(an_owner_that_is_back_at_once_has_lost_its_epoch) {
-    start(3, LEVEL_OWNERS);
+    start(3, FENCED);
     struct rig *rig = &cluster.nodes[home(1)];
     run(&cluster.nodes[home(0)], "a", "a");
     cluster.lets_pass = parts_the_first_two;
@@ -268,7 +272,7 @@ END_TEST
 /* The disk of the owner, of the sender, or of the third node. */
 START_TEST(two_disks_are_enough) {
     const enum rd_err errors[] = {RD_EIO, RD_EFULL};
-    start(3, LEVEL_OWNERS);
+    start(3, FENCED);
     struct rig *rig = &cluster.nodes[home(1)];
     const unsigned failing = home((unsigned)_i % 3);
     run(rig, "a", "a");
@@ -284,7 +288,7 @@ START_TEST(two_disks_are_enough) {
 END_TEST
 
 START_TEST(the_last_node_takes_a_command_only_with_w_1) {
-    start(3, LEVEL_OWNERS);
+    start(3, FENCED);
     const unsigned last = home((unsigned)_i);
     struct rig *rig = &cluster.nodes[last];
     run(rig, "a", "a");
@@ -307,9 +311,10 @@ END_TEST
 /* The sanitizers look for what stays behind. */
 START_TEST(nodes_end_in_any_state) {
     for (unsigned steps = 0; steps < 30; steps++) {
-        const struct node_conf conf = rig_conf();
+        struct node_conf conf = rig_conf();
         cluster.has_cold_stores = steps % 2 == 0;
-        rig_cluster_start(&cluster, &conf, 3, _i == 0 ? LEVEL_OWNERS : LEVEL_ELEMENTS);
+        conf.has_no_owners = _i != 0;
+        rig_cluster_start(&cluster, &conf, 3);
         for (unsigned i = 0; i < 3; i++) {
             (void)ask(&cluster.nodes[i], "x");
             (void)rig_command(&cluster.nodes[i], (struct client_request){0}, KEY, OTHER, "y");
@@ -331,7 +336,7 @@ static bool drops_read_answers(void *arg, unsigned from, unsigned to, const stru
 /* A later home replica that computes at the same time is to see what the first one writes. */
 START_TEST(without_an_owner_the_read_of_a_rival_waits) {
     unsigned answers = 0;
-    start(3, LEVEL_ELEMENTS);
+    start(3, UNFENCED);
     struct rig *rig = &cluster.nodes[home(0)];
     struct wire_msg read = {.kind = WIRE_READ};
     read.read.id = 5;
@@ -356,7 +361,7 @@ END_TEST
 START_TEST(commands_of_one_node_share_the_fate_of_their_commit) {
     const enum rd_err outcome = _i == 0 ? RD_OK : RD_EIO;
     struct rig *rig = &cluster.nodes[0];
-    start(1, LEVEL_FIRST);
+    start(1, FENCED);
     rig_put_object(rig, KEY, "A1 | A1@9=x");
     const uint64_t tags[] = {ask(rig, "a"), ask(rig, "b"), ask(rig, "?")};
     ck_assert_uint_eq(rig_turn_end(rig), 1);
@@ -371,7 +376,7 @@ END_TEST
 
 START_TEST(one_node_gives_up_on_a_silent_disk) {
     struct rig *rig = &cluster.nodes[0];
-    start(1, LEVEL_FIRST);
+    start(1, FENCED);
     const uint64_t tag = ask(rig, "a");
     rig_turn_end(rig);
     rig_elapse(rig, 2 * (CARGO_MOST_US / 1000 + (uint64_t)rig->conf.request_timeout_ms));

@@ -63,7 +63,6 @@ static void found(uint64_t seed, enum shape shape, unsigned founders, uint32_t p
         add_to(&h.founders, &member);
         add_to(&h.known, &member);
     }
-    placement_set_balanced(&h.placement, true);
     compute();
 }
 
@@ -207,24 +206,6 @@ START_TEST(a_large_cluster_shares_the_work) {
 }
 END_TEST
 
-/* Older releases go by the numbers of the places, where the founder keeps the first of each. */
-START_TEST(the_order_of_places_is_kept_for_older_releases) {
-    found(3, EQUAL, 1, 1024);
-    placement_set_balanced(&h.placement, false);
-    join(2);
-    ck_assert_uint_eq(count_firsts(0), h.conf.partitions);
-    ck_assert_mem_eq(h.placement.homes, h.placement.places,
-                     sizeof(uint16_t) * h.conf.partitions * h.conf.n);
-    const uint64_t by_places = h.placement.order_hash;
-    placement_set_balanced(&h.placement, true);
-    expect_fair_shares();
-    ck_assert_uint_ne(h.placement.order_hash, by_places);
-    placement_set_balanced(&h.placement, false);
-    ck_assert_uint_eq(h.placement.order_hash, by_places);
-    end();
-}
-END_TEST
-
 /* The least that must change is the share of the new member. */
 START_TEST(a_join_changes_few_first_homes) {
     static uint16_t before[4096];
@@ -265,7 +246,6 @@ START_TEST(all_nodes_find_the_same_order) {
     ck_assert_int_eq(
         placement_compute(&other, &h.conf, &h.founders, &h.successors, &h.layout, &reversed),
         RD_OK);
-    placement_set_balanced(&other, true);
     for (uint32_t i = 0; i < h.conf.partitions * h.conf.n; i++) {
         different += other.homes[i] != h.known.count - 1 - h.placement.homes[i];
     }
@@ -294,7 +274,6 @@ int main(void) {
     tcase_add_loop_test(tcase, a_growing_cluster_shares_the_work, 0, SHAPES);
     tcase_add_loop_test(tcase, any_history_ends_in_fair_shares, 0, HISTORIES);
     tcase_add_loop_test(tcase, a_large_cluster_shares_the_work, 0, SHAPES);
-    tcase_add_test(tcase, the_order_of_places_is_kept_for_older_releases);
     tcase_add_loop_test(tcase, a_join_changes_few_first_homes, 0, 4);
     tcase_add_test(tcase, a_leaving_member_is_first_nowhere);
     tcase_add_test(tcase, all_nodes_find_the_same_order);

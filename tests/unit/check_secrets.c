@@ -49,10 +49,9 @@ struct visitor {
     uint64_t link;
 };
 
-static struct visitor make_visitor(unsigned id, uint64_t protocol) {
+static struct visitor make_visitor(unsigned id) {
     struct visitor made = {.core = {.conf = rig.conf, .self = rig_id(id)}};
     made.birth.cluster = rig_id(0);
-    made.core.conf.protocol = protocol;
     prng_seed(&made.core.prng, id + rig.next_link);
     handshake_own(&made.core, id <= 2 ? &made.birth : NULL, &made.mine);
     return made;
@@ -97,8 +96,8 @@ static bool was_proven(const struct visitor *visitor, const struct wire_msg *cha
 }
 
 /* It answers the node's dial to peer `id` with a proof of `secret`. */
-static struct visitor answer_dial(unsigned id, uint64_t protocol, const char *secret) {
-    struct visitor visitor = make_visitor(id, protocol);
+static struct visitor answer_dial(unsigned id, const char *secret) {
+    struct visitor visitor = make_visitor(id);
     uint8_t proof[HASH_HMAC_BYTES];
     struct wire_msg msg;
     uint64_t dial = 0;
@@ -134,7 +133,7 @@ static const char *const secrets[] = {"new", "old", "other"};
 
 START_TEST(two_secrets_count) {
     start("new", "old", false);
-    struct visitor peer = make_visitor(1, 0);
+    struct visitor peer = make_visitor(1);
     struct wire_msg challenge = visit(&peer, "127.0.0.1", secrets[_i]);
     ck_assert_int_eq(was_proven(&peer, &challenge, secrets[_i]), _i < 2);
     if (_i < 2)
@@ -146,7 +145,7 @@ END_TEST
 
 START_TEST(and_both_when_the_node_dials) {
     start("new", "old", false);
-    struct visitor peer = answer_dial(1, 0, secrets[_i]);
+    struct visitor peer = answer_dial(1, secrets[_i]);
     if (_i < 2)
         rig_take_on(&rig, peer.link, WIRE_PROOF);
     else
@@ -158,7 +157,7 @@ END_TEST
 START_TEST(the_seal_key_is_masked_by_the_secret_of_the_link) {
     struct certificate told;
     start("new", "old", false);
-    struct visitor peer = make_visitor(1, 0);
+    struct visitor peer = make_visitor(1);
     handshake_own(&peer.core, NULL, &peer.mine); /* it does not know that it is a member */
     visit(&peer, "127.0.0.1", _i == 0 ? "new" : "old");
     expect_welcome(&peer);
@@ -172,7 +171,7 @@ END_TEST
 
 /* The node has dialled peer 1, which knows `secret`, and the link is ready. */
 static uint64_t make_outgoing(const char *secret) {
-    struct visitor peer = answer_dial(1, 0, secret);
+    struct visitor peer = answer_dial(1, secret);
     struct wire_msg welcome = {.kind = WIRE_WELCOME};
     rig_take_on(&rig, peer.link, WIRE_PROOF);
     welcome.welcome.seen_host = rig_slice("127.0.0.1");
@@ -210,10 +209,10 @@ END_TEST
 
 START_TEST(newcomers_need_the_password) {
     start("of the password", "", true);
-    struct visitor stranger = make_visitor(5, _i == 0 ? 12 : 0);
+    struct visitor stranger = make_visitor(5);
     visit(&stranger, "127.0.0.1", "");
     expect_refusal(&stranger, NEEDS_PASSWORD);
-    stranger = make_visitor(5, 0);
+    stranger = make_visitor(5);
     visit(&stranger, "127.0.0.1", "of the password");
     struct wire_msg refuse = rig_take_on(&rig, stranger.link, WIRE_REFUSE);
     ck_assert_uint_eq(refuse.refuse.why,
@@ -223,26 +222,13 @@ END_TEST
 
 START_TEST(members_need_none) {
     start("of the password", "", true);
-    struct visitor peer = make_visitor(1, 0);
+    struct visitor peer = make_visitor(1);
     struct wire_msg challenge = visit(&peer, "127.0.0.1", birth_secret());
     ck_assert(was_proven(&peer, &challenge, birth_secret()));
     expect_welcome(&peer);
-    peer = make_visitor(2, 0);
+    peer = make_visitor(2);
     visit(&peer, "127.0.0.1", ""); /* it could prove what members know */
     expect_refusal(&peer, NEEDS_PASSWORD);
-}
-END_TEST
-
-/* Members of the oldest release can prove nothing: where they come from has to do. */
-START_TEST(old_members_are_known_by_their_address) {
-    start("of the password", "", true);
-    struct visitor peer = make_visitor(1, 12);
-    struct wire_msg challenge = visit(&peer, _i == 0 ? "127.0.0.1" : "10.0.0.9", "");
-    ck_assert_int_eq(was_proven(&peer, &challenge, ""), _i == 0);
-    if (_i == 0)
-        expect_welcome(&peer);
-    else
-        expect_refusal(&peer, NEEDS_PASSWORD);
 }
 END_TEST
 
@@ -251,7 +237,7 @@ START_TEST(who_answers_in_the_place_of_a_member_needs_the_password) {
     start("of the password", "", true);
     rig_link(&rig, 2, true);
     rig_drop_frames(&rig);
-    struct visitor stranger = answer_dial(5, _i == 0 ? 12 : 0, "");
+    struct visitor stranger = answer_dial(5, "");
     struct wire_msg refuse = rig_take_on(&rig, stranger.link, WIRE_REFUSE);
     ck_assert_uint_eq(refuse.refuse.why, REFUSED_OUTCAST);
     ck_assert(!peers_is_vacant(&rig.node->peers, 1));
@@ -267,10 +253,9 @@ static Suite *make_suite(void) {
     tcase_add_loop_test(tcase, and_both_when_the_node_dials, 0, 3);
     tcase_add_loop_test(tcase, the_seal_key_is_masked_by_the_secret_of_the_link, 0, 2);
     tcase_add_loop_test(tcase, links_with_the_old_secret_are_replaced, 0, 2);
-    tcase_add_loop_test(tcase, newcomers_need_the_password, 0, 2);
+    tcase_add_test(tcase, newcomers_need_the_password);
     tcase_add_test(tcase, members_need_none);
-    tcase_add_loop_test(tcase, old_members_are_known_by_their_address, 0, 2);
-    tcase_add_loop_test(tcase, who_answers_in_the_place_of_a_member_needs_the_password, 0, 2);
+    tcase_add_test(tcase, who_answers_in_the_place_of_a_member_needs_the_password);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -6,7 +6,6 @@
 #include "sim/cluster.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
-#include "sim/releases.h"
 #include "sim/stored.h"
 #include "tests/lib/run.h"
 
@@ -114,57 +113,6 @@ START_TEST(other_rows_are_none_of_its_business) {
     blob_unref(put.store_put.at.key);
     blob_unref(put.store_put.value);
     dots_free(&dots);
-}
-END_TEST
-
-/* ---- releases -------------------------------------------------------------------------------- */
-
-/* Writes the value that is named after this very request; the release that it needs is `level`'s. */
-static struct blob *write_numbered(struct cluster *old, enum level level) {
-    char text[32];
-    uint64_t id = world_history(cluster_world(old))->count + 1;
-    int len = snprintf(text, sizeof text, "w%llu.", (unsigned long long)id);
-    struct op request = {.kind = CLIENT_WRITE,
-                         .key = mem_blob("k", 1),
-                         .value = mem_blob(text, (size_t)len),
-                         .value_id = id,
-                         .level = level};
-    cluster_await(old, cluster_ask(old, &request));
-    blob_unref(request.key);
-    return request.value;
-}
-
-/* Shows the checker a row with the value (a reference, released) at an old node. */
-static void see_stored(struct cluster *old, const struct plan *plan, struct blob *value,
-                       struct buf *violation) {
-    struct context nothing = {0};
-    struct dot dot = {{1, 1}, 1};
-    struct object object = {0};
-    struct effect put = {.kind = EFF_STORE_PUT, .store_put.at.space = STORE_OBJECTS};
-    mem_must(object_write(&object, &nothing, &dot, 5, value, 0));
-    mem_must(object_encode_blob(&object, &put.store_put.value));
-    releases_see(plan, cluster_world(old), 0, &put, violation);
-    blob_unref(put.store_put.value);
-    blob_unref(value);
-    object_free(&object);
-}
-
-/* The checkers write, too, and what they write every release can read, whatever its number. */
-START_TEST(a_value_needs_what_its_write_asked_for) {
-    struct plan plan = {.level_from = 1};
-    struct world_conf conf;
-    struct buf violation = {0};
-    cluster_conf(&conf, 1);
-    conf.node.protocol = NODE_PROTOCOL_OLDEST;
-    struct cluster *old = cluster_make(&conf);
-    cluster_form(old);
-    for (unsigned i = 0; i < 10; i++) {
-        see_stored(old, &plan, write_numbered(old, LEVEL_FIRST), &violation);
-    }
-    ck_assert(is_empty(&violation));
-    see_stored(old, &plan, write_numbered(old, LEVEL_ELEMENTS), &violation);
-    ck_assert(says(&violation, "unreadable: "));
-    cluster_stop(&old);
 }
 END_TEST
 
@@ -387,9 +335,6 @@ int main(void) {
     tcase_add_test(tcase, a_dot_with_two_values_clashes);
     tcase_add_test(tcase, many_dots_are_remembered);
     tcase_add_test(tcase, other_rows_are_none_of_its_business);
-    suite_add_tcase(suite, tcase);
-    tcase = tcase_create("releases");
-    tcase_add_test(tcase, a_value_needs_what_its_write_asked_for);
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("left");
     tcase_add_test(tcase, a_read_shows_what_is_left);

@@ -8,14 +8,9 @@
 
 static struct rig rig;
 
-static void start(uint64_t protocol) {
-    struct node_conf conf = rig_conf();
-    conf.protocol = protocol;
-    rig_start_born(&rig, &conf, 2, true);
-}
-
 static void setup(void) {
-    start(0);
+    struct node_conf conf = rig_conf();
+    rig_start_born(&rig, &conf, 2, true);
 }
 
 static void teardown(void) {
@@ -132,15 +127,6 @@ START_TEST(frames_out_of_order_are_not_applied) {
 }
 END_TEST
 
-START_TEST(older_releases_are_sent_nothing) {
-    rig_reset(&rig);
-    start(WIRE_SUBSCRIBERS_SINCE - 1);
-    change("a", 1);
-    ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_SUBSCRIBERS), 0);
-    ck_assert_uint_eq(known(), 1);
-}
-END_TEST
-
 START_TEST(malformed_counts_end_the_link) {
     struct wire_msg msg = {.kind = WIRE_SUBSCRIBERS};
     const uint64_t link = rig.peers[1];
@@ -162,7 +148,6 @@ int main(void) {
     tcase_add_test(tcase, a_silent_member_is_waited_for_once_and_then_gets_all_anew);
     tcase_add_test(tcase, counts_go_with_the_links_and_come_back_in_frames);
     tcase_add_test(tcase, frames_out_of_order_are_not_applied);
-    tcase_add_test(tcase, older_releases_are_sent_nothing);
     tcase_add_test(tcase, malformed_counts_end_the_link);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

@@ -1,5 +1,4 @@
-/* replication/requests/together: writes of a peer that are stored in one commit, and the frames
- * that only nodes with protocol 14 or 15 send. */
+/* replication/requests/together: writes of a peer that are stored in one commit. */
 #include "replication/requests/together.h"
 
 #include "tests/lib/node_rig_oom.h"
@@ -19,7 +18,7 @@ static void start(bool has_rows_in_memory) {
 }
 
 /* Peer 1 sends `text` for the first `count` keys, in one frame. */
-static void say_writes(unsigned count, const char *text, const char *condition) {
+static void say_writes(unsigned count, const char *text) {
     struct wire_msg together = {.kind = WIRE_TOGETHER}, write = {.kind = WIRE_WRITE};
     struct object sent = object_of(text);
     struct buf bytes = {0}, frames = {0};
@@ -27,7 +26,6 @@ static void say_writes(unsigned count, const char *text, const char *condition) 
     object_free(&sent);
     write.write.round = 1;
     write.write.object = resp_slice_of(&bytes);
-    write.write.condition = rig_slice(condition);
     for (unsigned i = 0; i < count; i++) {
         struct blob *frame;
         write.write.id = i + 1;
@@ -55,7 +53,7 @@ static void check_whole(void) {
 
 START_TEST(writes_of_a_peer) {
     start(_i == 1);
-    say_writes(2, "A1 | A1@5=a", "");
+    say_writes(2, "A1 | A1@5=a");
     if (_i == 0) {
         ck_assert_uint_eq(rig.get_count, 2);
         rig_got(&rig, RD_OK);
@@ -65,7 +63,7 @@ START_TEST(writes_of_a_peer) {
     ck_assert_uint_eq(rig_turn_end(&rig), 2);
     rig_committed(&rig, RD_OK);
     check_whole();
-    say_writes(2, "A1 | A1@5=a", ""); /* once more: nothing changes */
+    say_writes(2, "A1 | A1@5=a"); /* once more: nothing changes */
     rig_load_all(&rig);
     ck_assert_uint_eq(rig_turn_end(&rig), 0);
     rig_finish(&rig);
@@ -82,7 +80,7 @@ START_TEST(refused_writes_of_a_peer) {
     rig_settle(&rig);
     rig_link(&rig, 1, false);
     rig_drop_frames(&rig);
-    say_writes(2, "A1 | A1@5=a", "");
+    say_writes(2, "A1 | A1@5=a");
     for (unsigned i = 0; i < 2; i++) {
         struct wire_msg answer = rig_take(&rig, 1, WIRE_WRITE_ANSWER);
         ck_assert_uint_eq(answer.write_answer.id, i + 1);
@@ -100,7 +98,7 @@ START_TEST(without_memory_all_are_stored_or_none) {
         oom = (struct oom_steps){.left = n, .lasting = _i % 2 == 1};
         oom_steps_watch(&oom, &rig);
         for (int round = 0; round < 2; round++) {
-            say_writes(2, round == 0 ? "A1 | A1@5=a" : "A2 | A2@7=b", "");
+            say_writes(2, round == 0 ? "A1 | A1@5=a" : "A2 | A2@7=b");
             rig_settle(&rig);
             check_whole();
         }
@@ -121,38 +119,6 @@ START_TEST(frames_that_lie) {
 }
 END_TEST
 
-/* Its sender then reads the replicas, or forwards the command. One answer stands for a frame. */
-START_TEST(a_conditional_write_is_refused) {
-    start(true);
-    const uint64_t link = rig.peers[1];
-    say_writes((unsigned)_i, "A1 | A1@5=a", "a digest");
-    rig_settle(&rig);
-    ck_assert(!rig_closed(&rig, link));
-    ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_KINDS), 1);
-    ck_assert_uint_eq(rig_take(&rig, 1, WIRE_WRITE_ANSWER).write_answer.err, RD_EAGAIN);
-    ck_assert(rig_row(&rig, 0, keys[0]) == NULL && rig_row(&rig, 0, keys[1]) == NULL);
-    rig_finish(&rig);
-}
-END_TEST
-
-/* The same question about the same key: a reader is told that the copies agree, and a node that
- * wants to compute on the key is not. */
-START_TEST(a_comparison_for_a_command_is_denied) {
-    start(true);
-    const uint64_t tag = rig_get(&rig, keys[0], 0);
-    rig_turn_end(&rig);
-    const unsigned asked = rig_waiting(&rig, 1, WIRE_COMPARE) > 0 ? 1 : 2;
-    struct wire_msg question = rig_take(&rig, asked, WIRE_COMPARE);
-    rig_drop_frames(&rig);
-    question.compare.turns = (uint64_t)_i;
-    rig_say(&rig, 1, &question);
-    rig_turn_end(&rig);
-    ck_assert_uint_eq(rig_take(&rig, 1, WIRE_COMPARE_ANSWER).compare_answer.same.data[0], 1 - _i);
-    ck_assert(!rig_replied(&rig, tag));
-    rig_reset(&rig);
-}
-END_TEST
-
 int main(void) {
     Suite *suite = suite_create("together");
     TCase *tcase = tcase_create("together");
@@ -160,8 +126,6 @@ int main(void) {
     tcase_add_test(tcase, refused_writes_of_a_peer);
     tcase_add_loop_test(tcase, without_memory_all_are_stored_or_none, 0, 4);
     tcase_add_test(tcase, frames_that_lie);
-    tcase_add_loop_test(tcase, a_conditional_write_is_refused, 1, 3);
-    tcase_add_loop_test(tcase, a_comparison_for_a_command_is_denied, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

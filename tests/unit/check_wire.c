@@ -38,19 +38,18 @@ static const struct {
     [WIRE_TRANSFER] = {"TRANSFER", "nnbb"},
     [WIRE_READ] = {"READ", "nbnnnn"},
     [WIRE_READ_ANSWER] = {"READ-ANSWER", "nnnbn"},
-    [WIRE_WRITE] = {"WRITE", "nnbbbnb"},
+    [WIRE_WRITE] = {"WRITE", "nnbbbn"},
     [WIRE_WRITE_ANSWER] = {"WRITE-ANSWER", "nnnnbb"},
     [WIRE_TOGETHER] = {"TOGETHER", "b"},
     [WIRE_STORED] = {"STORED", "b"},
-    [WIRE_COMPARE] = {"COMPARE", "nbn"},
+    [WIRE_COMPARE] = {"COMPARE", "nb"},
     [WIRE_COMPARE_ANSWER] = {"COMPARE-ANSWER", "nb"},
     [WIRE_FORWARD] = {"FORWARD", "nnnnnbbbbnnn"},
     [WIRE_FORWARD_ANSWER] = {"FORWARD-ANSWER", "nnnnbbnbn"},
-    [WIRE_COUNT] = {"COUNT", "nnnb"},
+    [WIRE_COUNT] = {"COUNT", "nn"},
     [WIRE_COUNT_ANSWER] = {"COUNT-ANSWER", "nn"},
     [WIRE_SCAN] = {"SCAN", "nnnnbnnn"},
     [WIRE_SCAN_ANSWER] = {"SCAN-ANSWER", "nnnnnbb"},
-    [WIRE_ROOTS] = {"TREE-ROOTS", "nnn"},
     [WIRE_NODES] = {"TREE-NODES", "nb"},
     [WIRE_NODES_ANSWER] = {"TREE-NODES-ANSWER", "nnb"},
     [WIRE_ROWS] = {"TREE-ROWS", "nnnnbnnn"},
@@ -230,7 +229,7 @@ START_TEST(fields_at_the_end_that_say_nothing_are_left_out) {
 }
 END_TEST
 
-/* Fields that nobody knows are refused by nodes of protocol 12, and mean nothing to newer ones. */
+/* Fields that nobody knows mean nothing. */
 START_TEST(a_field_too_few_is_refused_and_more_are_passed_over) {
     struct prng prng;
     uint8_t pool[256] = {0};
@@ -244,7 +243,6 @@ START_TEST(a_field_too_few_is_refused_and_more_are_passed_over) {
         struct resp_slice again[RIG_MAX_ARGS];
         struct blob *frame;
         argv[count - 1] = text(count % 2 == 0 ? "1" : "");
-        ck_assert_int_eq(wire_decode_as(12, argv, count, &msg), RD_EPROTO);
         ck_assert_int_eq(wire_decode(argv, count, &longer), RD_OK);
         ck_assert_int_eq(wire_encode(&longer, &frame), RD_OK);
         check_same(argv, argc, again, rig_split(frame, again));

@@ -18,10 +18,10 @@
 #include "replication/node_clock.h"
 #include "replication/node_level.h"
 #include "replication/node_settled.h"
-#include "replication/values/row_elements.h"
 #include "replication/values/database.h"
 #include "replication/values/key_order.h"
 #include "replication/values/lifetime.h"
+#include "replication/values/row_elements.h"
 #include "server/clients/client.h"
 #include "server/clients/delivery.h"
 #include "server/clients/observers.h"
@@ -279,7 +279,8 @@ static void store_place(struct fake *fake, struct object *object, uint64_t now_m
         struct dot dot = next_dot(fake), last;
         if (puts || change.expires_ms != was_ms) {
             ck_assert_int_eq(
-                row_elements_write(object, &change, &dot, fake->counter << 16, now_ms, &last), RD_OK);
+                row_elements_write(object, &change, &dot, fake->counter << 16, now_ms, &last),
+                RD_OK);
             fake->counter += elements_change_count(elements);
         }
         return;
@@ -461,7 +462,7 @@ void fake_answer(struct fake *fake, size_t index) {
     } else if (request.op == CLIENT_JOIN || request.op == CLIENT_USERS) {
         reply->number = 0; /* as it is */
     } else if (request.op == CLIENT_COUNT) {
-        for (size_t i = 0; i < fake->key_count && request.counted == COUNTED_KEYS; i++) {
+        for (size_t i = 0; i < fake->key_count; i++) {
             reply->number +=
                 object_winner(&fake->keys[i].object, clock_now().wall_us / 1000) != NULL;
         }
@@ -620,17 +621,17 @@ bool node_clock_ahead(const struct node *node, size_t index, struct instant now,
 
 enum level node_level(const struct node *node) {
     (void)node;
-    return LEVEL_FIRST;
+    return LEVEL_LOWEST;
 }
 
 enum level node_level_possible(const struct node *node) {
     (void)node;
-    return LEVEL_FIRST;
+    return LEVEL_LOWEST;
 }
 
 enum level node_level_of(const struct node *node, size_t index) {
     (void)node, (void)index;
-    return LEVEL_FIRST;
+    return LEVEL_LOWEST;
 }
 
 uint64_t node_clock_waits_ms(const struct node *node, struct instant now) {

@@ -226,16 +226,6 @@ const struct command *command_by_ordinal(const struct command_table *table, size
     return NULL;
 }
 
-enum level command_level(const struct command *row, const struct resp_slice *argv, size_t argc) {
-    const uint32_t collections = COMMAND_ACL_COLLECTIONS | COMMAND_ACL_HYPERLOGLOG;
-    bool restores = row->value == value_restore && argc > 3 && rdb_collects(argv[3]);
-    /* Nodes of 0.1.0 cannot compute these in a transaction. */
-    bool special = row->joint == VALUE_SCRIPT ||
-                   (row->flags & (COMMAND_SELECTS | COMMAND_PUBSUB)) != 0 ||
-                   row->value == value_bitop || row->value == value_lcs || row->value == value_copy;
-    return restores || special || (row->acl & collections) != 0 ? LEVEL_ELEMENTS : LEVEL_FIRST;
-}
-
 /* How many keys the arguments say that there are; 0 if that is wrong. */
 static size_t count_named(const struct command *row, const struct resp_slice *argv, size_t argc) {
     const struct resp_slice *arg = &argv[row->count_at];

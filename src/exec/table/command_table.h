@@ -4,7 +4,6 @@
 #define RD_EXEC_TABLE_COMMAND_TABLE_H
 
 #include "exec/table/command.h"
-#include "replication/core/level.h"
 #include "resp/slice.h"
 
 /* The categories of commands whose keys have elements. */
@@ -74,10 +73,6 @@ size_t command_ordinal(const struct command_table *table, const struct command *
 
 /* The row with that number; asserts ordinal < command_total. */
 const struct command *command_by_ordinal(const struct command_table *table, size_t ordinal);
-
-/* The level of the cluster from which on each node can compute this command (core/level.h). A write
- * may be computed at any home of its key, so it has to be asked for. */
-enum level command_level(const struct command *row, const struct resp_slice *argv, size_t argc);
 
 /* Which arguments of a call are keys. count 0: none. */
 struct command_keys {

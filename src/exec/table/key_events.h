@@ -9,7 +9,7 @@
 
 #include "exec/table/command_table.h"
 
-/* A bit in the first byte of any order. Nodes below LEVEL_ELEMENTS refuse an order that has it. */
+/* A bit in the first byte of any order. */
 #define KEY_EVENTS_WANTED 0x80
 
 /* Further events of one order are dropped. */

@@ -14,7 +14,6 @@ enum rd_err request_for_command(const struct command *row, const struct resp_sli
     request->key = argv[row->first_key].data;
     request->key_len = argv[row->first_key].len;
     request->only_reads = !command_writes(row);
-    request->level = command_level(row, argv, argc);
     return value_pack(argv, argc, proto, &request->value);
 }
 
@@ -27,7 +26,6 @@ enum rd_err request_for_keys(const struct transaction_keys *keys, struct buf *ot
     request->op = CLIENT_RMW;
     request->w = keys->writes ? 0 : 1;
     request->only_reads = !keys->writes;
-    request->level = keys->level;
     request->key = keys->items[0].data;
     request->key_len = keys->items[0].len;
     request->others = resp_slice_of(others);

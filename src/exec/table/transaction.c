@@ -244,8 +244,6 @@ static enum rd_err add_keys(const struct command *row, const struct resp_slice *
                             struct buf *items, struct transaction_keys *out) {
     struct command_keys keys = command_keys(row, argv, argc);
     size_t named = buf_len(items) / sizeof *argv;
-    enum level level = command_level(row, argv, argc);
-    out->level = level > out->level ? level : out->level;
     if ((row->flags & COMMAND_PUBSUB) != 0) { /* a channel is no key */
         out->scripted = true;                 /* its message leaves as those of scripts do */
         return RD_OK;
@@ -335,9 +333,6 @@ enum rd_err transaction_keys(const struct transaction *transaction,
             memcpy(keys.items, buf_data(&items), buf_len(&items));
         }
         make_unique(&keys, partitioner);
-        if (keys.count > TRANSACTION_FEW_KEYS) {
-            keys.level = LEVEL_ELEMENTS; /* older nodes take no frame of so many writes */
-        }
         if (keys.last_written.data == NULL && keys.count > 0) {
             keys.last_written = keys.items[0]; /* a script may have written any */
         }

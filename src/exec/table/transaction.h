@@ -17,7 +17,6 @@
 
 #include "base/blob.h"
 #include "base/buf.h"
-#include "replication/core/level.h"
 #include "replication/core/message.h"
 #include "replication/core/rmw_port.h"
 #include "replication/values/slot.h"
@@ -34,10 +33,7 @@ struct value_op;
 /* So many keys at most, watched ones included: each takes a request's place at the node that computes it. */
 #define TRANSACTION_MOST_KEYS RMW_MOST_KEYS
 
-/* Nodes without LEVEL_OWNERS take no more. */
-#define TRANSACTION_OLD_MOST_KEYS 8192
-
-/* Nodes of release 0.1.0 take no more. Nor is it exceeded by what need not be one step. */
+/* What need not be one step is done in one only up to so many keys. */
 #define TRANSACTION_FEW_KEYS 256
 
 /* So often may its commands name keys, the same ones again and again: each takes its time, and a node does nothing else meanwhile. */
@@ -49,7 +45,7 @@ struct value_op;
 /* So many bytes may its reply have: it may have to go to another node in one frame, and leave room for others on that link (net/link.h). */
 #define TRANSACTION_MOST_REPLY (UINT64_C(128) << 20)
 
-/* Added to the first byte of a read's order, for nodes with LEVEL_OWNERS: a reply of more than so
+/* Added to the first byte of a read's order: a reply of more than so
  * many bytes is left empty, and the order is partial (rmw_port.h). */
 #define TRANSACTION_BRIEFLY 0x40
 #define TRANSACTION_BRIEF_BYTES (256U << 10)
@@ -94,7 +90,7 @@ enum rd_err transaction_watch(struct transaction *transaction, struct resp_slice
 
 /* The same for keys that can change and keep their version. An absent one may come and go: `since`
  * is its history, as of an rmw_place. The elements of a collection may expire: `since` is the wall
- * time in ms. Nodes of 0.1.0 refuse such an order. */
+ * time in ms. */
 enum rd_err transaction_watch_since(struct transaction *transaction, struct resp_slice key,
                                     uint64_t version, uint64_t since, uint64_t max_bytes);
 
@@ -105,7 +101,6 @@ struct transaction_keys {
     bool one_slot;                  /* they are all of the same */
     bool writes;                    /* there is a command that may write */
     struct resp_slice last_written; /* with `writes` */
-    enum level level;               /* that its commands may need */
     bool scripted;                  /* there is a script among them */
 };
 
@@ -137,7 +132,6 @@ struct transaction_head {
     struct resp_slice rights;     /* of their user, for transaction_tools.permits; empty: all */
     bool traced; /* the answer is to tell what they have called: transaction_call_trace */
 
-    /* Only for nodes with LEVEL_OWNERS: */
     bool is_by_name;  /* its EVALSHAs name texts of transaction_tools.texts */
     bool gives_texts; /* those of its EVALs are to be kept there */
     bool is_keyless;  /* its one key only stands for the database: its scripts have named none */

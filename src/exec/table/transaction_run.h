@@ -11,7 +11,7 @@
 #define TRANSACTION_MARK 0x10
 #define TRANSACTION_SCRIPTED_MARK 0x20 /* there are scripts; enum transaction_task is added */
 
-/* Added to the database in an order's head, where nodes before peer protocol 15 ignore it. */
+/* Added to the database in an order's head. */
 #define TRANSACTION_TRACED (UINT64_C(1) << 32)
 #define TRANSACTION_BY_NAME (UINT64_C(1) << 33) /* these three as in struct transaction_head */
 #define TRANSACTION_GIVES_TEXTS (UINT64_C(1) << 34)

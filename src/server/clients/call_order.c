@@ -7,7 +7,6 @@
 #include "exec/table/command_table.h"
 #include "exec/types/collection_values.h"
 #include "replication/node.h"
-#include "replication/node_level.h"
 #include "replication/values/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -39,14 +38,6 @@ static uint16_t slot_at(const struct call *call, const struct command_keys *keys
 
 bool call_is_of_whole_database(const struct call *call) {
     return call->database != 0 || call_server(call)->config->partitioner == PARTITIONER_DATABASE;
-}
-
-bool call_has_owners(const struct call *call) {
-    return node_level(node_of(call)) >= LEVEL_OWNERS || node_member_count(node_of(call)) == 1;
-}
-
-bool call_has_database_owner(const struct call *call) {
-    return call_is_of_whole_database(call) && call_has_owners(call);
 }
 
 static uint16_t slot_of_database(const struct call *call) {
@@ -172,7 +163,7 @@ static bool is_whole(const struct call *call, const struct command_keys *keys) {
     if (command_is_whole(call->row)) {
         return true;
     }
-    return keys->count == 0 && call->row->joint == VALUE_SCRIPT && !call_has_database_owner(call);
+    return keys->count == 0 && call->row->joint == VALUE_SCRIPT && !call_is_of_whole_database(call);
 }
 
 /* A script that lists keys must not see what later ones write in other slots. */

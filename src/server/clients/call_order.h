@@ -26,10 +26,4 @@ enum rd_err call_order_line_up(struct call *call, const struct command_keys *key
 /* True if the call's database lies in one slot. */
 bool call_is_of_whole_database(const struct call *call);
 
-/* True if no node of a release without owners can get the call's requests. */
-bool call_has_owners(const struct call *call);
-
-/* True if both hold. */
-bool call_has_database_owner(const struct call *call);
-
 #endif

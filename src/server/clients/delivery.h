@@ -30,7 +30,4 @@ void delivery_on_message(void *clients, const struct message *message);
 /* Gives a message to subscribers at this node only: to those with TLS, or to those without. */
 void delivery_publish_locally(struct clients *clients, const struct message *message, bool tls);
 
-/* As subscribers_fn; `arg` is a struct clients. */
-uint64_t delivery_count_subscribers(void *arg, bool sharded, struct resp_slice channel);
-
 #endif

@@ -5,7 +5,6 @@
 
 #include "exec/table/event_classes.h"
 #include "exec/table/key_events.h"
-#include "replication/node_level.h"
 #include "replication/values/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
@@ -92,26 +91,11 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     return call->observation.on_reply(call, part & ~PART_WITH_EVENTS, reply);
 }
 
-/* True if any node that may compute an order can append events. Until the first write has founded
- * the cluster that is not known of the cluster, only of the nodes that have been met. */
-static bool all_can_append(const struct node *node) {
-    if (node_level_possible(node) >= LEVEL_ELEMENTS) {
-        return true;
-    }
-    for (size_t i = 0; i < node_member_count(node); i++) {
-        if (node_level_of(node, i) < LEVEL_ELEMENTS) {
-            return false;
-        }
-    }
-    return true;
-}
-
 enum rd_err keyspace_submit(struct call *call, uint32_t part, struct client_request *request) {
     struct clients *clients = call->clients;
     struct observation *observation = &call->observation;
     if ((classes_of(clients) == 0 && clients->tracking == NULL) || observation->by_hand ||
-        database_of((struct resp_slice){request->key, request->key_len}) >= DATABASE_SCRIPTS ||
-        !all_can_append(driver_node(clients->server->driver))) {
+        database_of((struct resp_slice){request->key, request->key_len}) >= DATABASE_SCRIPTS) {
         return call_submit(call, part, request);
     }
     assert(call->on_reply != NULL && (part & PART_WITH_EVENTS) == 0);

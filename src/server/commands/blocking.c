@@ -205,7 +205,6 @@ static enum call_progress take(struct blocking *blocking, struct wait_line *line
 static enum rd_err ask_key(struct call *call, enum part part, struct resp_slice key,
                            struct client_request *request) {
     request->op = CLIENT_RMW;
-    request->level = LEVEL_ELEMENTS;
     request->key = key.data;
     request->key_len = key.len;
     return call_submit(call, part, request);

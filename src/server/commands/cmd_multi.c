@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
-#include "replication/node_level.h"
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
 #include "server/clients/client.h"
@@ -122,7 +121,7 @@ static enum call_progress submit(struct call *call, uint32_t part,
     if (!keys->one_slot) {
         return call_error(call, EXEC_ONE_SLOT);
     }
-    const size_t most_keys = slot_most_keys(call);
+    const size_t most_keys = TRANSACTION_MOST_KEYS;
     if (keys->count > most_keys && command_has_keys(call->row)) {
         return call_errorf(
             call, "TOOLARGE this command takes at most %zu keys; nothing was written", most_keys);
@@ -256,11 +255,9 @@ static void note_version(struct call *call, size_t index, struct client_reply *r
     const uint64_t version =
         winner != NULL ? object_version_name(&reply->object, winner) : reply->number;
     const uint64_t since = version == 0 ? version_name(&reply->object.version) : now_ms;
-    const enum rd_err err =
-        (winner == NULL || winner->kind != KIND_STRING) &&
-                node_level_possible(driver_node(call_server(call)->driver)) >= LEVEL_ELEMENTS
-            ? transaction_watch_since(transaction, key, version, since, most)
-            : transaction_watch(transaction, key, version, most);
+    const enum rd_err err = winner == NULL || winner->kind != KIND_STRING
+                                ? transaction_watch_since(transaction, key, version, since, most)
+                                : transaction_watch(transaction, key, version, most);
     *number = err != RD_OK ? (int64_t)err : *number;
 }
 

@@ -191,8 +191,8 @@ static const struct subscriber_counts *shown_elsewhere(const struct call *call) 
     return master_view(call) != NULL ? &none : elsewhere_of(call);
 }
 
-uint64_t cmd_pubsub_subscribers(const struct call *call, enum channel_kind kind,
-                                struct resp_slice channel) {
+static uint64_t count_subscribers(const struct call *call, enum channel_kind kind,
+                                  struct resp_slice channel) {
     return channels_listeners(&call->clients->listening.channels, kind, channel) +
            subscriber_counts_get(shown_elsewhere(call), kind, channel);
 }
@@ -213,7 +213,7 @@ enum rd_err cmd_pubsub_find_facts(const struct call *call, const struct command 
         return names.err;
     }
     for (size_t i = 2; i < argc && err == RD_OK; i++) {
-        err = add_count(facts, cmd_pubsub_subscribers(call, kind, argv[i]));
+        err = add_count(facts, count_subscribers(call, kind, argv[i]));
     }
     return err;
 }

@@ -8,11 +8,6 @@
 struct call;
 struct command;
 
-/* How many subscribers PUBSUB shows the call of a channel: those at all nodes that send their
- * counts, or on cluster-client-port those at this one. */
-uint64_t cmd_pubsub_subscribers(const struct call *call, enum channel_kind kind,
-                                struct resp_slice channel);
-
 /* Appends the facts of a subcommand of PUBSUB that has some (pubsub_facts.h). Error: RD_ENOMEM. */
 enum rd_err cmd_pubsub_find_facts(const struct call *call, const struct command *row,
                                   const struct resp_slice *argv, size_t argc, struct buf *facts);

@@ -31,9 +31,6 @@ static enum call_progress forget_here(struct call *call) {
 
 static enum call_progress on_marked(struct call *call, uint32_t part, struct client_reply *reply) {
     (void)part;
-    if (reply->err == RD_EOLDNODES) {
-        return forget_here(call); /* no script can have been stored yet */
-    }
     return reply->err != RD_OK ? call_fail(call, reply->err, reply->text)
                                : lease_outlast(call, &script_flush_mark, forget_here);
 }
@@ -42,8 +39,7 @@ static enum call_progress on_marked(struct call *call, uint32_t part, struct cli
 static enum call_progress write_mark(struct call *call) {
     uint8_t room[DATABASE_HEAD_BYTES + LEASE_NAME_BYTES];
     const struct resp_slice key = lease_key(&script_flush_mark, room);
-    struct client_request request = {
-        .op = CLIENT_WRITE, .key = key.data, .key_len = key.len, .level = LEVEL_ELEMENTS};
+    struct client_request request = {.op = CLIENT_WRITE, .key = key.data, .key_len = key.len};
     call->on_reply = on_marked;
     enum rd_err err = blob_new("1", 1, &request.value);
     err = err != RD_OK ? err : call_submit(call, 0, &request);

@@ -20,7 +20,7 @@ enum call_progress cmd_dyncluster_upgraded(struct call *call) {
                                      .key = key,
                                      .key_len = sizeof key - 1,
                                      .with_context = true,
-                                     .level = LEVELS - 1};
+                                     .level = LEVEL_HIGHEST};
     call->on_reply = raised;
     enum rd_err err = call_submit(call, 0, &request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;

@@ -8,9 +8,8 @@
  * XREADGROUP does take something. So while it waits it only peeks (stream_read.h), and sends the
  * command itself when there is something. If the answer to that is lost the client is told.
  *
- * The note is lost with its owner, so a reader also asks every BLOCKING_LOOK_US. After an error,
- * and while nodes of older releases may compute its requests, it asks sooner: the pauses grow from
- * FIRST_PAUSE_MS to LONGEST_PAUSE_MS.
+ * The note is lost with its owner, so a reader also asks every BLOCKING_LOOK_US. After an error it
+ * asks sooner: the pauses grow from FIRST_PAUSE_MS to LONGEST_PAUSE_MS.
  *
  * Invariant: either one request is under way, or the timer runs. */
 #include "server/commands/cmd_xread.h"
@@ -164,7 +163,7 @@ static void end_wait(struct call *call, enum wait_end why) {
 /* Asks for entries; `peeks`: only whether there are any. */
 static enum call_progress ask(struct waiting *waiting, bool peeks) {
     struct call *call = waiting->call;
-    /* All are told, in any order. Nodes of older releases can note one stream only. */
+    /* All are told, in any order. */
     struct client_request request = {
         .waits_us = 1, .behind_us = 1, .awaited_at = waiting->read.streams > 1 ? AWAITED_ALL : 0};
     waiting->woken = false;
@@ -291,7 +290,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     struct waiting *waiting = call->state;
     struct resp_slice reply = cmd_value_reply(answer);
     waiting->asks = false;
-    waiting->is_noted = answer->err == RD_OK && call_has_owners(call);
+    waiting->is_noted = answer->err == RD_OK;
     bool may_have_taken = answer->err == RD_EUNKNOWN && part == PART_READ && waiting->peek != NULL;
     bool may_pass = !cmd_value_error_lasts(answer->err);
     if (answer->err != RD_OK && may_pass && waiting->waits && !may_have_taken) {
@@ -371,7 +370,7 @@ enum call_progress cmd_xread(struct call *call) {
         return CALL_DONE;
     }
     if (!stream_parse_read(&op, &read) || !read.blocks || call->client == NULL ||
-        read.streams > slot_most_keys(call)) {
+        read.streams > TRANSACTION_MOST_KEYS) {
         return cmd_value_places(call);
     }
     for (size_t i = 1; i < read.streams; i++) {

@@ -110,7 +110,6 @@ command_fn cmd_ping;
 command_fn cmd_psubscribe;
 command_fn cmd_publish;
 command_fn cmd_pubsub_facts;
-command_fn cmd_pubsub_numsub;
 command_fn cmd_pubsub_help;
 command_fn cmd_punsubscribe;
 command_fn cmd_quit;

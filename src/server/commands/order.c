@@ -23,9 +23,9 @@
 #include "exec/table/pubsub_facts.h"
 #include "exec/table/questions.h"
 #include "exec/types/value.h"
-#include "replication/version/bytes.h"
 #include "replication/values/database.h"
 #include "replication/values/slot.h"
+#include "replication/version/bytes.h"
 #include "server/acl/describe.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
@@ -531,11 +531,11 @@ static enum call_progress send_keys(struct call *call, struct transaction_keys *
     if (!keys->one_slot) {
         return give_up(call, EXEC_ONE_SLOT);
     }
-    if (keys->count > TRANSACTION_OLD_MOST_KEYS && keys->count > slot_most_keys(call)) {
+    if (keys->count > TRANSACTION_MOST_KEYS) {
         release(call);
         return call_errorf(
             call, "ERR the script was stopped: it is about more than %zu keys. Nothing was written",
-            slot_most_keys(call));
+            (size_t)TRANSACTION_MOST_KEYS);
     }
     if (keys->count > 0) {
         return submit(call, keys);
@@ -625,7 +625,7 @@ enum call_progress order_run(struct call *call, struct transaction *transaction,
     order->transaction = *transaction;
     order->call = call;
     order->only = only;
-    order->goes_to_owner = only && call_has_database_owner(call);
+    order->goes_to_owner = only && call_is_of_whole_database(call);
     order->seed = driver_now(call_server(call)->driver).mono_us ^
                   call_server(call)->counters.commands_processed << 40;
     *transaction = (struct transaction){0};
@@ -634,8 +634,6 @@ enum call_progress order_run(struct call *call, struct transaction *transaction,
     }
     call->state = order;
     call->free_state = free_order;
-    const enum rd_err err =
-        call_has_owners(call) ? RD_OK : script_texts_fill_in(call, &order->transaction);
     call->on_reply = on_reply;
-    return err != RD_OK ? call_fail(call, err, NULL) : send(call);
+    return send(call);
 }

@@ -18,7 +18,7 @@ bool owner_read_is_needed(const struct call *call) {
     }
     const struct node *node = driver_node(call_server(call)->driver);
     uint32_t n, r, w;
-    if (!call_has_database_owner(call) || node_member_count(node) == 1) {
+    if (!call_is_of_whole_database(call) || node_member_count(node) == 1) {
         return false;
     }
     node_quorum(node, &n, &r, &w);
@@ -79,8 +79,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
 static bool must_be_brief(const struct call *call) {
     const struct client *client = call->client;
     return client != NULL && client->first_call != call &&
-           client->expected_bytes < TRANSACTION_BRIEF_BYTES && call->row->joint == VALUE_ALONE &&
-           call_has_owners(call);
+           client->expected_bytes < TRANSACTION_BRIEF_BYTES && call->row->joint == VALUE_ALONE;
 }
 
 enum call_progress owner_read(struct call *call) {

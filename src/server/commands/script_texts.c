@@ -172,8 +172,7 @@ enum call_progress script_texts_store(struct call *call, const char name[SCRIPT_
                                      .key = key.bytes,
                                      .key_len = sizeof key.bytes,
                                      .value = (struct blob *)body,
-                                     .expires_ms = now_ms + KEPT_MS,
-                                     .level = LEVEL_ELEMENTS};
+                                     .expires_ms = now_ms + KEPT_MS};
     enum rd_err err = begin(call, &(struct buf){0}, next, state, free_state);
     if (err == RD_OK) {
         err = buf_append(&((struct texts *)call->state)->names, name, SCRIPT_SHA_HEX);

@@ -17,7 +17,4 @@ struct transaction_keys;
 enum rd_err slot_submit(struct call *call, uint32_t part, const struct transaction_keys *keys,
                         struct client_request *request);
 
-/* How many keys such a request can have with the members that the cluster has now. */
-size_t slot_most_keys(const struct call *call);
-
 #endif

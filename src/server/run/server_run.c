@@ -348,7 +348,6 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
             .on_background = on_background,
             .on_heard = delivery_on_heard,
             .on_message = delivery_on_message,
-            .subscribers = delivery_count_subscribers,
             .on_filled = blocking_on_filled,
             .on_notice = observers_on_notice,
             .on_users = on_users,
