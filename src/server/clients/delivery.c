@@ -112,6 +112,12 @@ static void send(void *owner, const struct message *message, const struct resp_s
     client_touch(client);
 }
 
+uint64_t delivery_count_subscribers(const struct clients *clients, bool sharded,
+                                    struct resp_slice channel) {
+    return channels_listeners(&clients->listening.channels, sharded ? CHANNEL_SHARD : CHANNEL_PLAIN,
+                              channel);
+}
+
 void delivery_on_message(void *clients, const struct message *message) {
     channels_give(&((struct clients *)clients)->listening.channels, message, send);
 }

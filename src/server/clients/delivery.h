@@ -30,4 +30,8 @@ void delivery_on_message(void *clients, const struct message *message);
 /* Gives a message to subscribers at this node only: to those with TLS, or to those without. */
 void delivery_publish_locally(struct clients *clients, const struct message *message, bool tls);
 
+/* How many clients of this node have subscribed to the channel. */
+uint64_t delivery_count_subscribers(const struct clients *clients, bool sharded,
+                                    struct resp_slice channel);
+
 #endif
