@@ -127,7 +127,7 @@ static enum rd_err encode_row(const struct node_conf *conf, const struct content
                               struct store_put *put) {
     const struct object *object = &content->object;
     if (put->at.space == STORE_HINTS) {
-        return hint_encode_blob(&content->owed, object, NULL, &put->value);
+        return hint_encode_blob(&content->owed, object, &put->value);
     }
     put->new_digest = object_digest(object);
     put->is_live = object_has_value(object);
