@@ -15,10 +15,6 @@ compat_libcompat_a_SOURCES = \
 
 SHOWN_TEXT = tests/unit/shown_text.c tests/unit/shown_text.h
 
-check_PROGRAMS += tests/unit/check_translate
-tests_unit_check_translate_SOURCES = tests/unit/check_translate.c $(SHOWN_TEXT)
-tests_unit_check_translate_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-
 dist_check_SCRIPTS += tests/models/conversion.py
 TESTS += tests/models/conversion.py
 

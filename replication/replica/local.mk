@@ -45,3 +45,9 @@ check_PROGRAMS += tests/unit/check_shrink
 tests_unit_check_shrink_SOURCES = tests/unit/check_shrink.c tests/unit/must.h tests/unit/object_text.c tests/unit/object_text.h
 tests_unit_check_shrink_LDADD = $(TEST_LIBS) $(UP_TO_REPLICA)
 tests_unit_check_shrink_LDFLAGS = $(OOM_LDFLAGS)
+
+check_PROGRAMS += tests/unit/check_collection
+tests_unit_check_collection_SOURCES = tests/unit/check_collection.c tests/unit/must.h \
+	tests/unit/shown_text.c tests/unit/shown_text.h
+tests_unit_check_collection_LDADD = $(TEST_LIBS) $(UP_TO_REPLICA)
+tests_unit_check_collection_LDFLAGS = $(OOM_LDFLAGS)

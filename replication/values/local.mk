@@ -105,11 +105,6 @@ tests_unit_check_counter_SOURCES = tests/unit/check_counter.c tests/unit/must.h
 tests_unit_check_counter_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_check_counter_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_collection
-tests_unit_check_collection_SOURCES = tests/unit/check_collection.c tests/unit/must.h
-tests_unit_check_collection_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_collection_LDFLAGS = $(OOM_LDFLAGS)
-
 check_PROGRAMS += tests/unit/check_lapse
 tests_unit_check_lapse_SOURCES = tests/unit/check_lapse.c tests/unit/must.h
 tests_unit_check_lapse_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)

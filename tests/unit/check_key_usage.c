@@ -4,15 +4,13 @@
 #include <stdio.h>
 
 #include "replication/eviction/victims.h"
-#include "replication/values/page.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 
 #define KEYS 300
-#define PAGES 2
 
 struct model {
-    uint64_t bytes, pages[PAGES];
+    uint64_t bytes;
     bool expires;
 };
 
@@ -21,27 +19,17 @@ static struct resp_slice name_of(unsigned number, char room[16]) {
     return resp_slice_text(room);
 }
 
-/* Stores a row or a page of a random key, or deletes it. Some allocations fail. */
+/* Stores the row of a random key, or deletes it. Some allocations fail. */
 static void change(struct key_usage *usage, struct model *keys, struct prng *prng) {
     char room[16];
-    struct buf page = {0};
     const unsigned number = (unsigned)prng_below(prng, KEYS);
-    const unsigned part = (unsigned)prng_below(prng, PAGES + 1);
     const struct row_usage row = {.bytes = prng_below(prng, 3) * 100,
                                   .digest = prng_u64(prng),
                                   .expires_ms = prng_below(prng, 2)};
-    struct resp_slice name = name_of(number, room);
-    if (part < PAGES) {
-        (void)page_key(name, (struct page_id){KIND_HASH, (uint8_t)part, 0}, &page);
-        name = resp_slice_of(&page);
-    }
     oom_fail_at(1 + (unsigned)prng_below(prng, 8));
-    const enum rd_err err = key_usage_store(usage, name, &row, prng);
+    const enum rd_err err = key_usage_store(usage, name_of(number, room), &row, prng);
     (void)oom_stop();
-    buf_free(&page);
-    if (err == RD_OK && part < PAGES) {
-        keys[number].pages[part] = row.bytes;
-    } else if (err == RD_OK) {
+    if (err == RD_OK) {
         keys[number].bytes = row.bytes;
         keys[number].expires = row.expires_ms != 0;
     }
@@ -52,9 +40,8 @@ static bool agrees(const struct key_usage *usage, const struct model *keys) {
     uint32_t listed[KEY_LISTS] = {0};
     uint32_t records = 0;
     for (const struct model *key = keys; key < keys + KEYS; key++) {
-        const uint64_t whole = key->bytes + key->pages[0] + key->pages[1];
-        records += (whole > 0) + (key->pages[0] > 0) + (key->pages[1] > 0);
-        bytes += key->bytes > 0 ? whole : 0;
+        records += key->bytes > 0;
+        bytes += key->bytes;
         listed[key->expires ? KEYS_EXPIRING : KEYS_LASTING] += key->bytes > 0;
     }
     return usage->bytes == bytes && usage->lists[KEYS_EXPIRING].count == listed[KEYS_EXPIRING] &&
@@ -62,7 +49,7 @@ static bool agrees(const struct key_usage *usage, const struct model *keys) {
            (usage->keeps_deleted || usage->count == records);
 }
 
-START_TEST(sizes_follow_rows_and_pages) {
+START_TEST(sizes_follow_rows) {
     struct model keys[KEYS] = {0};
     struct key_usage usage = {.keeps_deleted = true};
     struct prng prng;
@@ -125,7 +112,7 @@ END_TEST
 int main(void) {
     Suite *suite = suite_create("key_usage");
     TCase *tcase = tcase_create("key_usage");
-    tcase_add_test(tcase, sizes_follow_rows_and_pages);
+    tcase_add_test(tcase, sizes_follow_rows);
     tcase_add_test(tcase, frequency_grows_slowly_and_decays);
     tcase_add_test(tcase, a_drawn_key_that_is_used_stays);
     suite_add_tcase(suite, tcase);

@@ -1,7 +1,8 @@
 /* compat/ on rows and patches that the writer of release 0.2.0 has made.
  *
  * A line of old_rows.txt is "row", the row in hex, its digest, and what it showed at NOW_MS
- * (shown_text.h); or "patch", a row, and a patch of that row. */
+ * (shown_text.h); or "patch", a row, and a patch of that row; or "merge", two concurrent rows, and
+ * what that release showed of their merge at NOW_MS and at LATER_MS. */
 #include <stdio.h>
 
 #include "compat/old_patch.h"
@@ -11,7 +12,7 @@
 #include "tests/unit/must.h"
 #include "tests/unit/shown_text.h"
 
-enum { NOW_MS = 1000, HEX = 16, LEAST_SAMPLES = 4 };
+enum { NOW_MS = 1000, LATER_MS = 3000, HEX = 16, LEAST_SAMPLES = 4 };
 
 typedef void sample_fn(struct blob *row, const char *rest);
 
@@ -68,6 +69,11 @@ static void expect_shown(struct blob *row, const char *rest) {
     MUST(buf_append(&shown, "\n", 2) == RD_OK);
     ck_assert_str_eq((const char *)buf_data(&shown), strchr(rest, ' ') + 1);
     buf_free(&shown);
+    struct object decoded;
+    uint64_t stored = 0;
+    MUST(object_decode(row->bytes, row->len, &decoded) == RD_OK && object_equal(&decoded, &object));
+    MUST(object_digest_of_row(row->bytes, row->len, &stored) == RD_OK && stored == digest);
+    object_free(&decoded);
     object_free(&object);
     blob_unref(translated);
 }
@@ -111,6 +117,32 @@ static void expect_patched(struct blob *row, const char *rest) {
     blob_unref(patch);
 }
 
+/* Rows with counters have "-": a floor that meets a later part is not translated. */
+static void expect_merged(struct blob *row, const char *rest) {
+    struct blob *other = take_hex(&rest);
+    struct object a, b;
+    struct buf shown = {0};
+    MUST(object_decode_blob(row, false, &a) == RD_OK);
+    MUST(object_decode_blob(other, false, &b) == RD_OK);
+    MUST(object_merge(&a, &b, NULL) == RD_OK && object_merge(&b, &a, NULL) == RD_OK);
+    MUST(object_merge(&a, &b, NULL) == RD_OK && object_digest(&a) == object_digest(&b));
+    shown_text_of(&a, NOW_MS, &shown);
+    MUST(buf_printf(&shown, " | ") == RD_OK);
+    shown_text_of(&a, LATER_MS, &shown);
+    MUST(buf_append(&shown, "\n", 2) == RD_OK);
+    if (strcmp(rest, "-\n") != 0)
+        ck_assert_str_eq((const char *)buf_data(&shown), rest);
+    buf_free(&shown);
+    object_free(&a);
+    object_free(&b);
+    blob_unref(other);
+}
+
+START_TEST(translated_rows_merge_as_they_did) {
+    for_each("merge", expect_merged);
+}
+END_TEST
+
 START_TEST(a_row_shows_what_it_showed) {
     for_each("row", expect_shown);
 }
@@ -135,6 +167,7 @@ int main(void) {
     Suite *suite = suite_create("old_rows");
     TCase *tcase = tcase_create("old_rows");
     tcase_add_test(tcase, a_row_shows_what_it_showed);
+    tcase_add_test(tcase, translated_rows_merge_as_they_did);
     tcase_add_test(tcase, any_changed_byte_is_noticed);
     tcase_add_test(tcase, any_allocation_may_fail);
     tcase_add_test(tcase, a_patch_fits_only_its_row);

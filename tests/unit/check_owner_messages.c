@@ -108,7 +108,7 @@ static const struct {
     {{.task = TASK_ADOPT, .id = 9, .r = 2, .w = 2}, NULL},
     {{.task = TASK_PUT, .id = 9, .r = 2, .w = 2, .only_reads = true}, "x"},
     {{.task = TASK_PUT, .id = 9, .r = 2, .w = 2, .if_digest = 1}, "x"},
-    {{.task = TASK_SWEEP, .id = 9, .r = 2, .w = 2, .sweep_kind = UINT8_MAX}, NULL},
+    {{.task = TASK_RETIRED, .id = 9, .r = 2, .w = 2}, NULL},
     {{.task = TASKS, .id = 9, .r = 2, .w = 2}, "x"},
 };
 

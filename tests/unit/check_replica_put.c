@@ -1,9 +1,7 @@
 /* replication/replica_put: writes that replace all there is, and those that only seem to. */
-#include <stdio.h>
 #include <string.h>
 
 #include "replication/replica/new_object.h"
-#include "replication/values/bundle.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/object_text.h"
@@ -246,90 +244,6 @@ static void forget_memory(void) {
     teardown();
 }
 
-/* Memory has a hash of many fields, each with that value. */
-static void remember_hash(const char *value) {
-    struct elements elements;
-    struct object object = {0};
-    struct dot last;
-    const struct dot dot = {{7, 0}, 1};
-    const struct row_change change = {.elements = &elements};
-    char names[500][5];
-    elements_init(&elements, KIND_HASH, 1);
-    for (int i = 0; i < 500; i++) {
-        snprintf(names[i], sizeof names[i], "%04u", (unsigned)i % 10000);
-        ck_assert_int_eq(elements_put(&elements, (struct resp_slice){(uint8_t *)names[i], 4},
-                                      (struct resp_slice){(const uint8_t *)value, strlen(value)},
-                                      0),
-                         RD_OK);
-    }
-    ck_assert_int_eq(row_elements_write(&object, &change, &dot, 5, 5, &last), RD_OK);
-    remember(NULL);
-    ck_assert_int_eq(object_encode_blob(&object, &in_memory), RD_OK);
-    row_digest = object_digest(&object);
-    object_free(&object);
-    elements_free(&elements);
-}
-
-/* What memory has is copied once, as long as it is the same. */
-START_TEST(a_collection_is_copied_once) {
-    const struct resp_slice key = {(const uint8_t *)"k", 1};
-    struct object first, again, other;
-    remember_hash("one");
-    ck_assert(replica_at_hand(&replica, key, &first));
-    ck_assert(replica_at_hand(&replica, key, &again));
-    ck_assert_ptr_eq(again.bundle, first.bundle);
-    remember_hash("two");
-    ck_assert(replica_at_hand(&replica, key, &other));
-    ck_assert(memcmp(other.bundle->row->bytes, in_memory->bytes, in_memory->len) == 0);
-    ck_assert(memcmp(first.bundle->row->bytes, in_memory->bytes, in_memory->len) != 0);
-    object_free(&first);
-    object_free(&again);
-    object_free(&other);
-    remember(NULL);
-}
-END_TEST
-
-/* Puts the fields `first` to `end` - 1 into a hash; with `first` == `end` removes field 0. */
-static enum rd_err change_fields(struct object *object, uint32_t first, uint32_t end) {
-    struct elements elements;
-    struct dot dot;
-    const struct row_change fields = {.elements = &elements};
-    const struct change change = {.elements = &fields};
-    ck_assert_int_eq(row_elements_read(object, object_winner(object, 1), 1, 1, &elements), RD_OK);
-    elements.kind = KIND_HASH;
-    for (uint32_t i = first; i < end; i++) {
-        char name[16];
-        const struct resp_slice field =
-            elements_keep(&elements, name, (size_t)snprintf(name, sizeof name, "%08u", i));
-        (void)elements_put(&elements, field, field, 0);
-    }
-    if (first == end) {
-        ck_assert(elements_remove(&elements, elements_at(&elements, 0)->name));
-    }
-    const enum rd_err err = new_object_make(&core, &change, object, &dot);
-    elements_free(&elements);
-    return err;
-}
-
-/* At the limit of bytes, and at that of elements. */
-START_TEST(a_full_collection_refuses_before_it_is_copied) {
-    const uint32_t count = _i == 0 ? 5000 : COLLECTION_MOST;
-    struct object object = {0};
-    core.conf.max_object_bytes = 1 << 30;
-    ck_assert_int_eq(change_fields(&object, 0, count), RD_OK);
-    if (_i == 0) {
-        core.conf.max_object_bytes = object_bytes(&object) + 1;
-    }
-    const struct bundle *before = object.bundle;
-    for (uint32_t more = 1; more <= 2; more++) {
-        ck_assert_int_eq(change_fields(&object, count, count + more), RD_ETOOLARGE);
-        ck_assert_ptr_eq(object.bundle, before);
-    }
-    ck_assert_int_eq(change_fields(&object, 0, 0), RD_OK);
-    object_free(&object);
-}
-END_TEST
-
 static Suite *make_suite(void) {
     Suite *suite = suite_create("replica_put");
     TCase *tcase = tcase_create("put");
@@ -343,8 +257,6 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, a_peers_write_takes_the_place_of_what_it_knows);
     tcase_add_test(tcase, a_peers_write_beside_others_is_merged);
     tcase_add_test(tcase, a_peer_that_knows_more_of_this_node_ends_its_incarnation);
-    tcase_add_test(tcase, a_collection_is_copied_once);
-    tcase_add_loop_test(tcase, a_full_collection_refuses_before_it_is_copied, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }

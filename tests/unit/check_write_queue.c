@@ -5,8 +5,7 @@
 #include <string.h>
 
 #include "replication/node_private.h"
-#include "replication/values/bundle.h"
-#include "replication/values/row_elements.h"
+#include "replication/values/delta.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"
 #include "tests/unit/object_text.h"
@@ -171,54 +170,58 @@ START_TEST(what_peers_write_waits_too) {
 }
 END_TEST
 
-/* Sets the first `count` fields of a hash, as peer 1 would. */
-static void set_fields(struct object *hash, unsigned count, uint64_t counter) {
-    static const uint8_t names[] = "abcdefghijklmnopqrstuvwxyz";
-    const struct dot dot = {{.incarnation = 77}, counter};
-    struct elements elements;
-    struct dot last;
-    ck_assert_int_eq(row_elements_read(hash, object_winner(hash, 0), 0, 1, &elements), RD_OK);
-    elements.kind = KIND_HASH;
-    for (unsigned i = 0; i < count; i++)
-        (void)elements_put(&elements, (struct resp_slice){names + i, 1}, rig_slice("a value"), 0);
-    const struct row_change change = {.elements = &elements};
-    ck_assert_int_eq(row_elements_write(hash, &change, &dot, counter, 0, &last), RD_OK);
-    elements_free(&elements);
+/* Writes a long string that begins with `letter`, as peer 1 would. Returns the delta, if any. */
+static struct blob *set_long(struct object *string, uint8_t letter, uint64_t counter) {
+    struct object before;
+    struct blob *value;
+    ck_assert_int_eq(object_copy(string, &before), RD_OK);
+    ck_assert_int_eq(blob_alloc((size_t)2 * DELTA_LEAST_STRING_BYTES, &value), RD_OK);
+    memset(value->bytes, 'v', value->len);
+    value->bytes[0] = letter;
+    ck_assert_int_eq(
+        object_overwrite(string, &(struct dot){{.incarnation = 77}, counter}, counter, value, 0),
+        RD_OK);
+    struct blob *delta = delta_make(&before, string);
+    blob_unref(value);
+    object_free(&before);
+    return delta;
 }
 
-static void peer_sends(uint64_t id, const struct blob *bytes, size_t missing) {
+/* Takes `bytes`. */
+static void peer_sends(uint64_t id, struct blob *bytes) {
     struct wire_msg msg = {.kind = WIRE_WRITE};
     ck_assert(bytes != NULL);
     msg.write.id = id;
     msg.write.round = 1;
     msg.write.key = rig_slice(key);
-    msg.write.object = (struct resp_slice){bytes->bytes, bytes->len - missing};
+    msg.write.object = (struct resp_slice){bytes->bytes, bytes->len};
     rig_say(&rig, 1, &msg);
+    blob_unref(bytes);
 }
 
-/* Each builds on the one that waits before it. One that is cut short is asked for whole. */
+/* One that builds on another string than the replica has is asked for whole. */
 START_TEST(deltas_wait_too) {
-    struct object hash = {0};
+    struct object string = {0};
+    struct blob *row;
     begin(3, 2);
-    set_fields(&hash, 26, 1);
-    peer_sends(1, hash.bundle->row, 0);
-    for (uint64_t id = 2; id <= 3; id++) {
-        set_fields(&hash, 1, 100 * id);
-        peer_sends(id, hash.bundle->delta, 0);
-    }
-    const uint64_t sum = bundle_sum(hash.bundle);
-    set_fields(&hash, 1, 400);
-    peer_sends(4, hash.bundle->delta, 1);
-    ck_assert_uint_eq(rig.node->writes.arrived_count, 4);
+    ck_assert_ptr_null(set_long(&string, 'a', 1));
+    ck_assert_int_eq(object_encode_blob(&string, &row), RD_OK);
+    peer_sends(1, row);
+    peer_sends(2, set_long(&string, 'b', 2));
+    ck_assert(!write_queue_is_empty(&rig.node->writes));
+    const uint64_t digest = object_digest(&string);
+    blob_unref(set_long(&string, 'c', 3));
+    peer_sends(4, set_long(&string, 'd', 4));
     rig_turn_end(&rig);
     struct wire_msg refusal = rig_take(&rig, 1, WIRE_WRITE_ANSWER);
     ck_assert(refusal.write_answer.id == 4 && refusal.write_answer.err == RD_EAGAIN);
     rig_committed(&rig, RD_OK);
-    ck_assert_uint_eq(rig_take(&rig, 1, WIRE_STORED).stored.acks.len, (size_t)3 * 9);
-    object_free(&hash);
-    hash = rig_object(&rig, key);
-    ck_assert_uint_eq(bundle_sum(hash.bundle), sum);
-    object_free(&hash);
+    ck_assert_uint_eq(rig_take(&rig, 1, WIRE_STORED).stored.acks.len, (size_t)2 * 9);
+    object_free(&string);
+    string = rig_object(&rig, key);
+    ck_assert_uint_eq(object_digest(&string), digest);
+    ck_assert_uint_eq(string.siblings[0].value->bytes[0], 'b');
+    object_free(&string);
 }
 END_TEST
 
