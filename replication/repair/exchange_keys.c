@@ -118,6 +118,7 @@ void exchange_own_answer(struct exchange *x, const struct replica_answer *answer
         return;
     if (state == KEY_OWN) {
         bool usable = answer->err == RD_OK;
+        key->own_is_old = usable && replica_is_old(answer->entry);
         own_read(x, key, answer->err, usable ? replica_held(answer->entry) : NULL);
     } else {
         x->session->failed |= answer->err != RD_OK;
@@ -196,13 +197,24 @@ static void mend(struct exchange *x, struct exchange_key *key, uint64_t theirs,
     object_free(&merged);
 }
 
+/* Both copies are equal. A row that was listed with another digest may be one of release 0.2.0,
+ * which a merge writes anew (replica_note_old_row); else the leaves would differ for ever. */
+static void rewrite_old_rows(struct exchange *x, struct exchange_key *key, uint64_t digest) {
+    key->state = KEY_STORING;
+    key->storing = 1;
+    key->storing += key->own_is_old && merge_own(x, key, &key->own);
+    key->sent = key->theirs != digest && belongs_there(x, key) && send_merged(x, key, &key->own);
+    key->storing += key->sent;
+}
+
 /* True if it is worth mending: a key that has moved on both sides is being written, and one that a reaper watches may be gone from one home and not
  * yet from the next. If something is wrong with them it will still be later. */
 static bool is_settled(const struct exchange *x, const struct exchange_key *key, uint64_t own,
                        uint64_t theirs) {
     if (x->session->fills || member_is_filling(&x->members->items[MEMBER_SELF]))
         return true;
-    return (own == key->mine || theirs == key->theirs || x->pairs[x->session->member].urgent) &&
+    const bool own_stands = own == key->mine || key->own_is_old;
+    return (own_stands || theirs == key->theirs || x->pairs[x->session->member].urgent) &&
            watched_find(&x->core->watched, (struct resp_slice){key->key->bytes, key->key->len}) ==
                NULL;
 }
@@ -235,6 +247,9 @@ void exchange_read_answer(struct exchange *x, uint64_t id, const struct read_ans
             mend(x, key, theirs, answer->object);
         else
             x->session->moved = true;
+    } else if (key->own.collection != NULL && !object_has_nodes(&key->own) &&
+               is_settled(x, key, own, theirs)) {
+        rewrite_old_rows(x, key, own);
     }
     if (key->state == KEY_STORING)
         stored(x, key);

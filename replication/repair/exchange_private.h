@@ -57,6 +57,7 @@ struct exchange_key {
     enum key_state state;
     uint8_t storing; /* answers still expected in KEY_STORING */
     bool own_damaged;
+    bool own_is_old;   /* a row of release 0.2.0, which was listed with another digest */
     bool sent;         /* KEY_STORING: the peer's answer is one of them */
     uint64_t since_us; /* when its mending began */
     struct object own; /* KEY_THEIRS */

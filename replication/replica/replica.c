@@ -320,6 +320,10 @@ void replica_note_old_row(struct replica_entry *entry, struct resp_slice row) {
     entry->is_old = old_row_digest(row, &entry->stored_digest) == RD_OK;
 }
 
+bool replica_is_old(const struct replica_entry *entry) {
+    return entry->is_old;
+}
+
 enum rd_err replica_unpack(struct replica_entry *entry) {
     if (!entry->packed)
         return RD_OK;

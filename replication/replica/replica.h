@@ -176,6 +176,9 @@ enum rd_err replica_merge(struct replica *replica, struct blob *key, struct obje
 enum rd_err replica_replace(struct replica *replica, struct replica_entry *entry,
                             struct object *next, struct blob *row, const struct asker *asker);
 
+/* True if its row is still one of release 0.2.0, which any merge writes anew. */
+bool replica_is_old(const struct replica_entry *entry);
+
 /* The hash by which a key is found. */
 uint64_t replica_hash(const struct replica *replica, struct resp_slice key);
 
