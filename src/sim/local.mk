@@ -61,7 +61,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_power.c \
 	src/sim/scenario_handover.c \
 	src/sim/scenario_flushing.c \
-	src/sim/scenario_groups.c src/sim/scenario_hints.c src/sim/scenario_husks.c src/sim/scenario_leaving.c src/sim/scenario_large_slot.c src/sim/scenario_members.c src/sim/scenario_moving.c src/sim/scenario_multi.c src/sim/scenario_pauses.c \
+	src/sim/scenario_groups.c src/sim/scenario_hints.c src/sim/scenario_husks.c src/sim/scenario_jobs.c src/sim/scenario_leaving.c src/sim/scenario_large_slot.c src/sim/scenario_members.c src/sim/scenario_moving.c src/sim/scenario_multi.c src/sim/scenario_pauses.c \
 	src/sim/scenario_overtaken.c src/sim/scenario_places.c src/sim/scenario_places.h src/sim/scenario_reap.c src/sim/scenario_repair.c src/sim/scenario_replaced.c src/sim/scenario_reads.c \
 	src/sim/scenario_rmw.c src/sim/scenario_turns.c src/sim/scenario_two_places.c src/sim/scenario_waiting.c src/sim/scenario_wiped.c \
 	src/sim/scenario_merged.c \

@@ -25,6 +25,7 @@ struct machine {
     struct disk disk;
     struct effects effects;
     struct background_job *job; /* borrowed: a WORLD_JOB is under way for it */
+    uint64_t job_runs;          /* over all its lives */
     struct outgoing *out;       /* frames and closes of this turn */
     size_t out_count, out_cap;
     bool turn_open; /* a WORLD_TURN is under way */
@@ -62,7 +63,7 @@ struct world {
     struct trace trace;
     struct world_hooks hooks;
     struct resp_limits limits;
-    uint64_t steps, died_unready, clean_stops, jobs;
+    uint64_t steps, died_unready, clean_stops;
     uint64_t slow_until_us;  /* as machine_slow_until_us, of the commits that have ended */
     uint64_t slowest_us;     /* that one of those has taken */
     int64_t latest_ms;       /* the latest time that a node has been seen to go by */

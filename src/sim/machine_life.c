@@ -67,7 +67,7 @@ static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_out
 
 void machine_run_job(struct world *world, uint32_t i) {
     struct machine *machine = &world->machines[i];
-    world->jobs++;
+    machine->job_runs++;
     machine->job->run(machine->job, compute, machine);
     machine_step(world, i, &(struct event){.kind = EV_BACKGROUND_DONE});
 }

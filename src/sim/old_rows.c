@@ -170,7 +170,8 @@ static void append_name(const struct old_key *key, const struct old_object *obje
 
 static void put_object(const struct old_key *key, const struct old_object *object,
                        struct store *store) {
-    struct store_put put = {.value = encode(key, object), .is_live = object->id.kind == 0};
+    struct store_put put = {
+        .value = encode(key, object), .due_ms = key->due_ms, .is_live = object->id.kind == 0};
     struct buf name = {0};
     append_name(key, object, &name);
     put.at = (struct store_key){STORE_OBJECTS, key->slot, buf_data(&name), buf_len(&name), NULL, 0};

@@ -20,6 +20,7 @@ struct old_key {
     enum kind kind;
     uint64_t stamp;      /* of the last write */
     uint64_t expires_ms; /* what the following writes inherit */
+    uint64_t due_ms;     /* when a store is to bring up its rows; 0: never */
     unsigned writer;     /* of these: below OLD_WRITERS */
     struct old_object *objects;
     struct arena arena;

@@ -108,6 +108,12 @@ static void finish(struct story *story) {
     cluster_expect_true(story->c, count_left(story) == 0, "all is converted");
 }
 
+static void await_no_traces(struct story *story) {
+    for (unsigned ms = 0; ms < 5 * PATIENCE_MS && shown_traces_left(story->c) > 0; ms += 5000)
+        cluster_elapse_ms(story->c, 5000);
+    cluster_expect_true(story->c, shown_traces_left(story->c) == 0, "no row is left");
+}
+
 static void end(struct story *story) {
     old_key_free(&story->key);
     cluster_stop(&story->c);
@@ -193,6 +199,71 @@ static void tell_expiry(struct cluster *c) {
     cluster_elapse_ms(story.c, 30000);
     ask(&story, "HKEYS $k", "stays");
     end(&story);
+}
+
+/* ---- rows without pages ---------------------------------------------------------------------- */
+
+static bool has_leaves_of_n1(const struct story *story, unsigned node) {
+    struct world *world = cluster_world(story->c);
+    const uint16_t slot = story->key.slot;
+    uint64_t first[STORE_LEAVES_PER_SLOT], own[STORE_LEAVES_PER_SLOT];
+    store_leaves(world_disk(world, 0)->store, slot, slot, first);
+    store_leaves(world_disk(world, node - 1)->store, slot, slot, own);
+    return memcmp(first, own, sizeof own) == 0;
+}
+
+static void expect_converged(struct story *story, const char *text) {
+    for (unsigned round = 0; round < 3 && cluster_repair(story->c) > 0; round++) {
+    }
+    for (unsigned node = 1; node <= HOMES; node++) {
+        shown_expect_stored(story->c, node, story->name, text);
+        cluster_expect_true(story->c, has_leaves_of_n1(story, node), "the Merkle leaves are equal");
+    }
+}
+
+/* A store has an old row under another digest than its translation. The replicas have the same old
+ * row, or n3 has none, or an older one, or one beside it. */
+static void tell_old_rows_converge(struct cluster *c) {
+    enum { EQUAL, MISSING, OLDER, CONCURRENT, CASES };
+    (void)c;
+    for (unsigned third = EQUAL; third < CASES; third++) {
+        struct story story;
+        begin(&story, HOMES, KIND_HASH);
+        put(&story, 0, "a", "1");
+        if (third == OLDER)
+            plant(&story, 3, 3, OLD_ALL);
+        put(&story, 0, "b", "2");
+        plant(&story, 1, third == EQUAL ? HOMES : 2, OLD_ALL);
+        if (third == CONCURRENT) {
+            old_key_free(&story.key);
+            story.key.writer = 1;
+            put(&story, 0, "c", "3");
+            plant(&story, 3, 3, OLD_ALL);
+        }
+        finish(&story);
+        expect_converged(&story, third == CONCURRENT ? "a=1 b=2 c=3" : "a=1 b=2");
+        ask(&story, "HSET $k c 4", third == CONCURRENT ? "0" : "1");
+        expect_converged(&story, "a=1 b=2 c=4");
+        end(&story);
+    }
+}
+
+/* Nobody asks for it. */
+static void tell_old_row_is_reaped(struct cluster *c) {
+    (void)c;
+    for (unsigned copies = 1; copies <= HOMES; copies++) {
+        struct story story;
+        begin(&story, HOMES, KIND_HASH);
+        story.key.expires_ms = story.key.due_ms = (story.key.stamp >> STAMP_MS_SHIFT) + 30000;
+        put(&story, 0, "a", "1");
+        plant(&story, 1, copies, OLD_ALL);
+        start_without(&story, 0);
+        cluster_del(story.c, 1, "other");
+        cluster_elapse_ms(story.c, PATIENCE_MS);
+        (void)cluster_repair(story.c);
+        await_no_traces(&story);
+        end(&story);
+    }
 }
 
 /* ---- faults ---------------------------------------------------------------------------------- */
@@ -323,9 +394,7 @@ static void tell_deleted(struct cluster *c) {
     ask(&story, "SMEMBERS $k", "fresh");
     cluster_del(story.c, 1, story.name);
     cluster_del(story.c, 1, "other");
-    for (unsigned ms = 0; ms < 5 * PATIENCE_MS && shown_traces_left(story.c) > 0; ms += 5000)
-        cluster_elapse_ms(story.c, 5000);
-    cluster_expect_true(story.c, shown_traces_left(story.c) == 0, "no row is left");
+    await_no_traces(&story);
     end(&story);
 }
 
@@ -336,6 +405,10 @@ static const struct scenario scenarios[] = {
      tell_on_one_node},
     {"long_row_is_split", "a long old row becomes a tree without being written", 0, tell_long_row},
     {"moved_elements_expire", "each one when its anchors would have", 0, tell_expiry},
+    {"old_rows_converge", "equal and different old rows end with equal Merkle leaves", 0,
+     tell_old_rows_converge},
+    {"old_row_is_reaped", "an expired collection goes without being read", 0,
+     tell_old_row_is_reaped},
     {"page_written_during_conversion", "what an absent replica has added is moved when it is back",
      0, tell_page_written_during_conversion},
     {"page_comes_after_conversion", "an anchor is remembered until its element has come", 0,

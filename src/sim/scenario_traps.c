@@ -112,6 +112,42 @@ void scenario_expire_overtakes_a_removal(struct cluster *model) {
     tree_end(&s, TREE_SHOWN("1"));
 }
 
+static void end_reaped(struct tree_stage *s) {
+    cluster_elapse_ms(s->c, LIFE_MS);
+    for (unsigned node = 1; node <= 3; node++)
+        shown_expect_stored(s->c, node, s->key, "");
+    tree_run(s, 1, "DEL {$k}other");
+    tree_run(s, 1, "DEL other");
+    for (unsigned ms = 0; shown_traces_left(s->c) > 0; ms += 5000) {
+        cluster_expect_true(s->c, ms < 5 * LIFE_MS, "no row is left");
+        cluster_elapse_ms(s->c, 5000);
+    }
+    tree_end(s, "");
+}
+
+/* The EXPIRE comes to n2 with a repair in pieces, or n2 makes it between two pieces. Then it has
+ * not seen the values that come later, which are removed. Nobody asks for the key again. */
+void scenario_expire_in_pieces(struct cluster *model) {
+    struct world_conf conf = tree_conf(model, 3);
+    conf.node.tombstone_grace_ms = 0;
+    for (unsigned node = 1; node <= 2; node++) {
+        struct tree_stage s = tree_begin_with(&conf, FILL);
+        tree_isolate_all(&s);
+        tree_run(&s, 1, CHANGE_ALL);
+        if (node == 1)
+            shown_expire_in(s.c, 1, s.key, LIFE_MS);
+        tree_meet_briefly(&s, 1, 2);
+        const struct values values = values_at(&s, 2);
+        if (node == 2)
+            shown_expire_in(s.c, 2, s.key, LIFE_MS);
+        for (size_t i = 0; node == 2 && values.of[i] != 0; i++)
+            if (values.of[i] == '0')
+                shown_run(s.c, 1, s.key, "HDEL $k %c", TREE_FIELDS[i]);
+        tree_heal(&s);
+        end_reaped(&s);
+    }
+}
+
 /* ---- marks ----------------------------------------------------------------------------------- */
 
 /* The removal reaches n3 by way of n2, which never had that field. */
@@ -175,6 +211,23 @@ void scenario_del_takes_the_highest_vector(struct cluster *model) {
 
 void scenario_del_takes_the_lowest_vector(struct cluster *model) {
     delete_half_repaired(model, "HLEN $k\nDEL $k");
+}
+
+/* DEL leaves the values that n2 has not had. SET replaces all of a write that n2 has heard of, which
+ * has thus come first. Neither takes a later one. */
+void scenario_plain_write_over_a_gap(struct cluster *model) {
+    static const char *const commands[] = {"DEL $k", "SET $k v"};
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
+        struct values values;
+        struct tree_stage s = begin_half_repaired(model, &values);
+        tree_run(&s, 2, commands[i]);
+        cluster_elapse_ms(s.c, 10000); /* a SET hides what is computed just after it */
+        tree_run(&s, 1, "HSET $k a 2");
+        for (char *at = values.of; *at != 0; at++)
+            *at = *at == '0' && i == 0 ? '1' : '-';
+        values.of[0] = '2';
+        end_with(&s, &values);
+    }
 }
 
 void scenario_subtree_dropped_unseen(struct cluster *model) {
@@ -268,6 +321,26 @@ void scenario_fold_by_the_own_expire(struct cluster *model) {
     increment_thrice(&s);
     cluster_elapse_ms(c, LIFE_MS);
     tree_run(&s, 3, "HSET $k m 1");
+    tree_end(&s, "m=1 n=31");
+}
+
+/* The PERSIST is n2's, and has not come to n3 when n1 adds to the counter as the owner. */
+void scenario_fold_by_a_foreign_expire(struct cluster *model) {
+    struct tree_stage s = begin_with_two_deadlines(model);
+    struct cluster *c = s.c;
+    tree_run(&s, 1, "HSET $k m 0");
+    tree_isolate_all(&s);
+    shown_expire_in(c, 2, s.key, 0);
+    tree_meet(&s, 2, 1);
+    cluster_lose_writes(c, 1, 3);
+    cluster_lose_writes(c, 2, 3);
+    cluster_heal_all(c);
+    cluster_await_up(c, 3);
+    increment_thrice(&s);
+    tree_isolate(&s, 3);
+    (void)cluster_release(c);
+    cluster_elapse_ms(c, LIFE_MS);
+    tree_run(&s, 3, "HSET $k m 1"); /* it removes the 5 */
     tree_end(&s, "m=1 n=31");
 }
 

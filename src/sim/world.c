@@ -436,6 +436,10 @@ struct node *world_node(const struct world *world, uint32_t node) {
     return world->machines[node].node;
 }
 
+uint64_t world_job_runs(const struct world *world, uint32_t node) {
+    return world->machines[node].job_runs;
+}
+
 struct disk *world_disk(struct world *world, uint32_t node) {
     assert(node < world->conf.nodes);
     return &world->machines[node].disk;

@@ -87,6 +87,9 @@ uint32_t world_update_seeds(struct world *world);
 /* The running node; NULL if it is off. Borrowed. */
 struct node *world_node(const struct world *world, uint32_t node);
 
+/* How often a background job has run on that machine. */
+uint64_t world_job_runs(const struct world *world, uint32_t node);
+
 /* The machine's parts, for faults and checkers; borrowed. */
 struct disk *world_disk(struct world *world, uint32_t node);
 struct clock *world_clock(struct world *world, uint32_t node);
