@@ -20,6 +20,10 @@ enum { NODE_PLAIN = 1, NODE_PACKED = 2 };
 /* A client's payload may unpack to so much, or to its own length. */
 #define MOST_UNPACKED_BYTES (UINT64_C(256) << 20)
 
+/* It may have VALUE_MOST_STORED elements, or one for each two of its bytes, as a DUMP has: but no
+ * more than COPY takes. */
+#define MOST_ELEMENTS (UINT64_C(1) << 23)
+
 bool rdb_collects(struct resp_slice payload) {
     return payload.len > 0 && payload.data[0] != 0;
 }
@@ -309,7 +313,8 @@ enum rd_err rdb_restore_elements(struct resp_slice payload, uint64_t max_bytes,
 enum rd_err rdb_restore_for_client(struct resp_slice payload, uint64_t max_bytes,
                                    struct elements *elements) {
     const uint64_t room = most(MOST_UNPACKED_BYTES, payload.len);
-    return read_payload(payload, (struct limits){max_bytes, VALUE_MOST_STORED, room}, elements);
+    const uint64_t count = most(VALUE_MOST_STORED, least(payload.len / 2, MOST_ELEMENTS));
+    return read_payload(payload, (struct limits){max_bytes, count, room}, elements);
 }
 
 bool rdb_unpacks_beyond(struct resp_slice payload, uint64_t bytes) {

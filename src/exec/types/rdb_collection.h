@@ -27,7 +27,8 @@ enum rd_err rdb_restore_elements(struct resp_slice payload, uint64_t max_bytes,
                                  struct elements *elements);
 
 /* The same for RESTORE, whose payload may be compressed a hundredfold: RD_ETOOLARGE also if it has
- * more than VALUE_MOST_STORED elements and is no stream, or unpacks to more than 256 MB. */
+ * more than VALUE_MOST_STORED elements and is no stream, or unpacks to more than 256 MB. A payload
+ * that is long itself may exceed both, up to 8 million elements. */
 enum rd_err rdb_restore_for_client(struct resp_slice payload, uint64_t max_bytes,
                                    struct elements *elements);
 

@@ -69,7 +69,7 @@ struct move {
     struct buf to;            /* the destination's stored name */
     struct buf context;       /* of what was read */
     struct object object;     /* that was read */
-    struct resp_slice dumped; /* all of it, if it is a large collection; borrowed from that reply */
+    struct resp_slice dumped; /* all of it, if it has nodes; borrowed from that reply */
     uint64_t expires_ms;      /* likewise, from the key's owner; 0: never */
 };
 
@@ -110,9 +110,9 @@ static enum call_progress submit(struct call *call, enum move_step step,
 }
 
 /* What was read, as a command for the destination: RESTORE, which takes any type. */
-static enum rd_err add_restore(struct call *call, const struct move *move,
-                               struct elements *elements, const struct sibling *winner,
-                               uint64_t expires_ms, struct transaction *out) {
+static enum rd_err add_restore(const struct move *move, struct elements *elements,
+                               const struct sibling *winner, uint64_t expires_ms,
+                               struct transaction *out) {
     char time[24];
     struct buf payload = {0};
     snprintf(time, sizeof time, "%llu", (unsigned long long)expires_ms);
@@ -124,7 +124,7 @@ static enum rd_err add_restore(struct call *call, const struct move *move,
         const struct resp_slice argv[] = {resp_slice_text("restore"), resp_slice_of(&move->to),
                                           resp_slice_text(time),      resp_slice_of(&payload),
                                           resp_slice_text("absttl"),  resp_slice_text("replace")};
-        err = transaction_add(out, argv, 6, config_transaction_bytes(call_server(call)->config));
+        err = transaction_add(out, argv, 6, TRANSACTION_MOST_WORK);
     }
     buf_free(&payload);
     return err;
@@ -142,7 +142,7 @@ static enum rd_err compose(struct call *call, struct move *move, const struct si
         err = transaction_watch(out, resp_slice_of(&move->to), 0, UINT64_MAX);
     }
     if (err == RD_OK) {
-        err = add_restore(call, move, &elements, winner, expires_ms, out);
+        err = add_restore(move, &elements, winner, expires_ms, out);
     }
     elements_free(&elements);
     return err;
@@ -161,9 +161,8 @@ static enum call_progress write_copy(struct call *call) {
     if (err == RD_OK) {
         err = compose(call, move, winner, &transaction);
     }
-    const char *why = err == RD_ETOOLARGE ? "only a key of at most max-object-size can go to "
-                                            "another database; nothing was written"
-                                          : "nothing was written";
+    const char *why =
+        err == RD_ETOOLARGE ? RMW_TOO_MUCH "; nothing was written" : "nothing was written";
     enum call_progress progress =
         err != RD_OK ? call_fail(call, err, why) : multi_submit(call, STEP_WRITE, &transaction);
     transaction_free(&transaction);
