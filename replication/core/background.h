@@ -6,12 +6,16 @@
 #ifndef RD_REPLICATION_CORE_BACKGROUND_H
 #define RD_REPLICATION_CORE_BACKGROUND_H
 
+#include <stdatomic.h>
+
 #include "replication/core/rmw_port.h"
 
 struct background_job {
     /* `rmw` is as for node_set_rmw, but safe on the thread that calls this. It may refuse an order
      * with RD_EREFUSED, which the node then computes itself. */
     void (*run)(struct background_job *job, rmw_fn *rmw, void *rmw_arg);
+    const struct blob *order; /* what `rmw` will be given; NULL: nothing. Borrowed */
+    atomic_bool is_cancelled; /* the driver's, for its `rmw`: lasts while the job is begun again */
 };
 
 /* For node_conf's `long_work_nodes`. About 250,000 short elements. */

@@ -41,7 +41,7 @@ struct rmw_place {
         version; /* names the write that made what was read (dot_name); 0: there is no such key */
     uint64_t
         history; /* of an absent key: names the writes that it has had; 0: none is remembered */
-    uint64_t lapsed_ms; /* of a collection: when an element last expired (lapse_latest_ms) */
+    uint64_t lapsed_ms;         /* of a collection: when an element last expired */
     struct increment increment; /* how `value` has come about since it was read */
     bool changed;
 };
@@ -74,7 +74,8 @@ struct rmw_output {
     struct increment increment; /* RMW_SET: if it adds, `value` is a counter's (counter.h) */
     struct buf reply;           /* for the client; opaque to the core; taken over */
     uint64_t busy_us;           /* about how long it has taken, also on an error; 0: not long */
-    bool has_script;            /* set before it looks at a key: no background job can run it */
+    bool has_script;            /* set before it looks at a key: it gets no job unless it asks */
+    bool wants_job;             /* it is void, and to be computed by a background job if possible */
     bool only_reads;            /* it has run no command that might have changed something */
     bool is_void;               /* what it has done to the places is to be thrown away */
     bool is_partial;            /* and its client will send it again, before its later commands */

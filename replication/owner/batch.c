@@ -224,7 +224,7 @@ static enum rd_err compute_or_defer(struct batch *batch, struct command *command
         const uint64_t before = count_changes(command);
         node_meter_start(&batch->meter, (uint32_t)limit, &out->has_script);
         err = compute_order(batch, command, out);
-        batch->has_long = batch->meter.is_over ||
+        batch->has_long = batch->meter.is_over || out->wants_job ||
                           (err == RD_OK && !out->has_script &&
                            count_changes(command) >= before + limit * BACKGROUND_CHANGES_PER_NODE);
         node_meter_start(&batch->meter, 0, NULL);

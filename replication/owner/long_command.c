@@ -182,6 +182,7 @@ enum rd_err long_command_start(struct batch *batch, const struct draft_making *m
     run->started_us = core->now.mono_us;
     run->order = blob_ref(command->order);
     run->lent_order = (struct blob){.refs = 1, .len = run->order->len, .bytes = run->order->bytes};
+    run->job.port.order = &run->lent_order;
     run->is_unfenced = batch->term == NULL;
     run->making = (struct draft_making){.is_logged = making->is_logged, .age_us = making->age_us};
     run->named_count = running->named_count;

@@ -41,8 +41,8 @@ struct tree_job {
     enum rd_err err;          /* of the work; RD_EAGAIN: an entry has changed or is damaged */
     struct job_input *inputs; /* owned */
     size_t input_count;
+    struct background_job port; /* its `order` may be set before the start */
     /* The rest is private. */
-    struct background_job port;
     struct tree_job *prev, *next;
     bool is_started, is_abandoned, has_nodes_to_add;
     uint32_t awaited;

@@ -7,26 +7,39 @@
 #include <unistd.h>
 
 #include "server/compute.h"
+#include "server/script_clock.h"
+#include "server/server.h"
 #include "server/worker_thread.h"
 
 struct background_worker {
-    void (*on_done)(void *arg);
-    void *arg;
+    struct server *server;
+    void (*on_done)(void *server);
     int ended;           /* eventfd */
     struct event *event; /* owned: of `ended` */
     pthread_t thread;
     bool is_running; /* the thread has not been joined; until then it has the rest to itself */
     struct background_job *job;
     struct transaction_tools tools;
+    struct buf log; /* see server_script_log_keep */
 };
 
 static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
-    return compute_with_rights(arg, in, out);
+    struct background_worker *worker = arg;
+    struct transaction_tools *tools = &worker->tools;
+    enum rd_err err = transaction_is_for_job(in->order)
+                          ? script_engine_new(script_clock_read_us, &tools->engine)
+                          : RD_OK;
+    err = err != RD_OK ? err : compute_with_rights(tools, in, out);
+    script_engine_free(tools->engine);
+    tools->engine = NULL;
+    if (err == RD_EAGAIN) /* it will run again */
+        buf_free(&worker->log);
+    return err;
 }
 
 static void *run(void *arg) {
     struct background_worker *worker = arg;
-    worker->job->run(worker->job, compute, &worker->tools);
+    worker->job->run(worker->job, compute, worker);
     (void)eventfd_write(worker->ended, 1);
     return NULL;
 }
@@ -44,18 +57,21 @@ static void on_ended(evutil_socket_t fd, short what, void *arg) {
     if (eventfd_read(fd, &count) != 0)
         return;
     join(worker);
-    worker->on_done(worker->arg);
+    worker->job = NULL;
+    server_script_log_flush(worker->server, &worker->log);
+    worker->on_done(worker->server);
 }
 
-enum rd_err background_worker_new(struct event_base *base, void (*on_done)(void *arg), void *arg,
+enum rd_err background_worker_new(struct server *server, void (*on_done)(void *server),
                                   struct background_worker **out) {
     struct background_worker *worker = malloc(sizeof *worker);
     if (worker == NULL)
         return RD_ENOMEM;
     *worker = (struct background_worker){
-        .on_done = on_done, .arg = arg, .ended = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+        .server = server, .on_done = on_done, .ended = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
     if (worker->ended >= 0)
-        worker->event = event_new(base, worker->ended, EV_READ | EV_PERSIST, on_ended, worker);
+        worker->event =
+            event_new(server->base, worker->ended, EV_READ | EV_PERSIST, on_ended, worker);
     if (worker->event == NULL || event_add(worker->event, NULL) != 0) {
         background_worker_free(&worker);
         return RD_ENOMEM;
@@ -70,16 +86,30 @@ void background_worker_run(struct background_worker *worker, struct background_j
     worker->tools = *tools;
     worker->tools.engine = NULL;
     worker->tools.texts = NULL;
+    worker->tools.is_in_job = true;
+    worker->tools.most_script_us = (uint64_t)worker->server->config->script_time_limit_ms * 1000;
+    worker->tools.cancelled = &job->is_cancelled;
+    worker->tools.log = server_script_log_keep;
+    worker->tools.log_arg = &worker->log;
     worker->is_running = worker_thread_start(&worker->thread, run, worker);
     if (!worker->is_running)
         (void)run(worker);
+}
+
+bool background_worker_cancel_script(struct background_worker *worker) {
+    if (worker == NULL || worker->job == NULL || !transaction_is_for_job(worker->job->order))
+        return false;
+    atomic_store(&worker->job->is_cancelled, true);
+    return true;
 }
 
 void background_worker_free(struct background_worker **worker) {
     struct background_worker *old = *worker;
     if (old == NULL)
         return;
+    (void)background_worker_cancel_script(old);
     join(old);
+    buf_free(&old->log);
     if (old->event != NULL)
         event_free(old->event);
     if (old->ended >= 0)

@@ -1,11 +1,15 @@
 /* The computation of read-modify-writes, with this server's limits. */
 #include "server/compute.h"
 
+#include <stdlib.h>
+
+#include "exec/types/value.h"
 #include "server/acl/check.h"
 #include "server/log.h"
 #include "server/server.h"
 
 #define SHOWN_BYTES 1024
+#define MOST_KEPT_LOG_BYTES (1u << 20)
 #define MOST_HOLD_MS 60000
 
 uint64_t server_script_hold_us(const struct server *server) {
@@ -21,6 +25,25 @@ void server_script_log(void *arg, int level, struct resp_slice text) {
     const struct server *server = arg;
     int len = (int)(text.len < SHOWN_BYTES ? text.len : SHOWN_BYTES);
     log_line(server->log, levels[level], "A script says: %.*s", len, (const char *)text.data);
+}
+
+void server_script_log_keep(void *arg, int level, struct resp_slice text) {
+    struct buf *kept = arg;
+    const uint8_t byte = (uint8_t)level;
+    const struct resp_slice parts[] = {{&byte, 1}, text};
+    if (buf_len(kept) + text.len < MOST_KEPT_LOG_BYTES) {
+        (void)value_add_args(kept, parts, 2);
+    }
+}
+
+void server_script_log_flush(struct server *server, struct buf *kept) {
+    struct resp_slice *parts;
+    size_t count, at = 0;
+    while (value_take_args(resp_slice_of(kept), &at, &parts, &count) == RD_OK) {
+        server_script_log(server, parts[0].data[0], parts[1]);
+        free(parts);
+    }
+    buf_free(kept);
 }
 
 /* The user whose scripts an order has. The order brings the rights with it, since this node may

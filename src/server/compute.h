@@ -30,4 +30,11 @@ uint64_t server_script_hold_us(const struct server *server);
 /* redis.log, as script_host has it: `arg` is the server. */
 void server_script_log(void *arg, int level, struct resp_slice text);
 
+/* The same on another thread, since the server's log is the loop's alone: `arg` is a struct buf
+ * that keeps the first megabyte of lines. */
+void server_script_log_keep(void *arg, int level, struct resp_slice text);
+
+/* Logs such lines, and frees them. */
+void server_script_log_flush(struct server *server, struct buf *kept);
+
 #endif

@@ -14,13 +14,10 @@
 #include "exec/table/key_events.h"
 #include "exec/table/snapshot.h"
 #include "exec/table/transaction.h"
-#include "exec/types/value.h"
 #include "server/compute.h"
 #include "server/script_clock.h"
 #include "server/server.h"
 #include "server/worker_thread.h"
-
-#define MOST_LOG_BYTES (1u << 20) /* further lines of redis.log are dropped */
 
 struct script_worker {
     struct server *server;
@@ -35,19 +32,10 @@ struct script_worker {
 
     struct script_result result;
     struct buf reply, changes;
-    struct buf log; /* packed: level, text. The server's log is the loop's alone */
+    struct buf log; /* see server_script_log_keep */
 };
 
 /* ---- the thread ------------------------------------------------------------------------------ */
-
-static void keep_log_line(void *arg, int level, struct resp_slice text) {
-    struct script_worker *worker = arg;
-    const uint8_t byte = (uint8_t)level;
-    const struct resp_slice parts[] = {{&byte, 1}, text};
-    if (buf_len(&worker->log) + text.len < MOST_LOG_BYTES) {
-        (void)value_add_args(&worker->log, parts, 2);
-    }
-}
 
 static enum rd_err compute(struct script_worker *worker, struct snapshot *snapshot) {
     struct script_result *result = &worker->result;
@@ -96,15 +84,10 @@ static void join(struct script_worker *worker) {
 
 static void on_ended(evutil_socket_t fd, short what, void *arg) {
     struct script_worker *worker = arg;
-    struct resp_slice *parts;
-    size_t count, at = 0;
     (void)fd;
     (void)what;
     join(worker);
-    while (value_take_args(resp_slice_of(&worker->log), &at, &parts, &count) == RD_OK) {
-        server_script_log(worker->server, parts[0].data[0], parts[1]);
-        free(parts);
-    }
+    server_script_log_flush(worker->server, &worker->log);
     worker->work.on_end(worker->work.arg);
 }
 
@@ -124,8 +107,8 @@ enum rd_err script_worker_start(struct server *server, const struct command_tabl
     worker->tools.receivers_arg = work->receivers_arg;
     worker->tools.most_script_us = (uint64_t)server->config->script_time_limit_ms * 1000;
     worker->tools.cancelled = &worker->cancelled;
-    worker->tools.log = keep_log_line;
-    worker->tools.log_arg = worker;
+    worker->tools.log = server_script_log_keep;
+    worker->tools.log_arg = &worker->log;
     worker->ended = eventfd(0, EFD_CLOEXEC);
     if (worker->ended >= 0) {
         worker->event = event_new(server->base, worker->ended, EV_READ, on_ended, worker);

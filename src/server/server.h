@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "exec/lua/shelf.h"
 #include "exec/table/command_table.h"
+#include "replication/cluster/subscriber_counts.h"
 #include "server/config/config.h"
 
 #define SERVER_RUN_ID_HEX 40
@@ -45,23 +46,24 @@ struct server_counters {
 };
 
 struct server {
-    struct config *config;                /* owned */
-    struct log *log;                      /* owned */
-    struct event_base *base;              /* owned */
-    struct volley *volley;                /* owned: the socket calls of a turn */
-    struct tls_context *tls;              /* owned; NULL: nobody speaks TLS */
-    struct expiry *expiry;                /* owned: of its certificates; NULL with it */
-    struct driver *driver;                /* owned */
-    struct background_worker *background; /* owned */
-    struct store *store;                  /* the driver's */
-    struct clients *clients;              /* owned */
-    struct heap *heap;                    /* owned; NULL without huge-pages */
-    struct vitals *vitals;                /* owned: what it measures of itself */
-    struct script_engine *scripts;        /* owned: runs them */
-    struct order *long_scripts;           /* list of commands/order.c: the first one runs */
-    struct shelf shelf;                   /* the texts of those that EVALSHA may name */
-    struct shelf sent_texts;              /* and of those that it has been sent as an owner */
-    struct script_copies *script_copies;  /* owned: the libraries of functions */
+    struct config *config;                  /* owned */
+    struct log *log;                        /* owned */
+    struct event_base *base;                /* owned */
+    struct volley *volley;                  /* owned: the socket calls of a turn */
+    struct tls_context *tls;                /* owned; NULL: nobody speaks TLS */
+    struct expiry *expiry;                  /* owned: of its certificates; NULL with it */
+    struct driver *driver;                  /* owned */
+    struct background_worker *background;   /* owned */
+    struct subscriber_counts job_receivers; /* owned: for the script that it runs */
+    struct store *store;                    /* the driver's */
+    struct clients *clients;                /* owned */
+    struct heap *heap;                      /* owned; NULL without huge-pages */
+    struct vitals *vitals;                  /* owned: what it measures of itself */
+    struct script_engine *scripts;          /* owned: runs them */
+    struct order *long_scripts;             /* list of commands/order.c: the first one runs */
+    struct shelf shelf;                     /* the texts of those that EVALSHA may name */
+    struct shelf sent_texts;                /* and of those that it has been sent as an owner */
+    struct script_copies *script_copies;    /* owned: the libraries of functions */
     struct server_counters counters;
     char run_id[SERVER_RUN_ID_HEX + 1];
     uint64_t started_mono_us;

@@ -40,6 +40,9 @@ enum {
 
 #define INCREMENT_BYTES (2 + AMOUNT_MAX_BYTES)
 
+/* A script that has made a change before it was given up will most likely make many more. */
+#define CHANGE_COST 1024
+
 struct snapshot_source {
     struct elements elements;
     uint64_t version; /* as it was loaded */
@@ -138,6 +141,15 @@ static enum rd_err put_place(const struct rmw_place *place, uint64_t version, bo
     err = err != RD_OK ? err : put_record(out, parts, KEY_PARTS);
     buf_free(&packed);
     return err;
+}
+
+uint64_t snapshot_cost(const struct rmw_place *place) {
+    if (place->elements == NULL) {
+        return 0;
+    }
+    const struct collection *collection = elements_collection(place->elements);
+    return (collection != NULL ? collection_node_bytes(collection) : 0) +
+           (uint64_t)CHANGE_COST * elements_change_count(place->elements);
 }
 
 enum rd_err snapshot_take(const struct rmw_place *places, size_t count, struct buf *out) {

@@ -18,6 +18,12 @@ struct snapshot {
     size_t count;
 };
 
+/* About how long it takes to copy the place to a client's node and its changes back, as bytes of
+ * nodes. With more than SNAPSHOT_MOST_COST the copying alone would hold up the owner for longer
+ * than a script may. */
+uint64_t snapshot_cost(const struct rmw_place *place);
+#define SNAPSHOT_MOST_COST (UINT64_C(4) << 20)
+
 /* Appends the snapshot of `count` places. Errors: RD_ENOMEM; RD_ETOOLARGE: it has more than
  * TRANSACTION_MOST_REPLY bytes. */
 enum rd_err snapshot_take(const struct rmw_place *places, size_t count, struct buf *out);

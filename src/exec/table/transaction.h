@@ -115,11 +115,13 @@ enum rd_err transaction_pack(const struct transaction *transaction, int proto, s
 /* ---- with scripts ---------------------------------------------------------------------------- */
 
 /* What a home replica is to do with such an order. Scripts that take too long there run at the
- * client's node instead, between the last two steps (snapshot.h). The numbers stand in orders. */
+ * client's node instead, between a snapshot and its application (snapshot.h). Where that would copy
+ * much, they run as a background job of the owner. The numbers stand in orders. */
 enum transaction_task {
     TRANSACTION_COMPUTE = 0,  /* run its commands */
     TRANSACTION_SNAPSHOT = 4, /* reply a snapshot of its keys, behind one byte */
-    TRANSACTION_APPLY = 8     /* its one command has two arguments: changes, and their events */
+    TRANSACTION_APPLY = 8,    /* its one command has two arguments: changes, and their events */
+    TRANSACTION_JOB = 12      /* run them in a job; only after an answer with `needs_job` */
 };
 
 /* What an order with scripts is computed with besides. */
@@ -135,7 +137,12 @@ struct transaction_head {
     bool is_by_name;  /* its EVALSHAs name texts of transaction_tools.texts */
     bool gives_texts; /* those of its EVALs are to be kept there */
     bool is_keyless;  /* its one key only stands for the database: its scripts have named none */
+
+    bool knows_jobs; /* TRANSACTION_SNAPSHOT may be answered with `needs_job` */
 };
+
+/* True of an order with TRANSACTION_JOB. False of NULL. */
+bool transaction_is_for_job(const struct blob *order);
 
 /* Makes the order of a transaction that has scripts. Errors: RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err transaction_pack_scripted(const struct transaction *transaction,
@@ -151,7 +158,7 @@ enum transaction_outcome {
     TRANSACTION_STOPPED,   /* nothing was written: `reply` is an error that says why */
     TRANSACTION_ASKS,      /* nothing was written: it needs other keys, too */
     TRANSACTION_LATE,      /* as STOPPED, because the time of its scripts was over */
-    TRANSACTION_OVERTAKEN, /* TRANSACTION_APPLY: nothing was written, since a key has changed */
+    TRANSACTION_OVERTAKEN, /* APPLY, JOB: nothing was written, since a key has changed */
     TRANSACTION_ASKS_NODE, /* as ASKS, but `keys` are questions to the client's node */
     TRANSACTION_ASKS_TEXTS /* nothing was written: the node lacks the text of a script */
 };
@@ -162,6 +169,7 @@ struct transaction_answer {
     struct resp_slice messages; /* DONE: to be published, see transaction_next_message */
     uint64_t now_ms;            /* ASKS: the time at which it was computed */
     struct resp_slice keys;     /* ASKS: as client_reply_add_key packs them */
+    bool needs_job;             /* LATE: it is to go on with TRANSACTION_JOB, not on a snapshot */
 };
 
 /* Reads it. Error: RD_EREFUSED. */
@@ -194,6 +202,7 @@ struct transaction_tools {
     const struct command_table *commands;
     uint64_t max_bytes;           /* proto-max-bulk-len */
     struct script_engine *engine; /* NULL: orders with scripts are refused */
+    bool is_in_job;               /* false: an order with TRANSACTION_JOB asks for one */
     enum partitioner partitioner;
     uint64_t most_script_us;                                   /* of processor time */
     const atomic_bool *cancelled;                              /* as of struct script_order */

@@ -24,8 +24,9 @@
 #define STREAM_LOOK_BYTES 12
 #define JOINT_LOOK_BYTES 64
 
-/* See run_command. */
+/* See run_command. Each attempt of a job repeats a long script, so it asks for more at once. */
 #define MOST_MISSES 1024
+#define MOST_MISSES_IN_JOB 65536
 
 static struct rmw_place *find_place(const struct run *run, const struct resp_slice *key) {
     size_t low = 0, high = run->count;
@@ -235,7 +236,8 @@ static enum rd_err run_watched(struct run *run, const struct resp_slice *argv, s
  * attempt. Not for ever: a script may wait for another reply. */
 static enum rd_err run_command(struct run *run, const struct resp_slice *argv, size_t argc) {
     const enum rd_err err = run_watched(run, argv, argc);
-    const bool goes_on = err == RD_EAGAIN && run->lacks_nodes && ++run->misses < MOST_MISSES;
+    const uint32_t most_misses = run->tools->is_in_job ? MOST_MISSES_IN_JOB : MOST_MISSES;
+    const bool goes_on = err == RD_EAGAIN && run->lacks_nodes && ++run->misses < most_misses;
     run->lacks_nodes = false;
     return goes_on ? buf_append(run->reply, "$-1\r\n", 5) : err;
 }
@@ -316,8 +318,16 @@ static enum rd_err run_all(struct run *run) {
 
 /* ---- orders with scripts --------------------------------------------------------------------- */
 
-static enum rd_err run_task(struct run *run) {
-    if (run->scripted->task == TRANSACTION_COMPUTE) {
+/* The answer to an order that asks for a job is sent only if the owner gives it none any more,
+ * since other writes have spoiled the earlier ones. */
+static enum rd_err run_task(struct run *run, struct rmw_output *out) {
+    const enum transaction_task task = run->scripted->task;
+    if (task == TRANSACTION_JOB && !run->tools->is_in_job) {
+        out->wants_job = true;
+        run->scripted->stop = SCRIPTED_OVERTAKEN;
+        return buf_append(run->reply, "+", 1); /* no reply is empty */
+    }
+    if (task == TRANSACTION_COMPUTE || task == TRANSACTION_JOB) {
         return run_all(run);
     }
     run->writes = true; /* the script runs elsewhere, and may */
@@ -344,6 +354,7 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in) {
         run->scripted->is_by_name = (flags & TRANSACTION_BY_NAME) != 0;
         run->scripted->gives_texts = (flags & TRANSACTION_GIVES_TEXTS) != 0;
         run->scripted->is_keyless = (flags & TRANSACTION_KEYLESS) != 0 && run->count == 1;
+        run->scripted->knows_jobs = (flags & TRANSACTION_KNOWS_JOBS) != 0;
         run->scripted->rights = (struct resp_slice){parts[2].data + 8, parts[2].len - 8};
         right = run->scripted->database < DATABASE_MOST &&
                 (parts[2].len == 8 || run->tools->permits != NULL);
@@ -361,7 +372,7 @@ static enum rd_err run_scripts(struct run *run, enum transaction_task task,
     out->has_script = true;
     enum rd_err err = run->tools->engine == NULL ? RD_EREFUSED : read_head(run, in);
     if (err == RD_OK) {
-        err = run_task(run);
+        err = run_task(run, out);
     }
     out->is_void = scripted_is_void(&scripted);
     out->is_partial =
@@ -408,14 +419,22 @@ static enum rd_err run_single_on_place(const struct transaction_tools *tools,
     return err;
 }
 
+static unsigned first_byte(const struct blob *order) {
+    return order->len == 0 ? 0 : order->bytes[0] & ~(KEY_EVENTS_WANTED | TRANSACTION_BRIEFLY);
+}
+
+bool transaction_is_for_job(const struct blob *order) {
+    return order != NULL &&
+           (first_byte(order) & ~3u) == TRANSACTION_SCRIPTED_MARK + TRANSACTION_JOB;
+}
+
 static enum rd_err run_order(const struct transaction_tools *tools, const struct rmw_input *in,
                              struct rmw_output *out, struct buf *events) {
     const struct blob *order = in->order;
-    unsigned first =
-        order->len == 0 ? 0 : order->bytes[0] & ~(KEY_EVENTS_WANTED | TRANSACTION_BRIEFLY);
+    unsigned first = first_byte(order);
     unsigned mark = first & ~3u, proto = first & 3u;
     unsigned task = mark - TRANSACTION_SCRIPTED_MARK;
-    bool scripted = task <= TRANSACTION_APPLY;
+    bool scripted = task <= TRANSACTION_JOB;
     if (proto < 2 || (mark != TRANSACTION_MARK && !scripted)) {
         const enum rd_err err =
             (in->places != NULL ? run_single_on_place : run_single)(tools, in, out, events);

@@ -2,7 +2,8 @@
  *
  * An answer ends with its outcome, a byte. Before that stands, of TRANSACTION_DONE, the reply, the
  * messages and, in 8 bytes, how long these are; of TRANSACTION_ASKS the keys, and the time; of
- * TRANSACTION_ASKS_NODE the questions, and the time.
+ * TRANSACTION_ASKS_NODE the questions, and the time; of TRANSACTION_LATE the error, and 1 if it
+ * needs a job.
  *
  * A message of three parts is to be published, one of two is a denial, one of one the call
  * trace, and the second of four parts is a key that has changed. */
@@ -62,11 +63,13 @@ static bool are_of_one_slot(const struct run *run, struct resp_slice a, struct r
     return slot_of_key(partitioner, a.data, a.len) == slot_of_key(partitioner, b.data, b.len);
 }
 
-/* A script without keys may select another database, whose keys this node cannot find. */
+/* A script without keys may select another database, whose keys this node cannot find. Nor can a
+ * job find further keys. */
 static enum rd_err add_place(struct run *run, struct resp_slice key) {
     struct scripted *scripted = run->scripted;
     struct rmw_input in = *run->in;
-    if (scripted->is_keyless && !are_of_one_slot(run, key, run->places[0].key)) {
+    if (scripted->task == TRANSACTION_JOB ||
+        (scripted->is_keyless && !are_of_one_slot(run, key, run->places[0].key))) {
         in.find = NULL;
     }
     scripted->guesses_follow |=
@@ -104,6 +107,18 @@ static enum rd_err need_places(struct run *run, const struct command_keys *keys,
         run->scripted->is_keyless &= place != run->places; /* it has named that very key */
     }
     return RD_OK;
+}
+
+static bool is_too_much_to_copy(const struct run *run) {
+    const struct found_places *found = &run->scripted->found;
+    uint64_t cost = 0;
+    for (size_t i = 0; i < run->count; i++) {
+        cost += snapshot_cost(&run->places[i]);
+    }
+    for (uint32_t i = 0; i < found->count; i++) {
+        cost += snapshot_cost(found->items[i]);
+    }
+    return cost > SNAPSHOT_MOST_COST;
 }
 
 /* ---- SORT ------------------------------------------------------------------------------------ */
@@ -516,12 +531,27 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
     if (err == RD_OK && end != SCRIPT_ENDED) {
         scripted->stop = end == SCRIPT_LATE ? SCRIPTED_LATE : SCRIPTED_LARGE;
         scripted->stopped_at = replied;
+        scripted->needs_job = end == SCRIPT_LATE && is_too_much_to_copy(run);
         err = RD_EFULL;
     }
     return err != RD_OK ? err : transaction_check_limits(run);
 }
 
 /* ---- scripts that run elsewhere -------------------------------------------------------------- */
+
+static enum rd_err reply_snapshot(struct run *run) {
+    struct scripted *scripted = run->scripted;
+    const enum rd_err err = scripted->knows_jobs && is_too_much_to_copy(run)
+                                ? RD_ETOOLARGE
+                                : snapshot_take(run->places, run->count, run->reply);
+    if (err != RD_ETOOLARGE || !scripted->knows_jobs) {
+        return err;
+    }
+    buf_truncate(run->reply, 1);
+    scripted->stop = SCRIPTED_LATE;
+    scripted->needs_job = true;
+    return RD_OK;
+}
 
 enum rd_err scripted_exchange(struct run *run) {
     const size_t counts = 2 * sizeof(uint64_t); /* of watched keys and of commands */
@@ -530,7 +560,7 @@ enum rd_err scripted_exchange(struct run *run) {
     bool applied = true;
     enum rd_err err = buf_append(run->reply, "+", 1); /* no reply is empty */
     if (err != RD_OK || run->scripted->task == TRANSACTION_SNAPSHOT) {
-        return err != RD_OK ? err : snapshot_take(run->places, run->count, run->reply);
+        return err != RD_OK ? err : reply_snapshot(run);
     }
     err = at > run->order.len ? RD_EREFUSED : value_take_args(run->order, &at, &parts, &count);
     if (err != RD_OK) {
@@ -629,7 +659,7 @@ enum rd_err scripted_answer(struct run *run, struct buf *reply) {
     }
     if (scripted->stop != SCRIPTED_GOES_ON) {
         buf_consume(reply, scripted->stopped_at); /* what came before it in a transaction */
-        return put_end(reply, 0,
+        return put_end(reply, scripted->needs_job,
                        scripted->stop == SCRIPTED_LATE ? TRANSACTION_LATE : TRANSACTION_STOPPED);
     }
     return end_with_messages(scripted, reply);
@@ -648,6 +678,7 @@ enum rd_err transaction_read_answer(struct resp_slice bytes, struct transaction_
     case TRANSACTION_STOPPED:
     case TRANSACTION_LATE:
     case TRANSACTION_OVERTAKEN:
+        out->needs_job = number != 0;
         return len > 0 ? RD_OK : RD_EREFUSED;
     case TRANSACTION_ASKS_TEXTS:
         return RD_OK;

@@ -11,6 +11,9 @@
  *     STAGE_SNAPSHOT --> STAGE_BACKGROUND --> STAGE_APPLY --> reply
  *           ^              | more keys          | a plain write has changed a key meanwhile
  *           +--------------+--------------------+
+ *
+ * If the owner says that too much would have to be copied, at first or in place of a snapshot, the
+ * order is sent once more, and computed there by a background job (STAGE_JOB).
  */
 #include "server/commands/order.h"
 
@@ -27,6 +30,7 @@
 #include "replication/values/slot.h"
 #include "replication/version/bytes.h"
 #include "server/acl/describe.h"
+#include "server/background_worker.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
@@ -57,7 +61,8 @@ enum stage {
     STAGE_AT_OWNER,   /* the owner computes it */
     STAGE_SNAPSHOT,   /* the owner sends what its keys hold */
     STAGE_BACKGROUND, /* a thread of this node computes it on that */
-    STAGE_APPLY       /* the owner takes the changes */
+    STAGE_APPLY,      /* the owner takes the changes */
+    STAGE_JOB         /* the owner computes it in the background */
 };
 
 /* What is kept while it is computed, since it may have to be sent again. */
@@ -71,6 +76,7 @@ struct order {
     bool goes_to_owner; /* of its database, if it has no keys */
     bool is_keyless;    /* its last request did so */
     bool gives_texts;   /* the owner has asked for them */
+    bool needs_job;     /* as the owner has said */
     bool killed;
     enum stage stage;
 
@@ -332,7 +338,7 @@ static enum call_progress become_long(struct call *call) {
         return fail(call, err, NULL);
     }
     order->now_ms = 0;
-    order->stage = STAGE_SNAPSHOT;
+    order->stage = order->needs_job ? STAGE_JOB : STAGE_SNAPSHOT;
     DL_APPEND(server->long_scripts, order);
     return server->long_scripts == order ? send(call) : CALL_WAITS;
 }
@@ -348,6 +354,28 @@ static bool may_become_long(const struct call *call) {
     "ERR the script was given up: it ran in the background, and each time other clients changed "  \
     "its keys before it had ended. Nothing was written. Make it shorter, or raise "                \
     "busy-reply-threshold"
+
+#define KILLED "ERR Script killed by user with SCRIPT KILL..."
+
+static enum call_progress go_on_as_job(struct call *call) {
+    struct order *order = call->state;
+    order->stage = STAGE_JOB;
+    return order->killed ? give_up(call, KILLED) : send(call);
+}
+
+/* The order goes on in the background, unless that is where its time has run out. */
+static enum call_progress take_late(struct call *call, struct resp_slice bytes,
+                                    const struct transaction_answer *answer) {
+    struct order *order = call->state;
+    if (may_become_long(call)) {
+        order->needs_job = answer->needs_job;
+        return call_when_first(call, become_long);
+    }
+    if (order->stage == STAGE_SNAPSHOT && answer->needs_job) {
+        return go_on_as_job(call);
+    }
+    return order->killed ? give_up(call, KILLED) : conclude_in_order(call, bytes, answer);
+}
 
 static enum call_progress take_answer(struct call *call, struct resp_slice bytes) {
     struct order *order = call->state;
@@ -369,7 +397,10 @@ static enum call_progress take_answer(struct call *call, struct resp_slice bytes
         order->stage = STAGE_APPLY;
         return send(call);
     }
-    if (order->stage != STAGE_AT_OWNER) {
+    if (answer.outcome == TRANSACTION_LATE) {
+        return take_late(call, bytes, &answer);
+    }
+    if (order->stage == STAGE_BACKGROUND || order->stage == STAGE_APPLY) {
         order->stage = STAGE_SNAPSHOT; /* if it is sent again */
     }
     if (answer.outcome == TRANSACTION_ASKS || answer.outcome == TRANSACTION_ASKS_NODE) {
@@ -377,13 +408,11 @@ static enum call_progress take_answer(struct call *call, struct resp_slice bytes
     }
     if (answer.outcome == TRANSACTION_OVERTAKEN) {
         order->now_ms = 0;
-        return ++order->overtaken == MOST_OVERTAKEN ? give_up(call, OVERTAKEN) : send(call);
+        const bool is_last = order->stage == STAGE_JOB || ++order->overtaken == MOST_OVERTAKEN;
+        return is_last ? give_up(call, OVERTAKEN) : send(call);
     }
     if (answer.outcome == TRANSACTION_ASKS_TEXTS) {
         return send_with_texts(call);
-    }
-    if (answer.outcome == TRANSACTION_LATE && may_become_long(call)) {
-        return call_when_first(call, become_long);
     }
     return conclude_in_order(call, bytes, &answer);
 }
@@ -425,6 +454,7 @@ static enum rd_err pack(const struct call *call, const struct resp_slice *key, s
     const struct transaction_head head = {
         .task = order->stage == STAGE_SNAPSHOT ? TRANSACTION_SNAPSHOT
                 : order->stage == STAGE_APPLY  ? TRANSACTION_APPLY
+                : order->stage == STAGE_JOB    ? TRANSACTION_JOB
                                                : TRANSACTION_COMPUTE,
         .key = key,
         .now_ms = order->now_ms,
@@ -435,6 +465,7 @@ static enum rd_err pack(const struct call *call, const struct resp_slice *key, s
         .is_by_name = transaction->has_names,
         .gives_texts = order->gives_texts,
         .is_keyless = order->is_keyless,
+        .knows_jobs = true,
     };
     if (err == RD_OK && order->stage == STAGE_APPLY) {
         const struct script_result result = script_worker_result(order->worker);
@@ -442,8 +473,8 @@ static enum rd_err pack(const struct call *call, const struct resp_slice *key, s
         err = transaction_add(&other, parts, 2, UINT64_MAX);
     }
     if (err == RD_OK) {
-        err = transaction_pack_scripted(head.task == TRANSACTION_COMPUTE ? transaction : &other,
-                                        &head, call->proto, out);
+        const bool runs = head.task == TRANSACTION_COMPUTE || head.task == TRANSACTION_JOB;
+        err = transaction_pack_scripted(runs ? transaction : &other, &head, call->proto, out);
     }
     transaction_free(&other);
     buf_free(&rights);
@@ -565,7 +596,7 @@ static void on_worker_end(void *arg) {
         call_server(call)->stopping
             ? give_up(call, "ERR the script was stopped: this node is shutting down. Nothing was "
                             "written")
-        : order->killed       ? give_up(call, "ERR Script killed by user with SCRIPT KILL...")
+        : order->killed       ? give_up(call, KILLED)
         : result.err != RD_OK ? fail_computing(call, result.err)
                               : take_answer(call, result.answer);
     if (progress == CALL_DONE) {
@@ -606,8 +637,12 @@ static enum call_progress run_in_background(struct call *call, struct resp_slice
 
 bool order_kill_long(struct server *server) {
     struct order *order = server->long_scripts;
-    if (order == NULL || order->stage == STAGE_APPLY) {
-        return false;
+    if (order == NULL || order->stage == STAGE_APPLY || order->stage == STAGE_JOB) {
+        const bool has_run = background_worker_cancel_script(server->background);
+        if (has_run && order != NULL && order->stage == STAGE_JOB) {
+            order->killed = true; /* only for the text of its error: the job may be another's */
+        }
+        return has_run;
     }
     order->killed = true;
     if (order->worker != NULL) {

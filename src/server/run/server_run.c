@@ -102,12 +102,19 @@ static void on_level(void *arg, enum level level) {
 
 static void on_background(void *arg, struct background_job *job) {
     struct server *server = ((const struct clients *)arg)->server;
-    const struct transaction_tools tools = server_tools(server, &server->commands.table);
+    struct transaction_tools tools = server_tools(server, &server->commands.table);
+    tools.receivers = receivers_count_in;
+    tools.receivers_arg = &server->job_receivers;
+    if (transaction_is_for_job(job->order)) { /* without memory PUBLISH replies too few */
+        (void)receivers_copy(server, &server->job_receivers);
+    }
     background_worker_run(server->background, job, &tools);
 }
 
 static void on_background_done(void *arg) {
-    driver_end_background(((struct server *)arg)->driver);
+    struct server *server = arg;
+    subscriber_counts_clear(&server->job_receivers);
+    driver_end_background(server->driver);
 }
 
 static void on_users(void *arg, const struct users_view *users) {
@@ -361,7 +368,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
     }
     if (err == RD_OK) {
         node_set_rmw(driver_node(server->driver), compute, server);
-        err = background_worker_new(server->base, on_background_done, server, &server->background);
+        err = background_worker_new(server, on_background_done, &server->background);
         snprintf(why, sizeof why, "%s", rd_err_text(err));
     }
     if (err != RD_OK) {
@@ -500,6 +507,7 @@ void server_free(struct server **server) {
     }
     stop_listening(s);
     background_worker_free(&s->background);
+    subscriber_counts_clear(&s->job_receivers);
     clients_free(&s->clients); /* first: the calls that end with them use what follows */
     heap_free(&s->heap);
     vitals_free(&s->vitals);
