@@ -1,4 +1,4 @@
-/* Members by chance, of a set with pages and of one without. The members are numbers. */
+/* Members by chance, of a set with nodes and of one without. The members are numbers. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -7,25 +7,25 @@
 #include "redis-tests/lib/run.h"
 
 #define MEMBERS 600
-#define INLINE 100
+#define FEW 100
 
 static struct cluster *cluster;
 
 static void start(void) {
-    cluster = cluster_start(1, "max-inline-elements 100\nrequest-timeout 60000\n");
+    cluster = cluster_start(1, "request-timeout 60000\n");
 }
 
 static void stop(void) {
     cluster_free(&cluster);
 }
 
-/* The set has the numbers below `count`. Its pages may have dead members of the last one. */
+/* The set has the numbers below `count`. */
 static void begin(struct client *client, int count) {
     client_open(client, cluster->nodes[0].port);
     expect(client, ":*", "DEL s");
-    for (int first = 0; first < count; first += INLINE) {
+    for (int first = 0; first < count; first += FEW) {
         struct buf line = {0};
-        for (int i = first; i < first + INLINE; i++) {
+        for (int i = first; i < first + FEW; i++) {
             ck_assert_int_eq(buf_printf(&line, " %d", i), RD_OK);
         }
         expect(client, ":100", "SADD s%.*s", (int)buf_len(&line), (const char *)buf_data(&line));
@@ -99,15 +99,15 @@ END_TEST
 
 /* Each member is expected 30 times; these bounds fail once in more than a billion runs. */
 START_TEST(all_members_are_as_likely) {
-    int seen[MEMBERS] = {0}, of_head = 0;
+    int seen[MEMBERS] = {0}, of_first = 0;
     struct client client;
     begin(&client, MEMBERS);
     ck_assert_int_eq(draw(&client, "SRANDMEMBER s -200", 90, seen), 18000);
     for (int i = 0; i < MEMBERS; i++) {
         ck_assert(seen[i] > 0 && seen[i] < 90);
-        of_head += i < INLINE ? seen[i] : 0;
+        of_first += i < FEW ? seen[i] : 0;
     }
-    ck_assert(of_head > 2600 && of_head < 3400);
+    ck_assert(of_first > 2600 && of_first < 3400);
     client_close(&client);
 }
 END_TEST
@@ -134,7 +134,7 @@ END_TEST
 START_TEST(each_command_of_a_transaction_draws_anew) {
     int seen[MEMBERS] = {0};
     struct client client;
-    begin(&client, _i == 0 ? INLINE : MEMBERS);
+    begin(&client, _i == 0 ? FEW : MEMBERS);
     expect(&client, "+OK", "MULTI");
     (void)draw(&client, "SRANDMEMBER s", 50, seen);
     ck_assert_int_eq(draw(&client, "EXEC", 1, seen), 50);

@@ -12,22 +12,14 @@ static struct cluster *cluster;
 static struct client client;
 static struct buf words;
 
-static void start_with(const char *settings) {
-    cluster = cluster_start(1, settings);
+static void start(void) {
+    cluster = cluster_start(1, "request-timeout 60000\nbusy-reply-threshold 0\n");
     client_open(&client, cluster->nodes[0].port);
     expect(&client, "+OK", "SELECT 1");
     expect(&client, "nil",
            "EVAL \"for i = 0, %d do redis.call('SADD', 's', i) redis.call('ZADD', 'z', 1, i) "
            "redis.call('SADD', 'p' .. i %% %d, i) end\" 0",
            MEMBERS - 1, PARTS);
-}
-
-static void start_without_pages(void) {
-    start_with("request-timeout 60000\nbusy-reply-threshold 0\n");
-}
-
-static void start_with_pages(void) {
-    start_with("request-timeout 60000\nbusy-reply-threshold 0\nmax-inline-elements 4000\n");
 }
 
 static void stop(void) {
@@ -115,15 +107,12 @@ END_TEST
 
 int main(void) {
     Suite *suite = suite_create("joins");
-    TCase *const groups[] = {run_group(suite, start_without_pages, stop),
-                             run_group(suite, start_with_pages, stop)};
-    for (size_t i = 0; i < 2; i++) {
-        tcase_add_test(groups[i], many_keys_are_joined);
-        tcase_add_test(groups[i], too_much_is_refused);
-        tcase_add_test(groups[i], little_work_on_many_members_is_done);
-        tcase_add_test(groups[i], the_work_of_a_transaction_adds_up);
-    }
-    tcase_add_test(groups[0], long_members_count_for_more);
-    tcase_add_test(groups[0], scores_that_are_no_numbers);
+    TCase *group = run_group(suite, start, stop);
+    tcase_add_test(group, many_keys_are_joined);
+    tcase_add_test(group, too_much_is_refused);
+    tcase_add_test(group, little_work_on_many_members_is_done);
+    tcase_add_test(group, the_work_of_a_transaction_adds_up);
+    tcase_add_test(group, long_members_count_for_more);
+    tcase_add_test(group, scores_that_are_no_numbers);
     return run_tests(suite);
 }

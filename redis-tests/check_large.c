@@ -342,6 +342,9 @@ START_TEST(long_elements_are_copied) {
     expect(&c, ":700", "%s {s}b", counts[_i]);
     expect(&c, ":700", "SORT {s}b ALPHA STORE {s}a");
     expect(&c, ":700", "LLEN {s}a");
+    expect(&c, ":1", "MOVE {s}b 1");
+    expect(&c, "+OK", "SELECT 1");
+    expect(&c, ":700", "%s {s}b", counts[_i]);
     client_close(&c);
     cluster_free(&one);
 }

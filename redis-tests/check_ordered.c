@@ -1,5 +1,5 @@
-/* Lists and sorted sets with many pages. Their replies are compared with those of a node that keeps
- * them without pages, which check_collections compares with Redis. */
+/* Lists and sorted sets that have many nodes. The replies of a cluster that is restarted are
+ * compared with those of a single node, which check_collections compares with Redis. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -99,12 +99,12 @@ static const char *make_line(struct prng *prng, struct buf *line) {
     return show_text(line);
 }
 
-static void ask_both(struct client *plain, struct client *paged, const char *line) {
-    const char *wanted = ask(plain, "%s", line), *got = ask(paged, "%s", line);
+static void ask_both(struct client *plain, struct client *replicated, const char *line) {
+    const char *wanted = ask(plain, "%s", line), *got = ask(replicated, "%s", line);
     ck_assert_msg(strcmp(wanted, got) == 0, "%.300s: %.300s instead of %.300s", line, got, wanted);
 }
 
-static void fill(struct client *plain, struct client *paged) {
+static void fill(struct client *plain, struct client *replicated) {
     static const char *const heads[] = {"LPUSH {k}l", "RPUSH {k}l", "ZADD {k}z", "ZADD {k}names"};
     struct buf line = {0};
     for (unsigned first = 0; first < ELEMENTS; first += 200) {
@@ -118,33 +118,33 @@ static void fill(struct client *plain, struct client *paged) {
                     buf_printf(&line, " %u m%u", h == 2 ? i * 7 % (ELEMENTS / 3) : 0, i);
                 }
             }
-            ask_both(plain, paged, show_text(&line));
+            ask_both(plain, replicated, show_text(&line));
         }
     }
     buf_free(&line);
 }
 
-/* Halfway the nodes are restarted, so that the order has to be read from the pages. */
-START_TEST(same_replies_as_without_pages) {
+/* Halfway the nodes are restarted, so that the order has to be read from the store. */
+START_TEST(same_replies_as_a_single_node) {
     struct cluster *one = cluster_start(1, "request-timeout 20000\n");
-    struct cluster *three = cluster_start(3, "max-inline-elements 400\nrequest-timeout 20000\n");
-    struct client plain, paged;
+    struct cluster *three = cluster_start(3, "request-timeout 20000\n");
+    struct client plain, replicated;
     struct buf line = {0};
     struct prng prng;
     const char *seed = getenv("REDYNAMO_SEED");
     prng_seed(&prng, seed != NULL ? strtoull(seed, NULL, 10) : 1);
     client_open(&plain, one->nodes[0].port);
     for (size_t half = 0; half < 2; half++) {
-        client_open(&paged, three->nodes[half].port);
+        client_open(&replicated, three->nodes[half].port);
         if (half == 0) {
-            fill(&plain, &paged);
+            fill(&plain, &replicated);
         }
         for (int i = 0; i < test_share(COMMANDS) / 2; i++) {
-            ask_both(&plain, &paged, make_line(&prng, &line));
+            ask_both(&plain, &replicated, make_line(&prng, &line));
         }
-        ask_both(&plain, &paged, "LRANGE {k}l 0 -1");
-        ask_both(&plain, &paged, "ZRANGE {k}z 0 -1 WITHSCORES");
-        client_close(&paged);
+        ask_both(&plain, &replicated, "LRANGE {k}l 0 -1");
+        ask_both(&plain, &replicated, "ZRANGE {k}z 0 -1 WITHSCORES");
+        client_close(&replicated);
         for (size_t i = 0; half == 0 && i < 3; i++) {
             node_stop(&three->nodes[i]);
             node_start(&three->nodes[i]);
@@ -172,11 +172,9 @@ static void add_members(struct client *c, const char *prefix, unsigned count) {
     buf_free(&line);
 }
 
-/* Two nodes that are up in turn do not hear of each other, as in a partition. One side fills the
- * upper pages first, so the same new members go into other pages on the two sides. */
+/* Two nodes that are up in turn do not hear of each other, as in a partition. */
 START_TEST(members_that_both_sides_add_are_ranked_once) {
-    struct cluster *cluster =
-        cluster_start(2, "max-inline-elements 2\nread-quorum 1\nwrite-quorum 1\n");
+    struct cluster *cluster = cluster_start(2, "read-quorum 1\nwrite-quorum 1\n");
     struct node *nodes = cluster->nodes;
     struct client c;
     client_open(&c, nodes[0].port);
@@ -211,8 +209,7 @@ START_TEST(members_that_both_sides_add_are_ranked_once) {
 }
 END_TEST
 
-/* While pages are missing a script goes on, and is computed again. It has to come to an end. */
-START_TEST(scripts_empty_what_has_pages) {
+START_TEST(scripts_empty_long_keys) {
     static const struct exchange lines[] = {
         {"EVAL \"for i = 1, 3000 do redis.call('RPUSH', KEYS[1], i) end\" 1 {q}queue", "nil"},
         {"EVAL \"while redis.call('RPOPLPUSH', KEYS[1], KEYS[2]) do end\" 2 {q}queue {q}done",
@@ -224,8 +221,7 @@ START_TEST(scripts_empty_what_has_pages) {
         {"EVAL \"while redis.call('ZCARD', 'z') > 1 do redis.call('ZPOPMIN', 'z') end\" 1 z",
          "nil"},
         {"ZRANGE z 0 -1", "[\"m299\"]"}};
-    struct cluster *cluster =
-        cluster_start(1, "max-inline-elements 64\nrequest-timeout 20000\nbusy-reply-threshold 0\n");
+    struct cluster *cluster = cluster_start(1, "request-timeout 20000\nbusy-reply-threshold 0\n");
     struct client c;
     client_open(&c, cluster->nodes[0].port);
     add_members(&c, "m", 300);
@@ -235,10 +231,9 @@ START_TEST(scripts_empty_what_has_pages) {
 }
 END_TEST
 
-/* The members lie in about 300 pages. The lines of attempts that are thrown away are logged too. */
-START_TEST(a_script_finds_its_pages_at_once) {
-    struct cluster *cluster =
-        cluster_start(1, "max-inline-elements 64\nrequest-timeout 20000\nbusy-reply-threshold 0\n");
+/* The lines of attempts that are thrown away are logged too. */
+START_TEST(a_script_finds_its_nodes_at_once) {
+    struct cluster *cluster = cluster_start(1, "request-timeout 20000\nbusy-reply-threshold 0\n");
     struct client c;
     client_open(&c, cluster->nodes[0].port);
     add_members(&c, "m", 1000);
@@ -253,8 +248,7 @@ START_TEST(a_script_finds_its_pages_at_once) {
 }
 END_TEST
 
-/* Each step needs the reply of the one before. Of the list a third is in the object of its key.
- * In the last run its elements are long, so that its pages come in waves. */
+/* Each step needs the reply of the one before. In the last run the elements are long. */
 START_TEST(a_script_that_goes_through_a_key_needs_few_attempts) {
     static const char *const loops[] = {
         "local at = '0' repeat local r = redis.call('ZSCAN', KEYS[1], at) "
@@ -262,8 +256,7 @@ START_TEST(a_script_that_goes_through_a_key_needs_few_attempts) {
         "repeat local r = redis.call('LRANGE', KEYS[1], n, n + 99) n = n + #r until #r == 0 "
         "return n\" 1 l"};
     static const size_t most_attempts[] = {20, 8, 8};
-    struct cluster *cluster = cluster_start(
-        1, "max-inline-elements 4000\nrequest-timeout 20000\nbusy-reply-threshold 0\n");
+    struct cluster *cluster = cluster_start(1, "request-timeout 20000\nbusy-reply-threshold 0\n");
     struct client c;
     client_open(&c, cluster->nodes[0].port);
     add_members(&c, "m", 12000);
@@ -279,8 +272,7 @@ START_TEST(a_script_that_goes_through_a_key_needs_few_attempts) {
 }
 END_TEST
 
-/* Changes z at random, and compares its ranks with those of a table. It increments nothing: no
- * order is kept of a set that remembers removed counters. */
+/* Changes z at random, and compares its ranks with those of a table. */
 static const char ranking_script[] =
     "local r, all = redis.call, {} math.randomseed(tonumber(ARGV[1])) "
     "for step = 1, 12 do all = {} "
@@ -320,11 +312,8 @@ static void run_ranking_scripts(const struct node *node) {
     client_close(&c);
 }
 
-/* _i: 1 with pages. */
 START_TEST(ranks_follow_the_changes_of_a_turn) {
-    struct cluster *cluster = cluster_start(
-        3, _i == 0 ? "request-timeout 60000\nbusy-reply-threshold 0\n"
-                   : "request-timeout 60000\nbusy-reply-threshold 0\nmax-inline-elements 200\n");
+    struct cluster *cluster = cluster_start(3, "request-timeout 60000\nbusy-reply-threshold 0\n");
     struct client c;
     client_open(&c, cluster->nodes[0].port);
     add_members(&c, "m", 400);
@@ -336,7 +325,6 @@ START_TEST(ranks_follow_the_changes_of_a_turn) {
 }
 END_TEST
 
-/* More than ELEMENTS_BULK go at once. */
 START_TEST(many_elements_are_removed_at_once) {
     static const struct exchange lines[] = {
         {"EVAL \"for i = 1, 20000 do redis.call('RPUSH', KEYS[1], i) end\" 1 l", "nil"},
@@ -344,8 +332,7 @@ START_TEST(many_elements_are_removed_at_once) {
         {"LRANGE l 0 -1", "[\"10000\", \"10001\"]"},
         {"ZREMRANGEBYRANK z 1 -2", ":9998"},
         {"ZRANGE z 0 -1", "[\"m0\", \"m9999\"]"}};
-    struct cluster *cluster = cluster_start(
-        3, "max-inline-elements 2000\nrequest-timeout 60000\nbusy-reply-threshold 0\n");
+    struct cluster *cluster = cluster_start(3, "request-timeout 60000\nbusy-reply-threshold 0\n");
     struct client c;
     client_open(&c, cluster->nodes[0].port);
     add_members(&c, "m", 10000);
@@ -355,9 +342,8 @@ START_TEST(many_elements_are_removed_at_once) {
 }
 END_TEST
 
-/* With one member in each, it has as many pages as a key of 500,000 has by default. */
-START_TEST(a_key_with_four_levels_of_pages_is_renamed) {
-    struct cluster *cluster = cluster_start(1, "max-inline-elements 16\nrequest-timeout 60000\n");
+START_TEST(a_long_key_is_renamed) {
+    struct cluster *cluster = cluster_start(1, "request-timeout 60000\n");
     struct client c;
     client_open(&c, cluster->nodes[0].port);
     add_members(&c, "m", 4400);
@@ -370,7 +356,7 @@ END_TEST
 
 /* Such low scores are all next to one point. The search takes them in several steps. */
 START_TEST(a_search_for_any_places_finds_each_once) {
-    struct cluster *cluster = cluster_start(1, "max-inline-elements 400\nrequest-timeout 20000\n");
+    struct cluster *cluster = cluster_start(1, "request-timeout 20000\n");
     struct client c;
     client_open(&c, cluster->nodes[0].port);
     add_members(&c, "m", 1000);
@@ -383,7 +369,7 @@ START_TEST(a_search_for_any_places_finds_each_once) {
 END_TEST
 
 /* Together they are three times what one object may hold. */
-START_TEST(long_elements_go_into_pages) {
+START_TEST(a_key_outgrows_max_object_size) {
     struct cluster *cluster = cluster_start(1, "max-object-size 128kb\nrequest-timeout 20000\n");
     struct client c;
     client_open(&c, cluster->nodes[0].port);
@@ -403,38 +389,14 @@ START_TEST(long_elements_go_into_pages) {
 }
 END_TEST
 
-/* The order is read while the set has no pages yet. _i: 1 if it does not fit. */
-START_TEST(a_script_adds_the_first_page_and_asks_for_a_rank) {
-    static const char *const directives[] = {
-        "max-inline-elements 17000\nrequest-timeout 20000\nbusy-reply-threshold 0\n",
-        "max-inline-elements 17000\nrequest-timeout 20000\nmax-order-memory 1mb\n"};
-    struct cluster *cluster = cluster_start(1, directives[_i]);
+START_TEST(a_script_adds_a_member_and_asks_for_its_rank) {
+    struct cluster *cluster = cluster_start(1, "request-timeout 20000\n");
     struct client c;
     client_open(&c, cluster->nodes[0].port);
     add_members(&c, "m", 17000);
-    expect(&c, _i == 0 ? ":5" : "-TOOLARGE *max-order-memory*",
+    expect(&c, ":5",
            "EVAL \"redis.call('ZADD', 'z', 104.5, 'new') return redis.call('ZRANK', 'z', 'new')\" "
            "1 z");
-    client_close(&c);
-    cluster_free(&cluster);
-}
-END_TEST
-
-START_TEST(an_order_that_does_not_fit_is_refused) {
-    struct cluster *cluster =
-        cluster_start(1, "max-inline-elements 4000\nmax-order-memory 1mb\nrequest-timeout 20000\n");
-    struct client c;
-    client_open(&c, cluster->nodes[0].port);
-    add_members(&c, "a", 5000);
-    expect(&c, ":4999", "ZRANK z a4999");
-    for (const char *prefix = "bc"; *prefix != '\0'; prefix++) { /* then the count alone tells */
-        add_members(&c, prefix, 8000);
-        expect(&c, "-TOOLARGE *max-order-memory*", "ZRANK z a0");
-    }
-    expect(&c, "-TOOLARGE *nothing was written", "ZPOPMIN z");
-    expect(&c, "\"100\"", "ZSCORE z a0");
-    expect(&c, ":1", "ZREM z a0");
-    expect(&c, ":20999", "ZCARD z");
     client_close(&c);
     cluster_free(&cluster);
 }
@@ -443,17 +405,16 @@ END_TEST
 int main(void) {
     Suite *suite = suite_create("ordered");
     TCase *tcase = run_group(suite, NULL, NULL);
-    tcase_add_test(tcase, same_replies_as_without_pages);
+    tcase_add_test(tcase, same_replies_as_a_single_node);
     tcase_add_test(tcase, members_that_both_sides_add_are_ranked_once);
-    tcase_add_test(tcase, scripts_empty_what_has_pages);
-    tcase_add_test(tcase, a_script_finds_its_pages_at_once);
+    tcase_add_test(tcase, scripts_empty_long_keys);
+    tcase_add_test(tcase, a_script_finds_its_nodes_at_once);
     tcase_add_loop_test(tcase, a_script_that_goes_through_a_key_needs_few_attempts, 0, 3);
-    tcase_add_loop_test(tcase, ranks_follow_the_changes_of_a_turn, 0, 2);
+    tcase_add_test(tcase, ranks_follow_the_changes_of_a_turn);
     tcase_add_test(tcase, many_elements_are_removed_at_once);
-    tcase_add_test(tcase, a_key_with_four_levels_of_pages_is_renamed);
+    tcase_add_test(tcase, a_long_key_is_renamed);
     tcase_add_test(tcase, a_search_for_any_places_finds_each_once);
-    tcase_add_test(tcase, long_elements_go_into_pages);
-    tcase_add_loop_test(tcase, a_script_adds_the_first_page_and_asks_for_a_rank, 0, 2);
-    tcase_add_test(tcase, an_order_that_does_not_fit_is_refused);
+    tcase_add_test(tcase, a_key_outgrows_max_object_size);
+    tcase_add_test(tcase, a_script_adds_a_member_and_asks_for_its_rank);
     return run_tests(suite);
 }

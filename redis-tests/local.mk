@@ -91,6 +91,9 @@ redis_tests_check_scripts_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/check_script_orders
 redis_tests_check_script_orders_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_script_jobs
+redis_tests_check_script_jobs_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_expiry
 redis_tests_check_expiry_LDADD = $(REDIS_TEST_LIBS)
 

@@ -105,11 +105,6 @@ tests_unit_check_counter_SOURCES = tests/unit/check_counter.c tests/unit/must.h
 tests_unit_check_counter_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_check_counter_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_lapse
-tests_unit_check_lapse_SOURCES = tests/unit/check_lapse.c tests/unit/must.h
-tests_unit_check_lapse_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_lapse_LDFLAGS = $(OOM_LDFLAGS)
-
 check_PROGRAMS += tests/unit/check_object_codec
 tests_unit_check_object_codec_SOURCES = tests/unit/check_object_codec.c tests/unit/object_text.c tests/unit/object_text.h
 tests_unit_check_object_codec_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
@@ -163,10 +158,7 @@ tests_unit_check_vector_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
 check_PROGRAMS += tests/unit/check_elements_tree
 tests_unit_check_elements_tree_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-
-check_PROGRAMS += tests/unit/check_score_order
-tests_unit_check_score_order_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_score_order_LDFLAGS = $(OOM_LDFLAGS)
+tests_unit_check_elements_tree_LDFLAGS = $(OOM_LDFLAGS)
 
 EXTRA_PROGRAMS += tests/fuzz/fuzz_btree
 tests_fuzz_fuzz_btree_LDADD = $(UP_TO_VALUES)

@@ -5,6 +5,7 @@
 #include "base/prng.h"
 #include "replication/values/elements_ranks.h"
 #include "replication/values/elements_tree.h"
+#include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 
 #define NAMES 120
@@ -299,6 +300,35 @@ START_TEST(elements_in_memory_agree_with_the_oracle) {
 }
 END_TEST
 
+/* Adds, ranks and removes members. Returns the first error. */
+static enum rd_err use_members(struct elements *elements) {
+    static const uint8_t zero[SCORE_BYTES];
+    for (uint32_t i = 0; i < 1500; i++) {
+        const struct resp_slice name = elements_keep(elements, &i, sizeof i);
+        (void)elements_put(elements, name, (struct resp_slice){zero, sizeof zero}, 0);
+        if (i % 100 == 99 && elements_error(elements) == RD_OK) {
+            elements_remove_ranks(elements, 5, 10);
+            (void)elements_remove(elements, name);
+        }
+    }
+    return elements_error(elements);
+}
+
+START_TEST(memory_runs_out_cleanly) {
+    unsigned n = 0;
+    for (bool has_failed = true; has_failed;) {
+        struct elements elements;
+        elements_init(&elements, KIND_ZSET, 1);
+        oom_fail_at(++n);
+        const enum rd_err err = use_members(&elements);
+        has_failed = oom_stop() != 0;
+        elements_free(&elements);
+        ck_assert_int_eq(err, has_failed ? RD_ENOMEM : RD_OK);
+    }
+    ck_assert_uint_gt(n, 10);
+}
+END_TEST
+
 /* ---- costs ----------------------------------------------------------------------------------- */
 
 #define MANY 4000
@@ -395,6 +425,7 @@ int main(void) {
     tcase_set_timeout(all, 60);
     tcase_add_loop_test(all, writes_agree_with_the_oracle_though_nodes_are_missing, 0, 12);
     tcase_add_loop_test(all, elements_in_memory_agree_with_the_oracle, 0, 6);
+    tcase_add_test(all, memory_runs_out_cleanly);
     tcase_add_test(all, a_range_is_removed_unread_and_as_one_change);
     tcase_add_loop_test(all, a_search_that_stops_at_each_missing_node_needs_few_attempts, 0, 2);
     tcase_add_test(all, expired_fields_are_not_shown);

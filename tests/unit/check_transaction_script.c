@@ -374,7 +374,8 @@ START_TEST(changes_of_a_copy_apply_to_unchanged_keys) {
     ck_assert_uint_eq(elements_count(&table.elements[1]), applied ? 1 : 2);
     if (applied) { /* increments stay increments, so that those of others add up with them */
         ck_assert_uint_eq(table.places[0].increment.step.low, 2);
-        ck_assert_uint_eq(elements_change_at(&table.elements[1], 1)->increment->step.low, 3);
+        const struct element *field = elements_find(&table.elements[1], resp_slice_text("g"));
+        ck_assert_uint_eq(field->increment->step.low, 3);
     }
     close_table(&table);
     buf_free(&snapshot);

@@ -19,9 +19,8 @@
 #include "replication/node_level.h"
 #include "replication/node_settled.h"
 #include "replication/values/database.h"
+#include "replication/values/elements_tree.h"
 #include "replication/values/key_order.h"
-#include "replication/values/lifetime.h"
-#include "replication/values/row_elements.h"
 #include "server/clients/client.h"
 #include "server/clients/delivery.h"
 #include "server/clients/observers.h"
@@ -232,6 +231,8 @@ static void answer_write(struct fake *fake, struct object *object,
         }
     }
     reply->existed = object_winner(object, clock_now().wall_us / 1000) != NULL;
+    collection_unref(object->collection);
+    object->collection = NULL;
     struct dot dot = next_dot(fake);
     uint64_t stamp = fake->counter << 16;
     if (request->value != NULL) {
@@ -257,12 +258,14 @@ static void answer_write(struct fake *fake, struct object *object,
 static void fill_place(struct fake *fake, const struct object *object, uint64_t now_ms,
                        struct elements *elements, struct rmw_place *place) {
     const struct sibling *winner = object_winner(object, now_ms);
-    ck_assert_int_eq(row_elements_read(object, winner, now_ms, ++fake->counter, elements), RD_OK);
+    ck_assert_int_eq(
+        elements_open(object, &TREE_ACCESS_ONE_LEAF, now_ms, ++fake->counter, elements), RD_OK);
     place->elements = elements;
     if (winner != NULL) {
         bool string = winner->kind == KIND_STRING;
         place->value = string ? blob_ref(winner->value) : NULL;
-        place->expires_ms = string ? winner->expires_ms : lifetime_of_key(object, now_ms);
+        place->expires_ms =
+            string ? winner->expires_ms : collection_expires_ms(elements_collection(elements));
         place->version = object_version_name(object, winner);
     }
 }
@@ -270,19 +273,8 @@ static void fill_place(struct fake *fake, const struct object *object, uint64_t 
 /* Writes what has become of it. */
 static void store_place(struct fake *fake, struct object *object, uint64_t now_ms,
                         const struct rmw_place *place, struct client_reply *reply) {
-    const struct elements *elements = place->elements;
-    uint64_t was_ms = lifetime_of_key(object, now_ms);
-    bool there = elements_count(elements) > 0, puts = elements_change_count(elements) > 0;
-    if (place->value == NULL && (puts || there) && (there || !elements->replaced)) {
-        const struct row_change change = {
-            .elements = elements, .was_ms = was_ms, .expires_ms = there ? place->expires_ms : 0};
-        struct dot dot = next_dot(fake), last;
-        if (puts || change.expires_ms != was_ms) {
-            ck_assert_int_eq(
-                row_elements_write(object, &change, &dot, fake->counter << 16, now_ms, &last),
-                RD_OK);
-            fake->counter += elements_change_count(elements);
-        }
+    if (place->value == NULL && elements_count(place->elements) > 0) {
+        fake->counter = fake_write_elements(object, place, next_dot(fake), now_ms);
         return;
     }
     const struct client_request write = {

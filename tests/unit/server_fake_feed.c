@@ -9,16 +9,6 @@ uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
     return 0;
 }
 
-struct score_orders *node_score_orders(struct node *node) {
-    (void)node;
-    return NULL;
-}
-
-struct lapse_times *node_lapse_times(struct node *node) {
-    (void)node;
-    return NULL;
-}
-
 const struct subscriber_counts *node_subscribers_elsewhere(const struct node *node) {
     static const struct subscriber_counts none;
     (void)node;

@@ -8,14 +8,6 @@ replication_values_libvalues_a_SOURCES += \
 	replication/values/stream_group.c replication/values/stream_group.h \
 	replication/values/stream_references.c replication/values/stream_references.h
 
-check_PROGRAMS += tests/unit/check_elements
-tests_unit_check_elements_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_elements_LDFLAGS = $(OOM_LDFLAGS)
-
-check_PROGRAMS += tests/unit/check_ranking
-tests_unit_check_ranking_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_ranking_LDFLAGS = $(OOM_LDFLAGS)
-
 check_PROGRAMS += tests/unit/check_position
 tests_unit_check_position_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
@@ -34,6 +26,9 @@ tests_unit_check_streams_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 check_PROGRAMS += tests/unit/check_rdb
 tests_unit_check_rdb_SOURCES = tests/unit/check_rdb.c src/tools/rdb_file.c
 tests_unit_check_rdb_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+
+check_PROGRAMS += tests/unit/check_element_siblings
+tests_unit_check_element_siblings_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += tests/unit/check_hll
 tests_unit_check_hll_LDADD = $(TEST_LIBS) $(CLIENT_SIDE) -lm

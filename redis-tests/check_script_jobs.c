@@ -1,0 +1,135 @@
+/* Long scripts on keys that are too large to be copied: their owner runs them in the background. */
+#include <string.h>
+
+#include "redis-tests/lib/client.h"
+#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/run.h"
+#include "tests/lib/run.h"
+
+#define NODES 3
+#define SPIN "local t = os.clock() while os.clock() - t < 0.1 do end "
+
+static struct cluster *cluster;
+static int size;
+
+/* In a long run the list is larger than a snapshot can be. */
+static void start(void) {
+    struct client c;
+    size = test_long() ? 75000 : 3000;
+    cluster = cluster_start(NODES, "request-timeout 60000\nscript-time-limit 600000\n");
+    client_open(&c, cluster->nodes[0].port);
+    for (int i = 0; i < size; i += 100)
+        expect(&c, "nil",
+               "EVAL \"for i = %d, %d do redis.call('RPUSH', KEYS[1], ('.'):rep(2000) .. i) end\" "
+               "1 {j}list",
+               i, i + 99);
+    client_close(&c);
+    for (size_t i = 0; i < NODES; i++) {
+        client_open(&c, cluster->nodes[i].port);
+        expect(&c, "+OK", "CONFIG SET busy-reply-threshold 20");
+        client_close(&c);
+    }
+}
+
+static void stop(void) {
+    cluster_free(&cluster);
+}
+
+/* Returns the index of the only node that has logged the text. */
+static size_t node_that_says(const char *text) {
+    size_t found = 0, count = 0;
+    for (size_t i = 0; i < NODES; i++) {
+        if (node_log_lines(&cluster->nodes[i], text) > 0) {
+            found = i;
+            count++;
+        }
+    }
+    ck_assert_uint_eq(count, 1);
+    return found;
+}
+
+/* A snapshot would run at each client's node. */
+START_TEST(a_script_runs_at_the_owner) {
+    for (size_t i = 0; i < NODES; i++) {
+        struct raw c;
+        raw_open(&c, cluster->nodes[i].port);
+        raw_command(&c, "EVAL \"" SPIN "redis.log(3, 'at the owner') local r, k = redis.call, "
+                        "KEYS[1] r('LSET', k, 5, ARGV[1]) return #r('LINDEX', k, 999)\" "
+                        "1 {j}list first");
+        raw_command(&c, "LSET {j}list 6 later");
+        raw_command(&c, "LRANGE {j}list 5 6");
+        raw_expect(&c, ":2003");
+        raw_expect(&c, "+OK");
+        raw_expect(&c, "[\"first\", \"later\"]");
+        raw_close(&c);
+    }
+    (void)node_that_says("at the owner");
+}
+END_TEST
+
+/* `_i`: 1 if it comes to the list only after it has been given up at the owner. */
+START_TEST(a_script_finds_keys_that_it_has_not_named) {
+    struct client c;
+    client_open(&c, cluster->nodes[_i].port);
+    expect(&c, "+OK", "SET {j}count 1");
+    expect(&c, "[:2, :2003]",
+           "EVAL \"%s" SPIN "return {redis.call('INCR', '{j}count'), "
+           "#redis.call('LINDEX', '{j}list', 999)}\" 1 {j}none",
+           _i == 0 ? "redis.call('LLEN', '{j}list') " : "");
+    expect(&c, "\"2\"", "GET {j}count");
+    client_close(&c);
+}
+END_TEST
+
+START_TEST(a_script_publishes_once) {
+    struct raw listener;
+    struct client c;
+    raw_open(&listener, cluster->nodes[1].port);
+    raw_command(&listener, "SUBSCRIBE news");
+    raw_expect(&listener, "[*]");
+    for (size_t i = 0; i < NODES; i++) {
+        client_open(&c, cluster->nodes[i].port);
+        expect_soon(&c, "[\"news\", :1]", "PUBSUB NUMSUB news");
+        client_close(&c);
+    }
+    client_open(&c, cluster->nodes[0].port);
+    expect(&c, ":1", "EVAL \"" SPIN "return redis.call('PUBLISH', 'news', 'one')\" 1 {j}list");
+    expect(&c, ":1", "PUBLISH news two");
+    raw_expect(&listener, "[*\"one\"]");
+    raw_expect(&listener, "[*\"two\"]");
+    raw_close(&listener);
+    client_close(&c);
+}
+END_TEST
+
+START_TEST(the_owner_kills_a_script_and_serves_others_meanwhile) {
+    struct client other;
+    struct raw endless;
+    client_open(&other, cluster->nodes[0].port);
+    expect(&other, "nil", "EVAL \"redis.log(3, 'the owner is here')\" 1 {j}list");
+    client_close(&other);
+    const size_t owner = node_that_says("the owner is here");
+    client_open(&other, cluster->nodes[owner].port);
+    raw_open(&endless, cluster->nodes[(owner + (size_t)_i) % NODES].port);
+    raw_command(&endless,
+                "EVAL \"redis.call('SET', KEYS[2], 1) while true do end\" 2 {j}list {j}k");
+    for (int i = 0; i < 20; i++)
+        expect(&other, ":*", "INCR {j}other");
+    WAIT_FOR(strcmp(ask(&other, "SCRIPT KILL"), "+OK") == 0);
+    raw_expect(&endless, _i == 0 ? "-ERR Script killed *" : "-ERR *");
+    expect(&other, ":0", "EXISTS {j}k");
+    expect(&other, "-NOTBUSY *", "SCRIPT KILL");
+    raw_close(&endless);
+    client_close(&other);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("script_jobs");
+    TCase *group = run_group(suite, start, stop);
+    tcase_add_test(group, a_script_runs_at_the_owner);
+    tcase_add_loop_test(group, a_script_finds_keys_that_it_has_not_named, 0, 2);
+    tcase_add_test(group, a_script_publishes_once);
+    tcase_add_loop_test(group, the_owner_kills_a_script_and_serves_others_meanwhile, 0, 2);
+    return run_tests(suite);
+}
