@@ -1,6 +1,6 @@
 /* Short commands that would make a node copy, read or compare without end. Each is refused and
  * changes nothing, while the same in small steps works. One node, whose objects have 8 MB at most,
- * or 1 MB with pages from 64 elements on. */
+ * or 1 MB. */
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/run.h"

@@ -167,7 +167,7 @@ START_TEST(keys_that_were_there_before_are_counted) {
 END_TEST
 
 START_TEST(a_large_collection_goes_as_a_whole) {
-    start(1, "allkeys-lru", "max-inline-elements 16\n");
+    start(1, "allkeys-lru", "");
     for (int i = 0; i < 100; i++) {
         expect(&client, ":1", "HSET large field%d %0*d", i, VALUE_BYTES, i);
     }

@@ -425,7 +425,7 @@ START_TEST(nobody_reaches_in_from_database_0) {
 }
 END_TEST
 
-/* Large enough for pages, in a slot that it shares with keys of database 0. Counts survive a kill
+/* Large enough for nodes, in a slot that it shares with keys of database 0. Counts survive a kill
  * and a stop, and are those that --check-store finds. */
 START_TEST(many_keys) {
     struct client client;
@@ -480,7 +480,7 @@ static size_t first_home(struct client *c, unsigned number) {
 
 /* The node of the other database is paused, so members are added in the middle of MOVE. */
 START_TEST(moving_a_large_set_loses_no_addition) {
-    cluster = cluster_start(2, "max-inline-elements 8\nreplication-factor 1\nread-quorum 1\n"
+    cluster = cluster_start(2, "replication-factor 1\nread-quorum 1\n"
                                "write-quorum 1\nrequest-timeout 30000\nfailure-timeout 60000\n");
     struct client here, there;
     struct raw mover;

@@ -283,11 +283,11 @@ static void expect_members(struct raw *raw, int count) {
     ck_assert_msg(len > wanted && memcmp(bytes, line, wanted) == 0, "not %d members", count);
 }
 
-/* SMEMBERS reads page after page. Meanwhile another client replaces members, each in one step, and
+/* While SMEMBERS is read another client replaces members, each in one step, and
  * its own pipeline goes on. It never shows one more or one less. */
-START_TEST(a_set_with_pages_is_listed_as_of_one_moment) {
+START_TEST(a_set_with_nodes_is_listed_as_of_one_moment) {
     enum { MEMBERS = 500, ROUNDS = 5, WRITES = 20 };
-    struct cluster *one = cluster_start(1, "max-inline-elements 32\n");
+    struct cluster *one = cluster_start(1, "");
     struct raw reader, writer;
     raw_open(&reader, one->nodes[0].port);
     raw_open(&writer, one->nodes[0].port);
@@ -320,9 +320,9 @@ START_TEST(a_set_with_pages_is_listed_as_of_one_moment) {
 END_TEST
 
 /* Side by side they would take 50 MB, and the client would be disconnected. */
-START_TEST(a_pipeline_lists_one_set_with_pages_at_a_time) {
+START_TEST(a_pipeline_lists_one_set_with_nodes_at_a_time) {
     enum { LISTINGS = 50 };
-    struct cluster *one = cluster_start(1, "max-inline-elements 600\nmaxmemory-clients 16mb\n");
+    struct cluster *one = cluster_start(1, "maxmemory-clients 16mb\n");
     struct buf all = {0};
     struct raw raw;
     raw_open(&raw, one->nodes[0].port);
@@ -591,8 +591,8 @@ int main(void) {
     tcase_add_test(tcase, all_that_a_client_has_counts);
     tcase_add_test(own, counts_see_what_stands_before_them);
     tcase_add_test(own, counts_see_a_flush_before_them);
-    tcase_add_test(own, a_set_with_pages_is_listed_as_of_one_moment);
-    tcase_add_test(own, a_pipeline_lists_one_set_with_pages_at_a_time);
+    tcase_add_test(own, a_set_with_nodes_is_listed_as_of_one_moment);
+    tcase_add_test(own, a_pipeline_lists_one_set_with_nodes_at_a_time);
     tcase_add_test(own, a_field_of_a_long_hash_is_read_without_sending_the_hash);
     tcase_add_test(own, a_long_hash_without_pages_is_listed_in_steps);
     tcase_add_test(own, scripts_keep_their_order_within_a_slot);

@@ -116,10 +116,10 @@ static void expect_exec(struct client *client, const char *reply) {
 }
 
 /* Nothing is written when a field expires. A hash that is short, one that WATCH knows only by its
- * digest, and one with pages. */
+ * digest, and a longer one. */
 START_TEST(watch_sees_a_field_expire) {
     static const int fields[] = {1, 500, 700};
-    struct cluster *cluster = cluster_start(NODES, "max-inline-elements 600\n");
+    struct cluster *cluster = cluster_start(NODES, "");
     struct client client;
     client_open(&client, cluster->nodes[0].port);
     for (int i = 0; i < fields[_i]; i++) {
