@@ -267,8 +267,7 @@ START_TEST(an_element_moves_between_two_long_keys) {
 }
 END_TEST
 
-#define TWO_ON_THEIR_OWN                                                                           \
-    "hinted-handoff no\nanti-entropy no\nread-quorum 1\nwrite-quorum 1\n"
+#define TWO_ON_THEIR_OWN "hinted-handoff no\nanti-entropy no\nread-quorum 1\nwrite-quorum 1\n"
 
 /* Each node changes the field while the other is stopped. Then it is read, which merges copies. */
 START_TEST(a_write_outlives_a_concurrent_expiry) {

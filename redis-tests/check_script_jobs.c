@@ -13,10 +13,10 @@ static struct cluster *cluster;
 static int size;
 
 /* In a long run the list is larger than a snapshot can be. */
-static void start(void) {
+static void start_with(const char *settings) {
     struct client c;
     size = test_long() ? 75000 : 3000;
-    cluster = cluster_start(NODES, "request-timeout 60000\nscript-time-limit 600000\n");
+    cluster = cluster_start(NODES, settings);
     client_open(&c, cluster->nodes[0].port);
     for (int i = 0; i < size; i += 100)
         expect(&c, "nil",
@@ -29,6 +29,14 @@ static void start(void) {
         expect(&c, "+OK", "CONFIG SET busy-reply-threshold 20");
         client_close(&c);
     }
+}
+
+static void start(void) {
+    start_with("request-timeout 60000\nscript-time-limit 600000\n");
+}
+
+static void start_impatient(void) {
+    start_with("request-timeout 2000\n");
 }
 
 static void stop(void) {
@@ -46,6 +54,14 @@ static size_t node_that_says(const char *text) {
     }
     ck_assert_uint_eq(count, 1);
     return found;
+}
+
+static size_t find_owner(void) {
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    expect(&c, "nil", "EVAL \"redis.log(3, 'the owner is here')\" 1 {j}list");
+    client_close(&c);
+    return node_that_says("the owner is here");
 }
 
 /* A snapshot would run at each client's node. */
@@ -105,22 +121,29 @@ END_TEST
 START_TEST(the_owner_kills_a_script_and_serves_others_meanwhile) {
     struct client other;
     struct raw endless;
-    client_open(&other, cluster->nodes[0].port);
-    expect(&other, "nil", "EVAL \"redis.log(3, 'the owner is here')\" 1 {j}list");
-    client_close(&other);
-    const size_t owner = node_that_says("the owner is here");
+    const size_t owner = find_owner();
     client_open(&other, cluster->nodes[owner].port);
     raw_open(&endless, cluster->nodes[(owner + (size_t)_i) % NODES].port);
     raw_command(&endless,
                 "EVAL \"redis.call('SET', KEYS[2], 1) while true do end\" 2 {j}list {j}k");
     for (int i = 0; i < 20; i++)
-        expect(&other, ":*", "INCR {j}other");
+        expect(&other, ":*", "INCR elsewhere");
     WAIT_FOR(strcmp(ask(&other, "SCRIPT KILL"), "+OK") == 0);
     raw_expect(&endless, _i == 0 ? "-ERR Script killed *" : "-ERR *");
     expect(&other, ":0", "EXISTS {j}k");
     expect(&other, "-NOTBUSY *", "SCRIPT KILL");
     raw_close(&endless);
     client_close(&other);
+}
+END_TEST
+
+START_TEST(a_script_outlasts_the_request_timeout) {
+    struct client c;
+    client_open(&c, cluster->nodes[(find_owner() + 1) % NODES].port);
+    expect(&c, ":1",
+           "EVAL \"local t = os.clock() while os.clock() - t < 2.2 do end "
+           "return redis.call('INCR', KEYS[2])\" 2 {j}list {j}count");
+    client_close(&c);
 }
 END_TEST
 
@@ -131,5 +154,6 @@ int main(void) {
     tcase_add_loop_test(group, a_script_finds_keys_that_it_has_not_named, 0, 2);
     tcase_add_test(group, a_script_publishes_once);
     tcase_add_loop_test(group, the_owner_kills_a_script_and_serves_others_meanwhile, 0, 2);
+    tcase_add_test(run_group(suite, start_impatient, stop), a_script_outlasts_the_request_timeout);
     return run_tests(suite);
 }

@@ -39,8 +39,7 @@ static const struct exchange merged[] = {
 /* Each node writes while the other is stopped. */
 START_TEST(the_hidden_type_does_not_come_back) {
     struct client c;
-    struct cluster *two =
-        cluster_start(2, "read-quorum 1\nwrite-quorum 1\n");
+    struct cluster *two = cluster_start(2, "read-quorum 1\nwrite-quorum 1\n");
     client_open(&c, two->nodes[0].port);
     expect(&c, "[*", "DYNQUORUM W 2");
     expect(&c, ":1", "SADD first write");
