@@ -529,6 +529,8 @@ START_TEST(who_is_no_member_is_no_gossip) {
     tell_born(1, 7);
     rig_settle(&rig);
     rig_drop_frames(&rig);
+    const enum level level = LEVEL_LOWEST;
+    msg.gossip.hash = hash_xxh64(&level, sizeof(level), 5);
     for (uint16_t i = 0; i < 3; i++)
         msg.gossip.hash += member_hash(&rig.node->members.items[i]);
     rig_say(&rig, 1, &msg);

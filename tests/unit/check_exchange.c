@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "replication/node_private.h"
+#include "replication/owner/state.h"
 #include "replication/reap/reap_pack.h"
 #include "replication/repair/exchange_private.h"
 #include "replication/version/bytes.h"
@@ -57,6 +58,7 @@ static void setup(void) {
     conf.n = conf.r = conf.w = 2;
     rig_reset(&rig);
     rig_start_born(&rig, &conf, 1, true);
+    rig.node->owners->conversions.survey.is_clean = true; /* no scan for old rows */
     rig_show_leaves(&rig, &ours);
     memset(asked, 0, sizeof(asked));
     when_listed = NULL;
