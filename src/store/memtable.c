@@ -411,7 +411,8 @@ static void unshare(struct memtable *mem, struct mem_row *row) {
 }
 
 static void set_value(struct memtable *mem, struct mem_row *row, const struct mem_put *put) {
-    if (put->whole != NULL && shared_value_pays(put->at.space, put->whole)) {
+    if (put->whole != NULL && (shared_value_pays(put->at.space, put->whole) ||
+                               (put->at.space == STORE_HINTS && shared_hint_pays(put->whole)))) {
         assert(put->whole->len == put->value_len);
         share(mem, row, put->whole);
         return;

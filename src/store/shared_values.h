@@ -8,6 +8,7 @@
 #define RD_STORE_SHARED_VALUES_H
 
 #include "base/blob.h"
+#include "compat/old_row.h"
 #include "replication/values/object.h"
 #include "store/types.h"
 
@@ -23,7 +24,8 @@ struct shared_values {
 
 /* True of a collection or a node. `len` is not 0. */
 static inline bool row_has_elements(enum store_space space, const uint8_t *bytes, size_t len) {
-    return space == STORE_NODES || object_row_has_collection((struct resp_slice){bytes, len});
+    return space == STORE_NODES || bytes[0] == OLD_FORMAT_BUNDLE ||
+           object_row_has_collection((struct resp_slice){bytes, len});
 }
 
 /* True if a value with these bytes is to be shared. */
@@ -41,6 +43,13 @@ static inline bool shared_value_is_snug(const struct blob *value) {
 static inline bool shared_value_pays(enum store_space space, const struct blob *value) {
     return shared_bytes_pay(space, value->bytes, value->len) &&
            (value->len >= SHARED_ANY_BYTES || shared_value_is_snug(value));
+}
+
+/* True of a hint that a journal of release 0.2.0 appends to (row_patch_apply). Unless it is shared,
+ * a start copies all of it for each of these patches. */
+static inline bool shared_hint_pays(const struct blob *value) {
+    return blob_has_room(value) && value->len >= SHARED_COLLECTION_BYTES &&
+           shared_value_is_snug(value);
 }
 
 /* What the allocator takes for `bytes` > 16: it has four sizes between two powers of two. */

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/hash.h"
+#include "compat/page.h"
 #include "replication/core/store_port.h"
 #include "replication/values/stream.h"
 #include "replication/version/bytes.h"
@@ -187,8 +188,22 @@ static enum rd_err write_branch(struct shown_tables *tables, const struct shown 
                                                        buf_len(text), SQLITE_STATIC, SQLITE_UTF8));
 }
 
+/* The view `elements` looks for the pages of those keys that have a row with this reserved name
+ * (SCHEMA_RESERVED). The next write_elements drops it. */
+static enum rd_err mark_anchors(struct shown_tables *tables) {
+    static const uint8_t name[] = "\xff\xff\0redynamo\0\xfe\x01\xfd\x02";
+    sqlite3_stmt *put = tables->stmts[SHOWN_PUT_ELEMENT];
+    const struct element element = {.name = {name, sizeof name - 1}};
+    sqlite3_bind_null(put, 3);
+    sqlite3_bind_null(put, 4);
+    return shown_put_part(tables, put, KIND_SET, element.name, &element);
+}
+
 enum rd_err shown_write_node(struct shown_tables *tables, const struct shown *shown) {
     enum rd_err err = write_elements(tables, shown);
+    if (err == RD_OK && shown->node.count > 0 && collection_has_anchors(shown->object.collection)) {
+        err = mark_anchors(tables);
+    }
     err = err == RD_OK ? write_siblings(tables, shown) : err;
     return err == RD_OK ? write_branch(tables, shown) : err;
 }

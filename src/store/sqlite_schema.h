@@ -20,7 +20,7 @@
 #define SCHEMA_TIME(ms) "strftime('%Y-%m-%d %H:%M:%f', " ms " / 1000.0, 'unixepoch')"
 #define SCHEMA_ALIVE(ms) "(" ms " IS NULL OR " ms " >= (julianday('now') - 2440587.5) * 86400000)"
 
-/* The stored key that a page belongs to (replication/values/page.h), and whether an element is one
+/* The stored key that a page belongs to (compat/page_key.h), and whether an element is one
  * that the server keeps for itself. */
 #define SCHEMA_OWNER(name) "substr(" #name ", 28)"
 #define SCHEMA_RESERVED(sort)                                                                      \
