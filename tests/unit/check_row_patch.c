@@ -9,16 +9,17 @@
 #include <unistd.h>
 
 #include "base/prng.h"
-#include "replication/values/row_elements.h"
-#include "replication/values/hint.h"
+#include "replication/values/object.h"
+#include "store/patch_steps.h"
+#include "store/shared_values.h"
 #include "store/store_blocks.h"
 #include "tests/lib/run.h"
 #include "tests/lib/shim_vfs.h"
 #include "tests/lib/store_rig.h"
 #include "tests/unit/must.h"
 
-enum { NAMES = 600, WRITES = 200, LARGE_BYTES = 600000 };
-enum sort { HASH, LAYERED_HASH, STRING, LARGE_STRING, SORTS };
+enum { WRITES = 200, LARGE_BYTES = 600000 };
+enum sort { STRING, LARGE_STRING, SORTS };
 
 /* A key that is written again and again, the same way for the same seed. */
 struct key {
@@ -28,33 +29,6 @@ struct key {
     struct dot last;
     struct blob *row;
 };
-
-static void write_fields(struct key *key, unsigned count) {
-    const uint64_t stamp = key->last.counter + 1;
-    const struct dot dot = {key->last.actor, key->last.counter + 1};
-    const struct sibling *winner = object_winner(&key->object, 0);
-    struct elements elements;
-    struct dot last;
-    MUST(row_elements_read(&key->object, winner, 0, stamp, &elements) == RD_OK);
-    elements.kind = KIND_HASH;
-    for (unsigned i = 0; i < count; i++) {
-        char text[64];
-        int len = snprintf(text, sizeof text, "%u", (unsigned)prng_below(&key->prng, NAMES));
-        const struct resp_slice name = elements_keep(&elements, text, (size_t)len);
-        prng_fill(&key->prng, text, sizeof text);
-        const struct resp_slice value = elements_keep(&elements, text, prng_below(&key->prng, 60));
-        if (i + 1 == count || prng_chance(&key->prng, 2, 3)) {
-            MUST(elements_put(&elements, name, value, 0) == RD_OK);
-        } else {
-            (void)elements_remove(&elements, name);
-        }
-    }
-    const struct row_change change = {
-        .elements = &elements, .layering.most_bytes = key->sort == LAYERED_HASH ? UINT64_MAX : 0};
-    MUST(row_elements_write(&key->object, &change, &dot, stamp, 0, &last) == RD_OK);
-    key->last = last;
-    elements_free(&elements);
-}
 
 /* Changes a few bytes, and makes the string a little longer or shorter. */
 static void write_string(struct key *key) {
@@ -77,11 +51,7 @@ static void write_string(struct key *key) {
 }
 
 static void write_key(struct key *key) {
-    if (key->sort <= LAYERED_HASH) {
-        write_fields(key, key->row == NULL ? 2 * NAMES : 1 + (unsigned)prng_below(&key->prng, 5));
-    } else {
-        write_string(key);
-    }
+    write_string(key);
     struct blob *row = NULL;
     MUST(object_encode_blob(&key->object, &row) == RD_OK);
     blob_unref(key->row);
@@ -112,71 +82,12 @@ START_TEST(a_small_change_is_a_short_patch) {
         struct blob *old = blob_ref(key.row), *made;
         write_key(&key);
         struct blob *patch = row_patch_make(old, key.row);
-        MUST(patch != NULL && patch->len < (key.sort == LAYERED_HASH ? 3000 : 700));
+        MUST(patch != NULL && patch->len < 700);
         MUST(row_patch_apply(old, bytes_of(patch), &made) == RD_OK);
         MUST(resp_slice_compare(bytes_of(made), bytes_of(key.row)) == 0);
         MUST(row_patch_apply(made, bytes_of(patch), &made) == RD_ECORRUPT);
         blob_unref(made);
         blob_unref(patch);
-        blob_unref(old);
-    }
-    free_key(&key);
-}
-END_TEST
-
-/* Puts a field with a value of `len` bytes, or with 0 removes it, and maybe sets an expiry. */
-static void edit_field(struct key *key, unsigned field, size_t len, uint64_t expires_ms) {
-    static const uint8_t value[64] = {1};
-    const struct dot dot = {key->last.actor, key->last.counter + 1};
-    const struct resp_slice name = {(const uint8_t *)&field, sizeof field};
-    struct elements elements;
-    struct dot last;
-    MUST(row_elements_read(&key->object, object_winner(&key->object, 0), 0, 1, &elements) == RD_OK);
-    elements.kind = KIND_HASH;
-    MUST(len > 0 ? elements_put(&elements, name, (struct resp_slice){value, len}, 0) == RD_OK
-                 : elements_remove(&elements, name));
-    const struct row_change change = {.elements = &elements, .expires_ms = expires_ms};
-    MUST(row_elements_write(&key->object, &change, &dot, dot.counter, 0, &last) == RD_OK);
-    key->last.counter += 2;
-    elements_free(&elements);
-}
-
-/* The first, a middle or the last of a few fields is written, removed, and added again. */
-START_TEST(one_element_of_a_small_collection_is_a_short_patch) {
-    static const unsigned fields[] = {0, 9, 19};
-    static const size_t lens[] = {50, 60, 0, 40};
-    struct key key = {.last.actor.incarnation = 7};
-    for (unsigned field = 0; field < 20; field++) {
-        edit_field(&key, field, 50, 0);
-    }
-    for (size_t i = 0; i < sizeof lens / sizeof lens[0]; i++) {
-        struct blob *old = blob_ref(key.object.bundle->row), *made;
-        edit_field(&key, fields[_i / 2], lens[i], _i % 2 == 0 ? 0 : 1000 + i);
-        struct blob *patch = row_patch_make(old, key.object.bundle->row);
-        MUST(patch != NULL && patch->len < 200);
-        MUST(row_patch_apply(old, bytes_of(patch), &made) == RD_OK);
-        MUST(resp_slice_compare(bytes_of(made), bytes_of(key.object.bundle->row)) == 0);
-        blob_unref(made);
-        blob_unref(patch);
-        blob_unref(old);
-    }
-    free_key(&key);
-}
-END_TEST
-
-/* The journal relies on this without comparing the rows. */
-START_TEST(a_delta_makes_the_very_row) {
-    struct key key = new_key(_i, 5);
-    for (int i = 0; i < 10 * WRITES; i++) {
-        struct blob *old = blob_ref(key.row), *made;
-        write_key(&key);
-        const struct blob *delta = key.object.bundle->delta;
-        MUST(delta != NULL && bundle_delta_leads(delta, old, key.row));
-        MUST(!bundle_delta_leads(delta, key.row, key.row) && !bundle_delta_leads(delta, old, old));
-        MUST(bundle_patch_row(old, bytes_of(delta), &made) == RD_OK);
-        MUST(resp_slice_compare(bytes_of(made), bytes_of(key.row)) == 0);
-        MUST(bundle_patch_row(made, bytes_of(delta), &made) == RD_EAGAIN);
-        blob_unref(made);
         blob_unref(old);
     }
     free_key(&key);
@@ -223,9 +134,7 @@ static struct store_key address(void) {
 }
 
 static enum rd_err store_version(struct rig *rig, const struct key *key) {
-    const struct bundle *bundle = key->object.bundle; /* some come with their delta */
-    struct blob *delta = bundle != NULL && key->last.counter % 3 != 0 ? bundle->delta : NULL;
-    const struct store_put put = {.at = address(), .value = key->row, .delta = delta};
+    const struct store_put put = {.at = address(), .value = key->row};
     MUST(store_put(rig->store, &put) == RD_OK);
     return rig_commit(rig);
 }
@@ -235,7 +144,7 @@ static uint64_t store_versions(struct rig *rig, struct key *key, bool merges) {
     struct store_stats stats;
     for (int i = 0; i < WRITES; i++) {
         write_key(key);
-        MUST(i % 10 == 4 || store_version(rig, key) == RD_OK); /* the next delta fits nothing */
+        MUST(i % 10 == 4 || store_version(rig, key) == RD_OK);
         MUST(!merges || i != WRITES / 2 || rig_merge(rig) == RD_OK);
     }
     store_stats(rig->store, &stats);
@@ -295,7 +204,7 @@ static void copy_journal(const struct rig *rig, const char *from, const char *to
 START_TEST(the_patch_of_a_failed_commit_does_not_count_behind_a_merge) {
     char reason[STORE_REASON_BYTES];
     struct rig rig = {.engine = RIG_BLOCKS, .fsync = STORE_FSYNC_ALWAYS};
-    struct key key = new_key(HASH, 7);
+    struct key key = new_key(STRING, 7);
     struct blob *stored = blob_ref(key.row);
     rig_make_dir(&rig);
     ck_assert_msg(rig_start(&rig, reason) == RD_OK, "%s", reason);
@@ -349,65 +258,26 @@ START_TEST(patches_fill_a_journal_by_the_size_of_their_rows) {
 }
 END_TEST
 
-/* A start appends them where the row lies, so they cost it only their own bytes. */
-START_TEST(layers_fill_a_journal_by_their_own_size) {
-    char reason[STORE_REASON_BYTES];
-    struct rig rig = {.engine = RIG_BLOCKS, .fsync = STORE_FSYNC_NO, .memtable_bytes = 1 << 17};
-    struct key key = new_key(LAYERED_HASH, 6);
-    struct store_stats stats;
-    rig_make_dir(&rig);
-    ck_assert_msg(rig_start(&rig, reason) == RD_OK, "%s", reason);
-    store_set_level(rig.store, 1);
-    (void)store_versions(&rig, &key, false);
-    store_stats(rig.store, &stats);
-    ck_assert_uint_eq(stats.merges, 0);
-    rig_close(&rig);
-    free_key(&key);
-}
-END_TEST
-
-/* Writes the key, and stores it as a hint if there is a store.
- * `*row`: the hint, before and after. */
-static void keep_hints(struct rig *rig, struct key *key, struct blob **row) {
-    const struct hint_owed owed = {.count = 1, .born_ms = 5};
-    for (int i = 0; i < WRITES; i++) {
-        struct store_put put = {.at = rig_key(STORE_HINTS, 7, BYTES("key"), NULL, 0)};
-        write_key(key);
-        MUST(hint_encode_blob(&owed, &key->object, *row, &put.value) == RD_OK);
-        MUST(rig->store == NULL ||
-             (store_put(rig->store, &put) == RD_OK && rig_commit(rig) == RD_OK));
-        blob_unref(*row);
-        *row = put.value;
+/* Release 0.2.0 has written such patches for layers. The journal has thousands for one row. */
+START_TEST(a_patch_that_appends_is_applied_in_place) {
+    struct key key = new_key(STRING, 8);
+    struct blob *row = blob_ref(key.row), *made;
+    unsigned moves = 0;
+    for (unsigned i = 0; i < WRITES; i++) {
+        uint8_t room[64];
+        struct walk walk = walk_begin(row, row, room, sizeof room);
+        keep(&walk, row->len);
+        note(&walk, ADD, sizeof i);
+        note_bytes(&walk, (const uint8_t *)&i, sizeof i);
+        MUST(row_patch_apply(row, (struct resp_slice){room, (size_t)(walk.to - room)}, &made) ==
+             RD_OK);
+        MUST(made->len == row->len + sizeof i && memcmp(made->bytes, row->bytes, row->len) == 0);
+        MUST(memcmp(made->bytes + row->len, &i, sizeof i) == 0 && shared_hint_pays(made));
+        moves += made->bytes != row->bytes;
+        blob_unref(row);
+        row = made;
     }
-}
-
-START_TEST(the_hint_of_a_long_collection_is_journaled_by_its_layers) {
-    char reason[STORE_REASON_BYTES];
-    struct rig rig = {.engine = RIG_BLOCKS, .fsync = STORE_FSYNC_NO};
-    struct key key = new_key(LAYERED_HASH, 8);
-    struct blob *row = NULL;
-    struct hint_owed owed;
-    struct object object;
-    struct store_stats stats;
-    int status;
-    rig_make_dir(&rig);
-    pid_t pid = fork();
-    if (pid == 0) {
-        MUST(rig_start(&rig, reason) == RD_OK);
-        store_set_level(rig.store, 1);
-        keep_hints(&rig, &key, &row);
-        store_stats(rig.store, &stats);
-        _exit(stats.journal_bytes < (uint64_t)WRITES * row->len / 4 ? 0 : 3);
-    }
-    ck_assert_int_eq(waitpid(pid, &status, 0), pid);
-    ck_assert_int_eq(status, 0);
-    keep_hints(&rig, &key, &row);
-    ck_assert_msg(rig_start(&rig, reason) == RD_OK, "%s", reason);
-    rig_expect(&rig, rig_key(STORE_HINTS, 7, BYTES("key"), NULL, 0), row->bytes, row->len);
-    MUST(hint_decode(row->bytes, row->len, &owed, &object) == RD_OK);
-    MUST(object_equal(&object, &key.object) && owed.count == 1);
-    object_free(&object);
-    rig_close(&rig);
+    ck_assert_uint_eq(moves, 1);
     blob_unref(row);
     free_key(&key);
 }
@@ -418,16 +288,13 @@ int main(void) {
     TCase *tc = tcase_create("row_patch");
     tcase_set_timeout(tc, 120);
     tcase_add_loop_test(tc, a_small_change_is_a_short_patch, 0, SORTS);
-    tcase_add_loop_test(tc, one_element_of_a_small_collection_is_a_short_patch, 0, 6);
-    tcase_add_loop_test(tc, a_delta_makes_the_very_row, HASH, STRING);
     tcase_add_loop_test(tc, another_value_has_no_patch, 0, SORTS * SORTS);
     tcase_add_loop_test(tc, a_damaged_patch_is_refused_or_stays_in_bounds, 0, LARGE_STRING);
     tcase_add_loop_test(tc, a_start_applies_the_patches, 0, 2 * SORTS);
     tcase_add_test(tc, the_patch_of_a_failed_commit_does_not_count_behind_a_merge);
     tcase_add_test(tc, a_folder_that_the_first_release_opens_has_no_patches);
     tcase_add_test(tc, patches_fill_a_journal_by_the_size_of_their_rows);
-    tcase_add_test(tc, the_hint_of_a_long_collection_is_journaled_by_its_layers);
-    tcase_add_test(tc, layers_fill_a_journal_by_their_own_size);
+    tcase_add_test(tc, a_patch_that_appends_is_applied_in_place);
     suite_add_tcase(suite, tc);
     return test_run(suite);
 }

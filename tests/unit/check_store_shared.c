@@ -6,21 +6,21 @@
 #include <unistd.h>
 
 #include "base/prng.h"
-#include "replication/values/bundle.h"
-#include "replication/values/row_elements.h"
+#include "replication/values/object_elements.h"
 #include "store/store_blocks.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
 #include "tests/unit/must.h"
 
 /* With FIELDS a key takes 2 KB of memory, and all keys twice as much as a memtable. */
-enum { KEYS = 1000, FIELDS = 20, MEMTABLE_BYTES = 1 << 20, CACHE_BYTES = 4 << 20 };
+enum { KEYS = 1000, FIELDS = 20, VALUE_BYTES = 55 };
+enum { MEMTABLE_BYTES = 1 << 20, CACHE_BYTES = 4 << 20 };
 
 struct world {
     struct rig rig; /* without a store only the objects change */
     struct prng prng;
     struct object objects[KEYS];
-    uint64_t counter;
+    struct blob *rows[KEYS]; /* of these; NULL: the key has no field */
 };
 
 static struct store_key address(const unsigned *key) {
@@ -49,50 +49,58 @@ static void free_world(struct world *world) {
     rig_close(&world->rig);
     for (unsigned key = 0; key < KEYS; key++) {
         object_free(&world->objects[key]);
+        blob_unref(world->rows[key]);
     }
     free(world);
+}
+
+static void write_field(struct world *world, struct object *object, unsigned field, bool removes) {
+    const struct actor actor = {.incarnation = 7};
+    const struct dot dot = {actor, version_get(&object->version, &actor) + 1};
+    const struct resp_slice name = {(const uint8_t *)&field, sizeof field};
+    uint8_t room[64], value[VALUE_BYTES];
+    prng_fill(&world->prng, value, sizeof value);
+    const struct ormap_change what = {.kind = removes ? ORMAP_REMOVE : ORMAP_PUT,
+                                      .name = element_key_write(KIND_HASH, name, room),
+                                      .value = {value, removes ? 0 : sizeof value}};
+    const struct ormap_write write = {
+        .dot = dot, .stamp = dot.counter, .changes = &what, .count = 1};
+    struct collection *before, *after;
+    MUST(object_collection(object, &before) == RD_OK);
+    MUST(collection_write(before, KIND_HASH, &write, &TREE_ACCESS_ONE_LEAF, &after) == RD_OK);
+    MUST(version_advance(&object->version, &dot) == RD_OK);
+    object_set_collection(object, after);
+    collection_unref(before);
 }
 
 /* Sets `count` fields from `first` on, and removes those from `end` on. */
 static void change(struct world *world, unsigned key, unsigned first, unsigned count,
                    unsigned end) {
     struct object *object = &world->objects[key];
-    const struct dot dot = {{.incarnation = 7}, world->counter + 1};
-    struct elements elements;
-    struct dot last;
-    MUST(row_elements_read(object, object_winner(object, 0), 0, dot.counter, &elements) == RD_OK);
-    elements.kind = KIND_HASH;
     for (unsigned i = 0; i < FIELDS; i++) {
-        const struct resp_slice name = elements_keep(&elements, &i, sizeof i);
-        uint8_t value[70];
-        if (i - first < count) {
-            prng_fill(&world->prng, value, sizeof value);
-            (void)elements_put(&elements, name, elements_keep(&elements, value, sizeof value), 0);
-        } else if (i >= end) {
-            (void)elements_remove(&elements, name);
+        if (i - first < count || i >= end) {
+            write_field(world, object, i, i - first >= count);
         }
     }
-    const struct row_change written = {.elements = &elements};
-    MUST(row_elements_write(object, &written, &dot, dot.counter, 0, &last) == RD_OK);
-    world->counter += FIELDS;
-    elements_free(&elements);
+    blob_unref(world->rows[key]);
+    world->rows[key] = NULL;
+    MUST(!object_has_value(object) || object_encode_blob(object, &world->rows[key]) == RD_OK);
 }
 
 static void store_key(struct world *world, unsigned key) {
-    const struct bundle *bundle = world->objects[key].bundle;
-    const struct store_put put = {.at = address(&key), .value = bundle ? bundle->row : NULL};
+    const struct store_put put = {.at = address(&key), .value = world->rows[key]};
     if (world->rig.store != NULL) {
         MUST(store_put(world->rig.store, &put) == RD_OK && rig_commit(&world->rig) == RD_OK);
     }
 }
 
 static void expect_key(struct world *world, unsigned key) {
-    const struct bundle *bundle = world->objects[key].bundle;
+    const struct blob *last = world->rows[key];
     struct blob *row = NULL;
     enum rd_err err = rig_get(&world->rig, address(&key), &row);
-    MUST(err == (bundle != NULL ? RD_OK : RD_ENOTFOUND));
-    MUST(bundle == NULL || (row != NULL && row->len == bundle->row->len &&
-                            memcmp(row->bytes, bundle->row->bytes, row->len) == 0));
+    MUST(err == (last != NULL ? RD_OK : RD_ENOTFOUND));
+    MUST(last == NULL ||
+         (row != NULL && row->len == last->len && memcmp(row->bytes, last->bytes, row->len) == 0));
     blob_unref(row);
 }
 
@@ -197,7 +205,7 @@ START_TEST(a_close_does_not_fill_the_cache_again) {
     ck_assert_uint_lt(key, KEYS);
     store_close(&world->rig.store);
     while (key-- > 0) {
-        MUST(world->objects[key].bundle->row->refs == 1);
+        MUST(world->rows[key]->refs == 1);
     }
     free_world(world);
 }
@@ -243,8 +251,7 @@ START_TEST(each_read_finds_the_last_write_also_after_a_kill) {
     rig_verify(&world->rig);
     store_close(&world->rig.store);
     for (unsigned key = 0; key < KEYS; key++) {
-        const struct bundle *bundle = world->objects[key].bundle;
-        MUST(bundle == NULL || bundle->row->refs == 1);
+        MUST(world->rows[key] == NULL || world->rows[key]->refs == 1);
     }
     free_world(world);
 }
