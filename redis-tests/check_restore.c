@@ -518,6 +518,28 @@ START_TEST(collections_with_nodes_are_restored_in_each_way) {
 }
 END_TEST
 
+/* The last piece is refused. After a restart the cluster waits for it no longer. */
+START_TEST(a_collection_that_stays_incomplete_is_listed) {
+    struct cluster *c = begin(1, 1, "");
+    struct cluster *other = cluster_start(1, "proto-max-bulk-len 1mb\ntombstone-grace 1\n");
+    const int port = other->nodes[0].port;
+    say(c->nodes, EACH(1, 6, "'RPUSH', 'l', ('x'):rep(i == 6 and 2e6 or 3e5)"), "nil");
+    back_up(c, "keys: 1,");
+    tool(3, "Restored 0 keys", "restore 0 --to 127.0.0.1:%d", port);
+    node_stop(other->nodes);
+    node_start(other->nodes);
+    cluster_wait(other);
+    WAIT_FOR(node_info(other->nodes, "vectors_shrunk") > 0);
+    say(other->nodes, "CONFIG SET proto-max-bulk-len 16mb", "+OK");
+    tool(3, "key \"l\": its elements differ", "restore 0 --to 127.0.0.1:%d --merge", port);
+    say(other->nodes, "LLEN l", ":5");
+    tool(0, "Restored 1 key.", "restore 0 --to 127.0.0.1:%d --only l --replace", port);
+    say(other->nodes, "LLEN l", ":6");
+    cluster_free(&other);
+    cluster_free(&c);
+}
+END_TEST
+
 /* The first backup is older than the others. */
 START_TEST(trees_of_several_backups_are_joined) {
     struct cluster *c = begin(3, 3, FEW "write-quorum 3\nrequest-timeout 20000\n");
@@ -726,6 +748,7 @@ int main(void) {
     tcase_add_test(own, keys_are_restored_beside_the_living_data);
     tcase_add_loop_test(own, large_collections_are_restored, 0, releases);
     tcase_add_loop_test(own, collections_with_nodes_are_restored_in_each_way, 0, 2);
+    tcase_add_test(own, a_collection_that_stays_incomplete_is_listed);
     tcase_add_test(own, trees_of_several_backups_are_joined);
     tcase_add_loop_test(own, elements_in_two_objects_are_restored_as_they_were_shown, 0, releases);
     tcase_add_test(own, what_a_cluster_cannot_take_is_listed_and_can_follow);

@@ -29,6 +29,10 @@ enum rd_err adoption_pack(const struct node_id *from, bool wanted, bool is_hint,
     return is_hint ? append_hinted(row, out) : buf_append(out, row->bytes, row->len);
 }
 
+static bool is_outline(const struct object *object) {
+    return object->collection != NULL && object->collection->form == COLLECTION_OUTLINE;
+}
+
 enum rd_err adoption_unpack(struct resp_slice packed, struct adoption_order *out) {
     *out = (struct adoption_order){0};
     if (packed.len < HEAD_BYTES || packed.data[NODE_ID_BYTES] > 1) {
@@ -38,7 +42,7 @@ enum rd_err adoption_unpack(struct resp_slice packed, struct adoption_order *out
     out->wanted = packed.data[NODE_ID_BYTES] != 0;
     const enum rd_err err =
         object_decode(packed.data + HEAD_BYTES, packed.len - HEAD_BYTES, &out->object);
-    if (err == RD_OK && object_has_nodes(&out->object)) {
+    if (err == RD_OK && object_has_nodes(&out->object) && !is_outline(&out->object)) {
         object_free(&out->object);
         return RD_EPROTO;
     }
@@ -72,9 +76,17 @@ static bool is_composite(const struct object *object) {
     return !object_is_plain(object) && (object->count > 0 || object_has_value(object));
 }
 
+static bool has_same_elements(const struct object *known, const struct object *old) {
+    return known->collection != NULL &&
+           known->collection->summary.digest == old->collection->summary.digest;
+}
+
 enum adoption adoption_judge(const struct object *known, const struct adoption_order *order,
                              bool remembers) {
     const struct object *old = &order->object;
+    if (is_outline(old)) {
+        return has_same_elements(known, old) ? ADOPTION_KNOWN : ADOPTION_CHANGED;
+    }
     const bool has_new_writes = adds_writes(known, old);
     const bool adds_any = adds(known, old) || (has_new_writes && object_has_value(old));
     if (object_is_empty(known) && !remembers && !order->wanted) {

@@ -1,7 +1,8 @@
 /* redynamo-tools restore --to: the keys of backups go to a running cluster, of any size.
  *
  *   - All keys go to a new cluster by DYNCLUSTER ADOPT, as those of an old disk do, with their
- *     siblings and dots. A collection with nodes goes in pieces.
+ *     siblings and dots. A collection with nodes goes in pieces. Then its outline asks whether
+ *     the cluster has all of it, which the replies to the pieces do not tell (adoption.h).
  *   - Keys that were named go by RESTORE: new writes, of the value that a client would have read.
  *     Their old dots would count as deleted or overwritten in their own cluster. */
 #include <string.h>
@@ -21,6 +22,8 @@
 
 #define KEPT_BYTES ((size_t)1 << 20)
 
+#define DIFFERS "was changed later" /* in the reply to an outline */
+
 struct job {
     struct sender sender; /* first */
     const struct restore *restore;
@@ -31,6 +34,7 @@ struct job {
     struct buf name;            /* of the key at hand, as it is to be */
     struct buf payload;         /* of it */
     uint64_t kept;              /* keys that the cluster has already, or has deleted */
+    uint64_t differing;         /* large collections that are not there as the backups have them */
 };
 
 static void note_incomplete(struct job *job, struct resp_slice key) {
@@ -68,7 +72,11 @@ static bool was_deleted(const struct job *job, const struct sender_command *comm
 static void note_reply(struct sender *sender, const struct sender_command *command,
                        const struct reply *reply) {
     struct job *job = (struct job *)sender;
-    if (reply->type == REPLY_ERROR && !resp_slice_begins(reply->text, "BUSYKEY ")) {
+    if (command->kind == RESTORES_OUTLINE && reply->type == REPLY_ERROR &&
+        strstr((const char *)reply->text.data, DIFFERS) != NULL) {
+        job->differing++;
+        leave_out(job, key_of(job, command), "its elements differ from those in the backups");
+    } else if (reply->type == REPLY_ERROR && !resp_slice_begins(reply->text, "BUSYKEY ")) {
         leave_out(job, key_of(job, command), (const char *)reply->text.data);
         if (command->kind == RESTORES_ELEMENT) { /* the rest of the key would fail alike */
             transfer_fail(&sender->transfer, "large collections are incomplete; remove the "
@@ -143,6 +151,19 @@ static enum rd_err adopt_piece(struct job *job, struct resp_slice key, const str
     return err;
 }
 
+static enum rd_err send_outline(struct job *job, struct resp_slice key,
+                                const struct object *object) {
+    struct object outline = *object; /* borrows all but the collection */
+    enum rd_err err =
+        collection_reduce(object->collection, COLLECTION_OUTLINE, &outline.collection);
+    if (err == RD_OK) {
+        err = adopt_piece(job, key, &outline, RESTORES_OUTLINE);
+        collection_unref(outline.collection);
+    }
+    sender_flush(&job->sender);
+    return err;
+}
+
 /* Each piece is sent when the one before is answered, and none after one that has failed. */
 static enum rd_err adopt_pieces(struct job *job, struct resp_slice key, struct tree_pieces *pieces,
                                 int kind) {
@@ -150,6 +171,7 @@ static enum rd_err adopt_pieces(struct job *job, struct resp_slice key, struct t
     struct object piece;
     enum rd_err err = RD_OK;
     sender_flush(&job->sender);
+    const bool is_seen = kind == RESTORES_KEY;
     const uint64_t keys = transfer->keys, left_out = transfer->left_out;
     while (err == RD_OK && transfer->left_out == left_out && transfer_goes_on(transfer) &&
            (err = tree_pieces_next(pieces, &piece)) == RD_OK) {
@@ -158,11 +180,15 @@ static enum rd_err adopt_pieces(struct job *job, struct resp_slice key, struct t
         sender_flush(&job->sender);
         kind = RESTORES_OTHER;
     }
-    if (err == RD_ENOTFOUND && pieces->damaged == 0) {
-        return RD_OK;
+    if (err == RD_ENOTFOUND && pieces->damaged > 0) {
+        err = RD_ECORRUPT;
+    } else if (err == RD_ENOTFOUND) {
+        err = is_seen ? send_outline(job, key, pieces->object) : RD_OK;
     }
-    transfer->keys = keys;
-    return err == RD_ENOTFOUND ? RD_ECORRUPT : err;
+    if (err != RD_OK || transfer->left_out > left_out || !transfer_goes_on(transfer)) {
+        transfer->keys = keys;
+    }
+    return err;
 }
 
 static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struct object *object,
@@ -375,7 +401,14 @@ static enum tool_status conclude(struct job *job) {
                 all ? " or have been deleted there" : "", (unsigned long long)job->kept,
                 all ? "" : " --replace overwrites them; --as restores under other names.");
     }
-    if (all && status != TOOL_DONE) {
+    if (job->differing > 0) {
+        fprintf(stderr,
+                "Large collections that differ from the backups: %llu. Clients have changed them, "
+                "or an interrupted restore has left them incomplete, and --merge cannot complete "
+                "them any more. --only KEY --replace writes one anew.\n",
+                (unsigned long long)job->differing);
+    }
+    if (all && (status == TOOL_FAILED || transfer->left_out > job->differing)) {
         fprintf(stderr,
                 "The restore is incomplete. Remove the cause, and repeat it with --merge.\n");
     }
