@@ -518,6 +518,31 @@ START_TEST(a_long_stream_goes_in_pieces) {
 }
 END_TEST
 
+/* They take more than a megabyte. One of them is deleted, which XCLAIM cannot bring. */
+START_TEST(many_pending_entries_go_in_pieces) {
+    static const struct exchange writes[] = {
+        {"EVAL \"for i = 1, 14000 do redis.call('XADD', 's', i, 'f', i) end "
+         "for _, g in ipairs{'g', 'h'} do redis.call('XGROUP', 'CREATE', 's', g, 0) "
+         "redis.call('XREADGROUP', 'GROUP', g, 'ann', 'STREAMS', 's', '>') end\" 0",
+         "nil"},
+        {"XCLAIM s h bob 0 9000 TIME 1000 RETRYCOUNT 7 JUSTID", "[\"9000-0\"]"},
+        {"XDEL s 1", ":1"}};
+    static const struct exchange pending[] = {
+        {"XPENDING s g", "[:14000, \"1-0\", \"14000-0\", [[\"ann\", \"14000\"]]]"},
+        {"XPENDING s h", "[:14000, *[[\"ann\", \"13999\"], [\"bob\", \"1\"]]]"},
+        {"XPENDING s h IDLE 999999999 - + 5 bob", "[[\"9000-0\", \"bob\", :*, :7]]"}};
+    struct client redis;
+    int redis_port = proc_port();
+    start(1, "request-timeout 20000\nproto-max-bulk-len 1mb\n");
+    pid_t pid = start_redis(redis_port, "SYNC", &redis);
+    PLAY(&redis, writes);
+    run_tool(DONE, "import --from 127.0.0.1:%d --to 127.0.0.1:%d", redis_port, port);
+    PLAY(&client, pending);
+    stop_redis(pid, &redis);
+    finish();
+}
+END_TEST
+
 /* Redis compresses this list to a few KB. One of 2 million elements can stay below 256 KB, and
  * RESTORE would refuse it. */
 START_TEST(a_compressed_collection_goes_in_pieces) {
@@ -685,6 +710,7 @@ int main(void) {
     tcase_add_test(own, an_export_has_the_expiries_of_fields);
     tcase_add_test(own, large_collections_go_in_pieces);
     tcase_add_test(own, a_long_stream_goes_in_pieces);
+    tcase_add_test(own, many_pending_entries_go_in_pieces);
     tcase_add_test(own, a_compressed_collection_goes_in_pieces);
     tcase_add_test(own, many_fields_with_expiries_go_in_pieces);
     tcase_add_test(own, keys_above_max_object_size_are_copied);

@@ -80,7 +80,7 @@ static uint32_t piece_end(const struct pieces *pieces) {
 enum rd_err pieces_first(struct pieces *pieces, uint64_t bulk_bytes, struct buf *payload) {
     struct elements first;
     if (pieces->elements->kind == KIND_STREAM) {
-        return rdb_dump_stream_groups((struct elements *)pieces->elements, payload);
+        return pieces_first_of_stream(pieces, bulk_bytes, payload);
     }
     enum rd_err err = pieces->elements->kind == KIND_LIST ? RD_OK : sort(pieces);
     elements_init(&first, pieces->elements->kind, 0);

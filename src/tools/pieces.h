@@ -7,11 +7,12 @@
  * because these would make the key anew, without its expiry, if that has passed meanwhile.
  *
  * Of a stream the first piece has the groups, with their pending entries. Then come the entries,
- * and XSETID. A script adds many entries at once, and is safe to repeat. */
+ * and XSETID. A script adds many entries at once, and is safe to repeat. If the pending
+ * entries are too many for one payload, they come last, by XCLAIM, in the same way. */
 #ifndef RD_TOOLS_PIECES_H
 #define RD_TOOLS_PIECES_H
 
-#include "replication/values/elements.h"
+#include "replication/values/stream_group.h"
 #include "resp/double_text.h"
 #include "tools/transfer.h"
 
@@ -31,6 +32,11 @@ struct pieces {
     uint32_t next_time;        /* the first field whose expiry may still have to be set */
     uint64_t *order;           /* owned: indices of the elements in the low halves; NULL: by name */
     bool has_state, has_ended; /* XSETID, PEXPIREAT has been given */
+    /* Of a stream: the groups whose pending entries are still to be claimed, and how many of the
+     * first one's have been. The elements own the groups. */
+    const struct stream_group *groups;
+    struct stream_state state; /* which these borrow */
+    uint32_t group_count, claimed;
     char time[TRANSFER_NUMBER_BYTES];
     struct resp_slice *words; /* of the last command: in `room`, or in `arena` */
     struct arena arena;
@@ -51,6 +57,9 @@ size_t pieces_next(struct pieces *pieces);
 
 /* Frees what it owns. */
 void pieces_free(struct pieces *pieces);
+
+/* For pieces.c: as pieces_first, of a stream. */
+enum rd_err pieces_first_of_stream(struct pieces *pieces, uint64_t bulk_bytes, struct buf *payload);
 
 /* For pieces.c: as pieces_next, of a stream, without the expiry. */
 size_t pieces_next_of_stream(struct pieces *pieces);

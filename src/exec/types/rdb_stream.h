@@ -26,8 +26,9 @@
 enum rd_err rdb_put_stream(struct elements *elements, struct buf *out);
 
 /* Appends the whole payload of the stream without its entries, and with 0-0 as its last id, so that
- * XADD can add them. Groups keep their positions and pending entries. Error: RD_ENOMEM. */
-enum rd_err rdb_dump_stream_groups(struct elements *elements, struct buf *out);
+ * XADD can add them. Groups keep their positions and pending entries; unless `with_claimable`
+ * only those that XCLAIM cannot make, since they are deleted. Error: RD_ENOMEM. */
+enum rd_err rdb_dump_stream_groups(struct elements *elements, bool with_claimable, struct buf *out);
 
 /* Reads one of that type into `elements`, which must be empty. `max_bytes`: of one string;
  * `all_bytes`: of all, once they are unpacked. Errors: RD_EPROTO, RD_ENOMEM, RD_ETOOLARGE (it has

@@ -104,7 +104,14 @@ static void put_entries(struct pen *pen, const struct elements *elements) {
 
 /* ---- groups ------------------------------ */
 
-static void put_consumers(struct pen *pen, const struct stream_group *group) {
+enum extent { ALL, GROUPS, GROUPS_WITHOUT_CLAIMABLE };
+
+static bool is_written(const struct stream_group *group, struct stream_id pending,
+                       enum extent extent) {
+    return extent != GROUPS_WITHOUT_CLAIMABLE || stream_find(group->elements, pending) == NULL;
+}
+
+static void put_consumers(struct pen *pen, const struct stream_group *group, enum extent extent) {
     struct consumer_index index;
     uint32_t count;
     consumer_index_open(group, &index);
@@ -114,14 +121,21 @@ static void put_consumers(struct pen *pen, const struct stream_group *group) {
         const struct stream_span own = consumer_index_find(&index, consumers[i].name, STREAM_NONE);
         put_string(pen, consumers[i].name);
         put_time(pen, consumers[i].seen_ms);
-        put_count(pen, own.end - own.first);
+        uint32_t written = 0;
         for (uint32_t k = own.first; k < own.end; k++) {
-            put_raw_id(pen, consumer_index_at(&index, k).id);
+            written += is_written(group, consumer_index_at(&index, k).id, extent);
+        }
+        put_count(pen, written);
+        for (uint32_t k = own.first; k < own.end; k++) {
+            const struct stream_id id = consumer_index_at(&index, k).id;
+            if (is_written(group, id, extent)) {
+                put_raw_id(pen, id);
+            }
         }
     }
 }
 
-static void put_group(struct pen *pen, const struct stream_group *group) {
+static void put_group(struct pen *pen, const struct stream_group *group, enum extent extent) {
     const struct stream_span all = group_pending_from(group, STREAM_NONE);
     struct stream_id due = STREAM_NONE;
     bool behind = group_next_due(group, STREAM_NONE, &due) && stream_id_previous(&due) &&
@@ -129,22 +143,28 @@ static void put_group(struct pen *pen, const struct stream_group *group) {
     put_string(pen, group->name);
     put_id(pen, behind ? due : group->last);
     put_count(pen, (uint64_t)(behind ? GROUP_UNKNOWN : group->entries_read));
-    put_count(pen, all.end - all.first);
+    uint32_t written = 0;
+    for (uint32_t i = all.first; i < all.end; i++) {
+        written += is_written(group, group_pending_at(group, i).id, extent);
+    }
+    put_count(pen, written);
     for (uint32_t i = all.first; i < all.end; i++) {
         const struct stream_pending pending = group_pending_at(group, i);
-        put_raw_id(pen, pending.id);
-        put_time(pen, pending.delivered_ms);
-        put_count(pen, pending.deliveries);
+        if (is_written(group, pending.id, extent)) {
+            put_raw_id(pen, pending.id);
+            put_time(pen, pending.delivered_ms);
+            put_count(pen, pending.deliveries);
+        }
     }
-    put_consumers(pen, group);
+    put_consumers(pen, group, extent);
 }
 
-static enum rd_err put_stream(struct elements *elements, bool with_entries, struct buf *out) {
+static enum rd_err put_stream(struct elements *elements, enum extent extent, struct buf *out) {
     struct pen pen = {.out = out};
     const struct stream_state state = stream_state(elements);
     uint32_t count;
     const struct stream_group *groups = group_list(elements, &state, &count);
-    if (with_entries) {
+    if (extent == ALL) {
         put_entries(&pen, elements);
         put_count(&pen, stream_length(elements));
         put_id(&pen, state.last);
@@ -158,19 +178,22 @@ static enum rd_err put_stream(struct elements *elements, bool with_entries, stru
     put_count(&pen, state.added);
     put_count(&pen, count);
     for (uint32_t i = 0; i < count; i++) {
-        put_group(&pen, &groups[i]);
+        put_group(&pen, &groups[i], extent);
     }
     return elements_error(elements) != RD_OK ? elements_error(elements) : pen.err;
 }
 
 enum rd_err rdb_put_stream(struct elements *elements, struct buf *out) {
-    return put_stream(elements, true, out);
+    return put_stream(elements, ALL, out);
 }
 
-enum rd_err rdb_dump_stream_groups(struct elements *elements, struct buf *out) {
+enum rd_err rdb_dump_stream_groups(struct elements *elements, bool with_claimable,
+                                   struct buf *out) {
     static const uint8_t type = RDB_STREAM_7_0;
     size_t from = buf_len(out);
     enum rd_err err = buf_append(out, &type, 1);
-    err = err == RD_OK ? put_stream(elements, false, out) : err;
+    err = err == RD_OK
+              ? put_stream(elements, with_claimable ? GROUPS : GROUPS_WITHOUT_CLAIMABLE, out)
+              : err;
     return err == RD_OK ? rdb_close(out, from) : err;
 }
