@@ -426,6 +426,25 @@ START_TEST(elements_in_two_objects_are_restored_as_they_were_shown) {
 }
 END_TEST
 
+/* Each way to a cluster, from a backup of release 0.2.0 with pages. _i: 1 for keys by name. */
+START_TEST(an_old_backup_goes_to_a_cluster) {
+    static const struct exchange keys[] = {{"HLEN large-hash", ":599"},
+                                           {"SCARD large-set", ":600"},
+                                           {"ZRANGE large-zset 0 0", "[\"600\"]"},
+                                           {"LINDEX large-list 499", "\"500\""},
+                                           {"HMGET hash a b", "[\"7\", \"2\"]"},
+                                           {"GET counter", "\"42\""}};
+    struct cluster *c = begin(1, 0, "request-timeout 20000\n");
+    ck_assert_int_eq(proc_run(NULL, "tar -xJf '%s' -C '%s' backup",
+                              proc_source("redis-tests/fixtures/6fab61a5.tar.xz"), folder),
+                     0);
+    tool(0, "Restored ", "restore backup --to 127.0.0.1:%d %s", c->nodes[0].port,
+         _i == 1 ? "--prefix ''" : "");
+    play(c->nodes, keys, COUNT(keys));
+    cluster_free(&c);
+}
+END_TEST
+
 /* The piece with the long field is refused, and none is sent behind it. */
 START_TEST(what_a_cluster_cannot_take_is_listed_and_can_follow) {
     struct cluster *c = begin(1, 1, "databases 32\n");
@@ -521,7 +540,7 @@ END_TEST
 /* The last piece is refused. After a restart the cluster waits for it no longer. */
 START_TEST(a_collection_that_stays_incomplete_is_listed) {
     struct cluster *c = begin(1, 1, "");
-    struct cluster *other = cluster_start(1, "proto-max-bulk-len 1mb\ntombstone-grace 1\n");
+    struct cluster *other = cluster_start(1, "proto-max-bulk-len 1mb\ntombstone-grace 0\n");
     const int port = other->nodes[0].port;
     say(c->nodes, EACH(1, 6, "'RPUSH', 'l', ('x'):rep(i == 6 and 2e6 or 3e5)"), "nil");
     back_up(c, "keys: 1,");
@@ -529,7 +548,7 @@ START_TEST(a_collection_that_stays_incomplete_is_listed) {
     node_stop(other->nodes);
     node_start(other->nodes);
     cluster_wait(other);
-    WAIT_FOR(node_info(other->nodes, "vectors_shrunk") > 0);
+    WAIT_FOR(node_info(other->nodes, "vectors_pruned") > 0);
     say(other->nodes, "CONFIG SET proto-max-bulk-len 16mb", "+OK");
     tool(3, "key \"l\": its elements differ", "restore 0 --to 127.0.0.1:%d --merge", port);
     say(other->nodes, "LLEN l", ":5");
@@ -751,6 +770,7 @@ int main(void) {
     tcase_add_test(own, a_collection_that_stays_incomplete_is_listed);
     tcase_add_test(own, trees_of_several_backups_are_joined);
     tcase_add_loop_test(own, elements_in_two_objects_are_restored_as_they_were_shown, 0, releases);
+    tcase_add_loop_test(own, an_old_backup_goes_to_a_cluster, 0, 2);
     tcase_add_test(own, what_a_cluster_cannot_take_is_listed_and_can_follow);
     tcase_add_loop_test(own, a_backup_under_load_shows_one_moment, 0, 2);
     tcase_add_test(own, an_interrupted_backup_spoils_nothing);

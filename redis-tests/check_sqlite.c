@@ -142,8 +142,27 @@ START_TEST(bytes_stay_as_they_are) {
 }
 END_TEST
 
+/* No node has run on the directory, so the pages of release 0.2.0 are still there. */
 START_TEST(elements_in_pages_are_shown) {
-    start(ENGINE "max-inline-elements 2\n");
+    cluster = cluster_make(1, ENGINE);
+    ck_assert_int_eq(proc_run(NULL,
+                              "cd '%s' && tar -xJf '%s' backup && "
+                              "'%s' restore backup --dir data --storage-engine sqlite",
+                              cluster->nodes[0].dir,
+                              proc_source("redis-tests/fixtures/6fab61a5.tar.xz"),
+                              proc_built("src/redynamo-tools")),
+                     0);
+    expect_rows("SELECT key, count(*) FROM elements WHERE key LIKE 'large-%' GROUP BY 1",
+                "large-hash|599\nlarge-list|600\nlarge-set|600\nlarge-zset|600\n");
+    expect_rows("SELECT value FROM elements WHERE key = 'large-list' AND element = 499", "500\n");
+    expect_rows("SELECT element, value FROM elements WHERE key = 'hash' ORDER BY 1", "a|7\nb|2\n");
+    cluster_free(&cluster);
+    buf_free(&said);
+}
+END_TEST
+
+START_TEST(elements_of_small_collections_are_shown) {
+    start(ENGINE);
     expect(&client, ":5", "HSET h a 1 b 2 c 3 d 4 e 5");
     expect(&client, ":1", "HDEL h d");
     expect(&client, ":3", "SADD s x y z");
@@ -331,6 +350,7 @@ int main(void) {
     tcase_add_test(own, the_queries_of_the_manual);
     tcase_add_test(own, bytes_stay_as_they_are);
     tcase_add_test(own, elements_in_pages_are_shown);
+    tcase_add_test(own, elements_of_small_collections_are_shown);
     tcase_add_test(own, elements_in_nodes_are_shown);
     tcase_add_test(own, changes_leave_nothing_behind);
     tcase_add_test(own, what_has_expired_is_not_shown);
