@@ -241,10 +241,8 @@ uint32_t node_partitions(const struct node *node);
 uint16_t node_slot(const struct node *node, const void *key, size_t len);
 
 /* Requests for these keys, at most ROWS_PREFETCHED, come next: memory may bring their rows
- * meanwhile. `elements`: for each the name that it may look for in a collection, or one without
- * data. */
-void node_expect(const struct node *node, const struct resp_slice *keys,
-                 const struct resp_slice *elements, size_t count);
+ * meanwhile. */
+void node_expect(const struct node *node, const struct resp_slice *keys, size_t count);
 
 /* Has the keys that expire counted, if that was not done just now, for node_stats. To be called as
  * long as somebody may want to know. */

@@ -194,11 +194,9 @@ uint16_t node_slot(const struct node *node, const void *key, size_t len) {
     return slot_of_key(node->core.conf.partitioner, key, len);
 }
 
-void node_expect(const struct node *node, const struct resp_slice *keys,
-                 const struct resp_slice *elements, size_t count) {
+void node_expect(const struct node *node, const struct resp_slice *keys, size_t count) {
     const struct store_view *view = &node->core.view;
     struct row_name rows[ROWS_PREFETCHED];
-    (void)elements;
     if (view->prefetch == NULL)
         return;
     for (size_t i = 0; i < count; i++)

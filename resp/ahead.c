@@ -23,7 +23,7 @@ static const uint8_t *read_bulk(const uint8_t *at, const uint8_t *end, struct re
 }
 
 size_t resp_ahead(const uint8_t *data, size_t len, unsigned most_args, struct resp_slice *out,
-                  struct resp_slice *seconds, size_t max) {
+                  size_t max) {
     const uint8_t *at = data;
     const uint8_t *end = data + len;
     struct resp_slice other;
@@ -32,9 +32,8 @@ size_t resp_ahead(const uint8_t *data, size_t len, unsigned most_args, struct re
         unsigned further = (unsigned)at[1] - '2'; /* behind name and key; or wraps around */
         at = further < most_args ? read_bulk(at + 4, end, &other) : NULL;
         at = at == NULL ? NULL : read_bulk(at, end, &out[count]);
-        seconds[count] = (struct resp_slice){0};
         for (unsigned i = 0; at != NULL && i < further; i++) {
-            at = read_bulk(at, end, i == 0 ? &seconds[count] : &other);
+            at = read_bulk(at, end, &other);
         }
         if (at == NULL) {
             break;

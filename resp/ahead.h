@@ -13,9 +13,8 @@
 
 /* The first arguments of the next commands, where most have their key: at most `max`, borrowed from
  * `data`. Ends before the first command that has none or more than `most_args` (1 to 8), is not
- * whole, or is not written as clients write them. `seconds` gets the argument behind each of
- * them, or one without data. Returns how many. */
+ * whole, or is not written as clients write them. Returns how many. */
 size_t resp_ahead(const uint8_t *data, size_t len, unsigned most_args, struct resp_slice *out,
-                  struct resp_slice *seconds, size_t max);
+                  size_t max);
 
 #endif

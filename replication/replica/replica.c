@@ -165,10 +165,7 @@ static void entry_free(struct replica *replica, struct replica_entry *entry) {
 #endif
     blob_unref(entry->key);
     blob_unref(entry->row);
-    if (entry->hint != NULL) {
-        blob_unref(entry->hint->row);
-        free(entry->hint);
-    }
+    free(entry->hint);
     pool_give(&replica->spare_entries, entry);
 }
 

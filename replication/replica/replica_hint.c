@@ -150,16 +150,10 @@ void replica_hint_strike(struct replica *replica, struct replica_entry *entry,
 
 /* ---- rows ---------------------------------------------------------------------------------------- */
 
-static void keep_row(struct entry_hint *hint, struct blob *row) {
-    blob_unref(hint->row);
-    hint->row = row != NULL && blob_has_room(row) ? blob_ref(row) : NULL;
-}
-
 enum rd_err replica_hint_loaded(struct replica_entry *entry, struct blob *row) {
     struct entry_hint *hint = entry->hint;
     enum rd_err err = hint_decode_blob(row, &hint->owed, &entry->held);
     if (err == RD_OK) {
-        keep_row(hint, row);
         hint->counted = hint->owed;
         hint->counted_bytes = row->len + object_node_bytes(&entry->held);
     }
@@ -183,7 +177,6 @@ enum rd_err replica_hint_row(struct replica *replica, struct replica_entry *entr
             return err;
         cargo_add(&replica->core->cargo, replica->core->now.mono_us, row->len);
     }
-    keep_row(hint, row);
     uint64_t len = row == NULL ? 0 : row->len + object_node_bytes(&entry->held);
     hint_ledger_change(replica->ledger, entry->slot, entry->key, &hint->counted,
                        hint->counted_bytes, &hint->owed, len);
@@ -195,7 +188,6 @@ enum rd_err replica_hint_row(struct replica *replica, struct replica_entry *entr
 }
 
 void replica_hint_failed(struct replica *replica, struct replica_entry *entry) {
-    blob_unref(entry->hint->row);
     *entry->hint = (struct entry_hint){0};
     replica->ledger->wrong = true;
 }

@@ -27,7 +27,6 @@ struct entry_hint {
     struct hint_owed owed;    /* with `held` */
     struct hint_owed counted; /* of the row, as the ledger knows it */
     uint64_t counted_bytes;   /* 0: no row */
-    struct blob *row;         /* a reference to it, if it may grow (hint_encode_blob); or NULL */
 };
 
 struct waiter {

@@ -37,11 +37,10 @@ static bool read_up_to(struct buf *notes, struct resp_command_reader *reader, co
         }
         enum rd_err err = resp_command_read(reader, copy, len, &consumed, &argv, &argc);
         if (err == RD_OK) {
-            struct resp_slice key, second;
+            struct resp_slice key;
             must(consumed > 0 && consumed <= len && argc <= reader->limits->max_args);
-            must(resp_ahead(copy, len, 8, &key, &second, 1) == 0 ||
-                 (argc >= 2 && key.data == argv[1].data && key.len == argv[1].len &&
-                  second.data == (argc > 2 ? argv[2].data : NULL)));
+            must(resp_ahead(copy, len, 8, &key, 1) == 0 ||
+                 (argc >= 2 && key.data == argv[1].data && key.len == argv[1].len));
             must(buf_printf(notes, "%zu %zu ", consumed, argc) == RD_OK);
             for (size_t i = 0; i < argc; i++) {
                 must(argv[i].len <= len);

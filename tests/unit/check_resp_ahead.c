@@ -39,19 +39,15 @@ START_TEST(keys_are_found) {
         expected++;
     }
     for (size_t part = 0; part <= len; part++) {
-        struct resp_slice keys[MOST], seconds[MOST];
+        struct resp_slice keys[MOST];
         uint8_t *copy = malloc(part + 1);
         ck_assert_ptr_nonnull(copy);
         memcpy(copy + 1, cases[_i].text, part);
-        size_t count = resp_ahead(copy + 1, part, 2, keys, seconds, MOST);
+        size_t count = resp_ahead(copy + 1, part, 2, keys, MOST);
         ck_assert(part < len ? count <= expected : count == expected);
         for (size_t i = 0; i < count; i++) {
             ck_assert_uint_eq(keys[i].len, strlen(cases[_i].keys[i]));
             ck_assert_mem_eq(keys[i].data, cases[_i].keys[i], keys[i].len);
-            const bool is_set =
-                keys[i].len == 1 && keys[i].data[0] == 'b' && strstr(cases[_i].text, "SET") != NULL;
-            ck_assert(is_set ? seconds[i].len == 1 && seconds[i].data[0] == 'c'
-                             : seconds[i].data == NULL);
         }
         free(copy);
     }

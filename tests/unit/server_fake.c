@@ -712,9 +712,8 @@ uint32_t node_partitions(const struct node *node) {
     return fake_of(node)->partitions;
 }
 
-void node_expect(const struct node *node, const struct resp_slice *keys,
-                 const struct resp_slice *elements, size_t count) {
-    (void)node, (void)keys, (void)elements, (void)count;
+void node_expect(const struct node *node, const struct resp_slice *keys, size_t count) {
+    (void)node, (void)keys, (void)count;
 }
 
 uint16_t node_slot(const struct node *node, const void *key, size_t len) {

@@ -275,9 +275,8 @@ static void refuse_input(struct client *client, enum rd_err err) {
 }
 
 /* The keys that the connection's next commands read, as they lie in its input `in`; at most
- * COMMANDS_AHEAD. In `elements` is what follows each, as the field of an HGET does. */
-static size_t keys_ahead(struct client *client, const struct buf *in, struct resp_slice *out,
-                         struct resp_slice *elements) {
+ * COMMANDS_AHEAD. */
+static size_t keys_ahead(struct client *client, const struct buf *in, struct resp_slice *out) {
     /* Writes have their rows brought by the node. After one read more are likely to come. */
     const struct command *last = client->last_command;
     bool reads = last != NULL && last->first_key == 1 && !command_writes(last);
@@ -285,8 +284,8 @@ static size_t keys_ahead(struct client *client, const struct buf *in, struct res
         client->ahead = 1; /* more of INCR or RPOP would be taken for GETs */
         return 0;
     }
-    size_t count = resp_ahead(buf_data(in), buf_len(in), reads ? ARGS_AHEAD : 1, out, elements,
-                              COMMANDS_AHEAD);
+    size_t count =
+        resp_ahead(buf_data(in), buf_len(in), reads ? ARGS_AHEAD : 1, out, COMMANDS_AHEAD);
     const struct command_keys all = {.step = 1, .count = count};
     const struct resp_slice *stored = out;
     client->ahead = count > 1 ? count : 1;
@@ -301,10 +300,9 @@ static size_t keys_ahead(struct client *client, const struct buf *in, struct res
 }
 
 /* Most of the time of a small request is spent waiting for memory, so the rows of many are asked for together. */
-static void expect(const struct clients *clients, const struct resp_slice *keys,
-                   const struct resp_slice *elements, size_t count) {
+static void expect(const struct clients *clients, const struct resp_slice *keys, size_t count) {
     if (count > 1) {
-        node_expect(driver_node(clients->server->driver), keys, elements, count);
+        node_expect(driver_node(clients->server->driver), keys, count);
     }
 }
 
@@ -326,8 +324,8 @@ static bool take_command(struct client *client) {
     size_t consumed = 0, argc = 0;
     const struct resp_slice *argv = NULL;
     if (client->ahead == 0) {
-        struct resp_slice keys[COMMANDS_AHEAD], elements[COMMANDS_AHEAD];
-        expect(client->clients, keys, elements, keys_ahead(client, &client->in, keys, elements));
+        struct resp_slice keys[COMMANDS_AHEAD];
+        expect(client->clients, keys, keys_ahead(client, &client->in, keys));
     }
     client->ahead--;
     enum rd_err err = resp_command_read(&client->reader, buf_data(&client->in),
@@ -496,14 +494,13 @@ static void take_scratch(struct client_read *read) {
 
 /* Has the rows of the first connections' next commands brought, as many as go at once; returns how many connections these are. */
 static size_t look_ahead(const struct clients *clients, struct client_read *reads, size_t count) {
-    struct resp_slice keys[ROWS_PREFETCHED], elements[ROWS_PREFETCHED];
+    struct resp_slice keys[ROWS_PREFETCHED];
     size_t key_count = 0;
     size_t i = 0;
     for (; i < count && key_count + COMMANDS_AHEAD <= ROWS_PREFETCHED; i++) {
-        key_count += keys_ahead(reads[i].client, input_of(&reads[i]), keys + key_count,
-                                elements + key_count);
+        key_count += keys_ahead(reads[i].client, input_of(&reads[i]), keys + key_count);
     }
-    expect(clients, keys, elements, key_count);
+    expect(clients, keys, key_count);
     return i;
 }
 
