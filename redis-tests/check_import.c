@@ -518,19 +518,22 @@ START_TEST(a_long_stream_goes_in_pieces) {
 }
 END_TEST
 
-/* They take more than a megabyte. One of them is deleted, which XCLAIM cannot bring. */
+/* Idle consumers fill most of the first piece. One entry is deleted, so XCLAIM cannot bring it. */
 START_TEST(many_pending_entries_go_in_pieces) {
     static const struct exchange writes[] = {
-        {"EVAL \"for i = 1, 14000 do redis.call('XADD', 's', i, 'f', i) end "
+        {"EVAL \"for i = 1, 1000 do redis.call('XADD', 's', i, 'f', i) end "
          "for _, g in ipairs{'g', 'h'} do redis.call('XGROUP', 'CREATE', 's', g, 0) "
          "redis.call('XREADGROUP', 'GROUP', g, 'ann', 'STREAMS', 's', '>') end\" 0",
          "nil"},
-        {"XCLAIM s h bob 0 9000 TIME 1000 RETRYCOUNT 7 JUSTID", "[\"9000-0\"]"},
+        {"EVAL \"for i = 1, 1000 do "
+         "redis.call('XGROUP', 'CREATECONSUMER', 's', 'g', i .. ('x'):rep(997)) end\" 0",
+         "nil"},
+        {"XCLAIM s h bob 0 900 TIME 1000 RETRYCOUNT 7 JUSTID", "[\"900-0\"]"},
         {"XDEL s 1", ":1"}};
     static const struct exchange pending[] = {
-        {"XPENDING s g", "[:14000, \"1-0\", \"14000-0\", [[\"ann\", \"14000\"]]]"},
-        {"XPENDING s h", "[:14000, *[[\"ann\", \"13999\"], [\"bob\", \"1\"]]]"},
-        {"XPENDING s h IDLE 999999999 - + 5 bob", "[[\"9000-0\", \"bob\", :*, :7]]"}};
+        {"XPENDING s g", "[:1000, \"1-0\", \"1000-0\", [[\"ann\", \"1000\"]]]"},
+        {"XPENDING s h", "[:1000, *[[\"ann\", \"999\"], [\"bob\", \"1\"]]]"},
+        {"XPENDING s h IDLE 999999999 - + 5 bob", "[[\"900-0\", \"bob\", :*, :7]]"}};
     struct client redis;
     int redis_port = proc_port();
     start(1, "request-timeout 20000\nproto-max-bulk-len 1mb\n");
@@ -538,6 +541,7 @@ START_TEST(many_pending_entries_go_in_pieces) {
     PLAY(&redis, writes);
     run_tool(DONE, "import --from 127.0.0.1:%d --to 127.0.0.1:%d", redis_port, port);
     PLAY(&client, pending);
+    expect(&client, "*cmdstat_eval:calls=4,*", "INFO commandstats"); /* three claim */
     stop_redis(pid, &redis);
     finish();
 }
