@@ -204,7 +204,7 @@ static enum rd_err take_left(struct writer *writer, struct run *run,
 
 static enum rd_err edit_leaf(const struct btree_node *leaf, struct btree_range range,
                              struct edits edits, struct btree_draft *out) {
-    enum rd_err err = RD_OK;
+    enum rd_err err = btree_draft_expect(out, leaf);
     uint32_t at = 0;
     for (size_t i = 0; i < edits.count && err == RD_OK; i++) {
         const struct btree_edit *edit = &edits.first[i];
@@ -261,7 +261,7 @@ static enum rd_err edit_run(struct writer *writer, const struct btree_node *node
 
 static enum rd_err edit_children(struct writer *writer, const struct btree_node *node,
                                  struct edits edits, struct btree_draft *out) {
-    enum rd_err err = RD_OK;
+    enum rd_err err = btree_draft_expect(out, node);
     uint32_t at = 0;
     while (err == RD_OK && edits.count > 0 && at < node->count) {
         const uint32_t from = at;

@@ -20,6 +20,8 @@
 #define HEADER_BYTES 5
 #define OFFSET_BYTES 4
 #define CHECKSUM_BYTES 8
+#define SPARE_ENTRIES 8
+#define SPARE_BYTES 256
 #define MOST_COUNT (UINT64_C(1) << 62) /* of entries below a node, so that no sum overflows */
 
 /* Where the fields stand in the value of a child. */
@@ -264,6 +266,15 @@ static enum rd_err extend(struct btree_draft *draft, uint32_t count, size_t len,
     buf_commit(&draft->entries, len);
     draft->count += count;
     return RD_OK;
+}
+
+enum rd_err btree_draft_expect(struct btree_draft *draft, const struct btree_node *node) {
+    uint8_t *unused = NULL;
+    const enum rd_err err =
+        buf_reserve(&draft->index, ((size_t)node->count + SPARE_ENTRIES) * OFFSET_BYTES, &unused);
+    return err != RD_OK
+               ? err
+               : buf_reserve(&draft->entries, offset_of(node, node->count) + SPARE_BYTES, &unused);
 }
 
 /* Appends an entry, and returns where its value is to be written. */

@@ -120,6 +120,9 @@ void btree_draft_free(struct btree_draft *draft);
 /* Its view, until it is next changed. */
 struct btree_node btree_draft_node(const struct btree_draft *draft);
 
+/* Makes room at once for the entries of `node` and a few more. */
+enum rd_err btree_draft_expect(struct btree_draft *draft, const struct btree_node *node);
+
 /* Appends an entry; a child; the entries first..end-1 of another node. */
 enum rd_err btree_draft_add(struct btree_draft *draft, const struct btree_entry *entry);
 enum rd_err btree_draft_add_child(struct btree_draft *draft, const struct btree_child *child);

@@ -249,12 +249,16 @@ enum rd_err collection_encode(const struct collection *fields, struct collection
 /* ---- questions ------------------------------------------------------------------------------- */
 
 bool collection_has_vector(const struct collection *collection, struct resp_slice vector) {
-    const struct ormap_slices none = {0};
-    struct ormap_overlay at = {.left_list = &collection->clock, .right_list = &none};
-    while (ormap_overlay_next(&at))
-        if (!resp_slice_equal(at.left.context.vector, vector))
+    const struct ormap_slices *clock = &collection->clock;
+    struct resp_slice reached = {0};
+    for (size_t i = 0; i < clock->count; i++) {
+        const struct ormap_slice *range = &clock->items[i];
+        if (!resp_slice_equal(range->range.low, reached) ||
+            !resp_slice_equal(range->context.vector, vector))
             return false;
-    return true;
+        reached = range->range.high;
+    }
+    return clock->count > 0 ? reached.len == 0 : vector.len == 0;
 }
 
 bool collection_is_blank(const struct collection *collection, struct resp_slice vector) {

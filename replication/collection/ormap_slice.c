@@ -4,10 +4,19 @@
 #include "replication/collection/ormap_bytes.h"
 #include "replication/collection/ormap_sibling.h"
 
+/* Narrows a slice to `range`, which lies within its own. */
+static inline void narrow(struct ormap_slice *slice, struct btree_range range) {
+    const bool is_same =
+        range.low.data == slice->range.low.data && range.low.len == slice->range.low.len &&
+        range.high.data == slice->range.high.data && range.high.len == slice->range.high.len;
+    slice->range = range;
+    if (slice->count > 0 && !is_same)
+        slice->elements = btree_entries_within(slice->elements, &slice->count, range);
+}
+
 struct ormap_slice ormap_slice_cut(const struct ormap_slice *slice, struct btree_range range) {
     struct ormap_slice part = *slice;
-    part.range = btree_range_overlap(slice->range, range);
-    part.elements = btree_entries_within(slice->elements, &part.count, part.range);
+    narrow(&part, btree_range_overlap(slice->range, range));
     return part;
 }
 
@@ -113,15 +122,28 @@ struct ormap_slice ormap_slices_at(const struct ormap_slices *list, struct resp_
                : (struct ormap_slice){.range = {name, found->range.low}};
 }
 
+/* As ormap_slices_at, from the slice at `*at` on. */
+static inline void find_from(const struct ormap_slices *list, size_t *at, struct resp_slice name,
+                             struct ormap_slice *out) {
+    while (*at < list->count && !btree_is_below(name, list->items[*at].range.high))
+        ++*at;
+    if (*at == list->count)
+        *out = (struct ormap_slice){.range.low = name};
+    else if (resp_slice_compare(list->items[*at].range.low, name) <= 0)
+        *out = list->items[*at];
+    else
+        *out = (struct ormap_slice){.range = {name, list->items[*at].range.low}};
+}
+
 bool ormap_overlay_next(struct ormap_overlay *overlay) {
     if (overlay->has_ended)
         return false;
-    const struct ormap_slice left = ormap_slices_at(overlay->left_list, overlay->from);
-    const struct ormap_slice right = ormap_slices_at(overlay->right_list, overlay->from);
-    const struct btree_range range = {overlay->from,
-                                      btree_range_overlap(left.range, right.range).high};
-    overlay->left = ormap_slice_cut(&left, range);
-    overlay->right = ormap_slice_cut(&right, range);
+    find_from(overlay->left_list, &overlay->left_at, overlay->from, &overlay->left);
+    find_from(overlay->right_list, &overlay->right_at, overlay->from, &overlay->right);
+    const struct resp_slice left = overlay->left.range.high, right = overlay->right.range.high;
+    const struct btree_range range = {overlay->from, btree_ends_by(right, left) ? right : left};
+    narrow(&overlay->left, range);
+    narrow(&overlay->right, range);
     overlay->from = range.high;
     overlay->has_ended = range.high.len == 0;
     return true;

@@ -66,6 +66,7 @@ struct ormap_overlay {
     const struct ormap_slices *left_list, *right_list;
     struct resp_slice from;
     bool has_ended;
+    size_t left_at, right_at;       /* private: the slices before these end by `from` */
     struct ormap_slice left, right; /* as ormap_slices_at gives them, cut to the same range */
 };
 

@@ -32,16 +32,20 @@ static bool is_newer(const struct ormap_summary *a, const struct ormap_summary *
                                             : a->newest_key_expires_ms > b->newest_key_expires_ms;
 }
 
-static void add(struct ormap_summary *sum, const struct ormap_summary *more) {
-    sum->digest += more->digest;
-    sum->bytes += more->bytes;
-    sum->actors |= more->actors;
-    sum->kinds |= more->kinds;
+static inline void take_if_newer(struct ormap_summary *sum, const struct ormap_summary *more) {
     if (is_newer(more, sum)) {
         sum->newest_stamp = more->newest_stamp;
         sum->newest_kind = more->newest_kind;
         sum->newest_key_expires_ms = more->newest_key_expires_ms;
     }
+}
+
+static void add(struct ormap_summary *sum, const struct ormap_summary *more) {
+    sum->digest += more->digest;
+    sum->bytes += more->bytes;
+    sum->actors |= more->actors;
+    sum->kinds |= more->kinds;
+    take_if_newer(sum, more);
     widen(&sum->own, more->own);
     widen(&sum->inherited, more->inherited);
 }
@@ -108,6 +112,25 @@ static bool widens(const struct ormap_times *sum, struct ormap_times times) {
     return times.first_ms < sum->first_ms || times.last_ms > sum->last_ms;
 }
 
+static void add_sibling(struct ormap_summary *sum, const struct ormap_slices *clock,
+                        struct resp_slice key, const struct ormap_sibling *sibling) {
+    const struct ormap_times inherited = times_of(sibling->key_expires_ms);
+    sum->actors |= ormap_actor_bit(&sibling->dot.actor);
+    widen(&sum->own, times_of(sibling->expires_ms));
+    if (sibling->stamp >= sum->newest_stamp) {
+        const struct ormap_summary one = {.newest_stamp = sibling->stamp,
+                                          .newest_key_expires_ms = sibling->key_expires_ms,
+                                          .newest_kind = (uint8_t)element_key_kind(key)};
+        take_if_newer(sum, &one);
+    }
+    if (widens(&sum->inherited, inherited)) {
+        const struct ormap_slice range = ormap_slices_at(clock, key);
+        struct ormap_expiry expiry;
+        if (!ormap_expiry_of(&range.context, &sibling->dot, &expiry))
+            widen(&sum->inherited, inherited);
+    }
+}
+
 static void add_element(struct ormap_summary *sum, const struct ormap_slices *clock,
                         struct btree_entry element) {
     const uint8_t kind = element.key.len > 0 ? element.key.data[0] & KIND_HIDDEN : 0;
@@ -115,21 +138,9 @@ static void add_element(struct ormap_summary *sum, const struct ormap_slices *cl
     sum->digest +=
         hash_xxh64(element.key.data, element.key.len + element.value.len, element.key.len);
     sum->bytes += element.key.len + element.value.len;
-    while (ormap_sibling_next(&element.value, &sibling)) {
-        struct ormap_summary one = {.actors = ormap_actor_bit(&sibling.dot.actor),
-                                    .newest_stamp = sibling.stamp,
-                                    .newest_key_expires_ms = sibling.key_expires_ms,
-                                    .newest_kind = (uint8_t)element_key_kind(element.key),
-                                    .kinds = (uint8_t)(1u << kind),
-                                    .own = times_of(sibling.expires_ms),
-                                    .inherited = times_of(sibling.key_expires_ms)};
-        if (widens(&sum->inherited, one.inherited)) {
-            const struct ormap_slice range = ormap_slices_at(clock, element.key);
-            struct ormap_expiry expiry;
-            if (ormap_expiry_of(&range.context, &sibling.dot, &expiry))
-                one.inherited = nothing.inherited;
-        }
-        add(sum, &one);
+    while (element.value.len > 0 && ormap_sibling_next(&element.value, &sibling)) {
+        sum->kinds |= (uint8_t)(1u << kind);
+        add_sibling(sum, clock, element.key, &sibling);
     }
 }
 

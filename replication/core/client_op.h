@@ -134,7 +134,8 @@ struct client_reply {
     uint32_t
         stand_ins; /* of the nodes that answered and counted: fallbacks, no homes; RMW: in one of its readings or rounds, at most */
     bool existed;  /* WRITE delete, RMW that only reads: a reader would have seen the key before */
-    bool is_paused; /* RMW: see `may_pause` */
+    bool is_paused;   /* RMW: see `may_pause` */
+    bool is_own_copy; /* READ: `object` is a complete collection as this node stores it */
     struct read_report report;
     struct replica_report *reports; /* REPLICAS */
     size_t report_count;

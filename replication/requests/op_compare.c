@@ -11,6 +11,7 @@
 #include "base/bounds.h"
 #include "base/prefetch.h"
 #include "replication/requests/coordinator.h"
+#include "replication/values/object_elements.h"
 #include "replication/values/slot.h"
 #include "replication/version/bytes.h"
 #include "replication/version/varint.h"
@@ -241,11 +242,13 @@ void op_compare_show(struct coordinator *co, uint64_t tag, struct resp_slice key
     hlc_seen(&co->core->hlc, object_newest_stamp(object));
     if (blob_new(key.data, key.len, &name) == RD_OK)
         reply = op_read_show(co, name, object);
-    if (reply != NULL)
+    if (reply != NULL) {
+        reply->is_own_copy = reply->object.count == 0 && !object_has_gaps(&reply->object);
         effects_reply(co->core->effects, tag, reply);
-    else
+    } else {
         coordinator_turn_away(co, &(struct requester){.tag = tag}, RD_ENOMEM,
                               rd_err_text(RD_ENOMEM));
+    }
     object_free(object);
     blob_unref(name);
 }

@@ -163,6 +163,20 @@ static enum rd_err compute_here(struct call *call, struct object *object,
     return err;
 }
 
+/* Computes on this node's own copy. False: it is left to the owner, which reads the nodes that are
+ * not in memory here, and holds a long reply back while the connection has no room for it. */
+static bool compute_on_nodes(struct call *call, struct object *object) {
+    const struct tree_access trees =
+        node_tree_access(driver_node(call_server(call)->driver), call->argv[call->row->first_key]);
+    struct buf *computed = &call->clients->computed;
+    const bool is_first = call->client == NULL || call->client->first_call == call;
+    if (compute_here(call, object, &trees) == RD_OK &&
+        (buf_len(computed) < CALL_LARGE_BYTES || is_first))
+        return true;
+    buf_reset(computed, KEPT_REPLY_BYTES);
+    return false;
+}
+
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     reading_join(call, reply);
     if (reply->err == RD_ETOOBIG && call->brief) {
@@ -173,8 +187,11 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     }
     (void)reading_winner(call, reply);
     if (collection_read_needs_owner(call, &reply->object)) { /* PFCOUNT needs only the type */
-        return call->row->joint == VALUE_PLACES ? call_error(call, VALUE_WRONG_TYPE)
-                                                : read_at_home(call);
+        if (call->row->joint == VALUE_PLACES)
+            return call_error(call, VALUE_WRONG_TYPE);
+        return reply->is_own_copy && compute_on_nodes(call, &reply->object)
+                   ? write_computed(call, RD_OK)
+                   : read_at_home(call);
     }
     return write_computed(call, compute_here(call, &reply->object, NULL));
 }
@@ -196,26 +213,13 @@ static enum call_progress read_whole(struct call *call) {
     return submit(call, &request);
 }
 
-/* The owner reads the nodes that are not in memory here. It also holds a long reply back while the
- * connection has no room for it. */
-static enum call_progress read_nodes(struct call *call, struct client_reply *reply) {
-    const struct tree_access trees =
-        node_tree_access(driver_node(call_server(call)->driver), call->argv[call->row->first_key]);
-    struct buf *computed = &call->clients->computed;
-    const bool is_first = call->client == NULL || call->client->first_call == call;
-    if (compute_here(call, &reply->object, &trees) != RD_OK ||
-        (buf_len(computed) >= CALL_LARGE_BYTES && !is_first)) {
-        buf_reset(computed, KEPT_REPLY_BYTES);
-        return owner_read(call);
-    }
-    (void)reading_winner(call, reply);
-    return write_computed(call, RD_OK);
-}
-
 /* Goes on with a collection that the node had at hand. */
 static enum call_progress read_opened(struct call *call, struct client_reply *reply) {
     if (request_needs_replica(&reply->object, call_time_ms(call))) {
-        return read_nodes(call, reply);
+        if (!compute_on_nodes(call, &reply->object))
+            return owner_read(call);
+        (void)reading_winner(call, reply);
+        return write_computed(call, RD_OK);
     }
     if (object_bytes(&reply->object) >= CALL_LARGE_BYTES) { /* it may have to wait */
         if (call_follows(call)) {
