@@ -19,6 +19,7 @@ replication_libreplication_a_SOURCES = \
 	replication/node_limit.c \
 	replication/node_limit.h \
 	replication/node_notices.c \
+	replication/node_layout.c \
 	replication/node_places.c \
 	replication/node_private.h \
 	replication/node_ready.c \

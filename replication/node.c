@@ -85,10 +85,9 @@ static enum rd_err init_self(struct node *node) {
 static void init_trees(struct node *node, const struct cluster *cluster) {
     node->tree_cache.core = &node->core;
     dropped_trees_init(&node->dropped_trees, &node->tree_cache);
-    node->pulls =
-        (struct pulls){.cluster = *cluster, .own = &node->replica, .kept = &node->hints.copies};
+    pulls_init(&node->pulls, cluster, &node->replica, &node->hints.copies);
     node->replica.tree_cache = node->hints.copies.tree_cache = &node->tree_cache;
-    node->replica.pulls = &node->pulls;
+    node->replica.pulls = &node->pulls.port;
     node->replica.jobs = node->hints.copies.jobs = &node->tree_jobs;
 }
 
@@ -210,78 +209,10 @@ void node_free(struct node **node) {
     *node = NULL;
 }
 
-/* ---- placement ------------------------------------------------------------------------------------ */
-
-/* The members whose places count: those of the certificate, or, before birth, all that are
- * known. */
-static enum rd_err layout_members(const struct node *node, struct members *out) {
-    struct members layout = {0};
-    enum rd_err err = RD_OK;
-    for (uint16_t i = 0; err == RD_OK && i < node->members.count; i++) {
-        uint16_t index;
-        if (node->members.items[i].generation == 0)
-            continue;
-        err = members_add(&layout, &node->members.items[i].id, &index);
-        if (err == RD_OK)
-            layout.items[index] = node->members.items[i];
-    }
-    if (err != RD_OK) {
-        members_free(&layout);
-        return err;
-    }
-    *out = layout;
-    return RD_OK;
-}
-
-/* Computes the placement anew if what it rests on has changed. Without memory for it, it is
- * tried again at the next step; meanwhile the old one stays before the birth, and there is none
- * after it: two nodes with different homes for a key would lose writes. */
-static void compute_placement(struct node *node) {
-    const struct certificate *born = &node->birth.certificate;
-    bool is_born = node->birth.state == BIRTH_BORN;
-    uint64_t hash = is_born ? 0 : members_hash(&node->members);
-    if (!is_born && hash == node->layout_hash)
-        return;
-    struct members known = {0};
-    enum rd_err err = RD_OK;
-    if (!is_born)
-        err = layout_members(node, &known);
-    if (err == RD_OK)
-        err =
-            placement_compute(&node->placement, &node->core.conf, is_born ? &born->members : &known,
-                              &born->successors, &born->layout, &node->members);
-    if (err == RD_OK) {
-        node->layout_hash = hash;
-        node->layout_epoch = is_born ? node->birth.epoch + node->birth.seats : 0;
-        node->layout_moves = node->birth.moves;
-    } else
-        effects_log(node->core.effects, LOG_WARNING, "The placement could not be computed: %s",
-                    rd_err_text(err));
-    if (err != RD_OK && is_born)
-        placement_free(&node->placement);
-    members_free(&known);
-}
-
-static void place_anew(struct node *node) {
-    const struct birth *birth = &node->birth;
-    if (birth->state != BIRTH_BORN || node->layout_epoch != birth->epoch + birth->seats)
-        compute_placement(node);
-    else if (node->layout_moves != birth->moves) {
-        const struct certificate *born = &birth->certificate;
-        node->layout_moves = birth->moves;
-        if (placement_move(&node->placement, &born->successors, &born->layout, &node->members) !=
-            RD_OK)
-            compute_placement(node); /* somebody new holds something */
-    }
-    if (node->layout_epoch == birth->epoch + birth->seats && node->layout_moves == birth->moves)
-        node->placement.version = birth_version(birth);
-    transfer_resume(&node->transfer);
-}
-
 /* What a born cluster knows of its places has a number: most steps see at once that nothing has changed. */
 static void refresh_placement(struct node *node) {
     if (node->birth.state != BIRTH_BORN || node->placement.version != birth_version(&node->birth))
-        place_anew(node);
+        node_place_anew(node);
 }
 
 /* ---- what follows from an event ------------------------------------------------------------------- */
@@ -311,7 +242,15 @@ static bool wake_forwards(struct node *node) {
 }
 
 static bool next_answer(struct replica *replica, struct replica_answer *out) {
-    return !replica_is_quiet(replica) && replica_next(replica, out);
+    while (!replica_is_quiet(replica)) {
+        while (replica->has_due)
+            replica_serve_due(replica);
+        if (replica_next(replica, out))
+            return true;
+        if (!replica->has_due)
+            break;
+    }
+    return false;
 }
 
 /* Runs what follows until nothing does. Unless it `computes`, commands wait for a later step. */

@@ -259,6 +259,9 @@ void node_note_same_layout(struct node *node, uint16_t member);
 /* What a handshake has brought to light. The link may be gone afterwards. */
 void node_on_news(struct node *node, const struct peers_news *news);
 
+/* Computes the placement anew, as far as what it rests on has changed. */
+void node_place_anew(struct node *node);
+
 /* Somebody has taken another's places: what waits for the one that is gone ends (node_places.c). */
 void node_places_changed(struct node *node);
 

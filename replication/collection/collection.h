@@ -203,7 +203,7 @@ struct collection_place {
 enum rd_err collection_verify(const struct collection_reader *reader, size_t bytes,
                               struct collection_place *place);
 
-/* ---- collection_join.c, collection_write.c: new versions. Each `*out` is a new reference ----- */
+/* ---- collection_{join,write,forget}.c: new versions. Each `*out` is a new reference ---------- */
 
 /* What becomes of a delta that does not fit, since the copy lacks a write that came before. */
 enum gap_policy {

@@ -9,6 +9,7 @@ replication_collection_libcollection_a_SOURCES = \
 	replication/collection/btree_node.c replication/collection/btree_node.h \
 	replication/collection/collection.c replication/collection/collection.h \
 	replication/collection/collection_draft.c \
+	replication/collection/collection_forget.c \
 	replication/collection/collection_join.c \
 	replication/collection/collection_private.h \
 	replication/collection/collection_read.c \

@@ -9,8 +9,6 @@
 
 #include <utlist.h>
 
-#include "replication/owner/long_command.h"
-
 /* Flags of a packed command. */
 #define HAS_ORDER 1U
 #define ONLY_READS 2U
@@ -91,7 +89,7 @@ struct working_key *command_add_key(struct command_set *commands, struct command
 void command_drop_keys(struct command_set *commands, struct command *command, uint32_t count) {
     struct running *running = &command->running;
     if (running->job != NULL)
-        long_command_end(command);
+        commands->end_job(command);
     while (running->key_count > count)
         working_set_release(commands->keys, running->keys[--running->key_count]);
     if (count > 0)

@@ -127,10 +127,11 @@ struct command {
 
 #define ALL_PARTITIONS UINT32_MAX
 
-/* All commands of a node. Zeroed but for `keys`: there are none. */
+/* All commands of a node. Zeroed but for the first two: there are none. */
 struct command_set {
-    struct working_set *keys; /* borrowed */
-    struct command *oldest;   /* list */
+    struct working_set *keys;                 /* borrowed */
+    void (*end_job)(struct command *command); /* for one that has a job, before it loses keys */
+    struct command *oldest;                   /* list */
     struct pool spare;
 };
 

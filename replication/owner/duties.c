@@ -97,5 +97,4 @@ static void tick_renewals(struct owners *owners) {
 
 void duties_tick(struct owners *owners) {
     tick_renewals(owners);
-    conversions_tick(owners);
 }

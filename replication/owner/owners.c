@@ -12,6 +12,7 @@
 #include "replication/owner/fan_out.h"
 #include "replication/owner/follower.h"
 #include "replication/owner/intake.h"
+#include "replication/owner/long_command.h"
 #include "replication/owner/queue.h"
 #include "replication/owner/readiness.h"
 #include "replication/owner/refresh.h"
@@ -361,6 +362,7 @@ void owners_tick_background(struct owners *owners) {
         drop_foreign_logs(owners);
     }
     duties_tick(owners);
+    conversions_tick(owners);
 }
 
 /* ---- running --------------------------------------------------------------------------------- */
@@ -602,6 +604,8 @@ struct owners *owners_new(struct coordinator *co) {
     owners->co = owners->keys.co = owners->liveness.co = owners->outbox.co = co;
     owners->core = co->core;
     owners->commands.keys = &owners->keys;
+    owners->commands.end_job = long_command_end;
+    owners->on_converted = conversions_on_step;
     owners->tick_us = owners->sweep_us = UINT64_MAX;
     co->hooks =
         (struct coordinator_hooks){owners, on_part, delays_reply, takes_set, is_busy, touch};

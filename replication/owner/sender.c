@@ -279,8 +279,8 @@ static void end_chore(struct owners *owners, const struct command *command,
     if (command->task == TASK_RENEW && (err == RD_ENOQUORUM || err == RD_EUNKNOWN)) {
         renewals_add(&owners->core->renewals, key);
     } else if (command_converts(command)) {
-        conversions_on_step(owners, command,
-                            reply != NULL ? resp_slice_of(&reply->reply) : (struct resp_slice){0});
+        owners->on_converted(owners, command,
+                             reply != NULL ? resp_slice_of(&reply->reply) : (struct resp_slice){0});
     } else if (command->if_digest != 0) {
         const enum eviction_outcome done =
             command->result.existed ? EVICTION_DONE : EVICTION_ABSENT;

@@ -139,6 +139,9 @@ struct owners {
     struct refresh *refreshes;             /* list, owned */
     owners_evicted_fn *evicted;
     void *evicted_arg;
+    /* conversions_on_step */
+    void (*on_converted)(struct owners *owners, const struct command *command,
+                         struct resp_slice progress);
     struct pool spare_drafts;
     struct command_set commands;
     struct working_set keys;

@@ -8,7 +8,12 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/node_snapshot.c replication/replica/node_snapshot.h \
 	replication/replica/tree_job.c replication/replica/tree_job.h \
 	replication/replica/pulls.c replication/replica/pulls.h \
+	replication/replica/entry_trees.h replication/replica/pull_port.h \
+	replication/replica/replica_join.c \
+	replication/replica/replica_resume.c \
+	replication/replica/replica_table.c \
 	replication/replica/replica_trees.c \
+	replication/replica/replica_waiter.c \
 	replication/replica/tree_cache.c replication/replica/tree_cache.h \
 	replication/replica/copies.h \
 	replication/replica/hint_receipts.c replication/replica/hint_receipts.h \

@@ -1,4 +1,4 @@
-/* The join of a long delta, as a background job (tree_job.h). For replica_trees.c. */
+/* The join of a long delta, as a background job (tree_job.h). For replica_join.c. */
 #ifndef RD_REPLICATION_REPLICA_LONG_JOIN_H
 #define RD_REPLICATION_REPLICA_LONG_JOIN_H
 
@@ -18,6 +18,7 @@ bool long_join_is_due(const struct replica *replica, const struct object *sent);
 enum rd_err long_join_start(struct replica *replica, struct replica_entry *entry,
                             const struct join_operands *operands, struct long_join **out);
 
+/* True once its result can be taken. */
 bool long_join_has_ended(const struct long_join *join);
 
 /* Of one that has ended: makes `*out` (overwritten) its result. Errors: RD_ENOTFOUND: it has joined

@@ -90,7 +90,8 @@ static bool ask(struct pulls *pulls, struct pull *pull) {
     return is_asked;
 }
 
-size_t pulls_list_homes(const struct pulls *pulls, uint16_t slot, uint16_t *out) {
+static size_t list_homes(const struct pull_port *port, uint16_t slot, uint16_t *out) {
+    const struct pulls *pulls = (const struct pulls *)port;
     const struct cluster *cluster = &pulls->cluster;
     const uint16_t partition = slot_partition(slot, cluster->core->conf.partitions);
     const size_t count = placement_is_known(cluster->placement)
@@ -103,8 +104,9 @@ size_t pulls_list_homes(const struct pulls *pulls, uint16_t slot, uint16_t *out)
     return kept;
 }
 
-bool pulls_begin(struct pulls *pulls, struct replica_entry *entry,
-                 const struct pull_source *source) {
+static bool begin(struct pull_port *port, struct replica_entry *entry,
+                  const struct pull_source *source) {
+    struct pulls *pulls = (struct pulls *)port;
     struct pull *pull = pulls->running_count < MOST_RUNNING ? malloc(sizeof *pull) : NULL;
     if (pull == NULL)
         return false;
@@ -296,7 +298,8 @@ void pulls_tick(struct pulls *pulls) {
     }
 }
 
-void pulls_hurry(struct pulls *pulls, const struct replica_entry *entry) {
+static void hurry(struct pull_port *port, const struct replica_entry *entry) {
+    struct pulls *pulls = (struct pulls *)port;
     for (struct pull *pull = pulls->running; pull != NULL; pull = pull->next)
         pull->source.is_background &= pull->entry != entry;
 }
@@ -306,4 +309,10 @@ void pulls_free(struct pulls *pulls) {
         free_pull(pulls, pulls->running);
     while (pulls->serving != NULL)
         free_request(pulls, pulls->serving);
+}
+
+void pulls_init(struct pulls *pulls, const struct cluster *cluster, struct replica *own,
+                struct replica *kept) {
+    *pulls = (struct pulls){
+        .port = {list_homes, begin, hurry}, .cluster = *cluster, .own = own, .kept = kept};
 }

@@ -11,17 +11,11 @@
 
 #include "replication/cluster/cluster.h"
 #include "replication/core/wire.h"
+#include "replication/replica/pull_port.h"
 #include "replication/replica/replica.h"
 
-/* Whom a pull asks, and for what. */
-struct pull_source {
-    uint16_t member;    /* may be this node, for its hint */
-    bool is_hint;       /* what that member keeps for others, and not its own copy */
-    bool wants_all;     /* also the leaves that the clock says are equal */
-    bool is_background; /* nobody waits, so it heeds handoff-rate */
-};
-
 struct pulls {
+    struct pull_port port;        /* first */
     struct cluster cluster;       /* borrowed */
     struct replica *own, *kept;   /* borrowed: this node's copies, and its hints */
     struct pull *running;         /* list, owned */
@@ -30,19 +24,12 @@ struct pulls {
     uint64_t last_id;
 };
 
+/* Makes `*pulls` (overwritten) one without any. It borrows the replicas. */
+void pulls_init(struct pulls *pulls, const struct cluster *cluster, struct replica *own,
+                struct replica *kept);
+
 /* Frees all; nobody is answered. To be called before the replicas are freed. */
 void pulls_free(struct pulls *pulls);
-
-/* Lists the other home replicas of a slot that can be asked, and returns how many there are. */
-size_t pulls_list_homes(const struct pulls *pulls, uint16_t slot, uint16_t *out);
-
-/* Begins a pull into a loaded entry of the node's own copies. It ends with replica_on_pulled, in a
- * later step. False: it could not begin. */
-bool pulls_begin(struct pulls *pulls, struct replica_entry *entry,
-                 const struct pull_source *source);
-
-/* Somebody has come to wait for the pull into that entry. */
-void pulls_hurry(struct pulls *pulls, const struct replica_entry *entry);
 
 /* A PULL or PULL-ANSWER has come. Error: RD_EPROTO. */
 enum rd_err pulls_on_frame(struct pulls *pulls, uint16_t member, const struct wire_msg *msg);

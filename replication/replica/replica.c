@@ -11,173 +11,14 @@
 #include <utlist.h>
 
 #include "base/bounds.h"
-#include "base/hash.h"
 #include "compat/old_row.h"
 #include "compat/page_key.h"
 #include "replication/core/question.h"
 #include "replication/replica/replica_private.h"
 #include "replication/values/counter.h"
-#include "replication/values/key_order.h"
 
 void replica_init(struct replica *replica, struct core *core) {
     *replica = (struct replica){.core = core};
-}
-
-void replica_waiter_free(struct replica *replica, struct waiter *waiter) {
-    if (waiter == NULL)
-        return;
-    version_free(&waiter->met);
-    object_free(&waiter->sent);
-    if (waiter->hint != NULL)
-        free(waiter->hint);
-    if (waiter->shrink != NULL) {
-        version_free(&waiter->shrink->kept);
-        free(waiter->shrink);
-    }
-    pool_give(&replica->spare_waiters, waiter);
-}
-
-/* ---- the table ------------------------------------------------------------------------------- */
-
-#define FIRST_BUCKETS 64
-
-static struct resp_slice text_of(const struct replica_entry *entry) {
-    return (struct resp_slice){entry->key->bytes, entry->key->len};
-}
-
-static struct replica_entry **bucket_of(const struct replica *replica, uint64_t hash) {
-    return &replica->buckets[hash & (replica->bucket_count - 1)];
-}
-
-static void table_add(struct replica *replica, struct replica_entry *entry) {
-    struct replica_entry **bucket = bucket_of(replica, entry->hash);
-    entry->next_in_bucket = *bucket;
-    *bucket = entry;
-}
-
-/* Keys that are new to the store, by place. There are as many counters as keys in flight, or more, so that hardly ever more than a few share one. */
-static uint32_t *births_at(const struct replica *replica, uint64_t place) {
-    uint64_t spread = hash_spread(place, hash_factor(replica->core->conf.hash_secret));
-    return &replica->births[spread & (replica->bucket_count - 1)];
-}
-
-bool replica_births_full(const struct replica *replica, uint64_t place) {
-    return replica->bucket_count > 0 && *births_at(replica, place) >= KEY_PLACE_MOST;
-}
-
-/* From now on the entry counts as one, until it leaves the table. */
-static void note_birth(struct replica *replica, struct replica_entry *entry) {
-    if (entry->stored_digest != 0 || entry->born || entry->detached)
-        return;
-    if (entry->place == 0)
-        entry->place = key_place(entry->slot, text_of(entry));
-    entry->born = true;
-    ++*births_at(replica, entry->place);
-}
-
-bool replica_is_crowded(const struct replica *replica, const struct replica_entry *entry) {
-    assert(entry->loaded);
-    if (entry->packed || !object_is_empty(&entry->held))
-        return false;
-    return entry->crowded || replica_births_full(replica, key_place(entry->slot, text_of(entry)));
-}
-
-/* Doubles the table; without memory it stays as it is, correct and slower. Only the first buckets
- * are needed. Error: RD_ENOMEM. */
-static enum rd_err table_grow(struct replica *replica) {
-    uint32_t before = replica->bucket_count;
-    uint32_t count = before == 0 ? FIRST_BUCKETS : before * 2;
-    struct replica_entry **buckets = calloc(count, sizeof(*buckets));
-    uint32_t *births = calloc(count, sizeof(*births));
-    struct replica_entry **old = replica->buckets;
-    if (buckets == NULL || births == NULL) {
-        free(buckets);
-        free(births);
-        return before == 0 ? RD_ENOMEM : RD_OK;
-    }
-    free(replica->births);
-    replica->births = births;
-    replica->buckets = buckets;
-    replica->bucket_count = count;
-    for (uint32_t i = 0; i < before; i++)
-        for (struct replica_entry *entry = old[i], *next; entry != NULL; entry = next) {
-            next = entry->next_in_bucket;
-            table_add(replica, entry);
-            if (entry->born)
-                ++*births_at(replica, entry->place);
-        }
-    free(old);
-    return RD_OK;
-}
-
-uint64_t replica_hash(const struct replica *replica, struct resp_slice key) {
-    return hash_xxh64(key.data, key.len, replica->core->conf.hash_secret + 4);
-}
-
-static struct replica_entry *table_find(const struct replica *replica, struct resp_slice key,
-                                        uint64_t hash) {
-    struct replica_entry *entry = replica->bucket_count == 0 ? NULL : *bucket_of(replica, hash);
-    while (entry != NULL && (entry->hash != hash || entry->key->len != key.len ||
-                             (key.len > 0 && memcmp(entry->key->bytes, key.data, key.len) != 0)))
-        entry = entry->next_in_bucket;
-    return entry;
-}
-
-struct replica_entry *replica_find(const struct replica *replica, struct resp_slice key,
-                                   uint64_t *hash) {
-    *hash = replica_hash(replica, key);
-    return table_find(replica, key, *hash);
-}
-
-bool replica_in_flight(const struct replica *replica, struct resp_slice key) {
-    return replica->entry_count > 0 && table_find(replica, key, replica_hash(replica, key)) != NULL;
-}
-
-/* Takes the entry out of the table, so that the next one who wants the key begins anew. */
-void replica_detach(struct replica *replica, struct replica_entry *entry) {
-    if (entry->detached)
-        return;
-    struct replica_entry **at = bucket_of(replica, entry->hash);
-    while (*at != entry)
-        at = &(*at)->next_in_bucket;
-    *at = entry->next_in_bucket;
-    replica->entry_count--;
-    entry->detached = true;
-    if (entry->born)
-        --*births_at(replica, entry->place);
-    entry->born = false;
-}
-
-static void entry_free(struct replica *replica, struct replica_entry *entry) {
-    replica_detach(replica, entry);
-    if (!entry->loaded)
-        DL_DELETE2(replica->loading, entry, prev_loading, next_loading);
-    while (entry->first != NULL) {
-        struct waiter *waiter = entry->first;
-        entry->first = waiter->next;
-        replica_waiter_free(replica, waiter);
-    }
-    if (entry->trees != NULL)
-        replica_trees_free(replica, entry);
-    object_free(&entry->held);
-#ifdef RD_PLANTED_BUGS
-    object_free(&entry->durable);
-#endif
-    blob_unref(entry->key);
-    blob_unref(entry->row);
-    free(entry->hint);
-    pool_give(&replica->spare_entries, entry);
-}
-
-void replica_free_if_idle(struct replica *replica, struct replica_entry *entry) {
-    if (entry->first == NULL && entry->pins == 0 && !entry->dirty && entry->last_batch == 0 &&
-        entry->loaded)
-        entry_free(replica, entry);
-}
-
-void replica_unpin(struct replica *replica, struct replica_entry *entry) {
-    entry->pins--;
-    replica_free_if_idle(replica, entry);
 }
 
 /* Keys that are loaded together. Their entries are pinned. */
@@ -204,34 +45,15 @@ static void gather_free(struct replica *replica, struct replica_gather *gather) 
 }
 
 void replica_free(struct replica *replica) {
-    replica->has_due = false;
     for (struct replica_answer answer; replica_next(replica, &answer);)
         ; /* entries that only answers name go with them */
     while (replica->gathers != NULL)
         gather_free(replica, replica->gathers);
-    for (uint32_t i = 0; i < replica->bucket_count; i++)
-        while (replica->buckets[i] != NULL)
-            entry_free(replica, replica->buckets[i]);
-    free(replica->buckets);
-    free(replica->births);
+    replica_free_table(replica);
     free(replica->answers);
     pool_free(&replica->spare_entries);
     pool_free(&replica->spare_waiters);
     *replica = (struct replica){0};
-}
-
-const struct object *replica_held(const struct replica_entry *entry) {
-    assert(entry->loaded && !entry->packed);
-    return &entry->held;
-}
-
-struct row_name replica_name(const struct replica_entry *entry) {
-    return (struct row_name){entry->slot, text_of(entry)};
-}
-
-uint64_t replica_digest(const struct replica_entry *entry) {
-    assert(entry->loaded);
-    return entry->digest;
 }
 
 #ifdef RD_PLANTED_BUGS
@@ -304,7 +126,7 @@ void replica_loaded(struct replica *replica, struct replica_entry *entry, enum r
     entry->load_err = err;
     hlc_seen(&replica->core->hlc, object_newest_stamp(&entry->held));
     entry->digest = entry->stored_digest = digest != 0 ? digest : object_digest(&entry->held);
-    entry->stored_live = object_has_value(&entry->held) && !page_is_key(text_of(entry));
+    entry->stored_live = object_has_value(&entry->held) && !page_is_key(replica_name(entry).key);
     entry->stored_due_ms = replica_due_ms(replica, &entry->held);
 }
 
@@ -350,7 +172,7 @@ static bool open_row(struct replica *replica, struct replica_entry *entry,
 /* Loads a new entry's object: at once if the store has it in memory. */
 static void begin_load(struct replica *replica, struct replica_entry *entry) {
     const struct store_view *view = &replica->core->view;
-    const struct resp_slice key = text_of(entry);
+    const struct resp_slice key = replica_name(entry).key;
     struct peeked_row row;
     if (entry->hint != NULL || view->peek == NULL || !view->peek(view->arg, entry->slot, key, &row))
         replica_ask_store(replica, entry);
@@ -360,31 +182,10 @@ static void begin_load(struct replica *replica, struct replica_entry *entry) {
         replica_ask_store(replica, entry); /* whatever is wrong shows there too */
 }
 
-struct replica_entry *replica_entry_new(struct replica *replica, struct blob *key, uint16_t slot,
-                                        uint64_t hash) {
-    if (replica->entry_count >= replica->bucket_count && table_grow(replica) != RD_OK)
-        return NULL;
-    struct replica_entry *entry = pool_take(&replica->spare_entries, sizeof(*entry));
-    if (entry == NULL)
-        return NULL;
-    memset(entry, 0, sizeof(*entry));
-    if (replica->ledger != NULL && (entry->hint = calloc(1, sizeof(*entry->hint))) == NULL) {
-        pool_give(&replica->spare_entries, entry);
-        return NULL;
-    }
-    entry->key = blob_ref(key);
-    entry->hash = hash;
-    entry->slot = slot;
-    entry->tail = &entry->first;
-    table_add(replica, entry);
-    replica->entry_count++;
-    return entry;
-}
-
 enum rd_err replica_open(struct replica *replica, struct blob *key, uint16_t slot, uint64_t hash,
                          struct replica_entry **out) {
     struct replica_entry *entry =
-        table_find(replica, (struct resp_slice){key->bytes, key->len}, hash);
+        replica_find_hashed(replica, (struct resp_slice){key->bytes, key->len}, hash);
     if (entry == NULL) {
         entry = replica_entry_new(replica, key, slot, hash);
         if (entry == NULL)
@@ -401,20 +202,6 @@ static enum rd_err open_entry(struct replica *replica, struct blob *key,
     const uint16_t slot = slot_of_key(replica->core->conf.partitioner, key->bytes, key->len);
     return replica_open(replica, key, slot,
                         replica_hash(replica, (struct resp_slice){key->bytes, key->len}), out);
-}
-
-struct waiter *replica_waiter(struct replica *replica, enum replica_step step,
-                              const struct asker *asker) {
-    struct waiter *waiter = pool_take(&replica->spare_waiters, sizeof(*waiter));
-    if (waiter != NULL)
-        *waiter = (struct waiter){.step = step, .asker = *asker, .join = replica_join_of(asker)};
-    return waiter;
-}
-
-void replica_append(struct replica_entry *entry, struct waiter *waiter) {
-    waiter->next = NULL;
-    *entry->tail = waiter;
-    entry->tail = &waiter->next;
 }
 
 bool replica_has_forgotten(const struct core *core, const struct replica_entry *entry,
@@ -434,7 +221,7 @@ void replica_mark_changed(struct replica *replica, struct replica_entry *entry, 
     entry->row = NULL;
     if (entry->dirty)
         return;
-    note_birth(replica, entry);
+    replica_note_birth(replica, entry);
     entry->dirty = true;
     entry->next_dirty = replica->dirty;
     replica->dirty = entry;
@@ -755,8 +542,6 @@ bool replica_next(struct replica *replica, struct replica_answer *out) {
         replica->taken = NULL;
         replica_unpin(replica, entry);
     }
-    while (replica->has_due)
-        replica_serve_due(replica);
     while (replica->answer_count > 0) {
         *out = replica->answers[replica->answer_head++];
         replica->answer_count--;

@@ -100,7 +100,7 @@ struct replica {
     struct hint_ledger *ledger;     /* borrowed; NULL: these are the node's own copies */
     struct mirror *mirror;          /* borrowed; set by node among these */
     struct tree_cache *tree_cache;  /* borrowed; NULL: collections stay one leaf */
-    struct pulls *pulls;            /* borrowed; NULL: nobody is asked for what a merge lacks */
+    struct pull_port *pulls;        /* borrowed; NULL: nobody is asked for what a merge lacks */
     struct tree_jobs *jobs;         /* borrowed; NULL: long work is done in a step */
     struct entry_trees *waiting;    /* list: entries on which somebody waits for nodes or a pull */
     bool has_due;                   /* one of them can go on */
@@ -412,6 +412,9 @@ struct replica_join replica_join_of(const struct asker *asker);
 enum rd_err replica_join(struct replica *replica, struct replica_entry *entry,
                          const struct object *base, const struct object *sent,
                          struct replica_join *join, struct replica_joined *out);
+
+/* Serves those who have waited for nodes or a pull. To be called while `has_due`. */
+void replica_serve_due(struct replica *replica);
 
 /* Gives up its background jobs, after tree_jobs_stop. */
 void replica_end_joins(struct replica *replica);

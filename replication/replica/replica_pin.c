@@ -41,11 +41,3 @@ bool replica_is_damaged(const struct replica_entry *entry) {
     return entry->load_err == RD_ECORRUPT ||
            (entry->held.collection != NULL && entry->hint == NULL && object_has_gaps(&entry->held));
 }
-
-bool replica_is_loaded(const struct replica_entry *entry) {
-    return entry->loaded && !entry->detached;
-}
-
-void replica_pin_again(struct replica_entry *entry) {
-    entry->pins++;
-}

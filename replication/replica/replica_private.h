@@ -116,7 +116,7 @@ static inline enum rd_err replica_admit_to_disk(const struct replica *replica,
     return sent_bytes <= object_bytes(held) - held->version.count * actor_bytes ? RD_OK : RD_EFULL;
 }
 
-/* ---- replica.c ----------------------------------------------------------------------------------- */
+/* ---- replica.c, replica_table.c, replica_waiter.c -------------------------------------------- */
 
 /* Queues the answer to `waiter` and frees it. */
 void replica_answer(struct replica *replica, struct replica_entry *entry, struct waiter *waiter,
@@ -158,6 +158,16 @@ struct replica_entry *replica_entry_new(struct replica *replica, struct blob *ke
 
 /* Are as many keys of this place on their way to the store as may share it? Now and then some of another place count too, never that many. */
 bool replica_births_full(const struct replica *replica, uint64_t place);
+
+/* From now on an entry that is new to the store counts as one, until it leaves the table. */
+void replica_note_birth(struct replica *replica, struct replica_entry *entry);
+
+/* As replica_find, for who has the key's hash. */
+struct replica_entry *replica_find_hashed(const struct replica *replica, struct resp_slice key,
+                                          uint64_t hash);
+
+/* Frees all entries, and the table. */
+void replica_free_table(struct replica *replica);
 
 /* Begins to read the entry's row. */
 void replica_ask_store(struct replica *replica, struct replica_entry *entry);
@@ -210,9 +220,6 @@ enum rd_err replica_stall(struct replica *replica, struct replica_entry *entry,
 
 /* True if somebody is stalled until nodes have come. */
 bool replica_awaits_nodes(const struct replica_entry *entry);
-
-/* Admits those that can go on. */
-void replica_serve_due(struct replica *replica);
 
 /* Counts the keys on which somebody is stalled as touched (watched.h). */
 void replica_touch_stalled(struct replica *replica);

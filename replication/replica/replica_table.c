@@ -1,0 +1,204 @@
+/* The table of the keys in flight: entries are made, found and freed. See replica.c for the
+ * invariants. */
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <utlist.h>
+
+#include "base/hash.h"
+#include "replication/replica/replica_private.h"
+#include "replication/values/key_order.h"
+
+#define FIRST_BUCKETS 64
+
+static struct resp_slice text_of(const struct replica_entry *entry) {
+    return (struct resp_slice){entry->key->bytes, entry->key->len};
+}
+
+static struct replica_entry **bucket_of(const struct replica *replica, uint64_t hash) {
+    return &replica->buckets[hash & (replica->bucket_count - 1)];
+}
+
+static void table_add(struct replica *replica, struct replica_entry *entry) {
+    struct replica_entry **bucket = bucket_of(replica, entry->hash);
+    entry->next_in_bucket = *bucket;
+    *bucket = entry;
+}
+
+/* Keys that are new to the store, by place. There are as many counters as keys in flight, or more, so that hardly ever more than a few share one. */
+static uint32_t *births_at(const struct replica *replica, uint64_t place) {
+    uint64_t spread = hash_spread(place, hash_factor(replica->core->conf.hash_secret));
+    return &replica->births[spread & (replica->bucket_count - 1)];
+}
+
+bool replica_births_full(const struct replica *replica, uint64_t place) {
+    return replica->bucket_count > 0 && *births_at(replica, place) >= KEY_PLACE_MOST;
+}
+
+void replica_note_birth(struct replica *replica, struct replica_entry *entry) {
+    if (entry->stored_digest != 0 || entry->born || entry->detached)
+        return;
+    if (entry->place == 0)
+        entry->place = key_place(entry->slot, text_of(entry));
+    entry->born = true;
+    ++*births_at(replica, entry->place);
+}
+
+bool replica_is_crowded(const struct replica *replica, const struct replica_entry *entry) {
+    assert(entry->loaded);
+    if (entry->packed || !object_is_empty(&entry->held))
+        return false;
+    return entry->crowded || replica_births_full(replica, key_place(entry->slot, text_of(entry)));
+}
+
+/* Doubles the table; without memory it stays as it is, correct and slower. Only the first buckets
+ * are needed. Error: RD_ENOMEM. */
+static enum rd_err table_grow(struct replica *replica) {
+    uint32_t before = replica->bucket_count;
+    uint32_t count = before == 0 ? FIRST_BUCKETS : before * 2;
+    struct replica_entry **buckets = calloc(count, sizeof(*buckets));
+    uint32_t *births = calloc(count, sizeof(*births));
+    struct replica_entry **old = replica->buckets;
+    if (buckets == NULL || births == NULL) {
+        free(buckets);
+        free(births);
+        return before == 0 ? RD_ENOMEM : RD_OK;
+    }
+    free(replica->births);
+    replica->births = births;
+    replica->buckets = buckets;
+    replica->bucket_count = count;
+    for (uint32_t i = 0; i < before; i++)
+        for (struct replica_entry *entry = old[i], *next; entry != NULL; entry = next) {
+            next = entry->next_in_bucket;
+            table_add(replica, entry);
+            if (entry->born)
+                ++*births_at(replica, entry->place);
+        }
+    free(old);
+    return RD_OK;
+}
+
+uint64_t replica_hash(const struct replica *replica, struct resp_slice key) {
+    return hash_xxh64(key.data, key.len, replica->core->conf.hash_secret + 4);
+}
+
+struct replica_entry *replica_find_hashed(const struct replica *replica, struct resp_slice key,
+                                          uint64_t hash) {
+    struct replica_entry *entry = replica->bucket_count == 0 ? NULL : *bucket_of(replica, hash);
+    while (entry != NULL && (entry->hash != hash || entry->key->len != key.len ||
+                             (key.len > 0 && memcmp(entry->key->bytes, key.data, key.len) != 0)))
+        entry = entry->next_in_bucket;
+    return entry;
+}
+
+struct replica_entry *replica_find(const struct replica *replica, struct resp_slice key,
+                                   uint64_t *hash) {
+    *hash = replica_hash(replica, key);
+    return replica_find_hashed(replica, key, *hash);
+}
+
+bool replica_in_flight(const struct replica *replica, struct resp_slice key) {
+    return replica->entry_count > 0 &&
+           replica_find_hashed(replica, key, replica_hash(replica, key)) != NULL;
+}
+
+/* Takes the entry out of the table, so that the next one who wants the key begins anew. */
+void replica_detach(struct replica *replica, struct replica_entry *entry) {
+    if (entry->detached)
+        return;
+    struct replica_entry **at = bucket_of(replica, entry->hash);
+    while (*at != entry)
+        at = &(*at)->next_in_bucket;
+    *at = entry->next_in_bucket;
+    replica->entry_count--;
+    entry->detached = true;
+    if (entry->born)
+        --*births_at(replica, entry->place);
+    entry->born = false;
+}
+
+static void entry_free(struct replica *replica, struct replica_entry *entry) {
+    replica_detach(replica, entry);
+    if (!entry->loaded)
+        DL_DELETE2(replica->loading, entry, prev_loading, next_loading);
+    while (entry->first != NULL) {
+        struct waiter *waiter = entry->first;
+        entry->first = waiter->next;
+        replica_waiter_free(replica, waiter);
+    }
+    if (entry->trees != NULL)
+        replica_trees_free(replica, entry);
+    object_free(&entry->held);
+#ifdef RD_PLANTED_BUGS
+    object_free(&entry->durable);
+#endif
+    blob_unref(entry->key);
+    blob_unref(entry->row);
+    if (entry->hint != NULL)
+        free(entry->hint);
+    pool_give(&replica->spare_entries, entry);
+}
+
+void replica_free_if_idle(struct replica *replica, struct replica_entry *entry) {
+    if (entry->first == NULL && entry->pins == 0 && !entry->dirty && entry->last_batch == 0 &&
+        entry->loaded)
+        entry_free(replica, entry);
+}
+
+void replica_unpin(struct replica *replica, struct replica_entry *entry) {
+    entry->pins--;
+    replica_free_if_idle(replica, entry);
+}
+
+struct replica_entry *replica_entry_new(struct replica *replica, struct blob *key, uint16_t slot,
+                                        uint64_t hash) {
+    if (replica->entry_count >= replica->bucket_count && table_grow(replica) != RD_OK)
+        return NULL;
+    struct replica_entry *entry = pool_take(&replica->spare_entries, sizeof(*entry));
+    if (entry == NULL)
+        return NULL;
+    memset(entry, 0, sizeof(*entry));
+    if (replica->ledger != NULL && (entry->hint = calloc(1, sizeof(*entry->hint))) == NULL) {
+        pool_give(&replica->spare_entries, entry);
+        return NULL;
+    }
+    entry->key = blob_ref(key);
+    entry->hash = hash;
+    entry->slot = slot;
+    entry->tail = &entry->first;
+    table_add(replica, entry);
+    replica->entry_count++;
+    return entry;
+}
+
+const struct object *replica_held(const struct replica_entry *entry) {
+    assert(entry->loaded && !entry->packed);
+    return &entry->held;
+}
+
+struct row_name replica_name(const struct replica_entry *entry) {
+    return (struct row_name){entry->slot, text_of(entry)};
+}
+
+uint64_t replica_digest(const struct replica_entry *entry) {
+    assert(entry->loaded);
+    return entry->digest;
+}
+
+bool replica_is_loaded(const struct replica_entry *entry) {
+    return entry->loaded && !entry->detached;
+}
+
+void replica_pin_again(struct replica_entry *entry) {
+    entry->pins++;
+}
+
+void replica_free_table(struct replica *replica) {
+    for (uint32_t i = 0; i < replica->bucket_count; i++)
+        while (replica->buckets[i] != NULL)
+            entry_free(replica, replica->buckets[i]);
+    free(replica->buckets);
+    free(replica->births);
+}
