@@ -238,6 +238,15 @@ static void count_notice(struct world_notices *counts, const struct notice *noti
     counts->classes = notice->kind == NOTICE_CLASSES ? notice->classes : counts->classes;
 }
 
+static void begin_job(struct world *world, uint32_t i, struct background_job *job) {
+    struct machine *machine = &world->machines[i];
+    machine->job = job;
+    queue_push(&world->queue, &(struct sim_event){.at_us = world->now_us + world->conf.job_us,
+                                                  .kind = WORLD_JOB,
+                                                  .node = i,
+                                                  .life = machine->life});
+}
+
 static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
     struct machine *machine = &world->machines[i];
     switch (effect->kind) {
@@ -283,11 +292,7 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
         say_stored(world, i, effect->stored.tag);
         break;
     case EFF_BACKGROUND:
-        machine->job = effect->background;
-        queue_push(&world->queue, &(struct sim_event){.at_us = world->now_us + world->conf.job_us,
-                                                      .kind = WORLD_JOB,
-                                                      .node = i,
-                                                      .life = machine->life});
+        begin_job(world, i, effect->background);
         break;
     case EFF_USERS:
     case EFF_HEARD:

@@ -72,7 +72,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/sqlite_rows.c src/store/sqlite_rows.h \
 	src/store/sqlite_node.c src/store/sqlite_node.h \
 	src/store/sqlite_schema.h \
-	src/store/sqlite_shown.c src/store/sqlite_shown.h \
+	src/store/sqlite_bind.c src/store/sqlite_shown.c src/store/sqlite_shown.h \
 	src/store/sqlite_survey.c src/store/sqlite_survey.h \
 	src/store/sqlite_synced.c src/store/sqlite_synced.h \
 	src/store/store_queue.c \

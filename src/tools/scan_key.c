@@ -17,43 +17,11 @@
 #define TIMES_WORDS 4   /* of HPEXPIRETIME, before the fields */
 #define NO_FIELD (-2)   /* in its reply */
 
-bool scan_fail(struct scan *scan, const char *reason) {
-    snprintf(scan->reason, SCAN_KEY_REASON_BYTES, "%s", reason);
-    return false;
-}
-
-bool scan_may_ask_for_less(struct scan *scan) {
-    if (scan->step == 1 || strncmp(scan->reason, "TOOLARGE ", strlen("TOOLARGE ")) != 0) {
-        return false;
-    }
-    scan->step = (scan->step + 3) / 4;
-    scan->reason[0] = '\0';
-    return true;
-}
-
-const struct reply *scan_ask(struct scan *scan, size_t count, const struct resp_slice *words,
-                             size_t items) {
-    connection_send(scan->connection, count, words);
-    const struct reply *reply = connection_receive(scan->connection);
-    if (reply == NULL || reply->type != REPLY_ARRAY ||
-        (items != ANY_COUNT && reply->count != items)) {
-        scan_fail(scan, reply == NULL                ? connection_error(scan->connection)
-                        : reply->type == REPLY_ERROR ? (const char *)reply->text.data
-                                                     : "the server sent a reply of the wrong type");
-        return NULL;
-    }
-    return reply;
-}
-
 /* A scan may give an element twice. */
 static void add(struct scan *scan, struct resp_slice name, struct resp_slice value, int64_t ms) {
     if (ms != NO_FIELD && elements_find(&scan->elements, name) == NULL) {
         (void)elements_put(&scan->elements, name, value, ms > 0 ? (uint64_t)ms : 0);
     }
-}
-
-struct resp_slice scan_keep(struct scan *scan, const struct reply *item) {
-    return elements_keep(&scan->elements, item->text.data, item->text.len);
 }
 
 /* `found`: fields and values in turn. It lasts only until their expiries are asked for. */

@@ -82,3 +82,11 @@ enum rd_err value_compute(const struct command_table *commands, uint64_t max_byt
     }
     return err;
 }
+
+const struct command element_siblings_row = {.name = "element siblings",
+                                             .arity = -2,
+                                             .first_key = 1,
+                                             .last_key = 1,
+                                             .key_step = 1,
+                                             .flags = COMMAND_READONLY,
+                                             .value = value_element_siblings};

@@ -16,4 +16,8 @@ value_fn *command_value(const struct command *row, const struct elements *elemen
 enum rd_err value_compute(const struct command_table *commands, uint64_t max_bytes,
                           const struct rmw_input *in, struct rmw_output *out);
 
+/* A command `name key [element]` that replies the list as a string. It is in no table, so clients
+ * cannot call it. */
+extern const struct command element_siblings_row;
+
 #endif

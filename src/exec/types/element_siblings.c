@@ -114,8 +114,7 @@ bool element_siblings_next(struct resp_slice list, size_t *at, struct element_si
     return is_valid;
 }
 
-/* What earlier commands of the same batch have changed has no dot yet, and is not shown. */
-static void value_element_siblings(struct value_op *op) {
+void value_element_siblings(struct value_op *op) {
     struct buf list = {0};
     if (value_checked(op))
         return;
@@ -125,11 +124,3 @@ static void value_element_siblings(struct value_op *op) {
     resp_write_bulk(&op->w, buf_data(&list), buf_len(&list));
     buf_free(&list);
 }
-
-const struct command element_siblings_row = {.name = "element siblings",
-                                             .arity = -2,
-                                             .first_key = 1,
-                                             .last_key = 1,
-                                             .key_step = 1,
-                                             .flags = COMMAND_READONLY,
-                                             .value = value_element_siblings};

@@ -5,7 +5,7 @@
 #ifndef RD_EXEC_TYPES_ELEMENT_SIBLINGS_H
 #define RD_EXEC_TYPES_ELEMENT_SIBLINGS_H
 
-#include "exec/table/command.h"
+#include "exec/types/value.h"
 #include "replication/collection/collection.h"
 
 /* A longer list is refused. */
@@ -29,8 +29,8 @@ enum rd_err element_siblings_list(const struct collection_reader *reader,
  * there is none. */
 bool element_siblings_next(struct resp_slice list, size_t *at, struct element_sibling *out);
 
-/* A command `name key [element]` that replies the list as a string. It is in no table, so clients
- * cannot call it. */
-extern const struct command element_siblings_row;
+/* Replies such a list. What earlier commands of the same batch have changed has no dot yet, and is
+ * not shown. */
+void value_element_siblings(struct value_op *op);
 
 #endif

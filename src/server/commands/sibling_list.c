@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "compat/page.h"
+#include "exec/table/value_compute.h"
 #include "replication/values/object_elements.h"
 #include "server/commands/collection_read.h"
 #include "server/commands/reading.h"
