@@ -351,8 +351,8 @@ END_TEST
     "at, steps, seen = page[1], steps + 1, seen + #page[2] / 2 until at == '0' "                   \
     "return seen == redis.call('HLEN', KEYS[1]) and steps\" 1 h"
 
-/* HGETALL goes through it in steps, a script in one. Of the second one, a field is a counter. */
-START_TEST(a_long_hash_without_pages_is_listed_in_steps) {
+/* In the second round a field is a counter. HSCAN takes ten fields a step. */
+START_TEST(a_long_hash_is_listed_as_by_a_script) {
     struct cluster *three = cluster_start(3, "");
     struct raw raw;
     raw_open(&raw, three->nodes[0].port);
@@ -374,7 +374,7 @@ START_TEST(a_long_hash_without_pages_is_listed_in_steps) {
         buf_free(&listed);
     }
     raw_command(&raw, COUNTS_STEPS);
-    raw_expect(&raw, ":65");
+    raw_expect(&raw, ":900");
     raw_close(&raw);
     cluster_free(&three);
 }
@@ -594,7 +594,7 @@ int main(void) {
     tcase_add_test(own, a_set_with_nodes_is_listed_as_of_one_moment);
     tcase_add_test(own, a_pipeline_lists_one_set_with_nodes_at_a_time);
     tcase_add_test(own, a_field_of_a_long_hash_is_read_without_sending_the_hash);
-    tcase_add_test(own, a_long_hash_without_pages_is_listed_in_steps);
+    tcase_add_test(own, a_long_hash_is_listed_as_by_a_script);
     tcase_add_test(own, scripts_keep_their_order_within_a_slot);
     tcase_add_loop_test(own, scripts_publish_in_their_order, 0, 2);
     tcase_add_test(own, a_pipeline_outlives_its_connection);

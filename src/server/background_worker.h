@@ -22,7 +22,8 @@ void background_worker_run(struct background_worker *worker, struct background_j
  * is NULL. */
 bool background_worker_cancel_script(struct background_worker *worker);
 
-/* Cancels a script, waits for the job, frees and nulls. NULL is ignored. `on_done` is not called. */
+/* Cancels a script, waits for the job, frees and nulls. NULL is ignored. `on_done` is not
+ * called. */
 void background_worker_free(struct background_worker **worker);
 
 #endif

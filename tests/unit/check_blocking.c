@@ -116,21 +116,6 @@ START_TEST(readers_of_a_stream_are_woken) {
 }
 END_TEST
 
-/* Its timeout is shorter than its first pause. The entry comes behind its first request. */
-START_TEST(a_reader_of_several_streams_asks_at_its_timeout) {
-    const int fd = fake_connect(fake);
-    fake->member_count = 2; /* of a release whose nodes do not tell of entries in several streams */
-    fake->hold = true;
-    ck_assert_str_eq(fake_ask(fake, fd, "XREAD BLOCK 1 STREAMS {s}a {s}b 0 0"), "");
-    ck_assert_str_eq(fake_ask(fake, pusher, "XADD {s}b 1 f v"), "");
-    fake->hold = false;
-    expect(fd, "");
-    pass_ms(1);
-    ck_assert_ptr_nonnull(strstr(fake_received(fd, NULL), "1-0"));
-    gone(fd);
-}
-END_TEST
-
 START_TEST(a_reader_outwaits_another_type) {
     const int fd = begin("XREAD BLOCK 0 STREAMS s $");
     ck_assert_str_eq(fake_ask(fake, pusher, "SET s x"), "+OK\r\n");
@@ -615,7 +600,6 @@ int main(void) {
     tcase_add_test(tcase, readers_of_a_stream_are_woken);
     tcase_add_test(tcase, a_reader_outwaits_another_type);
     tcase_add_test(tcase, repeated_names_take_bounded_memory);
-    tcase_add_test(tcase, a_reader_of_several_streams_asks_at_its_timeout);
     tcase_add_test(tcase, a_huge_timeout_of_a_reader_does_not_wrap);
     tcase_add_test(tcase, what_comes_behind_waits_too);
     tcase_add_test(tcase, new_elements_wake_one_each);

@@ -14,6 +14,7 @@
 #include "exec/types/rdb_stream.h"
 #include "exec/types/rdb_string.h"
 #include "exec/types/rdb_types.h"
+#include "exec/types/shown_order.h"
 #include "exec/types/zset_range.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
@@ -85,8 +86,10 @@ static const char *restore(const uint8_t *bytes, size_t len) {
     enum rd_err err = rdb_restore_elements(all, 1 << 20, &elements);
     MUST(err == RD_OK || err == RD_EPROTO);
     out[0] = 0;
-    for (uint32_t i = 0; err == RD_OK && i < elements_count(&elements); i++) {
-        const struct element *at = elements_at(&elements, i);
+    struct shown_order order;
+    shown_order_find(&elements, false, &order);
+    for (uint32_t i = 0; err == RD_OK && i < order.count; i++) {
+        const struct element *at = shown_order_at(&order, i);
         const char *name = (const char *)at->name.data, *value = (const char *)at->value.data;
         size_t used = strlen(out);
         if (elements.kind == KIND_LIST)
@@ -98,6 +101,7 @@ static const char *restore(const uint8_t *bytes, size_t len) {
             snprintf(out + used, sizeof out - used, "%.*s=%.*s ", (int)at->name.len, name,
                      (int)at->value.len, value);
     }
+    shown_order_free(&order);
     elements_free(&elements);
     buf_free(&payload);
     return err == RD_OK ? out : NULL;
