@@ -42,6 +42,7 @@ static struct cluster *give_twice(bool first_leaves) {
         cluster_elapse_ms(c, 1);
     }
     lose_from(c, 1, WIRE_LAYOUT);
+    lose_from(c, 1, WIRE_BORN); /* it has the places too */
     if (first_leaves) {
         places_leave(c, 1);
     }
