@@ -139,7 +139,7 @@ START_TEST(damaged_rows_are_refused) {
             head = 3 + settings;
             ck_assert_int_eq(varint_get(row->bytes, row->len, &head, &entries), RD_OK);
             ck_assert_uint_gt(entries, 0);
-            head += entries + NODE_ID_BYTES + CONTEXT_KEY_BYTES;
+            head += entries + 1 /* the level */ + NODE_ID_BYTES + CONTEXT_KEY_BYTES;
         }
         size_t item = (row->len - head) / 3; /* cut behind one of them it is a smaller whole */
         for (size_t len = 0; len < row->len; len++)

@@ -559,11 +559,13 @@ START_TEST(gossip_goes_on_only_while_maps_differ) {
     ck_assert_uint_ge(said, 1);
     rig_drop_frames(&rig);
     struct wire_msg msg = {.kind = WIRE_GOSSIP};
-    msg.gossip.hash = members_hash(&rig.node->members);
+    const enum level level = LEVEL_LOWEST;
+    msg.gossip.hash = members_hash(&rig.node->members) + hash_xxh64(&level, sizeof(level), 5);
     rig_say(&rig, 1, &msg);
     ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_DIGEST), 0);
     msg.gossip.hash++;
     rig_say(&rig, 1, &msg);
+    rig_take(&rig, 1, WIRE_BORN);
     struct wire_msg digest = rig_take(&rig, 1, WIRE_DIGEST);
     rig_say(&rig, 1, &digest); /* the same map: nothing to send, nothing to wish for */
     ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_ENTRIES), 0);

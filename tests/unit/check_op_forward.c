@@ -12,7 +12,9 @@ static struct rig rig;
 
 static void start(const struct node_conf *conf, unsigned peers) {
     rig_reset(&rig);
-    rig_start_born(&rig, conf, peers, true);
+    struct node_conf unfenced = *conf; /* with an owner a deletion is not forwarded */
+    unfenced.has_no_owners = true;
+    rig_start_born(&rig, &unfenced, peers, true);
 }
 
 static void setup(void) {
