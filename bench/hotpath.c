@@ -360,17 +360,17 @@ static void fill_hash(struct rig *rig) {
 static void measure_pages(struct rig *rig) {
     static const struct {
         const char *name, *command;
-    } paths[] = {{"three_sadd_paged", "SADD large-set &"},
-                 {"three_zadd_paged", "ZADD large-zset % &"},
-                 {"three_rpush_paged", "RPUSH large-list &"}};
+    } paths[] = {{"three_sadd_large", "SADD large-set &"},
+                 {"three_zadd_large", "ZADD large-zset % &"},
+                 {"three_rpush_large", "RPUSH large-list &"}};
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         fill(rig, paths[i].command);
     }
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         measure(rig, paths[i].name, paths[i].command, 1);
     }
-    measure(rig, "three_zpopmax_paged_16", "ZPOPMAX large-zset", DEPTH);
-    measure(rig, "three_lrem_paged", "LREM large-list 0 absent", 1);
+    measure(rig, "three_zpopmax_large_16", "ZPOPMAX large-zset", DEPTH);
+    measure(rig, "three_lrem_large", "LREM large-list 0 absent", 1);
 }
 
 /* Writes to the long hash while a client listens for keys that expire. */

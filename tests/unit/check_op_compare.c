@@ -113,10 +113,23 @@ START_TEST(who_has_something_else_is_read) {
 END_TEST
 
 /* A set, between two strings in the same frame: confirmed, or read if it is not. */
+static struct object set_of_one(void) {
+    uint8_t room[16];
+    const struct ormap_change put = {.name =
+                                         element_key_write(KIND_SET, resp_slice_text("m"), room)};
+    const struct ormap_write write = {.dot = dot_of("A3"), .stamp = 9, .changes = &put, .count = 1};
+    struct object set = object_of("A3 |");
+    struct collection *blank = NULL;
+    ck_assert_int_eq(collection_new_blank((struct resp_slice){0}, &blank), RD_OK);
+    ck_assert_int_eq(
+        collection_write(blank, KIND_SET, &write, &TREE_ACCESS_ONE_LEAF, &set.collection), RD_OK);
+    collection_unref(blank);
+    return set;
+}
+
 START_TEST(a_collection_is_compared_too) {
     unsigned peer;
-    struct object set = object_of("A3 | A3@9=\1m"); /* a name of one byte, and no value */
-    set.siblings[0].kind = KIND_SET;
+    struct object set = set_of_one();
     rig_set_object(&rig, keys[0], &set);
     store(keys[1], "A3 | A3@9=hello");
     const uint64_t tags[] = {rig_get(&rig, keys[1], 2), rig_get(&rig, keys[0], 2),
