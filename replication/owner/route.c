@@ -203,11 +203,18 @@ static bool can_serve_alone(const struct owners *owners, const struct homes *hom
            coordinator_fallbacks(owners->co, homes->partition, &fallback, 1) > 0;
 }
 
+/* The only home replica is waited for, so that commands stay serial. A SET or DEL reads nothing,
+ * and a fallback replica may take it. */
+static bool has_other_way(const struct homes *homes, const struct command *command) {
+    return homes->count != 1 || (command->task == TASK_PUT && command->if_digest == 0 &&
+                                 homes->members[0] != MEMBER_SELF);
+}
+
 static void release_impatient(struct owners *owners, struct partition *partition,
                               const struct homes *homes) {
     for (struct command *command = partition->route.ready, *next; command != NULL; command = next) {
         next = command->sending.next;
-        if (!sender_is_impatient(owners, command) || homes->count == 1)
+        if (!sender_is_impatient(owners, command) || !has_other_way(homes, command))
             continue;
         sender_hold_successors(owners, command);
         if (can_serve_alone(owners, homes, command))
