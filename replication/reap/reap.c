@@ -153,9 +153,11 @@ static bool take_row(struct reap *reap, const struct scanned_row *row) {
     if (!(drives(reap, partition) || early) || row->value == NULL ||
         object_decode_stored(row->value, &object) != RD_OK)
         return true; /* not ours, or damaged: others see to that */
-    uint64_t before_ms = due_before_ms(reap, object.count > 0);
+    const bool is_tombstone =
+        object.count == 0 && (object.collection == NULL || object.collection->summary.kinds == 0);
+    uint64_t before_ms = due_before_ms(reap, !is_tombstone);
     /* A deletion's stamp may be from the future; the row knows since when it is here. */
-    uint64_t gone_ms = object.count == 0 ? row->due_ms : shrink_gone_ms(&object);
+    uint64_t gone_ms = is_tombstone ? row->due_ms : shrink_gone_ms(&object);
     bool gone = gone_ms != 0 && gone_ms <= before_ms;
     bool crowded = object_has_gaps(&object) || ((object.count > 0 || object.collection != NULL) &&
                                                 shrink_idle_entries(&object) > conf->n);
