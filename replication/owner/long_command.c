@@ -221,7 +221,7 @@ bool long_command_holds_up(const struct command *command) {
 
 uint64_t long_command_age_us(const struct command *command) {
     const struct long_command *run = command->running.job;
-    return owners_now_us(run->owners) - run->started_us;
+    return run->job.has_ended ? 0 : owners_now_us(run->owners) - run->started_us;
 }
 
 static bool is_current(const struct long_command *run, const struct batch *batch,
