@@ -10,14 +10,14 @@
 struct node_stats {
     uint64_t read_repairs, sibling_reads, quorum_failures_read, quorum_failures_write;
     uint64_t requests_forwarded, late_answers, second_rounds, fresh_incarnations, dot_clashes;
-    uint64_t owner_takeovers;   /* partitions that this node has taken over from another */
-    uint64_t logs_begun_anew;   /* times that too few replicas had a partition's log */
-    uint64_t commands_repeated; /* that this node has sent again, to a new owner */
-    uint64_t commands_unfenced; /* that it has computed without an owner */
-    uint64_t entries_repeated;  /* times that a follower has rejected an entry of this node */
-    uint64_t partitions_led;    /* that it is the owner of */
+    uint64_t owner_takeovers;     /* partitions that this node has taken over from another */
+    uint64_t logs_begun_anew;     /* times that too few replicas had a partition's log */
+    uint64_t commands_repeated;   /* that this node has sent again, to a new owner */
+    uint64_t commands_unfenced;   /* that it has computed without an owner */
+    uint64_t entries_repeated;    /* times that a follower has rejected an entry of this node */
+    uint64_t partitions_led;      /* that it is the owner of */
     uint64_t conversions_pending; /* see conversions_pending */
-    uint64_t never;             /* 0, for counters of INFO that count nothing */
+    uint64_t never;               /* 0, for counters of INFO that count nothing */
     uint64_t frames_refused, links_refused, store_errors, corrupt_rows;
     uint64_t links_silent; /* given up because nothing was heard over them */
     uint64_t hints_kept;   /* writes that were merged into hints of this node */

@@ -40,9 +40,9 @@ struct stream_id {
 #define STREAM_LAST ((struct stream_id){UINT64_MAX, UINT64_MAX})
 
 struct stream_run {
-    uint64_t tag;          /* in each of its entries */
-    uint64_t writer;       /* who may continue it; 0: nobody */
-    struct stream_id last; /* of its newest entry */
+    uint64_t tag;           /* in each of its entries */
+    uint64_t writer;        /* who may continue it; 0: nobody */
+    struct stream_id last;  /* of its newest entry */
     struct stream_id after; /* all its entries are above this */
 };
 

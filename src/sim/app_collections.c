@@ -19,12 +19,12 @@ struct collection_app {
 
 static const struct collection_app *collection_of(const struct app *app) {
     static const struct collection_app ranking = {FACT_ZSET, "ZREM", "ZSCORE",
-                                              "ZRANGE @items 0 -1 WITHSCORES",
-                                              "ZRANGE @items 0 4 REV WITHSCORES"},
-                                   cart = {FACT_HASH, "HDEL", "HGET", "HGETALL @items",
-                                           "HLEN @items"},
-                                   tags = {FACT_SET, "SREM", "SISMEMBER", "SMEMBERS @items",
-                                           "SCARD @items"};
+                                                  "ZRANGE @items 0 -1 WITHSCORES",
+                                                  "ZRANGE @items 0 4 REV WITHSCORES"},
+                                       cart = {FACT_HASH, "HDEL", "HGET", "HGETALL @items",
+                                               "HLEN @items"},
+                                       tags = {FACT_SET, "SREM", "SISMEMBER", "SMEMBERS @items",
+                                               "SCARD @items"};
     return app->type == &app_ranking ? &ranking : app->type == &app_cart ? &cart : &tags;
 }
 

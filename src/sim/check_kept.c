@@ -149,7 +149,8 @@ static void look_at_row(void *arg, enum store_space space, const struct store_ro
         return;
     }
     if (space == STORE_OBJECTS) {
-        look->has_object = object_decode(row->value->bytes, row->value->len, &look->object) == RD_OK;
+        look->has_object =
+            object_decode(row->value->bytes, row->value->len, &look->object) == RD_OK;
     } else if (space == STORE_HINTS) {
         look->has_hint =
             hint_decode(row->value->bytes, row->value->len, &look->owed, &look->hint) == RD_OK;

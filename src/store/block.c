@@ -4,9 +4,9 @@
 #include <assert.h>
 #include <string.h>
 
-#include "replication/version/bytes.h"
 #include "replication/values/key_order.h"
 #include "replication/values/slot.h"
+#include "replication/version/bytes.h"
 #include "store/row.h"
 
 #define LONG_KEY 255u

@@ -4,9 +4,9 @@
 
 #include "base/prng.h"
 #include "replication/values/bundle_pen.h"
-#include "replication/values/row_elements.h"
 #include "replication/values/counter.h"
 #include "replication/values/counting.h"
+#include "replication/values/row_elements.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
@@ -46,8 +46,8 @@ static void begin(struct write *write, const struct object *object, uint64_t wri
                   uint64_t stamp) {
     const struct actor actor = {.incarnation = writer};
     const uint64_t expires_ms = lifetime_of_key(object, NOW_MS);
-    MUST(row_elements_read(object, object_winner(object, NOW_MS), NOW_MS, stamp, &write->elements) ==
-         RD_OK);
+    MUST(row_elements_read(object, object_winner(object, NOW_MS), NOW_MS, stamp,
+                           &write->elements) == RD_OK);
     write->change = (struct row_change){
         .elements = &write->elements, .was_ms = expires_ms, .expires_ms = expires_ms};
     write->dot = (struct dot){actor, version_get(&object->version, &actor) + 1};

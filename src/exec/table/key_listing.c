@@ -12,8 +12,8 @@
 #include "exec/table/transaction_run.h"
 #include "exec/types/value_kind.h"
 #include "replication/core/client_op.h"
-#include "replication/version/bytes.h"
 #include "replication/values/database.h"
+#include "replication/version/bytes.h"
 
 #define SYNTAX_ERROR "ERR syntax error"
 #define DEFAULT_COUNT 10

@@ -11,8 +11,8 @@
 
 #include "exec/types/values.h"
 #include "replication/node_clock.h"
-#include "replication/version/bytes.h"
 #include "replication/values/database.h"
+#include "replication/version/bytes.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"

@@ -8,8 +8,8 @@
 
 #include "replication/cluster/birth.h"
 #include "replication/replica/shrink.h"
-#include "replication/version/bytes.h"
 #include "replication/values/hint.h"
+#include "replication/version/bytes.h"
 #include "server/clock.h"
 #include "server/store_wait.h"
 
