@@ -356,8 +356,8 @@ static void fill_hash(struct rig *rig) {
     }
 }
 
-/* A set, a sorted set and a list with pages: those behind the first thousand elements. */
-static void measure_pages(struct rig *rig) {
+/* A set, a sorted set and a list that have nodes. */
+static void measure_large(struct rig *rig) {
     static const struct {
         const char *name, *command;
     } paths[] = {{"three_sadd_large", "SADD large-set &"},
@@ -534,7 +534,7 @@ int main(int argc, char **argv) {
     measure(&rig, "three_script_of_500", "EVAL " SCRIPT " 1 hash key:#", 1);
     measure(&rig, "three_hset_of_500_16", "HSET hash key:# @", DEPTH);
     measure_types(&rig, "three_");
-    measure_pages(&rig);
+    measure_large(&rig);
     rig_stop(&rig);
 
     snprintf(dir + len, sizeof dir - len, "/store");

@@ -145,10 +145,6 @@ check_PROGRAMS += tests/unit/check_actors
 tests_unit_check_actors_SOURCES = tests/unit/check_actors.c tests/unit/object_text.c tests/unit/object_text.h
 tests_unit_check_actors_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_bundle_one
-tests_unit_check_bundle_one_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_bundle_one_LDFLAGS = $(OOM_LDFLAGS)
-
 check_PROGRAMS += tests/unit/check_btree
 tests_unit_check_btree_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_check_btree_LDFLAGS = $(OOM_LDFLAGS)
