@@ -59,7 +59,7 @@ START_TEST(rows_are_written_around_large_values) {
     memset(value->bytes, 'v', value->len);
     MUST(object_write(&object, &none, &dot, 5, value, 0) == RD_OK);
     MUST(hint_encode(&owed, &object, &bytes) == RD_OK);
-    MUST(hint_encode_blob(&owed, &object, NULL, &row) == RD_OK);
+    MUST(hint_encode_blob(&owed, &object, &row) == RD_OK);
     ck_assert_uint_eq(row->len, buf_len(&bytes));
     ck_assert_mem_eq(row->bytes, buf_data(&bytes), row->len);
     bool inside = value->bytes > row->bytes && value->bytes < row->bytes + row->len;

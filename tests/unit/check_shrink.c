@@ -74,7 +74,7 @@ START_TEST(when_it_is_due) {
 END_TEST
 
 /* A vector of its own, from the text of an object. */
-static struct version vector_of(const char *text) {
+static struct version version_of(const char *text) {
     struct object object = object_of(text);
     struct version version = object.version;
     object.version = (struct version){0};
@@ -85,7 +85,7 @@ static struct version vector_of(const char *text) {
 static void expect_kept(const char *text, const uint64_t *incarnations, size_t count,
                         const char *kept) {
     struct object object = object_of(text);
-    struct version living, idle, got, expected = vector_of(kept);
+    struct version living, idle, got, expected = version_of(kept);
     MUST(shrink_split(&object, &living, &idle) == RD_OK);
     ck_assert_uint_eq(living.count + idle.count, object.version.count);
     ck_assert_uint_eq(idle.count, shrink_idle_entries(&object));
@@ -116,8 +116,8 @@ END_TEST
 START_TEST(what_is_refused) {
     struct object object = object_of("A3 B2 | A3@30=v/99");
     uint64_t digest = object_digest(&object);
-    struct version none = {0}, other = vector_of("A3 C1"), less = vector_of("A2 B2"),
-                   uncovered = vector_of("B2");
+    struct version none = {0}, other = version_of("A3 C1"), less = version_of("A2 B2"),
+                   uncovered = version_of("B2");
     ck_assert_int_eq(shrink_apply(&object, &none, 98), RD_EREFUSED);
     ck_assert_int_eq(shrink_apply(&object, &other, 98), RD_EREFUSED);
     ck_assert_int_eq(shrink_apply(&object, &less, 98), RD_EREFUSED);
