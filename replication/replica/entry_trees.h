@@ -23,7 +23,7 @@ struct entry_trees {
     struct long_join *long_join; /* owned, or NULL */
     uint64_t joined_us;          /* when that has ended */
     struct tree_damage damage;   /* a node that is to be discarded */
-    uint32_t damages;
+    uint32_t damages, discards;  /* so many were found, and given up */
 };
 
 /* Returns those of an entry, which are made if need be; NULL without memory. */

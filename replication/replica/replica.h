@@ -416,6 +416,9 @@ enum rd_err replica_join(struct replica *replica, struct replica_entry *entry,
 /* Serves those who have waited for nodes or a pull. To be called while `has_due`. */
 void replica_serve_due(struct replica *replica);
 
+/* How many damaged nodes a pinned entry has given up so far. */
+uint32_t replica_count_discards(const struct replica_entry *entry);
+
 /* Gives up its background jobs, after tree_jobs_stop. */
 void replica_end_joins(struct replica *replica);
 

@@ -52,6 +52,7 @@ static void discard_damaged(struct entry_trees *trees) {
         collection_discard(old.collection, trees->damage.tree, range, &access, &next);
     trees->damage.is_found |= err == RD_EAGAIN;
     if (err == RD_OK) {
+        trees->discards++;
         report_damage(replica, entry);
         object_set_collection(&entry->held, next);
         if (RD_PLANTED(replica->core, DAMAGE_KEEPS_THE_VECTOR))

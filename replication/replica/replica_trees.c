@@ -92,6 +92,10 @@ struct tree_access replica_tree_access(struct replica *replica, struct replica_e
                              entry->hint != NULL);
 }
 
+uint32_t replica_count_discards(const struct replica_entry *entry) {
+    return entry->trees != NULL ? entry->trees->discards : 0;
+}
+
 bool replica_can_read(const struct replica_entry *entry, const struct object *object) {
     return collection_follows(object->collection,
                               entry->trees != NULL ? entry->trees->settled : NULL);
