@@ -143,6 +143,7 @@ enum rd_err exchange_pack(struct buf *out, const struct tree_node *node);
 /* Unpacks the next node of *at and moves on; false at the end or where it is cut off. */
 bool exchange_unpack(struct resp_slice *at, struct tree_node *out);
 
+/* Answers a peer's question about nodes of a Merkle tree. Error: RD_EPROTO. */
 enum rd_err exchange_serve_nodes(struct exchange *x, uint16_t member, const struct wire_msg *msg);
 
 /* Sends one hash over all roots, or the root of the tree over them. False: nothing is shared, or it

@@ -254,15 +254,6 @@ static bool wants_report(const struct waiter *waiter) {
            (asker->kind == ASKER_PEER && question_origin(asker->id) == QUESTION_REQUEST);
 }
 
-struct replica_join replica_join_of(const struct asker *asker) {
-    const enum question_origin origin =
-        asker->kind == ASKER_PEER ? question_origin(asker->id) : QUESTION_NOBODY;
-    const bool is_delivery = asker->kind == ASKER_HINTS || origin == QUESTION_HINT;
-    return (struct replica_join){.sender = asker->member,
-                                 .is_from_hint = asker->from_hint || is_delivery,
-                                 .is_background = asker->repair || is_delivery};
-}
-
 /* `*is_new`: the collection is another version, even if it has the same digest. Error besides those
  * of object_merge: as of replica_join. */
 static enum rd_err join_sent(struct replica *replica, struct replica_entry *entry,

@@ -1,7 +1,17 @@
 /* Those who wait on an entry. See replica_private.h. */
 #include <stdlib.h>
 
+#include "replication/core/question.h"
 #include "replication/replica/replica_private.h"
+
+struct replica_join replica_join_of(const struct asker *asker) {
+    const enum question_origin origin =
+        asker->kind == ASKER_PEER ? question_origin(asker->id) : QUESTION_NOBODY;
+    const bool is_delivery = asker->kind == ASKER_HINTS || origin == QUESTION_HINT;
+    return (struct replica_join){.sender = asker->member,
+                                 .is_from_hint = asker->from_hint || is_delivery,
+                                 .is_background = asker->repair || is_delivery};
+}
 
 struct waiter *replica_waiter(struct replica *replica, enum replica_step step,
                               const struct asker *asker) {

@@ -38,11 +38,6 @@ struct elements_state *elements_need_state(struct elements *elements) {
     return elements_state(elements);
 }
 
-void elements_note(const struct elements *elements, enum rd_err err) {
-    if (elements->err == RD_OK)
-        elements_mutable(elements)->err = err;
-}
-
 enum rd_err elements_error(const struct elements *elements) {
     return elements->err;
 }

@@ -145,7 +145,10 @@ struct resp_slice elements_keep(struct elements *elements, const void *bytes, si
 /* ---- for whoever fills one, and stores what became of it ------------------------------------- */
 
 /* Keeps an error for elements_error; RD_OK is none. */
-void elements_note(const struct elements *elements, enum rd_err err);
+static inline void elements_note(const struct elements *elements, enum rd_err err) {
+    if (elements->err == RD_OK)
+        ((struct elements *)elements)->err = err;
+}
 
 /* RD_OK, or the first error of any function here: then the changes are not whole, and nothing of
  * them is to be used. */

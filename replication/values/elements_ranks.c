@@ -3,16 +3,6 @@
 
 #include "replication/values/elements_state.h"
 
-static uint64_t order_of_score(double score) {
-    uint8_t key[SCORE_BYTES];
-    return bytes_get_u64(score_key_write(score, (struct resp_slice){0}, key).data);
-}
-
-static struct ordered_element ranked(const struct element *element) {
-    return (struct ordered_element){
-        order_of_score(zset_member_of(element->name, element->value).score), *element};
-}
-
 /* Only a value can be -0, which the result of a union shows. */
 static struct zset_member member_of(const struct ordered_element *at) {
     uint8_t key[SCORE_BYTES];
@@ -23,57 +13,7 @@ static struct zset_member member_of(const struct ordered_element *at) {
     return (struct zset_member){at->element.name, isnan(score) ? 0 : score};
 }
 
-/* ---- following the elements ------------------------------------------------------------------ */
-
-/* The two trees disagree. That of the scores is derived, so it is the one to be given up. */
-static enum rd_err report_mismatch(const struct elements *elements) {
-    struct tree_source *source = elements->state->reader.source;
-    if (elements->err == RD_OK && source != NULL && source->on_damage != NULL)
-        source->on_damage(source, TREE_SCORES, (struct btree_range){0});
-    return RD_ECORRUPT;
-}
-
-static enum rd_err take_out(const struct elements *elements, const struct element *element) {
-    struct overlay *by_score = &elements->state->by_score;
-    const struct ordered_element member = ranked(element);
-    struct overlay_slot slot;
-    const enum rd_err err = overlay_find(by_score, &member, &slot);
-    if (err != RD_OK)
-        return err;
-    return slot.is_there ? overlay_remove(by_score, &slot, &slot) : report_mismatch(elements);
-}
-
-static enum rd_err put_in(const struct elements *elements, const struct element *element) {
-    struct overlay *by_score = &elements->state->by_score;
-    const struct ordered_element member = ranked(element);
-    struct overlay_slot slot;
-    const enum rd_err err = overlay_find(by_score, &member, &slot);
-    if (err != RD_OK)
-        return err;
-    return slot.is_there ? report_mismatch(elements) : overlay_put(by_score, &slot, &member);
-}
-
-void elements_move_member(struct elements *elements, const struct overlay_slot *old,
-                          const struct element *now) {
-    struct ordered_element was;
-    if (old->is_there &&
-        elements_check(elements, overlay_read(&elements->state->by_name, old, &was)))
-        elements_note(elements, take_out(elements, &was.element));
-    if (now != NULL)
-        elements_note(elements, put_in(elements, now));
-}
-
 /* ---- making the order ------------------------------------------------------------------------ */
-
-static void repeat_edit(const struct elements *elements, const struct element_edit *edit) {
-    struct element_base *base = &elements->state->by_name.base;
-    struct ordered_element was;
-    for (uint32_t i = 0; i < edit->removed; i++)
-        if (elements_check(elements, element_base_at(base, edit->rank + i, &was)))
-            elements_note(elements, take_out(elements, &was.element));
-    if (edit->puts)
-        elements_note(elements, put_in(elements, &edit->put.element));
-}
 
 static void sort_members(const struct elements *elements) {
     struct elements_state *state = elements->state;
@@ -84,7 +24,7 @@ static void sort_members(const struct elements *elements) {
     if (!elements_check(elements, all != NULL ? RD_OK : RD_ENOMEM))
         return;
     for (uint32_t i = 0; i < count; i++)
-        all[i] = ranked(elements_at(elements, i));
+        all[i] = elements_ranked(elements_at(elements, i));
     ordered_elements_sort(all, count);
     state->by_score.base.array = all;
     state->by_score.base.count = count;
@@ -112,14 +52,15 @@ static struct overlay *need_order(const struct elements *elements) {
     by_score->base.tree = &state->reader.trees[TREE_SCORES];
     by_score->base.count = state->by_name.base.count;
     for (uint32_t i = 0; i < edit_list_sums(&state->by_name.edits).edits; i++)
-        repeat_edit(elements, edit_list_at(&state->by_name.edits, i));
+        elements_repeat_edit(elements, edit_list_at(&state->by_name.edits, i));
     return by_score;
 }
 
 /* ---- ranks ----------------------------------------------------------------------------------- */
 
 uint32_t elements_rank(const struct elements *elements, const struct zset_member *member) {
-    const struct ordered_element wanted = {order_of_score(member->score), {.name = member->name}};
+    const struct ordered_element wanted = {elements_order_of_score(member->score),
+                                           {.name = member->name}};
     const uint32_t count = elements_count(elements);
     struct overlay_slot slot;
     if (count == 0 || !elements_check(elements, overlay_find(need_order(elements), &wanted, &slot)))
@@ -161,7 +102,7 @@ static void remove_names(struct elements *elements, struct ordered_element *name
     for (uint32_t i = 0; i < count; i++)
         if (elements_check(elements, overlay_find(by_name, &names[i], &slot)))
             elements_note(elements, slot.is_there ? overlay_remove(by_name, &slot, &slot)
-                                                  : report_mismatch(elements));
+                                                  : elements_report_mismatch(elements));
 }
 
 void elements_remove_ranks(struct elements *elements, uint32_t first, uint32_t count) {

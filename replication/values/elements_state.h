@@ -47,6 +47,18 @@ static inline struct ordered_element elements_key_of(const struct elements_state
                                     {.name = name}};
 }
 
+/* The `order` of a member with that score in `by_score`. */
+uint64_t elements_order_of_score(double score);
+
+/* An element with its place there. */
+struct ordered_element elements_ranked(const struct element *element);
+
+/* Tells the source that the tree of scores disagrees with the elements. Returns RD_ECORRUPT. */
+enum rd_err elements_report_mismatch(const struct elements *elements);
+
+/* Makes an edit of `by_name` in `by_score` too. Errors are noted. */
+void elements_repeat_edit(const struct elements *elements, const struct element_edit *edit);
+
 /* Moves a member within `by_score`: from where the element in `old` is, if that slot has one, to
  * where `now` belongs, unless that is NULL. Errors are noted. */
 void elements_move_member(struct elements *elements, const struct overlay_slot *old,

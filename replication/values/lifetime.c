@@ -58,23 +58,6 @@ bool lifetime_is_over(const struct lifetimes *lifetimes, const struct sibling *s
     return sibling->value == NULL || expiry_passed(lifetime_ms(lifetimes, sibling), wall_ms);
 }
 
-uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms) {
-    const struct sibling *winner =
-        object->collection != NULL ? object_winner(object, wall_ms) : NULL;
-    if (winner != NULL && winner->kind != KIND_STRING)
-        return collection_expires_ms(object->collection);
-    struct lifetimes lifetimes = lifetimes_of(object);
-    for (uint32_t i = 0; i < lifetimes.count; i++)
-        if (!expiry_passed(lifetimes.ttls[i]->key_expires_ms, wall_ms))
-            return lifetimes.ttls[i]->key_expires_ms;
-    for (uint32_t i = 0; i < object->count; i++) {
-        const struct sibling *sibling = &object->siblings[i];
-        if (!lifetime_is_over(&lifetimes, sibling, wall_ms))
-            return sibling->kind == KIND_STRING ? sibling->expires_ms : sibling->key_expires_ms;
-    }
-    return 0;
-}
-
 /* When the first sibling expires; 0 also unless all are those of one counter. */
 static uint64_t first_of_counter(const struct object *object) {
     const struct lifetimes lifetimes = lifetimes_of(object);

@@ -9,6 +9,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/elements.c replication/values/elements.h \
 	replication/values/zset_member.h \
 	replication/values/elements_ranks.c replication/values/elements_ranks.h \
+	replication/values/elements_scores.c \
 	replication/values/elements_state.h \
 	replication/values/elements_tree.c replication/values/elements_tree.h \
 	replication/values/actors.c \
@@ -42,6 +43,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/object.c \
 	replication/values/object.h \
 	replication/values/object_codec.c \
+	replication/values/object_digest.c \
 	replication/values/object_life.c \
 	replication/values/preflist.c \
 	replication/values/preflist.h \

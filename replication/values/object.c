@@ -125,10 +125,6 @@ uint32_t object_count_values(const struct object *object) {
     return count;
 }
 
-bool object_is_empty(const struct object *object) {
-    return object->version.count == 0 && object->count == 0;
-}
-
 bool object_equal(const struct object *a, const struct object *b) {
     if (a->count != b->count || a->deleted_stamp != b->deleted_stamp ||
         !version_equal(&a->version, &b->version)) {
@@ -279,20 +275,6 @@ static void adopt(struct object *object, const struct sieve *sieve) {
         memcpy(object->siblings, sieve->siblings, sieve->kept * sizeof *object->siblings);
     }
     object->count = sieve->kept;
-}
-
-enum rd_err object_merge(struct object *into, const struct object *from,
-                         struct object_merge_result *result) {
-    if (object_is_empty(from)) {
-        if (result != NULL) {
-            *result = (struct object_merge_result){.from_behind = !object_is_empty(into)};
-        }
-        return RD_OK;
-    }
-    if (into->collection != NULL || from->collection != NULL) {
-        return object_merge_collections(into, from, result);
-    }
-    return object_merge_siblings(into, from, result);
 }
 
 enum rd_err object_merge_siblings(struct object *into, const struct object *from,
@@ -608,14 +590,4 @@ enum rd_err object_context_after(const struct object *object, const struct conte
     }
     *out = after;
     return RD_OK;
-}
-
-bool object_includes(const struct object *object, const struct object *past) {
-    struct object both = {0};
-    struct object_merge_result result = {0};
-    const bool includes = version_descends(&object->version, &past->version) &&
-                          object_copy(object, &both) == RD_OK &&
-                          object_merge(&both, past, &result) == RD_OK && !result.changed;
-    object_free(&both);
-    return includes;
 }

@@ -91,7 +91,9 @@ bool object_has_dot(const struct object *object, const struct dot *dot);
 uint32_t object_count_values(const struct object *object);
 
 /* True if nothing was ever written: no vector, no siblings. */
-bool object_is_empty(const struct object *object);
+static inline bool object_is_empty(const struct object *object) {
+    return object->version.count == 0 && object->count == 0;
+}
 
 /* True if both have the same vector, dots, stamps and expiries (values follow from dots). */
 bool object_equal(const struct object *a, const struct object *b);

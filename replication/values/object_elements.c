@@ -132,15 +132,7 @@ static enum rd_err join(struct object *into, const struct object *from,
     return err;
 }
 
-enum rd_err object_join(struct object *into, const struct object *from,
-                        const struct tree_access *access, enum gap_policy policy,
-                        struct object_merge_result *result) {
-    if (into->collection == NULL && from->collection == NULL)
-        return object_merge(into, from, result);
-    return join(into, from, access, policy, result);
-}
-
-enum rd_err object_merge_collections(struct object *into, const struct object *from,
+static enum rd_err merge_collections(struct object *into, const struct object *from,
                                      struct object_merge_result *result) {
     if (!object_is_empty(into) || object_is_delta(from) ||
         from->collection->roots[TREE_BACKLOG].len > 0)
@@ -149,6 +141,38 @@ enum rd_err object_merge_collections(struct object *into, const struct object *f
         *result = (struct object_merge_result){.changed = true};
     object_free(into);
     return object_copy(from, into);
+}
+
+enum rd_err object_merge(struct object *into, const struct object *from,
+                         struct object_merge_result *result) {
+    if (object_is_empty(from)) {
+        if (result != NULL) {
+            *result = (struct object_merge_result){.from_behind = !object_is_empty(into)};
+        }
+        return RD_OK;
+    }
+    if (into->collection != NULL || from->collection != NULL) {
+        return merge_collections(into, from, result);
+    }
+    return object_merge_siblings(into, from, result);
+}
+
+bool object_includes(const struct object *object, const struct object *past) {
+    struct object both = {0};
+    struct object_merge_result result = {0};
+    const bool includes = version_descends(&object->version, &past->version) &&
+                          object_copy(object, &both) == RD_OK &&
+                          object_merge(&both, past, &result) == RD_OK && !result.changed;
+    object_free(&both);
+    return includes;
+}
+
+enum rd_err object_join(struct object *into, const struct object *from,
+                        const struct tree_access *access, enum gap_policy policy,
+                        struct object_merge_result *result) {
+    if (into->collection == NULL && from->collection == NULL)
+        return object_merge(into, from, result);
+    return join(into, from, access, policy, result);
 }
 
 /* ---- deltas ---------------------------------------------------------------------------------- */

@@ -63,8 +63,4 @@ enum rd_err object_diff(const struct object *object, const struct collection_que
 enum rd_err object_merge_siblings(struct object *into, const struct object *from,
                                   struct object_merge_result *result);
 
-/* As object_merge, where one of them has. */
-enum rd_err object_merge_collections(struct object *into, const struct object *from,
-                                     struct object_merge_result *result);
-
 #endif

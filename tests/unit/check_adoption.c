@@ -102,8 +102,8 @@ START_TEST(orders_come_back) {
     struct blob *row;
     bool hint = _i != 0;
     MUST(hint_owe(&owed, &from) == RD_OK);
-    MUST((hint ? hint_encode_blob(&owed, &object, &row)
-               : object_encode_blob(&object, &row)) == RD_OK);
+    MUST((hint ? hint_encode_blob(&owed, &object, &row) : object_encode_blob(&object, &row)) ==
+         RD_OK);
     ck_assert_int_eq(adoption_pack(&from, hint, hint, row, &packed), RD_OK);
     struct resp_slice text = resp_slice_of(&packed);
     ck_assert_int_eq(adoption_unpack(text, &order), RD_OK);
