@@ -793,9 +793,3 @@ const char *rig_key(struct rig *rig, bool home, unsigned nth, char out[16]) {
     assert(!"such a key");
     return NULL;
 }
-
-struct node_stats rig_stats(const struct rig *rig) {
-    struct node_stats stats;
-    node_stats(rig->node, &stats);
-    return stats;
-}

@@ -224,7 +224,11 @@ const char *rig_key(struct rig *rig, bool home, unsigned nth, char out[16]);
 const char *rig_shape(const struct object *object, char out[RIG_SHAPE_BYTES]);
 
 /* The node's counters. */
-struct node_stats rig_stats(const struct rig *rig);
+static inline struct node_stats rig_stats(const struct rig *rig) {
+    struct node_stats stats;
+    node_stats(rig->node, &stats);
+    return stats;
+}
 
 /* A slice of text. */
 struct resp_slice rig_slice(const char *text);
