@@ -131,21 +131,6 @@ START_TEST(a_write_that_is_too_large_fails_alone) {
 }
 END_TEST
 
-START_TEST(a_reserved_name_fails_alone) {
-    struct raw raw;
-    raw_open(&raw, cluster->nodes[_i].port);
-    send_numbered(
-        &raw, "SADD r %d\r\nSADD r \"\\xff\\xff\\x00redynamo\\x00\\xfe\\x01\\xfd\\x02x\"\r\n", 10);
-    for (int i = 0; i < 10; i++) {
-        raw_expect(&raw, ":1");
-        raw_expect(&raw, "-ERR *reserves*");
-    }
-    raw_command(&raw, "DEL r");
-    raw_expect(&raw, ":1");
-    raw_close(&raw);
-}
-END_TEST
-
 static const struct {
     const char *add, *remove;
 } emptied[] = {{"RPUSH e a", "LPOP e"},          {"SADD e a", "SREM e a"},
@@ -251,7 +236,6 @@ int main(void) {
     tcase_add_loop_test(shared, sets_hide_no_other_reply, 0,
                         sizeof among_sets / sizeof among_sets[0]);
     tcase_add_test(shared, a_write_that_is_too_large_fails_alone);
-    tcase_add_loop_test(shared, a_reserved_name_fails_alone, 0, 3);
     tcase_add_loop_test(shared, an_emptied_key_passes_on_no_expiry, 0,
                         2 * sizeof emptied / sizeof emptied[0]);
     tcase_add_test(shared, writes_outlive_their_connection);

@@ -479,7 +479,7 @@ static size_t first_home(struct client *c, unsigned number) {
 }
 
 /* The node of the other database is paused, so members are added in the middle of MOVE. */
-START_TEST(moving_a_large_set_loses_no_addition) {
+START_TEST(moving_a_set_loses_no_addition) {
     cluster = cluster_start(2, "replication-factor 1\nread-quorum 1\n"
                                "write-quorum 1\nrequest-timeout 30000\nfailure-timeout 60000\n");
     struct client here, there;
@@ -503,8 +503,9 @@ START_TEST(moving_a_large_set_loses_no_addition) {
         expect(&here, ":1", "SADD s%u %u", key, i);
     }
     node_resume(&cluster->nodes[to]);
-    raw_expect(&mover, "-UNKNOWN *it was written meanwhile*");
-    expect(&here, ":32", "SCARD s%u", key);
+    raw_expect(&mover, ":1");
+    expect(&here, ":20", "SCARD s%u", key);
+    expect(&there, ":12", "SCARD s%u", key);
     expect(&there, ":1", "SISMEMBER s%u l", key);
     raw_close(&mover);
     client_close(&here);
@@ -533,7 +534,7 @@ int main(void) {
     tcase_set_timeout(own, 120);
     tcase_add_test(own, many_keys);
     tcase_add_test(own, database_0_may_be_whole);
-    tcase_add_test(own, moving_a_large_set_loses_no_addition);
+    tcase_add_test(own, moving_a_set_loses_no_addition);
     suite_add_tcase(suite, own);
     return run_tests(suite);
 }

@@ -27,8 +27,9 @@ static void unpack(const struct node *node, const char *folder) {
 static void expect_each_type(const struct node *node) {
     struct buf differences = {0};
     const int status =
-        proc_run(&differences,
-                 "cd '%s' && redis-cli -p %d --no-raw <types-read.txt | diff types-replies.txt -",
+        proc_run(&differences, /* redis-cli adds the seconds of a slow command as a line */
+                 "cd '%s' && redis-cli -p %d --no-raw <types-read.txt | grep -v '^([0-9.]*s)$' | "
+                 "diff types-replies.txt -",
                  proc_source("redis-tests/fixtures"), node->port);
     ck_assert_msg(status == 0, "%.1000s", (const char *)buf_data(&differences));
     buf_free(&differences);

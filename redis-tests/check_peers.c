@@ -170,7 +170,7 @@ static void shake_hands(struct raw *raw, const struct node *node) {
     }
     client_close(&member);
     raw_open(raw, node->bus_port);
-    raw_command(raw, "HELLO 0 redynamo " ID " " NONCE " \"\" 1 1 3 4096 0 0 \"\"");
+    raw_command(raw, "HELLO 1000 redynamo " ID " " NONCE " \"\" 1 1 3 4096 0 0 \"\"");
     const char *at = strstr(last_words(raw, &words), "mine is ");
     ck_assert_ptr_nonnull(at); /* the oldest version of the protocol */
     snprintf(hello, sizeof hello, "HELLO %d redynamo \"%s\" " NONCE " \"\" 1 1 3 4096 0 0 \"\"",
