@@ -1,5 +1,5 @@
-/* A format means what its commit has written (doc/internals/storage.md). This release reads a key of each
- * type from files of that commit, which fixtures/make-types has made. */
+/* A format means what its commit has written (doc/internals/storage.md). This release reads a key
+ * of each type from files of that commit, which fixtures/make-types has made. */
 #include <stdio.h>
 #include <stdlib.h>
 

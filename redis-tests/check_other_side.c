@@ -8,8 +8,8 @@
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/run.h"
 
-/* What doc/concepts/types.md tells readers to do. Two nodes that are up in turn do not hear of each other,
- * as in a partition; the side that adds first is not the reader's. */
+/* What doc/concepts/types.md tells readers to do. Two nodes that are up in turn do not hear of each
+ * other, as in a partition; the side that adds first is not the reader's. */
 START_TEST(a_reader_finds_the_entries_of_the_other_side) {
     struct cluster *cluster = cluster_start(2, "read-quorum 1\nwrite-quorum 1\n");
     struct node *nodes = cluster->nodes;

@@ -1,5 +1,6 @@
 /* A node with storage-engine sqlite, as its user sees it: through the sqlite3 shell while the node
- * runs, and through redynamo-tools. The examples of doc/reference/sqlite.md are run as they stand there. */
+ * runs, and through redynamo-tools. The examples of doc/reference/sqlite.md are run as they stand
+ * there. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

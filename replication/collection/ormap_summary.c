@@ -1,7 +1,8 @@
 /* Summaries of subtrees. See ormap_summary.h.
  *
- * Encoding (ormap_bytes.h): digest, actors and stamp as words; the newest kind and the kinds, a byte
- * each; the bytes and the five times as numbers. Those of ormap_times are written plus 1, which makes 0 of never. */
+ * Encoding (ormap_bytes.h): digest, actors and stamp as words; the newest kind and the kinds, a
+ * byte each; the bytes and the five times as numbers. Those of ormap_times are written plus 1,
+ * which makes 0 of never. */
 #include "replication/collection/ormap_summary.h"
 
 #include "base/bounds.h"

@@ -69,7 +69,8 @@ struct draft {
 enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool with_overlay,
                        struct node_meter *meter, uint64_t unique);
 
-/* The second half of that, for a draft that has its place's `key`, `basis`, `digest` and `setting`. */
+/* The second half of that, for a draft that has its place's `key`, `basis`, `digest` and
+ * `setting`. */
 enum rd_err draft_show(struct draft *draft, uint64_t unique);
 
 /* Makes it that of an absent key, for a command whose result is going to be thrown away. */

@@ -13,7 +13,8 @@
  *
  * Every replica reports the key as changed (notices.h). Only the first healthy home replica reports
  * it as expired (NOTICE_EXPIRED), so that the cluster announces it once. It goes by its own copy
- * and its own view of who is healthy: doc/reference/notifications.md says what follows from that. */
+ * and its own view of who is healthy: doc/reference/notifications.md says what follows from
+ * that. */
 #ifndef RD_REPLICATION_REAP_EXPIRATIONS_H
 #define RD_REPLICATION_REAP_EXPIRATIONS_H
 

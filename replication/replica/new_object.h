@@ -37,8 +37,8 @@ struct change {
 
 /* Makes the new object out of `object`, which is all that is known of the key; where the change
  * replaces all there is, its siblings may be missing. `*dot`: the value's, or that of the last
- * change of a counter or collection, zeroed if there is none; untouched by a deletion. Errors, with the object still to be
- * freed: RD_ENOMEM, RD_ETOOBIG, RD_ETOOMANYSIBLINGS, RD_ETOOLARGE. */
+ * change of a counter or collection, zeroed if there is none; untouched by a deletion. Errors, with
+ * the object still to be freed: RD_ENOMEM, RD_ETOOBIG, RD_ETOOMANYSIBLINGS, RD_ETOOLARGE. */
 enum rd_err new_object_make(struct core *core, const struct change *change, struct object *object,
                             struct dot *dot);
 

@@ -1,4 +1,5 @@
-/* Joins of collections at a replica, and the pulls that they need. See replica_join in replica.h. */
+/* Joins of collections at a replica, and the pulls that they need. See replica_join in
+ * replica.h. */
 #include "replication/replica/entry_trees.h"
 #include "replication/replica/long_join.h"
 #include "replication/replica/pull_port.h"

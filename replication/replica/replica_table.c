@@ -26,7 +26,8 @@ static void table_add(struct replica *replica, struct replica_entry *entry) {
     *bucket = entry;
 }
 
-/* Keys that are new to the store, by place. There are as many counters as keys in flight, or more, so that hardly ever more than a few share one. */
+/* Keys that are new to the store, by place. There are as many counters as keys in flight, or more,
+ * so that hardly ever more than a few share one. */
 static uint32_t *births_at(const struct replica *replica, uint64_t place) {
     uint64_t spread = hash_spread(place, hash_factor(replica->core->conf.hash_secret));
     return &replica->births[spread & (replica->bucket_count - 1)];

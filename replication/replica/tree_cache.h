@@ -91,8 +91,8 @@ void tree_cache_stored(struct tree_cache *cache, enum rd_err err);
 /* Evicts idle nodes down to the limit. Nobody may have borrowed one. */
 void tree_cache_evict(struct tree_cache *cache);
 
-/* The same, also of those that were waited for. To be called at the end of a loop iteration, when those who have waited for nodes
- * have had their turn. */
+/* The same, also of those that were waited for. To be called at the end of a loop iteration, when
+ * those who have waited for nodes have had their turn. */
 void tree_cache_trim(struct tree_cache *cache);
 
 #endif

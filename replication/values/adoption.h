@@ -9,10 +9,10 @@
  * Dots stay as they are: the disks of several lost nodes can be adopted in any order, each any
  * number of times.
  *
- * A collection with nodes goes in pieces (object_diff), each an order of its own. With the first one
- * the cluster learns of all its writes, so it takes the others whatever is written meanwhile. But
- * it does not wait for them for ever: once reaping has closed the gaps, the missing elements count
- * as deleted. So a last order may have the collection's outline. That changes nothing, and is
+ * A collection with nodes goes in pieces (object_diff), each an order of its own. With the first
+ * one the cluster learns of all its writes, so it takes the others whatever is written meanwhile.
+ * But it does not wait for them for ever: once reaping has closed the gaps, the missing elements
+ * count as deleted. So a last order may have the collection's outline. That changes nothing, and is
  * answered ADOPTION_KNOWN if the key has exactly those elements, else ADOPTION_CHANGED. */
 #ifndef RD_REPLICATION_VALUES_ADOPTION_H
 #define RD_REPLICATION_VALUES_ADOPTION_H

@@ -232,8 +232,9 @@ static struct app *draw_instance(struct apps *apps) {
     return *app;
 }
 
-/* A plain write has no place in the order of what is computed beside it (doc/concepts/types.md). Where each
- * reply is compared with that of one node, it is sent only while its instance is idle. */
+/* A plain write has no place in the order of what is computed beside it (doc/concepts/types.md).
+ * Where each reply is compared with that of one node, it is sent only while its instance is
+ * idle. */
 static bool may_send(const struct apps *apps, const struct step *step) {
     bool is_plain = false;
     for (size_t i = 0; i < step->count; i++) {

@@ -133,8 +133,9 @@ void scenario_order_follows_a_merge(struct cluster *c) {
     cluster_stop(&c);
 }
 
-/* The first home dies. The next one has no node in memory, and reads them in several attempts, of which the
- * clients notice nothing: neither the one that asks it, nor one whose request is forwarded. */
+/* The first home dies. The next one has no node in memory, and reads them in several attempts, of
+ * which the clients notice nothing: neither the one that asks it, nor one whose request is
+ * forwarded. */
 void scenario_order_is_read_from_the_disk(struct cluster *c) {
     enum { MEMBERS = 15000, AT_ONCE = 5000 };
     struct buf command = {0}, reply = {0}, all = {0};

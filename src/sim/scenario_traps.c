@@ -213,8 +213,8 @@ void scenario_del_takes_the_lowest_vector(struct cluster *model) {
     delete_half_repaired(model, "HLEN $k\nDEL $k");
 }
 
-/* DEL leaves the values that n2 has not had. SET replaces all of a write that n2 has heard of, which
- * has thus come first. Neither takes a later one. */
+/* DEL leaves the values that n2 has not had. SET replaces all of a write that n2 has heard of,
+ * which has thus come first. Neither takes a later one. */
 void scenario_plain_write_over_a_gap(struct cluster *model) {
     static const char *const commands[] = {"DEL $k", "SET $k v"};
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {

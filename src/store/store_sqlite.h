@@ -1,4 +1,5 @@
-/* The sqlite engine: all rows in one SQLite database that people can query; see doc/reference/sqlite.md.
+/* The sqlite engine: all rows in one SQLite database that people can query; see
+ * doc/reference/sqlite.md.
  *
  * A commit is one transaction, made inside the call. Each row has a checksum, which is verified
  * whenever it is read. Others open a store through open.h. */

@@ -1,4 +1,5 @@
-/* What is wrong in a cluster, and what to do about it: the table of doc/operate/health.md as a program. */
+/* What is wrong in a cluster, and what to do about it: the table of doc/operate/health.md as a
+ * program. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>

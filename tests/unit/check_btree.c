@@ -1,5 +1,5 @@
-/* replication/collection/btree: trees of all shapes against an array; what a change reads and writes;
- * rows that are missing or damaged; memory that runs out. */
+/* replication/collection/btree: trees of all shapes against an array; what a change reads and
+ * writes; rows that are missing or damaged; memory that runs out. */
 #include "replication/collection/btree.h"
 
 #include <stdio.h>

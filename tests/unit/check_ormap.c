@@ -397,8 +397,8 @@ START_TEST(lack_of_memory_is_an_error_and_no_other_result) {
     struct ormap_write write = {.changes = &change, .count = 1, .sets_expiry = true};
     uint64_t expected = 0, sum = 0;
     rig->shape = RIG_TINY;
-    for (char letter = 'a'; letter < 'm'; letter++)
-        put_member(one, letter, letter % 4 == 0 ? 100 : 0);
+    for (int letter = 'a'; letter < 'm'; letter++)
+        put_member(one, (char)letter, letter % 4 == 0 ? 100 : 0);
     exchange();
     put_member(one, 'x', 0);
     put_member(two, 'y', 0);

@@ -2,9 +2,9 @@
  * reference.
  *
  * For each name the reference has the set of writes that a replica has seen, and the sets of those
- * whose sibling or EXPIRE is still there. It folds no increment, and has no vectors, trees or marks.
- * Frames are lost, repeated, reordered, cut and merged into hints; repairs are interrupted; nodes
- * have to be waited for; disks lose their last writes or a range. */
+ * whose sibling or EXPIRE is still there. It folds no increment, and has no vectors, trees or
+ * marks. Frames are lost, repeated, reordered, cut and merged into hints; repairs are interrupted;
+ * nodes have to be waited for; disks lose their last writes or a range. */
 #include <stdio.h>
 
 #include "base/bounds.h"

@@ -1,5 +1,5 @@
-/* replication/collection: the shortest history for each way in which slices, marks and folding can go
- * wrong. A test is named after the fault that it would show. Leaves have two elements. */
+/* replication/collection: the shortest history for each way in which slices, marks and folding can
+ * go wrong. A test is named after the fault that it would show. Leaves have two elements. */
 #include "tests/lib/run.h"
 #include "tests/unit/ormap_rig.h"
 

@@ -1,5 +1,5 @@
-/* The metrics of a node. Those with labels are listed in doc/operate/monitoring.md, by hand; a test holds
- * that list to this file. */
+/* The metrics of a node. Those with labels are listed in doc/operate/monitoring.md, by hand; a test
+ * holds that list to this file. */
 #include "server/web/metrics.h"
 
 #include <event2/event.h>
