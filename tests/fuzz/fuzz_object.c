@@ -11,6 +11,8 @@
 
 #include "base/hash.h"
 #include "compat/old_row.h"
+#include "replication/collection/collection.h"
+#include "replication/values/object_elements.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -39,6 +41,9 @@ static void must_absorb(const struct object *object, uint8_t choice) {
     enum rd_err err = object_copy(object, &copy);
     assert(err == RD_OK);
     object_keep_newest(&copy);
+    if (copy.collection != NULL) { /* a blank one means the same as none, and a merge drops it */
+        object_set_collection(&copy, collection_ref(copy.collection));
+    }
     struct object one = {0};
     err = object_copy(choice & 1 ? object : &copy, &one);
     assert(err == RD_OK);
