@@ -142,7 +142,8 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/owner/batch.c replication/owner/executor.c replication/owner/follower.c \
 	replication/owner/oplog.c replication/owner/readiness.c replication/owner/route.c \
 	replication/owner/sender.c replication/owner/takeover.c replication/owner/term.c \
-	replication/replica/replica_pin.c replication/replica/replica_trees.c
+	replication/replica/replica_pin.c replication/replica/replica_trees.c replication/replica/replica_join.c \
+	replication/replica/replica_resume.c replication/replica/replica_table.c
 tests_cluster_check_planted_CPPFLAGS = $(AM_CPPFLAGS) -DRD_PLANTED_BUGS
 tests_cluster_check_planted_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 endif
