@@ -16,9 +16,10 @@ enum { MOST_SEEDS = 100 };
 
 /* Where the first seeds do not find it: one that did when it was last looked for. If it does not any more, all are tried. */
 static const uint64_t tried_first[PLANTED_COUNT] = {
-    [PLANTED_REUSED_DOT_AFTER_RESTART] = 11, [PLANTED_DOTS_NOT_BURNT] = 30,
-    [PLANTED_FLOORS_FORGOTTEN] = 13,         [PLANTED_REAP_UNCHECKED] = 6,
-    [PLANTED_NO_SECOND_ROUND] = 5,
+    [PLANTED_REUSED_DOT_AFTER_RESTART] = 11,
+    [PLANTED_DOTS_NOT_BURNT] = 95,
+    [PLANTED_FLOORS_FORGOTTEN] = 49,
+    [PLANTED_REAP_UNCHECKED] = 14,
 };
 
 static const char *const names[] = {
