@@ -434,6 +434,10 @@ static enum rd_err join_in_background(struct replica *replica, struct replica_en
         if (err != RD_ENOTFOUND && !replica_lacks_nodes(err))
             return err;
     }
+    if (trees->is_pulling) { /* else a join that waits for that would be made again and again */
+        pulls_hurry(replica->pulls, entry);
+        return RD_EAGAIN;
+    }
     list_as_waiting(trees);
     const enum rd_err err = long_join_start(replica, entry, operands, &trees->long_join);
     return err != RD_OK ? err : RD_EAGAIN;
