@@ -21,7 +21,7 @@
 #define KEY_US 200
 
 #define LONG_ATTEMPT_US 16000
-#define SHORT_JOB_SHARE 8 /* of request-timeout: a job that ends within it extends nothing */
+#define SHORT_JOB_SHARE 8  /* of request-timeout: a job that ends within it extends nothing */
 #define ANNOUNCED_US 40000 /* a longer delay is worth telling */
 
 /* ---- long work ------------------------------------------------------------------------------- */
@@ -70,11 +70,14 @@ static bool allow_for_keys(const struct batch *batch, struct running *running) {
 static void allow_for_job(const struct batch *batch, const struct command *command) {
     struct owners *owners = batch->owners;
     struct cargo *cargo = &owners->core->cargo;
-    const uint64_t age_us = long_command_age_us(command);
-    if (age_us < owners_timeout_us(owners) / SHORT_JOB_SHARE ||
-        cargo->until_us >= owners_now_us(owners) + age_us)
+    const uint64_t now_us = owners_now_us(owners);
+    uint64_t started_us = 0;
+    const uint64_t effort_us = long_command_effort_us(command, &started_us);
+    const uint64_t needed_us = started_us + 2 * effort_us;
+    if (effort_us < owners_timeout_us(owners) / SHORT_JOB_SHARE ||
+        most(cargo->until_us, now_us) >= needed_us)
         return;
-    cargo_lasts(cargo, owners_now_us(owners), age_us + age_us / 2);
+    cargo_lasts(cargo, now_us, needed_us + effort_us / 2 - now_us);
     (void)announce(batch);
 }
 

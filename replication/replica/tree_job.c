@@ -6,6 +6,7 @@
 #include "replication/values/object_elements.h"
 
 #define NODES_IN_A_STEP 1024
+#define FETCH_US 200 /* of one node, on a slow machine */
 
 /* A collection of up to so many bytes is read whole once the work has asked for many of its nodes.
  * That is cheaper than doing long work again for each level of each tree. */
@@ -113,7 +114,15 @@ static enum rd_err add_nodes(struct tree_job *job, struct job_input *input, size
         RD_OK)
         return RD_ENOMEM;
     job->awaited++;
+    job->replica->jobs->effort_us += input->snapshot.wanted_count * FETCH_US;
     return RD_EAGAIN;
+}
+
+static void hand_over(struct tree_job *job) {
+    struct core *core = job->replica->core;
+    job->awaited++;
+    job->replica->jobs->run_us = core->now.mono_us;
+    effects_push(core->effects, EFF_BACKGROUND)->background = &job->port;
 }
 
 /* False: it has ended. */
@@ -134,8 +143,7 @@ static bool advance(struct tree_job *job) {
     if (!wanted_nodes && (has_run || job->err == RD_EAGAIN))
         return false;
     job->has_nodes_to_add = err == RD_EINCOMPLETE;
-    job->awaited++;
-    effects_push(job->replica->core->effects, EFF_BACKGROUND)->background = &job->port;
+    hand_over(job);
     return true;
 }
 
@@ -161,8 +169,7 @@ void tree_job_start(struct tree_job *job) {
     if (jobs->queue != job)
         return;
     job->is_started = true;
-    job->awaited++;
-    effects_push(job->replica->core->effects, EFF_BACKGROUND)->background = &job->port;
+    hand_over(job);
 }
 
 void tree_job_abandon(struct tree_job *job) {
@@ -173,6 +180,8 @@ void tree_job_abandon(struct tree_job *job) {
 
 void tree_jobs_go_on(struct tree_jobs *jobs) {
     assert(jobs->queue != NULL && jobs->queue->awaited == 1);
+    jobs->effort_us = tree_jobs_effort_us(jobs, jobs->queue->replica->core->now.mono_us);
+    jobs->run_us = 0;
     jobs->queue->awaited = 0;
     advance_first(jobs);
 }

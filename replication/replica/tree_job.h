@@ -51,7 +51,15 @@ struct tree_job {
 /* The jobs of a node. Zeroed: there are none. */
 struct tree_jobs {
     struct tree_job *queue; /* list: only the first one goes on */
+    uint64_t effort_us;     /* see tree_jobs_effort_us */
+    uint64_t run_us;        /* monotonic: since when one is on its thread; 0: none is */
 };
+
+/* For how long all jobs so far have computed, and what a sound disk takes for the nodes that they
+ * have had fetched. Time in which the disk stalls does not count. */
+static inline uint64_t tree_jobs_effort_us(const struct tree_jobs *jobs, uint64_t now_us) {
+    return jobs->effort_us + (jobs->run_us != 0 ? now_us - jobs->run_us : 0);
+}
 
 /* True if this node has jobs at all. */
 static inline bool tree_jobs_are_possible(const struct replica *replica) {
