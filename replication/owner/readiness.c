@@ -144,6 +144,8 @@ static bool has_reading(const struct working_key *key, const struct clearance *c
     const struct key_reading *reading = key->reading;
     if (reading == NULL || reading->serial < most(clearance->serial, reading->least_serial))
         return false;
+    if (reading->discards != replica_count_discards(key->row))
+        return false; /* it has brought nothing that the row had then */
     return reading->err == RD_OK ? reading->r >= clearance->r : reading->r <= clearance->r;
 }
 
@@ -194,6 +196,7 @@ static void begin_reading(struct owners *owners, const struct homes *homes, cons
     owners->open_reads++;
     reading->open_serial = ++owners->serial;
     reading->open_r = r;
+    reading->open_discards = replica_count_discards(key->row);
     reading->voters = term != NULL ? promised_places(term) : 0;
     request->silent = liveness_silent_places(&owners->liveness, homes);
     op_read_for_command(owners->co, request, r,
@@ -244,6 +247,7 @@ void readiness_on_read(struct owners *owners, struct working_key *key, struct cl
         reading->err = RD_ENOQUORUM;
     reading->serial = reading->open_serial;
     reading->r = reading->open_r;
+    reading->discards = reading->open_discards;
     reading->open_serial = 0;
     owners->open_reads--;
     partition_make_due(owners, owners->partitions[key->partition]);

@@ -27,8 +27,9 @@ struct key_reading {
     uint64_t open_serial;  /* the same of the one under way; 0: there is none */
     uint64_t least_serial; /* one that began before this counts for no command */
     uint8_t r, open_r;     /* their quorums */
-    uint32_t voters;       /* places of which a majority must answer the open one; 0: any do */
-    struct object seen;    /* all that they have brought */
+    uint32_t discards, open_discards; /* replica_count_discards when they began */
+    uint32_t voters;    /* places of which a majority must answer the open one; 0: any do */
+    struct object seen; /* all that they have brought */
     struct read_report report;
     bool has_news;       /* the last one has brought something that was not known */
     enum rd_err err;     /* of the last one, */

@@ -425,6 +425,9 @@ enum rd_err replica_join(struct replica *replica, struct replica_entry *entry,
                          const struct object *base, const struct object *sent,
                          struct replica_join *join, struct replica_joined *out);
 
+/* How many damaged nodes a pinned entry has given up so far. */
+uint32_t replica_count_discards(const struct replica_entry *entry);
+
 /* Gives up its background jobs, after tree_jobs_stop. */
 void replica_end_joins(struct replica *replica);
 

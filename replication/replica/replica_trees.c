@@ -30,7 +30,7 @@ struct entry_trees {
     struct long_join *long_join; /* owned, or NULL */
     uint64_t joined_us;          /* when that has ended */
     struct tree_damage damage;   /* a node that is to be discarded */
-    uint32_t damages;
+    uint32_t damages, discards;  /* so many were found, and given up */
 };
 
 /* ---- the source of nodes --------------------------------------------------------------------- */
@@ -113,6 +113,10 @@ struct tree_access replica_tree_access(struct replica *replica, struct replica_e
     return tree_cache_access(replica->tree_cache,
                              entry->trees != NULL ? &entry->trees->source : NULL,
                              entry->hint != NULL);
+}
+
+uint32_t replica_count_discards(const struct replica_entry *entry) {
+    return entry->trees != NULL ? entry->trees->discards : 0;
 }
 
 bool replica_can_read(const struct replica_entry *entry, const struct object *object) {
@@ -306,6 +310,7 @@ static void discard_damaged(struct entry_trees *trees) {
         collection_discard(old.collection, trees->damage.tree, range, &access, &next);
     trees->damage.is_found |= err == RD_EAGAIN;
     if (err == RD_OK) {
+        trees->discards++;
         report_damage(replica, entry);
         object_set_collection(&entry->held, next);
         if (RD_PLANTED(replica->core, DAMAGE_KEEPS_THE_VECTOR))
