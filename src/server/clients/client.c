@@ -654,6 +654,8 @@ static void on_writable(evutil_socket_t fd, short what, void *arg) {
         client->stalled = true;
         client->room_bytes = 2 * bytes_ahead(client);
     }
+    /* libevent does not arm an event that is added while `parse` has made it active. */
+    client->doomed |= client->writing && event_add(client->writable, NULL) != 0;
     client->turn_bytes = CLIENT_TURN_BYTES;
     client_touch(client);
 }
