@@ -168,12 +168,18 @@ static enum rd_err take_elements(struct arena *arena, struct resp_slice *rest, u
     return RD_OK;
 }
 
+/* The elements are sorted, so the first and the last one tell. */
+static bool has_its_elements(const struct ormap_slice *slice) {
+    return slice->count == 0 ||
+           (resp_slice_compare(slice->range.low, slice->elements[0].key) <= 0 &&
+            btree_is_below(slice->elements[slice->count - 1].key, slice->range.high));
+}
+
 /* True if each range has a name, has its elements, and lies behind the one before. */
 static bool are_in_order(const struct ormap_slices *list) {
     for (size_t i = 0; i < list->count; i++) {
         const struct ormap_slice *slice = &list->items[i];
-        if (!btree_is_below(slice->range.low, slice->range.high) ||
-            ormap_slice_cut(slice, slice->range).count != slice->count ||
+        if (!btree_is_below(slice->range.low, slice->range.high) || !has_its_elements(slice) ||
             (i > 0 && btree_is_below(slice->range.low, slice[-1].range.high)))
             return false;
     }
