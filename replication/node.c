@@ -699,6 +699,14 @@ static void on_other_event(struct node *node, const struct event *event) {
     }
 }
 
+static void note_time(struct node *node) {
+    const struct failure *failure = &node->peers.failure;
+    const uint64_t before_us = failure->step_us;
+    peers_step(&node->peers);
+    if (failure->late_us > before_us)
+        tree_jobs_paused(&node->tree_jobs, before_us, failure->late_us);
+}
+
 void node_step(struct node *node, struct instant now, const struct event *event,
                struct effects *effects) {
     assert(node->magic == NODE_MAGIC && !node->stepping);
@@ -708,7 +716,7 @@ void node_step(struct node *node, struct instant now, const struct event *event,
     refresh_placement(node);
     /* time has passed, or a peer has said that this node was away */
     if (node->peers.failure.step_us != node->core.now.mono_us)
-        peers_step(&node->peers);
+        note_time(node);
     if (event->kind == EV_FRAME)
         on_frame(node, event);
     else if (event->kind != EV_CLIENT)

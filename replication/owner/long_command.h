@@ -21,7 +21,7 @@ enum rd_err long_command_start(struct batch *batch, const struct draft_making *m
 bool long_command_holds_up(const struct command *command);
 
 /* The effort (tree_job.h) of its job, and of those before it, since it was started; 0 once it has
- * ended. `*started_us`: when that was, monotonic. */
+ * ended. `*started_us`: when that was, monotonic, but later by the pauses of the process since. */
 uint64_t long_command_effort_us(const struct command *command, uint64_t *started_us);
 
 /* Exchanges the batch's open drafts for those of the command's job, which has ended, and makes

@@ -53,7 +53,16 @@ struct tree_jobs {
     struct tree_job *queue; /* list: only the first one goes on */
     uint64_t effort_us;     /* see tree_jobs_effort_us */
     uint64_t run_us;        /* monotonic: since when one is on its thread; 0: none is */
+    uint64_t paused_us;     /* for how long the process has stood still while one was */
 };
+
+/* The process has stood still from `from_us` to `to_us`: that is no effort of a job. */
+static inline void tree_jobs_paused(struct tree_jobs *jobs, uint64_t from_us, uint64_t to_us) {
+    if (jobs->run_us == 0)
+        return;
+    jobs->run_us += to_us - from_us;
+    jobs->paused_us += to_us - from_us;
+}
 
 /* For how long all jobs so far have computed, and what a sound disk takes for the nodes that they
  * have had fetched. Time in which the disk stalls does not count. */
