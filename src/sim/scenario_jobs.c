@@ -147,6 +147,25 @@ static void tell_outlasts_timeouts(struct cluster *model) {
     }
 }
 
+static void tell_pause(struct cluster *model) {
+    enum { PAUSE_MS = 800 }; /* less than the request timeout */
+    struct tree_stage s = begin(model, RUN_MS);
+    struct world *world = cluster_world(s.c);
+    struct op *op = start_job(&s, 1);
+    world_pause(world, 0);
+    cluster_elapse_ms(s.c, PAUSE_MS);
+    world_resume(world, 0);
+    cluster_expect_reply(s.c, op, LONG_REPLY);
+    cluster_elapse_ms(s.c, PAUSE_MS / 2);
+    world_pause(world, 0);
+    op = shown_send(s.c, 2, s.key, "HSET $k x 1");
+    cluster_expect_reply(s.c, op, "0");
+    cluster_expect_true(s.c, op->answered_us - op->asked_us < PAUSE_MS * 1000 / 2,
+                        "n2 takes over soon");
+    world_resume(world, 0);
+    tree_end(&s, AFTERWARDS);
+}
+
 /* ---- joins ----------------------------------------------------------------------------------- */
 
 /* A short write waits behind it at the followers. n3 is killed during its join, or meets damage. */
@@ -194,6 +213,7 @@ static const struct scenario scenarios[] = {
     {"job_meets_damage", "the node is repaired, and the client notices nothing", 0, tell_damage},
     {"job_outlasts_timeouts", "all nodes wait for an owner that is still computing", 0,
      tell_outlasts_timeouts},
+    {"pause_is_no_effort", "a pause during a job does not delay the next takeover", 0, tell_pause},
     {"follower_joins_in_a_job", "later writes keep their order behind a long delta", 0,
      tell_long_join},
     {"join_outlasts_timeouts", "an owner waits for followers as long as it has computed", 0,
