@@ -1,4 +1,5 @@
-/* The digest of an object (see object.h). It stands in Merkle trees on disks, so it never changes. */
+/* The digest of an object (see object.h). It stands in Merkle trees on disks, so it never
+ * changes. */
 #include <endian.h>
 
 #include "base/hash.h"
