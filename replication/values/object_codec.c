@@ -458,7 +458,7 @@ enum rd_err object_digest_of_row(const void *bytes, size_t len, uint64_t *digest
     if (is_old(bytes, len)) {
         return old_row_digest((struct resp_slice){bytes, len}, digest);
     }
-    const struct manner manner = {.bare = true, .is_trusted = true, .whole = &row};
+    const struct manner manner = {.bare = true, .whole = &row};
     const enum rd_err err = decode_current(bytes, len, manner, &object);
     if (err == RD_OK) {
         *digest = object_digest(&object);
