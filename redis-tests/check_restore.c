@@ -401,7 +401,7 @@ END_TEST
 START_TEST(elements_in_two_objects_are_restored_as_they_were_shown) {
     proc_temp_dir(folder);
     struct cluster *c = start_one(_i == 1, "max-inline-elements 2\n");
-    struct cluster *other = start_one(_i == 1, "max-inline-elements 2\n");
+    struct cluster *other = cluster_start(1, "");
     const int port = other->nodes[0].port;
     static const struct exchange paged[] = {{"HSET h a 1 b 1", ":2"},
                                             {"HSET h f old g old", ":2"},
@@ -415,6 +415,11 @@ START_TEST(elements_in_two_objects_are_restored_as_they_were_shown) {
         {"ZSCORE z m", "\"3\""}};
     play(c->nodes, paged, COUNT(paged));
     back_up(c, "keys: 2,");
+    if (_i == 1) {
+        struct cluster *old = start_one(true, "");
+        tool(3, "upgrade it first", "restore 0 --to 127.0.0.1:%d", old->nodes[0].port);
+        cluster_free(&old);
+    }
     play(other->nodes, newer, COUNT(newer));
     tool(0, "Restored 2 keys", "restore 0 --to 127.0.0.1:%d --merge", port);
     tool(0, "keys: 2,", "backup merged --from 127.0.0.1:%d", port);

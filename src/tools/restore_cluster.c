@@ -24,6 +24,9 @@
 
 #define DIFFERS "was changed later" /* in the reply to an outline */
 
+/* What release 0.2.0 replies to a collection in today's layout. */
+#define UNREADABLE "ERR malformed input"
+
 struct job {
     struct sender sender; /* first */
     const struct restore *restore;
@@ -76,6 +79,11 @@ static void note_reply(struct sender *sender, const struct sender_command *comma
         strstr((const char *)reply->text.data, DIFFERS) != NULL) {
         job->differing++;
         leave_out(job, key_of(job, command), "its elements differ from those in the backups");
+    } else if (reply->type == REPLY_ERROR && job->restore->name == NULL &&
+               resp_slice_begins(reply->text, UNREADABLE)) {
+        leave_out(job, key_of(job, command),
+                  "the cluster cannot read it; if its release is older than this tool's, upgrade "
+                  "it first, or use the tool of that release");
     } else if (reply->type == REPLY_ERROR && !resp_slice_begins(reply->text, "BUSYKEY ")) {
         leave_out(job, key_of(job, command), (const char *)reply->text.data);
         if (command->kind == RESTORES_ELEMENT) { /* the rest of the key would fail alike */
