@@ -99,9 +99,4 @@ static inline double score_key_score(struct resp_slice key) {
     return score_get(stored);
 }
 
-/* The name in such a key. Borrowed. */
-static inline struct resp_slice score_key_name(struct resp_slice key) {
-    return (struct resp_slice){key.data + SCORE_BYTES, key.len - SCORE_BYTES};
-}
-
 #endif

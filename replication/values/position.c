@@ -82,16 +82,6 @@ bool position_ok(struct resp_slice name) {
     return ends_of(name, &first, &last);
 }
 
-bool position_number(struct resp_slice name, int64_t *out) {
-    struct part first;
-    size_t at = 0;
-    if (!take_part(name, &at, &first)) {
-        return false;
-    }
-    *out = first.n;
-    return true;
-}
-
 size_t position_least(int64_t n, uint8_t out[POSITION_PART_BYTES]) {
     return put_part(out, n, 0);
 }

@@ -32,9 +32,6 @@ size_t position_between(struct resp_slice after, struct resp_slice before, uint6
 /* True if `name` is a position in its only spelling. */
 bool position_ok(struct resp_slice name);
 
-/* Reads the n of its first part. False: it does not begin like a position. */
-bool position_number(struct resp_slice name, int64_t *out);
-
 /* Writes the least position whose first part has that n, and returns its length. */
 size_t position_least(int64_t n, uint8_t out[POSITION_PART_BYTES]);
 

@@ -273,10 +273,3 @@ enum rd_err value_pack(const struct resp_slice *argv, size_t argc, int proto, st
     *out = blob;
     return RD_OK;
 }
-
-struct resp_slice value_packed_arg(const struct blob *packed, const struct resp_slice *argv,
-                                   size_t index) {
-    const size_t end = 1 + (size_t)value_args_bytes(argv, index + 1);
-    assert(end <= packed->len);
-    return (struct resp_slice){packed->bytes + end - argv[index].len, argv[index].len};
-}

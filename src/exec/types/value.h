@@ -115,10 +115,6 @@ enum rd_err value_run(value_fn *fn, struct value_op *op, int proto, struct buf *
 /* Packs a command as the order of a read-modify-write. Errors: RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err value_pack(const struct resp_slice *argv, size_t argc, int proto, struct blob **out);
 
-/* Where `argv[index]` lies in what value_pack has made of `argv`; borrowed from that. */
-struct resp_slice value_packed_arg(const struct blob *packed, const struct resp_slice *argv,
-                                   size_t index);
-
 /* The arguments of a command as they stand in an order: how many bytes they take, how they are put at `at` (returns where they end), and
  * taken from *at on, which moves behind them; `argv` is then to be freed, and borrows `bytes`. Errors: RD_EREFUSED, RD_ENOMEM. */
 uint64_t value_args_bytes(const struct resp_slice *argv, size_t argc);

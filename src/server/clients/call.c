@@ -227,13 +227,6 @@ static void hold(struct call *call, size_t bytes) {
     call->held_bytes = bytes;
 }
 
-void call_holds(struct call *call, size_t bytes) {
-    if (call->client != NULL) {
-        hold(call, bytes);
-        client_count_memory(call->client);
-    }
-}
-
 static void make_ready(struct call *call) {
     struct clients *clients = call->clients;
     call->next_ready = NULL;
@@ -304,17 +297,6 @@ struct resp_writer *call_reply(struct call *call) {
         call->writing = true;
     }
     return &call->writer;
-}
-
-void call_give_reply(struct call *call, struct buf *reply) {
-    struct resp_writer *writer = call_reply(call);
-    const struct buf before = *writer->out;
-    if (buf_len(&before) > 0) {
-        resp_write_raw(writer, buf_data(reply), buf_len(reply));
-        return;
-    }
-    *writer->out = *reply;
-    *reply = before;
 }
 
 struct resp_slice call_written_reply(const struct call *call) {

@@ -123,10 +123,6 @@ struct server *call_server(const struct call *call);
 /* The writer of the call's reply: the same one until the function returns, which must have written one whole reply then. */
 struct resp_writer *call_reply(struct call *call);
 
-/* Writes the whole reply, which is encoded already. If nothing waits to be sent before it, the
- * memory of `reply` is taken over, not copied. The caller frees `reply` in either case. */
-void call_give_reply(struct call *call, struct buf *reply);
-
 /* The reply of a call that is ending, for the hook `end`; empty if there is none. Borrowed. */
 struct resp_slice call_written_reply(const struct call *call);
 
@@ -166,10 +162,6 @@ void call_become(struct call *call, const struct command *row, const struct resp
 
 /* The connection has `bytes` more in memory for the call, until that is done. */
 void call_note_bytes(struct call *call, size_t bytes);
-
-/* Of all that was read for the call, and of its reply, so many bytes are in memory now. They count
- * towards maxmemory-clients at once. */
-void call_holds(struct call *call, size_t bytes);
 
 /* Has the connection's call end if it waits for what may never come. Returns whether it did. */
 bool call_end_wait(struct client *client, enum wait_end why);
