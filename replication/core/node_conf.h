@@ -8,6 +8,7 @@
 
 #include "base/blob.h"
 #include "replication/core/planted.h"
+#include "replication/values/database_set.h"
 #include "replication/values/ring.h"
 #include "replication/values/slot.h"
 #include "resp/slice.h"
@@ -48,6 +49,7 @@ struct node_conf {
     uint32_t partitions;
     enum partitioner partitioner;
     enum conflict_resolution conflict_resolution;
+    struct database_set strict_databases; /* of a cluster that this node founds */
     uint32_t vnodes;
     uint16_t group; /* replica-group; 0: none. All nodes of a cluster have one, or none has */
     char zone[RING_ZONE_BYTES];

@@ -30,6 +30,8 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/context.h \
 	replication/values/database.c \
 	replication/values/database.h \
+	replication/values/database_set.c \
+	replication/values/database_set.h \
 	replication/values/hint.c \
 	replication/values/hint.h \
 	replication/values/instant.h \
