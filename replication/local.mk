@@ -37,7 +37,9 @@ replication_libreplication_a_SOURCES = \
 	replication/node_users.c \
 	replication/node_users.h \
 	replication/node_view.c \
-	replication/node_writes.c
+	replication/node_writes.c \
+	replication/strict_switch.c \
+	replication/strict_switch.h
 
 check_PROGRAMS += tests/unit/check_silence
 tests_unit_check_silence_SOURCES = tests/unit/check_silence.c $(NODE_RIG)

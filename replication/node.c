@@ -36,6 +36,9 @@ static enum rd_err check_conf(const struct node_conf *conf, char reason[256]) {
         wrong = "partitions must be a power of two between 1 and 16384";
     else if (conf->vnodes < 1 || conf->vnodes > RING_MAX_VNODES)
         wrong = "vnodes is out of range";
+    else if (database_set_has(&conf->strict_databases, 0) &&
+             conf->partitioner != PARTITIONER_DATABASE)
+        wrong = "database 0 can be in strict-databases only with 'partitioner database'";
     else if (conf->max_requests < 1 || conf->request_timeout_ms < 1 ||
              conf->gossip_interval_ms < 1 || conf->failure_timeout_ms < 1 || conf->max_siblings < 1)
         wrong = "a limit or an interval is zero";
@@ -53,6 +56,9 @@ static void init_background(struct node *node, const struct cluster *cluster,
     reap_init(&node->reap, cluster, copies, &node->co, &node->exchange);
     replace_init(&node->replace, cluster, &node->exchange);
     transfer_init(&node->transfer, cluster, copies, &node->co, &node->exchange, &node->replace);
+    transfer_serve_votes(&node->transfer, node->owners);
+    node->strict_switch =
+        (struct strict_switch){.co = &node->co, .owners = node->owners, .hints = &node->hints};
     leftovers_init(&node->leftovers, cluster, copies);
     husks_init(&node->husks, cluster, copies);
     expirations_init(&node->expirations, cluster->core, cluster->placement, copies->own,
@@ -174,6 +180,7 @@ void node_free(struct node **node) {
     tree_jobs_stop(&at->tree_jobs);
     replica_end_joins(&at->replica);
     owners_free(at->owners);
+    strict_switch_free(&at->strict_switch);
     eviction_free(&at->eviction);
     reap_free(&at->reap);
     husks_free(&at->husks);
@@ -370,6 +377,11 @@ static void send_synced_answers(struct node *node) {
     if (synced_answers_are_due(&node->synced_answers, node->core.now.mono_us) &&
         !synced_answers_send(&node->synced_answers, &node->peers))
         node->identity.dirty = true;
+    const uint64_t sync_us = owners_syncing_since_us(node->owners);
+    if (sync_us != 0 && node->core.now.mono_us >= most(sync_us, node->next_probe_us) + PROBE_US) {
+        node->next_probe_us = node->core.now.mono_us;
+        node->identity.dirty = true;
+    }
 }
 
 static void on_timer(struct node *node) {
@@ -404,6 +416,7 @@ static void on_timer(struct node *node) {
         subscribers_flush(&node->subscribers);
         notices_tick(&node->notices);
         users_tick(&node->users);
+        strict_switch_tick(&node->strict_switch);
         awaited_tick(&node->co.awaited);
         node_tick_stop(node);
         claim_tick(&node->claim);
@@ -488,6 +501,8 @@ static void on_scanned(struct node *node, const struct event *event) {
 static void on_got(struct node *node, uint64_t token, enum rd_err err, struct blob *value) {
     if ((token & TREE_CACHE_TOKEN) != 0)
         tree_cache_got(&node->tree_cache, token, err, value);
+    else if ((token & OWNERS_STORE_TOKEN) != 0)
+        owners_on_got(node->owners, token, err, value);
     else
         replica_got((token & REPLICA_HINT_TOKEN) != 0 ? &node->hints.copies : &node->replica, token,
                     err, value);
@@ -560,6 +575,7 @@ static void on_turn_end(struct node *node) {
     if (expirations_wanted(&node->expirations))
         node_notice_rows(node, first);
     rows += may_try_store(node) && conversions_flush(node->owners);
+    rows += rows > 0 || may_try_store(node) ? owners_flush_votes(node->owners) : 0;
     batch.users = must_store_users(node) && users_flush(&node->users);
     bool identity = must_store_identity(node), probe = must_probe(node);
     batch.identity = identity && identity_flush(&node->identity, core);
@@ -601,7 +617,7 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool s
     dropped_trees_stored(&node->dropped_trees, err);
     replica_stored(&node->replica, token, err);
     replica_stored(&node->hints.copies, token, err);
-    owners_on_commit(node->owners);
+    owners_on_commit(node->owners, err);
     if (batch.sync)
         syncs_stored(&node->co, synced, op_sync_answer);
 }
@@ -772,5 +788,6 @@ bool node_has_dirty_rows(const struct node *node) {
            (!write_queue_is_empty(&node->writes) || must_store_identity(node) ||
             must_store_birth(node) || must_store_users(node) || replica_dirty(&node->replica) ||
             replica_dirty(&node->hints.copies) || scrub_dirty(&node->scrub) ||
+            (owners_have_due_votes(node->owners) && may_try_store(node)) ||
             dropped_trees_are_dirty(&node->dropped_trees) || syncs_wanted(&node->co.syncs));
 }

@@ -300,6 +300,13 @@ void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg);
  * later ones need not wait for its reply: in a whole database, and in a cluster of one node. */
 bool node_orders_sets(const struct node *node, struct resp_slice key);
 
+/* The databases that this node knows to be strict. Borrowed; it grows in steps. */
+const struct database_set *node_strict_databases(const struct node *node);
+
+/* True if `database` is one of them; and if this node counts for its majority (owner/vote.h). */
+bool node_is_strict(const struct node *node, uint32_t database);
+bool node_has_vote(const struct node *node, uint32_t database);
+
 /* The subscribers at the other nodes (cluster/subscribers.h). Borrowed. */
 const struct subscriber_counts *node_subscribers_elsewhere(const struct node *node);
 

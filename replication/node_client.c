@@ -91,6 +91,44 @@ bool node_orders_sets(const struct node *node, struct resp_slice key) {
     return node->members.count == 1 || owners_is_whole(node->owners, key);
 }
 
+const struct database_set *node_strict_databases(const struct node *node) {
+    return &node->core.strictness.strict;
+}
+
+bool node_is_strict(const struct node *node, uint32_t database) {
+    return database_set_has(&node->core.strictness.strict, database);
+}
+
+bool node_has_vote(const struct node *node, uint32_t database) {
+    const struct node_conf *conf = &node->core.conf;
+    return database_set_has(&node->core.rights.held, database) &&
+           coordinator_is_home(&node->co,
+                               slot_partition(strictness_slot(database), conf->partitions));
+}
+
+/* True if the request is refused since its database is being made strict, or reads a strict one. */
+static bool take_strict(struct node *node, const struct client_request *client) {
+    const struct strictness *strictness = &node->core.strictness;
+    if (client->op == CLIENT_USERS || (client_op_spans_keys(client->op) && client->all_databases))
+        return false;
+    const uint32_t database = client_op_spans_keys(client->op)
+                                  ? client->database
+                                  : database_of((struct resp_slice){client->key, client->key_len});
+    if (!database_set_has(&strictness->marked, database))
+        return false;
+    if (strictness_is_pending(strictness, database)) {
+        if (client->resumes)
+            owners_continue(node->owners, client);
+        coordinator_turn_away(&node->co, &(struct requester){.tag = client->tag}, RD_ENOQUORUM,
+                              STRICTNESS_PENDING);
+        return true;
+    }
+    if (client_op_writes(client->op) || client->goal != NULL) /* that has had its barrier */
+        return false;
+    owners_read_strictly(node->owners, client, database);
+    return true;
+}
+
 static void start_write(struct node *node, const struct client_request *client) {
     if (!owners_takes(node->owners, client)) {
         write_queue_add(&node->writes, client); /* on its way to the replicas */
@@ -105,6 +143,12 @@ void node_on_client(struct node *node, const struct client_request *client) {
     if (client->op == CLIENT_CONTINUE || (client->resumes && !node_is_open(node)))
         owners_continue(node->owners, client);
     if (client->op == CLIENT_CONTINUE || change_members(node, client) || !node_admits(node, client))
+        return;
+    if (client->op == CLIENT_STRICT) {
+        strict_switch_ask(&node->strict_switch, client);
+        return;
+    }
+    if (node->core.strictness.marked.count > 0 && take_strict(node, client))
         return;
     if (client_op_writes(client->op)) {
         start_write(node, client);
@@ -149,6 +193,10 @@ static bool turns_away(struct node *node, const struct requester *from,
     if (node->birth.state != BIRTH_BORN) {
         coordinator_turn_away(&node->co, from, RD_ECLUSTERDOWN,
                               "the replica does not know yet that the cluster has been founded");
+        return true;
+    }
+    if (strictness_marks_key(&node->core.strictness, msg->forward.key)) {
+        coordinator_turn_away(&node->co, from, RD_ENOQUORUM, STRICTNESS_PENDING);
         return true;
     }
     uint16_t partition = node_conf_partition(&node->core.conf, msg->forward.key);

@@ -9,10 +9,14 @@
 #define REPEAT_US 250000 /* between two such frames */
 #define CALM_US 10000000 /* without a full disk, before the log says that there is space */
 
-/* For how long the commit under way has run, if that is slow; else 0. */
+/* For how long the commit under way has run, or the sync of votes, if that is slow; else 0. */
 static uint64_t slow_us(const struct node *node) {
     const struct core *core = &node->core;
-    const uint64_t took_us = node->batch.token == 0 ? 0 : core->now.mono_us - node->batch.begun_us;
+    const uint64_t sync_us = owners_syncing_since_us(node->owners);
+    const uint64_t since_us = sync_us != 0             ? sync_us
+                              : node->batch.token != 0 ? node->batch.begun_us
+                                                       : core->now.mono_us;
+    const uint64_t took_us = core->now.mono_us - since_us;
     const uint64_t hangs_us =
         node->members.count > 1 ? (uint64_t)core->conf.failure_timeout_ms * 1000 : CARGO_MOST_US;
     const uint64_t usual_us = (uint64_t)core->conf.request_timeout_ms * 1000 / SLOW_SHARE;

@@ -102,6 +102,10 @@ static void on_read(struct node *node, uint16_t member, const struct wire_msg *m
         asker.partition = node_conf_partition(&node->core.conf, msg->read.key);
     if (msg->read.turn != 0 && owners_defers_read(node->owners, msg->read.key, &asker))
         return;
+    if (!exchange && !core_vouches_for(&node->core, msg->read.key)) {
+        answer_read(node, &asker, RD_EREFUSED, NULL, 0);
+        return;
+    }
     if (answer_at_once(node, &asker, msg->read.key) ||
         (!exchange && msg->read.fallback == 0 && refuse_read(node, &asker, msg->read.key)))
         return;
@@ -361,6 +365,9 @@ static enum rd_err dispatch(struct node *node, struct link *link, const struct w
         return on_stored(node, member, msg->stored.acks);
     case WIRE_OWNERS:
         return owners_on_frame(node->owners, member, msg->owners.messages);
+    case WIRE_STRICT:
+        strict_switch_on_frame(&node->strict_switch, link, msg);
+        return RD_OK;
     case WIRE_COMPARE:
         return op_compare_asked(&node->compares, member, msg);
     case WIRE_COMPARE_ANSWER:

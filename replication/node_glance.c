@@ -23,7 +23,7 @@ __attribute__((always_inline)) static inline bool peek_alone(struct node *node, 
     bool needs_others = r > 1 && core->conf.n > 1 && node->placement.present > 1;
     if (needs_others || core->view.peek == NULL || request->monotonic || request->thorough ||
         !peers_is_awake(&node->peers, now.mono_us) || node_was_away(node, now) ||
-        node_is_stuck(node))
+        node_is_stuck(node) || strictness_marks_key(&core->strictness, key))
         return false;
     uint16_t slot = slot_of_key(core->conf.partitioner, key.data, key.len);
     size_t homes =

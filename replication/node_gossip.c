@@ -58,6 +58,10 @@ static uint64_t known_hash(struct node *node) {
             hash += member_hash(&node->members.items[i]);
     for (size_t i = 0; i < records->count; i++)
         hash += hash_xxh64(&records->items[i], sizeof(records->items[i]), 2);
+    const struct strictness *strictness = &node->birth.certificate.strictness;
+    if (strictness->marked.count > 0)
+        hash += hash_xxh64(strictness->marked.bits, sizeof(strictness->marked.bits),
+                           strictness->strict.count);
     enum level level = birth_level(&node->birth);
     return level == LEVEL_FIRST ? hash : hash + hash_xxh64(&level, sizeof(level), 5);
 }

@@ -35,6 +35,7 @@
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_compare.h"
 #include "replication/requests/write_queue.h"
+#include "replication/strict_switch.h"
 
 #define NODE_MAGIC 0x4e4f4445u
 
@@ -111,6 +112,7 @@ struct node {
     struct tree_jobs tree_jobs;
     struct placement placement;
     struct owners *owners; /* owned */
+    struct strict_switch strict_switch;
     struct coordinator co;
     struct compares compares;
     struct write_queue writes;

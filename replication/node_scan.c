@@ -43,6 +43,9 @@ enum rd_err node_on_scan(struct node *node, uint16_t member, const struct wire_m
         msg->scan.max_rows < SCAN_ANSWER_ROWS ? (uint32_t)msg->scan.max_rows : SCAN_ANSWER_ROWS;
     scan_position_slot(&order.from, (uint16_t)msg->scan.slot);
     enum rd_err err = order.hints || may_list(node, member, msg) ? RD_OK : RD_EREFUSED;
+    if ((msg->scan.flags & WIRE_SCAN_STRICT) != 0 &&
+        !database_set_has(&node->core.rights.held, database_in_slot((uint16_t)msg->scan.slot)))
+        err = RD_EREFUSED;
     if (err == RD_OK && (msg->scan.flags & WIRE_SCAN_BEHIND_KEY) != 0)
         err = scan_position_key(&order.from, (uint16_t)msg->scan.slot, msg->scan.key);
     if (err == RD_OK)

@@ -216,12 +216,14 @@ static void adopt(struct birth *birth, struct certificate *certificate) {
         certificate->layout = layout;
         if (birth->certificate.level > certificate->level)
             certificate->level = birth->certificate.level;
+        certificate->strictness = birth->certificate.strictness;
     }
     if (certificate->level < LEVEL_LOWEST)
         certificate->level = LEVEL_LOWEST;
     certificate_free(&birth->certificate);
     birth->certificate = *certificate;
     *certificate = (struct certificate){0};
+    birth->core->strictness = birth->certificate.strictness;
     buf_free(&birth->view);
     birth->view_hash = 0;
     birth->asking = birth->asked = false;
@@ -266,6 +268,8 @@ static void complete(struct birth *birth) {
         withdraw(birth);
         return;
     }
+    made.strictness = birth->core->strictness;
+    made.level = made.strictness.strict.count > 0 ? LEVEL_STRICT : LEVEL_LOWEST;
     adopt(birth, &made);
 }
 
@@ -288,6 +292,13 @@ static void ask_all(struct birth *birth) {
         birth->awaited = grown;
         birth->awaited_cap = birth->members->count;
     }
+    struct buf strict = {0};
+    if (!birth_can_found_strict(birth) ||
+        database_set_pack(&birth->core->conf.strict_databases, &strict) != RD_OK) {
+        buf_free(&strict);
+        withdraw(birth);
+        return;
+    }
     birth->awaited_count = birth->members->count;
     birth->asked = true;
     birth->asked_us = birth->core->now.mono_us;
@@ -295,6 +306,7 @@ static void ask_all(struct birth *birth) {
     msg.birth_ask.view = resp_slice_of(&birth->view);
     msg.birth_ask.finish = birth->promise_count > 1;
     msg.birth_ask.number = birth->number;
+    msg.birth_ask.strict = resp_slice_of(&strict);
     size_t present = 1;
     for (uint16_t i = 0; i < birth->awaited_count; i++) {
         birth->awaited[i] = i != MEMBER_SELF &&
@@ -302,6 +314,7 @@ static void ask_all(struct birth *birth) {
                             peers_reachable(birth->peers, i) && peers_say(birth->peers, i, &msg);
         present += birth->awaited[i];
     }
+    buf_free(&strict);
     if (present * 2 * NODE_ID_BYTES > buf_len(&birth->view))
         complete_if_all_said_yes(birth);
     else
@@ -361,6 +374,7 @@ static void on_ask(struct birth *birth, uint16_t member, const struct wire_msg *
     bool smaller = view.len < (size_t)birth->members->count * NODE_ID_BYTES;
     bool elsewhere = birth->state == BIRTH_UNBORN && is_outcast(birth); /* it is to join that */
     bool may = !elsewhere && view_is_sound(birth, view, proposer) &&
+               birth_agrees_on_strict(birth, msg->birth_ask.strict) &&
                (birth->state == BIRTH_BOUND ? hash == birth->view_hash
                                             : !smaller || msg->birth_ask.finish);
     if (may && bind(birth, view, proposer, number) == RD_OK &&
@@ -426,6 +440,12 @@ static void compare_births(struct birth *birth, struct link *link, const struct 
     buf_free(&scratch);
     if (!stays || !birth_take_level(birth, link, msg->born.level))
         return;
+    struct strictness strictness;
+    if (birth_read_strictness(birth, msg, &strictness) != RD_OK) {
+        peers_drop(birth->peers, link, MALFORMED);
+        return;
+    }
+    birth_join_strictness(birth, &strictness);
     if (birth_take_places(birth, link, msg) != RD_OK ||
         birth_merge_layout(birth, msg->born.changes) == RD_EPROTO) {
         peers_drop(birth->peers, link, "its list of replaced members cannot be decoded");
@@ -454,6 +474,8 @@ static void on_born(struct birth *birth, struct link *link, const struct wire_ms
     enum rd_err err = successors_merge(&told.successors, msg->born.successors, &any, &all);
     if (err == RD_OK)
         err = layout_merge(&told.layout, msg->born.changes, places, &any);
+    if (err == RD_OK)
+        err = birth_read_strictness(birth, msg, &told.strictness);
     if (err != RD_OK) {
         certificate_free(&told);
         if (err == RD_EPROTO)
@@ -466,6 +488,13 @@ static void on_born(struct birth *birth, struct link *link, const struct wire_ms
         snprintf(reason, sizeof(reason), "cluster %.8s has not accepted this node yet", hex);
         birth->peers->outcast = true;
         birth_begin_anew_if_lost(birth, &told);
+        peers_refuse(birth->peers, link, reason, REFUSED);
+        certificate_free(&told);
+        return;
+    }
+    if (!birth_has_configured_strict(&birth->core->conf, &told.strictness, reason,
+                                     sizeof(reason))) {
+        birth->peers->outcast = true;
         peers_refuse(birth->peers, link, reason, REFUSED);
         certificate_free(&told);
         return;
@@ -653,6 +682,9 @@ static enum rd_err read_born(struct birth *birth, const struct blob *row, char r
         return err;
     if (!certificate_names(&birth->certificate, &birth->core->self))
         return RD_ECORRUPT;
+    birth->core->strictness = birth->certificate.strictness;
+    if (!birth_has_configured_strict(&birth->core->conf, &birth->core->strictness, reason, 256))
+        return RD_ECONF;
     err = keep_text(birth, &birth->certificate);
     if (err == RD_OK)
         err = learn_members(birth, &birth->certificate);
@@ -682,6 +714,8 @@ enum rd_err birth_init(struct birth *birth, struct core *core, struct members *m
                        struct peers *peers, struct blob *row, char reason[256]) {
     *birth = (struct birth){.core = core, .members = members, .peers = peers};
     member_set_level(&members->items[MEMBER_SELF], LEVEL_HIGHEST);
+    core->strictness =
+        (struct strictness){core->conf.strict_databases, core->conf.strict_databases};
     if (row == NULL)
         return RD_OK;
     if (row->len == 0)

@@ -72,6 +72,8 @@ struct birth {
     uint64_t row_flushed; /* handed to the store */
     uint64_t row_durable;
     uint64_t row_to_sync; /* is not durable before it is synced, whatever `appendfsync` says */
+    uint64_t strict_row;  /* the first that has all marked databases */
+    uint64_t warn_us;     /* before this the log is not told again why the cluster is not founded */
     uint64_t news_sync;   /* the ticket of core_is_synced for the last row; 0: it is synced */
 };
 
@@ -159,6 +161,10 @@ enum level birth_level_possible(const struct birth *birth);
 
 /* The newest level that all founders understood when they founded the cluster. */
 enum level birth_level_at_founding(const struct birth *birth);
+
+/* Adds strict or marked databases to those of the cluster, whose level allows them; everybody is
+ * told. */
+void birth_join_strictness(struct birth *birth, const struct strictness *news);
 
 /* ---- places -------------------------------------------------------------------------------------- */
 

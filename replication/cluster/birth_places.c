@@ -47,7 +47,7 @@ enum rd_err birth_text_over(const struct birth *birth, const struct link *link, 
  * with the certificate, for who does not have it. */
 static struct blob *make_born(const struct birth *birth, const struct link *link, bool whole_text,
                               bool wanted) {
-    struct buf records = {0}, came = {0}, changes = {0}, scratch = {0};
+    struct buf records = {0}, came = {0}, changes = {0}, scratch = {0}, strict = {0}, marked = {0};
     struct resp_slice text;
     struct blob *frame = NULL;
     struct wire_msg msg = {.kind = WIRE_BORN};
@@ -55,6 +55,8 @@ static struct blob *make_born(const struct birth *birth, const struct link *link
         birth_text_over(birth, link, &scratch, &text, &msg.born.text) == RD_OK &&
         successors_pack(&birth->certificate.successors, &records) == RD_OK &&
         pack_came(birth->members, &came) == RD_OK &&
+        database_set_pack(&birth->certificate.strictness.strict, &strict) == RD_OK &&
+        database_set_pack(&birth->certificate.strictness.marked, &marked) == RD_OK &&
         (!whole_text || layout_pack(&birth->certificate.layout, false, &changes) == RD_OK)) {
         if (whole_text)
             msg.born.certificate = text;
@@ -65,6 +67,8 @@ static struct blob *make_born(const struct birth *birth, const struct link *link
         msg.born.changes = resp_slice_of(&changes);
         msg.born.level = birth->certificate.level;
         msg.born.users = birth->core->users_hash;
+        msg.born.strict = resp_slice_of(&strict);
+        msg.born.marked = resp_slice_of(&marked);
         if (wire_encode(&msg, &frame) != RD_OK)
             frame = NULL;
     }
@@ -72,6 +76,8 @@ static struct blob *make_born(const struct birth *birth, const struct link *link
     buf_free(&came);
     buf_free(&changes);
     buf_free(&scratch);
+    buf_free(&strict);
+    buf_free(&marked);
     return frame;
 }
 

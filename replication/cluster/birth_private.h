@@ -39,4 +39,19 @@ bool birth_take_level(struct birth *birth, struct link *link, uint64_t level);
  * one, which may be a disk that was lost before most had heard of it. */
 void birth_begin_anew_if_lost(struct birth *birth, const struct certificate *certificate);
 
+/* ---- birth_strict.c -------------------------------------------------------------------------- */
+
+/* Makes `*out` (overwritten) what a BORN says. Error: RD_EPROTO. */
+enum rd_err birth_read_strictness(const struct birth *birth, const struct wire_msg *msg,
+                                  struct strictness *out);
+
+/* False if the configuration takes a database for strict that is not: `reason` says so. */
+bool birth_has_configured_strict(const struct node_conf *conf, const struct strictness *cluster,
+                                 char *reason, size_t size);
+
+/* True if a proposer has the same strict-databases, which are `proposed`; and if all nodes in reach
+ * understand these. Else the log is told. */
+bool birth_agrees_on_strict(struct birth *birth, struct resp_slice proposed);
+bool birth_can_found_strict(struct birth *birth);
+
 #endif

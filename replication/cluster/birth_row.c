@@ -13,6 +13,7 @@
 #define ROW_MEMBERS 2 /* the members' last entries are there */
 #define ROW_LAYOUT 4  /* and what has changed since the birth */
 #define ROW_LEVEL 8   /* and the cluster's level, as a varint, if it is not the first */
+#define ROW_STRICT 16 /* and its strict databases, then the marked ones */
 
 #define HEAD_BYTES (1 + BIRTH_SETTINGS_BYTES + 1)
 
@@ -41,15 +42,24 @@ static enum rd_err put_part(struct buf *out, const struct buf *part) {
     return err != RD_OK ? err : buf_append(out, buf_data(part), buf_len(part));
 }
 
+static enum rd_err put_databases(struct buf *out, const struct database_set *set) {
+    struct buf packed = {0};
+    enum rd_err err = database_set_pack(set, &packed);
+    err = err != RD_OK ? err : put_part(out, &packed);
+    buf_free(&packed);
+    return err;
+}
+
 enum rd_err birth_born_row(const struct node_conf *conf, const struct certificate *certificate,
                            bool synced, const struct members *known, struct buf *out) {
     struct buf records = {0}, entries = {0}, changes = {0};
     const struct layout *layout = &certificate->layout;
     bool has_layout = layout->member_count > 0 || layout->places != NULL;
+    bool has_strict = certificate->strictness.marked.count > 0;
     uint8_t head[HEAD_BYTES] = {BIRTH_BORN};
     pack_settings(conf, head + 1);
     head[HEAD_BYTES - 1] = (uint8_t)((synced ? ROW_SYNCED : 0) | (known != NULL ? ROW_MEMBERS : 0) |
-                                     (has_layout ? ROW_LAYOUT : 0) |
+                                     (has_layout ? ROW_LAYOUT : 0) | (has_strict ? ROW_STRICT : 0) |
                                      (certificate->level > LEVEL_FIRST ? ROW_LEVEL : 0));
     enum rd_err err = successors_pack(&certificate->successors, &records);
     if (err == RD_OK && known != NULL)
@@ -66,6 +76,10 @@ enum rd_err birth_born_row(const struct node_conf *conf, const struct certificat
         err = put_part(out, &changes);
     if (err == RD_OK && certificate->level > LEVEL_FIRST)
         err = varint_put(out, certificate->level);
+    if (err == RD_OK && has_strict)
+        err = put_databases(out, &certificate->strictness.strict);
+    if (err == RD_OK && has_strict)
+        err = put_databases(out, &certificate->strictness.marked);
     if (err == RD_OK)
         err = certificate_encode(certificate, NULL, out);
     buf_free(&records);
@@ -146,7 +160,8 @@ enum rd_err birth_read_born(const struct node_conf *conf, const struct blob *row
                             struct resp_slice *entries, char reason[256]) {
     struct successors successors = {0};
     struct layout layout = {0};
-    struct resp_slice records, known = {0}, changes = {0};
+    struct resp_slice records, known = {0}, changes = {0}, strict = {0}, marked = {0};
+    struct strictness strictness;
     enum level level = LEVEL_FIRST;
     bool any, all;
     if (row->len < 1 + BIRTH_SETTINGS_BYTES)
@@ -155,12 +170,14 @@ enum rd_err birth_read_born(const struct node_conf *conf, const struct blob *row
     if (err != RD_OK)
         return err;
     uint8_t flags = row->len < HEAD_BYTES ? UINT8_MAX : row->bytes[HEAD_BYTES - 1];
-    if (flags > (ROW_SYNCED | ROW_MEMBERS | ROW_LAYOUT | ROW_LEVEL))
+    if (flags > (ROW_SYNCED | ROW_MEMBERS | ROW_LAYOUT | ROW_LEVEL | ROW_STRICT))
         return RD_ECORRUPT;
     struct resp_slice rest = {row->bytes + HEAD_BYTES, row->len - HEAD_BYTES};
     if (!take_part(&rest, &records) || ((flags & ROW_MEMBERS) != 0 && !take_part(&rest, &known)) ||
         ((flags & ROW_LAYOUT) != 0 && !take_part(&rest, &changes)) ||
-        ((flags & ROW_LEVEL) != 0 && !take_level(&rest, &level)))
+        ((flags & ROW_LEVEL) != 0 && !take_level(&rest, &level)) ||
+        ((flags & ROW_STRICT) != 0 && (!take_part(&rest, &strict) || !take_part(&rest, &marked))) ||
+        strictness_unpack(strict, marked, conf->partitioner, &strictness) != RD_OK)
         return RD_ECORRUPT;
     err = successors_merge(&successors, records, &any, &all);
     if (err == RD_OK)
@@ -175,6 +192,7 @@ enum rd_err birth_read_born(const struct node_conf *conf, const struct blob *row
     certificate->successors = successors;
     certificate->layout = layout;
     certificate->level = level;
+    certificate->strictness = strictness;
     *synced = (flags & ROW_SYNCED) != 0;
     *entries = known;
     return RD_OK;

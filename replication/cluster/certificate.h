@@ -3,8 +3,8 @@
  *
  * The id is the lowest node id among the members, the key the one that node brought along, so that
  * everybody who knows the same members makes the same certificate. The members' vnodes and zones in
- * it are the cluster's first layout. What it holds beside that, who has taken whose place since, who has come and gone, and the
- * cluster's level, is no part of its packed form.
+ * it are the cluster's first layout. What it holds beside that, who has taken whose place since, who has come and gone, the
+ * cluster's level and its strict databases, is no part of its packed form.
  */
 #ifndef RD_REPLICATION_CLUSTER_CERTIFICATE_H
 #define RD_REPLICATION_CLUSTER_CERTIFICATE_H
@@ -13,6 +13,7 @@
 #include "replication/cluster/member.h"
 #include "replication/cluster/successors.h"
 #include "replication/core/level.h"
+#include "replication/core/strictness.h"
 #include "replication/values/context.h"
 
 struct certificate {
@@ -22,6 +23,7 @@ struct certificate {
     struct successors successors; /* owned */
     struct layout layout;         /* owned */
     enum level level;             /* that the cluster uses since */
+    struct strictness strictness;
 };
 
 /* Frees all; zeroed again. */

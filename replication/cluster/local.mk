@@ -11,6 +11,7 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/birth_places.c \
 	replication/cluster/birth_private.h \
 	replication/cluster/birth_row.c \
+	replication/cluster/birth_strict.c \
 	replication/cluster/certificate.c \
 	replication/cluster/certificate.h \
 	replication/cluster/clock_watch.c \

@@ -39,6 +39,7 @@ struct link {
     struct link *prev, *next;              /* in peers.shaking */
     uint64_t heard_us, sent_us, pinged_us; /* up to here in two lines of the cache */
     uint64_t since_us;                     /* when it came up */
+    uint64_t quiet_state;                  /* of the last STRICT that came over it; 0: none */
     uint64_t fence_start, fence_number;    /* the last fence that came over it; 0: none */
     bool
         aware; /* what comes over it was sent by a node that knew all records of places taken that are known here */

@@ -28,6 +28,7 @@ enum client_op {
                    * it was made from. RD_EAGAIN: there is a newer one, make it again */
     CLIENT_JOIN,  /* of a fresh node that was told whom to join (node_join): answered when it is a
                  * member, and its disk has that */
+    CLIENT_STRICT,   /* makes `database` strict (strict_switch.h); answered when it is */
     CLIENT_CONTINUE, /* the paused command of `connection` and `key` is over; there is no reply */
     CLIENT_SYNC /* WAITAOF (op_sync.h): the `number` of home replicas that have synced the write
                    * of `key` which began `waits_us` ago */
@@ -36,6 +37,11 @@ enum client_op {
 /* True if a request of this kind writes its key. */
 static inline bool client_op_writes(enum client_op op) {
     return op == CLIENT_WRITE || op == CLIENT_RMW || op == CLIENT_ADOPT;
+}
+
+/* True if it is about the keys of `database`, and not about `key`. */
+static inline bool client_op_spans_keys(enum client_op op) {
+    return op == CLIENT_COUNT || op == CLIENT_SCAN || op == CLIENT_FLUSH;
 }
 
 #define AWAITED_ALL UINT8_MAX

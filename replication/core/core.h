@@ -15,6 +15,7 @@
 #include "replication/core/renewals.h"
 #include "replication/core/rmw_port.h"
 #include "replication/core/store_port.h"
+#include "replication/core/strictness.h"
 #include "replication/core/watched.h"
 #include "replication/values/actors.h"
 #include "replication/values/cargo.h"
@@ -67,6 +68,8 @@ struct core {
     uint64_t keeps_gaps_until_us; /* monotonic: pieces of a collection may still be adopted */
     struct renewals renewals;
     struct memory_limit limit;
+    struct strictness strictness; /* as the certificate has it; before the birth as configured */
+    struct voting_rights rights;
 };
 
 /* For how long a deletion is remembered at least. A cache cannot keep a row for each key that it has
@@ -91,6 +94,21 @@ static inline uint64_t core_timeout_us(const struct core *core, uint64_t since_u
  * all commits that had ended at that first call would outlive a power failure. */
 static inline bool core_is_synced(const struct core *core, uint64_t *ticket) {
     return core->view.sync_behind == NULL || core->view.sync_behind(core->view.arg, ticket);
+}
+
+/* False if the key is of a strict database in which this node has no vote: its copy may lack
+ * acknowledged writes that it is counted on for. */
+static inline bool core_vouches_for(const struct core *core, struct resp_slice key) {
+    return !strictness_has_key(&core->strictness, key) ||
+           database_set_has(&core->rights.held, database_of(key));
+}
+
+/* This node has found that its copy of something of `database` is damaged or gone. */
+static inline void core_note_loss(struct core *core, uint32_t database) {
+    if (!database_set_has(&core->strictness.strict, database))
+        return;
+    database_set_remove(&core->rights.held, database);
+    (void)database_set_add(&core->rights.damaged, database);
 }
 
 /* Live keys that this node has in a partition, as of the last commit; 0 if there is no store to ask. */

@@ -11,6 +11,7 @@ static const struct {
     [LEVEL_ELEMENTS] = {14, "0.2.0"},
     [LEVEL_OWNERS] = {16, "0.2.0 (peer protocol 16)"},
     [LEVEL_TREES] = {17, "0.3.0"},
+    [LEVEL_STRICT] = {18, "0.4.0"},
 };
 
 enum level level_of_protocol(uint64_t protocol) {

@@ -16,7 +16,7 @@
 /* Protocols of peers: a link speaks the newest that both of its ends know (handshake.h). The newest
  * grows with each change of what peers say. */
 #define NODE_PROTOCOL_OLDEST 17
-#define NODE_PROTOCOL_NEWEST 17
+#define NODE_PROTOCOL_NEWEST 18
 #define NODE_HOST_BYTES 256 /* with the terminating zero: a DNS name or a numeric address */
 #define NODE_NAME_BYTES 64
 #define NODE_SECRET_BYTES 256
@@ -91,6 +91,11 @@ struct node_conf {
 /* The partition that a key belongs to. */
 static inline uint16_t node_conf_partition(const struct node_conf *conf, struct resp_slice key) {
     return slot_partition(slot_of_key(conf->partitioner, key.data, key.len), conf->partitions);
+}
+
+/* So many replicas decide in a strict database; all, while the cluster has fewer members. */
+static inline uint32_t node_conf_majority(const struct node_conf *conf) {
+    return conf->n / 2 + 1;
 }
 
 /* The value of 'partitioner' as the configuration names it. A number from

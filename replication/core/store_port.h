@@ -86,6 +86,8 @@ struct store_view {
     void (*prefetch)(void *arg, const struct row_name *rows, size_t count, bool whole);
     /* See core_is_synced. NULL: each commit is synced. */
     bool (*sync_behind)(void *arg, uint64_t *ticket);
+    /* How often the store has given up damaged rows, since it began to open. NULL: never. */
+    uint64_t (*losses)(void *arg);
     /* NULL: it is always DISK_OK. */
     enum disk_state (*disk_state)(void *arg);
 };

@@ -67,14 +67,15 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_DIGEST] = {NAME("DIGEST"), {BYTES(digest.lines)}},
     [WIRE_ENTRIES] = {NAME("ENTRIES"), {BYTES(entries.entries), BYTES(entries.wanted)}},
     [WIRE_BIRTH_ASK] = {NAME("BIRTH-ASK"),
-                        {BYTES(birth_ask.view), NUM(birth_ask.finish), NUM(birth_ask.number)}},
+                        {BYTES(birth_ask.view), NUM(birth_ask.finish), NUM(birth_ask.number),
+                         BYTES(birth_ask.strict)}},
     [WIRE_BIRTH_YES] = {NAME("BIRTH-YES"), {NUM(birth.view), NUM(birth.number)}},
     [WIRE_BIRTH_NO] = {NAME("BIRTH-NO"), {NUM(birth.view), NUM(birth.number)}},
     [WIRE_BIRTH_RELEASE] = {NAME("BIRTH-RELEASE"), {NUM(birth.view), NUM(birth.number)}},
     [WIRE_BORN] = {NAME("BORN"),
                    {NUM(born.text), BYTES(born.certificate), BYTES(born.successors),
                     NUM(born.wanted), NUM(born.layout), BYTES(born.changes), BYTES(born.came),
-                    NUM(born.level), NUM(born.users)}},
+                    NUM(born.level), NUM(born.users), BYTES(born.strict), BYTES(born.marked)}},
     [WIRE_LAYOUT] = {NAME("LAYOUT"), {BYTES(layout.changes), NUM(layout.hash), NUM(layout.wanted)}},
     [WIRE_TRANSFER] = {NAME("TRANSFER"),
                        {NUM(transfer.step), NUM(transfer.number), BYTES(transfer.partitions),
@@ -166,6 +167,7 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_PULL_ANSWER] = {NAME("PULL-ANSWER"),
                           {NUM(pull_answer.id), NUM(pull_answer.err), BYTES(pull_answer.object),
                            BYTES(pull_answer.position)}},
+    [WIRE_STRICT] = {NAME("STRICT"), {NUM(strict.state), NUM(strict.step)}},
 };
 
 const char *wire_name(enum wire_kind kind) {
@@ -412,5 +414,6 @@ bool wire_may_be_overtaken(const struct blob *frame) {
 }
 
 bool wire_is_fence(const struct blob *frame) {
-    return kind_of_frame(frame) == WIRE_REAP_FENCE;
+    const size_t kind = kind_of_frame(frame);
+    return kind == WIRE_REAP_FENCE || kind == WIRE_STRICT;
 }

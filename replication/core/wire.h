@@ -109,6 +109,8 @@ enum wire_kind {
     /* pieces of a collection (replica/pulls.h) */
     WIRE_PULL,
     WIRE_PULL_ANSWER,
+    /* a database is being made strict (strict_switch.h) */
+    WIRE_STRICT,
     WIRE_KINDS
 };
 
@@ -151,6 +153,7 @@ struct wire_hello {
 #define WIRE_SCAN_BEHIND_KEY 1u
 #define WIRE_SCAN_TOMBSTONES 2u
 #define WIRE_SCAN_HINTS 4u
+#define WIRE_SCAN_STRICT 8u /* of the strict database in `slot`: only a replica with a vote lists */
 
 /* What a READ wants of a long collection: all, only RD_ETOOBIG, or that and its digest. */
 enum wire_brief { WIRE_WHOLE, WIRE_BRIEF, WIRE_BY_DIGEST };
@@ -199,6 +202,7 @@ struct wire_msg {
             struct resp_slice view; /* packed node ids, sorted */
             uint64_t finish; /* 1: an earlier proposal that was interrupted is to be finished */
             uint64_t number; /* of this question, given back in the answer; never 0 */
+            struct resp_slice strict; /* strict-databases, packed (database_set.h) */
         } birth_ask;
         struct {
             uint64_t view;   /* hash of the view that is answered or released */
@@ -214,9 +218,13 @@ struct wire_msg {
             struct resp_slice changes;    /* all of it, for who was not born */
             struct resp_slice
                 came; /* packed member entries of those who took places, as far as they are known */
-            uint64_t level; /* that the cluster uses (level.h) */
-            uint64_t users; /* hash of the roster of users; 0: there are none */
+            uint64_t level;                   /* that the cluster uses (level.h) */
+            uint64_t users;                   /* hash of the roster of users; 0: there are none */
+            struct resp_slice strict, marked; /* packed; see strictness.h */
         } born;
+        struct {
+            uint64_t state, step;
+        } strict;
         struct {
             struct resp_slice changes; /* a packed layout, or some of it */
             uint64_t hash;             /* of all that the sender knows; 0: these are news */

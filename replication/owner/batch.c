@@ -8,6 +8,7 @@
 
 #include "compat/page.h"
 #include "replication/owner/chores.h"
+#include "replication/owner/context_put.h"
 #include "replication/owner/conversion_step.h"
 #include "replication/owner/long_command.h"
 #include "replication/replica/new_object.h"
@@ -127,7 +128,8 @@ static uint64_t age_us(const struct batch *batch) {
 
 static struct draft_making describe_making(const struct batch *batch) {
     const struct term *term = batch->term;
-    struct draft_making making = {.is_logged = term != NULL && batch->homes->count > 1,
+    struct draft_making making = {.is_logged = term != NULL &&
+                                               (batch->homes->count > 1 || batch->homes->is_strict),
                                   .age_us = age_us(batch),
                                   .log = term != NULL ? &batch->partition->log : NULL,
                                   .stored_by_all = batch->partition->log.stored};
@@ -258,6 +260,15 @@ static enum rd_err compute(struct batch *batch, struct command *command, struct 
             return RD_EEXIST;
         compute_put(batch, command, first);
         return RD_OK;
+    case TASK_CONTEXT_PUT: {
+        const enum rd_err err = context_put_check(batch->owners->co, command, first);
+        if (err == RD_OK)
+            compute_put(batch, command, first);
+        return err;
+    }
+    case TASK_BARRIER:
+        out->only_reads = true;
+        return RD_OK;
     case TASK_ADOPT: {
         const enum rd_err err = chores_adopt(batch->owners->co, command, first);
         conversions_note_adoption(batch->owners, first->place.key, &first->adopted);
@@ -336,13 +347,15 @@ static bool run_command(struct batch *batch) {
                               draft_lacks_nodes(command->running.keys[i]->draft);
     if (err == RD_OK && !out.is_void && !batch->lacks_keys && !batch->lacks_nodes)
         note_waiters(batch, command);
-    const bool is_client = command->task == TASK_ORDER || command->task == TASK_PUT;
+    const bool is_client = command_is_of_client(command);
     const enum rd_err noted =
         note_changes(batch, command, is_client && (!out.only_reads || command->monotonic));
     err = err != RD_OK ? err : noted;
     if (err != RD_OK) {
         command_fail(command, err, "%s; nothing was written",
-                     is_too_much ? RMW_TOO_MUCH : rd_err_text(err));
+                     is_too_much                  ? RMW_TOO_MUCH
+                     : err == RD_ETOOMANYSIBLINGS ? CONTEXT_PUT_REFUSED
+                                                  : rd_err_text(err));
     }
     return err == RD_OK && !out.is_void && !batch->lacks_keys;
 }
@@ -397,10 +410,10 @@ static enum rd_err conclude_draft(struct batch *batch, struct draft *draft) {
     if (err != RD_OK || !draft->writes)
         return err;
     if (disk_space_is_short(co) && draft_adds_data(draft) && !only_restores(batch) &&
-        disk_space_refuses(co, batch->partition->number, batch->w))
+        disk_space_refuses(co, batch->homes->partition, batch->w))
         return RD_ENOSPACE;
     if (over_limit_anywhere(co->core) && draft_adds_data(draft) && !only_restores(batch) &&
-        over_limit_refuses(co, batch->partition->number, draft->place.key))
+        over_limit_refuses(co, batch->homes->partition, draft->place.key))
         return RD_EMAXMEMORY;
     return RD_OK;
 }
@@ -459,7 +472,12 @@ static enum rd_err make_entry(struct batch *batch, struct entry **out) {
     struct entry *entry = entry_new(batch->partition->number, count);
     if (entry == NULL)
         return RD_ENOMEM;
-    const enum rd_err err = may_change(batch) ? make_changes(batch, entry) : RD_OK;
+    struct command *leader = batch_leader(batch);
+    enum rd_err err = may_change(batch) ? make_changes(batch, entry) : RD_OK;
+    if (err == RD_OK && leader->task == TASK_CONTEXT_PUT && leader->result.err == RD_OK)
+        err =
+            context_put_reply(batch->owners->co, leader,
+                              entry->count > 0 ? &entry->changes[0].object : &batch->drafts->basis);
     if (err != RD_OK) {
         entry_free(&batch->owners->keys, entry);
         return err;

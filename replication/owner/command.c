@@ -144,12 +144,13 @@ static bool is_well_formed(const struct command *command, bool has_order) {
     const bool needs_order = command->task == TASK_ORDER || command->task == TASK_ADOPT;
     return command->id != 0 && command->r != 0 && command->w != 0 && (has_order || !needs_order) &&
            (command->task == TASK_ORDER ||
-            (!command->only_reads && buf_len(&command->others) == 0)) &&
+            (command->only_reads == (command->task == TASK_BARRIER) &&
+             (buf_len(&command->others) == 0 || command->task == TASK_CONTEXT_PUT))) &&
            (command->if_digest == 0 || (command->task == TASK_PUT && !has_order)) &&
            command->task != TASK_RETIRED;
 }
 
-enum rd_err command_unpack(struct unpacker *unpacker, const struct node_conf *conf,
+enum rd_err command_unpack(struct unpacker *unpacker, const struct core *core,
                            struct command *out) {
     const uint64_t flags = unpack_number(unpacker, ALL_FLAGS);
     out->only_reads = (flags & ONLY_READS) != 0;
@@ -171,8 +172,8 @@ enum rd_err command_unpack(struct unpacker *unpacker, const struct node_conf *co
         unpack_options(unpacker, out);
     if (unpacker->has_failed)
         return RD_EPROTO;
-    out->slot = slot_of_key(conf->partitioner, key.data, key.len);
-    out->partition = slot_partition(out->slot, conf->partitions);
+    out->slot = slot_of_key(core->conf.partitioner, key.data, key.len);
+    out->partition = partition_of_key(core, key, out->slot);
     if (blob_new(key.data, key.len, &out->key) != RD_OK ||
         buf_append(&out->others, others.data, others.len) != RD_OK ||
         (has_order && blob_new(order.data, order.len, &out->order) != RD_OK))

@@ -18,6 +18,8 @@ enum task {
     TASK_REFRESH,     /* the owner compares its rows with the others' before it trusts them again */
     TASK_CONVERT,     /* a step of a conversion (conversion_step.h), in the background */
     TASK_CONVERT_NOW, /* the same, for which commands wait */
+    TASK_BARRIER,     /* strict: reads nothing, and waits for the rows of a majority (barrier.h) */
+    TASK_CONTEXT_PUT, /* strict: as TASK_PUT, if the context in `others` allows (context_put.h) */
     TASKS
 };
 
@@ -156,6 +158,12 @@ static inline bool command_may_write(const struct command *command) {
     return !command->only_reads || command->monotonic;
 }
 
+/* False of the chores that nodes do by themselves, and of adoptions. */
+static inline bool command_is_of_client(const struct command *command) {
+    return command->task == TASK_ORDER || command->task == TASK_PUT ||
+           command->task == TASK_BARRIER || command->task == TASK_CONTEXT_PUT;
+}
+
 /* True if it is a step of a conversion. */
 static inline bool command_converts(const struct command *command) {
     return command->task == TASK_CONVERT || command->task == TASK_CONVERT_NOW;
@@ -166,8 +174,7 @@ void command_pack(struct packer *packer, const struct command *command);
 
 /* Reads that into a new command. Errors, after which it is still to be freed: RD_EPROTO,
  * RD_ENOMEM. */
-enum rd_err command_unpack(struct unpacker *unpacker, const struct node_conf *conf,
-                           struct command *out);
+enum rd_err command_unpack(struct unpacker *unpacker, const struct core *core, struct command *out);
 
 /* Gives the command an error and its sentence. */
 void command_fail(struct command *command, enum rd_err err, const char *format, ...)

@@ -108,6 +108,29 @@ static enum rd_err show(struct draft *draft) {
     return open_string(draft, &strings, now_ms);
 }
 
+/* True if a node whose clock is further behind might show something of it. */
+static bool has_expired_value(const struct object *object, uint64_t now_ms) {
+    for (uint32_t i = 0; i < object->count; i++)
+        if (object->siblings[i].kind == KIND_STRING)
+            return true;
+    return object->collection != NULL && collection_has_expired_part(object->collection, now_ms);
+}
+
+/* What a command of a strict database has seen expire must not return under an owner whose clock is
+ * behind. So its removal is written with the command. */
+static void remove_expired(struct draft *draft) {
+    const uint64_t now_ms = draft->setting.core->now.wall_us / 1000;
+    const struct collection *stored = draft->basis.collection;
+    if (draft_exists(draft)) {
+        draft->is_purged = stored != NULL && elements_count(&draft->elements) > 0 &&
+                           collection_has_expired_part(stored, now_ms);
+    } else if (has_expired_value(&draft->basis, now_ms)) {
+        rmw_place_change(&draft->place, &(struct rmw_output){.change = RMW_DELETE}, now_ms);
+        draft->place.changed = false;
+        draft->has_changed = true;
+    }
+}
+
 static enum rd_err note_lack(struct draft *draft, enum rd_err err, uint64_t unique) {
     if (!replica_lacks_nodes(err))
         return err;
@@ -117,8 +140,11 @@ static enum rd_err note_lack(struct draft *draft, enum rd_err err, uint64_t uniq
 }
 
 enum rd_err draft_show(struct draft *draft, uint64_t unique) {
-    const enum rd_err err = open_elements(draft, unique);
-    return note_lack(draft, err == RD_OK ? show(draft) : err, unique);
+    enum rd_err err = open_elements(draft, unique);
+    err = err == RD_OK ? show(draft) : err;
+    if (err == RD_OK && draft->setting.is_strict)
+        remove_expired(draft);
+    return note_lack(draft, err, unique);
 }
 
 enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool with_overlay,
@@ -135,6 +161,7 @@ enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool
         .writer = new_object_writer(core, key->is_hint ? key->row : NULL),
         .is_alone = keys->co->members->count == 1,
         .is_damaged = replica_is_damaged(key->row),
+        .is_strict = partition_is_strict(&core->conf, key->partition),
         .has_seen = key->reading != NULL && !object_is_empty(&key->reading->seen)};
     node_meter_attach(meter, &draft->metered, &draft->setting.access);
     (void)memory_limit_find_use(&core->limit, draft->place.key, core->now.wall_us / 1000,

@@ -31,6 +31,7 @@ struct draft_setting {
     uint64_t writer;           /* new_object_writer */
     bool is_alone;             /* the cluster has one node */
     bool is_damaged;           /* the key's row is */
+    bool is_strict;            /* its database is */
     bool has_seen;             /* answers of other replicas have gone into the view */
     const struct actor *actor; /* borrowed: as in struct change */
 };

@@ -10,12 +10,12 @@
 enum duty { DUTY_NONE, DUTY_LATER, DUTY_NOW };
 
 /* An owner notes work that no other replica knows of. */
-static enum duty duty_of(const struct owners *owners, uint16_t partition) {
+static enum duty duty_of(const struct owners *owners, uint16_t number) {
     const struct coordinator *co = owners->co;
-    const struct partition *state = owners->partitions[partition];
+    const struct partition *state = owners->partitions[number];
     const bool has_owned = state != NULL && state->owned_epoch != 0;
     struct homes homes;
-    homes_find(co, partition, &homes);
+    homes_find(co, number, &homes);
     const uint8_t place = homes_place(&homes, MEMBER_SELF);
     if (place == homes.count || (place > 0 && !has_owned))
         return DUTY_NONE;
@@ -23,15 +23,16 @@ static enum duty duty_of(const struct owners *owners, uint16_t partition) {
         if (!coordinator_healthy(co, homes.members[i]) ||
             member_is_filling(&co->members->items[homes.members[i]]))
             return DUTY_LATER;
-    const bool can = coordinator_is_home(co, partition) && co->core->store_err == RD_OK &&
-                     !mirror_is_closing(co->mirror, partition);
+    const bool can = coordinator_is_home(co, homes.partition) && co->core->store_err == RD_OK &&
+                     !mirror_is_closing(co->mirror, homes.partition);
     return can ? DUTY_NOW : DUTY_LATER;
 }
 
 struct command *duties_new_command(struct owners *owners, struct blob *key, enum task task) {
     const struct node_conf *conf = &owners->core->conf;
     const uint16_t slot = slot_of_key(conf->partitioner, key->bytes, key->len);
-    const uint16_t partition = slot_partition(slot, conf->partitions);
+    const uint16_t partition =
+        partition_of_key(owners->core, (struct resp_slice){key->bytes, key->len}, slot);
     struct command *command =
         partition_open(owners, partition) != NULL ? command_new(&owners->commands) : NULL;
     if (command == NULL)
@@ -49,7 +50,7 @@ struct command *duties_new_command(struct owners *owners, struct blob *key, enum
 /* Submits the command if that is this node's duty now. */
 static enum duty begin_renewal(struct owners *owners, struct blob *key) {
     const struct resp_slice name = {key->bytes, key->len};
-    const enum duty duty = duty_of(owners, node_conf_partition(&owners->core->conf, name));
+    const enum duty duty = duty_of(owners, partition_of_name(owners->core, name));
     if (duty != DUTY_NOW)
         return duty;
     struct command *command = duties_new_command(owners, key, TASK_RENEW);

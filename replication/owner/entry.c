@@ -122,20 +122,48 @@ static enum rd_err unpack_object(struct key_change *change, struct resp_slice by
     return RD_OK;
 }
 
+struct packed_change {
+    enum change_form form;
+    uint64_t digest;
+    struct resp_slice name, bytes;
+};
+
+static struct packed_change take_change(struct unpacker *unpacker) {
+    struct packed_change change = {.form = (enum change_form)unpack_number(unpacker, FORMS - 1)};
+    change.name = unpack_bytes(unpacker);
+    change.digest = unpack_number(unpacker, UINT64_MAX);
+    if (change.form != FORM_DIGEST)
+        change.bytes = unpack_bytes(unpacker);
+    return change;
+}
+
+bool entry_list_keys(struct resp_slice payload, void (*take)(void *arg, struct resp_slice key),
+                     void *arg) {
+    struct unpacker unpacker = {.bytes = payload};
+    const struct resp_slice update = unpack_bytes(&unpacker);
+    for (uint64_t left = unpack_number(&unpacker, payload.len); left > 0; left--) {
+        const struct packed_change change = take_change(&unpacker);
+        if (unpacker.has_failed)
+            return false;
+        if (take != NULL)
+            take(arg, change.name);
+    }
+    return !unpacker.has_failed && !unpack_has_more(&unpacker) && sessions_can_apply(update);
+}
+
 static enum rd_err unpack_change(struct working_set *keys, struct unpacker *unpacker,
                                  struct entry *entry) {
-    const struct node_conf *conf = &keys->co->core->conf;
+    const struct core *core = keys->co->core;
     struct key_change *change = &entry->changes[entry->count];
-    change->form = (enum change_form)unpack_number(unpacker, FORMS - 1);
-    const struct resp_slice name = unpack_bytes(unpacker);
-    change->base_digest = unpack_number(unpacker, UINT64_MAX);
-    const struct resp_slice bytes =
-        change->form != FORM_DIGEST ? unpack_bytes(unpacker) : (struct resp_slice){0};
+    const struct packed_change packed = take_change(unpacker);
+    const struct resp_slice name = packed.name, bytes = packed.bytes;
     if (unpacker->has_failed)
         return RD_EPROTO;
-    const uint16_t slot = slot_of_key(conf->partitioner, name.data, name.len);
-    if (slot_partition(slot, conf->partitions) != entry->partition)
+    const uint16_t slot = slot_of_key(core->conf.partitioner, name.data, name.len);
+    if (partition_of_key(core, name, slot) != entry->partition)
         return RD_EPROTO;
+    change->form = packed.form;
+    change->base_digest = packed.digest;
     change->key = working_set_acquire(keys, name, NULL, slot, false);
     if (change->key == NULL)
         return RD_ENOMEM;

@@ -55,6 +55,7 @@ struct entry {
     uint64_t depends;         /* the last entry with changes, up to this one */
     uint64_t store_batch;     /* they have seen what is stored with this batch; 0: nothing such */
     uint64_t stored_us;       /* since when a majority has stored that one; 0: not yet */
+    bool is_barrier;          /* one of its commands is a TASK_BARRIER */
     uint8_t w;
     uint32_t written, unanswered; /* changes that were given to plain writes (fan_out.h) */
     uint32_t fallbacks;           /* the most that counted for one of these */
@@ -95,6 +96,11 @@ void entry_pack(struct packer *packer, const struct entry *entry, uint64_t whole
 /* Makes an entry of `payload`, and acquires its keys. Errors: RD_EPROTO, RD_ENOMEM. */
 enum rd_err entry_unpack(struct working_set *keys, uint16_t partition, struct resp_slice payload,
                          struct entry **out);
+
+/* Calls `take`, unless it is NULL, with the key of each change of a packed entry. False: that is
+ * malformed; the objects are not looked at. */
+bool entry_list_keys(struct resp_slice payload, void (*take)(void *arg, struct resp_slice key),
+                     void *arg);
 
 /* PIN_LOADED if the rows of all its keys are. */
 enum pin_state entry_pin_state(const struct entry *entry);

@@ -152,7 +152,9 @@ static bool can_be_written(const struct owners *owners, const struct homes *home
 
 static bool has_keys(struct command *command) {
     const enum rd_err err = command->running.err;
-    if (err != RD_OK)
+    if (err == RD_ENOQUORUM)
+        command_fail(command, err, STRICTNESS_PENDING);
+    else if (err != RD_OK)
         command_fail(command, err, "%s; nothing was written", rd_err_text(err));
     return err == RD_OK;
 }
@@ -289,6 +291,7 @@ static void append(const struct batch *batch, struct entry *entry) {
         assert(command == batch->commands[i]);
         note_result(batch, command, &update);
         command->running.is_computed = true;
+        entry->is_barrier |= command->task == TASK_BARRIER;
         *end = command;
         end = &command->running.next;
         if (command->sending.state == COMMAND_SENT)

@@ -3,6 +3,8 @@
 
 #include <utlist.h>
 
+#include "replication/owner/vote.h"
+
 /* An owner that keeps to its own limits never comes near these. */
 #define MOST_BYTES (4 * LOG_MOST_BYTES + (UINT64_C(1) << 30))
 #define MOST_ENTRIES (4 * LOG_MOST_ENTRIES)
@@ -137,8 +139,8 @@ static enum rd_err accept_next(struct owners *owners, struct partition *partitio
 static enum rd_err apply_committed(struct owners *owners, struct partition *partition) {
     struct oplog *log = &partition->log;
     if (has_log_of_epoch(partition) && partition->following.leader != MEMBER_NONE) {
-        const bool decides =
-            log->head.homes <= 3 || RD_PLANTED(owners->core, APPLIED_WITHOUT_A_MAJORITY);
+        const bool decides = (log->head.homes <= 3 && partition->vote == NULL) ||
+                             RD_PLANTED(owners->core, APPLIED_WITHOUT_A_MAJORITY);
         const uint64_t commit = least(log->last, partition->following.commit);
         if (decides || (log->entries != NULL && commit >= log->entries->index))
             log->commit = most(log->commit, decides ? log->last : commit);
@@ -151,12 +153,15 @@ static enum rd_err apply_committed(struct owners *owners, struct partition *part
 static void acknowledge(struct owners *owners, struct partition *partition) {
     struct following *following = &partition->following;
     const struct oplog *log = &partition->log;
-    const uint64_t accepted = has_log_of_epoch(partition) ? log->last : 0;
-    const uint64_t stored = has_log_of_epoch(partition) ? log->stored : 0;
-    if (following->leader == MEMBER_NONE ||
+    const uint64_t accepted = has_log_of_epoch(partition) ? vote_accepted(partition) : 0;
+    const uint64_t stored = has_log_of_epoch(partition) ? vote_stored(partition) : 0;
+    /* The owner takes a rejection to be about the entry behind `accepted`. */
+    const bool may_reject = !has_log_of_epoch(partition) || accepted == log->last;
+    if (following->leader == MEMBER_NONE || (following->rejected != 0 && !may_reject) ||
         !(following->owes_ack || stored > following->acked_stored ||
           (accepted > following->acked &&
-           (log->applied == log->stored || owners->core->conf.commits_sync))))
+           (log->applied == log->stored || owners->core->conf.commits_sync ||
+            partition->vote != NULL))))
         return;
     struct owner_message ack = partition_message(partition, MESSAGE_ACK, following->promised);
     ack.ack.accepted = following->acked = accepted;

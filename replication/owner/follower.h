@@ -2,7 +2,8 @@
  *
  * It accepts the entries of the epoch that it has promised, in their order, once the rows of their
  * keys are in memory. With up to three home replicas it and the owner are a majority, so it applies
- * an entry at once; otherwise it waits until the owner says that it is committed. After a gap, or a
+ * an entry at once; otherwise it waits until the owner says that it is committed. So it does in a
+ * strict database, where the owner's copy counts only once it is synced (vote.h). After a gap, or a
  * change that does not fit its copy, it rejects the entry, and the owner sends it again. */
 #ifndef RD_REPLICATION_OWNER_FOLLOWER_H
 #define RD_REPLICATION_OWNER_FOLLOWER_H

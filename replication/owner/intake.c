@@ -42,9 +42,11 @@ static enum rd_err take_command(struct owners *owners, struct partition *partiti
     struct command *command = command_new(&owners->commands);
     if (command == NULL)
         return RD_ENOMEM;
-    enum rd_err err = command_unpack(unpacker, &owners->core->conf, command);
-    if (err == RD_OK && command->partition != partition->number)
+    enum rd_err err = command_unpack(unpacker, owners->core, command);
+    if (err == RD_OK && command->partition != partition->number &&
+        partition_in_ring(&owners->core->conf, command->partition) != partition->number)
         err = RD_EPROTO;
+    command->partition = partition->number; /* queue_add turns a strict one away there */
     command->sender = session->sender;
     if (err == RD_OK && command->id > most(session->received, session->floor)) {
         session->received = command->id;

@@ -25,12 +25,17 @@ static struct peer *peer_of(const struct liveness *liveness, uint16_t member) {
     return member != MEMBER_SELF && member < peers->peer_count ? &peers->peers[member] : NULL;
 }
 
-void homes_find(const struct coordinator *co, uint16_t partition, struct homes *out) {
-    out->partition = partition;
+/* A strict majority does not shrink with the number of places: an old one and a new one overlap. */
+void homes_find(const struct coordinator *co, uint16_t number, struct homes *out) {
+    const struct node_conf *conf = &co->core->conf;
+    out->number = number;
+    out->partition = partition_in_ring(conf, number);
+    out->is_strict = partition_is_strict(conf, number);
     out->count = placement_is_known(co->placement)
-                     ? (uint8_t)placement_homes(co->placement, partition, out->members)
+                     ? (uint8_t)placement_homes(co->placement, out->partition, out->members)
                      : 0;
-    out->majority = (uint8_t)(out->count / 2 + 1);
+    out->majority = (uint8_t)(out->is_strict ? least(most(out->count, 1), node_conf_majority(conf))
+                                             : out->count / 2u + 1);
 }
 
 uint8_t homes_place(const struct homes *homes, uint16_t member) {
@@ -117,15 +122,24 @@ bool liveness_is_just_back(const struct liveness *liveness, uint16_t member) {
     return now_us(liveness) - peer->watch.up_us < JUST_BACK_US;
 }
 
-bool liveness_is_fit(const struct liveness *liveness, uint16_t partition, uint16_t member) {
+/* Who is about to give its place away has passed its vote on, or is going to (vote_transfer.h). */
+static bool may_vote(const struct coordinator *co, uint16_t number) {
+    const struct node_conf *conf = &co->core->conf;
+    return !partition_is_strict(conf, number) ||
+           (database_set_has(&co->core->rights.held, partition_database(conf, number)) &&
+            !mirror_is_closing(co->mirror, partition_in_ring(conf, number)));
+}
+
+bool liveness_is_fit(const struct liveness *liveness, uint16_t number, uint16_t member) {
     const struct coordinator *co = liveness->co;
-    const struct refusals *refusals = &liveness->refusals[partition];
+    const struct refusals *refusals = &liveness->refusals[number];
+    const uint16_t partition = partition_in_ring(&co->core->conf, number);
     if (disk_space_is_short(co) && peers_is_full(co->peers, member) &&
         disk_space_has_quorum(co, partition, 0))
         return false;
     if (member == MEMBER_SELF)
         return coordinator_is_home(co, partition) && co->core->store_err == RD_OK &&
-               !mirror_is_broken(co->mirror, partition);
+               !mirror_is_broken(co->mirror, partition) && may_vote(co, number);
     return !member_is_filling(&co->members->items[member]) &&
            (refusals->until_us <= now_us(liveness) || (refusals->members >> member % 64 & 1) == 0);
 }
@@ -137,7 +151,7 @@ bool liveness_is_leaving(const struct liveness *liveness, uint16_t member) {
 
 bool liveness_counts(const struct liveness *liveness, const struct homes *homes, uint16_t member) {
     return !liveness_is_lost(liveness, member) &&
-           liveness_is_fit(liveness, homes->partition, member) &&
+           liveness_is_fit(liveness, homes->number, member) &&
            (homes->count == 1 || !liveness_is_leaving(liveness, member));
 }
 
@@ -190,8 +204,8 @@ uint64_t liveness_delay_us(const struct liveness *liveness, uint16_t member, uin
                 peer != NULL ? cargo_delay_us(&peer->watch.cargo, since_us) : 0);
 }
 
-void liveness_note_unfit(struct liveness *liveness, uint16_t partition, uint16_t member) {
-    struct refusals *refusals = &liveness->refusals[partition];
+void liveness_note_unfit(struct liveness *liveness, uint16_t number, uint16_t member) {
+    struct refusals *refusals = &liveness->refusals[number];
     if (refusals->until_us <= now_us(liveness))
         refusals->members = 0;
     refusals->members |= UINT64_C(1) << member % 64;

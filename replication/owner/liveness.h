@@ -11,6 +11,7 @@
 #ifndef RD_REPLICATION_OWNER_LIVENESS_H
 #define RD_REPLICATION_OWNER_LIVENESS_H
 
+#include "replication/owner/partition_number.h"
 #include "replication/requests/coordinator.h"
 
 /* Who has lately refused to follow in one partition. */
@@ -31,13 +32,15 @@ struct liveness {
 
 /* The home replicas of a partition, in order of preference. An index is called a place. */
 struct homes {
-    uint16_t partition;
+    uint16_t number;    /* of the partition (partition_number.h), */
+    uint16_t partition; /* and of that of the ring */
+    bool is_strict;
     uint8_t count, majority;
     uint16_t members[PREFLIST_MAX_N];
 };
 
 /* Looks them up, as they are now. */
-void homes_find(const struct coordinator *co, uint16_t partition, struct homes *out);
+void homes_find(const struct coordinator *co, uint16_t number, struct homes *out);
 
 /* The place of `member`, or `count` if it has none. */
 uint8_t homes_place(const struct homes *homes, uint16_t member);
@@ -66,7 +69,7 @@ bool liveness_confirm(const struct liveness *liveness, uint16_t member);
 bool liveness_is_just_back(const struct liveness *liveness, uint16_t member);
 
 /* True if this home replica can store the partition's entries, as far as this node knows. */
-bool liveness_is_fit(const struct liveness *liveness, uint16_t partition, uint16_t member);
+bool liveness_is_fit(const struct liveness *liveness, uint16_t number, uint16_t member);
 
 /* True if it is about to stop. */
 bool liveness_is_leaving(const struct liveness *liveness, uint16_t member);
@@ -97,7 +100,7 @@ void liveness_note_busy(const struct liveness *liveness, uint16_t member, uint64
 uint64_t liveness_delay_us(const struct liveness *liveness, uint16_t member, uint64_t since_us);
 
 /* `member` has refused to follow. */
-void liveness_note_unfit(struct liveness *liveness, uint16_t partition, uint16_t member);
+void liveness_note_unfit(struct liveness *liveness, uint16_t number, uint16_t member);
 
 /* An owner that still has a link is replaced for its silence. */
 void liveness_note_strike(struct liveness *liveness);

@@ -2,6 +2,8 @@
 
 noinst_LIBRARIES += replication/owner/libowner.a
 replication_owner_libowner_a_SOURCES = \
+	replication/owner/barrier.c \
+	replication/owner/barrier.h \
 	replication/owner/batch.c \
 	replication/owner/batch.h \
 	replication/owner/batch_state.h \
@@ -9,6 +11,8 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/chores.h \
 	replication/owner/command.c \
 	replication/owner/command.h \
+	replication/owner/context_put.c \
+	replication/owner/context_put.h \
 	replication/owner/conversion_step.c \
 	replication/owner/conversion_step.h \
 	replication/owner/conversions.c \
@@ -27,20 +31,21 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/follower.h \
 	replication/owner/intake.c \
 	replication/owner/intake.h \
-	replication/owner/long_command.c \
-	replication/owner/long_command.h \
-	replication/owner/node_meter.c \
-	replication/owner/node_meter.h \
 	replication/owner/liveness.c \
 	replication/owner/liveness.h \
-	replication/owner/oplog.c \
-	replication/owner/oplog.h \
+	replication/owner/long_command.c \
+	replication/owner/long_command.h \
 	replication/owner/message.c \
 	replication/owner/message.h \
+	replication/owner/node_meter.c \
+	replication/owner/node_meter.h \
+	replication/owner/oplog.c \
+	replication/owner/oplog.h \
 	replication/owner/outbox.c \
 	replication/owner/outbox.h \
 	replication/owner/owners.c \
 	replication/owner/owners.h \
+	replication/owner/partition_number.h \
 	replication/owner/queue.c \
 	replication/owner/queue.h \
 	replication/owner/readiness.c \
@@ -55,9 +60,20 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/sessions.h \
 	replication/owner/state.c \
 	replication/owner/state.h \
+	replication/owner/strict_logs.c \
+	replication/owner/strict_logs.h \
 	replication/owner/takeover.c \
 	replication/owner/takeover.h \
 	replication/owner/term.c \
 	replication/owner/term.h \
+	replication/owner/vote.c \
+	replication/owner/vote.h \
+	replication/owner/vote_record.c \
+	replication/owner/vote_record.h \
+	replication/owner/vote_recovery.c \
+	replication/owner/vote_recovery.h \
+	replication/owner/vote_state.h \
+	replication/owner/vote_transfer.c \
+	replication/owner/vote_transfer.h \
 	replication/owner/working_set.c \
 	replication/owner/working_set.h

@@ -104,8 +104,11 @@ static enum rd_err compute(struct long_command *run, rmw_fn *rmw, void *rmw_arg)
     for (uint32_t i = 0; i < run->named_count; i++)
         run->starts[i].draft->place = places[i];
     free(places);
-    for (uint32_t i = 0; i < run->count; i++)
-        err = draft_lacks_nodes(run->starts[i].draft) ? RD_EAGAIN : err;
+    for (uint32_t i = 0; i < run->count; i++) {
+        struct draft *draft = run->starts[i].draft;
+        draft->place.changed |= draft->has_changed;
+        err = draft_lacks_nodes(draft) ? RD_EAGAIN : err;
+    }
     return err;
 }
 

@@ -9,13 +9,10 @@
 #define LENGTH_BYTES 4
 #define HEAD_BYTES ((3 + MESSAGE_MOST_NUMBERS) * VARINT_MAX_BYTES + LENGTH_BYTES)
 
-/* Epochs and indexes are counted up from what peers say, and must not overflow. */
-#define MOST_COUNTED (UINT64_MAX >> 2)
-
 static const struct {
     const char *name;
     uint8_t numbers;
-    uint8_t counted; /* a bit for each number that is at most MOST_COUNTED */
+    uint8_t counted; /* a bit for each number that is at most MESSAGE_MOST_COUNTED */
 } kinds[MESSAGE_KINDS] = {
     [MESSAGE_WANT] = {"WANT", 0, 0},
     [MESSAGE_OWNER] = {"OWNER", 2, 0},
@@ -34,6 +31,10 @@ static const struct {
     [MESSAGE_ACK] = {"ACK", 5, 0x03},
     [MESSAGE_BUSY] = {"BUSY", 1, 0},
     [MESSAGE_DOUBT] = {"DOUBT", 0, 0},
+    [MESSAGE_RECOVER] = {"RECOVER", 2, 0},
+    [MESSAGE_VOTE] = {"VOTE", 2, 0},
+    [MESSAGE_GIVE] = {"GIVE", 1, 0},
+    [MESSAGE_GIVEN] = {"GIVEN", 1, 0},
 };
 
 void pack_raw(struct packer *packer, struct resp_slice bytes) {
@@ -86,10 +87,10 @@ bool message_unpack(struct unpacker *unpacker, uint32_t partitions, struct owner
     *out = (struct owner_message){0};
     out->kind = (enum owner_message_kind)unpack_number(unpacker, MESSAGE_KINDS - 1);
     out->partition = unpack_number(unpacker, partitions - 1);
-    out->epoch = unpack_number(unpacker, MOST_COUNTED);
+    out->epoch = unpack_number(unpacker, MESSAGE_MOST_COUNTED);
     for (uint8_t i = 0; i < kinds[out->kind].numbers; i++) {
         const bool is_counted = (kinds[out->kind].counted >> i & 1) != 0;
-        out->numbers[i] = unpack_number(unpacker, is_counted ? MOST_COUNTED : UINT64_MAX);
+        out->numbers[i] = unpack_number(unpacker, is_counted ? MESSAGE_MOST_COUNTED : UINT64_MAX);
     }
     const struct resp_slice length = unpack_raw(unpacker, LENGTH_BYTES);
     if (length.data != NULL)

@@ -36,10 +36,18 @@ enum owner_message_kind {
     MESSAGE_ACK,
     MESSAGE_BUSY,  /* the speaker is about to compute for a long time */
     MESSAGE_DOUBT, /* to a follower: its owner is late, so it should begin to probe that */
+    /* Votes in strict databases (vote.h) */
+    MESSAGE_RECOVER, /* from a home replica that has none */
+    MESSAGE_VOTE,    /* answers that, with a vote_record */
+    MESSAGE_GIVE,    /* a vote_record, from who gives a place away */
+    MESSAGE_GIVEN,   /* answers that */
     MESSAGE_KINDS
 };
 
 #define MESSAGE_MOST_NUMBERS 6
+
+/* Epochs and indexes are counted up from what peers say, and must not overflow. */
+#define MESSAGE_MOST_COUNTED (UINT64_MAX >> 2)
 
 /* Nodes are named by their process numbers, which a restart changes. */
 struct owner_message {
@@ -95,6 +103,16 @@ struct owner_message {
         struct {
             uint64_t ms;
         } busy;
+        struct {
+            uint64_t attempt, homes_hash;
+        } recover;
+        struct {
+            uint64_t attempt;
+            uint64_t hash; /* of the speaker's rows */
+        } vote;
+        struct {
+            uint64_t attempt;
+        } give; /* GIVE, GIVEN */
     };
     struct resp_slice payload; /* borrowed */
 };

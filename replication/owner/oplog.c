@@ -21,6 +21,9 @@ void oplog_append(struct oplog *log, struct entry *entry, bool is_own) {
     log->unapplied = log->unapplied != NULL ? log->unapplied : entry;
     log->unstored = log->unstored != NULL ? log->unstored : entry;
     log->last = entry->index;
+    log->last_change = entry->count > 0 ? entry->index : log->last_change;
+    if (entry->count > 0 || entry->resets.id != 0 || buf_len(&entry->sessions) > 0)
+        log->last_kept = entry->index;
     log->own_dots = is_own && entry->count > 0 ? entry->index : log->own_dots;
     log->bytes += entry->bytes;
     log->count++;

@@ -15,10 +15,22 @@
 #define LOG_MOST_BYTES (UINT64_C(64) << 20)
 #define LOG_MOST_ENTRIES 4096
 
-/* Zeroed: the replica has no log, and so no vote. */
+/* What candidates compare. Zeroed: there is no log. */
+struct log_summary {
+    struct log_head head;
+    uint64_t last, commit;
+};
+
+static inline bool log_summary_is_newer(const struct log_summary *a, const struct log_summary *b) {
+    return a->head.epoch == b->head.epoch ? a->last > b->last : a->head.epoch > b->head.epoch;
+}
+
+/* Zeroed: the replica has no log in memory. */
 struct oplog {
     struct log_head head;
     uint64_t last, commit, applied, stored; /* indexes, each at most the one before */
+    uint64_t last_change;                   /* the last entry that has changes, */
+    uint64_t last_kept;      /* and the last that a later owner must know of: it is no mere read */
     uint64_t own_dots;       /* the last entry that this node has computed; 0: it does not matter */
     struct entry *entries;   /* list, owned */
     struct entry *unapplied; /* the first of them that is not applied, */
@@ -28,6 +40,10 @@ struct oplog {
     uint32_t count;
     struct sessions sessions;
 };
+
+static inline struct log_summary oplog_summary(const struct oplog *log) {
+    return (struct log_summary){log->head, log->last, log->commit};
+}
 
 /* Takes over an entry whose objects are made, as the next one. `is_own`: it was computed here, from
  * the views of its keys. */

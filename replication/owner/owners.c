@@ -6,6 +6,7 @@
 
 #include <utlist.h>
 
+#include "replication/owner/barrier.h"
 #include "replication/owner/batch_state.h"
 #include "replication/owner/duties.h"
 #include "replication/owner/executor.h"
@@ -18,8 +19,11 @@
 #include "replication/owner/refresh.h"
 #include "replication/owner/route.h"
 #include "replication/owner/sender.h"
+#include "replication/owner/strict_logs.h"
 #include "replication/owner/takeover.h"
 #include "replication/owner/term.h"
+#include "replication/owner/vote_recovery.h"
+#include "replication/owner/vote_transfer.h"
 
 #define MANY_FRESH 64      /* commands: what they need is still in the processor's cache */
 #define MESSAGES_AT_ONCE 8 /* their partitions come from memory together */
@@ -34,7 +38,7 @@ static struct resp_slice key_of(const struct client_request *client) {
 bool owners_follows_a_command(struct owners *owners, const struct client_request *client) {
     return owners->scoped_count + owners->unscoped_count > 0 &&
            sender_has_open(owners, client->connection,
-                           node_conf_partition(&owners->core->conf, key_of(client)));
+                           partition_of_name(owners->core, key_of(client)));
 }
 
 bool owners_is_whole(const struct owners *owners, struct resp_slice key) {
@@ -43,7 +47,7 @@ bool owners_is_whole(const struct owners *owners, struct resp_slice key) {
 
 /* On a single node a SET has nobody to go around, and write_queue.h keeps its order. */
 bool owners_takes(struct owners *owners, const struct client_request *client) {
-    if (client->op != CLIENT_WRITE)
+    if (client->op != CLIENT_WRITE || strictness_has_key(&owners->core->strictness, key_of(client)))
         return true;
     if (client->with_context)
         return false;
@@ -55,9 +59,12 @@ static enum rd_err describe(const struct owners *owners, const struct client_req
                             struct command *out) {
     const struct node_conf *conf = &owners->core->conf;
     const bool adopts = client->op == CLIENT_ADOPT; /* no replica may know better */
-    out->task = adopts ? TASK_ADOPT : client->op == CLIENT_WRITE ? TASK_PUT : TASK_ORDER;
+    out->task = adopts                       ? TASK_ADOPT
+                : client->op != CLIENT_WRITE ? TASK_ORDER
+                : client->with_context       ? TASK_CONTEXT_PUT
+                                             : TASK_PUT;
     out->slot = slot_of_key(conf->partitioner, client->key, client->key_len);
-    out->partition = slot_partition(out->slot, conf->partitions);
+    out->partition = partition_of_key(owners->core, key_of(client), out->slot);
     partition_prefetch(owners->partitions[out->partition]);
     out->order = blob_ref(client->value);
     out->expires_ms = client->expires_ms;
@@ -75,6 +82,10 @@ static enum rd_err describe(const struct owners *owners, const struct client_req
     out->reserves_ms = client->connection != 0 ? client->reserves_ms : 0;
     out->sending.may_pause = client->may_pause;
     const enum rd_err err = blob_new(client->key, client->key_len, &out->key);
+    if (err == RD_OK && out->task == TASK_CONTEXT_PUT && client->context != NULL)
+        return client->context_len == 0
+                   ? RD_EBADCONTEXT
+                   : buf_append(&out->others, client->context, client->context_len);
     if (err != RD_OK || out->task != TASK_ORDER || client->others.len == 0)
         return err;
     return buf_append(&out->others, client->others.data, client->others.len);
@@ -114,8 +125,8 @@ void owners_submit(struct owners *owners, const struct requester *from,
 
 /* A reservation ends with the next command of its connection, so one is sent that does nothing. */
 void owners_continue(struct owners *owners, const struct client_request *client) {
-    struct command *paused = sender_find_paused(
-        owners, client->connection, node_conf_partition(&owners->core->conf, key_of(client)));
+    struct command *paused = sender_find_paused(owners, client->connection,
+                                                partition_of_name(owners->core, key_of(client)));
     if (paused == NULL)
         return;
     struct command *command = paused->reserves_ms != 0 ? command_new(&owners->commands) : NULL;
@@ -162,6 +173,9 @@ static void on_part(void *arg, const struct requester *from, struct client_reply
     case PART_REFRESH:
         refresh_on_done(owners, from->subject, reply);
         break;
+    case PART_BARRIER:
+        barrier_on_part(owners, from->subject, reply);
+        break;
     }
 }
 
@@ -173,7 +187,7 @@ static bool is_reserved(const struct owners *owners, const struct client_request
     if (owners->reserved_us <= owners_now_us(owners))
         return false;
     const struct partition *partition =
-        owners->partitions[node_conf_partition(&owners->core->conf, key_of(client))];
+        owners->partitions[partition_of_name(owners->core, key_of(client))];
     return partition != NULL && partition->term != NULL &&
            partition->term->reserved.until_us > owners_now_us(owners);
 }
@@ -249,6 +263,16 @@ static enum rd_err dispatch(struct owners *owners, struct partition *partition, 
     case MESSAGE_DOUBT:
         liveness_probe(&owners->liveness, partition->following.leader);
         return RD_OK;
+    case MESSAGE_RECOVER:
+    case MESSAGE_VOTE:
+        return partition->vote == NULL
+                   ? RD_EPROTO
+                   : vote_recovery_on_message(owners, partition, member, message);
+    case MESSAGE_GIVE:
+    case MESSAGE_GIVEN:
+        return partition->vote == NULL
+                   ? RD_EPROTO
+                   : vote_transfer_on_message(owners, partition, member, message);
     default:
         return takeover_on_message(owners, partition, member, message);
     }
@@ -261,9 +285,16 @@ static enum rd_err take_message(struct owners *owners, uint16_t member,
                (unsigned long long)message->epoch, member, (unsigned long long)message->numbers[0],
                (unsigned long long)message->numbers[1], (unsigned long long)message->numbers[2],
                (unsigned long long)message->numbers[3]);
-    struct partition *partition = partition_open(owners, (uint16_t)message->partition);
+    const struct core *core = owners->core;
+    const uint16_t number = (uint16_t)message->partition;
+    if (partition_is_strict(&core->conf, number) &&
+        !database_set_has(&core->strictness.strict, partition_database(&core->conf, number)))
+        return RD_OK; /* gossip brings the news, and the message is repeated */
+    struct partition *partition = partition_open(owners, number);
     owners->highest_epoch = most(owners->highest_epoch, message->epoch);
-    return partition != NULL ? dispatch(owners, partition, member, message) : RD_OK;
+    if (partition == NULL || (partition->vote != NULL && !vote_load(owners, partition->vote)))
+        return RD_OK;
+    return dispatch(owners, partition, member, message);
 }
 
 static enum rd_err take_messages(struct owners *owners, uint16_t member, struct resp_slice bytes) {
@@ -273,7 +304,7 @@ static enum rd_err take_messages(struct owners *owners, uint16_t member, struct 
     while (err == RD_OK && unpack_has_more(&unpacker)) {
         size_t count = 0;
         while (count < MESSAGES_AT_ONCE && unpack_has_more(&unpacker) &&
-               message_unpack(&unpacker, owners->core->conf.partitions, &messages[count]))
+               message_unpack(&unpacker, partition_count(&owners->core->conf), &messages[count]))
             partition_prefetch(owners->partitions[messages[count++].partition]);
         for (size_t i = 0; count > 1 && i < count; i++)
             partition_prefetch_parts(owners->partitions[messages[i].partition]);
@@ -286,6 +317,8 @@ static enum rd_err take_messages(struct owners *owners, uint16_t member, struct 
 enum rd_err owners_on_frame(struct owners *owners, uint16_t member, struct resp_slice messages) {
     if (owners->co->birth->state != BIRTH_BORN || !placement_is_known(owners->co->placement))
         return RD_OK;
+    if (owners->core->strictness.strict.count > 0)
+        strict_logs_note_losses(owners);
     peers_served(owners->co->peers, member);
     coordinator_carries(owners->co, member, messages.len);
     return take_messages(owners, member, messages);
@@ -313,23 +346,33 @@ static void make_awaited_due(struct owners *owners) {
         partition_make_due(owners, at);
 }
 
-void owners_on_commit(struct owners *owners) {
+void owners_on_commit(struct owners *owners, enum rd_err err) {
+    strict_logs_on_commit(owners, err);
     if (owners->awaits_store)
         make_awaited_due(owners);
     owners->awaits_store = false;
+}
+
+/* The partition behind `after`, or the first one if that is NULL; NULL: there is none. */
+static struct partition *next_partition(const struct owners *owners,
+                                        const struct partition *after) {
+    if (after != NULL && after->vote != NULL)
+        return after->vote->next != NULL ? after->vote->next->partition : NULL;
+    for (uint32_t i = after != NULL ? after->number + 1u : 0; i < owners->core->conf.partitions;
+         i++)
+        if (owners->partitions[i] != NULL)
+            return owners->partitions[i];
+    return owners->votes.all != NULL ? owners->votes.all->partition : NULL;
 }
 
 void owners_on_lost(struct owners *owners, uint16_t member) {
     if (peers_reachable(owners->co->peers, member))
         return; /* it has another link, and polls find out what was lost with this one */
     outbox_drop(&owners->outbox, member);
-    for (uint32_t i = 0; i < owners->core->conf.partitions; i++) {
-        struct partition *partition = owners->partitions[i];
-        if (partition == NULL)
-            continue;
-        if (partition->term != NULL)
-            term_on_lost(owners, partition, member);
-        route_on_lost(partition, member);
+    for (struct partition *at = NULL; (at = next_partition(owners, at)) != NULL;) {
+        if (at->term != NULL)
+            term_on_lost(owners, at, member);
+        route_on_lost(at, member);
     }
     make_awaited_due(owners);
 }
@@ -344,14 +387,14 @@ void owners_begin_stop(struct owners *owners) {
 
 /* A former home replica must not vouch for its old log if it becomes one again. */
 static void drop_foreign_logs(struct owners *owners) {
-    for (uint32_t i = 0; i < owners->core->conf.partitions; i++) {
-        struct partition *partition = owners->partitions[i];
-        if (partition == NULL || partition->log.head.id == 0 ||
-            placement_is_home(owners->co->placement, partition->number))
+    for (struct partition *at = NULL; (at = next_partition(owners, at)) != NULL;) {
+        if (at->log.head.id == 0 ||
+            placement_is_home(owners->co->placement,
+                              partition_in_ring(&owners->core->conf, at->number)))
             continue;
-        term_end(owners, partition);
-        follower_drop_arrived(owners, partition);
-        oplog_forget(&owners->keys, &partition->log);
+        term_end(owners, at);
+        follower_drop_arrived(owners, at);
+        oplog_forget(&owners->keys, &at->log);
     }
 }
 
@@ -361,6 +404,8 @@ void owners_tick_background(struct owners *owners) {
         owners->seen_version = birth_version(owners->co->birth);
         drop_foreign_logs(owners);
     }
+    if (placement_is_known(owners->co->placement))
+        strict_logs_tick(owners);
     duties_tick(owners);
     conversions_tick(owners);
 }
@@ -370,7 +415,9 @@ void owners_tick_background(struct owners *owners) {
 static void run_partition(struct owners *owners, struct partition *partition) {
     struct homes homes;
     homes_find(owners->co, partition->number, &homes);
-    if (partition->candidacy != NULL)
+    if (homes.is_strict && !strict_log_prepare(owners, partition, &homes))
+        return;
+    if (partition->candidacy != NULL || partition->following.owes_promise)
         takeover_advance(owners, partition);
     route_advance(owners, partition, &homes);
     if (partition->term == NULL)
@@ -383,10 +430,14 @@ static void run_partition(struct owners *owners, struct partition *partition) {
         term_advance(owners, partition, &homes);
     if (partition->unfenced.first != NULL || partition->unfenced_entries != NULL)
         executor_run_unfenced(owners, partition, &homes);
+    if (homes.is_strict)
+        strict_log_conclude(owners, partition);
 }
 
 bool owners_run(struct owners *owners) {
     bool has_run = false;
+    if (owners->core->strictness.strict.count > 0)
+        strict_logs_note_losses(owners);
     if (owners->fresh_count > 1)
         sender_prepare(owners, owners->fresh_count);
     owners->fresh_count = 0;
@@ -398,6 +449,10 @@ bool owners_run(struct owners *owners) {
             continue;
         }
         struct partition *partition = owners->due;
+        if (partition == NULL && owners->passed_barriers != NULL) {
+            barriers_advance(owners);
+            continue;
+        }
         if (partition == NULL)
             break;
         owners->due = partition->next_due;
@@ -468,7 +523,7 @@ static void settle_orphan(struct owners *owners, struct partition *partition) {
     struct oplog *log = &partition->log;
     struct homes homes;
     homes_find(owners->co, partition->number, &homes);
-    if (log->head.homes == 1 || !partition_has_log(owners, &homes))
+    if ((log->head.homes == 1 && !homes.is_strict) || !partition_has_log(owners, &homes))
         oplog_settle(&owners->keys, log, log->last);
     else
         takeover_begin(owners, partition);
@@ -510,6 +565,7 @@ static void sweep(struct owners *owners) {
 }
 
 void owners_on_timer(struct owners *owners) {
+    votes_poll(owners);
     if (owners->tick_us <= owners_now_us(owners))
         tick(owners);
     if (owners->sweep_us <= owners_now_us(owners))
@@ -517,7 +573,7 @@ void owners_on_timer(struct owners *owners) {
 }
 
 uint64_t owners_due_us(const struct owners *owners) {
-    return least(owners->tick_us, owners->sweep_us);
+    return least(least(owners->tick_us, owners->sweep_us), owners->votes.poll_us);
 }
 
 /* ---- questions ------------------------------------------------------------------------------- */
@@ -567,6 +623,7 @@ bool owners_is_unsettled(const struct owners *owners, uint64_t until_us) {
 static void touch(void *arg) {
     const struct owners *owners = arg;
     working_set_touch(&owners->keys);
+    strict_logs_touch(owners);
     for (const struct partition *at = owners->untidy; at != NULL; at = at->next_untidy)
         oplog_touch(owners->core, &at->log);
 }
@@ -593,8 +650,8 @@ struct owners *owners_new(struct coordinator *co) {
     struct owners *owners = calloc(1, sizeof(*owners));
     if (owners == NULL)
         return NULL;
-    owners->partitions = calloc(co->core->conf.partitions, sizeof(*owners->partitions));
-    owners->liveness.refusals = calloc(co->core->conf.partitions, sizeof(struct refusals));
+    owners->partitions = calloc(partition_count(&co->core->conf), sizeof(*owners->partitions));
+    owners->liveness.refusals = calloc(partition_count(&co->core->conf), sizeof(struct refusals));
     if (owners->partitions == NULL || owners->liveness.refusals == NULL) {
         free(owners->liveness.refusals);
         free(owners->partitions);
@@ -606,7 +663,7 @@ struct owners *owners_new(struct coordinator *co) {
     owners->commands.keys = &owners->keys;
     owners->commands.end_job = long_command_end;
     owners->on_converted = conversions_on_step;
-    owners->tick_us = owners->sweep_us = UINT64_MAX;
+    owners->tick_us = owners->sweep_us = owners->votes.poll_us = UINT64_MAX;
     co->hooks =
         (struct coordinator_hooks){owners, on_part, delays_reply, takes_set, is_busy, touch};
     return owners;
@@ -620,6 +677,7 @@ static void free_partition(struct owners *owners, struct partition *partition) {
     DL_FOREACH_SAFE(partition->unfenced_entries, entry, next) {
         entry_free(&owners->keys, entry);
     }
+    vote_free(partition->vote);
     free(partition->term);
     free(partition);
 }
@@ -627,9 +685,11 @@ static void free_partition(struct owners *owners, struct partition *partition) {
 void owners_free(struct owners *owners) {
     if (owners == NULL)
         return;
-    for (uint32_t i = 0; i < owners->core->conf.partitions; i++)
-        if (owners->partitions[i] != NULL)
-            free_partition(owners, owners->partitions[i]);
+    for (struct partition *at = next_partition(owners, NULL), *next; at != NULL; at = next) {
+        next = next_partition(owners, at);
+        free_partition(owners, at);
+    }
+    barriers_free(owners);
     refresh_free_all(owners);
     conversions_free(&owners->conversions);
     command_set_free(&owners->commands);

@@ -17,6 +17,9 @@
  * majority is in reach, the same executor runs *unfenced*:
  * without a log, and with plain writes (fan_out.h). doc/internals/requests.md has the reasons.
  *
+ * A strict database takes the same path, with a log that is on disk (vote.h), and never runs
+ * unfenced.
+ *
  * Events only note what has happened. The work is done in owners_run, so that all commands of one
  * pass of the event loop share batches and frames. */
 #ifndef RD_REPLICATION_OWNER_OWNERS_H
@@ -80,8 +83,8 @@ enum rd_err owners_on_frame(struct owners *owners, uint16_t member, struct resp_
 /* The replica has answered an ASKER_OWNERS or ASKER_ENTRY. */
 void owners_on_replica_answer(struct owners *owners, const struct replica_answer *answer);
 
-/* A commit has ended. */
-void owners_on_commit(struct owners *owners);
+/* A commit has ended with `err`. */
+void owners_on_commit(struct owners *owners, enum rd_err err);
 
 /* A link to `member` has ended. */
 void owners_on_lost(struct owners *owners, uint16_t member);
@@ -105,6 +108,51 @@ bool owners_run(struct owners *owners);
 
 /* Sends the frames. */
 void owners_flush(struct owners *owners);
+
+/* ---- strict databases ------------------------------------------------------------------------ */
+
+/* Begins a client's request that reads rows of strict `database`, or flushes it (barrier.h). It has
+ * no `goal`. */
+void owners_read_strictly(struct owners *owners, const struct client_request *client,
+                          uint32_t database);
+
+/* True if a command or a log of this node has a key of `database`, which is not strict yet. */
+bool owners_use_database(const struct owners *owners, uint32_t database);
+
+/* What votes need to know of transfers and exchanges, which lie above. Each function gets `arg`. */
+struct vote_port {
+    void *arg;
+    /* True if this node has all rows for a place that `member` is giving it in this attempt. */
+    bool (*is_taking)(void *arg, uint16_t partition, uint16_t member, uint64_t attempt);
+    /* True if this node has all that `member` had at the first call, at which `*pass` is 0. Else
+     * sees to that. */
+    bool (*has_compared)(void *arg, uint16_t partition, uint16_t member, uint64_t *pass);
+};
+
+/* Copies it, before the first step. */
+void owners_set_vote_port(struct owners *owners, const struct vote_port *port);
+
+/* A place that this node is about to give away. */
+struct place_gift {
+    uint16_t partition, taker;
+    uint64_t attempt; /* another one each time that the transfer begins */
+    bool giver_stays; /* a home replica of the partition */
+};
+
+/* True if the taker has this node's votes in the strict databases there. Else sees to that. */
+bool owners_give_votes(struct owners *owners, const struct place_gift *gift);
+
+/* True if there are votes for the next batch; and their rows, of which the number is returned. They
+ * are to be emitted behind the replica's. */
+bool owners_have_due_votes(const struct owners *owners);
+size_t owners_flush_votes(struct owners *owners);
+
+/* Since when committed votes have waited for their sync, in monotonic us; 0: none do. */
+uint64_t owners_syncing_since_us(const struct owners *owners);
+
+/* The store has answered a read whose token has OWNERS_STORE_TOKEN. `row` is borrowed. */
+#define OWNERS_STORE_TOKEN (UINT64_C(1) << 61)
+void owners_on_got(struct owners *owners, uint64_t token, enum rd_err err, const struct blob *row);
 
 /* ---- questions ------------------------------------------------------------------------------- */
 

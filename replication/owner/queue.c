@@ -15,7 +15,7 @@ static enum rd_err acquire_keys(struct owners *owners, struct command *command, 
     size_t at = 0;
     enum rd_err err =
         command_add_key(&owners->commands, command, last, is_hint) ? RD_OK : RD_ENOMEM;
-    while (err == RD_OK && at < buf_len(&command->others)) {
+    while (err == RD_OK && command->task == TASK_ORDER && at < buf_len(&command->others)) {
         if (client_reply_take_key(&command->others, &at, &name) != RD_OK ||
             command->running.key_count == RMW_MOST_KEYS || resp_slice_compare(last, name) >= 0 ||
             slot_of_key(owners->core->conf.partitioner, name.data, name.len) != command->slot)
@@ -36,6 +36,15 @@ static enum rd_err count_unfenced(const struct command *command) {
     return RD_OK;
 }
 
+/* Its sender may not have known that the database is strict, or about to be. */
+static bool is_misdirected(const struct owners *owners, const struct partition *partition,
+                           const struct command *command) {
+    const struct resp_slice key = {command->key->bytes, command->key->len};
+    return partition->vote == NULL &&
+           (strictness_marks_key(&owners->core->strictness, key) || command->task == TASK_BARRIER ||
+            command->task == TASK_CONTEXT_PUT);
+}
+
 void queue_add(struct owners *owners, struct partition *partition, struct command *command,
                uint16_t member, bool is_unfenced) {
     struct running *running = &command->running;
@@ -44,9 +53,11 @@ void queue_add(struct owners *owners, struct partition *partition, struct comman
     assert(running->keys == NULL);
     *running =
         (struct running){.member = member,
-                         .is_alone = command->reserves_ms != 0 ||
-                                     (command->task != TASK_ORDER && command->task != TASK_PUT)};
-    running->err = acquire_keys(owners, command, is_hint);
+                         .is_alone = command->reserves_ms != 0 || !command_is_of_client(command) ||
+                                     command->task == TASK_CONTEXT_PUT};
+    running->err = is_misdirected(owners, partition, command)
+                       ? RD_ENOQUORUM
+                       : acquire_keys(owners, command, is_hint);
     if (running->err == RD_OK && is_unfenced)
         running->err = count_unfenced(command);
     if (running->err != RD_OK)

@@ -42,7 +42,7 @@ void readiness_note_pages(struct owners *owners, struct command *command) {
 /* ---- hashes ---------------------------------------------------------------------------------- */
 
 void readiness_compare(const struct owners *owners, struct term *term) {
-    const uint64_t hash = partition_hash(owners, term->homes.partition);
+    const uint64_t hash = partition_hash(owners, term->homes.number);
     for (uint8_t place = 0; hash != 0 && place < term->homes.count; place++) {
         struct follower *follower = &term->followers[place];
         if (follower->is_enrolled && follower->hash == hash)
@@ -67,18 +67,23 @@ static bool has_majority_answered(const struct owners *owners, const struct term
     return count >= term->homes.majority;
 }
 
+static uint64_t last_change(const struct owners *owners, const struct term *term) {
+    return owners->partitions[term->homes.number]->log.last_change;
+}
+
 /* A command whose majority may be gone is not computed: it could not be taken back from the log,
  * and might have been served without an owner. */
 static struct demand demand_of(const struct owners *owners, const struct term *term,
                                const struct command *command) {
     const struct running *running = &command->running;
     const uint8_t majority = term->homes.majority;
-    const bool is_chore = command->task != TASK_ORDER && command->task != TASK_PUT;
+    const bool is_chore = !command_is_of_client(command);
     const bool has_small_w = command_may_write(command) && command->w < majority;
-    struct demand demand = {.count = (uint8_t)most(majority, least(command->r, term->homes.count)),
-                            .stored = running->has_pages || is_chore ? term->last_change : 0,
-                            .wants_all = running->has_pages || is_chore || has_small_w ||
-                                         owners->core->conf.w < majority};
+    struct demand demand = {
+        .count = (uint8_t)most(majority, least(command->r, term->homes.count)),
+        .stored = running->has_pages || is_chore ? last_change(owners, term) : 0,
+        .wants_all = running->has_pages || is_chore || has_small_w ||
+                     (owners->core->conf.w < majority && !term->homes.is_strict)};
     demand.is_fresh = running->has_pages || is_chore || has_small_w || demand.count > majority ||
                       !readiness_is_whole(owners->core, key_of(command)) ||
                       !has_majority_answered(owners, term);
@@ -91,14 +96,15 @@ static struct demand demand_of(const struct owners *owners, const struct term *t
 static bool is_needed(const struct owners *owners, const struct term *term, uint8_t place,
                       const struct demand *demand) {
     return demand->wants_all ||
-           liveness_is_just_back(&owners->liveness, term->homes.members[place]);
+           (!term->homes.is_strict &&
+            liveness_is_just_back(&owners->liveness, term->homes.members[place]));
 }
 
 static bool is_verified(const struct owners *owners, const struct term *term,
                         const struct demand *demand, struct key_standing *out) {
-    const struct oplog *log = &owners->partitions[term->homes.partition]->log;
+    const struct oplog *log = &owners->partitions[term->homes.number]->log;
     uint8_t count = 1;
-    *out = (struct key_standing){.is_agreed = log->stored >= term->last_change};
+    *out = (struct key_standing){.is_agreed = log->stored >= last_change(owners, term)};
     for (uint8_t place = 0; place < term->homes.count; place++) {
         const struct follower *follower = &term->followers[place];
         if (place == term->place)
@@ -106,7 +112,7 @@ static bool is_verified(const struct owners *owners, const struct term *term,
         if (follower->is_enrolled && follower->equal >= demand->index &&
             follower->stored >= demand->stored) {
             count++;
-            out->is_agreed &= follower->stored >= term->last_change;
+            out->is_agreed &= follower->stored >= last_change(owners, term);
         } else if (follower->is_enrolled && is_needed(owners, term, place, demand)) {
             return false;
         } else {
@@ -126,7 +132,7 @@ static bool is_compared(const struct owners *owners, const struct term *term,
         const struct follower *follower = &term->followers[place];
         if (!follower->is_enrolled)
             continue;
-        if (follower->accepted >= demand->index && follower->stored >= term->last_change)
+        if (follower->accepted >= demand->index && follower->stored >= last_change(owners, term))
             count++;
         else if (is_needed(owners, term, place, demand))
             return false;
@@ -134,7 +140,7 @@ static bool is_compared(const struct owners *owners, const struct term *term,
             awaited++;
     }
     return count >= term->homes.majority && (count >= demand->count || awaited == 0) &&
-           owners->partitions[term->homes.partition]->log.stored >= term->last_change;
+           owners->partitions[term->homes.number]->log.stored >= last_change(owners, term);
 }
 
 /* ---- readings -------------------------------------------------------------------------------- */
@@ -306,6 +312,9 @@ static bool can_do_without(const struct owners *owners, const struct term *term,
     const bool is_damaged = replica_is_damaged(key->row);
     if (command->task != TASK_PUT || (command->w > 1 && !is_damaged))
         return false;
+    if (term != NULL && term->homes.is_strict) /* no good copy may be out of reach */
+        return is_damaged && has_reading(key, clearance) &&
+               term_count_enrolled(term) == term->homes.count;
     if (has_reading(key, clearance))
         return true;
     const uint64_t waited_us = owners_now_us(owners) - command->running.queued_us;

@@ -197,7 +197,7 @@ static bool can_serve_alone(const struct owners *owners, const struct homes *hom
                             const struct command *command) {
     uint16_t fallback;
     if (homes_place(homes, MEMBER_SELF) < homes->count)
-        return liveness_is_fit(&owners->liveness, homes->partition, MEMBER_SELF);
+        return liveness_is_fit(&owners->liveness, homes->number, MEMBER_SELF);
     return command->task == TASK_PUT && sender_is_late(owners, command) &&
            coordinator_fallbacks(owners->co, homes->partition, &fallback, 1) > 0;
 }
@@ -244,6 +244,22 @@ static void go_unfenced(struct owners *owners, struct partition *partition) {
         } else {
             forward(owners, command);
         }
+    }
+}
+
+/* With a majority in reach they wait: an owner is on its way. */
+static void refuse_without_majority(struct owners *owners, struct partition *partition,
+                                    const struct homes *homes) {
+    unsigned count = 0;
+    for (uint8_t place = 0; place < homes->count; place++)
+        count += !liveness_is_lost(&owners->liveness, homes->members[place]);
+    while (count < homes->majority && partition->route.ready != NULL &&
+           partition->route.ready->sending.predecessor == NULL) {
+        command_fail(partition->route.ready, RD_ENOQUORUM,
+                     "%u of %u replicas of this strict database can be reached, %u are needed; "
+                     "nothing was written",
+                     count, homes->count, homes->majority);
+        sender_finish(owners, partition->route.ready);
     }
 }
 
@@ -298,7 +314,9 @@ static void find_owner(struct owners *owners, struct partition *partition,
         route->declined = 0;
     const uint8_t place = choose(owners, route, homes);
     if (place == homes->count) {
-        if (!has_hope(owners, route, homes))
+        if (!has_hope(owners, route, homes) && homes->is_strict)
+            refuse_without_majority(owners, partition, homes);
+        else if (!has_hope(owners, route, homes))
             go_unfenced(owners, partition);
         return;
     }

@@ -3,7 +3,8 @@
  * A sender asks the first home replica that is not silent, which names the owner or becomes it.
  * Commands are sent for one epoch, straight to the owner, or by way of the replica that named it if
  * the owner is silent only here. If every home replica declines or is lost, they go on without an
- * owner: to the first healthy home replica, or a fallback replica (op_forward.h). */
+ * owner: to the first healthy home replica, or a fallback replica (op_forward.h). Those of a strict
+ * database never do. */
 #ifndef RD_REPLICATION_OWNER_ROUTE_H
 #define RD_REPLICATION_OWNER_ROUTE_H
 

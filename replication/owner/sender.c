@@ -169,6 +169,8 @@ void sender_submit(struct owners *owners, struct command *command) {
     struct command *paused =
         command->resumes ? sender_find_paused(owners, command->connection, command->partition)
                          : NULL;
+    if (partition_is_strict(&owners->core->conf, command->partition) && command->task != TASK_ADOPT)
+        command->r = command->w = (uint8_t)node_conf_majority(&owners->core->conf);
     command->sender = owners->core->process;
     command->keeps_reply = !command->only_reads;
     command->sending.state = COMMAND_HELD;
@@ -261,7 +263,7 @@ static struct client_reply *make_reply(struct owners *owners, struct command *co
     reply->existed = result->existed;
     reply->stand_ins = result->fallbacks;
     if (result->err == RD_OK) {
-        reply->reply = result->bytes;
+        *(command->task == TASK_CONTEXT_PUT ? &reply->context : &reply->reply) = result->bytes;
         result->bytes = (struct buf){0};
     } else if (buf_len(&result->bytes) > 0) {
         snprintf(reply->text, sizeof(reply->text), "%.*s",
@@ -382,8 +384,8 @@ bool sender_is_overdue(const struct owners *owners, const struct command *comman
 
 bool sender_is_impatient(const struct owners *owners, const struct command *command) {
     return (command->task == TASK_ORDER || command->task == TASK_PUT) && command->r == 1 &&
-           command->w == 1 && command->sending.predecessor == NULL &&
-           command->sending.started_us != 0 &&
+           command->w == 1 && !partition_is_strict(&owners->core->conf, command->partition) &&
+           command->sending.predecessor == NULL && command->sending.started_us != 0 &&
            owners_now_us(owners) - command->sending.started_us >= owners_timeout_us(owners) / 2;
 }
 

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "replication/owner/vote.h"
+
 #define LEAVES_AT_ONCE 256
 
 struct partition *partition_open(struct owners *owners, uint16_t number) {
@@ -14,6 +16,10 @@ struct partition *partition_open(struct owners *owners, uint16_t number) {
         return NULL;
     partition->number = number;
     partition->following.leader = MEMBER_NONE;
+    if (partition_is_strict(&owners->core->conf, number) && vote_open(owners, partition) != RD_OK) {
+        free(partition);
+        return NULL;
+    }
     owners->partitions[number] = partition;
     return partition;
 }
@@ -46,19 +52,21 @@ void partition_make_untidy(struct owners *owners, struct partition *partition) {
 }
 
 bool partition_has_log(const struct owners *owners, const struct homes *homes) {
-    return !owners->core->conf.has_no_owners ||
+    return !owners->core->conf.has_no_owners || homes->is_strict ||
            (homes->count == 1 && homes->members[0] == MEMBER_SELF);
 }
 
 uint64_t partition_hash(const struct owners *owners, uint16_t number) {
     const struct store_view *view = &owners->core->view;
-    const uint32_t partitions = owners->core->conf.partitions;
+    const struct node_conf *conf = &owners->core->conf;
+    const bool is_strict = partition_is_strict(conf, number);
     uint64_t leaves[LEAVES_AT_ONCE];
     uint64_t hash = 0;
     if (view->leaves == NULL || view->leaves_per_slot > LEAVES_AT_ONCE)
         return 0;
-    const uint32_t first = slot_first(number, partitions);
-    const uint32_t end = first + SLOT_COUNT / partitions;
+    const uint32_t first = is_strict ? strictness_slot(partition_database(conf, number))
+                                     : slot_first(number, conf->partitions);
+    const uint32_t end = first + (is_strict ? 1 : SLOT_COUNT / conf->partitions);
     const uint32_t step = LEAVES_AT_ONCE / view->leaves_per_slot;
     for (uint32_t slot = first; slot < end; slot += step) {
         if (end - slot > step && view->next_leafy != NULL)

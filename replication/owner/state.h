@@ -9,7 +9,9 @@
 #include "replication/owner/oplog.h"
 #include "replication/owner/outbox.h"
 #include "replication/owner/owners.h"
+#include "replication/owner/vote_state.h"
 
+struct barrier;
 struct candidacy;
 struct refresh;
 
@@ -19,7 +21,7 @@ struct refresh;
 #define CONNECTION_BUCKETS 4096 /* a power of two */
 
 /* What a request that this folder has opened is for: `id` of its requester. `subject` is that. */
-enum part { PART_READ, PART_WRITE, PART_SEARCH, PART_FORWARD, PART_REFRESH };
+enum part { PART_READ, PART_WRITE, PART_SEARCH, PART_FORWARD, PART_REFRESH, PART_BARRIER };
 
 /* A home replica, as the owner sees it. */
 struct follower {
@@ -42,7 +44,6 @@ struct term {
     uint8_t place;            /* the owner's */
     bool is_draining;         /* it computes nothing more, and ends when all is answered */
     uint16_t successor;       /* who is asked to take over then; MEMBER_NONE: nobody */
-    uint64_t last_change;     /* the last entry that has changes */
     struct entry *unreleased; /* the first entry whose commands have not been answered, */
     struct entry *unspread;   /* and the first of which a home replica has not even a hint */
     uint64_t settled;         /* entries up to this one have left the log */
@@ -58,6 +59,14 @@ struct term {
     struct follower followers[]; /* by place; the owner's is not used */
 };
 
+/* With the owner. */
+static inline uint8_t term_count_enrolled(const struct term *term) {
+    uint8_t count = 1;
+    for (uint8_t place = 0; place < term->homes.count; place++)
+        count += term->followers[place].is_enrolled;
+    return count;
+}
+
 /* A replica, as the follower of another node. */
 struct following {
     uint64_t promised;                 /* it accepts no lower epoch */
@@ -70,7 +79,9 @@ struct following {
     uint64_t acked, acked_stored; /* as this replica has last said */
     uint64_t rejected, whole;     /* for the next acknowledgement, as in struct owner_message */
     bool owes_ack;
-    bool has_ended; /* the leader has stepped down */
+    bool owes_promise;              /* when that is synced, */
+    struct log_summary leaders_log; /* to a candidate that has this one */
+    bool has_ended;                 /* the leader has stepped down */
 };
 
 /* A node, as the sender of commands. */
@@ -108,6 +119,7 @@ struct partition {
     struct term *term;          /* owned; NULL: this node is not the owner */
     struct oplog log;
     struct following following;
+    struct vote *vote;              /* owned; NULL: it is not of a strict database */
     struct candidacy *candidacy;    /* owned; NULL: it is not trying to become that */
     uint64_t owned_epoch;           /* the last one that it had */
     struct command_queue unfenced;  /* commands to run without an owner */
@@ -137,6 +149,8 @@ struct owners {
     bool awaits_store;                     /* an entry has a `store_batch` that has not ended */
     struct command *resting;               /* list */
     struct refresh *refreshes;             /* list, owned */
+    struct barrier *barriers, *passed_barriers; /* lists, owned: they wait; they can go on */
+    struct votes votes;
     owners_evicted_fn *evicted;
     void *evicted_arg;
     /* conversions_on_step */
@@ -161,7 +175,8 @@ static inline uint64_t owners_timeout_us(const struct owners *owners) {
     return (uint64_t)owners->core->conf.request_timeout_ms * 1000;
 }
 
-/* The partition with that number, which is made if need be; NULL without memory. */
+/* The partition with that number (partition_number.h), which is made if need be; NULL without
+ * memory. */
 struct partition *partition_open(struct owners *owners, uint16_t number);
 
 /* Keys that are spread over thousands of partitions find none of them in the processor's cache.

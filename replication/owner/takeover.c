@@ -7,6 +7,7 @@
 
 #include "replication/owner/follower.h"
 #include "replication/owner/term.h"
+#include "replication/owner/vote.h"
 
 #define MOST_ASKERS 8 /* further ones ask again */
 
@@ -14,38 +15,29 @@
  * do, a replica still promises it only to one of them. */
 #define EPOCH_RANDOM_BITS 20
 
-/* What a replica has said of its log. */
-struct vote {
-    struct log_head head;
-    uint64_t last, commit;
-};
-
 struct candidacy {
     uint64_t epoch;
     uint64_t begun_us;
     struct homes homes;
     bool is_invited;
+    bool has_promised;                  /* this node itself has, and waits for its disk */
     uint32_t promised;                  /* a bit for each place but the own */
     uint64_t processes[PREFLIST_MAX_N]; /* by place, as in struct follower; 0: it is not asked */
     uint64_t log_ids[PREFLIST_MAX_N];   /* by place, of those that have promised */
-    struct vote asked_with;             /* the own log, when the others were asked */
-    struct vote best;                   /* the newest of theirs, */
+    struct log_summary asked_with;      /* the own log, when the others were asked */
+    struct log_summary best;            /* the newest of theirs, */
     struct buf best_log;                /* packed, if it is newer than that */
     uint16_t best_member;               /* who has it */
     struct entry *first;                /* owned: the first entry, while it waits for rows; */
-    struct vote first_of;               /* it was made of that log */
+    struct log_summary first_of;        /* it was made of that log */
     uint16_t askers[MOST_ASKERS];       /* who has sent a WANT */
     uint8_t asker_count;
 };
 
-static struct vote vote_of(const struct oplog *log) {
-    return (struct vote){log->head, log->last, log->commit};
-}
-
-static bool is_newer(const struct owners *owners, const struct vote *a, const struct vote *b) {
-    if (a->head.epoch == b->head.epoch || RD_PLANTED(owners->core, LONGEST_LOG_WINS))
-        return a->last > b->last;
-    return a->head.epoch > b->head.epoch;
+static bool is_newer(const struct owners *owners, const struct log_summary *a,
+                     const struct log_summary *b) {
+    return RD_PLANTED(owners->core, LONGEST_LOG_WINS) ? a->last > b->last
+                                                      : log_summary_is_newer(a, b);
 }
 
 void takeover_abandon(struct owners *owners, struct partition *partition) {
@@ -90,7 +82,7 @@ static struct entry *make_first_entry(struct owners *owners, const struct partit
     if (!has_changes)
         return entry_new(partition->number, 0);
     if (is_own)
-        oplog_pack(&packer, &partition->log, UINT64_MAX);
+        vote_pack_newest_log(&packer, partition);
     if (!packer.has_failed)
         (void)entry_unpack(&owners->keys, partition->number,
                            resp_slice_of(is_own ? &own : &candidacy->best_log), &entry);
@@ -116,9 +108,9 @@ static bool has_to_be_joined(const struct entry *entry) {
  * to be committed. Collections with nodes are joined with this node's rows, which pull what they
  * lack from the replica that has the log. Errors: RD_ELOADING, it has to wait; any other. */
 static enum rd_err prepare_first_entry(struct owners *owners, struct partition *partition,
-                                       const struct vote *best, bool is_own, bool goes_on) {
+                                       const struct log_summary *best, bool is_own, bool goes_on) {
     struct candidacy *candidacy = partition->candidacy;
-    const struct vote *old = &candidacy->first_of;
+    const struct log_summary *old = &candidacy->first_of;
     const bool has_changes = best->head.id != 0 && (goes_on || best->commit >= best->last) &&
                              !RD_PLANTED(owners->core, HALF_A_TRANSACTION);
     uint64_t unfit;
@@ -142,7 +134,7 @@ static enum rd_err prepare_first_entry(struct owners *owners, struct partition *
 }
 
 static enum rd_err adopt(struct owners *owners, struct partition *partition,
-                         const struct vote *best, bool is_own, bool goes_on) {
+                         const struct log_summary *best, bool is_own, bool goes_on) {
     struct candidacy *candidacy = partition->candidacy;
     struct oplog *log = &partition->log;
     const bool keeps_dots = is_own && goes_on && log->own_dots > log->applied;
@@ -166,7 +158,7 @@ static enum rd_err adopt(struct owners *owners, struct partition *partition,
 }
 
 static void become_owner(struct owners *owners, struct partition *partition,
-                         const struct vote *best, bool is_own, bool goes_on) {
+                         const struct log_summary *best, bool is_own, bool goes_on) {
     const struct candidacy *candidacy = partition->candidacy;
     struct node_stats *stats = &owners->core->stats;
     const bool is_change = best->head.id != 0 && best->head.epoch != partition->owned_epoch;
@@ -189,22 +181,39 @@ static void become_owner(struct owners *owners, struct partition *partition,
     takeover_abandon(owners, partition);
 }
 
+/* Nobody may have an entry of the epoch before this node cannot forget that it has promised it. */
+static void win_strictly(struct owners *owners, struct partition *partition,
+                         const struct log_summary *best, bool is_own) {
+    struct candidacy *candidacy = partition->candidacy;
+    if (!candidacy->has_promised) {
+        follower_promise(owners, partition, candidacy->epoch, MEMBER_NONE);
+        partition_make_due(owners, partition);
+    }
+    candidacy->has_promised = true;
+    if (vote_has_promised(partition))
+        become_owner(owners, partition, best, is_own, best->head.id != 0);
+}
+
 /* The candidate's own promise is the last. Until then it goes on following, in case the owner
  * lives. */
 static void try_to_win(struct owners *owners, struct partition *partition) {
     const struct candidacy *candidacy = partition->candidacy;
     const struct homes *homes = &candidacy->homes;
-    const struct vote own = vote_of(&partition->log);
+    const struct log_summary own = vote_newest_log(partition);
     const bool is_own = !is_newer(owners, &candidacy->best, &own);
-    const struct vote best = is_own ? own : candidacy->best;
+    const struct log_summary best = is_own ? own : candidacy->best;
     uint8_t votes = best.head.id != 0 && (own.head.id == best.head.id ||
                                           RD_PLANTED(owners->core, RESTART_KEEPS_ITS_VOTE));
     uint8_t awaited = 0;
     if (1 + __builtin_popcount(candidacy->promised) < homes->majority)
         return;
-    if (partition->following.promised >= candidacy->epoch ||
+    if (partition->following.promised >= candidacy->epoch + candidacy->has_promised ||
         is_newer(owners, &candidacy->asked_with, &own)) {
         takeover_abandon(owners, partition);
+        return;
+    }
+    if (homes->is_strict) {
+        win_strictly(owners, partition, &best, is_own);
         return;
     }
     for (uint8_t place = 0; place < homes->count; place++) {
@@ -240,7 +249,7 @@ static void ask_for_promises(struct owners *owners, const struct partition *part
 static uint64_t process_to_ask(const struct owners *owners, const struct homes *homes,
                                uint16_t member) {
     const bool can_vote = member != MEMBER_SELF && peers_reachable(owners->co->peers, member) &&
-                          liveness_is_fit(&owners->liveness, homes->partition, member);
+                          liveness_is_fit(&owners->liveness, homes->number, member);
     return can_vote ? liveness_process(&owners->liveness, member) : 0;
 }
 
@@ -279,7 +288,7 @@ static bool stand(struct owners *owners, struct partition *partition, uint16_t a
     candidacy->begun_us = owners_now_us(owners);
     candidacy->homes = homes;
     candidacy->is_invited = is_invited;
-    candidacy->asked_with = vote_of(&partition->log);
+    candidacy->asked_with = vote_newest_log(partition);
     for (uint8_t place = 0; place < homes.count; place++)
         candidacy->processes[place] = process_to_ask(owners, &homes, homes.members[place]);
     add_asker(candidacy, asker);
@@ -297,7 +306,7 @@ void takeover_begin(struct owners *owners, struct partition *partition) {
 static bool is_outdated(const struct owners *owners, const struct candidacy *candidacy) {
     const struct homes *old = &candidacy->homes;
     struct homes homes;
-    homes_find(owners->co, old->partition, &homes);
+    homes_find(owners->co, old->number, &homes);
     if (homes.count != old->count || !may_own(owners, &homes))
         return true;
     for (uint8_t place = 0; place < homes.count; place++)
@@ -320,10 +329,33 @@ void takeover_tick(struct owners *owners, struct partition *partition) {
     try_to_win(owners, partition);
 }
 
-void takeover_advance(struct owners *owners, struct partition *partition) {
-    if (partition->candidacy->first == NULL)
+static void send_promise(struct owners *owners, struct partition *partition) {
+    struct following *following = &partition->following;
+    const struct log_summary own = vote_newest_log(partition);
+    struct owner_message promise =
+        partition_message(partition, MESSAGE_PROMISE, following->promised);
+    if (!vote_has_promised(partition))
         return;
-    if (is_outdated(owners, partition->candidacy))
+    following->owes_promise = false;
+    promise.promise.log_id = own.head.id;
+    promise.promise.log_epoch = own.head.epoch;
+    promise.promise.last = own.last;
+    promise.promise.commit = own.commit;
+    promise.promise.homes = own.head.homes;
+    struct packer *packer = outbox_open(&owners->outbox, following->leader, &promise);
+    if (is_newer(owners, &own, &following->leaders_log))
+        vote_pack_newest_log(packer, partition);
+    outbox_close(&owners->outbox);
+}
+
+void takeover_advance(struct owners *owners, struct partition *partition) {
+    const struct candidacy *candidacy = partition->candidacy;
+    if (partition->following.owes_promise &&
+        liveness_is_fit(&owners->liveness, partition->number, MEMBER_SELF))
+        send_promise(owners, partition);
+    if (candidacy == NULL || (candidacy->first == NULL && !candidacy->has_promised))
+        return;
+    if (is_outdated(owners, candidacy))
         takeover_abandon(owners, partition);
     else
         try_to_win(owners, partition);
@@ -332,7 +364,7 @@ void takeover_advance(struct owners *owners, struct partition *partition) {
 static enum rd_err on_promise(struct owners *owners, struct partition *partition, uint16_t member,
                               const struct owner_message *message) {
     struct candidacy *candidacy = partition->candidacy;
-    const struct vote vote = {
+    const struct log_summary vote = {
         {message->promise.log_id, message->promise.log_epoch, (uint8_t)message->promise.homes},
         message->promise.last,
         message->promise.commit};
@@ -453,28 +485,22 @@ bool takeover_admits(struct owners *owners, struct partition *partition, uint16_
 
 static void on_prepare(struct owners *owners, struct partition *partition, uint16_t member,
                        const struct owner_message *message) {
-    const struct oplog *log = &partition->log;
-    const struct vote theirs = {.head.epoch = message->prepare.log_epoch,
-                                .last = message->prepare.last};
-    const struct following *following = &partition->following;
+    struct following *following = &partition->following;
     if (following->promised == message->epoch && following->heard_us == owners_now_us(owners))
         return; /* repetitions have piled up, and one log is enough */
+    if (partition->vote != NULL && partition->vote->recovery.attempt != 0)
+        return; /* it may have its vote when it is asked again */
     if ((message->prepare.is_invited == 0 && stays_with_owner(owners, partition, member)) ||
         (partition->candidacy != NULL && partition->candidacy->epoch > message->epoch) ||
         !takeover_admits(owners, partition, member, message->epoch))
         return;
-    const struct vote own = vote_of(log);
-    partition->following.heard_us = owners_now_us(owners);
-    struct owner_message promise = partition_message(partition, MESSAGE_PROMISE, message->epoch);
-    promise.promise.log_id = log->head.id;
-    promise.promise.log_epoch = log->head.epoch;
-    promise.promise.last = log->last;
-    promise.promise.commit = log->commit;
-    promise.promise.homes = log->head.homes;
-    struct packer *packer = outbox_open(&owners->outbox, member, &promise);
-    if (is_newer(owners, &own, &theirs))
-        oplog_pack(packer, log, UINT64_MAX);
-    outbox_close(&owners->outbox);
+    following->heard_us = owners_now_us(owners);
+    following->owes_promise = true;
+    following->leaders_log = (struct log_summary){.head.epoch = message->prepare.log_epoch,
+                                                  .last = message->prepare.last};
+    send_promise(owners, partition);
+    if (following->owes_promise)
+        partition_make_due(owners, partition);
 }
 
 /* Those who asked the candidate are to ask the next home replica, which hears the owner. */

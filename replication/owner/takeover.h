@@ -6,7 +6,10 @@
  * A candidate proposes a higher epoch. A replica that promises it accepts no lower one, and answers
  * with its log. The candidate adopts the newest log, and sends it as the first entry of its epoch.
  *
- * Promises are not stored. A replica that has restarted has no log, and joins only epochs that are
+ * Promises are not stored, but in strict databases (vote.h). There each one is synced before it
+ * counts, the candidate's own too, and the newest log of any majority is adopted.
+ *
+ * Elsewhere a replica that has restarted has no log, and joins only epochs that are
  * proposed from then on. A log is adopted only if so many of the answers have it, in any state,
  * that one of them has each committed entry. Otherwise it is begun anew, under another id, and
  * senders repeat nothing that the old one may have.
@@ -31,7 +34,7 @@ bool takeover_admits(struct owners *owners, struct partition *partition, uint16_
 /* Becomes a candidate if it can, so that a log which its owner has left is settled. */
 void takeover_begin(struct owners *owners, struct partition *partition);
 
-/* Goes on with a candidacy that has waited for rows or nodes. */
+/* Goes on with a candidacy, or gives a promise, that has waited for the disk. */
 void takeover_advance(struct owners *owners, struct partition *partition);
 
 /* Asks again, or gives up. */

@@ -11,6 +11,7 @@
 #include "replication/owner/readiness.h"
 #include "replication/owner/route.h"
 #include "replication/owner/sender.h"
+#include "replication/owner/vote.h"
 
 /* Shares of request-timeout: how far a follower may lag behind a majority, and how long a term may
  * drain. */
@@ -76,8 +77,7 @@ void term_append(struct owners *owners, struct partition *partition, struct entr
     entry->index = log->last + 1;
     entry->bytes += sizeof(*entry) + buf_len(&entry->sessions);
     oplog_append(log, entry, true);
-    term->last_change = entry->count > 0 ? entry->index : term->last_change;
-    entry->depends = term->last_change;
+    entry->depends = !term->homes.is_strict || entry->is_barrier ? log->last_change : 0;
     term->unreleased = term->unreleased != NULL ? term->unreleased : entry;
     term->unspread = term->unspread != NULL ? term->unspread : entry;
     term->active_us = owners_now_us(owners);
@@ -109,15 +109,8 @@ void term_tidy(struct owners *owners, struct partition *partition) {
 
 /* ---- followers ------------------------------------------------------------------------------- */
 
-static uint8_t count_enrolled(const struct term *term) {
-    uint8_t count = 1;
-    for (uint8_t place = 0; place < term->homes.count; place++)
-        count += term->followers[place].is_enrolled;
-    return count;
-}
-
 bool term_is_as_planned(const struct term *term) {
-    return term->place == 0 && count_enrolled(term) == term->homes.count;
+    return term->place == 0 && term_count_enrolled(term) == term->homes.count;
 }
 
 static void enroll(struct owners *owners, struct partition *partition, uint8_t place) {
@@ -216,13 +209,12 @@ enum rd_err term_begin(struct owners *owners, struct partition *partition,
                           .homes = *homes,
                           .place = homes_place(homes, MEMBER_SELF),
                           .successor = MEMBER_NONE,
-                          .last_change = first->count > 0 ? first->index : 0,
                           .unreleased = first,
                           .unspread = first,
                           .trust_index = first->index,
                           .trust_serial = ++owners->serial,
                           .active_us = owners_now_us(owners)};
-    first->depends = term->last_change;
+    first->depends = homes->is_strict ? 0 : log->last_change;
     first->w = (uint8_t)owners->core->conf.w;
     partition->term = term;
     owners->core->stats.partitions_led++;
@@ -345,7 +337,8 @@ static void release(struct owners *owners, struct partition *partition, enum rd_
 
 void term_fail(struct owners *owners, struct partition *partition, enum rd_err err) {
     struct term *term = partition->term;
-    while (term != NULL && term->homes.count == 1 && term->unreleased != NULL) {
+    while (term != NULL && term->homes.count == 1 && !term->homes.is_strict &&
+           term->unreleased != NULL) {
         const bool is_stored = term->unreleased->depends <= partition->log.stored;
         release(owners, partition, is_stored ? RD_OK : err,
                 err == RD_EUNKNOWN ? "it was not stored in time: the write may have happened"
@@ -376,7 +369,7 @@ static uint64_t reached_by(const struct term *term, size_t field, uint64_t own, 
 }
 
 static uint64_t stored_by(const struct partition *partition, uint8_t count) {
-    const uint64_t own = partition->log.stored;
+    const uint64_t own = vote_stored(partition);
     return least(own, reached_by(partition->term, offsetof(struct follower, stored), own, count));
 }
 
@@ -386,7 +379,7 @@ void term_recall_result(const struct partition *partition, const struct session 
     const struct term *term = partition->term;
     const uint8_t w = (uint8_t)least(command->w, term->homes.count);
     const bool has_copies = command->only_reads || w <= term->homes.majority ||
-                            stored_by(partition, w) >= most(term->last_change, 1);
+                            stored_by(partition, w) >= most(partition->log.last_change, 1);
     struct resp_slice bytes;
     command_decide(command, VERDICT_FORGOTTEN, RD_OK);
     if (session == NULL || !session_find_result(session, command->id, &command->result, &bytes) ||
@@ -452,7 +445,7 @@ bool term_has_room(const struct partition *partition) {
     const struct term *term = partition->term;
     const struct oplog *log = &partition->log;
     return !term->is_draining && log->bytes < LOG_MOST_BYTES && log->count < LOG_MOST_ENTRIES &&
-           count_enrolled(term) >= term->homes.majority &&
+           term_count_enrolled(term) >= term->homes.majority &&
            (term->unspread == NULL || term->unspread->unanswered == 0);
 }
 
@@ -469,7 +462,7 @@ static bool is_drained(const struct owners *owners, const struct term *term) {
     const uint64_t limit_us =
         owners_timeout_us(owners) / DRAIN_SHARE + core_delay_us(owners->core, term->drain_us);
     return term->is_draining &&
-           (term->unreleased == NULL || count_enrolled(term) < term->homes.majority ||
+           (term->unreleased == NULL || term_count_enrolled(term) < term->homes.majority ||
             (term->homes.count > 1 && owners_now_us(owners) - term->drain_us >= limit_us));
 }
 
@@ -486,11 +479,13 @@ void term_advance(struct owners *owners, struct partition *partition, const stru
         term_end(owners, partition); /* its rows may be erased at any time */
         return;
     }
-    if (!term->is_draining && (has_moved(term, homes) || count_enrolled(term) < majority))
+    if (!term->is_draining && (has_moved(term, homes) || term_count_enrolled(term) < majority))
         term_review(owners, partition, homes);
     const uint8_t voters = RD_PLANTED(owners->core, OPEN_ROWS_SPREAD) ? 1 : majority;
+    const uint64_t own = vote_accepted(partition);
     log->commit =
-        most(log->commit, reached_by(term, offsetof(struct follower, accepted), log->last, voters));
+        most(log->commit,
+             least(own, reached_by(term, offsetof(struct follower, accepted), own, voters)));
     const enum rd_err err = oplog_apply(&owners->keys, log);
     if (err != RD_OK) {
         term_fail(owners, partition, err);
@@ -508,7 +503,8 @@ void term_advance(struct owners *owners, struct partition *partition, const stru
         term->settled = settled;
         oplog_settle(&owners->keys, log, settled);
     }
-    if (majority > 2 && term->told_commit < log->commit)
+    if (term->told_commit < log->commit &&
+        (term->homes.is_strict ? term->told_commit < log->last_change : majority > 2))
         poll_all(owners, partition); /* only now may they apply */
     if (is_drained(owners, term))
         term_end(owners, partition);
@@ -523,7 +519,7 @@ static bool lags(const struct owners *owners, const struct term *term, uint8_t p
         return false;
     const uint64_t since_us =
         most(most(entry->stored_us, follower->since_us), owners->liveness.late_us);
-    return count_enrolled(term) > term->homes.majority &&
+    return term_count_enrolled(term) > term->homes.majority &&
            owners_now_us(owners) - since_us >=
                owners_timeout_us(owners) / LAG_SHARE +
                    liveness_distance_us(&owners->liveness, term->homes.members[place]) +
@@ -539,7 +535,8 @@ static void review_enrolled(struct owners *owners, struct partition *partition, 
     if (liveness_is_lost(liveness, member) ||
         follower->process != liveness_process(liveness, member) ||
         !liveness_is_fit(liveness, partition->number, member) ||
-        (liveness_is_leaving(liveness, member) && count_enrolled(term) > term->homes.majority) ||
+        (liveness_is_leaving(liveness, member) &&
+         term_count_enrolled(term) > term->homes.majority) ||
         lags(owners, term, place))
         drop(owners, partition, place);
     else if ((follower->accepted < log->last || follower->stored < log->commit) &&
@@ -555,7 +552,7 @@ static void review_absent(struct owners *owners, struct partition *partition, ui
     const uint16_t member = term->homes.members[place];
     if (term->is_draining || !liveness_counts(&owners->liveness, &term->homes, member))
         return;
-    const bool is_needed = count_enrolled(term) < term->homes.majority;
+    const bool is_needed = term_count_enrolled(term) < term->homes.majority;
     if (!is_needed && (liveness_is_silent(&owners->liveness, member) ||
                        owners_now_us(owners) - follower->since_us < REENROLL_US))
         return;
@@ -587,7 +584,7 @@ static void review_ownership(struct owners *owners, struct partition *partition)
     if (!liveness_has_majority(liveness, &term->homes)) {
         drain(owners, partition, MEMBER_NONE);
     } else if (!liveness_counts(liveness, &term->homes, MEMBER_SELF) ||
-               mirror_is_closing(owners->co->mirror, partition->number)) {
+               mirror_is_closing(owners->co->mirror, term->homes.partition)) {
         drain(owners, partition, find_successor(owners, term, term->homes.count, 0));
     } else if (term->place > 0) {
         const uint16_t earlier = find_successor(owners, term, term->place, HANDOVER_US);

@@ -6,7 +6,7 @@
  *
  * Each entry goes to all enrolled followers at once, with any number in flight. It is committed
  * when a majority has accepted it, and its commands are answered when a majority and W have stored
- * it. A follower that is lost or lags is dropped: it gets changes as plain writes (fan_out.h) until
+ * it; in a strict database at once, since logs are on disk there. A follower that is lost or lags is dropped: it gets changes as plain writes (fan_out.h) until
  * it is enrolled again, with the whole log. */
 #ifndef RD_REPLICATION_OWNER_TERM_H
 #define RD_REPLICATION_OWNER_TERM_H

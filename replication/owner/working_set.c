@@ -85,7 +85,7 @@ struct working_key *working_set_acquire(struct working_set *set, struct resp_sli
     *key = (struct working_key){.hash = hash,
                                 .name = blob_ref(shared_name),
                                 .slot = slot,
-                                .partition = slot_partition(slot, set->co->core->conf.partitions),
+                                .partition = partition_of_key(set->co->core, name, slot),
                                 .is_hint = is_hint,
                                 .refs = 1};
     if (key->name != NULL || blob_new(name.data, name.len, &key->name) == RD_OK)

@@ -7,6 +7,7 @@
 #define RD_REPLICATION_OWNER_WORKING_SET_H
 
 #include "base/pool.h"
+#include "replication/owner/partition_number.h"
 #include "replication/requests/coordinator.h"
 
 struct draft;

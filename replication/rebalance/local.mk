@@ -16,7 +16,8 @@ replication_rebalance_librebalance_a_SOURCES = \
 	replication/rebalance/replace.h \
 	replication/rebalance/transfer.c \
 	replication/rebalance/transfer.h \
-	replication/rebalance/transfer_status.c
+	replication/rebalance/transfer_status.c \
+	replication/rebalance/transfer_votes.c
 
 check_PROGRAMS += tests/unit/check_outlook
 tests_unit_check_outlook_LDADD = $(TEST_LIBS) $(UP_TO_REBALANCE)

@@ -88,6 +88,15 @@ struct replace_loss replace_loss(const struct replace *replace, uint16_t gone) {
     return loss;
 }
 
+static bool has_strict_database(const struct core *core, uint32_t partition) {
+    const struct database_set *marked = &core->strictness.marked;
+    for (uint32_t at = database_set_next(marked, 0); at < DATABASE_MOST;
+         at = database_set_next(marked, at + 1))
+        if (slot_partition(strictness_slot(at), core->conf.partitions) == partition)
+            return true;
+    return false;
+}
+
 /* Looks for a partition of `gone` that would keep too few of them. */
 static bool find_short(const struct replace *replace, uint16_t gone, enum replace_for by,
                        uint32_t *partition, uint32_t *kept, uint32_t *needed) {
@@ -98,6 +107,10 @@ static bool find_short(const struct replace *replace, uint16_t gone, enum replac
         if (!count_kept(replace, p, gone, by, &count, &here))
             continue;
         *needed = least_homes(replace_w(replace, count), (uint32_t)count, by);
+        if (by < REPLACE_FORCED && has_strict_database(replace->core, p)) /* whatever W is */
+            *needed = (uint32_t)most(*needed,
+                                     least_homes((uint32_t)least(node_conf_majority(conf), count),
+                                                 (uint32_t)count, REPLACE_BY_NOBODY));
         *kept = here;
         *partition = p;
         if (here < *needed)

@@ -264,10 +264,17 @@ static void begin_giving(struct transfer *transfer, uint16_t partition, uint16_t
     passing->place = place_of(transfer->placement, partition, passage.holder);
 }
 
+/* What is still sent to this node follows so long. */
+static uint64_t grace_us(const struct transfer *transfer) {
+    const struct node_conf *conf = &transfer->core->conf;
+    return 1000 * ((uint64_t)conf->failure_timeout_ms + 2 * (uint64_t)conf->request_timeout_ms);
+}
+
 /* The taker has all. The last read-modify-writes end here, so that none runs at two homes that do not ask each other. */
 static void close(struct transfer *transfer, uint16_t partition) {
     assert(transfer->passing[partition].giving == GIVING_OPEN);
     transfer->passing[partition].giving = GIVING_CLOSING;
+    transfer->passing[partition].until = now_us(transfer) + grace_us(transfer);
     transfer->mirror.flags[partition] |= MIRROR_CLOSING;
 }
 
@@ -293,10 +300,17 @@ static void promise(struct transfer *transfer, uint16_t partition) {
     passing->until = birth_store(transfer->birth);
 }
 
-/* What is still sent to this node follows so long. */
-static uint64_t grace_us(const struct transfer *transfer) {
-    const struct node_conf *conf = &transfer->core->conf;
-    return 1000 * ((uint64_t)conf->failure_timeout_ms + 2 * (uint64_t)conf->request_timeout_ms);
+/* Commands of the partition wait meanwhile, so a taker whose disk does not take the votes is given up. */
+static void close_on(struct transfer *transfer, uint16_t partition, struct outboxes *boxes) {
+    const bool is_busy = transfer->co->hooks.is_busy(transfer->co->hooks.arg, partition);
+    if (!transfer_give_votes(transfer, partition)) {
+        if (transfer->passing[partition].until > now_us(transfer))
+            return;
+        note(boxes, mirror_to(&transfer->mirror, partition), TRANSFER_NO, 0, partition);
+        end_giving(transfer, partition);
+    } else if (!is_busy) {
+        promise(transfer, partition);
+    }
 }
 
 /* One step of a place that this node gives away. Returns true if it has changed hands just now. */
@@ -315,8 +329,7 @@ static bool give_on(struct transfer *transfer, uint16_t partition, struct outbox
             passing->giving = GIVING_OPEN;
         return false;
     case GIVING_CLOSING:
-        if (!transfer->co->hooks.is_busy(transfer->co->hooks.arg, partition))
-            promise(transfer, partition);
+        close_on(transfer, partition, boxes);
         return false;
     case GIVING_PROMISED:
         if (transfer->birth->row_durable < passing->until)

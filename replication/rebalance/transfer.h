@@ -24,6 +24,7 @@
 
 #include "replication/cluster/birth.h"
 #include "replication/cluster/placement.h"
+#include "replication/owner/owners.h"
 #include "replication/rebalance/estate.h"
 #include "replication/repair/exchange.h"
 #include "replication/replica/mirror.h"
@@ -46,7 +47,7 @@ enum transfer_phase {
 
 struct passing {        /* by partition */
     enum giving giving; /* this node's place, to mirror_to */
-    uint64_t until;     /* BEGUN: a batch, PROMISED: a row of the birth, DONE: a time in us */
+    uint64_t until;     /* BEGUN: a batch, PROMISED: a row of the birth, else a time in us */
     uint64_t number;    /* names the beginning of it */
     uint32_t place;     /* as layout.h names it */
     enum taking taking; /* a place, from mirror_from */
@@ -69,6 +70,7 @@ struct transfer {
     struct birth *birth;
     struct coordinator *co;
     struct hints *hints;
+    struct owners *owners;
     struct mirror mirror;
     struct estates estates;
     uint32_t ending[TRANSFER_BATCH]; /* places of estates that end as soon as that is on disk, */
@@ -93,6 +95,10 @@ struct transfer {
 void transfer_init(struct transfer *transfer, const struct cluster *cluster,
                    const struct copies *copies, struct coordinator *co, struct exchange *exchange,
                    struct replace *replace);
+
+/* Has the votes of `owners` (borrowed) go with places, and answers its struct vote_port. To be
+ * called once, after transfer_init. */
+void transfer_serve_votes(struct transfer *transfer, struct owners *owners);
 
 /* Frees all. */
 void transfer_free(struct transfer *transfer);
@@ -149,6 +155,11 @@ bool transfer_look(const struct transfer *transfer, uint16_t partition, struct t
 /* Asserts the invariants: what is on its way is mirrored, and read-modify-writes wait just where a
  * place is about to change hands. O(partitions). */
 void transfer_check(const struct transfer *transfer);
+
+/* ---- transfer_votes.c ------------------------------------------------------------------------ */
+
+/* A place is closing. True if its taker has this node's votes there; else sees to that. */
+bool transfer_give_votes(struct transfer *transfer, uint16_t partition);
 
 /* ---- transfer_status.c ----------------------------------------------------------------------- */
 

@@ -154,6 +154,7 @@ size_t scrub_flush(struct scrub *scrub) {
             continue; /* the next round finds it again */
         struct effect *effect = effects_push(scrub->core->effects, EFF_STORE_PUT);
         effect->store_put.at = (struct row_key){3, scrub->mend_slot, key};
+        core_note_loss(scrub->core, database_in_slot(scrub->mend_slot));
         scrub->mended++;
         count++;
     }

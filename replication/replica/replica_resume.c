@@ -31,8 +31,11 @@ static void report_damage(struct replica *replica, const struct replica_entry *e
             "A part of a stored collection of partition %u (slot %u) is damaged. It will be "
             "repaired from the other replicas",
             slot_partition(entry->slot, core->conf.partitions), entry->slot);
-    if (entry->trees->damage.tree != TREE_SCORES)
-        core_begin_incarnation(core);
+    if (entry->trees->damage.tree == TREE_SCORES)
+        return;
+    core_begin_incarnation(core);
+    if (entry->hint == NULL)
+        core_note_loss(core, database_of(replica_name(entry).key));
 }
 
 /* The old head names what was lost, so merging it has the other replicas asked for that. Any merge

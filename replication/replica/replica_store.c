@@ -67,6 +67,7 @@ static void lost_row(struct replica *replica, const struct replica_entry *entry)
         return;
     }
     core_begin_incarnation(core);
+    core_note_loss(core, database_of(replica_name(entry).key));
     effects_log(core->effects, LOG_WARNING,
                 "A stored object of partition %u (slot %u) is damaged. It is not served, and will "
                 "be repaired from the other replicas",

@@ -22,6 +22,14 @@ void op_flush_free(struct op_flush *op) {
     *op = (struct op_flush){0};
 }
 
+bool op_flush_has_database(const struct op_flush *op, uint32_t database) {
+    for (uint32_t i = 0; i < op->count; i++)
+        if (database_of((struct resp_slice){op->items[i].key->bytes, op->items[i].key->len}) ==
+            database)
+            return true;
+    return false;
+}
+
 static enum rd_err make_room(struct op_flush *op) {
     if (op->count < op->cap)
         return RD_OK;

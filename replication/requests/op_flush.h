@@ -48,6 +48,9 @@ void op_flush_lost(struct coordinator *co, struct request *request, uint16_t mem
 /* The deadline has passed: ends the request. */
 void op_flush_expired(struct coordinator *co, struct request *request);
 
+/* True if it deletes a key of `database`. */
+bool op_flush_has_database(const struct op_flush *op, uint32_t database);
+
 /* Frees the items. */
 void op_flush_free(struct op_flush *op);
 

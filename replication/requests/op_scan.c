@@ -167,6 +167,8 @@ void op_scan_start(struct coordinator *co, struct request *request,
     op->count = client->count < 1 ? 1 : client->count < COUNT_MOST ? client->count : COUNT_MOST;
     op->database = client->database;
     op->all_databases = client->all_databases;
+    op->is_strict =
+        !op->all_databases && database_set_has(&co->core->strictness.strict, op->database);
     op->last_slot = client->last_slot < SLOT_COUNT ? client->last_slot : SLOT_COUNT - 1;
     op->state = SCAN_WAVE;
     op->began_cursor = client->cursor;
@@ -326,7 +328,8 @@ static enum rd_err take_key(struct coordinator *co, struct request *request, uin
         err = scan_position_key(&op->at, slot, key);
     if (err == RD_OK && !*disputed) {
         op->in_slot = slot == before ? op->in_slot + 1 : 1;
-        if (op->flush && listed.held) { /* that it is deleted may not have come to its homes */
+        /* That it is deleted may not have come to its homes. A strict one is left to its owner. */
+        if (op->flush && listed.held && !strictness_marks_key(&co->core->strictness, key)) {
             err = op_flush_add(co, request, op->at.key, &merged, live);
             op->key_count += err == RD_OK;
         } else if (live && !op->flush) {

@@ -59,6 +59,7 @@ struct op_scan {
     bool flush;
     bool exact; /* the caller goes on from keys, not from cursors: a page may end anywhere */
     uint32_t r, count;
+    bool is_strict;     /* `database` is: only home replicas with a vote count */
     bool all_databases; /* else only keys of `database` are wanted */
     uint32_t database;
     uint32_t passed;              /* keys of others that lay between */

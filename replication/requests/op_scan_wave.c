@@ -41,6 +41,9 @@ static void set_bit(uint8_t *bits, uint16_t member) {
 }
 
 static bool can_ask(const struct coordinator *co, const struct op_scan *op, uint16_t member) {
+    if (op->is_strict && member == MEMBER_SELF &&
+        !database_set_has(&co->core->rights.held, op->database))
+        return false;
     return coordinator_can_ask(co, member) && !has_bit(op->failed, member);
 }
 
@@ -97,6 +100,8 @@ static void look_around(const struct coordinator *co, const struct op_scan *op, 
         out->filling += filling && co->core->conf.sloppy_quorum && can_ask(co, op, out->homes[i]);
         missed += !is_prompt(co, op, out->homes[i]);
     }
+    if (op->is_strict)
+        out->filling = missed = 0;
     uint16_t list[PREFLIST_MAX_N];
     size_t listed = missed > 0 ? coordinator_fallbacks(co, partition, list, PREFLIST_MAX_N) : 0;
     assert(listed <= PREFLIST_MAX_N && missed <= out->home_count);
@@ -242,7 +247,7 @@ static bool ask(struct coordinator *co, const struct request *request,
     msg.scan.round = scan_wave_word(op, source->hints);
     msg.scan.flags = (op->at.key != NULL ? WIRE_SCAN_BEHIND_KEY : 0) |
                      (op->tombstones ? WIRE_SCAN_TOMBSTONES : 0) |
-                     (source->hints ? WIRE_SCAN_HINTS : 0);
+                     (source->hints ? WIRE_SCAN_HINTS : 0) | (op->is_strict ? WIRE_SCAN_STRICT : 0);
     msg.scan.slot = op->at.slot;
     if (op->at.key != NULL)
         msg.scan.key = (struct resp_slice){op->at.key->bytes, op->at.key->len};

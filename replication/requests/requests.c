@@ -138,15 +138,19 @@ static enum request_kind kind_of(enum client_op op) {
                                    : REQUEST_SCAN;
 }
 
-void requests_start(struct coordinator *co, const struct client_request *client) {
-    const struct requester from = {.tag = client->tag};
+void requests_start_for(struct coordinator *co, const struct requester *from,
+                        const struct client_request *client) {
     struct request *request;
     enum rd_err err =
-        coordinator_open(co, kind_of(client->op), &from, client->key, client->key_len, &request);
+        coordinator_open(co, kind_of(client->op), from, client->key, client->key_len, &request);
     if (err == RD_OK)
         row_of(request)->start(co, request, client);
     else
-        coordinator_turn_away(co, &from, err, rd_err_text(err));
+        coordinator_turn_away(co, from, err, rd_err_text(err));
+}
+
+void requests_start(struct coordinator *co, const struct client_request *client) {
+    requests_start_for(co, &(struct requester){.tag = client->tag}, client);
 }
 
 void requests_loaded(struct coordinator *co, uint64_t id, enum rd_err err,
@@ -229,6 +233,14 @@ bool requests_depend_on(const struct coordinator *co, uint16_t member) {
         if (at->kind == REQUEST_FORWARD && !at->forward.checking && at->forward.member == member)
             return true;
     }
+    return false;
+}
+
+bool requests_use_database(const struct coordinator *co, uint32_t database) {
+    for (const struct request *at = co->deadlines; at != NULL; at = at->next)
+        if (at->kind == REQUEST_SCAN ? op_flush_has_database(&at->scan.deletion, database)
+                                     : at->key != NULL && database_of(request_key(at)) == database)
+            return true;
     return false;
 }
 

@@ -17,6 +17,7 @@
 
 struct client_request;
 struct coordinator;
+struct requester;
 struct read_answer;
 struct replica_entry;
 struct request;
@@ -27,6 +28,13 @@ struct write_answer;
 /* Starts what a client wants that is no write: CLIENT_READ, CLIENT_REPLICAS, CLIENT_COUNT,
  * CLIENT_SYNC, CLIENT_SCAN or CLIENT_FLUSH. May answer it at once, with an error too. */
 void requests_start(struct coordinator *co, const struct client_request *client);
+
+/* The same for another requester than its client. */
+void requests_start_for(struct coordinator *co, const struct requester *from,
+                        const struct client_request *client);
+
+/* True if an open request may send an object of `database`. */
+bool requests_use_database(const struct coordinator *co, uint32_t database);
 
 /* This node's own copy of the key of the request `id` is at hand, or those of all its keys, for as
  * long as the call lasts; or `err` says why they are not. */

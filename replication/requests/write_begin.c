@@ -9,13 +9,13 @@
 #include "replication/requests/disk_space.h"
 #include "replication/values/slot.h"
 
-/* Opens a sealed context. One that covers nothing may have been sealed before the cluster was born,
+/* One that covers nothing may have been sealed before the cluster was born,
  * with the zero key: it has no power, so it is believed. */
-static enum rd_err open_context(const struct coordinator *co, const struct client_request *client,
-                                const struct blob *key, struct context *out) {
+enum rd_err write_open_context(const struct coordinator *co, struct resp_slice sealed,
+                               const struct blob *key, struct context *out) {
     static const uint8_t zero_key[CONTEXT_KEY_BYTES];
-    const char *token = client->context;
-    size_t len = client->context_len;
+    const char *token = (const char *)sealed.data;
+    size_t len = sealed.len;
     enum rd_err err = RD_EBADCONTEXT;
     if (co->birth->state == BIRTH_BORN)
         err = context_open(token, len, co->birth->certificate.seal_key, key->bytes, key->len, out);
@@ -41,7 +41,9 @@ static enum rd_err fill_order(const struct coordinator *co, const struct client_
     order->level = client->level;
     order->w = client->w != 0 ? client->w : co->core->conf.w;
     if (client->with_context && client->context != NULL) {
-        enum rd_err err = open_context(co, client, key, &order->context);
+        enum rd_err err = write_open_context(
+            co, (struct resp_slice){(const uint8_t *)client->context, client->context_len}, key,
+            &order->context);
         if (err == RD_OK)
             err = blob_new(client->context, client->context_len, &order->token);
         if (err != RD_OK)
@@ -85,6 +87,10 @@ static bool stays_here(struct coordinator *co, struct request *request) {
     assert(co->birth->state == BIRTH_BORN && request->kind == REQUEST_PARKED);
     if (!birth_use_level(co->birth, request->order.level, why)) {
         coordinator_fail(co, request, RD_EOLDNODES, "%s; nothing was written", why);
+        return false;
+    }
+    if (strictness_marks_key(&co->core->strictness, request_key(request))) {
+        coordinator_fail(co, request, RD_ENOQUORUM, STRICTNESS_PENDING);
         return false;
     }
     bool home = placement_is_home(co->placement, request->partition);

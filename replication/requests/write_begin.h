@@ -13,6 +13,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "replication/values/context.h"
+#include "resp/slice.h"
+
 struct blob;
 struct client_request;
 struct coordinator;
@@ -32,5 +35,9 @@ void write_begin_forwarded(struct coordinator *co, const struct requester *from,
 
 /* The cluster has been born: begins the writes that waited for that. */
 void write_begin_parked(struct coordinator *co);
+
+/* Opens the sealed context of `key` into `*out` (overwritten). Errors: as context_open. */
+enum rd_err write_open_context(const struct coordinator *co, struct resp_slice sealed,
+                               const struct blob *key, struct context *out);
 
 #endif

@@ -15,6 +15,11 @@ bool database_set_add(struct database_set *set, uint32_t number) {
     return true;
 }
 
+void database_set_remove(struct database_set *set, uint32_t number) {
+    set->count -= database_set_has(set, number);
+    set->bits[number / 64] &= ~(UINT64_C(1) << number % 64);
+}
+
 uint32_t database_set_next(const struct database_set *set, uint32_t number) {
     for (; set->count > 0 && number < DATABASE_MOST; number = (number | 63) + 1) {
         const uint64_t rest = set->bits[number / 64] >> number % 64;

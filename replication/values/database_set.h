@@ -18,6 +18,9 @@ static inline bool database_set_has(const struct database_set *set, uint32_t num
 /* Adds `number`, which is below DATABASE_SCRIPTS. Returns whether it is new. */
 bool database_set_add(struct database_set *set, uint32_t number);
 
+/* Takes `number` out, if it is there. */
+void database_set_remove(struct database_set *set, uint32_t number);
+
 /* Adds all of `other`. Returns whether any is new. */
 bool database_set_join(struct database_set *set, const struct database_set *other);
 

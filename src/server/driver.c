@@ -24,6 +24,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -57,6 +58,8 @@ struct driver {
     int timer_fd; /* libevent's own timers are up to 4 ms late, which is long for what is done between the requests of clients */
     struct event *timer;
     struct event *store_wake; /* NULL: completions need no waking */
+    int sync_fd;              /* of store_notify_syncs */
+    struct event *sync_wake;
     void (*on_reply)(void *arg, uint64_t tag, struct client_reply *reply);
     void (*on_glance)(void *arg, uint64_t tag, const struct client_glance *glance);
     void (*on_expected)(void *arg, const uint64_t *tags, size_t count);
@@ -236,6 +239,16 @@ static void on_timer(evutil_socket_t fd, short what, void *arg) {
     driver_read_clock(driver);
     store_tidy(driver->store);
     step(driver, &event);
+}
+
+/* The node asks about syncs at each timer. */
+static void on_sync_wake(evutil_socket_t fd, short what, void *arg) {
+    eventfd_t times;
+    (void)what;
+    if (eventfd_read(fd, &times) == 0) {
+        driver_read_clock(arg);
+        step(arg, &(struct event){.kind = EV_TIMER});
+    }
 }
 
 /* The turn that follows polls the store. */
@@ -596,6 +609,16 @@ static enum rd_err make_events(struct driver *driver) {
     if (driver->timer == NULL || event_add(driver->timer, NULL) != 0) {
         return RD_ENOMEM;
     }
+    driver->sync_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    if (driver->sync_fd < 0) {
+        return RD_EIO;
+    }
+    driver->sync_wake =
+        event_new(driver->base, driver->sync_fd, EV_READ | EV_PERSIST, on_sync_wake, driver);
+    if (driver->sync_wake == NULL || event_add(driver->sync_wake, NULL) != 0) {
+        return RD_ENOMEM;
+    }
+    store_notify_syncs(driver->store, driver->sync_fd);
     int fd = store_wake_fd(driver->store);
     if (fd >= 0) {
         driver->store_wake =
@@ -634,7 +657,7 @@ enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char
         store_close(&store);
         return RD_ENOMEM;
     }
-    driver->timer_fd = -1;
+    driver->timer_fd = driver->sync_fd = -1;
     driver->base = conf->base;
     driver->volley = conf->volley;
     driver->log = conf->log;
@@ -689,10 +712,16 @@ void driver_free(struct driver **driver) {
     if (d->store_wake != NULL) {
         event_free(d->store_wake);
     }
+    if (d->sync_wake != NULL) {
+        event_free(d->sync_wake);
+    }
     node_free(&d->node);
     effects_free(&d->pending);
     effects_free(&d->carrying);
     store_close(&d->store);
+    if (d->sync_fd >= 0) {
+        close(d->sync_fd);
+    }
     free(d);
     *driver = NULL;
 }

@@ -41,6 +41,9 @@ static void bare_request_text(const struct op *op, struct buf *out) {
         mem_printf(out, "%s ", op->kind == CLIENT_SYNC ? "SYNC" : "REPLICAS");
         blob_text(out, op->key);
         break;
+    case CLIENT_STRICT:
+        mem_printf(out, "STRICT");
+        break;
     case CLIENT_COUNT:
         mem_printf(out, "COUNT");
         break;

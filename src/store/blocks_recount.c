@@ -72,6 +72,7 @@ static void count_anew(struct store_blocks *engine, uint16_t slot) {
     store_live_add(store, slot, recount.live);
     store_above_add(store, slot, recount.above);
     memcpy(store_leaves_of(store, slot), recount.leaves, sizeof recount.leaves);
+    store->losses++;
 }
 
 void engine_note_damage(struct store_blocks *engine, uint16_t slot) {
@@ -89,6 +90,7 @@ void engine_note_lost(struct store_blocks *engine) {
     }
     if (notes->lost_any) { /* what the catalogue says of these slots is as of before */
         engine_note_error(engine, RD_ECORRUPT);
+        engine->store.losses++;
     }
 }
 

@@ -30,7 +30,7 @@ bool engine_sync_behind(struct store *store, uint64_t ticket) {
     struct store_blocks *engine = (struct store_blocks *)store;
     bool is_done = true;
     for (int i = 0; i < 2 && engine->fsync != STORE_FSYNC_ALWAYS; i++) {
-        is_done &= wal_sync_behind(engine->sides[i].journal.sync, ticket);
+        is_done &= wal_sync_behind(engine->sides[i].journal.sync, ticket, store->sync_fd);
     }
     return is_done;
 }

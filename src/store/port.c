@@ -133,6 +133,10 @@ static bool sync_behind(void *arg, uint64_t *ticket) {
     return store_sync_behind(arg, ticket);
 }
 
+static uint64_t losses(void *arg) {
+    return store_losses(arg);
+}
+
 static enum disk_state disk_state(void *arg) {
     return store_disk_state(arg);
 }
@@ -149,6 +153,7 @@ struct store_view port_view(struct store *store) {
                                .peek_node = peek_node,
                                .prefetch = prefetch,
                                .sync_behind = sync_behind,
+                               .losses = losses,
                                .disk_state = disk_state,
                                .leaves_per_slot = STORE_LEAVES_PER_SLOT};
 }

@@ -44,7 +44,7 @@ enum rd_err store_init(struct store *store, const struct store_ops *ops) {
     store->ring_cap = STORE_PENDING_RESERVED;
     store->magic = STORE_MAGIC;
     store->ops = ops;
-    store->wake_fd = -1;
+    store->wake_fd = store->sync_fd = -1;
     store->stats.writable = true;
     reserve_init(&store->reserve);
     return RD_OK;
@@ -652,6 +652,14 @@ bool store_sync_behind(struct store *store, uint64_t *ticket) {
         *ticket = ++store->last_ticket;
     }
     return store->ops->sync_behind(store, *ticket);
+}
+
+void store_notify_syncs(struct store *store, int event_fd) {
+    store->sync_fd = event_fd;
+}
+
+uint64_t store_losses(const struct store *store) {
+    return store->losses;
 }
 
 enum rd_err store_sync(struct store *store) {

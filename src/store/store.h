@@ -177,6 +177,13 @@ enum rd_err store_sync(struct store *store);
  * first call are on disk. */
 bool store_sync_behind(struct store *store, uint64_t *ticket);
 
+/* From now on `event_fd`, an eventfd that stays open until store_close, is signalled when it is
+ * worth asking that again. */
+void store_notify_syncs(struct store *store, int event_fd);
+
+/* How often damaged rows have been given up, since the store began to open. They read as absent. */
+uint64_t store_losses(const struct store *store);
+
 /* What is committed from now on may need this level of the cluster (replication/core/level.h): no
  * commit succeeds before the folder has a format that releases refuse which do not understand it.
  * store_put does the same for a row that needs LEVEL_TREES. */

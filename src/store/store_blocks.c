@@ -558,6 +558,7 @@ static enum rd_err open_table(struct store_blocks *engine, const struct store_co
 static enum rd_err salvage(struct store_blocks *engine, const struct store_conf *conf, bool *looked,
                            char *reason) {
     engine->salvaged = true;
+    engine->store.losses++;
     if (table_is_salvaged(conf->dir)) {
         return RD_OK;
     }

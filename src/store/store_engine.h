@@ -112,6 +112,8 @@ struct store {
     size_t held; /* so many of the newest wait */
     bool polling;
     uint64_t last_ticket; /* of store_sync_behind */
+    int sync_fd;          /* see store_notify_syncs; -1: there is none */
+    uint64_t losses;      /* see store_losses */
     bool allows_runs;     /* see store_allow_runs */
     unsigned level; /* the highest that the folder has had, or that store_set_level was told */
     size_t awaited; /* gets and scans whose rows are being brought */

@@ -371,7 +371,8 @@ static enum rd_err sqlite_sync(struct store *store) {
 
 static bool sqlite_sync_behind(struct store *store, uint64_t ticket) {
     struct store_sqlite *engine = (struct store_sqlite *)store;
-    return engine->fsync == STORE_FSYNC_ALWAYS || wal_sync_behind(engine->sync, ticket);
+    return engine->fsync == STORE_FSYNC_ALWAYS ||
+           wal_sync_behind(engine->sync, ticket, store->sync_fd);
 }
 
 static enum rd_err sqlite_set_fsync(struct store *store, enum store_fsync mode) {

@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -29,6 +30,7 @@ struct wal_sync {
     bool failed;
     bool stop;
     uint64_t asked, done; /* the last ticket of wal_sync_behind, and the last that is synced */
+    int event_fd;         /* that it was given */
     struct timing timing;
     uint64_t length; /* of the file, once it was to be lengthened */
     uint64_t wanted; /* how long it is to be; above `length`: the thread is at it */
@@ -103,6 +105,9 @@ static void *run(void *arg) {
         uint64_t us;
         (void)sync_fails(sync, &us);
         pthread_mutex_lock(&sync->mutex);
+        if (!sync->failed && asked > sync->done && sync->event_fd >= 0) {
+            (void)eventfd_write(sync->event_fd, 1);
+        }
         sync->done = sync->failed ? sync->done : asked;
         timing_add(&sync->timing, us);
     }
@@ -171,8 +176,9 @@ enum rd_err wal_sync_now(struct wal_sync *sync) {
     return failed ? RD_EIO : RD_OK;
 }
 
-bool wal_sync_behind(struct wal_sync *sync, uint64_t ticket) {
+bool wal_sync_behind(struct wal_sync *sync, uint64_t ticket, int event_fd) {
     pthread_mutex_lock(&sync->mutex);
+    sync->event_fd = event_fd;
     if (ticket > sync->asked) {
         sync->asked = ticket;
         pthread_cond_signal(&sync->wake);

@@ -27,8 +27,8 @@ void wal_sync_written(struct wal_sync *sync);
 enum rd_err wal_sync_now(struct wal_sync *sync);
 
 /* A ticket above all earlier ones has the thread sync, even if it is not enabled. True if a sync
- * that began after that has succeeded. */
-bool wal_sync_behind(struct wal_sync *sync, uint64_t ticket);
+ * that began after that has succeeded. The thread then signals `event_fd`, unless that is -1. */
+bool wal_sync_behind(struct wal_sync *sync, uint64_t ticket, int event_fd);
 
 /* Has an fdatasync failed? Then the system may have dropped what it held; nothing is synced any more until wal_sync_recovered
  * says that it is on disk by other means. */

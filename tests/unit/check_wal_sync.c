@@ -138,14 +138,14 @@ END_TEST
 
 START_TEST(a_ticket_is_done_only_after_a_sync_that_succeeds) {
     atomic_store(&fails, true);
-    ck_assert(!wal_sync_behind(sync_under_test, 1));
+    ck_assert(!wal_sync_behind(sync_under_test, 1, -1));
     while (!wal_sync_failed(sync_under_test)) {
         usleep(1000);
     }
     atomic_store(&fails, false);
-    ck_assert(!wal_sync_behind(sync_under_test, 1));
+    ck_assert(!wal_sync_behind(sync_under_test, 1, -1));
     wal_sync_recovered(sync_under_test);
-    while (!wal_sync_behind(sync_under_test, 1)) {
+    while (!wal_sync_behind(sync_under_test, 1, -1)) {
         usleep(1000);
     }
     ck_assert(!wal_sync_behind(sync_under_test, 2));

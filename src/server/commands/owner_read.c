@@ -13,11 +13,11 @@
 #include "server/server.h"
 
 bool owner_read_is_needed(const struct call *call) {
-    if (call_follows(call)) {
-        return true;
-    }
     const struct node *node = driver_node(call_server(call)->driver);
     uint32_t n, r, w;
+    if (call_follows(call) || node_is_strict(node, call->database)) {
+        return true;
+    }
     if (!call_is_of_whole_database(call) || node_member_count(node) == 1) {
         return false;
     }

@@ -1,7 +1,7 @@
 /* Reads of one key as commands of its owner, so that they have their place among the others.
  *
- * That is needed behind calls that are in flight. It is also how a whole database is read with R
- * above 1: a quorum of replicas may show a later write of a pipeline, and the next quorum lack an
+ * That is needed behind calls that are in flight. It is also how a strict database is read, and a
+ * whole one with R above 1: a quorum of replicas may show a later write of a pipeline, and the next quorum lack an
  * earlier one.
  *
  * Where replies have been short, many reads are in flight. The owner refuses one of these a long

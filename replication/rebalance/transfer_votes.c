@@ -1,0 +1,39 @@
+/* What transfers and exchanges do for the votes in strict databases (owner/vote.h). */
+#include "replication/rebalance/transfer.h"
+
+static bool is_taking(void *arg, uint16_t partition, uint16_t member, uint64_t attempt) {
+    const struct transfer *transfer = arg;
+    return transfer_is_ready(transfer, partition) &&
+           mirror_from(&transfer->mirror, partition) == member &&
+           transfer->passing[partition].their_number == attempt;
+}
+
+static bool has_compared(void *arg, uint16_t partition, uint16_t member, uint64_t *pass) {
+    const struct transfer *transfer = arg;
+    if (*pass == 0)
+        *pass = exchange_next_pass(transfer->exchange, member);
+    return compared_is_done(&transfer->estates.replace->compared, partition, member, *pass);
+}
+
+void transfer_serve_votes(struct transfer *transfer, struct owners *owners) {
+    transfer->owners = owners;
+    owners_set_vote_port(owners, &(struct vote_port){transfer, is_taking, has_compared});
+}
+
+/* It may give the place of a removed member, a new one, or one of two. */
+static bool stays_home(const struct transfer *transfer, uint16_t partition) {
+    const struct placement *placement = transfer->placement;
+    const uint32_t first = partition * placement->n;
+    for (uint32_t place = first; place < first + placement->n; place++)
+        if (place != transfer->passing[partition].place && placement->places[place] == MEMBER_SELF)
+            return true;
+    return false;
+}
+
+bool transfer_give_votes(struct transfer *transfer, uint16_t partition) {
+    const struct place_gift gift = {.partition = partition,
+                                    .taker = mirror_to(&transfer->mirror, partition),
+                                    .attempt = transfer->passing[partition].number,
+                                    .giver_stays = stays_home(transfer, partition)};
+    return owners_give_votes(transfer->owners, &gift);
+}
