@@ -52,12 +52,13 @@ struct app_type {
     /* The client goes on from the reply to the last call of its step. May be NULL, or send nothing.
      */
     void (*go_on)(struct step *step, const struct app_call *last, const struct resp_words *reply);
-    void (*check)(struct audit *audit); /* when all faults have ended */
+    void (*check)(struct audit *audit); /* when all faults have ended; may be NULL */
 };
 
 struct app {
     const struct app_type *type;
     uint32_t database;
+    bool is_strict;          /* that database is: no fault excuses anything */
     char tag[24];            /* "{queue7}" */
     struct app_call **calls; /* owned, each too; in the order in which they were sent */
     size_t count, cap;
@@ -67,7 +68,7 @@ struct app {
 };
 
 extern const struct app_type app_queue, app_stream, app_ranking, app_cart, app_tags, app_counters,
-    app_bank, app_lock, app_news, app_log, app_status;
+    app_bank, app_lock, app_news, app_log, app_status, app_registers;
 
 /* Adds a call to the step. step_say has to follow. */
 struct app_call *step_call(struct step *step, int verb);

@@ -48,7 +48,7 @@ static enum excuse may_lose_by_clock(const struct app *app, const struct op *op)
                          earlier->node != own->node;
         }
     }
-    return half_written && was_ahead ? EXCUSE_WRONG_CLOCKS : EXCUSE_NONE;
+    return half_written && was_ahead && !op->is_strict ? EXCUSE_WRONG_CLOCKS : EXCUSE_NONE;
 }
 
 static enum excuse may_be_missing(const struct audit *audit, const struct app_call *call,

@@ -36,7 +36,9 @@ struct apps {
     struct app **instances;     /* owned, each too */
     size_t count, cap;
     struct app *current[APP_KINDS];
-    struct pipeline *pipelines; /* owned; by number, from 1 */
+    struct app *current_strict[APP_KINDS + 1]; /* the last one has registers */
+    struct prng strict_prng;                   /* of the way that their reads take */
+    struct pipeline *pipelines;                /* owned; by number, from 1 */
     size_t pipeline_count, pipeline_cap;
     uint64_t ids;
     uint32_t weight_sum;
@@ -48,6 +50,7 @@ struct apps *apps_new(struct world *world, const struct plan *plan) {
     struct apps *apps = mem_zero(sizeof *apps);
     *apps = (struct apps){.world = world, .plan = plan};
     prng_seed(&apps->prng, plan->seed ^ UINT64_C(0x61707073));
+    prng_seed(&apps->strict_prng, plan->seed ^ UINT64_C(0x7374726170707300));
     apps->clients = mem_zero((plan->app_clients + 1) * sizeof *apps->clients);
     for (uint32_t i = 0; i < plan->app_clients; i++) {
         apps->clients[i].node = (uint32_t)prng_below(&apps->prng, world_nodes(world));
@@ -142,6 +145,15 @@ static void end_pipeline(struct apps *apps, uint64_t number) {
     }
 }
 
+/* Some GETs of a strict database that are not part of a pipeline do not go through its owner. */
+static bool reads_replicas(struct apps *apps, const struct pipeline *pipeline) {
+    const struct app_call *call = pipeline->calls[0];
+    return pipeline->count == 1 && call->app->is_strict &&
+           resp_slice_begins((struct resp_slice){call->command->bytes, call->command->len},
+                             "GET ") &&
+           prng_chance(&apps->strict_prng, 1, 3);
+}
+
 /* Begins the calls that need not wait any more. Those of a node that has died never begin. */
 static void advance(struct apps *apps, uint64_t number) {
     struct pipeline *pipeline = &apps->pipelines[number - 1];
@@ -155,6 +167,7 @@ static void advance(struct apps *apps, uint64_t number) {
                                        .client = UINT32_MAX,
                                        .connection = number,
                                        .is_chained = is_chained,
+                                       .reads_replicas = reads_replicas(apps, pipeline),
                                        .pipeline = number,
                                        .command = call->command,
                                        .database = call->app->database};
@@ -202,13 +215,16 @@ void apps_answer(struct apps *apps, const struct op *op) {
 
 /* ---- what clients do ------------------------------------------------------------------------- */
 
-static struct app *new_instance(struct apps *apps, enum plan_app kind) {
+/* `kind`: an enum plan_app, or APP_KINDS for registers. */
+static struct app *new_instance(struct apps *apps, int kind, bool is_strict) {
 #define APP_TYPE(name, lower, text) &app_##lower,
 #define APP_NAME(name, lower, text) #lower,
-    static const struct app_type *const types[] = {PLAN_APPS(APP_TYPE)};
-    static const char *const names[] = {PLAN_APPS(APP_NAME)};
+    static const struct app_type *const types[] = {PLAN_APPS(APP_TYPE) & app_registers};
+    static const char *const names[] = {PLAN_APPS(APP_NAME) "registers"};
     struct app *app = mem_zero(sizeof *app);
-    *app = (struct app){.type = types[kind], .database = apps->plan->app_database};
+    *app = (struct app){.type = types[kind],
+                        .database = is_strict ? PLAN_STRICT_DATABASE : apps->plan->app_database,
+                        .is_strict = is_strict};
     snprintf(app->tag, sizeof app->tag, "{%s%zu}", names[kind], apps->count);
     apps->instances = mem_grow(apps->instances, &apps->cap, apps->count + 1, sizeof(struct app *));
     apps->instances[apps->count++] = app;
@@ -219,15 +235,18 @@ static struct app *new_instance(struct apps *apps, enum plan_app kind) {
 static struct app *draw_instance(struct apps *apps) {
     struct prng of_rush;
     prng_seed(&of_rush, apps->plan->seed + world_now_us(apps->world) / apps->plan->rush_period_us);
-    uint64_t drawn =
-        prng_below(prng_chance(&apps->prng, 2, 3) ? &of_rush : &apps->prng, apps->weight_sum);
+    struct prng *prng = prng_chance(&apps->prng, 2, 3) ? &of_rush : &apps->prng;
+    uint64_t drawn = prng_below(prng, apps->weight_sum);
     int kind = 0;
     while (drawn >= apps->plan->app_weights[kind]) {
         drawn -= apps->plan->app_weights[kind++];
     }
-    struct app **app = &apps->current[kind];
+    const bool is_strict = world_is_strict(apps->world, PLAN_STRICT_DATABASE) &&
+                           prng_below(prng, 100) < apps->plan->strict_percent;
+    kind = is_strict && prng_chance(prng, 1, 3) ? APP_KINDS : kind;
+    struct app **app = is_strict ? &apps->current_strict[kind] : &apps->current[kind];
     if (*app == NULL || (*app)->count >= (*app)->type->calls) {
-        *app = new_instance(apps, (enum plan_app)kind);
+        *app = new_instance(apps, kind, is_strict);
     }
     return *app;
 }
@@ -240,7 +259,7 @@ static bool may_send(const struct apps *apps, const struct step *step) {
     for (size_t i = 0; i < step->count; i++) {
         is_plain |= step->calls[i]->is_plain_write;
     }
-    return step->count > 0 && (!apps->plan->serial ||
+    return step->count > 0 && (!apps->plan->serial || step->app->is_strict ||
                                (step->app->open_plain == 0 && (!is_plain || step->app->open == 0)));
 }
 

@@ -40,13 +40,16 @@ static uint32_t loss_key(const struct app *app, const char *key) {
 
 static uint32_t machines_that_lost(const struct audit *audit, const char *key, uint64_t since_us,
                                    uint64_t until_us) {
-    return audit->losses->count == 0
+    return audit->losses->count == 0 || audit->app->is_strict
                ? 0
                : losses_count(audit->losses, loss_key(audit->app, key), since_us, until_us);
 }
 
 /* True if a row of any key of the instance was destroyed by then. */
 static bool has_lost_a_row(const struct audit *audit, uint64_t until_us) {
+    if (audit->app->is_strict) {
+        return false;
+    }
     const char *const *keys = audit->app->type->keys;
     for (size_t i = 0; i < APP_MOST_KEYS && keys[i] != NULL; i++) {
         if (machines_that_lost(audit, keys[i], 0, until_us) > 0) {
@@ -65,6 +68,7 @@ const struct op *audit_ask(struct audit *audit, const char *key, const char *for
     struct op request = {.client = UINT32_MAX,
                          .command = app_format(audit->app, format, args),
                          .database = audit->app->database,
+                         .reads_replicas = true,
                          .r = audit->plan->world.node.n};
     va_end(args);
     const struct op *op = NULL;
@@ -122,10 +126,14 @@ bool audit_may_rest_on_fallbacks(const struct audit *audit, const struct op *op)
     const struct node_conf *conf = &audit->plan->world.node;
     const bool there_are_any =
         conf->sloppy_quorum && conf->hinted_handoff && audit->plan->world.nodes > conf->n;
-    return op->result != NULL ? op->stand_ins > 0 : there_are_any && audit_met_a_fault(audit, op);
+    return !op->is_strict &&
+           (op->result != NULL ? op->stand_ins > 0 : there_are_any && audit_met_a_fault(audit, op));
 }
 
 enum excuse audit_may_be_lost(const struct audit *audit, const struct op *op, const char *key) {
+    if (op->is_strict) {
+        return EXCUSE_NONE;
+    }
     const uint32_t copies = write_quorum(audit, op);
     if ((uint32_t)__builtin_popcountll(op->outages) >= copies) {
         return EXCUSE_POWER_FAILED;
@@ -138,6 +146,9 @@ enum excuse audit_may_be_lost(const struct audit *audit, const struct op *op, co
 
 enum excuse audit_may_miss(const struct audit *audit, const struct op *earlier,
                            const struct op *later, const char *key) {
+    if (earlier->is_strict) {
+        return EXCUSE_NONE;
+    }
     const uint32_t both = write_quorum(audit, earlier) + read_quorum(audit, later);
     if (earlier->outages != 0) {
         return EXCUSE_POWER_FAILED;
@@ -196,6 +207,9 @@ static bool is_contested(const struct audit *audit, const struct app_call *call)
 }
 
 static enum excuse may_be_unseen(const struct audit *audit, const struct op *op) {
+    if (op->is_strict) {
+        return EXCUSE_NONE;
+    }
     const uint32_t w = write_quorum(audit, op);
     if (op->outages != 0) {
         return EXCUSE_POWER_FAILED;
@@ -210,11 +224,17 @@ static enum excuse may_be_unseen(const struct audit *audit, const struct op *op)
 }
 
 enum excuse audit_may_be_concurrent(const struct audit *audit, const struct app_call *call) {
+    if (call->op->is_strict) {
+        return EXCUSE_NONE;
+    }
     return excuse_or(may_be_unseen(audit, call->op),
                      is_contested(audit, call) ? EXCUSE_NO_OWNER : EXCUSE_NONE);
 }
 
 enum excuse audit_may_be_in_part(const struct audit *audit, const struct app_call *call) {
+    if (call->op->is_strict) {
+        return EXCUSE_NONE;
+    }
     struct node_stats stats;
     world_stats(audit->world, &stats);
     if (was_unfenced(call->op)) {
@@ -264,5 +284,6 @@ struct clock_range audit_clocks(const struct audit *audit) {
 
 bool audit_clocks_differ(const struct audit *audit) {
     const struct clock_range range = audit_clocks(audit);
-    return range.most_ms - range.least_ms >= audit->plan->world.node.request_timeout_ms / 2;
+    return !audit->app->is_strict &&
+           range.most_ms - range.least_ms >= audit->plan->world.node.request_timeout_ms / 2;
 }

@@ -2,7 +2,8 @@
  * there, and saying which promises apply to a call (facts.h).
  *
  * An excuse rests on what has really happened to that call and its keys: which rows were destroyed,
- * which machines computed it, and which faults lasted just then. */
+ * which machines computed it, and which faults lasted just then. In a strict database there is
+ * none. */
 #ifndef RD_SIM_AUDIT_H
 #define RD_SIM_AUDIT_H
 

@@ -39,7 +39,8 @@ struct ending {
 
 bool check_adopted_suits(const struct plan *plan) {
     const struct world_conf *conf = &plan->world;
-    return plan->late == 0 && plan->members_us == 0 && conf->nodes > conf->node.n;
+    return plan->late == 0 && plan->members_us == 0 && conf->nodes > conf->node.n &&
+           plan->strict_percent == 0;
 }
 
 static bool fine(const struct ending *ending) {

@@ -1,8 +1,10 @@
 /* sim/check_apps: see check_apps.h. */
 #include "sim/check_apps.h"
 
+#include "sim/check_strict.h"
 #include "sim/check_trees.h"
 #include "sim/judge.h"
+#include "sim/reply.h"
 #include "sim/stored.h"
 
 #define REPAIR_US 2000000 /* by then the repairs of a read have been stored */
@@ -58,12 +60,39 @@ static void for_each_key(struct audit *audit, const struct apps *apps,
     }
 }
 
+/* Sends transactions, which go through the owner. */
+static void read_whole_key(struct audit *audit, const char *name) {
+    static const struct {
+        const char *type, *command, *range;
+    } reads[] = {{"string", "GET", ""},      {"hash", "HGETALL", ""},
+                 {"set", "SMEMBERS", ""},    {"zset", "ZRANGE", "0 -1 WITHSCORES"},
+                 {"list", "LRANGE", "0 -1"}, {"stream", "XRANGE", "- +"}};
+    const struct op *type =
+        audit->app->is_strict ? audit_ask(audit, name, "TYPE @%s\n", name) : NULL;
+    for (size_t i = 0; type != NULL && i < sizeof reads / sizeof *reads; i++) {
+        if (reply_is(type->result, reads[i].type)) {
+            (void)audit_ask(audit, name, "%s @%s %s\n", reads[i].command, name, reads[i].range);
+        }
+    }
+}
+
+void check_strict_apps(struct audit *audit, const struct apps *apps) {
+    static const struct app probe = {
+        .database = PLAN_STRICT_DATABASE, .is_strict = true, .tag = "{probe}"};
+    audit->app = &probe;
+    (void)audit_ask(audit, NULL, "INCR @alive");
+    for_each_key(audit, apps, read_whole_key);
+    check_strict(world_history(audit->world), audit->facts, audit->violation);
+}
+
 void check_apps(struct audit *audit, const struct apps *apps) {
     size_t count;
     struct app *const *instances = apps_instances(apps, &count);
     for (size_t i = 0; i < count && buf_len(audit->violation) == 0; i++) {
         audit->app = instances[i];
-        audit->app->type->check(audit);
+        if (audit->app->type->check != NULL) {
+            audit->app->type->check(audit);
+        }
     }
     for_each_key(audit, apps, repair_copies);
     world_elapse(audit->world, count > 0 ? REPAIR_US : 0);

@@ -13,6 +13,10 @@ void check_apps(struct audit *audit, const struct apps *apps);
  * cluster of one node, and compares every reply. To be called before check_apps. */
 void check_serial(struct audit *audit, const struct apps *apps);
 
+/* For a plan with a strict database: demands that it serves, reads all that the instances have
+ * there, and calls check_strict. To be called before check_apps, some of whose replies tell times. */
+void check_strict_apps(struct audit *audit, const struct apps *apps);
+
 /* True if the home replicas of `key` have stored the same siblings. */
 bool check_copies(struct world *world, const struct blob *key);
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "sim/check_apps.h"
+#include "sim/commands.h"
 #include "sim/mem.h"
 #include "sim/reply.h"
 
@@ -27,11 +28,6 @@ struct replay {
     struct placed *writes, *reads; /* owned */
     size_t write_count, write_cap, read_count, read_cap;
 };
-
-static bool is_same(const struct blob *a, const struct blob *b) {
-    return resp_slice_equal((struct resp_slice){a->bytes, a->len},
-                            (struct resp_slice){b->bytes, b->len});
-}
 
 /* ---- the order ------------------------------------------------------------------------------- */
 
@@ -71,6 +67,8 @@ static void collect(struct replay *replay, const struct app *app) {
         if (!call_has_reply(call)) {
             audit_violated(replay->audit, call, "refused: without any fault a command got: %s",
                            call->op != NULL ? call->op->text : "nothing");
+        } else if (app->is_strict) {
+            continue; /* check_strict compares its reply */
         } else if (call->op->kind == CLIENT_READ) {
             add(&replay->reads, &replay->read_count, &replay->read_cap,
                 (struct placed){.call = call});
@@ -96,25 +94,9 @@ static struct world *one_node(const struct plan *plan) {
     return world;
 }
 
-/* The call's command, but with the id that XADD has drawn, as Redis gives it to its replicas. */
-static struct blob *command_to_repeat(const struct app_call *call) {
-    const struct resp_slice words = {call->command->bytes, call->command->len};
-    const uint8_t *star =
-        resp_slice_begins(words, "XADD") ? memchr(words.data, '*', words.len) : NULL;
-    if (star == NULL) {
-        return blob_ref(call->command);
-    }
-    struct buf text = {0};
-    mem_append(&text, words.data, (size_t)(star - words.data));
-    reply_text(call->op->result, &text);
-    mem_append(&text, star + 1, words.len - (size_t)(star + 1 - words.data));
-    struct blob *command = mem_blob(buf_data(&text), buf_len(&text));
-    buf_free(&text);
-    return command;
-}
-
 static const struct blob *reply_of_one_node(struct world *one, const struct app_call *call) {
-    const struct op request = {.command = command_to_repeat(call), .database = call->app->database};
+    const struct op request = {.command = commands_with_drawn_id(call->op, call->op->result),
+                               .database = call->app->database};
     const struct op *op = world_ask(one, &request);
     while (!op->answered && world_step(one, op->asked_us + ANSWER_US)) {
     }
@@ -145,7 +127,7 @@ static bool have_same_words(const struct blob *a, const struct blob *b) {
 
 static bool is_reply_of(const struct app_call *call, const struct blob *reply) {
     const struct blob *own = call->op->result;
-    return call->in_any_order ? have_same_words(own, reply) : is_same(own, reply);
+    return call->in_any_order ? have_same_words(own, reply) : mem_blobs_equal(own, reply);
 }
 
 /* `expected`: NULL of a read. */
@@ -167,7 +149,7 @@ static void say_differs(struct audit *audit, const struct app_call *call,
 /* ---- the replay ------------------------------------------------------------------------------ */
 
 static bool may_change(const struct op *write, const struct blob *key) {
-    return write->others != NULL || is_same(write->key, key);
+    return write->others != NULL || mem_blobs_equal(write->key, key);
 }
 
 /* True if `read` may show the state after the first `done` writes. */

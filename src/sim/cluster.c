@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "replication/node_clock.h"
+#include "sim/check_strict.h"
 #include "sim/check_trees.h"
 #include "sim/cluster_internal.h"
 #include "sim/mem.h"
@@ -80,9 +81,10 @@ void cluster_await_up(struct cluster *c, unsigned node) {
     }
 }
 
-static void expect_whole_trees(struct cluster *c) {
+static void run_checkers(struct cluster *c) {
     struct buf violation = {0};
     check_trees(c->world, &violation);
+    check_strict(world_history(c->world), &(struct facts){0}, &violation);
     mem_append(&violation, "", 1);
     cluster_expect_true(c, buf_len(&violation) == 1, (const char *)buf_data(&violation));
     buf_free(&violation);
@@ -97,7 +99,7 @@ void cluster_stop(struct cluster **handle) {
     while (world_history(c->world)->open > 0 && world_step(c->world, until_us)) {
     }
     cluster_expect_true(c, world_history(c->world)->open == 0, "every request is answered");
-    expect_whole_trees(c);
+    run_checkers(c);
     for (size_t i = 0; i < c->kept_count; i++) {
         blob_unref(c->kept[i].frame);
     }

@@ -34,7 +34,7 @@ struct cluster *cluster_start(unsigned nodes);
  * others up. */
 void cluster_form(struct cluster *c);
 
-/* Ends it, checking that every request was answered, and check_trees. Frees and nulls. */
+/* Ends it, checking that every request was answered, check_trees and check_strict. Frees and nulls. */
 void cluster_stop(struct cluster **c);
 
 /* The world around it, for what has no verb; borrowed. */

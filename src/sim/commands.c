@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "exec/commands/exec_rows.h"
 #include "exec/lua/script.h"
 #include "exec/table/key_names.h"
@@ -16,6 +17,7 @@
 #include "replication/version/bytes.h"
 #include "resp/words.h"
 #include "sim/mem.h"
+#include "sim/reply.h"
 
 #define PROTO 2
 #define TAG_BYTES 8
@@ -146,7 +148,7 @@ void commands_prepare(const struct commands *commands, struct op *op) {
     (void)line_next(commands, op, &at, &line);
     const enum command_route route = is_transaction(op) ? ROUTE_NONE : line.row->route;
     const bool reads = route == ROUTE_READ || route == ROUTE_GET || route == ROUTE_STRLEN;
-    if (reads && !op->is_chained) {
+    if (reads && (op->is_strict ? op->reads_replicas : !op->is_chained)) {
         prepare_plain(op, &line, CLIENT_READ);
     } else if ((route == ROUTE_SET && line.argc == 3) || (route == ROUTE_DEL && line.argc == 2)) {
         prepare_plain(op, &line, CLIENT_WRITE);
@@ -156,6 +158,29 @@ void commands_prepare(const struct commands *commands, struct op *op) {
         prepare_transaction(commands, op, &line);
     }
     line_free(&line);
+}
+
+void commands_prepare_transaction(const struct commands *commands, struct op *op) {
+    struct line line = {0};
+    prepare_transaction(commands, op, &line);
+    line_free(&line);
+}
+
+struct blob *commands_with_drawn_id(const struct op *op, const struct blob *reply) {
+    const struct resp_slice words = {op->command->bytes, op->command->len};
+    const bool has_drawn = reply != NULL && reply->len > 0 && reply->bytes[0] == '$' &&
+                           resp_slice_begins(words, "XADD");
+    const uint8_t *star = has_drawn ? memchr(words.data, '*', words.len) : NULL;
+    if (star == NULL) {
+        return blob_ref(op->command);
+    }
+    struct buf text = {0};
+    mem_append(&text, words.data, (size_t)(star - words.data));
+    reply_text(reply, &text);
+    mem_append(&text, star + 1, words.len - (size_t)(star + 1 - words.data));
+    struct blob *command = mem_blob(buf_data(&text), buf_len(&text));
+    buf_free(&text);
+    return command;
 }
 
 /* ---- computing ------------------------------------------------------------------------------- */
@@ -183,20 +208,61 @@ static void note_computation(struct op *op, struct computation computation,
     op->computations[op->computation_count++] = computation;
 }
 
+/* A stream has further elements, whose number depends on who wrote it. */
+static uint64_t digest_key(uint64_t digest, const struct blob *value,
+                           const struct elements *elements) {
+    if (value != NULL) {
+        return hash_xxh64(value->bytes, value->len, digest);
+    }
+    const uint32_t count =
+        elements != NULL && elements->kind != KIND_STREAM ? elements_count(elements) : 0;
+    return hash_xxh64(&count, sizeof count, digest);
+}
+
+uint64_t commands_input_digest(const struct rmw_input *in) {
+    if (in->places == NULL) {
+        return digest_key(0, in->value, in->elements);
+    }
+    uint64_t digest = 0;
+    for (size_t i = 0; i < in->place_count; i++) {
+        digest = digest_key(digest, in->places[i].value, in->places[i].elements);
+    }
+    return digest;
+}
+
+static struct transaction_tools tools_of(const struct commands *commands) {
+    return (struct transaction_tools){.commands = &commands->index.table,
+                                      .max_bytes = MOST_BYTES,
+                                      .engine = commands->engine,
+                                      .partitioner = commands->partitioner,
+                                      .most_script_us = MOST_SCRIPT_US,
+                                      .databases = DATABASES};
+}
+
+struct blob *commands_run(struct commands *commands, const struct op *op,
+                          const struct rmw_input *in) {
+    const struct transaction_tools tools = tools_of(commands);
+    struct rmw_output out = {0};
+    mem_must(transaction_run(&tools, in, &out));
+    const struct resp_slice shown = unwrap(op, resp_slice_of(&out.reply));
+    struct blob *reply = mem_blob(shown.data, shown.len);
+    buf_free(&out.reply);
+    return reply;
+}
+
 enum rd_err commands_compute(struct commands *commands, const struct history *history,
                              uint32_t node, uint64_t now_us, const struct rmw_input *in,
                              struct rmw_output *out) {
-    const struct transaction_tools tools = {.commands = &commands->index.table,
-                                            .max_bytes = MOST_BYTES,
-                                            .engine = commands->engine,
-                                            .partitioner = commands->partitioner,
-                                            .most_script_us = MOST_SCRIPT_US,
-                                            .databases = DATABASES};
+    const struct transaction_tools tools = tools_of(commands);
     struct op *op =
         history_op(history, bytes_get_u64(in->order->bytes + in->order->len - TAG_BYTES));
     struct rmw_input untagged = *in;
-    struct computation computation = {
-        .node = node, .at_us = now_us, .node_ms = in->now_ms, .is_unfenced = in->is_unfenced};
+    struct computation computation = {.node = node,
+                                      .at_us = now_us,
+                                      .node_ms = in->now_ms,
+                                      .is_unfenced = in->is_unfenced,
+                                      .input_digest =
+                                          op->is_strict ? commands_input_digest(in) : 0};
     untagged.order = op->order;
     const enum rd_err err = transaction_run(&tools, &untagged, out);
     out->busy_us = op->computes_us;

@@ -1,5 +1,6 @@
 /* Real commands in the simulated world: what a server does between a client's words and its node,
- * with the same library (src/exec). For world.c and machine*.c only.
+ * with the same library (src/exec). For the world, and for checkers that run commands
+ * again.
  *
  * An op's `command` is a line as redis-cli takes it, or several lines for a transaction. It becomes
  * one request. A read that finds a collection too long for it becomes a second one, which has the
@@ -33,6 +34,21 @@ void commands_free(struct commands *commands);
 
 /* Fills in the request of an op that has a `command` and a tag. Aborts if that is no valid one. */
 void commands_prepare(const struct commands *commands, struct op *op);
+
+/* The same, but as a transaction whatever the command is: for commands_run. */
+void commands_prepare_transaction(const struct commands *commands, struct op *op);
+
+/* Computes such an op on in->places, outside any world. Returns its reply, a new blob. */
+struct blob *commands_run(struct commands *commands, const struct op *op,
+                          const struct rmw_input *in);
+
+/* A hash of what is known of the keys without reading any more: strings, and how many elements
+ * collections have. It does not depend on how they were written. */
+uint64_t commands_input_digest(const struct rmw_input *in);
+
+/* The op's command, but with the id that XADD has drawn according to `reply` (NULL: none), as Redis
+ * gives it to its replicas. Returns a reference. */
+struct blob *commands_with_drawn_id(const struct op *op, const struct blob *reply);
 
 /* Computes an order of `history` on machine `node` at true time `now_us`. Errors: as rmw_fn. */
 enum rd_err commands_compute(struct commands *commands, const struct history *history,

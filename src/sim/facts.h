@@ -32,6 +32,7 @@
     X(NOT_HIDDEN, "SETs that no older APPEND hides")                                               \
     X(ANNOUNCED, "announcements that come behind their write")                                     \
     X(SERIAL, "replies that equal those of one node")                                              \
+    X(STRICT, "replies of a strict database that stand in one order")                              \
     X(REPLACED, "replaced strings that do not come back")                                          \
     X(SCANNED, "keys that a scan must show")                                                       \
     X(ACCEPTED, "writes with W=1 that any node accepts")                                           \

@@ -77,7 +77,8 @@ static bool can_be_hurt(const struct faults *faults, uint32_t node) {
 
 static void hurt_place(struct faults *faults, uint32_t node, const struct store_key *at,
                        bool erases) {
-    if (trees_hurt_row(world_disk(faults->world, node), at, erases)) {
+    if (faults_may_hurt(faults, at->slot, erases) &&
+        trees_hurt_row(world_disk(faults->world, node), at, erases)) {
         losses_add(&faults->losses, workload_loss_key((struct resp_slice){at->key, at->key_len}),
                    node, world_now_us(faults->world));
     }
@@ -137,6 +138,10 @@ static void hurt_any_node(struct faults *faults, uint32_t node, bool erases) {
     trees_read(disk, &trees);
     if (trees.node_count > 0 && can_be_hurt(faults, node)) {
         const struct stored_node drawn = trees.nodes[prng_below(&faults->prng, trees.node_count)];
+        if (!faults_may_hurt(faults, drawn.slot, erases)) {
+            trees_free(&trees);
+            return;
+        }
         for (size_t i = 0; i < trees.head_count; i++) {
             const struct blob *key = trees.heads[i].key;
             if (trees.heads[i].object.collection->tree_id == drawn.tree_id) {
@@ -161,6 +166,7 @@ static void empty(struct faults *faults, uint32_t node) {
     }
     free(names.keys);
     free(names.at);
+    faults_erase_vote(faults, node);
     note_losses(faults, node, &before);
 }
 
@@ -175,7 +181,7 @@ static void start_later(struct faults *faults, uint32_t node) {
 }
 
 static void wipe(struct faults *faults, uint32_t node) {
-    if (faults->unmounted[node] == NULL) {
+    if (faults->unmounted[node] == NULL && faults_may_destroy(faults)) {
         turn_off(faults, node);
         empty(faults, node);
         start_later(faults, node);
@@ -242,7 +248,8 @@ static void note_filled(struct faults *faults) {
 static bool unmount(struct faults *faults, uint32_t node) {
     note_filled(faults);
     bool lonely = world_nodes(faults->world) == 1 || any_unmounted(faults) || faults->emptied != 0;
-    if (faults->unmounted[node] != NULL || (lonely && !faults->plan->beyond)) {
+    const bool may_split = faults->plan->beyond && faults->plan->strict_percent == 0;
+    if (faults->unmounted[node] != NULL || (lonely && !may_split)) {
         return false;
     }
     turn_off(faults, node);
@@ -317,7 +324,7 @@ static void empty_wholly(struct faults *faults, uint32_t node) {
     const struct node_conf *conf = &faults->plan->world.node;
     uint32_t nodes = world_nodes(faults->world);
     note_filled(faults);
-    if (faults->emptied != 0 || any_unmounted(faults) ||
+    if (faults->emptied != 0 || any_unmounted(faults) || !faults_may_destroy(faults) ||
         (faults->plan->members_us > 0 &&
          (world_state(faults->world, node) != NODE_RUNNING || faults_any_unborn(faults))) ||
         conf->w >= (conf->n < nodes ? conf->n : nodes)) {
@@ -433,6 +440,9 @@ void faults_begin_disk(struct faults *faults, enum plan_fault kind) {
     case FAULT_ROW_DAMAGED:
         hurt_row(faults, lasting.node, (uint32_t)prng_below(&faults->prng, faults->plan->keys),
                  kind == FAULT_ROW_LOST);
+        if (kind == FAULT_ROW_DAMAGED && can_be_hurt(faults, lasting.node)) {
+            faults_damage_vote(faults, lasting.node);
+        }
         if (faults->plan->app_calls > 0) {
             hurt_any_row(faults, lasting.node, kind == FAULT_ROW_LOST);
             hurt_any_node(faults, lasting.node, kind == FAULT_ROW_LOST);

@@ -92,6 +92,21 @@ void faults_change_members(struct faults *faults);
  * address of no other would wait for ever: it is started again. */
 void faults_update_seeds(struct faults *faults);
 
+/* ---- faults_strict.c ------------------------------------------------------------------------- */
+
+/* True if one more machine may lose its data now: the plan has no strict database, or that has
+ * several home replicas and none of them lacks anything. */
+bool faults_may_destroy(const struct faults *faults);
+
+/* True if a row of that slot may be damaged now, or with `erases` vanish unnoticed. */
+bool faults_may_hurt(const struct faults *faults, uint16_t slot, bool erases);
+
+/* The machine, which is off, loses its vote with the rest of its rows. */
+void faults_erase_vote(struct faults *faults, uint32_t node);
+
+/* Now and then damages the row that has the machine's vote, if the promise allows that. */
+void faults_damage_vote(struct faults *faults, uint32_t node);
+
 /* ---- faults_disk.c --------------------------------------------------------------------------- */
 
 /* Begins a fault of a disk or a clock: kinds from FAULT_DISK_FULL on. */

@@ -41,8 +41,9 @@ static void on_answer(void *arg, struct op *op) {
         run->longest_us = took_us;
     }
     if (op->err != RD_ECLOSED && took_us > world_answer_us(run->world, op) && run_fine(run)) {
-        mem_printf(&run->violation, "not alive: request %llu was answered after %llu us",
+        mem_printf(&run->violation, "not alive: request %llu was answered after %llu us: ",
                    (unsigned long long)op->tag, (unsigned long long)took_us);
+        history_text_request(op, &run->violation);
     }
     if (!run->judged) {
         kept_answer(run->kept, op, &run->violation);
@@ -58,6 +59,8 @@ static void on_event(void *arg, const struct sim_event *event) {
         workload_event(run->workload, event);
     } else if (event->kind < FAULTS_NEXT) {
         apps_event(run->apps, event);
+    } else if (event->kind == STRICT_SWITCH_STEP) {
+        strict_switch_step(&run->strict_switch);
     } else {
         faults_event(run->faults, event);
     }
@@ -234,6 +237,7 @@ static void attack(struct run *run) {
     workload_start(run->workload);
     apps_start(run->apps);
     faults_start(run->faults);
+    strict_switch_start(&run->strict_switch, run->world, &run->plan);
     elapse(run, run->plan.attack_us / (night ? 2 : 1));
     if (night && run_fine(run)) {
         pass_night(run);
@@ -260,6 +264,10 @@ static void judge_all(struct run *run) {
                           .times = faults_times(run->faults),
                           .facts = &run->facts,
                           .violation = &run->violation};
+    if (run->plan.strict_percent > 0) {
+        check_strict_apps(&audit, run->apps);
+        strict_switch_check(&run->strict_switch, &audit);
+    }
     ending_repair(run);
     if (run->plan.serial) {
         check_serial(&audit, run->apps);
@@ -354,6 +362,7 @@ static void collect(const struct run *run, struct fuzz_result *out) {
     out->sometimes[SOMETIMES_ROWS_DESTROYED] = faults_losses(run->faults)->count;
     out->sometimes[SOMETIMES_UNREADABLE] = run->unreadable;
     out->sometimes[SOMETIMES_ADOPTED] = run->adopted;
+    out->sometimes[SOMETIMES_MADE_STRICT] = run->plan.strict_after_us > 0;
     out->sometimes[SOMETIMES_BEYOND] = run->plan.beyond;
     out->facts = run->facts;
     out->longest_us = run->longest_us;
@@ -400,6 +409,9 @@ void fuzz_run(const struct fuzz_order *order, struct fuzz_result *out) {
     if (run_fine(&run)) {
         settle(&run, HEAL_US,
                "not alive: after the faults the cluster does not come together again");
+    }
+    if (run_fine(&run)) {
+        strict_switch_finish(&run.strict_switch, &run.violation);
     }
     if (run_fine(&run)) {
         await_late_frames(&run);

@@ -63,6 +63,7 @@
     X(LEFT, "a node was told to leave")                                                            \
     X(MOVED, "a place went from one node to another")                                              \
     X(UNREADABLE, "all that was left of a key was damaged")                                        \
+    X(MADE_STRICT, "a database of a running cluster was made strict")                              \
     X(BEYOND, "faults went beyond the promise")
 
 #define FUZZ_ENUM(name, text) SOMETIMES_##name,
@@ -73,7 +74,7 @@ enum fuzz_sometimes { FUZZ_SOMETIMES(FUZZ_ENUM) SOMETIMES_COUNT };
 struct fuzz_result {
     uint64_t seed;
     bool passed;
-    char violation[400]; /* if not */
+    char violation[500]; /* if not */
     uint64_t trace_hash;
     uint64_t requests, acknowledged, steps, faults;
     uint64_t healthy;    /* requests during which no fault lasted */

@@ -58,6 +58,22 @@ struct op *history_op(const struct history *history, uint64_t tag) {
     return history->ops[tag - 1];
 }
 
+bool history_next_key(const struct op *op, size_t *at, struct resp_slice *out) {
+    if (*at == 0) {
+        *out = (struct resp_slice){op->key->bytes, op->key->len};
+        *at = 1;
+        return true;
+    }
+    if (op->others == NULL) {
+        return false;
+    }
+    const struct buf others = {.base = op->others->bytes, .tail = op->others->len};
+    size_t offset = *at - 1;
+    const bool is_there = client_reply_next_key(&others, &offset, out);
+    *at = offset + 1;
+    return is_there;
+}
+
 static void finish(struct history *history, struct op *op, enum rd_err err, uint64_t now_us) {
     assert(!op->answered && history->open > 0); /* exactly one answer per request */
     op->answered = true;

@@ -9,10 +9,11 @@
 struct computation {
     uint64_t number; /* among all of the world, from 1 */
     uint32_t node;
-    uint64_t at_us;     /* true time */
-    uint64_t node_ms;   /* the node's time */
-    bool is_unfenced;   /* without an owner */
-    struct blob *reply; /* owned */
+    uint64_t at_us;        /* true time */
+    uint64_t node_ms;      /* the node's time */
+    bool is_unfenced;      /* without an owner */
+    uint64_t input_digest; /* commands_input_digest */
+    struct blob *reply;    /* owned */
 };
 
 /* What stands around the reply of a command when a node gives it. */
@@ -49,7 +50,9 @@ struct op {
     /* A real command (commands.h). Whoever asks leaves kind, key and value out. */
     struct blob *command;          /* its words; NULL: the op is a bare request */
     bool is_chained;               /* a read goes to the owner, behind earlier commands */
-    uint32_t database;             /* of its keys */
+    bool is_strict;                /* its database was when it was asked; set by the world */
+    bool reads_replicas;           /* a read is a CLIENT_READ even there */
+    uint32_t database;             /* of its keys; also of CLIENT_STRICT */
     uint64_t computes_us;          /* a fault: its computation says that it has taken so long, */
     enum rd_err computation_fails; /* or fails with this after it has made its changes */
     uint64_t connection;           /* as in struct client_request */
@@ -101,6 +104,10 @@ struct op *history_add(struct history *history, const struct op *request, uint64
 
 /* The op with that tag; asserts that there is one. */
 struct op *history_op(const struct history *history, uint64_t tag);
+
+/* Takes the op's key at `*at` (0 at first), and moves behind it. False: there is none left. The
+ * keys come sorted, and are borrowed. */
+bool history_next_key(const struct op *op, size_t *at, struct resp_slice *out);
 
 /* Notes the answer: takes what `reply` holds and leaves it empty. Asserts that the op had none
  * before. */

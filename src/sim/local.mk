@@ -8,6 +8,9 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/app_news.c src/sim/app_queue.c src/sim/app_status.c src/sim/app_stream.c \
 	src/sim/audit.c src/sim/audit.h src/sim/contents.c src/sim/contents.h src/sim/ledger.c src/sim/ledger.h \
 	src/sim/check_apps.c src/sim/check_apps.h src/sim/check_serial.c \
+	src/sim/check_strict.c src/sim/check_strict.h src/sim/serial_order.c src/sim/serial_order.h src/sim/model.c src/sim/model.h \
+	src/sim/app_registers.c src/sim/faults_strict.c src/sim/strict_switch.c src/sim/strict_switch.h src/sim/votes.c src/sim/votes.h \
+	src/sim/cluster_strict.c src/sim/cluster_strict.h src/sim/scenario_list_strict.c src/sim/scenario_strict.c \
 	src/sim/fault_times.c src/sim/fault_times.h \
 	src/sim/scenario_streams.c \
 	src/sim/check_accepted.c src/sim/check_acknowledged.c \
@@ -114,6 +117,8 @@ check_PROGRAMS += tests/unit/check_sim_facts
 tests_unit_check_sim_facts_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 check_PROGRAMS += tests/unit/check_sim_ledger
 tests_unit_check_sim_ledger_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
+check_PROGRAMS += tests/unit/check_sim_strict
+tests_unit_check_sim_strict_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 
 check_PROGRAMS += tests/unit/check_sim_history tests/unit/check_sim_jobs tests/unit/check_sim_world tests/unit/check_sim_workload
 tests_unit_check_sim_history_LDADD = $(TEST_LIBS) $(UP_TO_SIM)

@@ -163,6 +163,9 @@ static void give_reply(struct world *world, uint32_t i, uint64_t tag, struct cli
         machine_submit(world, op);
         return;
     }
+    if (op->kind == CLIENT_STRICT && reply->err == RD_OK) {
+        database_set_add(&world->strict, op->database);
+    }
     restart_successors(world, op);
     machine_note_homes(world, i, op);
     machine_note_times(world, op);

@@ -58,6 +58,7 @@ struct world {
     struct network *network;
     struct machine *machines;
     struct history history;
+    struct database_set strict; /* see world_is_strict */
     struct commands commands;
     size_t first_open; /* all ops before it have been answered */
     struct trace trace;

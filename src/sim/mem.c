@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 void mem_must(enum rd_err err) {
     if (err != RD_OK) {
@@ -35,6 +36,10 @@ struct blob *mem_blob(const void *bytes, size_t len) {
     struct blob *blob = NULL;
     mem_must(blob_new(bytes, len, &blob));
     return blob;
+}
+
+bool mem_blobs_equal(const struct blob *a, const struct blob *b) {
+    return a->len == b->len && (a->len == 0 || memcmp(a->bytes, b->bytes, a->len) == 0);
 }
 
 struct blob *mem_format(const char *format, va_list args) {

@@ -20,6 +20,9 @@ void *mem_grow(void *items, size_t *cap, size_t need, size_t item_bytes);
 /* A new blob with a copy of `bytes`; the caller owns the reference. */
 struct blob *mem_blob(const void *bytes, size_t len);
 
+/* True if the two have the same bytes. */
+bool mem_blobs_equal(const struct blob *a, const struct blob *b);
+
 /* A new blob with formatted text; the caller owns the reference. */
 struct blob *mem_format(const char *format, va_list args) __attribute__((format(printf, 1, 0)));
 

@@ -6,7 +6,7 @@
 void outages_note(struct history *history, uint32_t node, uint64_t since_us) {
     for (size_t i = 0; since_us != UINT64_MAX && i < history->count; i++) {
         struct op *op = history->ops[i];
-        if (!op->answered || op->answered_us >= since_us) {
+        if (!op->is_strict && (!op->answered || op->answered_us >= since_us)) {
             op->outages |= UINT64_C(1) << node;
         }
     }

@@ -495,19 +495,76 @@ static void sync_seldom(struct plan *plan) {
     plan->fault_weights[FAULT_POWER_INSIDE] += 1 + others / 8;
 }
 
+/* Any N, many takeovers, and disks that are lost as often as the promise allows. */
+static void shake_owners(struct plan *plan, bool keeps_quorums) {
+    static const uint32_t replicas[] = {1, 2, 3, 3, 3, 3, 4, 5, 5};
+    static const enum plan_fault often[] = {FAULT_KILL,         FAULT_KILL_INSIDE,  FAULT_POWER,
+                                            FAULT_POWER_INSIDE, FAULT_PAUSE_INSIDE, FAULT_ISOLATE,
+                                            FAULT_HALVES};
+    struct node_conf *node = &plan->world.node;
+    struct prng prng;
+    prng_seed(&prng, plan->seed ^ UINT64_C(0x6f776e657273));
+    if (!keeps_quorums) {
+        node->n = pick(&prng, replicas, sizeof replicas / sizeof *replicas);
+        node->r = 1 + (uint32_t)prng_below(&prng, node->n);
+        node->w = 1 + (uint32_t)prng_below(&prng, node->n);
+        plan->world.nodes = (uint32_t)most(plan->world.nodes, node->n);
+    }
+    for (size_t i = 0; i < sizeof often / sizeof *often; i++) {
+        plan->fault_weights[often[i]] += swarm(&prng, 20, 20);
+    }
+    plan->fault_weights[FAULT_ROW_DAMAGED] += swarm(&prng, 50, 10);
+    if (plan->members_us == 0) {
+        plan->fault_weights[FAULT_WIPE] += swarm(&prng, 50, 10);
+        plan->fault_weights[FAULT_EMPTIED] += swarm(&prng, 50, 10);
+    }
+    plan->fault_mean_us = 500000 + prng_below(&prng, 2000000);
+    plan->fault_length_us = 100000 + prng_below(&prng, 1500000);
+    plan->ops /= 4;
+    plan->think_us *= 4;
+    if (prng_chance(&prng, 1, 2)) {
+        sync_seldom(plan);
+    }
+}
+
+/* A strict database in a quarter of the plans, without the faults that its promise leaves out
+ * (see also faults_strict.c). By a generator of its own, so that the others are what they were. */
+static void draw_strict(struct plan *plan, enum plan_mode mode) {
+    struct prng prng;
+    prng_seed(&prng, plan->seed ^ UINT64_C(0x737472696374));
+    if (!prng_chance(&prng, 1, 4) && mode != PLAN_STRICT) {
+        return;
+    }
+    plan->strict_percent = mode == PLAN_STRICT ? 90 : 50;
+    if (prng_chance(&prng, 1, 4)) {
+        plan->strict_after_us = 1 + prng_below(&prng, plan->attack_us / 8);
+    } else {
+        database_set_add(&plan->world.node.strict_databases, PLAN_STRICT_DATABASE);
+    }
+    plan->fault_weights[FAULT_RESTORE] = plan->fault_weights[FAULT_RESTORE_ALL] = 0;
+    plan->fault_weights[FAULT_WIPE_ALL] = 0;
+}
+
 void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     static const enum plan_mode unsynced[] = {PLAN_AS_DRAWN,   PLAN_MEMBERS,  PLAN_REAPING,
                                               PLAN_MEMBERS,    PLAN_COUNTING, PLAN_TIGHT,
                                               PLAN_CONDITIONAL};
-    if (mode == PLAN_UNSYNCED) {
+    static const enum plan_mode strict[] = {PLAN_STRICT, PLAN_STRICT, PLAN_MEMBERS};
+    if (mode == PLAN_STRICT && seed % 4 < 3) {
+        draw_all(plan, seed, strict[seed % 4]);
+    } else if (mode == PLAN_UNSYNCED) {
         draw_all(plan, seed, unsynced[seed % (sizeof unsynced / sizeof *unsynced)]);
         sync_seldom(plan);
-    } else if (mode == PLAN_CHURN) {
+    } else if (mode == PLAN_CHURN || mode == PLAN_STRICT) {
         draw_all(plan, seed, PLAN_MEMBERS);
         lose_members(plan);
     } else {
         draw_all(plan, seed, mode);
     }
+    if (mode == PLAN_STRICT) {
+        shake_owners(plan, seed % 4 == 3);
+    }
+    draw_strict(plan, mode);
     fit_apps(plan);
 }
 
@@ -545,6 +602,11 @@ static void apps_text(const struct plan *plan, struct buf *out) {
     mem_printf(out, "  %u clients of applications, %u calls in database %u, in rushes of %llu us\n",
                plan->app_clients, plan->app_calls, plan->app_database,
                (unsigned long long)plan->rush_us);
+    if (plan->strict_percent > 0) {
+        mem_printf(out, "  %u%% of them in database %u, which is strict %s\n", plan->strict_percent,
+                   PLAN_STRICT_DATABASE,
+                   plan->strict_after_us > 0 ? "by command" : "from the start");
+    }
     for (int i = 0; i < APP_KINDS; i++) {
         if (plan->app_weights[i] > 0) {
             mem_printf(out, "    %3u x %s\n", plan->app_weights[i], apps[i]);

@@ -107,7 +107,8 @@ enum plan_mode {
     PLAN_CHURN,       /* machines lose their disks for good while others join and leave */
     PLAN_UNSYNCED,   /* one of the others without `appendfsync always`, and the power fails often */
     PLAN_SUSPENDING, /* nodes are suspended in the middle of requests, and nothing else */
-    PLAN_SERIAL      /* nothing goes wrong, and each reply is compared with that of one node */
+    PLAN_STRICT, /* most applications use a strict database, whose owners and disks fail often */
+    PLAN_SERIAL  /* nothing goes wrong, and each reply is compared with that of one node */
 };
 
 /* What is away for hours in the middle of the attack, while hardly anybody asks. X(name, text) */
@@ -122,6 +123,9 @@ enum plan_mode {
 #define PLAN_ENUM(name, text) NIGHT_##name,
 enum plan_night { PLAN_NIGHTS(PLAN_ENUM) NIGHT_KINDS };
 #undef PLAN_ENUM
+
+/* Applications that are not in it use database 0 or 1. */
+#define PLAN_STRICT_DATABASE 2
 
 struct plan {
     uint64_t seed;
@@ -142,8 +146,10 @@ struct plan {
     uint32_t app_weights[APP_KINDS];
     uint32_t app_clients, app_calls; /* of all applications together */
     uint32_t app_database;
-    uint64_t rush_period_us;             /* their clients begin something so often, */
-    uint64_t rush_us;                    /* all within so long */
+    uint32_t strict_percent;  /* of their steps go to PLAN_STRICT_DATABASE; 0: there is none */
+    uint64_t strict_after_us; /* it is made strict so far into the attack; 0: at the founding */
+    uint64_t rush_period_us;  /* their clients begin something so often, */
+    uint64_t rush_us;         /* all within so long */
     uint32_t fault_weights[FAULT_KINDS]; /* 0: off */
     uint64_t fault_mean_us;              /* between two faults; 0: none at all */
     uint64_t fault_length_us;            /* mean, of those that last */

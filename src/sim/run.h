@@ -7,6 +7,7 @@
 #include "sim/facts.h"
 #include "sim/judge.h"
 #include "sim/plan.h"
+#include "sim/strict_switch.h"
 #include "sim/world.h"
 
 struct run {
@@ -17,6 +18,7 @@ struct run {
     struct faults *faults;
     struct dots *dots;
     struct kept *kept;
+    struct strict_switch strict_switch;
     struct refusals refusals;
     struct facts facts;
     struct buf violation; /* empty: none so far */

@@ -25,6 +25,7 @@ const struct scenario *scenario_list_jobs(size_t *count);
 const struct scenario *scenario_list_cache(size_t *count);
 const struct scenario *scenario_list_conversion(size_t *count);
 const struct scenario *scenario_list_owners(size_t *count);
+const struct scenario *scenario_list_strict(size_t *count);
 
 /* How many there are in all lists. */
 size_t scenario_count(void);
@@ -523,5 +524,8 @@ void scenario_far_owner_stays(struct cluster *model);
 void scenario_repeat_without_its_copies(struct cluster *model);
 void scenario_script_finds_a_cold_key(struct cluster *model);
 void scenario_long_batch_is_cut_short(struct cluster *model);
+
+/* scenario_strict.c */
+void scenario_strict_lock_in_a_partition(struct cluster *model);
 
 #endif

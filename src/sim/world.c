@@ -16,6 +16,8 @@
 #include "sim/mem.h"
 #include "sim/outages.h"
 
+#define STRICT_PATIENCE_US 11000000 /* that of a node, by a clock that drifts */
+
 /* ---- birth ----------------------------------------------------------------------------------- */
 
 void world_conf_default(struct world_conf *conf, uint32_t nodes, uint64_t seed) {
@@ -51,6 +53,7 @@ void world_conf_default(struct world_conf *conf, uint32_t nodes, uint64_t seed) 
 struct world *world_new(const struct world_conf *conf) {
     struct world *world = mem_zero(sizeof *world);
     world->conf = *conf;
+    world->strict = conf->node.strict_databases;
     prng_seed(&world->prng, conf->seed);
     world->network =
         network_new(&world->queue, &world->conf.network, conf->nodes, prng_u64(&world->prng));
@@ -217,6 +220,7 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         .context_len = op->context != NULL ? op->context->len : 0,
         .expires_ms = op->expires_ms,
         .cursor = op->cursor,
+        .database = op->kind == CLIENT_STRICT ? op->database : 0,
         .last_slot = SLOT_COUNT - 1,
         .count = op->count,
         .exact = op->exact,
@@ -333,6 +337,7 @@ void world_at(struct world *world, uint64_t at_us, uint32_t kind, uint64_t a, ui
 struct op *world_ask(struct world *world, const struct op *request) {
     struct op *op = history_add(&world->history, request, world->now_us);
     if (op->command != NULL) {
+        op->is_strict = world_is_strict(world, op->database);
         commands_prepare(&world->commands, op);
     }
     if (world->machines[op->node].state == NODE_OFF) {
@@ -341,6 +346,10 @@ struct op *world_ask(struct world *world, const struct op *request) {
         machine_submit(world, op);
     }
     return op;
+}
+
+bool world_is_strict(const struct world *world, uint32_t database) {
+    return database_set_has(&world->strict, database);
 }
 
 bool world_keeps_order(const struct world *world, const struct op *op) {
@@ -372,6 +381,7 @@ uint64_t world_answer_us(const struct world *world, const struct op *op) {
     uint64_t more_us = op->kind == CLIENT_REPLACE || op->kind == CLIENT_JOIN
                            ? (uint64_t)world->conf.node.failure_timeout_ms * 1000
                            : 0;
+    more_us += op->kind == CLIENT_STRICT ? STRICT_PATIENCE_US : 0;
     return world->conf.answer_us * (looks ? SCAN_LOCATE_TIMEOUTS + 1 : 1) + more_us +
            slow_disks_us(world, op);
 }

@@ -109,6 +109,10 @@ uint32_t world_nodes(const struct world *world);
  * (borrowed, lives as long as the world) once it has come. */
 struct op *world_ask(struct world *world, const struct op *request);
 
+/* True if clients may rely on the database being strict: the cluster was founded so, or a
+ * CLIENT_STRICT has succeeded. */
+bool world_is_strict(const struct world *world, uint32_t database);
+
 /* True if later commands of its connection, in its slot, need not wait for the op's reply. */
 bool world_keeps_order(const struct world *world, const struct op *op);
 
@@ -121,7 +125,7 @@ void world_discount_outages(struct world *world);
 /* When the machine last began to run: its start, or the end of its last pause. */
 uint64_t world_resumed_us(const struct world *world, uint32_t node);
 
-/* How long the op may go without an answer: world_conf.answer_us, and longer for a page of a scan or a flush that looks for its place first, for a REPLACE, and while a disk is slow. */
+/* How long the op may go without an answer: world_conf.answer_us, and longer for a page of a scan or a flush that looks for its place first, for a REPLACE or a STRICT, and while a disk is slow. */
 uint64_t world_answer_us(const struct world *world, const struct op *op);
 
 /* A request that has been without an answer for too long; NULL: there is none. */

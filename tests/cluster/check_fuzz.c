@@ -29,6 +29,7 @@ static void expect_most_checked(const struct fuzz_result *sum) {
         ck_assert_msg(all >= 1000 && checked * 10 >= all * 9, "fact %d: %d of %d are checked", fact,
                       (int)checked, (int)all);
     }
+    ck_assert_uint_gt(sum->facts.counts[FACT_STRICT][EXCUSE_NONE], 1000);
     ck_assert_uint_gt(sum->healthy * 2, sum->requests);
 }
 
@@ -59,6 +60,14 @@ START_TEST(holds_without_a_sync_of_each_commit) {
 }
 END_TEST
 
+START_TEST(strict_replies_have_one_order) {
+    struct fuzz_result result;
+    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_STRICT}, &result);
+    ck_assert_msg(result.passed, "seed %d --strict: %s", _i, result.violation);
+    ck_assert_uint_gt(result.facts.counts[FACT_STRICT][EXCUSE_NONE], 50);
+}
+END_TEST
+
 START_TEST(differs_from_seed_to_seed) {
     struct fuzz_result first, second;
     fuzz_run(&(struct fuzz_order){.seed = 1}, &first);
@@ -86,6 +95,7 @@ int main(void) {
     tcase_set_timeout(tcase, 600);
     tcase_add_test(tcase, holds_and_repeats);
     tcase_add_loop_test(tcase, replies_are_those_of_one_node, 1, 1 + test_share(10));
+    tcase_add_loop_test(tcase, strict_replies_have_one_order, 1, 1 + test_share(8));
     if (!test_is_slow()) {
         tcase_add_test(tcase, differs_from_seed_to_seed);
         tcase_add_loop_test(tcase, holds_without_a_sync_of_each_commit, 35, 45);
