@@ -281,6 +281,10 @@ check_PROGRAMS += tests/unit/check_owners
 tests_unit_check_owners_SOURCES = tests/unit/check_owners.c $(NODE_RIG) $(RIG_CLUSTER)
 tests_unit_check_owners_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
+check_PROGRAMS += tests/unit/check_strict_votes
+tests_unit_check_strict_votes_SOURCES = tests/unit/check_strict_votes.c $(NODE_RIG) $(RIG_CLUSTER)
+tests_unit_check_strict_votes_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+
 check_PROGRAMS += tests/unit/check_owner_messages
 tests_unit_check_owner_messages_SOURCES = tests/unit/check_owner_messages.c $(NODE_RIG) $(RIG_CLUSTER)
 tests_unit_check_owner_messages_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
@@ -290,5 +294,5 @@ tests_fuzz_fuzz_owners_SOURCES = tests/fuzz/fuzz_owners.c tests/lib/node_rig.c t
 tests_fuzz_fuzz_owners_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_owners_LDFLAGS = $(FUZZ_LDFLAGS)
 
-dist_check_SCRIPTS += tests/models/owner_log.py
-TESTS += tests/models/owner_log.py
+dist_check_SCRIPTS += tests/models/owner_log.py tests/models/strict_votes.py
+TESTS += tests/models/owner_log.py tests/models/strict_votes.py

@@ -1,6 +1,6 @@
 /* Fuzzes replication/owner: three nodes run commands, so that each becomes a sender, an owner, a
  * candidate and a follower. Meanwhile they are sent altered copies of their own messages, and
- * invented ones. They must not crash, must keep their invariants (the rig checks them after each
+ * invented ones, also those about votes in a strict database. They must not crash, must keep their invariants (the rig checks them after each
  * step), and must answer each request exactly once.
  *
  * The input is a list of actions: a byte that chooses, then what the action needs. */
@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "replication/owner/message.h"
+#include "replication/owner/partition_number.h"
 #include "tests/lib/rig_cluster.h"
 
 #define NODES 3
@@ -49,7 +50,8 @@ static bool remember(void *arg, unsigned from, unsigned to, const struct wire_ms
     struct unpacker unpacker = {.bytes = msg->owners.messages};
     while (unpack_has_more(&unpacker)) {
         struct remembered *seen = &run->seen[run->seen_count++ % REMEMBERED];
-        if (!message_unpack(&unpacker, run->cluster.nodes[from].conf.partitions, &seen->message))
+        if (!message_unpack(&unpacker, partition_count(&run->cluster.nodes[from].conf),
+                            &seen->message))
             break; /* it has counted an invented number beyond its limit */
         buf_truncate(&seen->payload, 0);
         must(buf_append(&seen->payload, seen->message.payload.data, seen->message.payload.len));
@@ -224,6 +226,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     conf.max_requests = 8;
     conf.tree_node_entries = how % 2 * 2;
     conf.partitioner = (how & 2) != 0 ? PARTITIONER_DATABASE : conf.partitioner;
+    if ((how & 2) != 0 && (how & 32) == 0)
+        (void)database_set_add(&conf.strict_databases, 0);
     run->cluster.has_cold_stores = (how & 4) != 0;
     run->cluster.lets_pass = remember;
     run->cluster.arg = run;

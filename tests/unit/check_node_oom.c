@@ -192,7 +192,7 @@ static void live_unborn(void) {
 static struct rig_cluster cluster;
 static struct {
     unsigned place; /* of the node without memory: 0 owner, 1 its successor, 2 sender */
-    bool has_owners;
+    bool has_owners, is_strict;
     bool has_cold_stores;
 } casting;
 
@@ -241,6 +241,10 @@ static void live_in_a_cluster(void) {
     uint64_t tags[sizeof(LETTERS)];
     cluster.has_cold_stores = casting.has_cold_stores;
     conf.has_no_owners = !casting.has_owners;
+    if (casting.is_strict) {
+        conf.partitioner = PARTITIONER_DATABASE;
+        (void)database_set_add(&conf.strict_databases, 0);
+    }
     rig_cluster_start(&cluster, &conf, 3);
     for (unsigned place = 0; place < 3; place++)
         homes[place] = rig_cluster_home(&cluster, KEY, place);
@@ -300,7 +304,8 @@ END_TEST
 START_TEST(an_owner_a_follower_or_a_sender) {
     casting.place = (unsigned)_i / 2 % 3;
     casting.has_cold_stores = _i / 6 % 2 == 1;
-    casting.has_owners = _i < 12;
+    casting.is_strict = _i >= 24;
+    casting.has_owners = _i < 12 || casting.is_strict;
     const bool is_complete = test_long() || (_i < 6 && _i % 2 == 0 && !test_is_slow());
     run_all(live_in_a_cluster, _i % 2 == 1, is_complete ? 1 : 23);
 }
@@ -345,7 +350,7 @@ static Suite *make_suite(void) {
     tcase_set_timeout(tcase, 300);
     tcase_add_loop_test(tcase, a_born_node, 0, 2);
     tcase_add_loop_test(tcase, an_unborn_node, 0, 2);
-    tcase_add_loop_test(tcase, an_owner_a_follower_or_a_sender, 0, 24);
+    tcase_add_loop_test(tcase, an_owner_a_follower_or_a_sender, 0, 30);
     tcase_add_test(tcase, a_start);
     suite_add_tcase(suite, tcase);
     return suite;

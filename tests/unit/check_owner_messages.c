@@ -65,9 +65,9 @@ static void pack_command(struct buf *out, struct command command, const char *ke
 
 /* `out` keeps its numbers and flags. */
 static enum rd_err unpack_command(struct resp_slice bytes, struct command *out) {
-    const struct node_conf conf = rig_conf();
+    const struct core core = {.conf = rig_conf()};
     *out = (struct command){0};
-    const enum rd_err err = command_unpack(&(struct unpacker){.bytes = bytes}, &conf, out);
+    const enum rd_err err = command_unpack(&(struct unpacker){.bytes = bytes}, &core, out);
     blob_unref(out->key);
     blob_unref(out->order);
     buf_free(&out->others);
@@ -269,7 +269,8 @@ END_TEST
 
 #define EMPTY_ENTRY BYTES("\0\0")
 static const struct owner_message malformed[] = {
-    {.kind = MESSAGE_WANT, .partition = PARTITIONS},
+    {.kind = MESSAGE_WANT, .partition = PARTITIONS + DATABASE_SCRIPTS},
+    {.kind = MESSAGE_RECOVER}, /* in an ordinary database */
     {.kind = MESSAGE_PREPARE, .epoch = UINT64_MAX},
     {.kind = MESSAGE_REFUSE, .refuse.promised = UINT64_MAX},
     {.kind = MESSAGE_COMMANDS, .commands.sender = 0},

@@ -29,11 +29,11 @@ static const struct {
     [WIRE_GOSSIP] = {"GOSSIP", "nnn"},
     [WIRE_DIGEST] = {"DIGEST", "b"},
     [WIRE_ENTRIES] = {"ENTRIES", "bb"},
-    [WIRE_BIRTH_ASK] = {"BIRTH-ASK", "bnn"},
+    [WIRE_BIRTH_ASK] = {"BIRTH-ASK", "bnnb"},
     [WIRE_BIRTH_YES] = {"BIRTH-YES", "nn"},
     [WIRE_BIRTH_NO] = {"BIRTH-NO", "nn"},
     [WIRE_BIRTH_RELEASE] = {"BIRTH-RELEASE", "nn"},
-    [WIRE_BORN] = {"BORN", "nbbnnbbnn"},
+    [WIRE_BORN] = {"BORN", "nbbnnbbnnbb"},
     [WIRE_LAYOUT] = {"LAYOUT", "bnn"},
     [WIRE_TRANSFER] = {"TRANSFER", "nnbb"},
     [WIRE_READ] = {"READ", "nbnnnn"},
@@ -81,6 +81,7 @@ static const struct {
     [WIRE_USAGE] = {"USAGE", "nb"},
     [WIRE_PULL] = {"PULL", "nbbbn"},
     [WIRE_PULL_ANSWER] = {"PULL-ANSWER", "nnbb"},
+    [WIRE_STRICT] = {"STRICT", "nn"},
 };
 
 static const char *const numbers[] = {"0", "1", "10", "4294967296", "18446744073709551615"};
@@ -181,7 +182,7 @@ START_TEST(who_may_pass_whom) {
     struct blob *frame;
     ck_assert_int_eq(wire_encode(&msg, &frame), RD_OK);
     ck_assert_int_eq(wire_may_be_overtaken(frame), carries);
-    ck_assert_int_eq(wire_is_fence(frame), _i == WIRE_REAP_FENCE);
+    ck_assert_int_eq(wire_is_fence(frame), _i == WIRE_REAP_FENCE || _i == WIRE_STRICT);
     blob_unref(frame);
 }
 END_TEST
