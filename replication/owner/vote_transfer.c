@@ -2,6 +2,8 @@
 #include "replication/owner/vote_transfer.h"
 
 #include "replication/owner/follower.h"
+#include "replication/owner/takeover.h"
+#include "replication/owner/term.h"
 #include "replication/owner/vote_recovery.h"
 
 /* ---- the giver ------------------------------------------------------------------------------- */
@@ -12,8 +14,13 @@ static bool is_same_gift(const struct vote_gift *given, uint16_t member, uint64_
 
 /* An applied change is only named in the log. Its row counts as stored when the taker has it. */
 static bool has_stopped(struct owners *owners, struct partition *partition) {
-    if (partition->term != NULL || partition->candidacy != NULL)
+    struct homes homes;
+    takeover_abandon(owners, partition);
+    if (partition->term != NULL) {
+        homes_find(owners->co, partition->number, &homes);
+        term_review(owners, partition, &homes);
         return false;
+    }
     follower_drop_arrived(owners, partition);
     return partition->log.stored == partition->log.applied && !partition->vote->is_due &&
            vote_is_synced(owners, partition);
