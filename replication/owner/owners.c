@@ -539,7 +539,9 @@ static bool tidy(struct owners *owners, struct partition *partition) {
     /* The next command says the same for nothing. Followers wait twice as long for it. */
     const uint64_t active_us =
         most(route->heard_us, partition->term != NULL ? partition->term->active_us : 0);
-    if (now_us - active_us < owners_timeout_us(owners))
+    const struct strictness *strictness = &owners->core->strictness;
+    const bool is_awaited = strictness->marked.count > strictness->strict.count; /* an empty log */
+    if (now_us - active_us < owners_timeout_us(owners) && !is_awaited)
         return true;
     route_confirm(owners, partition);
     if (partition->term != NULL)
