@@ -42,6 +42,16 @@ groups:
           description: "Find the members that are offline or slow."
           manual: doc/concepts/faults.md
 
+      - alert: RedynamoStrictReplicaWithoutVote
+        expr: redynamo_strict_databases_without_vote > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} counts for no majority in a strict database."
+          description: "It has to compare with all other home replicas first. Bring them online."
+          manual: doc/operate/health.md#what-needs-attention
+
       - alert: RedynamoReplicationLag
         expr: redynamo_peer_replication_lag_seconds > 3600
         for: 5m

@@ -84,6 +84,10 @@ struct birth {
 enum rd_err birth_born_row(const struct node_conf *conf, const struct certificate *certificate,
                            bool synced, const struct members *known, struct buf *out);
 
+/* False if the configuration takes a database for strict that is not: `reason` says so. */
+bool birth_has_configured_strict(const struct node_conf *conf, const struct strictness *cluster,
+                                 char *reason, size_t size);
+
 /* Reads such a row. `*entries`: those of `known`, packed; borrowed from the row. The certificate is to be freed. Errors: RD_ECORRUPT,
  * RD_ENOMEM, RD_ECONF (a setting that the birth has fixed is another now, `reason` names it). */
 enum rd_err birth_read_born(const struct node_conf *conf, const struct blob *row,

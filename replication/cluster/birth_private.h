@@ -45,10 +45,6 @@ void birth_begin_anew_if_lost(struct birth *birth, const struct certificate *cer
 enum rd_err birth_read_strictness(const struct birth *birth, const struct wire_msg *msg,
                                   struct strictness *out);
 
-/* False if the configuration takes a database for strict that is not: `reason` says so. */
-bool birth_has_configured_strict(const struct node_conf *conf, const struct strictness *cluster,
-                                 char *reason, size_t size);
-
 /* True if a proposer has the same strict-databases, which are `proposed`; and if all nodes in reach
  * understand these. Else the log is told. */
 bool birth_agrees_on_strict(struct birth *birth, struct resp_slice proposed);

@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "compat/page_key.h"
+#include "replication/cluster/birth.h"
 #include "replication/cluster/identity.h"
 #include "replication/values/slot.h"
 #include "resp/writer.h"
@@ -114,6 +115,26 @@ static enum rd_err read_identity(struct old_disk *disk, const char *dir,
     return err;
 }
 
+static void warn_of_strict(const char *dir, FILE *report) {
+    char numbers[256], unused[STORE_REASON_BYTES];
+    struct node_conf conf = {0};
+    struct certificate certificate = {0};
+    struct resp_slice entries;
+    struct blob *row = NULL;
+    bool synced;
+    if (store_peek_meta(dir, "birth", &row) == RD_OK && birth_row_settings(row, &conf) &&
+        birth_read_born(&conf, row, &certificate, &synced, &entries, unused) == RD_OK &&
+        certificate.strictness.strict.count > 0) {
+        database_set_show(&certificate.strictness.strict, ',', numbers, sizeof numbers);
+        fprintf(report,
+                "This disk has strict databases (%s). Adopting it is outside their promise: old "
+                "values may return, and parts of transactions.\n",
+                numbers);
+    }
+    certificate_free(&certificate);
+    blob_unref(row);
+}
+
 static void say_what_was_done(const struct old_disk *disk, FILE *report) {
     char hex[NODE_ID_HEX + 1];
     text_hex(disk->id.bytes, NODE_ID_BYTES, hex);
@@ -137,6 +158,7 @@ enum rd_err old_disk_write(const char *dir, char *const *keys, int key_count, FI
     }
     enum rd_err err = read_identity(&disk, dir, reason);
     if (err == RD_OK) {
+        warn_of_strict(dir, report);
         err = store_open(&conf, &disk.store, reason);
     }
     if (err != RD_OK) {

@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "replication/cluster/member.h"
+#include "replication/values/database_set.h"
 #include "tools/backup_nodes.h"
 
 #define BACKUP_HEADER_BYTES 98
@@ -41,10 +42,11 @@ struct backup {
     uint64_t keys;         /* that are not deleted */
     struct blob *identity; /* the node's row (identity.h), a reference */
     struct node_id node;
-    struct node_id cluster; /* zeros if it was not founded yet; then the rest is empty */
-    struct members members; /* all that the node knew of, */
-    struct buf holders;     /* and the ids of those that were members */
-    unsigned replicas;      /* replication-factor */
+    struct node_id cluster;     /* zeros if it was not founded yet; then the rest is empty */
+    struct members members;     /* all that the node knew of, */
+    struct buf holders;         /* and the ids of those that were members */
+    struct database_set strict; /* its strict databases */
+    unsigned replicas;          /* replication-factor */
 };
 
 /* The path of the newest file of a backup that has files; borrowed from it. */

@@ -95,6 +95,7 @@ static enum rd_err note_birth(struct backup *backup, const struct block_row *row
         err = err == RD_OK ? note_members(backup, &certificate, entries) : err;
         backup->cluster = certificate.cluster;
         backup->replicas = conf.n;
+        backup->strict = certificate.strictness.strict;
         certificate_free(&certificate);
     }
     blob_unref(birth);

@@ -61,15 +61,30 @@ static void text_field(const struct reply *map, const char *name, char *out, siz
     show_plainly(out, room, value.text.data, value.text.len);
 }
 
-static int64_t info_number(const char *info, const char *name) {
+/* Without data if there is no such field. */
+static struct resp_slice info_value(const char *info, const char *name) {
     char start[64];
-    int64_t number = -1;
     const int len = snprintf(start, sizeof start, "\n%s:", name);
     const char *at = strstr(info, start);
-    if (at == NULL || text_i64(at + len, strcspn(at + len, "\r\n"), &number) != RD_OK) {
+    return at == NULL ? (struct resp_slice){0}
+                      : (struct resp_slice){(const uint8_t *)at + len, strcspn(at + len, "\r\n")};
+}
+
+static int64_t info_number(const char *info, const char *name) {
+    const struct resp_slice value = info_value(info, name);
+    int64_t number = -1;
+    if (value.data == NULL || text_i64((const char *)value.data, value.len, &number) != RD_OK) {
         return -1;
     }
     return checked(number);
+}
+
+/* Leaves `out` as it is if there is no such field. */
+static void info_text(const char *info, const char *name, char *out, size_t room) {
+    const struct resp_slice value = info_value(info, name);
+    if (value.data != NULL) {
+        show_plainly(out, room, value.data, value.len);
+    }
 }
 
 /* Sends a command of two words. NULL: there is no reply of that type, and `error` says why. */
@@ -127,10 +142,12 @@ static void ask_member(struct connection *connection, struct report_member *memb
         if (info == NULL) {
             return;
         }
+        const char *text = (const char *)info->text.data;
+        info_text(text, "strict_databases", member->strict, sizeof member->strict);
+        info_text(text, "strict_without_vote", member->without_vote, sizeof member->without_vote);
         for (enum report_figure figure = 0; figure < FIGURE_TRANSFERS_IN; figure++) {
             if (member->figures[figure] < 0) {
-                member->figures[figure] =
-                    info_number((const char *)info->text.data, cluster_report_figure_name(figure));
+                member->figures[figure] = info_number(text, cluster_report_figure_name(figure));
             }
         }
     }

@@ -37,8 +37,9 @@ struct report_member {
     char id[48], address[272], zone[272], state[16], status[16];
     int64_t partitions, heard_ms, tls_port;
     bool answered;
-    char error[REPORT_ERROR_BYTES]; /* why it has not; empty if it was not asked */
-    int64_t figures[FIGURE_COUNT];  /* -1: not known */
+    char error[REPORT_ERROR_BYTES];      /* why it has not; empty if it was not asked */
+    int64_t figures[FIGURE_COUNT];       /* -1: not known */
+    char strict[256], without_vote[256]; /* numbers of databases, with commas */
 };
 
 struct cluster_report {

@@ -63,6 +63,12 @@ static void advise_on_service(struct advice *advice, int64_t members_up) {
             "between the nodes.",
             figures[FIGURE_MEMBERS_UP], members_up);
     }
+    if (advice->member->without_vote[0] != 0) {
+        say(advice,
+            "has no vote yet in strict database %s. It gets one when all other home replicas are "
+            "online.",
+            advice->member->without_vote);
+    }
     if (figures[FIGURE_HINTS_PENDING] > 0) {
         say(advice,
             "keeps %" PRId64 " hints. It delivers them when their members are up; DYNCLUSTER HINTS "

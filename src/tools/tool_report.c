@@ -81,6 +81,9 @@ static void print_screen(const struct cluster_report *report) {
     for (size_t i = 0; i < report->count; i++) {
         print_row(&report->members[i], width, report->members[0].figures[FIGURE_PARTITIONS]);
     }
+    if (report->members[0].strict[0] != 0) {
+        printf("\nStrict databases: %s\n", report->members[0].strict);
+    }
     const char *gap = "\n";
     for (size_t i = 0; i < report->count; i++) {
         const int64_t *figures = report->members[i].figures;
@@ -124,6 +127,8 @@ static void print_object(const struct report_member *member) {
     for (enum report_figure figure = 0; figure < FIGURE_COUNT; figure++) {
         print_number(cluster_report_figure_name(figure), member->figures[figure]);
     }
+    print_string(", \"strict_databases\": ", member->strict);
+    print_string(", \"strict_without_vote\": ", member->without_vote);
     printf("}");
 }
 

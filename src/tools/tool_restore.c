@@ -109,6 +109,25 @@ static void allow_many_files(void) {
     }
 }
 
+static void warn_of_strict(const struct restore *restore) {
+    struct database_set strict = {0};
+    char numbers[256];
+    for (size_t i = 0; i < restore->count; i++) {
+        (void)database_set_join(&strict, &restore->backups[i].strict);
+    }
+    if (strict.count == 0 ||
+        (restore->name != NULL && !database_set_has(&strict, restore->database))) {
+        return;
+    }
+    database_set_show(&strict, ',', numbers, sizeof numbers);
+    printf("The backup has strict databases (%s). A restore is outside their promise: later writes "
+           "are undone, so a lock or an id may be given twice.\n",
+           numbers);
+    if (restore->dir == NULL && restore->name == NULL) {
+        printf("In the new cluster they are strict only if they were made so beforehand.\n");
+    }
+}
+
 static enum tool_status run(const struct restore *restore, const char **paths) {
     char reason[STORE_REASON_BYTES] = "";
     enum tool_status status = TOOL_DONE;
@@ -126,6 +145,8 @@ static enum tool_status run(const struct restore *restore, const char **paths) {
     }
     if (err != RD_OK) {
         fprintf(stderr, "redynamo-tools: %s. Nothing was restored.\n", reason);
+    } else {
+        warn_of_strict(restore);
     }
     return err == RD_OK ? status : TOOL_FAILED;
 }

@@ -151,6 +151,8 @@ static const struct {
     {"partitioner md5", "partitioner", "md5"},
     {"partitioner database", "partitioner", "database"},
     {"conflict-resolution last-write-wins", "conflict-resolution", "last-write-wins"},
+    {"strict-databases 15 1,2", "strict-databases", "1 2 15"},
+    {"strict-databases 1\nstrict-databases \"\"", "strict-databases", ""},
     {"max-siblings 7", "max-siblings", "7"},
     {"maxmemory 100mb", "maxmemory", "104857600"},
     {"maxmemory-policy Volatile-TTL", "maxmemory-policy", "volatile-ttl"},

@@ -9,6 +9,20 @@ uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
     return 0;
 }
 
+const struct database_set *node_strict_databases(const struct node *node) {
+    static const struct database_set none;
+    (void)node;
+    return &none;
+}
+
+bool node_is_strict(const struct node *node, uint32_t database) {
+    return database_set_has(node_strict_databases(node), database);
+}
+
+bool node_has_vote(const struct node *node, uint32_t database) {
+    return node_is_strict(node, database);
+}
+
 const struct subscriber_counts *node_subscribers_elsewhere(const struct node *node) {
     static const struct subscriber_counts none;
     (void)node;

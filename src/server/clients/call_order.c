@@ -19,8 +19,8 @@
 #define ALL_SLOTS SLOT_COUNT           /* of a single node */
 #define SEVERAL_SLOTS (SLOT_COUNT + 1) /* no lane has it */
 
-/* Calls of different lanes run side by side if their bits together are not SORT_STRICT. */
-enum sort { SORT_PLAIN = 1, SORT_SCRIPT = 2, SORT_STRICT = SORT_PLAIN | SORT_SCRIPT };
+/* Calls of different lanes run side by side if their bits together are not SORT_EXCLUSIVE. */
+enum sort { SORT_PLAIN = 1, SORT_SCRIPT = 2, SORT_EXCLUSIVE = SORT_PLAIN | SORT_SCRIPT };
 
 static const struct node *node_of(const struct call *call) {
     return driver_node(call_server(call)->driver);
@@ -38,6 +38,10 @@ static uint16_t slot_at(const struct call *call, const struct command_keys *keys
 
 bool call_is_of_whole_database(const struct call *call) {
     return call->database != 0 || call_server(call)->config->partitioner == PARTITIONER_DATABASE;
+}
+
+bool call_is_of_strict_database(const struct call *call) {
+    return node_is_strict(node_of(call), call->database);
 }
 
 static uint16_t slot_of_database(const struct call *call) {
@@ -60,10 +64,11 @@ static bool can_follow(const struct call *call, size_t key_count, bool is_single
     case ROUTE_FCALL:
         return true;
     case ROUTE_READ: /* these two may be too long for one step */
-        return call->row->value != value_smembers && call->row->value != value_hgetall;
+        return (call->row->value != value_smembers && call->row->value != value_hgetall) ||
+               call_is_of_strict_database(call);
     case ROUTE_EXISTS:
     case ROUTE_TOUCH:
-        return key_count == 1;
+        return key_count == 1 || call_is_of_strict_database(call);
     case ROUTE_DEL:
     case ROUTE_UNLINK:
         return are_few;
@@ -73,18 +78,25 @@ static bool can_follow(const struct call *call, size_t key_count, bool is_single
     case ROUTE_BITOP:
     case ROUTE_RENAME:
     case ROUTE_RENAMENX:
-        return are_few && key_count > 1 && call_is_of_whole_database(call);
+        return are_few && call_is_of_whole_database(call);
+    case ROUTE_MGET:
+    case ROUTE_LCS:
+        return call_is_of_strict_database(call);
     default:
         return false;
     }
+}
+
+/* Reads that run side by side may see a later write first. */
+static bool orders_reads(const struct call *call) {
+    return call_server(call)->config->ordered_pipelines || call_is_of_strict_database(call);
 }
 
 static void enter(struct call *call, uint32_t slot, bool follows) {
     struct lane_claim *claim = &call->claims[call->claim_count];
     claim->lane = lane_of(call, slot);
     claim->owner = call;
-    claim->reads =
-        (call->row->flags & COMMAND_READONLY) != 0 && !call_server(call)->config->ordered_pipelines;
+    claim->reads = (call->row->flags & COMMAND_READONLY) != 0 && !orders_reads(call);
     claim->can_follow = follows;
     if (lanes_enter(&call->clients->lanes, claim)) {
         call->claim_count++;
@@ -102,11 +114,11 @@ static void wait_for_all(struct call *call) {
 /* Makes the call a barrier if it must not run beside the open calls of other lanes. */
 static void compare_with_open(struct call *call, uint32_t slot, enum sort sort) {
     struct client *client = call->client;
-    const bool is_strict = slot == ALL_SLOTS || call_server(call)->config->ordered_pipelines;
-    const uint8_t own = is_strict ? SORT_STRICT : (uint8_t)sort;
+    const bool is_ordered = slot == ALL_SLOTS || call_server(call)->config->ordered_pipelines;
+    const uint8_t own = is_ordered ? SORT_EXCLUSIVE : (uint8_t)sort;
     const bool is_apart = slot != client->open_slot || slot == SEVERAL_SLOTS;
     call->connection = lane_of(call, slot);
-    if (client->first_call == call || (is_apart && (client->open_sorts | own) == SORT_STRICT)) {
+    if (client->first_call == call || (is_apart && (client->open_sorts | own) == SORT_EXCLUSIVE)) {
         wait_for_all(call);
         client->open_slot = (uint16_t)slot;
         client->open_sorts = own;
@@ -176,7 +188,7 @@ static enum sort sort_of_script(const struct call *call, uint32_t slot) {
     for (size_t i = 2; i < call->argc && !may_list; i++) {
         may_list = shelf_is_listing(call->argv[i]);
     }
-    return may_list ? SORT_STRICT : SORT_SCRIPT;
+    return may_list ? SORT_EXCLUSIVE : SORT_SCRIPT;
 }
 
 enum rd_err call_order_line_up(struct call *call, const struct command_keys *keys) {
@@ -185,7 +197,7 @@ enum rd_err call_order_line_up(struct call *call, const struct command_keys *key
     if (is_whole(call, keys)) {
         const uint32_t slot = is_single ? ALL_SLOTS : call->client->transaction.slot;
         if (is_plain_exec(call) && call_take_transaction(call, call->client)) {
-            claim_one(call, slot, true, SORT_STRICT);
+            claim_one(call, slot, true, SORT_EXCLUSIVE);
             return RD_OK;
         }
         call->connection = lane_of(call, SEVERAL_SLOTS);

@@ -26,4 +26,7 @@ enum rd_err call_order_line_up(struct call *call, const struct command_keys *key
 /* True if the call's database lies in one slot. */
 bool call_is_of_whole_database(const struct call *call);
 
+/* True if it is a strict one, in which each command is one step at the owner. */
+bool call_is_of_strict_database(const struct call *call);
+
 #endif

@@ -14,6 +14,7 @@
 #include "exec/types/collection_values.h"
 #include "replication/node.h"
 #include "server/clients/call.h"
+#include "server/clients/call_order.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/invalidation.h"
@@ -41,6 +42,7 @@ struct blocking {
     size_t checked;           /* so many of its first keys were asked since it was last idle */
     bool overdue;             /* its time was up before that: it ends instead of waiting */
     bool is_move;             /* BLMOVE, BRPOPLPUSH */
+    bool asks_all;            /* each request is about all its keys */
     bool wrong_type;          /* the last answer said so; of a move that may be about either key */
     bool others;              /* stood in the line when it asked */
     struct blob *key, *order; /* owned: what puts back what was taken in vain; NULL: nothing was */
@@ -156,7 +158,7 @@ static size_t narrow(const struct blocking *blocking, struct resp_slice *argv) {
     const struct command_keys keys = command_keys(call->row, call->argv, call->argc);
     const struct resp_slice key = blocking->waiter->line->key;
     size_t rest = keys.first + keys.count, argc = 0;
-    if (blocking->is_move) {
+    if (blocking->is_move || blocking->asks_all) {
         memcpy(argv, call->argv, call->argc * sizeof(*argv));
         return call->argc;
     }
@@ -175,6 +177,9 @@ static size_t narrow(const struct blocking *blocking, struct resp_slice *argv) {
 /* As `awaited_at` of a client_request. */
 static uint8_t place_of_source(const struct blocking *blocking) {
     const struct resp_slice *argv = blocking->call->argv;
+    if (blocking->asks_all) {
+        return AWAITED_ALL;
+    }
     return !blocking->is_move ? 0 : resp_slice_compare(argv[1], argv[2]) <= 0 ? 1 : 2;
 }
 
@@ -283,6 +288,10 @@ static enum call_progress go_on(struct blocking *blocking) {
         return end(blocking);
     }
     struct wait_line *goal = next_goal(blocking);
+    if (goal != NULL && blocking->asks_all) {
+        blocking->asked = waiter->count;
+        return take(blocking, goal);
+    }
     if (goal != NULL) {
         struct wait_line *line = on_the_way_to(blocking, goal);
         blocking->asked +=
@@ -334,12 +343,35 @@ static enum rd_err note_vain(struct blocking *blocking, struct resp_slice reply)
                : give_back_make(line->key, reply, line->kind == KIND_ZSET, front, &blocking->order);
 }
 
+/* The line of the key that a reply with elements begins with. */
+static struct wait_line *line_of_reply(const struct wait_call *waiter, struct resp_slice reply) {
+    struct resp_slice bulk;
+    size_t at = exec_reply_first(reply);
+    if (!exec_reply_next(reply, &at, &bulk)) {
+        return waiter->line;
+    }
+    const size_t head = exec_reply_first(bulk);
+    const struct resp_slice name = {bulk.data + head, bulk.len - head - strlen("\r\n")};
+    for (size_t i = 0; i < waiter->count; i++) {
+        if (resp_slice_equal(database_shown(waiter->places[i].line->key), name)) {
+            return waiter->places[i].line;
+        }
+    }
+    return waiter->line;
+}
+
 /* `reply` has elements that the key does not have any more. */
 static enum call_progress deliver(struct blocking *blocking, struct resp_slice reply) {
     struct call *call = blocking->call;
     struct wait_line *line = blocking->waiter->line;
     enum rd_err err = RD_OK;
-    line->covered = blocking->others && !line->due;
+    struct wait_line *source = blocking->asks_all ? line_of_reply(blocking->waiter, reply) : line;
+    if (source == line) {
+        line->covered = blocking->others && !line->due;
+    } else {
+        hand_on(blocking);
+        blocking->waiter->line = source;
+    }
     if (!blocking->is_move && !is_there(blocking)) { /* what was moved is where it was to be */
         err = note_vain(blocking, reply);
     }
@@ -388,6 +420,11 @@ static enum call_progress on_taken(struct blocking *blocking, const struct clien
     if (blocking->is_move && blocking->wrong_type) { /* of which key? */
         enum rd_err err = look(blocking, line);
         return err != RD_OK ? fail(blocking, err, NULL) : CALL_WAITS;
+    }
+    if (blocking->asks_all && blocking->wrong_type) { /* that key hides those behind it */
+        blocking->asks_all = false;
+        blocking->asked = 0;
+        return take(blocking, line);
     }
     line->covered = !line->due;
     return go_on(blocking);
@@ -604,6 +641,7 @@ enum call_progress cmd_blocking(struct call *call) {
         !begin_timeout(blocking) || !line_up(blocking)) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
+    blocking->asks_all = blocking->waiter->count > 1 && call_is_of_strict_database(call);
     call->end_wait = end_wait;
     return go_on(blocking);
 }

@@ -14,7 +14,8 @@
  * longest. Who stands behind others in a line that is covered (wait_lines.h) does not ask at all.
  *
  * The order of the keys is one of priority. So before a key is asked, those named before it are
- * asked too, covered or not: their elements may be waiting for another client to be woken.
+ * asked too, covered or not: their elements may be waiting for another client to be woken. In a
+ * strict database each request names all keys instead, so that the choice among them is one step.
  *
  * The home's word may be lost, and the home too. So each key that is waited for is also looked at
  * every BLOCKING_LOOK_US, or, with thousands of them, BLOCKING_LOOKS at each tick. Looking takes

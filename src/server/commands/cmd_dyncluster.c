@@ -1,5 +1,7 @@
 /* DYNCLUSTER: the cluster as an operator looks at it. */
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "replication/node.h"
 #include "replication/node_level.h"
@@ -7,9 +9,12 @@
 #include "replication/values/slot.h"
 #include "server/clients/call.h"
 #include "server/clock.h"
+#include "server/commands/cmd_move.h"
+#include "server/commands/cmd_scan.h"
 #include "server/commands/commands.h"
 #include "server/describe.h"
 #include "server/driver.h"
+#include "server/log.h"
 #include "server/server.h"
 
 /* Programs read fields by their place, too: new ones come at the end. */
@@ -164,6 +169,27 @@ enum call_progress cmd_dyncluster_replace(struct call *call) {
     return ask_to_decide(call, &request);
 }
 
+#define FORCE_IS_OUTSIDE                                                                           \
+    "FORCE is outside the promise of strict databases: they may lose acknowledged writes, so a "   \
+    "lock or an id may be given twice"
+
+static enum call_progress told_about_removal(struct call *call, uint32_t part,
+                                             struct client_reply *reply) {
+    struct server *server = call_server(call);
+    char text[sizeof reply->text + sizeof FORCE_IS_OUTSIDE + 2];
+    if (node_strict_databases(driver_node(server->driver))->count == 0) {
+        return told_about_node(call, part, reply);
+    }
+    if (reply->err != RD_OK && strstr(reply->text, "FORCE") != NULL) {
+        snprintf(text, sizeof text, "%s. " FORCE_IS_OUTSIDE, reply->text);
+        return call_fail(call, reply->err, text);
+    }
+    if (reply->err == RD_OK && call->number != 0) {
+        log_line(server->log, LOG_WARNING, "A node was removed by force. " FORCE_IS_OUTSIDE);
+    }
+    return told_about_node(call, part, reply);
+}
+
 enum call_progress cmd_dyncluster_remove(struct call *call) {
     struct client_request request = {.op = CLIENT_REMOVE,
                                      .key = call->argv[2].data,
@@ -181,7 +207,40 @@ enum call_progress cmd_dyncluster_remove(struct call *call) {
         return call_errorf(call, "ERR LOSING wants a number of partitions, 0 to %d", SLOT_COUNT);
     }
     request.losing = (uint32_t)losing;
+    call->number = request.forced;
+    call->on_reply = told_about_removal;
+    const enum rd_err err = call_submit(call, 0, &request);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+}
+
+static enum call_progress make_strict_if_empty(struct call *call, const struct scan_result *keys) {
+    struct client_request request = {.op = CLIENT_STRICT, .database = (uint32_t)call->number};
+    if (keys->err != RD_OK) {
+        return call_fail(call, keys->err, keys->text);
+    }
+    if (keys->names.len > 0) {
+        return call_errorf(call,
+                           "ERR database %u has keys, and only an empty one can become strict. "
+                           "Choose another one, or delete them with FLUSHDB",
+                           request.database);
+    }
     return ask_to_decide(call, &request);
+}
+
+enum call_progress cmd_dyncluster_strict(struct call *call) {
+    const struct server *server = call_server(call);
+    struct key_listing all = {0};
+    if (!database_of_arg(call, 2, &all.database)) {
+        return CALL_DONE;
+    }
+    if (all.database == 0 && server->config->partitioner != PARTITIONER_DATABASE) {
+        return call_error(call, "ERR database 0 can be strict only with 'partitioner database'");
+    }
+    if (node_is_strict(driver_node(server->driver), all.database)) {
+        return call_ok(call);
+    }
+    call->number = all.database;
+    return scan_list(call, &all, make_strict_if_empty);
 }
 
 enum call_progress cmd_dyncluster_ring(struct call *call) {

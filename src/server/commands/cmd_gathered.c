@@ -5,6 +5,7 @@
 #include "exec/types/values.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
+#include "server/clients/call_order.h"
 #include "server/clients/keyspace.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/cmd_value.h"
@@ -142,6 +143,9 @@ enum call_progress cmd_lcs(struct call *call) {
         .request = gather_request_read, .answer = gather_note_string, .then = write_lcs};
     if (!cmd_value_check(call)) {
         return CALL_DONE;
+    }
+    if (call_is_of_strict_database(call)) {
+        return multi_alone(call);
     }
     return call_keep_args(call) != RD_OK ? call_fail(call, RD_ENOMEM, NULL) : gather(call, &plan);
 }

@@ -5,6 +5,7 @@
 #include "replication/node.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
+#include "server/clients/call_order.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/commands.h"
 #include "server/commands/gather.h"
@@ -50,7 +51,7 @@ enum call_progress cmd_mget(struct call *call) {
                                             .answer = gather_note_value,
                                             .finish = write_values,
                                             .only_counts_collections = true};
-    return gather(call, &plan);
+    return call_is_of_strict_database(call) ? multi_alone(call) : gather(call, &plan);
 }
 
 /* ---- MSET ------------------------------------------------------------------------------------------- */
@@ -100,7 +101,7 @@ enum call_progress cmd_mset(struct call *call) {
     if (call->argc % 2 == 0) {
         return call_error(call, "ERR wrong number of arguments for 'mset' command");
     }
-    if (multi_is_better(call)) {
+    if (call->argc > 3 && multi_is_better(call)) {
         return multi_alone(call);
     }
     const enum call_progress progress = gather_sets(call, 0);
@@ -144,8 +145,9 @@ enum call_progress cmd_del(struct call *call) {
                                             .answer = count_deleted,
                                             .finish = write_number,
                                             .repeated = GATHER_FIRST_OF_EACH};
-    return multi_is_better(call) ? multi_alone(call)
-                                 : chain_if_few(call, call->argc - 1, gather(call, &plan));
+    return call->argc > 2 && multi_is_better(call)
+               ? multi_alone(call)
+               : chain_if_few(call, call->argc - 1, gather(call, &plan));
 }
 
 enum call_progress cmd_unlink(struct call *call) {
@@ -161,5 +163,8 @@ enum call_progress cmd_exists(struct call *call) {
                                             .answer = count_existing,
                                             .finish = write_number,
                                             .only_counts_collections = true};
-    return call->argc == 2 && owner_read_is_needed(call) ? owner_read(call) : gather(call, &plan);
+    if (call->argc == 2 && owner_read_is_needed(call)) {
+        return owner_read(call);
+    }
+    return call_is_of_strict_database(call) ? multi_alone(call) : gather(call, &plan);
 }

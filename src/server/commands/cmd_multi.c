@@ -220,7 +220,8 @@ bool cmd_value_one_slot(const struct call *call, const struct resp_slice *one,
 
 bool multi_is_better(const struct call *call) {
     struct command_keys keys = command_keys(call->row, call->argv, call->argc);
-    return call_is_of_whole_database(call) && keys.count > 1 && keys.count <= TRANSACTION_FEW_KEYS;
+    return call_is_of_whole_database(call) &&
+           (keys.count <= TRANSACTION_FEW_KEYS || call_is_of_strict_database(call));
 }
 
 enum call_progress multi_alone(struct call *call) {

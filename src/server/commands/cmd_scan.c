@@ -12,8 +12,9 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "exec/types/value_kind.h"
-#include "replication/values/database.h"
+#include "replication/core/strictness.h"
 #include "server/clients/call.h"
+#include "server/clients/call_order.h"
 #include "server/clients/client_list.h"
 #include "server/commands/commands.h"
 #include "server/commands/master_view.h"
@@ -440,7 +441,12 @@ enum call_progress cmd_randomkey(struct call *call) {
 #define LANE_KEYS 256
 #define LANE_TRIES 4 /* of one page */
 
+/* One more lane is for whole databases: that of FLUSHDB, or for FLUSHALL one strict one after the
+ * other, since the other lanes pass over these. */
+#define WHOLE_LANE LANES
+
 struct flush_lane {
+    uint32_t database;
     uint64_t cursor;
     uint16_t last_slot;     /* of the page at hand */
     struct blob *after_key; /* owned */
@@ -449,7 +455,7 @@ struct flush_lane {
 };
 
 struct flush {
-    struct flush_lane lanes[LANES];
+    struct flush_lane lanes[LANES + 1];
     bool masters;  /* only the slots that this node is master of */
     bool all;      /* FLUSHALL: all databases */
     unsigned open; /* pages on their way */
@@ -460,7 +466,7 @@ struct flush {
 
 static void flush_free(void *arg) {
     struct flush *flush = arg;
-    for (unsigned i = 0; i < LANES; i++) {
+    for (unsigned i = 0; i <= WHOLE_LANE; i++) {
         blob_unref(flush->lanes[i].after_key);
     }
     free(flush);
@@ -496,17 +502,14 @@ static bool flush_find_slots(const struct call *call, struct flush_lane *lane, u
 
 static void flush_ask(struct call *call, struct flush *flush, uint32_t i) {
     struct flush_lane *lane = &flush->lanes[i];
-    lane->last_slot = last_of_lane(i);
-    if (!flush->all && call->database != 0) {
-        lane->last_slot = database_slot(call->database);
-    }
-    if (flush->masters && !flush_find_slots(call, lane, i)) {
+    lane->last_slot = i == WHOLE_LANE ? strictness_slot(lane->database) : last_of_lane(i);
+    if (flush->masters && i != WHOLE_LANE && !flush_find_slots(call, lane, i)) {
         lane->done = true;
         return;
     }
     struct client_request request = {.op = CLIENT_FLUSH,
-                                     .database = call->database,
-                                     .all_databases = flush->all,
+                                     .database = lane->database,
+                                     .all_databases = flush->all && i != WHOLE_LANE,
                                      .cursor = lane->cursor,
                                      .last_slot = lane->last_slot,
                                      .count = LANE_KEYS};
@@ -533,14 +536,36 @@ static enum call_progress flush_conclude(struct call *call, const struct flush *
     if (flush->err == RD_OK) {
         return call_ok(call);
     }
-    for (unsigned i = 0; i < LANES; i++) {
-        done += flush->lanes[i].done;
+    for (unsigned i = 0; i < LANES; i++) { /* the last part includes the whole databases */
+        done += flush->lanes[i].done && (i + 1 < LANES || flush->lanes[WHOLE_LANE].done);
     }
     snprintf(
         text, sizeof(text),
         "%s; %llu keys were deleted so far (%u of %u parts of the cluster done): send it again",
         flush->text, (unsigned long long)flush->deleted, done, LANES);
     return call_fail(call, flush->err, text);
+}
+
+/* Has the lane begin with a whole database, or end if that is DATABASE_MOST. */
+static void flush_enter(struct flush_lane *lane, uint32_t database) {
+    blob_unref(lane->after_key);
+    *lane = (struct flush_lane){.database = database, .done = database == DATABASE_MOST};
+    if (!lane->done) {
+        lane->cursor = (uint64_t)strictness_slot(database) << CLIENT_CURSOR_SLOT_SHIFT;
+    }
+}
+
+/* The first strict database from `from` on that FLUSHALL is about; DATABASE_MOST: there is none. */
+static uint32_t flush_next_strict(const struct call *call, const struct flush *flush,
+                                  uint32_t from) {
+    const struct database_set *strict =
+        node_strict_databases(driver_node(call_server(call)->driver));
+    uint32_t at = flush->all ? database_set_next(strict, from) : DATABASE_MOST;
+    while (at < DATABASE_MOST && flush->masters &&
+           !topology_owns(call->clients->topology, strictness_slot(at))) {
+        at = database_set_next(strict, at + 1);
+    }
+    return at;
 }
 
 static enum call_progress on_flushed(struct call *call, uint32_t part, struct client_reply *reply) {
@@ -550,7 +575,7 @@ static enum call_progress on_flushed(struct call *call, uint32_t part, struct cl
     if (reply->err == RD_OK) {
         flush->deleted += reply->number;
         lane->cursor = reply->cursor;
-        if (flush->masters && lane->cursor == 0) {
+        if (flush->masters && part != WHOLE_LANE && lane->cursor == 0) {
             lane->cursor =
                 cursor_behind(call->clients->topology, lane->last_slot, last_of_lane(part));
         }
@@ -558,6 +583,9 @@ static enum call_progress on_flushed(struct call *call, uint32_t part, struct cl
         lane->after_key = blob_ref(reply->after_key);
         lane->failures = 0;
         lane->done = lane->cursor == 0;
+        if (lane->done && part == WHOLE_LANE) {
+            flush_enter(lane, flush_next_strict(call, flush, lane->database + 1));
+        }
     } else if (++lane->failures == LANE_TRIES) {
         flush_fail(flush, reply->err, reply->text);
     }
@@ -567,14 +595,15 @@ static enum call_progress on_flushed(struct call *call, uint32_t part, struct cl
     return flush_conclude(call, flush);
 }
 
-/* Where each lane begins. One slot has all keys of a database above 0: then there is one lane. */
+/* Where each lane begins. */
 static void flush_plan(const struct call *call, struct flush *flush) {
-    bool one = !flush->all && call->database != 0;
+    const bool one = !flush->all && call_is_of_whole_database(call);
     for (uint32_t i = 0; i < LANES; i++) {
-        uint64_t slot = one ? database_slot(call->database) : i * LANE_SLOTS;
-        flush->lanes[i].cursor = slot << CLIENT_CURSOR_SLOT_SHIFT;
-        flush->lanes[i].done = one && i > 0;
+        flush->lanes[i].cursor = (uint64_t)i * LANE_SLOTS << CLIENT_CURSOR_SLOT_SHIFT;
+        flush->lanes[i].done = one;
     }
+    flush_enter(&flush->lanes[WHOLE_LANE],
+                one ? call->database : flush_next_strict(call, flush, 0));
 }
 
 static enum call_progress flush_start(struct call *call, bool all) {
@@ -588,7 +617,7 @@ static enum call_progress flush_start(struct call *call, bool all) {
     flush->masters = master_view(call) != NULL;
     flush->all = all;
     flush_plan(call, flush);
-    for (uint32_t i = 0; i < LANES; i++) {
+    for (uint32_t i = 0; i <= WHOLE_LANE; i++) {
         if (!flush->lanes[i].done) {
             flush_ask(call, flush, i);
         }

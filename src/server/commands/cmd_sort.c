@@ -1,8 +1,8 @@
 /* SORT whose patterns name other keys (values/sort.h).
  *
- * If these are few enough for a transaction, it is computed in one step at a home replica, as a
- * script is. Else this node reads the keys one by one and sorts, so that others may write between
- * these reads. */
+ * If these are few, or the database is strict, it is computed in one step at the owner, as a script
+ * is. Else this node reads the keys one by one and sorts, so that others may write between these
+ * reads. */
 #include "server/commands/cmd_sort.h"
 
 #include <stdlib.h>
@@ -13,6 +13,7 @@
 #include "exec/types/sort.h"
 #include "exec/types/value_kind.h"
 #include "server/clients/call.h"
+#include "server/clients/call_order.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/cmd_value.h"
 #include "server/commands/collection_read.h"
@@ -313,6 +314,9 @@ enum call_progress cmd_sort(struct call *call) {
     const struct command_keys keys = command_keys(call->row, call->argv, call->argc);
     if (keys.count > 1 && !cmd_value_one_slot(call, &call->argv[1], &call->argv[keys.target])) {
         return sort_in_one_step(call); /* which says that it cannot be done */
+    }
+    if (call_is_of_strict_database(call)) {
+        return sort_in_one_step(call);
     }
     struct sorting *sorting = call_keep_args(call) == RD_OK ? calloc(1, sizeof *sorting) : NULL;
     if (sorting == NULL) {

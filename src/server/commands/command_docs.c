@@ -390,7 +390,11 @@ enum rd_err command_markdown(const struct command_table *table, struct buf *out)
          "home replicas, then fallback replicas that keep a hint. Replicas that agree have the "
          "same digest. In "
          "RESP2 a map is an array of names and\n"
-         "values.\n\n"},
+         "values.\n\n"
+         "A [strict database](../concepts/locks.md) has no siblings. `DYNGET` shows one value. "
+         "`DYNSET` and `DYNDEL` answer `-TOOMANYSIBLINGS`\n"
+         "unless the context covers it, so they are a compare-and-set. `R`, `W` and `DYNQUORUM` "
+         "have no effect: a majority decides.\n\n"},
         {"transactions", "Transactions", ""},
         {"scripting", "Scripts",
          "Keys, limits, and what is not as in Redis: [scripts](scripts.md).\n\n"},

@@ -11,15 +11,17 @@
 #define ONE_HOME                                                                                   \
     "Runs at the key's owner, in one order with its other commands. During a "                     \
     "partition both "                                                                              \
-    "sides accept it: it is no lock."
+    "sides accept it, unless the database is [strict](../concepts/locks.md)."
 #define EACH_ON_ITS_OWN                                                                            \
     "Each key is handled on its own: other clients may see some keys before the others."
-#define ONE_STEP "In a database above 0 it is one step, with up to 256 keys."
+#define ONE_STEP                                                                                   \
+    "In a database above 0 it is one step, with up to 256 keys, or 100,000 in a strict one."
 #define ONE_SLOT                                                                                   \
     "In database 0 all keys must be in one slot, as those with one hash tag `{...}` are; else "    \
     "the answer is `-CROSSSLOT`."
 #define NO_COUNT "Redis 8.8's `AGGREGATE COUNT` is not built yet."
-#define BOTH_SIDES "During a partition both sides may hand out the same element."
+#define BOTH_SIDES                                                                                 \
+    "During a partition both sides may hand out the same element, unless the database is strict."
 #define ANY_SLOT                                                                                   \
     "The keys may be in different slots, except in a transaction: they are looked at one after "   \
     "the "                                                                                         \
@@ -138,7 +140,8 @@ static const struct command_note notes[] = {
     {"lpop", BOTH_SIDES},
     {"memory|usage", "An estimate of what the key takes in memory on each replica: other numbers. "
                      "`SAMPLES` means nothing for strings."},
-    {"mget", EACH_ON_ITS_OWN " The values may have 512 MB together."},
+    {"mget", EACH_ON_ITS_OWN " The values may have 512 MB together. In a strict database it is one "
+                             "step, with 128 MB at most."},
     {"monitor",
      "Shows the clients of the node that is asked, and not the commands that scripts call. "
      "The commands of a transaction are shown also if a watched key makes it do nothing."},
@@ -253,7 +256,8 @@ static const struct command_note notes[] = {
      "again if it passes."},
     {"watch",
      "The keys must be of the transaction's slot. During a partition both sides accept what "
-     "they watch: it is no lock. A context (`DYNGET`, `DYNSET`) also tells of values that "
+     "they watch, unless the database is strict. A context (`DYNGET`, `DYNSET`) also tells of "
+     "values that "
      "stand beside each other. A key that is not there, neither then nor at `EXEC`, counts as "
      "unchanged if its deletion has been forgotten by then. If "
      "`WATCH` itself fails, the next `EXEC` refuses, "

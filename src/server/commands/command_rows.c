@@ -180,6 +180,11 @@ static const struct command dyncluster_subcommands[] = {
      .since = "0.1.0", .complexity = "O(N) where N is the number of partitions",
      .summary = "Shows the slots and the preference list of every partition, or of one.",
      .syntax = "[PARTITION partition]", .tips = "nondeterministic_output"},
+    {"dyncluster|strict", cmd_dyncluster_strict, 3, .flags = ADMIN | ANYTIME | COMMAND_SETTLED,
+     .group = "dynamo", .since = "0.4.0", .complexity = "O(1)",
+     .summary = "Sent to any member while all are online: makes an empty database strict. That "
+                "cannot be undone.",
+     .syntax = "database"},
     {"dyncluster|transfers", cmd_dyncluster_transfers, 2, .flags = ANYTIME, .group = "dynamo",
      .since = "0.1.0", .complexity = "O(N) where N is the number of partitions",
      .summary = "Shows the partitions of which this node is still to get a replica, or to give "
@@ -313,7 +318,8 @@ static const struct command rows[] = {
      .summary = "Shows the slot, the partition and the preference list of a key.", .syntax = "key"},
     {"dynquorum", cmd_dynquorum, -1, .flags = ALWAYS | FAST | AT_ONCE, .acl = CONNECTION,
      .group = "dynamo", .since = "0.1.0", .complexity = "O(1)",
-     .summary = "Shows or sets how many replicas the commands of this connection wait for.",
+     .summary = "Shows or sets how many replicas the commands of this connection wait for. It has "
+                "no effect in a strict database.",
      .syntax = "[R r] [W w] [MONOTONIC <monotonic: YES|NO>] [RESET]"},
     {"dynreplicas", cmd_dynreplicas, 2, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_KEYSPACE, .group = "dynamo", .since = "0.1.0",

@@ -59,6 +59,7 @@ command_fn cmd_dyncluster_upgraded;
 command_fn cmd_dyncluster_help;
 command_fn cmd_dyncluster_nodes;
 command_fn cmd_dyncluster_repair;
+command_fn cmd_dyncluster_strict;
 command_fn cmd_dyncluster_remove;
 command_fn cmd_dyncluster_replace;
 command_fn cmd_dyncluster_ring;

@@ -13,11 +13,13 @@
 #include "base/text.h"
 #include "net/tls.h"
 #include "net/volley.h"
+#include "replication/core/strictness.h"
 #include "replication/node_clock.h"
 #include "replication/node_level.h"
 #include "replication/node_limit.h"
 #include "replication/node_ready.h"
 #include "replication/values/database.h"
+#include "replication/values/preflist.h"
 #include "server/allocator.h"
 #include "server/clients/access.h"
 #include "server/clients/client.h"
@@ -154,6 +156,38 @@ const char *info_role(const struct server *server) {
     return node_is_removed(driver_node(server->driver)) ? "removed" : "master";
 }
 
+static bool is_home_of(const struct node *node, uint32_t database) {
+    uint16_t list[PREFLIST_MAX_N];
+    size_t homes = 0;
+    const uint16_t partition = slot_partition(strictness_slot(database), node_partitions(node));
+    const size_t count = node_preflist(node, partition, list, PREFLIST_MAX_N, &homes);
+    for (size_t i = 0; i < least(count, homes); i++) {
+        if (list[i] == 0) { /* this node */
+            return true;
+        }
+    }
+    return false;
+}
+
+static void show_databases(const struct database_set *set, struct info_databases *out) {
+    out->count = set->count;
+    database_set_show(set, ',', out->numbers, sizeof out->numbers);
+}
+
+/* Nobody votes before the cluster is founded. */
+static void gather_strict(const struct node *node, struct info_facts *facts) {
+    const struct database_set *strict = node_strict_databases(node);
+    struct database_set voteless = {0};
+    for (uint32_t at = database_set_next(strict, 0); facts->node.born && at < DATABASE_MOST;
+         at = database_set_next(strict, at + 1)) {
+        if (is_home_of(node, at) && !node_has_vote(node, at)) {
+            (void)database_set_add(&voteless, at);
+        }
+    }
+    show_databases(strict, &facts->strict);
+    show_databases(&voteless, &facts->voteless);
+}
+
 static void gather_cluster(const struct server *server, struct info_facts *facts) {
     const struct node *node = driver_node(server->driver);
     struct node_id self = node_self(node);
@@ -168,6 +202,7 @@ static void gather_cluster(const struct server *server, struct info_facts *facts
     facts->cluster.partitions = node_partitions(node);
     facts->cluster.has_hints = facts->node.hints_pending > 0;
     facts->cluster.max_hint_bytes = server->config->max_hint_bytes;
+    gather_strict(node, facts);
 }
 
 /* What the clock of an offline member shows is not known. */

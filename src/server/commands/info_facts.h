@@ -25,6 +25,12 @@ struct info_cpu {
     double system_s, user_s;
 };
 
+/* Some databases. A list that is too long ends with "...". */
+struct info_databases {
+    uint32_t count;
+    char numbers[256];
+};
+
 /* The table says what each member means. Texts are borrowed from the server until its next turn. */
 struct info_facts {
     struct server_counters counters;
@@ -73,6 +79,7 @@ struct info_facts {
         bool ready;
         uint32_t partitions_failing;
     } cluster;
+    struct info_databases strict, voteless;
 };
 
 /* Fills `out`; of the costly facts those in `needs`, the others are 0. Looks at no key. */

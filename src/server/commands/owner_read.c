@@ -15,7 +15,7 @@
 bool owner_read_is_needed(const struct call *call) {
     const struct node *node = driver_node(call_server(call)->driver);
     uint32_t n, r, w;
-    if (call_follows(call) || node_is_strict(node, call->database)) {
+    if (call_follows(call) || call_is_of_strict_database(call)) {
         return true;
     }
     if (!call_is_of_whole_database(call) || node_member_count(node) == 1) {

@@ -18,7 +18,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "replication/node.h"
-#include "replication/values/database.h"
+#include "replication/values/database_set.h"
 #include "resp/slice.h"
 
 #define CONFIG_REASON_BYTES 512
@@ -118,8 +118,9 @@ struct config {
     /* Replication. */
     int64_t replication_factor, read_quorum, write_quorum;
     int64_t partitions;
-    int partitioner;         /* enum partitioner */
-    int conflict_resolution; /* enum conflict_resolution */
+    int partitioner;                      /* enum partitioner */
+    int conflict_resolution;              /* enum conflict_resolution */
+    struct database_set strict_databases; /* as configured; the node knows those in force */
     int64_t max_siblings;
     uint64_t max_object_bytes;
     int64_t request_timeout_ms, gossip_interval_ms, failure_timeout_ms;

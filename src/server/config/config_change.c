@@ -93,6 +93,7 @@ static size_t value_size(enum config_type type) {
         return sizeof(struct config_output_limit) * CLIENT_CLASSES;
     case CONFIG_ADDRESSES:
     case CONFIG_SEEDS:
+    case CONFIG_DATABASES:
         break;
     }
     assert(!"a list that can be changed");

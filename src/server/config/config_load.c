@@ -90,6 +90,17 @@ static const char *check_client_ports(const struct config *config) {
     return NULL;
 }
 
+static const char *check_strict_databases(const struct config *config) {
+    const struct database_set *strict = &config->strict_databases;
+    if (database_set_next(strict, config_databases(config)) < DATABASE_MOST) {
+        return "the numbers in 'strict-databases' must be below 'databases'";
+    }
+    if (database_set_has(strict, 0) && config->partitioner != PARTITIONER_DATABASE) {
+        return "database 0 can be in 'strict-databases' only with 'partitioner' database";
+    }
+    return NULL;
+}
+
 static const char *check_all(const struct config *config) {
     uint64_t partitions = (uint64_t)config->partitions;
     if ((partitions & (partitions - 1)) != 0) {
@@ -108,6 +119,7 @@ static const char *check_all(const struct config *config) {
         return "'tls-port' must differ from 'port' and 'cluster-port'";
     }
     const char *wrong = check_client_ports(config);
+    wrong = wrong != NULL ? wrong : check_strict_databases(config);
     if (wrong != NULL) {
         return wrong;
     }

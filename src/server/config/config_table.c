@@ -268,6 +268,11 @@ static const struct config_directive directives[] = {
      0, resolutions, NULL,
      "What is kept of concurrent writes: siblings, or last-write-wins. Fixed when the\ncluster is "
      "founded."},
+    {"strict-databases", CONFIG_DATABASES, CONFIG_AT_START, AT(strict_databases), "", 0, 0, NULL,
+     NULL,
+     "Numbers of databases that behave like one Redis server under any fault, and serve\n"
+     "only while a majority of their replicas is in reach. The same on all nodes when the\n"
+     "cluster is founded; later DYNCLUSTER STRICT adds one. 0 needs partitioner database."},
     {"max-siblings", CONFIG_INT, CONFIG_AT_START, AT(max_siblings), "100", 1, 65536, NULL, NULL,
      "Past it a write is refused with TOOMANYSIBLINGS."},
     {"max-object-size", CONFIG_BYTES, CONFIG_AT_START, AT(max_object_bytes), "64mb", 1 * KB,

@@ -16,6 +16,7 @@ enum config_type {
     CONFIG_EVENTS,       /* int64_t, bits of enum event_class */
     CONFIG_ADDRESSES,    /* struct config_words: what a listener takes */
     CONFIG_SEEDS,        /* seeds and seed_count */
+    CONFIG_DATABASES,    /* struct database_set */
     CONFIG_OUTPUT_LIMITS /* output_limits */
 };
 

@@ -235,6 +235,26 @@ static enum rd_err set_seeds(struct config *config, const struct config_directiv
     return RD_OK;
 }
 
+static enum rd_err set_databases(struct config *config, const struct config_directive *d,
+                                 const struct resp_slice *words, size_t count,
+                                 char reason[CONFIG_REASON_BYTES]) {
+    struct database_set fresh = {0};
+    for (size_t i = 0; i < count; i++) {
+        uint64_t number;
+        if (text_u64(text_of(&words[i]), words[i].len, &number) != RD_OK ||
+            number >= DATABASE_SCRIPTS) {
+            snprintf(reason, CONFIG_REASON_BYTES,
+                     "arguments must be numbers of databases, 0 to %d, not '%.*s'",
+                     DATABASE_SCRIPTS - 1, (int)(words[i].len < 100 ? words[i].len : 100),
+                     text_of(&words[i]));
+            return RD_ECONF;
+        }
+        (void)database_set_add(&fresh, (uint32_t)number);
+    }
+    *(struct database_set *)place(config, d) = fresh;
+    return RD_OK;
+}
+
 static bool parse_limit(const struct resp_slice *word, uint64_t *out) {
     return text_memory(text_of(word), word->len, out) == RD_OK && *out <= INT64_MAX;
 }
@@ -274,7 +294,8 @@ static enum rd_err set_output_limits(struct config *config, const struct config_
 }
 
 static bool takes_many(enum config_type type) {
-    return type == CONFIG_ADDRESSES || type == CONFIG_SEEDS || type == CONFIG_OUTPUT_LIMITS;
+    return type == CONFIG_ADDRESSES || type == CONFIG_SEEDS || type == CONFIG_DATABASES ||
+           type == CONFIG_OUTPUT_LIMITS;
 }
 
 static bool divides(uint8_t c) {
@@ -306,7 +327,7 @@ enum rd_err config_value_set(struct config *config, const struct config_directiv
         [CONFIG_BYTES] = set_bytes,   [CONFIG_TEXT] = set_text,
         [CONFIG_CHOICE] = set_choice, [CONFIG_ADDRESSES] = set_addresses,
         [CONFIG_SEEDS] = set_seeds,   [CONFIG_OUTPUT_LIMITS] = set_output_limits,
-        [CONFIG_EVENTS] = set_events,
+        [CONFIG_EVENTS] = set_events, [CONFIG_DATABASES] = set_databases,
     };
     if (takes_many(d->type) ? count == 0 : count != 1) {
         return refuse(reason, "wrong number of arguments");
@@ -361,6 +382,16 @@ static enum rd_err show_seeds(const struct config *config, struct buf *out) {
     return err;
 }
 
+static enum rd_err show_databases(const struct database_set *set, struct buf *out) {
+    const uint32_t first = database_set_next(set, 0);
+    enum rd_err err = RD_OK;
+    for (uint32_t at = first; at < DATABASE_MOST && err == RD_OK;
+         at = database_set_next(set, at + 1)) {
+        err = buf_printf(out, "%s%" PRIu32, at == first ? "" : " ", at);
+    }
+    return err;
+}
+
 static enum rd_err show_output_limits(const struct config_output_limit *limits, struct buf *out) {
     static const char *const names[CLIENT_CLASSES] = {"normal", "slave",
                                                       "pubsub"}; /* as Redis shows them */
@@ -394,6 +425,8 @@ enum rd_err config_value_show(const struct config *config, const struct config_d
         return show_words(value, out);
     case CONFIG_SEEDS:
         return show_seeds(config, out);
+    case CONFIG_DATABASES:
+        return show_databases(value, out);
     case CONFIG_OUTPUT_LIMITS:
         return show_output_limits(value, out);
     }

@@ -97,10 +97,13 @@ static enum rd_err try_birth(const struct config *config, char reason[CONFIG_REA
         return RD_OK;
     }
     setup_node_conf(config, &node);
-    enum rd_err err = row->len > 0 && row->bytes[0] == BIRTH_BORN
-                          ? birth_read_born(&node, row, &certificate, &synced, &entries, why)
-                          : RD_OK;
-    if (err == RD_OK) {
+    const bool is_born = row->len > 0 && row->bytes[0] == BIRTH_BORN;
+    enum rd_err err =
+        is_born ? birth_read_born(&node, row, &certificate, &synced, &entries, why) : RD_OK;
+    if (err == RD_OK && is_born) {
+        if (!birth_has_configured_strict(&node, &certificate.strictness, why, sizeof why)) {
+            err = RD_ECONF;
+        }
         certificate_free(&certificate);
     }
     blob_unref(row);

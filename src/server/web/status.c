@@ -88,6 +88,8 @@ static enum rd_err write_node(struct server *server, struct resp_writer *w) {
     resp_write_open(w, &all);
     write_fields(w, &facts);
     write_word(w, "run_id", server->run_id);
+    write_word(w, "strict_databases", facts.strict.numbers);
+    write_word(w, "strict_without_vote", facts.voteless.numbers);
     write_number(w, "keys", facts.store.live_keys);
     resp_write_text(w, "commands");
     resp_write_open(w, &commands);

@@ -43,6 +43,8 @@ function problems(now, earlier) {
             'In the last minute requests failed because too few replicas answered.'],
     ['warn', naming(having('suspect'), 'is slow or not responding', 'are slow or not responding')],
     ['warn', members.length === 0 && node.members_up < node.members && 'Not all members are up.'],
+    ['warn', node.strict_without_vote && `This node has no vote yet in strict database ${node.strict_without_vote}. ` +
+             'It gets one when all other home replicas are online.'],
     ['warn', node.disk_full === 0 && node.disk_available_bytes < node.disk_total_bytes / 10 &&
              'Less than a tenth of the disk of this node is left for new data.'],
     ['warn', node.store_errors + node.corrupt_rows > 0 && 'The disk of this node has had errors. See its log.'],
@@ -70,7 +72,8 @@ function showFigures(now) {
   const {node, cluster} = now;
   const self = cluster.members?.find(member => member.index === 0)?.address ?? location.hostname;
   show('viewpoint', `As ${self} sees it`,
-       isGiven(node) && ` · Redynamo ${node.redynamo_version} · running for ${duration(node.uptime_in_seconds)}`);
+       isGiven(node) && ` · Redynamo ${node.redynamo_version} · running for ${duration(node.uptime_in_seconds)}`,
+       Boolean(node.strict_databases) && ` · strict databases: ${node.strict_databases}`);
   if (!isGiven(node)) return show('figures');
   const rates = state.samples.slice(1).map((sample, i) => rate('total_commands_processed', state.samples[i], sample));
   const figure = (name, value, detail) => element('div', element('dt', name), element('dd', value, detail));
