@@ -756,6 +756,11 @@ START_TEST(same_replies_of_one_node) {
 }
 END_TEST
 
+START_TEST(same_replies_of_a_strict_database) {
+    compare(compare_window, COMMANDS / 5, 3, "partitioner database\nstrict-databases 0\n");
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("collections");
     TCase *tcase = run_group(suite, NULL, NULL);
@@ -766,5 +771,8 @@ int main(void) {
     tcase_add_test(tcase, same_hyperloglogs);
     tcase_add_test(tcase, concurrent_hyperloglogs_all_count);
     tcase_add_test(tcase, same_replies_of_one_node);
+    TCase *strict = run_group(suite, NULL, NULL);
+    tcase_set_tags(strict, "strict");
+    tcase_add_test(strict, same_replies_of_a_strict_database);
     return run_tests(suite);
 }

@@ -287,6 +287,32 @@ START_TEST(a_node_skips_the_bridge) {
 }
 END_TEST
 
+START_TEST(a_strict_database_needs_this_release_on_all_nodes) {
+    struct cluster *c = cluster_make(NODES, "");
+    c->nodes[0].program = getenv("RD_BRIDGE_SERVER");
+    for (int i = 0; i < NODES; i++) {
+        node_launch(&c->nodes[i]);
+    }
+    cluster_wait(c);
+    ask_node(&c->nodes[1], "+OK", "SET before 1");
+    ask_node(&c->nodes[1], "-OLDNODES *0.4.0*", "DYNCLUSTER STRICT 3");
+    for (int i = 0; i < NODES; i++) {
+        struct client client;
+        client_open(&client, c->nodes[i].port);
+        expect(&client, "+OK", "SELECT 3");
+        expect(&client, ":1", "INCR after");
+        expect(&client, ":1", "DEL after");
+        client_close(&client);
+    }
+    expect_understanding(c);
+    install(&c->nodes[0], NULL);
+    cluster_wait(c);
+    WAIT_FOR(node_info(&c->nodes[1], "cluster_level_possible") >= 4);
+    ask_node(&c->nodes[1], "+OK", "DYNCLUSTER STRICT 3");
+    cluster_free(&c);
+}
+END_TEST
+
 /* ---- large tables ---------------------------------------------------------------------------- */
 
 enum {
@@ -357,6 +383,7 @@ int main(void) {
     } else if (getenv("RD_BRIDGE_SERVER") != NULL) {
         tcase_add_loop_test(own, nodes_change_their_release_one_by_one, 0, 2);
         tcase_add_test(own, a_node_skips_the_bridge);
+        tcase_add_test(own, a_strict_database_needs_this_release_on_all_nodes);
     }
     TCase *data = run_group(suite, NULL, NULL);
     tcase_set_tags(data, "data"); /* for commits of which only the format is promised */

@@ -8,6 +8,7 @@
 
 check_LIBRARIES += redis-tests/lib/libredistest.a
 redis_tests_lib_libredistest_a_SOURCES = \
+	redis-tests/lib/bank.c redis-tests/lib/bank.h \
 	redis-tests/lib/client.c redis-tests/lib/client.h \
 	redis-tests/lib/cluster.c redis-tests/lib/cluster.h \
 	redis-tests/lib/counters.c redis-tests/lib/counters.h \
@@ -110,6 +111,12 @@ redis_tests_check_faults_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/check_outages
 redis_tests_check_outages_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_strict
+redis_tests_check_strict_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/check_strict_faults
+redis_tests_check_strict_faults_LDADD = $(REDIS_TEST_LIBS)
+
 # Faults of the network, in namespaces: a short version in `make check`, the long one by itself.
 check_PROGRAMS += redis-tests/check_netfaults
 redis_tests_check_netfaults_LDADD = $(REDIS_TEST_LIBS)
@@ -117,7 +124,10 @@ redis-tests/lib/skew.so: redis-tests/lib/skew.c
 	$(AM_V_CC)$(CC) -std=gnu11 -O2 -Wall -fPIC -shared -o $@ $<
 EXTRA_DIST += redis-tests/lib/skew.c
 CLEANFILES += redis-tests/lib/skew.so
-check-faults: redis-tests/check_netfaults redis-tests/lib/skew.so src/redynamo-server
+check-faults: redis-tests/check_netfaults redis-tests/check_strict_faults redis-tests/lib/skew.so \
+		src/redynamo-server
+	TOP_SRCDIR='$(abs_top_srcdir)' TOP_BUILDDIR='$(abs_top_builddir)' FAULTS=long \
+		redis-tests/check_strict_faults
 	TOP_SRCDIR='$(abs_top_srcdir)' TOP_BUILDDIR='$(abs_top_builddir)' FAULTS=long \
 		redis-tests/check_netfaults
 .PHONY: check-faults
