@@ -227,12 +227,18 @@ static enum rd_err resolve_change(const struct working_set *keys, bool resets,
                                   struct key_change *change) {
     struct object view;
     uint64_t digest;
-    object_free(&change->object); /* of an earlier attempt */
     /* What only the log has that is being replaced must not get into a collection. */
     const bool with_overlay = !resets || change->sent.collection == NULL;
     enum rd_err err = working_set_view(keys, change->key, with_overlay, &view, &digest);
     if (err != RD_OK)
         return err;
+    /* Of an earlier attempt. Two long joins that were both done again would never be ready at once. */
+    if (change->sent.collection != NULL && !object_is_empty(&change->object) &&
+        change->base_digest == digest && replica_can_read(change->key->row, &change->object)) {
+        object_free(&view);
+        return RD_OK;
+    }
+    object_free(&change->object);
     if (change->form == FORM_DIGEST) {
         change->object = view;
         err = digest == change->base_digest && digest != 0 ? RD_OK : RD_EREFUSED;
