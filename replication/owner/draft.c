@@ -113,7 +113,8 @@ static bool has_expired_value(const struct object *object, uint64_t now_ms) {
     for (uint32_t i = 0; i < object->count; i++)
         if (object->siblings[i].kind == KIND_STRING)
             return true;
-    return object->collection != NULL && collection_has_expired_part(object->collection, now_ms);
+    return object->collection != NULL && (object->collection->form == COLLECTION_HUSK ||
+                                          collection_has_expired_part(object->collection, now_ms));
 }
 
 /* What a command of a strict database has seen expire must not return under an owner whose clock is
