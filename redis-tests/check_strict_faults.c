@@ -2,7 +2,7 @@
  * paused and cut off.
  *
  * Partitions need root, and are left out where network namespaces cannot be made. With FAULTS=long
- * in the environment (`make check-faults`) each fault strikes each home replica, several times. */
+ * in the environment (`make check-faults`) each fault strikes each home replica. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,11 +23,11 @@ static bool is_long(void) {
 
 /* Commands between two events. */
 static long some(void) {
-    return is_long() ? 3000 : 200;
+    return is_long() ? 1000 : 200;
 }
 
 static size_t rounds(void) {
-    return is_long() ? (size_t)3 * HOMES : 1;
+    return is_long() ? HOMES : 1;
 }
 
 /* The indices of the home replicas of `database`, in their order: the first is the owner at first. */

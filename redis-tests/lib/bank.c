@@ -11,7 +11,7 @@
 #define CLERKS 8
 #define ACCOUNTS 4
 #define MOST (1 << 20) /* of rounds, and so of ids and jobs */
-#define PATIENCE_S 3   /* for one reply */
+#define PATIENCE_S 1   /* for one reply */
 
 #define RELEASE "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end"
 #define TRANSFER "redis.call('DECRBY', KEYS[1], ARGV[1]) redis.call('INCRBY', KEYS[2], ARGV[1])"
