@@ -1,6 +1,6 @@
 /* The operator who makes the strict database of a fuzz run strict while the cluster runs, if the
- * plan says so. The first attempts race with writes to that database. The request is repeated until it
- * succeeds. */
+ * plan says so. The request is repeated until it succeeds, and the first attempts race with writes
+ * to that database. */
 #ifndef RD_SIM_STRICT_SWITCH_H
 #define RD_SIM_STRICT_SWITCH_H
 
