@@ -30,7 +30,7 @@ static size_t rounds(void) {
     return is_long() ? HOMES : 1;
 }
 
-/* The indices of the home replicas of `database`, in their order: the first is the owner at first. */
+/* The indices of the home replicas of `database`, in order: the first begins as the owner. */
 static void find_homes(const struct shop_address *nodes, size_t count, int database,
                        size_t homes[HOMES]) {
     redisContext *redis = redisConnect(nodes[0].host, nodes[0].port);

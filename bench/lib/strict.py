@@ -118,7 +118,8 @@ def after_partition(bench: Bench) -> float:
         holder.stdout.readline()
         enter = ["nsenter", "-t", str(holder.pid), "-n"]
         subprocess.run(["ip", "link", "add", "near", "type", "veth", "peer", "name", "far", "netns", str(holder.pid)], check=True)
-        for prefix, link, host in ([], "near", NEAR), (enter, "far", FAR):
+        ends: list[tuple[list[str], str, str]] = [([], "near", NEAR), (enter, "far", FAR)]
+        for prefix, link, host in ends:
             subprocess.run([*prefix, "sh", "-ec", f"ip link set lo up; ip addr add {host}/24 dev {link}; ip link set {link} up"], check=True)
         nodes = [LinkedNode(bench, NEAR, []), LinkedNode(bench, NEAR, []), LinkedNode(bench, FAR, enter)]
         group = bench.keep(Group("redynamo", nodes))
