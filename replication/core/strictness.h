@@ -20,6 +20,7 @@ struct voting_rights {
     struct database_set damaged; /* rows of these were found damaged, and owner/ is yet to hear */
 };
 
+/* True if the key is of a strict database. */
 static inline bool strictness_has_key(const struct strictness *strictness, struct resp_slice key) {
     return strictness->strict.count > 0 && database_set_has(&strictness->strict, database_of(key));
 }

@@ -15,6 +15,7 @@ enum barrier_step { AT_OWNER, SCANNING, DELETING };
 struct barrier {
     struct barrier *prev, *next; /* in `barriers` or `passed_barriers` of struct owners */
     enum barrier_step step;
+    uint64_t since_us;            /* when the client asked */
     uint32_t open;                /* parts */
     struct client_request client; /* its key is that of `key` */
     struct blob *key;             /* a reference; or NULL */
@@ -74,6 +75,7 @@ void owners_read_strictly(struct owners *owners, const struct client_request *cl
         free(barrier);
         return;
     }
+    barrier->since_us = owners_now_us(owners);
     barrier->client = *client;
     barrier->client.key = barrier->key != NULL ? barrier->key->bytes : NULL;
     barrier->client.r = (uint32_t)most(client->r, node_conf_majority(&owners->core->conf));
@@ -106,7 +108,7 @@ static void scan_to_flush(struct owners *owners, struct barrier *barrier) {
     scan.exact = true;
     barrier->step = SCANNING;
     barrier->open++;
-    requests_start_for(owners->co, &from, &scan);
+    requests_start_for(owners->co, &from, &scan, owners_now_us(owners));
 }
 
 static void delete_page(struct owners *owners, struct barrier *barrier) {
@@ -133,7 +135,8 @@ void barriers_advance(struct owners *owners) {
             answer(owners, barrier);
             release(barrier);
         } else if (barrier->client.op != CLIENT_FLUSH) {
-            requests_start(owners->co, &barrier->client);
+            requests_start_for(owners->co, &(struct requester){.tag = barrier->client.tag},
+                               &barrier->client, barrier->since_us);
             release(barrier);
         } else {
             DL_APPEND(owners->barriers, barrier);

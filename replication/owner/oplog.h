@@ -21,6 +21,7 @@ struct log_summary {
     uint64_t last, commit;
 };
 
+/* True if `a` is of a later epoch than `b`, or longer in the same one. */
 static inline bool log_summary_is_newer(const struct log_summary *a, const struct log_summary *b) {
     return a->head.epoch == b->head.epoch ? a->last > b->last : a->head.epoch > b->head.epoch;
 }
@@ -41,6 +42,7 @@ struct oplog {
     struct sessions sessions;
 };
 
+/* Of the log as it is now. */
 static inline struct log_summary oplog_summary(const struct oplog *log) {
     return (struct log_summary){log->head, log->last, log->commit};
 }

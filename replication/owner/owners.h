@@ -150,8 +150,9 @@ size_t owners_flush_votes(struct owners *owners);
 /* Since when committed votes have waited for their sync, in monotonic us; 0: none do. */
 uint64_t owners_syncing_since_us(const struct owners *owners);
 
-/* The store has answered a read whose token has OWNERS_STORE_TOKEN. `row` is borrowed. */
-#define OWNERS_STORE_TOKEN (UINT64_C(1) << 61)
+#define OWNERS_STORE_TOKEN (UINT64_C(1) << 61) /* set in the tokens of its store reads */
+
+/* The store has answered such a read. `row` is borrowed. */
 void owners_on_got(struct owners *owners, uint64_t token, enum rd_err err, const struct blob *row);
 
 /* ---- questions ------------------------------------------------------------------------------- */

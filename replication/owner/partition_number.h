@@ -12,6 +12,7 @@ static inline uint32_t partition_count(const struct node_conf *conf) {
     return conf->partitions + DATABASE_SCRIPTS;
 }
 
+/* True if it is that of a strict database. */
 static inline bool partition_is_strict(const struct node_conf *conf, uint16_t number) {
     return number >= conf->partitions;
 }
@@ -32,6 +33,7 @@ static inline uint16_t partition_of_key(const struct core *core, struct resp_sli
                : slot_partition(slot, core->conf.partitions);
 }
 
+/* The same if the slot is not at hand. */
 static inline uint16_t partition_of_name(const struct core *core, struct resp_slice key) {
     return partition_of_key(core, key, slot_of_key(core->conf.partitioner, key.data, key.len));
 }

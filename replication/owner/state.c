@@ -1,11 +1,28 @@
 /* Partitions, and the lists in which they wait. See state.h. */
 #include "replication/owner/state.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
-#include "replication/owner/vote.h"
-
 #define LEAVES_AT_ONCE 256
+
+static enum rd_err add_vote(struct owners *owners, struct partition *partition) {
+    struct vote *vote = calloc(1, sizeof(*vote));
+    char name[sizeof("vote.4294967295")];
+    if (vote == NULL)
+        return RD_ENOMEM;
+    vote->database = partition_database(&owners->core->conf, partition->number);
+    const int len = snprintf(name, sizeof(name), "vote.%u", vote->database);
+    if (blob_new(name, (size_t)len, &vote->name) != RD_OK) {
+        free(vote);
+        return RD_ENOMEM;
+    }
+    vote->partition = partition;
+    vote->next = owners->votes.all;
+    owners->votes.all = partition->vote = vote;
+    owners->votes.count++;
+    return RD_OK;
+}
 
 struct partition *partition_open(struct owners *owners, uint16_t number) {
     struct partition *partition = owners->partitions[number];
@@ -16,7 +33,7 @@ struct partition *partition_open(struct owners *owners, uint16_t number) {
         return NULL;
     partition->number = number;
     partition->following.leader = MEMBER_NONE;
-    if (partition_is_strict(&owners->core->conf, number) && vote_open(owners, partition) != RD_OK) {
+    if (partition_is_strict(&owners->core->conf, number) && add_vote(owners, partition) != RD_OK) {
         free(partition);
         return NULL;
     }

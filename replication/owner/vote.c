@@ -5,31 +5,12 @@
 #include "replication/owner/vote.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "replication/cluster/identity.h"
 
 #define SPACE_META 2
 #define POLL_US 1000 /* a driver that hears of the sync steps the node sooner */
-
-enum rd_err vote_open(struct owners *owners, struct partition *partition) {
-    struct vote *vote = calloc(1, sizeof(*vote));
-    char name[sizeof("vote.4294967295")];
-    if (vote == NULL)
-        return RD_ENOMEM;
-    vote->database = partition_database(&owners->core->conf, partition->number);
-    const int len = snprintf(name, sizeof(name), "vote.%u", vote->database);
-    if (blob_new(name, (size_t)len, &vote->name) != RD_OK) {
-        free(vote);
-        return RD_ENOMEM;
-    }
-    vote->partition = partition;
-    vote->next = owners->votes.all;
-    owners->votes.all = partition->vote = vote;
-    owners->votes.count++;
-    return RD_OK;
-}
 
 void vote_free(struct vote *vote) {
     if (vote == NULL)

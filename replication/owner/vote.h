@@ -18,9 +18,6 @@
 #include "replication/owner/state.h"
 #include "replication/owner/vote_record.h"
 
-/* Makes the vote of a partition that has just been made. Error: RD_ENOMEM. */
-enum rd_err vote_open(struct owners *owners, struct partition *partition);
-
 /* Frees it. NULL is ignored. */
 void vote_free(struct vote *vote);
 

@@ -139,18 +139,24 @@ static enum request_kind kind_of(enum client_op op) {
 }
 
 void requests_start_for(struct coordinator *co, const struct requester *from,
-                        const struct client_request *client) {
+                        const struct client_request *client, uint64_t since_us) {
     struct request *request;
     enum rd_err err =
         coordinator_open(co, kind_of(client->op), from, client->key, client->key_len, &request);
-    if (err == RD_OK)
-        row_of(request)->start(co, request, client);
-    else
+    if (err != RD_OK) {
         coordinator_turn_away(co, from, err, rd_err_text(err));
+        return;
+    }
+    if (since_us < request->started_us) {
+        coordinator_deadline_at(co, request,
+                                request->deadline_us - (request->started_us - since_us));
+        request->started_us = since_us;
+    }
+    row_of(request)->start(co, request, client);
 }
 
 void requests_start(struct coordinator *co, const struct client_request *client) {
-    requests_start_for(co, &(struct requester){.tag = client->tag}, client);
+    requests_start_for(co, &(struct requester){.tag = client->tag}, client, co->core->now.mono_us);
 }
 
 void requests_loaded(struct coordinator *co, uint64_t id, enum rd_err err,

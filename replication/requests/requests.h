@@ -29,9 +29,10 @@ struct write_answer;
  * CLIENT_SYNC, CLIENT_SCAN or CLIENT_FLUSH. May answer it at once, with an error too. */
 void requests_start(struct coordinator *co, const struct client_request *client);
 
-/* The same for another requester than its client. */
+/* The same as a later step of something that `from` asked for at `since_us` (monotonic): its time
+ * counts from then. */
 void requests_start_for(struct coordinator *co, const struct requester *from,
-                        const struct client_request *client);
+                        const struct client_request *client, uint64_t since_us);
 
 /* True if an open request may send an object of `database`. */
 bool requests_use_database(const struct coordinator *co, uint32_t database);

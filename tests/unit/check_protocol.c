@@ -169,8 +169,8 @@ START_TEST(without_a_common_one_both_hear_why) {
     msg.hello.protocol = after;
     snprintf(theirs, sizeof(theirs), "%u to %u", after, after + 1);
     snprintf(text, sizeof(text),
-             "your protocol version is %s, mine is %d to %d: upgrade the node with the lower one", theirs,
-             NODE_PROTOCOL_OLDEST, NODE_PROTOCOL_NEWEST);
+             "your protocol version is %s, mine is %d to %d: upgrade the node with the lower one",
+             theirs, NODE_PROTOCOL_OLDEST, NODE_PROTOCOL_NEWEST);
     uint64_t link = connect_link(0);
     rig_say_on(&rig, link, &msg);
     expect_refusal(link, text);
