@@ -190,8 +190,10 @@ enum rd_err collection_lapsed_ms(const struct collection_reader *reader, uint64_
  * asked for all that it knows of; one more attempt is needed for each level of the tree. */
 enum rd_err collection_load_ranks(const struct btree *tree, uint64_t first, uint64_t count);
 
-/* Loads nodes in the order of their keys, until it has had to ask for `most` > 0. */
-void collection_load_ahead(const struct collection_reader *reader, uint64_t most);
+/* Loads the nodes from a height up (leaves have 0) in the order of their keys, until it has had to
+ * ask for `most` > 0. */
+void collection_load_ahead(const struct collection_reader *reader, uint32_t least_height,
+                           uint64_t most);
 
 /* Where a walk over all nodes goes on. Begins zeroed; free `key`. */
 struct collection_place {

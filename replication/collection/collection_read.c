@@ -126,13 +126,14 @@ enum rd_err collection_load_ranks(const struct btree *tree, uint64_t first, uint
     return result;
 }
 
-void collection_load_ahead(const struct collection_reader *reader, uint64_t most) {
+void collection_load_ahead(const struct collection_reader *reader, uint32_t least_height,
+                           uint64_t most) {
     struct btree_walk walk;
     for (unsigned tree = TREE_ELEMENTS; tree <= TREE_SCORES; tree++) {
         uint64_t asked = 0;
         btree_walk_begin(&walk, &reader->trees[tree], (struct btree_range){0});
         while (asked < most && btree_walk_next(&walk))
-            asked += btree_walk_enter(&walk) != RD_OK;
+            asked += walk.child.height >= least_height && btree_walk_enter(&walk) != RD_OK;
     }
 }
 

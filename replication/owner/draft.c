@@ -181,7 +181,7 @@ void draft_read_ahead(const struct draft *draft, const struct working_set *keys,
     if (!object_has_nodes(&draft->basis))
         return;
     collection_read(draft->basis.collection, &access, &reader);
-    collection_load_ahead(&reader, count);
+    collection_load_ahead(&reader, 0, count);
 }
 
 bool draft_exists(const struct draft *draft) {

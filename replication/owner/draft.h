@@ -8,7 +8,7 @@
 #define RD_REPLICATION_OWNER_DRAFT_H
 
 #include "replication/owner/entry.h"
-#include "replication/owner/node_meter.h"
+#include "replication/replica/node_meter.h"
 #include "replication/values/elements.h"
 
 struct conversion_edit;

@@ -7,10 +7,10 @@
 
 #include "replication/owner/batch.h"
 #include "replication/owner/fan_out.h"
-#include "replication/owner/long_command.h"
 #include "replication/owner/queue.h"
 #include "replication/owner/sender.h"
 #include "replication/owner/term.h"
+#include "replication/replica/tree_job.h"
 
 #define BATCH_BYTES (1U << 20) /* of orders */
 #define READ_AHEAD 256         /* commands whose keys are read together */
@@ -38,10 +38,10 @@ void executor_announce_delays(struct owners *owners) {
 }
 
 /* Tells all peers if this node's work has grown. True: it is to pause, so that the frames leave. */
-static bool announce(const struct batch *batch) {
-    struct owners *owners = batch->owners;
+static bool announce(struct owners *owners, struct partition *partition,
+                     const struct homes *homes) {
     const uint64_t now_us = owners_now_us(owners), until_us = owners->core->cargo.until_us;
-    struct owner_message busy = partition_message(batch->partition, MESSAGE_BUSY, 0);
+    struct owner_message busy = partition_message(partition, MESSAGE_BUSY, 0);
     if (until_us < most(owners->announced_us, now_us) + ANNOUNCED_US ||
         owners->co->members->count == 1)
         return false;
@@ -49,8 +49,8 @@ static bool announce(const struct batch *batch) {
     busy.busy.ms = (until_us - now_us) / 1000;
     for (uint16_t member = MEMBER_SELF + 1; member < owners->co->peers->peer_count; member++)
         outbox_send(&owners->outbox, member, &busy);
-    for (uint8_t place = 0; place < batch->homes->count; place++) /* they will have as much to do */
-        liveness_note_busy(&owners->liveness, batch->homes->members[place], until_us - now_us);
+    for (uint8_t place = 0; place < homes->count; place++) /* they will have as much to do */
+        liveness_note_busy(&owners->liveness, homes->members[place], until_us - now_us);
     executor_announce_delays(owners);
     owners->busy_us = BATCH_MOST_BUSY_US;
     return true;
@@ -63,22 +63,31 @@ static bool allow_for_keys(const struct batch *batch, struct running *running) {
         return false;
     running->announced_keys = running->key_count;
     cargo_lasts(&owners->core->cargo, owners_now_us(owners), (uint64_t)running->key_count * KEY_US);
-    return announce(batch);
+    return announce(owners, batch->partition, batch->homes);
 }
 
-/* Extends the deadlines while a command has a job. Followers will take about as long again. */
-static void allow_for_job(const struct batch *batch, const struct command *command) {
-    struct owners *owners = batch->owners;
-    struct cargo *cargo = &owners->core->cargo;
+void executor_allow_for(struct owners *owners, struct partition *partition, uint64_t for_us) {
+    struct homes homes;
+    homes_find(owners->co, partition->number, &homes);
+    partition->route.busy_us = owners_now_us(owners);
+    cargo_lasts(&owners->core->cargo, owners_now_us(owners), for_us);
+    (void)announce(owners, partition, &homes);
+}
+
+/* What follows a job takes about as long again: the joins of followers, or a commit. */
+void executor_allow_for_jobs(struct owners *owners) {
     const uint64_t now_us = owners_now_us(owners);
-    uint64_t started_us = 0;
-    const uint64_t effort_us = long_command_effort_us(command, &started_us);
-    const uint64_t needed_us = started_us + 2 * effort_us;
-    if (effort_us < owners_timeout_us(owners) / SHORT_JOB_SHARE ||
-        most(cargo->until_us, now_us) >= needed_us)
+    struct job_progress job;
+    if (!tree_jobs_progress(owners->co->replica->jobs, &job))
         return;
-    cargo_lasts(cargo, now_us, needed_us + effort_us / 2 - now_us);
-    (void)announce(batch);
+    const uint64_t needed_us = job.started_us + 2 * job.effort_us;
+    if (job.effort_us < owners_timeout_us(owners) / SHORT_JOB_SHARE ||
+        most(owners->announced_us, now_us) >= needed_us)
+        return;
+    struct partition *partition =
+        partition_open(owners, partition_of_key(owners->core, job.name.key, job.name.slot));
+    if (partition != NULL)
+        executor_allow_for(owners, partition, needed_us + job.effort_us / 2 - now_us);
 }
 
 /* Returns the batch's entry, or NULL. `*goes_on`: whether the next batch may be tried at once. */
@@ -92,7 +101,7 @@ static struct entry *compute(struct batch *batch, bool *goes_on) {
     if (batch->busy_us >= LONG_ATTEMPT_US && entry == NULL)
         cargo_lasts(cargo, owners_now_us(owners), 3 * batch->busy_us);
     if (cargo->until_us > before_us)
-        (void)announce(batch);
+        (void)announce(owners, batch->partition, batch->homes);
     *goes_on = !is_stuck && owners->busy_us < BATCH_MOST_BUSY_US;
     return entry;
 }
@@ -235,8 +244,6 @@ static bool choose_in_order(struct batch *batch) {
                 break; /* its successors must find that in the session */
             continue;
         }
-        if (command->running.job != NULL)
-            allow_for_job(batch, command);
         if (!fits(batch, command) || allow_for_keys(batch, &command->running))
             break;
         const enum readiness readiness = readiness_judge(batch->owners, batch->homes, batch->term,
@@ -390,8 +397,6 @@ static void leave_queue(struct owners *owners, struct partition *partition, stru
 static enum readiness judge_unfenced(struct batch *batch, struct command *command) {
     struct owners *owners = batch->owners;
     struct clearance *clearance = &batch->clearances[batch->count];
-    if (command->running.job != NULL)
-        allow_for_job(batch, command);
     if (!can_be_written(owners, batch->homes, command))
         return FAILS;
     if ((sender_is_overdue(owners, command) && !RD_PLANTED(owners->core, LATE_WRITE)) ||

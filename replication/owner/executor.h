@@ -18,4 +18,10 @@ void executor_run_unfenced(struct owners *owners, struct partition *partition,
 /* Tells peers that have forwarded commands how much longer these may take (cargo.h). */
 void executor_announce_delays(struct owners *owners);
 
+/* Work for the partition takes so long from now on: extends the deadlines, and tells all peers. */
+void executor_allow_for(struct owners *owners, struct partition *partition, uint64_t for_us);
+
+/* Does so while this node has a job, for a command or a join (tree_job.h). */
+void executor_allow_for_jobs(struct owners *owners);
+
 #endif

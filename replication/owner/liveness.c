@@ -198,6 +198,11 @@ void liveness_note_busy(const struct liveness *liveness, uint16_t member, uint64
         cargo_lasts(&peer->watch.cargo, now_us(liveness), for_us);
 }
 
+uint64_t liveness_busy_until_us(const struct liveness *liveness, uint16_t member) {
+    const struct peer *peer = peer_of(liveness, member);
+    return peer != NULL ? peer->watch.cargo.until_us : 0;
+}
+
 uint64_t liveness_delay_us(const struct liveness *liveness, uint16_t member, uint64_t since_us) {
     const struct peer *peer = peer_of(liveness, member);
     return most(core_delay_us(liveness->co->core, since_us),

@@ -95,6 +95,9 @@ void liveness_note_asked(const struct liveness *liveness, uint16_t member);
 /* `member` computes for so long, and says nothing meanwhile. */
 void liveness_note_busy(const struct liveness *liveness, uint16_t member, uint64_t for_us);
 
+/* Until when a peer has, or had, large values to move, long work to do, or a collection to pull. */
+uint64_t liveness_busy_until_us(const struct liveness *liveness, uint16_t member);
+
 /* How much longer what was asked of `member` at `since_us` may take: for large values and slow
  * disks, there or here, and for long computations. */
 uint64_t liveness_delay_us(const struct liveness *liveness, uint16_t member, uint64_t since_us);

@@ -37,8 +37,6 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/long_command.h \
 	replication/owner/message.c \
 	replication/owner/message.h \
-	replication/owner/node_meter.c \
-	replication/owner/node_meter.h \
 	replication/owner/oplog.c \
 	replication/owner/oplog.h \
 	replication/owner/outbox.c \

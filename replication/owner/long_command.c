@@ -28,9 +28,6 @@ struct long_command {
     struct blob lent_order;
     bool is_unfenced;
     uint64_t after_stamp; /* as of its drafts */
-    uint64_t started_us;  /* monotonic */
-    uint64_t effort_us;   /* tree_jobs_effort_us then */
-    uint64_t paused_us;   /* that of tree_jobs then */
     struct draft_making making;
     struct rmw_output out;
     uint32_t count, named_count;
@@ -184,9 +181,6 @@ enum rd_err long_command_start(struct batch *batch, const struct draft_making *m
     run->owners = batch->owners;
     run->partition = command->partition;
     run->core = (struct core){.conf = core->conf, .now = core->now, .hlc = core->hlc};
-    run->started_us = core->now.mono_us;
-    run->effort_us = tree_jobs_effort_us(run->job.replica->jobs, run->started_us);
-    run->paused_us = run->job.replica->jobs->paused_us;
     run->order = blob_ref(command->order);
     run->lent_order = (struct blob){.refs = 1, .len = run->order->len, .bytes = run->order->bytes};
     run->job.port.order = &run->lent_order;
@@ -216,13 +210,6 @@ bool long_command_holds_up(const struct command *command) {
         if (running->keys[i]->reserved_by != NULL)
             return true;
     return false;
-}
-
-uint64_t long_command_effort_us(const struct command *command, uint64_t *started_us) {
-    const struct long_command *run = command->running.job;
-    const uint64_t all_us = tree_jobs_effort_us(run->job.replica->jobs, owners_now_us(run->owners));
-    *started_us = run->started_us + (run->job.replica->jobs->paused_us - run->paused_us);
-    return run->job.has_ended ? 0 : all_us - run->effort_us;
 }
 
 static bool is_current(const struct long_command *run, const struct batch *batch,

@@ -20,10 +20,6 @@ enum rd_err long_command_start(struct batch *batch, const struct draft_making *m
 /* True while a job has the command, or one of its keys. */
 bool long_command_holds_up(const struct command *command);
 
-/* The effort (tree_job.h) of its job, and of those before it, since it was started; 0 once it has
- * ended. `*started_us`: when that was, monotonic, but later by the pauses of the process since. */
-uint64_t long_command_effort_us(const struct command *command, uint64_t *started_us);
-
 /* Exchanges the batch's open drafts for those of the command's job, which has ended, and makes
  * `*out` what it has computed. False: the job is of no use. In both cases the batch must call
  * long_command_end when it has closed its drafts. */

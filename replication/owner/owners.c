@@ -212,6 +212,15 @@ static void note_delay(struct owners *owners, uint16_t member, uint64_t since_us
         liveness_note_busy(&owners->liveness, member, until_us - now_us);
 }
 
+/* An owner passes on what a follower says, since its senders may have to wait for that one. */
+static void on_busy(struct owners *owners, struct partition *partition, uint16_t member,
+                    uint64_t ms) {
+    note_delay(owners, member, owners_now_us(owners), ms);
+    partition->route.busy_us = owners_now_us(owners);
+    if (partition->term != NULL && partition->term->unreleased != NULL)
+        executor_allow_for(owners, partition, least(ms, CARGO_MOST_US / 1000) * 1000);
+}
+
 static enum rd_err on_answer_to_sender(struct owners *owners, struct partition *partition,
                                        uint16_t member, const struct owner_message *message) {
     struct following *following = &partition->following;
@@ -258,7 +267,7 @@ static enum rd_err dispatch(struct owners *owners, struct partition *partition, 
                    ? RD_OK
                    : takeover_on_message(owners, partition, member, message);
     case MESSAGE_BUSY:
-        note_delay(owners, member, owners_now_us(owners), message->busy.ms);
+        on_busy(owners, partition, member, message->busy.ms);
         return RD_OK;
     case MESSAGE_DOUBT:
         liveness_probe(&owners->liveness, partition->following.leader);
@@ -406,6 +415,7 @@ void owners_tick_background(struct owners *owners) {
     }
     if (placement_is_known(owners->co->placement))
         strict_logs_tick(owners);
+    executor_allow_for_jobs(owners);
     duties_tick(owners);
     conversions_tick(owners);
 }
@@ -518,6 +528,15 @@ static void tick(struct owners *owners) {
     owners->tick_us = owners->awaited != NULL ? now_us + OWNERS_TICK_US : UINT64_MAX;
 }
 
+/* The time does not count in which the owner has said that it is busy, or this node was. */
+static bool is_orphan(const struct owners *owners, const struct partition *partition) {
+    const struct following *following = &partition->following;
+    const uint64_t since_us = most(following->heard_us, owners->co->peers->failure.late_us);
+    return owners_now_us(owners) - since_us >=
+           2 * owners_timeout_us(owners) +
+               liveness_delay_us(&owners->liveness, following->leader, since_us);
+}
+
 /* A log whose owner has gone keeps its keys from being forgotten, until somebody takes over. */
 static void settle_orphan(struct owners *owners, struct partition *partition) {
     struct oplog *log = &partition->log;
@@ -546,8 +565,7 @@ static bool tidy(struct owners *owners, struct partition *partition) {
     route_confirm(owners, partition);
     if (partition->term != NULL)
         term_tidy(owners, partition);
-    else if (partition->log.entries != NULL &&
-             now_us - partition->following.heard_us >= 2 * owners_timeout_us(owners))
+    else if (partition->log.entries != NULL && is_orphan(owners, partition))
         settle_orphan(owners, partition);
     const bool has_results = sessions_expire(&partition->log.sessions, now_us);
     return is_restless || has_results || partition->log.entries != NULL || route->sent != NULL;

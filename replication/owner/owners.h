@@ -100,7 +100,7 @@ void owners_begin_stop(struct owners *owners);
 void owners_on_timer(struct owners *owners);
 uint64_t owners_due_us(const struct owners *owners);
 
-/* Begins renewals and conversions. To be called about each PEERS_TICK_US. */
+/* Begins renewals and conversions, and tells peers of jobs. To be called about each PEERS_TICK_US. */
 void owners_tick_background(struct owners *owners);
 
 /* Does all that the events have made possible. Returns whether there was anything. */

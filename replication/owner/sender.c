@@ -374,6 +374,8 @@ bool sender_is_overdue(const struct owners *owners, const struct command *comman
     if (sending->from.kind == FROM_CLIENT && sending->state != COMMAND_UNFENCED &&
         now_us - sending->created_us < LIFE_US)
         since_us = most(since_us, owners->liveness.late_us);
+    if (sending->from.kind == FROM_CLIENT) /* so long work may take any time */
+        since_us = most(since_us, owners->partitions[command->partition]->route.busy_us);
     if (sending->state != COMMAND_SENT && sender_is_impatient(owners, command))
         since_us += owners_timeout_us(owners) / 8; /* an owner may have given it back just now */
     /* The owner sends a large value on, and answers in its own time. */

@@ -96,6 +96,7 @@ struct route {
     uint64_t confirmed;   /* the floor that the owner has been told */
     uint64_t heard_us;    /* when it last answered, or nothing was open */
     uint64_t polled_us;
+    uint64_t busy_us;     /* when a node last announced long work for the partition */
     uint64_t doubted_us;  /* when the home replicas were last told that one of them is late */
     uint16_t asked;       /* the home replica that was last sent a WANT, */
     uint64_t asked_us;    /* and when; 0: it has answered */

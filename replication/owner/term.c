@@ -21,7 +21,7 @@
 #define REENROLL_US 1000000
 
 /* An earlier home replica gets its partition back when it has followed for so long and has all
- * rows, or for the second time in any case. */
+ * rows; else after the second time, in which it must not have been catching up, or busy. */
 #define HANDOVER_US 2000000
 #define HANDOVER_ANYWAY_US 10000000
 
@@ -592,8 +592,9 @@ static void review_ownership(struct owners *owners, struct partition *partition)
             return;
         const struct follower *follower = &term->followers[homes_place(&term->homes, earlier)];
         readiness_compare(owners, term);
-        if (follower->equal != 0 ||
-            owners_now_us(owners) - follower->since_us >= HANDOVER_ANYWAY_US)
+        const uint64_t since_us =
+            most(follower->since_us, liveness_busy_until_us(liveness, earlier));
+        if (follower->equal != 0 || owners_now_us(owners) >= since_us + HANDOVER_ANYWAY_US)
             drain(owners, partition, earlier);
     }
 }

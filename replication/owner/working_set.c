@@ -135,16 +135,16 @@ enum rd_err working_key_await(const struct working_set *set, const struct workin
  * which the other replicas are read. */
 enum rd_err working_key_rebase(const struct working_set *set, const struct working_key *key,
                                const struct object *changed, struct object *out) {
-    const struct object *held = replica_held(key->row);
-    const struct tree_access access = working_key_access(set, key);
     const bool is_whole = !object_has_nodes(changed);
+    struct replica_join join = {.sender = MEMBER_SELF, .takes_what_fits = true};
+    struct replica_joined joined;
     struct object changes = {0};
     enum rd_err err = is_whole ? RD_OK : object_export(changed, NULL, &changes);
     if (err == RD_OK)
-        err = object_copy(held, out);
-    if (err == RD_OK && (err = object_join(out, is_whole ? changed : &changes, &access,
-                                           GAP_IS_TAKEN, NULL)) != RD_OK)
-        object_free(out);
+        err = replica_join(working_set_replica(set, key), key->row, replica_held(key->row),
+                           is_whole ? changed : &changes, &join, &joined);
+    if (err == RD_OK)
+        *out = joined.object;
     object_free(&changes);
     return err;
 }

@@ -88,7 +88,7 @@ static inline struct tree_access working_key_access(const struct working_set *se
 enum rd_err working_key_await(const struct working_set *set, const struct working_key *key);
 
 /* Makes `*out` (overwritten) the join of a key's row, which is loaded, and `changed`, which was
- * made of an earlier one. Errors: of object_join. */
+ * made of an earlier one. Errors: of replica_join. */
 enum rd_err working_key_rebase(const struct working_set *set, const struct working_key *key,
                                const struct object *changed, struct object *out);
 

@@ -21,7 +21,8 @@ struct entry_trees {
     bool is_pulling, has_pulled_all;
     uint64_t pulls_ended, pull_began_us;
     struct long_join *long_join; /* owned, or NULL */
-    uint64_t joined_us;          /* when that has ended */
+    uint64_t joined_us;          /* when that has ended, */
+    bool has_changed;            /* and whether the entry has changed since */
     struct tree_damage damage;   /* a node that is to be discarded */
     uint32_t damages, discards;  /* so many were found, and given up */
 };

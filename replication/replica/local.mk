@@ -5,6 +5,7 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/dropped_trees.c replication/replica/dropped_trees.h \
 	replication/replica/new_collection.c replication/replica/new_collection.h \
 	replication/replica/long_join.c replication/replica/long_join.h \
+	replication/replica/node_meter.c replication/replica/node_meter.h \
 	replication/replica/node_snapshot.c replication/replica/node_snapshot.h \
 	replication/replica/tree_job.c replication/replica/tree_job.h \
 	replication/replica/pulls.c replication/replica/pulls.h \

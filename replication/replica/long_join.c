@@ -10,8 +10,10 @@ struct long_join {
     uint64_t base_digest;
     struct collection *delta;  /* a reference, which the job does not touch */
     struct resp_slice encoded; /* of that */
+    enum gap_policy policy;
     struct collection *result; /* a reference; or NULL */
     enum collection_lack lack;
+    bool is_taken;
 };
 
 static enum rd_err work(struct tree_job *job, rmw_fn *rmw, void *rmw_arg) {
@@ -26,7 +28,8 @@ static enum rd_err work(struct tree_job *job, rmw_fn *rmw, void *rmw_arg) {
     if (err == RD_OK)
         err = collection_decode(&lent, join->encoded, true, &delta);
     if (err == RD_OK)
-        err = collection_join(into, delta, &input->access, GAP_STOPS, &join->result, &join->lack);
+        err =
+            collection_join(into, delta, &input->access, join->policy, &join->result, &join->lack);
     collection_unref(into);
     collection_unref(delta);
     return err;
@@ -43,10 +46,9 @@ static void free_join(struct tree_job *job) {
     free(join);
 }
 
-bool long_join_is_due(const struct replica *replica, const struct object *sent) {
-    return object_is_delta(sent) && tree_jobs_are_possible(replica) &&
-           sent->collection->encoded.len >=
-               (size_t)replica->core->conf.long_work_nodes * BACKGROUND_BYTES_PER_NODE;
+bool long_join_is_due(const struct replica *replica, const struct object *delta) {
+    return delta->collection->encoded.len >=
+           (size_t)replica->core->conf.long_work_nodes * BACKGROUND_BYTES_PER_NODE;
 }
 
 enum rd_err long_join_start(struct replica *replica, struct replica_entry *entry,
@@ -59,7 +61,8 @@ enum rd_err long_join_start(struct replica *replica, struct replica_entry *entry
                                .entry = entry,
                                .base_digest = object_digest(operands->base),
                                .delta = collection_ref(operands->sent->collection),
-                               .encoded = operands->sent->collection->encoded};
+                               .encoded = operands->sent->collection->encoded,
+                               .policy = operands->policy};
     enum rd_err err = tree_job_reserve(&join->job, 1);
     if (err == RD_OK)
         err = tree_job_add(&join->job, entry, operands->base);
@@ -76,18 +79,24 @@ bool long_join_has_ended(const struct long_join *join) {
     return join->job.has_ended;
 }
 
-/* A delta that was sent again has other memory. */
-static bool is_same_delta(const struct collection *a, const struct collection *b) {
-    return a == b || resp_slice_equal(a->encoded, b->encoded);
+bool long_join_is_awaited(const struct long_join *join) {
+    return !join->is_taken;
 }
 
-enum rd_err long_join_take(const struct long_join *join, const struct join_operands *operands,
+/* A delta that was sent again has other memory. */
+bool long_join_is_of(const struct long_join *join, const struct object *sent) {
+    return sent->collection == join->delta ||
+           (object_is_delta(sent) && resp_slice_equal(sent->collection->encoded, join->encoded));
+}
+
+enum rd_err long_join_take(struct long_join *join, const struct join_operands *operands,
                            struct replica_joined *out) {
     const struct job_input *input = join->job.inputs;
     if (join->base_digest != object_digest(operands->base) ||
         !replica_can_read(join->entry, &input->original) ||
-        !is_same_delta(join->delta, operands->sent->collection))
-        return RD_ENOTFOUND;
+        (join->lack != LACKS_NOTHING && join->policy != operands->policy))
+        return RD_EAGAIN;
+    join->is_taken = true;
     enum rd_err err = join->job.err;
     if (err == RD_OK)
         err = object_copy(&input->original, &out->object);

@@ -6,13 +6,14 @@
 
 struct long_join;
 
-/* What is joined, with GAP_STOPS. Both borrowed. */
+/* What is joined. Both objects are borrowed. */
 struct join_operands {
     const struct object *base, *sent;
+    enum gap_policy policy;
 };
 
-/* True if it would take too long for a step. */
-bool long_join_is_due(const struct replica *replica, const struct object *sent);
+/* True if the length of a delta shows that its join would take too long for a step. */
+bool long_join_is_due(const struct replica *replica, const struct object *delta);
 
 /* Starts one, which ends with replica_on_joined. Errors: RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err long_join_start(struct replica *replica, struct replica_entry *entry,
@@ -21,9 +22,15 @@ enum rd_err long_join_start(struct replica *replica, struct replica_entry *entry
 /* True once its result can be taken. */
 bool long_join_has_ended(const struct long_join *join);
 
-/* Of one that has ended: makes `*out` (overwritten) its result. Errors: RD_ENOTFOUND: it has joined
- * something else; RD_EAGAIN: it is to be done again; those of object_join. */
-enum rd_err long_join_take(const struct long_join *join, const struct join_operands *operands,
+/* True until it has been taken. */
+bool long_join_is_awaited(const struct long_join *join);
+
+/* True if it is the join of that object. */
+bool long_join_is_of(const struct long_join *join, const struct object *sent);
+
+/* Of one that has ended, and is of what is sent: makes `*out` (overwritten) its result, as often as
+ * it is asked. Errors: RD_EAGAIN: it is to be done again; those of object_join. */
+enum rd_err long_join_take(struct long_join *join, const struct join_operands *operands,
                            struct replica_joined *out);
 
 /* NULL is ignored. */

@@ -126,10 +126,15 @@ static struct pull *find_pull(const struct pulls *pulls, uint64_t id, enum pull_
     return pull != NULL && pull->state == state ? pull : NULL;
 }
 
+/* Whoever waits for a pull goes on waiting while large pieces come. */
 static void count_piece(struct pulls *pulls, const struct pull *pull, size_t bytes) {
     struct core *core = core_of(pulls);
-    if (!pull->source.is_background)
+    if (!pull->source.is_background) {
+        if (bytes >= CARGO_LEAST_BYTES)
+            cargo_lasts(&core->cargo, core->now.mono_us,
+                        (uint64_t)core->conf.request_timeout_ms * 1000);
         return;
+    }
     budget_spend(core->budget, bytes);
     budget_work(core->budget, (uint32_t)(PIECE_WORK_US * least(bytes, PIECE_BYTES) / PIECE_BYTES));
     core->stats.antientropy_bytes += bytes;
@@ -257,6 +262,9 @@ static void serve(struct pulls *pulls, struct pull_request *request,
         msg.pull_answer.object = (struct resp_slice){piece->bytes, piece->len};
         msg.pull_answer.position = resp_slice_of(&next);
     }
+    struct peers *peers = pulls->cluster.peers;
+    if (member != MEMBER_SELF && msg.pull_answer.object.len >= CARGO_LEAST_BYTES)
+        watch_moves(&peers->failure, &peers->peers[member].watch); /* it is catching up */
     (void)say(pulls, member, &msg);
     blob_unref(piece);
     buf_free(&next);

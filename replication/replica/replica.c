@@ -322,6 +322,13 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
     return err;
 }
 
+/* A delta rests on the one before, which may be waiting for nodes. A piece of a pull would spoil a
+ * long join, which mostly brings the same writes. */
+static bool must_wait(const struct replica_entry *entry, const struct waiter *waiter) {
+    return (object_is_delta(&waiter->sent) && replica_awaits_nodes(entry)) ||
+           (waiter->asker.kind == ASKER_PULL && replica_awaits_join(entry));
+}
+
 /* Does a waiter's part on the loaded object. Returns true if it can be answered now with *err. */
 static bool serve(struct replica *replica, struct replica_entry *entry, struct waiter *waiter,
                   enum rd_err *err) {
@@ -332,10 +339,7 @@ static bool serve(struct replica *replica, struct replica_entry *entry, struct w
         return true;
     }
     if (waiter->step == REPLICA_STORED && waiter->has_sent && !waiter->loaded) {
-        /* a delta rests on the one before, which may be waiting for nodes */
-        *err = object_is_delta(&waiter->sent) && replica_awaits_nodes(entry)
-                   ? RD_EAGAIN
-                   : merge_sent(replica, entry, waiter);
+        *err = must_wait(entry, waiter) ? RD_EAGAIN : merge_sent(replica, entry, waiter);
         if (*err == RD_EAGAIN)
             return true;
         object_free(&waiter->sent);
@@ -595,7 +599,7 @@ enum rd_err replica_merge_piece(struct replica *replica, struct replica_entry *e
         return RD_ENOMEM;
     }
     waiter->sent = *piece;
-    waiter->has_sent = waiter->join.takes_what_fits = true;
+    waiter->has_sent = waiter->join.takes_what_fits = waiter->join.is_in_step = true;
     *piece = (struct object){0};
     return replica_ask(replica, entry->key, waiter);
 }
@@ -615,7 +619,7 @@ enum rd_err replica_merge_loaded(struct replica *replica, struct replica_entry *
             waiter->hint = &hint;
         }
         watched_touch(&replica->core->watched, entry->key);
-        waiter->join.takes_what_fits = true;
+        waiter->join.takes_what_fits = waiter->join.is_in_step = true;
         err = merge_sent(replica, entry, waiter);
         waiter->hint = NULL;
         object_free(&waiter->sent);

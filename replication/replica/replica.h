@@ -393,6 +393,8 @@ struct replica_join {
     bool
         is_all_it_has; /* but for this: if the sender's own copy lacks it too, what fits is taken */
     bool takes_what_fits;
+    bool is_in_step; /* it is never left to a job */
+    bool awaits_pull;
     uint8_t tried;
     uint64_t sender_pull;
 };

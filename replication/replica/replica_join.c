@@ -2,6 +2,7 @@
  * replica.h. */
 #include "replication/replica/entry_trees.h"
 #include "replication/replica/long_join.h"
+#include "replication/replica/node_meter.h"
 #include "replication/replica/pull_port.h"
 #include "replication/values/object_elements.h"
 
@@ -66,6 +67,7 @@ static enum rd_err pull(struct replica *replica, struct replica_entry *entry,
     if (trees == NULL)
         return RD_ENOMEM;
     entry_trees_list(trees); /* or a pull that cannot begin would free the entry with its pin */
+    join->awaits_pull = true;
     if (trees->is_pulling && !join->is_background)
         replica->pulls->hurry(replica->pulls, entry);
     while (!trees->is_pulling) {
@@ -82,45 +84,70 @@ static enum rd_err pull(struct replica *replica, struct replica_entry *entry,
     return RD_EAGAIN;
 }
 
-/* An entry has one at a time. Errors: RD_EAGAIN: one runs; as of long_join_start and _take. */
+bool replica_awaits_join(const struct replica_entry *entry) {
+    return entry->trees != NULL && entry->trees->long_join != NULL &&
+           long_join_is_awaited(entry->trees->long_join);
+}
+
+/* An entry has one at a time. Errors: RD_EAGAIN: one runs; as of long_join_start. */
 static enum rd_err join_in_background(struct replica *replica, struct replica_entry *entry,
                                       const struct join_operands *operands,
-                                      struct replica_joined *out) {
+                                      const struct replica_join *join) {
     struct entry_trees *trees = entry_trees_open(replica, entry);
     if (trees == NULL)
         return RD_ENOMEM;
-    if (trees->long_join != NULL) {
-        if (!long_join_has_ended(trees->long_join))
-            return RD_EAGAIN;
-        const enum rd_err err = long_join_take(trees->long_join, operands, out);
-        entry_trees_end_join(trees);
-        if (err != RD_ENOTFOUND && !replica_lacks_nodes(err))
-            return err;
-    }
-    if (trees->is_pulling) { /* else a join that waits for that would be made again and again */
+    if (trees->long_join != NULL && !long_join_has_ended(trees->long_join))
+        return RD_EAGAIN;
+    if (trees->is_pulling && join->awaits_pull) { /* or it would meet its gap again and again */
         replica->pulls->hurry(replica->pulls, entry);
         return RD_EAGAIN;
     }
     entry_trees_list(trees);
+    entry_trees_end_join(trees);
     const enum rd_err err = long_join_start(replica, entry, operands, &trees->long_join);
     return err != RD_OK ? err : RD_EAGAIN;
 }
 
-static enum rd_err join_by(struct replica *replica, struct replica_entry *entry,
-                           const struct object *base, const struct object *sent,
-                           enum gap_policy policy, struct replica_joined *out) {
-    if (policy == GAP_STOPS && long_join_is_due(replica, sent))
-        return join_in_background(replica, entry, &(const struct join_operands){base, sent}, out);
-    const struct tree_access access = replica_tree_access(replica, entry);
-    enum rd_err err = object_copy(base, &out->object);
+static enum rd_err join_in_step(struct replica *replica, struct replica_entry *entry,
+                                const struct join_operands *operands, struct node_meter *meter,
+                                struct replica_joined *out) {
+    struct tree_access access = replica_tree_access(replica, entry);
+    struct metered_source metered;
+    node_meter_attach(meter, &metered, &access);
+    enum rd_err err = object_copy(operands->base, &out->object);
     if (err != RD_OK)
         return err;
-    err = object_join(&out->object, sent, &access, policy, &out->result);
+    err = object_join(&out->object, operands->sent, &access, operands->policy, &out->result);
     if (err != RD_OK)
         object_free(&out->object);
-    else if (policy == GAP_IS_TAKEN && RD_PLANTED(replica->core, REPAIR_RAISES_THE_WHOLE_CLOCK))
+    else if (operands->policy == GAP_IS_TAKEN &&
+             RD_PLANTED(replica->core, REPAIR_RAISES_THE_WHOLE_CLOCK))
         close_gaps(&out->object);
     return replica_lacks_nodes(err) ? RD_EAGAIN : err;
+}
+
+/* A join is long by the length of its delta, or by the nodes that it turns out to read. */
+static enum rd_err join_by(struct replica *replica, struct replica_entry *entry,
+                           const struct join_operands *operands, const struct replica_join *join,
+                           struct replica_joined *out) {
+    struct long_join *started = entry->trees != NULL ? entry->trees->long_join : NULL;
+    const bool has_job = started != NULL && long_join_is_of(started, operands->sent);
+    if (has_job && long_join_has_ended(started)) {
+        const enum rd_err err = long_join_take(started, operands, out);
+        if (err != RD_OK)
+            entry_trees_end_join(entry->trees);
+        if (!replica_lacks_nodes(err))
+            return err;
+    }
+    const bool can_be_job =
+        !join->is_in_step && object_is_delta(operands->sent) && tree_jobs_are_possible(replica);
+    if (can_be_job && (has_job || long_join_is_due(replica, operands->sent)))
+        return join_in_background(replica, entry, operands, join);
+    struct node_meter meter;
+    node_meter_start(&meter, can_be_job ? replica->core->conf.long_work_nodes : 0, NULL);
+    const enum rd_err err = join_in_step(replica, entry, operands, &meter, out);
+    return err == RD_EAGAIN && meter.is_over ? join_in_background(replica, entry, operands, join)
+                                             : err;
 }
 
 /* Without it being pulled, a clock stays what it is; a backlog or a digest does not tell. */
@@ -135,10 +162,11 @@ enum rd_err replica_join(struct replica *replica, struct replica_entry *entry,
                          const struct object *base, const struct object *sent,
                          struct replica_join *join, struct replica_joined *out) {
     assert(replica_can_read(entry, base));
+    const enum gap_policy otherwise = entry->hint != NULL ? GAP_IS_KEPT : GAP_IS_TAKEN;
+    const struct join_operands in_part = {base, sent, otherwise}, whole = {base, sent, GAP_STOPS};
     if (entry->hint != NULL || join->takes_what_fits)
-        return join_by(replica, entry, base, sent, entry->hint != NULL ? GAP_IS_KEPT : GAP_IS_TAKEN,
-                       out);
-    enum rd_err err = join_by(replica, entry, base, sent, GAP_STOPS, out);
+        return join_by(replica, entry, &in_part, join, out);
+    enum rd_err err = join_by(replica, entry, &whole, join, out);
     if (err != RD_OK || out->result.lack == LACKS_NOTHING ||
         (has_pulled_sender(entry->trees, join) && lacks_only_what_no_clock_tells(base, sent)))
         return err;
@@ -151,5 +179,5 @@ enum rd_err replica_join(struct replica *replica, struct replica_entry *entry,
             return RD_ELOADING;
     }
     join->takes_what_fits = true;
-    return join_by(replica, entry, base, sent, GAP_IS_TAKEN, out);
+    return join_by(replica, entry, &in_part, join, out);
 }

@@ -221,6 +221,9 @@ enum rd_err replica_stall(struct replica *replica, struct replica_entry *entry,
 /* True if somebody is stalled until nodes have come. */
 bool replica_awaits_nodes(const struct replica_entry *entry);
 
+/* True from the start of a long join until its result is taken. */
+bool replica_awaits_join(const struct replica_entry *entry);
+
 /* Counts the keys on which somebody is stalled as touched (watched.h). */
 void replica_touch_stalled(struct replica *replica);
 

@@ -102,8 +102,9 @@ void replica_tick(struct replica *replica) {
     for (struct entry_trees *trees = replica->waiting; trees != NULL; trees = trees->next) {
         const struct core *core = replica->core;
         if (trees->long_join != NULL && long_join_has_ended(trees->long_join) &&
-            core->now.mono_us >= trees->joined_us + core_timeout_us(core, trees->joined_us))
-            entry_trees_end_join(trees); /* nobody has come for it */
+            (trees->has_changed ||
+             core->now.mono_us >= trees->joined_us + core_timeout_us(core, trees->joined_us)))
+            entry_trees_end_join(trees); /* nobody will come for it any more */
         if (trees->user.loading == 0 || trees->stalled_count >= ENTRY_MOST_STALLED)
             entry_trees_make_due(trees);
     }

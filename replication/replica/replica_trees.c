@@ -127,6 +127,8 @@ enum rd_err replica_trees_settle(struct replica *replica, struct replica_entry *
     if (trees != NULL)
         trees->settled = collection_has_nodes(held) ? collection_ref(held) : NULL;
     collection_unref(settled);
+    if (trees != NULL)
+        trees->has_changed = true;
     return RD_OK;
 }
 
@@ -226,6 +228,7 @@ void replica_on_pulled(struct replica *replica, struct replica_entry *entry, boo
 
 void replica_on_joined(struct replica_entry *entry) {
     entry->trees->joined_us = entry->trees->replica->core->now.mono_us;
+    entry->trees->has_changed = false;
     entry_trees_make_due(entry->trees);
 }
 

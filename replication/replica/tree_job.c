@@ -8,10 +8,11 @@
 #define NODES_IN_A_STEP 1024
 #define FETCH_US 200 /* of one node, on a slow machine */
 
-/* A collection of up to so many bytes is read whole once the work has asked for many of its nodes.
- * That is cheaper than doing long work again for each level of each tree. */
+/* Once the work has asked for many nodes, the upper levels of its trees are read whole, as far as
+ * they have up to so many bytes. That is cheaper than doing long work again for each level. */
 #define MANY_NODES 32
 #define PRELOADED_BYTES (UINT64_C(256) << 20)
+#define CHILDREN 32 /* of an inner node, about */
 
 /* ---- inputs ---------------------------------------------------------------------------------- */
 
@@ -76,11 +77,13 @@ static bool wants_nodes(const struct tree_job *job) {
 
 static void preload(struct job_input *input) {
     struct collection_reader reader;
-    if (input->snapshot.used_count < MANY_NODES ||
-        object_node_bytes(&input->object) > PRELOADED_BYTES)
+    uint32_t height = 0;
+    if (input->snapshot.used_count < MANY_NODES)
         return;
+    for (uint64_t bytes = object_node_bytes(&input->object); bytes > PRELOADED_BYTES; height++)
+        bytes /= CHILDREN;
     collection_read(input->object.collection, &input->access, &reader);
-    collection_load_ahead(&reader, UINT64_MAX);
+    collection_load_ahead(&reader, height, UINT64_MAX);
 }
 
 /* Between two portions of nodes it does nothing: that lets the node serve others. */
@@ -161,10 +164,30 @@ static void advance_first(struct tree_jobs *jobs) {
     }
 }
 
+static uint64_t effort_until(const struct tree_jobs *jobs, uint64_t now_us) {
+    return jobs->effort_us + (jobs->run_us != 0 ? now_us - jobs->run_us : 0);
+}
+
+bool tree_jobs_progress(const struct tree_jobs *jobs, struct job_progress *out) {
+    const struct tree_job *job = jobs->queue;
+    while (job != NULL && job->is_abandoned)
+        job = job->next;
+    if (job == NULL)
+        return false;
+    *out = (struct job_progress){.name = replica_name(job->inputs->entry),
+                                 .started_us = job->started_us + (jobs->paused_us - job->paused_us),
+                                 .effort_us = effort_until(jobs, job->replica->core->now.mono_us) -
+                                              job->effort_us};
+    return true;
+}
+
 /* Its first run only finds out which nodes it wants, so it need not be looked at before. */
 void tree_job_start(struct tree_job *job) {
     struct tree_jobs *jobs = job->replica->jobs;
     job->port.run = run;
+    job->started_us = job->replica->core->now.mono_us;
+    job->effort_us = effort_until(jobs, job->started_us);
+    job->paused_us = jobs->paused_us;
     DL_APPEND(jobs->queue, job);
     if (jobs->queue != job)
         return;
@@ -180,7 +203,7 @@ void tree_job_abandon(struct tree_job *job) {
 
 void tree_jobs_go_on(struct tree_jobs *jobs) {
     assert(jobs->queue != NULL && jobs->queue->awaited == 1);
-    jobs->effort_us = tree_jobs_effort_us(jobs, jobs->queue->replica->core->now.mono_us);
+    jobs->effort_us = effort_until(jobs, jobs->queue->replica->core->now.mono_us);
     jobs->run_us = 0;
     jobs->queue->awaited = 0;
     advance_first(jobs);

@@ -46,12 +46,14 @@ struct tree_job {
     struct tree_job *prev, *next;
     bool is_started, is_abandoned, has_nodes_to_add;
     uint32_t awaited;
+    uint64_t started_us;           /* monotonic */
+    uint64_t effort_us, paused_us; /* those of tree_jobs then */
 };
 
 /* The jobs of a node. Zeroed: there are none. */
 struct tree_jobs {
     struct tree_job *queue; /* list: only the first one goes on */
-    uint64_t effort_us;     /* see tree_jobs_effort_us */
+    uint64_t effort_us;     /* of all runs and fetches so far: see job_progress */
     uint64_t run_us;        /* monotonic: since when one is on its thread; 0: none is */
     uint64_t paused_us;     /* for how long the process has stood still while one was */
 };
@@ -64,11 +66,17 @@ static inline void tree_jobs_paused(struct tree_jobs *jobs, uint64_t from_us, ui
     jobs->paused_us += to_us - from_us;
 }
 
-/* For how long all jobs so far have computed, and what a sound disk takes for the nodes that they
- * have had fetched. Time in which the disk stalls does not count. */
-static inline uint64_t tree_jobs_effort_us(const struct tree_jobs *jobs, uint64_t now_us) {
-    return jobs->effort_us + (jobs->run_us != 0 ? now_us - jobs->run_us : 0);
-}
+/* Of the job that has waited longest, with those that were before it. */
+struct job_progress {
+    struct row_name name; /* of its first key; borrowed */
+    uint64_t started_us;  /* monotonic, but later by the pauses of the process since */
+    /* For how long they have computed since, and what a sound disk takes for the nodes that they
+     * have had fetched. Time in which the disk stalls does not count. */
+    uint64_t effort_us;
+};
+
+/* False: no job is awaited. */
+bool tree_jobs_progress(const struct tree_jobs *jobs, struct job_progress *out);
 
 /* True if this node has jobs at all. */
 static inline bool tree_jobs_are_possible(const struct replica *replica) {

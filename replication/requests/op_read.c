@@ -717,7 +717,7 @@ void op_read_hedge(struct coordinator *co, struct request *request) {
         coordinator_hedge_at(co, request, now + op->hedge_delay_us);
 }
 
-/* True if somebody may still answer. */
+/* True if somebody may still answer, or this replica catch up. */
 static bool hopes(const struct coordinator *co, const struct op_read *op) {
     for (uint8_t i = 0; i < op->count; i++) {
         const struct read_home *home = &op->homes[i];
@@ -725,7 +725,7 @@ static bool hopes(const struct coordinator *co, const struct op_read *op) {
             coordinator_may_answer(co, home->member))
             return true;
     }
-    return false;
+    return op->absorbing > 0;
 }
 
 void op_read_expired(struct coordinator *co, struct request *request) {

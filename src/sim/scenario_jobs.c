@@ -10,7 +10,7 @@
 #define LONG_REPLY "0 0 0 0 0 0 0 0 0 0 0 0 1"
 #define AFTERWARDS TREE_SHOWN("0") " x=1"
 
-enum { HOMES = 3, LONG_NODES = 4, RUN_MS = 40, LONG_VALUE = 4000, PATIENCE_MS = 120000 };
+enum { HOMES = 3, LONG_NODES = 4, RUN_MS = 40, LONG_VALUE = 4000, PATIENCE_MS = 600000 };
 
 static struct world_conf conf_for(struct cluster *model, uint64_t run_ms) {
     struct world_conf conf = tree_conf(model, HOMES + 1);
@@ -28,6 +28,10 @@ static struct tree_stage begin(struct cluster *model, uint64_t run_ms) {
 
 static uint64_t runs_at(struct tree_stage *s, unsigned node) {
     return world_job_runs(cluster_world(s->c), node - 1);
+}
+
+static void set_run_ms(struct tree_stage *s, uint64_t run_ms) {
+    world_set_job_us(cluster_world(s->c), run_ms * 1000);
 }
 
 static void await_a_run(struct tree_stage *s, unsigned node) {
@@ -147,6 +151,20 @@ static void tell_outlasts_timeouts(struct cluster *model) {
     }
 }
 
+/* Large values can extend a deadline by 30 s at the owner, and as much at the sender. */
+static void tell_outlasts_minutes(struct cluster *model) {
+    enum { SLOW_RUN_MS = 40000, MINUTE_US = 61000000 };
+    for (unsigned node = 1; node <= HOMES + 1; node += HOMES) {
+        struct tree_stage s = begin(model, RUN_MS);
+        set_run_ms(&s, SLOW_RUN_MS);
+        struct op *op = start_job(&s, node);
+        cluster_expect_reply(s.c, op, LONG_REPLY);
+        cluster_expect_true(s.c, op->answered_us - op->asked_us > MINUTE_US, "it has taken long");
+        set_run_ms(&s, RUN_MS);
+        tree_end(&s, AFTERWARDS);
+    }
+}
+
 static void tell_pause(struct cluster *model) {
     enum { PAUSE_MS = 800 }; /* less than the request timeout */
     struct tree_stage s = begin(model, RUN_MS);
@@ -200,6 +218,95 @@ static void tell_join_outlasts_timeouts(struct cluster *model) {
     tree_end(&s, AFTERWARDS);
 }
 
+/* Each run of the followers takes several times as long as the owner's whole job. */
+static void tell_join_outlasts_command(struct cluster *model) {
+    for (unsigned node = 1; node <= HOMES + 1; node++) {
+        struct tree_stage s = begin(model, RUN_MS);
+        struct op *op = shown_send(s.c, node, s.key, "HSET $k x %0*d", LONG_VALUE, 1);
+        await_a_run(&s, 2);
+        set_run_ms(&s, 3000);
+        cluster_expect_reply(s.c, op, "1");
+        cluster_expect_true(s.c, shown_stats(s.c).owner_takeovers == 0, "nobody has taken over");
+        set_run_ms(&s, RUN_MS);
+        shown_ask(s.c, node, s.key, "HSET $k x 1", "0");
+        tree_end(&s, AFTERWARDS);
+    }
+}
+
+/* A step that commits very many nodes is like a pause. The owner has one, or a follower. */
+static void tell_long_commits(struct cluster *model) {
+    enum { COMMIT_MS = 3000 };
+    for (unsigned node = 1; node <= 2; node++) {
+        struct tree_stage s = begin(model, 2000);
+        struct world *world = cluster_world(s.c);
+        struct op *op = shown_send(s.c, 4, s.key, "HSET $k x %0*d", LONG_VALUE, 1);
+        cluster_expect_reply(s.c, op, "1");
+        world_pause(world, node - 1);
+        cluster_elapse_ms(s.c, COMMIT_MS);
+        world_resume(world, node - 1);
+        shown_ask(s.c, 4, s.key, "HSET $k x 1", "0");
+        cluster_expect_true(s.c, shown_stats(s.c).owner_takeovers == 0, "nobody has taken over");
+        tree_end(&s, AFTERWARDS);
+    }
+}
+
+static void tell_short_delta(struct cluster *model) {
+    struct tree_stage s = begin(model, RUN_MS);
+    const uint64_t before = runs_at(&s, 2);
+    shown_ask(s.c, 4, s.key, "HSET $k a 1 c 1 e 1 g 1 i 1 k 1", "0");
+    cluster_elapse_ms(s.c, 1000);
+    cluster_expect_true(s.c, runs_at(&s, 2) > before, "a follower has had a job");
+    tree_end(&s, "a=1 b=0 c=1 d=0 e=1 f=0 g=1 h=0 i=1 j=0 k=1 l=0");
+}
+
+/* Nobody is dropped or replaced while frames of the owners' protocol are kept for some seconds. */
+static struct tree_stage begin_patient(struct cluster *model) {
+    struct world_conf conf = conf_for(model, RUN_MS);
+    conf.node.request_timeout_ms = 30000;
+    conf.node.failure_timeout_ms = 100000;
+    return tree_begin_with(&conf, FILL);
+}
+
+/* The followers have stored a long entry, and a read brings it to the owner's row before their
+ * acknowledgements do. */
+static void tell_row_changes_under_entry(struct cluster *model) {
+    struct tree_stage s = begin_patient(model);
+    struct op *op = shown_send(s.c, 1, s.key, "HSET $k x %0*d", LONG_VALUE, 1);
+    await_a_run(&s, 2);
+    cluster_keep(s.c, 2, 1, WIRE_OWNERS, UINT32_MAX);
+    cluster_keep(s.c, 3, 1, WIRE_OWNERS, UINT32_MAX);
+    cluster_elapse_ms(s.c, 1000);
+    (void)cluster_get_r_later(s.c, 2, s.key, HOMES);
+    cluster_elapse_ms(s.c, 1000);
+    const uint64_t before = runs_at(&s, 1);
+    (void)cluster_release(s.c);
+    cluster_expect_reply(s.c, op, "1");
+    cluster_expect_true(s.c, runs_at(&s, 1) > before, "the owner has joined its entry in a job");
+    shown_ask(s.c, 4, s.key, "HSET $k x 1", "0");
+    tree_end(&s, AFTERWARDS);
+}
+
+/* A read finds n3 behind while it joins. If n3 took pieces meanwhile, it would have to begin its
+ * join again, and be sent the same elements twice. */
+static void tell_pull_during_join(struct cluster *model) {
+    struct tree_stage s = begin_patient(model);
+    struct op *op = shown_send(s.c, 1, s.key, "HSET $k " TREE_PAIRS("1") " x %0*d", LONG_VALUE, 1);
+    await_a_run(&s, 1);
+    cluster_keep(s.c, 1, 3, WIRE_OWNERS, UINT32_MAX);
+    cluster_expect_reply(s.c, op, "1");
+    set_run_ms(&s, 1000);
+    (void)cluster_release(s.c);
+    await_a_run(&s, 3);
+    (void)cluster_get_r_later(s.c, 1, s.key, HOMES);
+    cluster_elapse_ms(s.c, 500);
+    shown_expect_stored(s.c, 3, s.key, TREE_SHOWN("0"));
+    set_run_ms(&s, RUN_MS);
+    shown_ask(s.c, 4, s.key, "HSET $k x 2", "0");
+    cluster_elapse_ms(s.c, 3000);
+    shown_expect_stored(s.c, 3, s.key, TREE_SHOWN("1") " x=2");
+    tree_end(&s, TREE_SHOWN("1") " x=2");
+}
+
 static const struct scenario scenarios[] = {
     {"others_are_served_during_a_job", "only commands on its keys wait for a long command", 0,
      tell_others_are_served},
@@ -213,11 +320,23 @@ static const struct scenario scenarios[] = {
     {"job_meets_damage", "the node is repaired, and the client notices nothing", 0, tell_damage},
     {"job_outlasts_timeouts", "all nodes wait for an owner that is still computing", 0,
      tell_outlasts_timeouts},
+    {"job_outlasts_minutes", "a command is awaited for as long as its job runs", 0,
+     tell_outlasts_minutes},
     {"pause_is_no_effort", "a pause during a job does not delay the next takeover", 0, tell_pause},
     {"follower_joins_in_a_job", "later writes keep their order behind a long delta", 0,
      tell_long_join},
     {"join_outlasts_timeouts", "an owner waits for followers as long as it has computed", 0,
      tell_join_outlasts_timeouts},
+    {"join_outlasts_the_command", "all nodes wait for followers that are still joining", 0,
+     tell_join_outlasts_command},
+    {"long_commit_after_a_job", "a follower does not take a busy owner for gone", 0,
+     tell_long_commits},
+    {"short_delta_meets_many_leaves", "a join that reads many nodes is a job too", 0,
+     tell_short_delta},
+    {"row_changes_under_a_long_entry", "an owner joins its own long entry in a job", 0,
+     tell_row_changes_under_entry},
+    {"pull_waits_for_a_join", "a repair does not spoil the join of a long delta", 0,
+     tell_pull_during_join},
 };
 
 const struct scenario *scenario_list_jobs(size_t *count) {

@@ -18,12 +18,12 @@ static struct world_conf large_conf(struct cluster *model, unsigned nodes) {
     return conf;
 }
 
-static void add_members(struct tree_stage *s, char letter) {
+static void add_members(struct tree_stage *s, unsigned node, char letter) {
     for (unsigned first = 0; first < MEMBERS; first += AT_ONCE) {
         struct buf members = {0};
         for (unsigned i = first; i < first + AT_ONCE; i++)
             mem_printf(&members, " %c%u", letter, i);
-        shown_run(s->c, 1, s->key, "SADD $k%.*s", (int)buf_len(&members), buf_data(&members));
+        shown_run(s->c, node, s->key, "SADD $k%.*s", (int)buf_len(&members), buf_data(&members));
         buf_free(&members);
     }
     cluster_elapse_ms(s->c, 1000);
@@ -31,7 +31,7 @@ static void add_members(struct tree_stage *s, char letter) {
 
 static struct tree_stage begin_large(const struct world_conf *conf) {
     struct tree_stage s = tree_begin_with(conf, NULL);
-    add_members(&s, 'm');
+    add_members(&s, 1, 'm');
     return s;
 }
 
@@ -182,7 +182,7 @@ void scenario_follower_far_behind(struct cluster *model) {
     struct tree_stage s = begin_large(&conf);
     struct cluster *c = s.c;
     cluster_crash(c, 3);
-    add_members(&s, 'n');
+    add_members(&s, 1, 'n');
     cluster_elapse_ms(c, 5000);
     cluster_restart(c, 3);
     cluster_await_up(c, 3);
@@ -191,6 +191,62 @@ void scenario_follower_far_behind(struct cluster *model) {
         shown_run(c, 1, s.key, "SADD $k new%u", i);
     expect_count(&s, 3, 2 * MEMBERS + 5);
     cluster_restart(c, 2);
+    tree_end(&s, NULL);
+}
+
+/* n1, the first home replica, has missed half of the members, and n2 is the owner. */
+static struct tree_stage begin_with_n1_behind(const struct world_conf *conf) {
+    struct tree_stage s = begin_large(conf);
+    cluster_crash(s.c, 1);
+    add_members(&s, 2, 'n');
+    cluster_elapse_ms(s.c, 5000);
+    cluster_restart(s.c, 1);
+    cluster_await_up(s.c, 1);
+    return s;
+}
+
+/* Lets one piece of a pull through to n1, after a while. False: there was none. */
+static bool pass_a_piece(struct tree_stage *s, uint64_t after_ms) {
+    cluster_keep(s->c, 2, 1, WIRE_PULL_ANSWER, UINT32_MAX);
+    cluster_keep(s->c, 3, 1, WIRE_PULL_ANSWER, UINT32_MAX);
+    cluster_elapse_ms(s->c, after_ms);
+    return cluster_release(s->c) > 0;
+}
+
+static bool is_owner(struct tree_stage *s, unsigned node) {
+    struct node_stats stats;
+    node_stats(world_node(cluster_world(s->c), node - 1), &stats);
+    return stats.partitions_led > 0;
+}
+
+/* Each piece takes less than request-timeout, and all take several times as long. */
+void scenario_owner_far_behind(struct cluster *model) {
+    const struct world_conf conf = large_conf(model, 3);
+    struct tree_stage s = begin_with_n1_behind(&conf);
+    cluster_elapse_ms(s.c, 15000);
+    cluster_expect_true(s.c, is_owner(&s, 1), "n1 has its partition back");
+    struct op *op = shown_send(s.c, 3, s.key, "SADD $k new");
+    unsigned pieces = 0;
+    while (pass_a_piece(&s, 400))
+        pieces++;
+    cluster_expect_reply(s.c, op, "1");
+    cluster_expect_true(s.c, pieces > 3, "n1 has pulled for long");
+    expect_count(&s, 1, 2 * MEMBERS + 1);
+    tree_end(&s, NULL);
+}
+
+/* n1 is still pulling when it has followed for the time after which it would become the owner. */
+void scenario_handover_during_a_pull(struct cluster *model) {
+    struct world_conf conf = large_conf(model, 3);
+    conf.node.request_timeout_ms = 10000;
+    struct tree_stage s = begin_with_n1_behind(&conf);
+    (void)cluster_get_r_later(s.c, 2, s.key, 3);
+    for (unsigned pieces = 0; pieces < 4; pieces++)
+        cluster_expect_true(s.c, pass_a_piece(&s, 4000), "n1 pulls");
+    cluster_expect_true(s.c, !is_owner(&s, 1), "n1 is not the owner while it is behind");
+    cluster_elapse_ms(s.c, 15000);
+    cluster_expect_true(s.c, is_owner(&s, 1), "n1 has its partition back");
+    expect_count(&s, 1, 2 * MEMBERS);
     tree_end(&s, NULL);
 }
 

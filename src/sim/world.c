@@ -450,6 +450,10 @@ uint64_t world_job_runs(const struct world *world, uint32_t node) {
     return world->machines[node].job_runs;
 }
 
+void world_set_job_us(struct world *world, uint64_t job_us) {
+    world->conf.job_us = job_us;
+}
+
 struct disk *world_disk(struct world *world, uint32_t node) {
     assert(node < world->conf.nodes);
     return &world->machines[node].disk;

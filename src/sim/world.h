@@ -90,6 +90,9 @@ struct node *world_node(const struct world *world, uint32_t node);
 /* How often a background job has run on that machine. */
 uint64_t world_job_runs(const struct world *world, uint32_t node);
 
+/* Changes `job_us` for the runs that begin from now on. */
+void world_set_job_us(struct world *world, uint64_t job_us);
+
 /* The machine's parts, for faults and checkers; borrowed. */
 struct disk *world_disk(struct world *world, uint32_t node);
 struct clock *world_clock(struct world *world, uint32_t node);

@@ -1,5 +1,5 @@
 /* See node_meter.h. */
-#include "replication/owner/node_meter.h"
+#include "replication/replica/node_meter.h"
 
 #include <string.h>
 
@@ -13,7 +13,8 @@ static void count_load(struct node_meter *meter, uint64_t tree_id, uint64_t numb
     const uint64_t bit = (tree_id + number) % NODE_METER_BITS, mask = UINT64_C(1) << bit % 64;
     meter->count += (meter->seen[bit / 64] & mask) == 0;
     meter->seen[bit / 64] |= mask;
-    meter->is_over |= meter->count >= meter->most / 2 && !*meter->is_exempt;
+    const bool is_exempt = meter->is_exempt != NULL && *meter->is_exempt;
+    meter->is_over |= meter->count >= meter->most / 2 && !is_exempt;
 }
 
 static enum rd_err load(struct tree_source *source, uint64_t tree_id, uint64_t number,

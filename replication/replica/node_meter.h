@@ -1,7 +1,7 @@
-/* Counts the different nodes of trees that one command reads, and stops the command when they are
- * too many for a step (long_command.h). */
-#ifndef RD_REPLICATION_OWNER_NODE_METER_H
-#define RD_REPLICATION_OWNER_NODE_METER_H
+/* Counts the different nodes of trees that one command or join reads, and stops it when they are
+ * too many for a step (tree_job.h). */
+#ifndef RD_REPLICATION_REPLICA_NODE_METER_H
+#define RD_REPLICATION_REPLICA_NODE_METER_H
 
 #include "replication/collection/collection.h"
 #include "replication/core/background.h"
@@ -24,7 +24,8 @@ struct metered_source {
     struct node_meter *meter;
 };
 
-/* Begins to count. While `*is_exempt` (borrowed until the next call) no load is stopped. */
+/* Begins to count. While `*is_exempt` (borrowed until the next call; may be NULL) no load is
+ * stopped. */
 static inline void node_meter_start(struct node_meter *meter, uint32_t most,
                                     const bool *is_exempt) {
     meter->most = most;
