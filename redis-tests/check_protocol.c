@@ -336,6 +336,53 @@ START_TEST(large_replies_that_nobody_reads) {
 }
 END_TEST
 
+/* Each client asks for 20 MB of a collection with nodes, and reads nothing for a while. It may take
+ * 4 MB, and three times a reply of 1 MB. */
+START_TEST(listings_that_nobody_reads) {
+    enum { CLIENTS = 8, TIMES = 20, MB_EACH = 7 };
+    static const char *const fills[] = {"'SADD', 'k', e", "'RPUSH', 'k', e", "'HSET', 'k', i, e"};
+    static const char *const listings[] = {"SMEMBERS k", "LRANGE k 0 -1", "HGETALL k"};
+    struct cluster *own = cluster_start(_i == 0 ? 1 : 3, "request-timeout 10000\n");
+    const struct node *node = &own->nodes[0];
+    struct raw readers[CLIENTS];
+    struct buf all = {0};
+    struct client c;
+    long before_mb[3] = {0};
+    client_open(&c, node->port);
+    expect(&c, ":1",
+           "EVAL \"for i = 1, 1000 do local e = string.rep('x', 1000) .. i redis.call(%s) end "
+           "return 1\" 1 k",
+           fills[_i]);
+    for (int i = 0; i < TIMES; i++) {
+        ck_assert_int_eq(buf_printf(&all, "%s\r\n", listings[_i]), RD_OK);
+    }
+    for (size_t i = 0; i < own->count; i++) {
+        before_mb[i] = peak_mb(own->nodes[i].pid);
+    }
+    for (int i = 0; i < CLIENTS; i++) {
+        raw_open(&readers[i], node->port);
+        ck_assert(raw_send(&readers[i], buf_data(&all), buf_len(&all)));
+    }
+    proc_sleep_ms(500); /* the longer, the more a node could pile up that does so */
+    ck_assert_int_lt(client_info(&c, "mem_clients_normal"), (long long)CLIENTS * MB_EACH << 20);
+    for (int i = 0; i < CLIENTS; i++) {
+        for (int k = 0; k < TIMES; k++) {
+            size_t len;
+            (void)raw_reply(&readers[i]);
+            (void)raw_bytes(&readers[i], &len);
+            ck_assert_uint_gt(len, 1000000);
+        }
+        raw_close(&readers[i]);
+    }
+    for (size_t i = 0; i < own->count && !test_is_slow(); i++) {
+        ck_assert_int_lt(peak_mb(own->nodes[i].pid) - before_mb[i], 2L * CLIENTS * MB_EACH);
+    }
+    buf_free(&all);
+    client_close(&c);
+    cluster_free(&own);
+}
+END_TEST
+
 /* The values, and the reply that is made of them: no more. They fill less than two fifths of a memtable, from where on memory is brought for the next one. */
 START_TEST(many_values_at_once) {
     enum { KEYS = 40, SIZE = 1000000 };
@@ -374,6 +421,7 @@ int main(void) {
     tcase_add_test(own, strangers_get_little);
     tcase_add_test(own, limits_of_a_client);
     tcase_add_test(own, large_replies_that_nobody_reads);
+    tcase_add_loop_test(own, listings_that_nobody_reads, 0, 3);
     tcase_add_test(own, many_values_at_once);
     return run_tests(suite);
 }

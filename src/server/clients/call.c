@@ -661,11 +661,14 @@ bool call_put_off_if_large(struct call *call, uint32_t part, const struct client
     return false;
 }
 
-bool call_put_off_until_first(struct call *call, uint32_t part, const struct client_reply *reply) {
+bool call_is_first_with_room(const struct call *call) {
     const struct client *client = call->client;
-    return client != NULL && reply->key != NULL &&
-           (client->first_call != call || buf_len(&client->out) >= client_room_for_large(client)) &&
-           put_off_read(call, part, reply);
+    return client == NULL ||
+           (client->first_call == call && buf_len(&client->out) < client_room_for_large(client));
+}
+
+bool call_put_off_until_first(struct call *call, uint32_t part, const struct client_reply *reply) {
+    return reply->key != NULL && !call_is_first_with_room(call) && put_off_read(call, part, reply);
 }
 
 bool call_put_off_until_room(struct call *call, size_t bytes,

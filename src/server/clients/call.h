@@ -207,6 +207,13 @@ void call_go_on(struct call *call, command_fn *next);
  * RD_ENOMEM. */
 enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request);
 
+/* For a call that has read replicas, and now asks the owner. If it only reads, its requests stop
+ * being ordered: a later read of its lane may be paused there until this call has ended. */
+void call_leave_order(struct call *call);
+
+/* True if a reply of any length may be made now: no call is before it, and few replies are unsent. */
+bool call_is_first_with_room(const struct call *call);
+
 /* For on_reply, before it begins a reply of unknown length. True: it is to return CALL_WAITS, and
  * the read is made again when the connection has sent the replies before this one. */
 bool call_put_off_until_first(struct call *call, uint32_t part, const struct client_reply *reply);

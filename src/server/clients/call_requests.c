@@ -13,6 +13,12 @@ static void fill_in(const struct call *call, struct client_request *request) {
     request->connection = call->connection;
 }
 
+void call_leave_order(struct call *call) {
+    if ((call->row->flags & COMMAND_READONLY) != 0) {
+        call->connection = 0;
+    }
+}
+
 bool call_glance(struct call *call, struct client_request *request, struct client_glance *out) {
     struct driver *driver = call->clients->server->driver;
     fill_in(call, request);

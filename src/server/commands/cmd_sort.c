@@ -277,6 +277,7 @@ static enum call_progress on_elements(struct call *call, uint32_t part,
     }
     if (collection_read_needs_owner(call, &reply->object)) {
         call->on_reply = on_dump;
+        call_leave_order(call);
         const enum rd_err err = collection_read_ask_dump(call, 0, call->argv[1]);
         return err != RD_OK ? fail(call, err) : CALL_WAITS;
     }

@@ -126,14 +126,17 @@ static enum call_progress long_reply(struct call *call, uint32_t part, struct cl
     return change_reply(call, part, reply);
 }
 
-/* The collection is too long to be sent here. A range may be long too, so a connection has one at
- * a time computed. */
+/* A range may be long, so a connection has one at a time computed by the owner. */
+static bool waits_to_be_first(struct call *call, uint32_t part, const struct client_reply *reply) {
+    return (call->row->flags & COMMAND_FAST) == 0 && call_put_off_until_first(call, part, reply);
+}
+
+/* The collection is too long to be sent here. */
 static enum call_progress read_long(struct call *call, uint32_t part, struct client_reply *reply) {
-    if ((call->row->flags & COMMAND_FAST) == 0 &&
-        call_put_off_until_first(call, part, with_key(call, reply))) {
-        return CALL_WAITS;
-    }
-    return compute_at_home(call, 0, long_reply);
+    call_leave_order(call);
+    return waits_to_be_first(call, part, with_key(call, reply))
+               ? CALL_WAITS
+               : compute_at_home(call, 0, long_reply);
 }
 
 /* Leaves the reply in clients->computed. `trees`: as for request_open_object. */
@@ -169,9 +172,8 @@ static bool compute_on_nodes(struct call *call, struct object *object) {
     const struct tree_access trees =
         node_tree_access(driver_node(call_server(call)->driver), call->argv[call->row->first_key]);
     struct buf *computed = &call->clients->computed;
-    const bool is_first = call->client == NULL || call->client->first_call == call;
     if (compute_here(call, object, &trees) == RD_OK &&
-        (buf_len(computed) < CALL_LARGE_BYTES || is_first))
+        (buf_len(computed) < CALL_LARGE_BYTES || call_is_first_with_room(call)))
         return true;
     buf_reset(computed, KEPT_REPLY_BYTES);
     return false;
@@ -189,9 +191,10 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     if (collection_read_needs_owner(call, &reply->object)) { /* PFCOUNT needs only the type */
         if (call->row->joint == VALUE_PLACES)
             return call_error(call, VALUE_WRONG_TYPE);
-        return reply->is_own_copy && compute_on_nodes(call, &reply->object)
-                   ? write_computed(call, RD_OK)
-                   : read_at_home(call);
+        if (reply->is_own_copy && compute_on_nodes(call, &reply->object))
+            return write_computed(call, RD_OK);
+        call_leave_order(call);
+        return waits_to_be_first(call, part, reply) ? CALL_WAITS : read_at_home(call);
     }
     return write_computed(call, compute_here(call, &reply->object, NULL));
 }

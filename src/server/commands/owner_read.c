@@ -75,11 +75,16 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     return CALL_DONE;
 }
 
-/* Few calls are in flight where long replies are expected (client.h). */
+/* Few calls are in flight where long replies are expected, unless the peer reads none (client.h). */
 static bool must_be_brief(const struct call *call) {
     const struct client *client = call->client;
-    return client != NULL && client->first_call != call &&
-           client->expected_bytes < TRANSACTION_BRIEF_BYTES && call->row->joint == VALUE_ALONE;
+    if (call_is_first_with_room(call) || call->row->joint != VALUE_ALONE) {
+        return false;
+    }
+    const size_t ahead_bytes =
+        buf_len(&client->out) + (client->in_flight - 1) * client->expected_bytes;
+    return client->expected_bytes <= TRANSACTION_BRIEF_BYTES ||
+           ahead_bytes >= client_room_for_large(client);
 }
 
 enum call_progress owner_read(struct call *call) {

@@ -89,6 +89,7 @@ static enum call_progress ask_owner(struct call *call, struct client_reply *repl
     call->state = asking;
     call->free_state = free_asking;
     call->on_reply = on_listed;
+    call_leave_order(call);
     const enum rd_err err = collection_read_ask(call, 0, argv, request->element != 0 ? 3 : 2);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
