@@ -199,6 +199,7 @@ void collection_load_ahead(const struct collection_reader *reader, uint32_t leas
 struct collection_place {
     enum collection_tree tree; /* COLLECTION_TREES: it has ended */
     struct buf key;
+    uint64_t bytes; /* of the leaves that it has passed, about */
 };
 
 /* Loads about so many bytes of nodes, so that damage is noticed, and moves `*place` behind them. */

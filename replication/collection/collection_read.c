@@ -137,21 +137,21 @@ void collection_load_ahead(const struct collection_reader *reader, uint32_t leas
     }
 }
 
-/* `*next`: the key to go on from; empty at the end. */
+/* `*next`: the key to go on from; empty at the end. `*seen`: the bytes of the leaves before it. */
 static enum rd_err verify_some(const struct btree *tree, struct resp_slice from, size_t bytes,
-                               struct resp_slice *next) {
+                               struct resp_slice *next, uint64_t *seen) {
     struct btree_walk walk;
     enum rd_err result = RD_OK;
-    size_t seen = 0;
+    *seen = 0;
     *next = (struct resp_slice){0};
     btree_walk_begin(&walk, tree, (struct btree_range){.low = from});
-    while (seen < bytes && btree_walk_next(&walk)) {
+    while (*seen < bytes && btree_walk_next(&walk)) {
         const enum rd_err err = btree_walk_enter(&walk);
         if (err != RD_OK && (err != RD_EAGAIN || !walk.is_leaf))
             return err;
         result = err != RD_OK ? err : result;
         if (walk.is_leaf) {
-            seen += walk.child.bytes;
+            *seen += walk.child.bytes;
             *next = walk.part.high;
         }
     }
@@ -161,12 +161,14 @@ static enum rd_err verify_some(const struct btree *tree, struct resp_slice from,
 enum rd_err collection_verify(const struct collection_reader *reader, size_t bytes,
                               struct collection_place *place) {
     struct resp_slice next;
+    uint64_t seen = 0;
     assert(place->tree < COLLECTION_TREES);
-    const enum rd_err err =
-        verify_some(&reader->trees[place->tree], resp_slice_of(&place->key), most(bytes, 1), &next);
+    const enum rd_err err = verify_some(&reader->trees[place->tree], resp_slice_of(&place->key),
+                                        most(bytes, 1), &next, &seen);
     if (err != RD_OK)
         return err;
     buf_truncate(&place->key, 0);
+    place->bytes += seen;
     place->tree += next.len == 0;
     return buf_append(&place->key, next.data, next.len);
 }

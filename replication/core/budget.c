@@ -35,18 +35,25 @@ void budget_lag(struct budget *budget, uint64_t lag_us) {
         budget->allowed = budget->rate;
 }
 
+static int64_t bucket_bytes(const struct budget *budget) {
+    return (int64_t)(budget->allowed / 1000 * BUDGET_BURST_MS + 1);
+}
+
 bool budget_open_to_peers(struct budget *budget, uint64_t now_us) {
     if (budget->rate == 0)
         return true;
     uint64_t passed = now_us > budget->filled_us ? now_us - budget->filled_us : 0;
-    int64_t most = (int64_t)(budget->allowed / 1000 * BUDGET_BURST_MS + 1);
+    int64_t most = bucket_bytes(budget);
     int64_t added = (int64_t)((double)budget->allowed * (double)passed / 1e6);
     if (added > 0) { /* else the fraction stays in the time */
         budget->tokens += added;
         budget->filled_us = now_us;
     }
-    if (budget->tokens > most)
+    if (budget->tokens > most) {
+        const int64_t unused = budget->tokens - most;
+        budget->deferred = budget->deferred > unused ? budget->deferred - unused : 0;
         budget->tokens = most;
+    }
     return budget->tokens > 0;
 }
 
@@ -105,4 +112,14 @@ void budget_spend(struct budget *budget, uint64_t bytes) {
     budget->spent += bytes;
     if (budget->rate > 0)
         budget->tokens -= (int64_t)bytes;
+}
+
+void budget_defer(struct budget *budget, uint64_t bytes) {
+    budget->spent += bytes;
+    if (budget->rate > 0)
+        budget->deferred += (int64_t)bytes;
+}
+
+bool budget_may_defer(const struct budget *budget) {
+    return budget->rate == 0 || budget->deferred < bucket_bytes(budget);
 }

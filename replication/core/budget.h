@@ -34,6 +34,7 @@ struct budget {
     uint64_t rate;      /* bytes per second, as configured; 0: without limit */
     uint64_t allowed;   /* bytes per second now: between rate / BUDGET_LEAST_SHARE and rate */
     int64_t tokens;     /* bytes; negative after a piece that was larger than expected */
+    int64_t deferred;   /* bytes of budget_defer that are not paid yet */
     uint64_t filled_us; /* when tokens were last added */
     uint64_t spent;     /* bytes, all in all */
 
@@ -62,6 +63,11 @@ bool budget_open(struct budget *budget, uint64_t now_us);
 
 /* Notes that so many bytes were sent, received or read. */
 void budget_spend(struct budget *budget, uint64_t bytes);
+
+/* The same for work that never ends, and would starve all other. Its bytes are paid from what
+ * overflows the bucket. It asks budget_may_defer after budget_open. */
+void budget_defer(struct budget *budget, uint64_t bytes);
+bool budget_may_defer(const struct budget *budget);
 
 /* Notes work that takes the processors about so long: on this node and those that it asks. */
 static inline void budget_work(struct budget *budget, uint32_t us) {

@@ -117,10 +117,12 @@ void scrub_tick(struct scrub *scrub) {
     if (scrub->busy || scrub->mends != 0 || scrub->mending || core->view.leaves == NULL ||
         core->store_err != RD_OK || !budget_open(scrub->budget, core->now.mono_us))
         return;
-    tree_scrub_go_on(&scrub->trees);
-    if (scrub->trees.count > 0 && scrub->wanted_count == 0 &&
+    const bool may_walk = budget_may_defer(scrub->budget);
+    if (may_walk)
+        tree_scrub_go_on(&scrub->trees);
+    if ((scrub->trees.count > 0 || !may_walk) && scrub->wanted_count == 0 &&
         !(scrub->is_wanted && scrub->after != NULL))
-        return;                 /* the walk waits for the trees that it has met */
+        return;                 /* the walk waits for the budget, and the trees that it has met */
     if (scrub->after != NULL) { /* in the middle of a slot, behind a pause */
         ask_page(scrub);
         return;
@@ -216,7 +218,11 @@ void scrub_scanned(struct scrub *scrub, uint64_t token, enum rd_err err,
             budget_work(scrub->budget, SCAN_PASSED_US);
             continue;
         }
-        budget_spend(scrub->budget, ROW_COST + (rows[i].value == NULL ? 0 : rows[i].value->len));
+        const uint64_t bytes = ROW_COST + (rows[i].value == NULL ? 0 : rows[i].value->len);
+        if (scrub->is_wanted)
+            budget_spend(scrub->budget, bytes);
+        else
+            budget_defer(scrub->budget, bytes);
         budget_work(scrub->budget, BUDGET_ROW_US);
         if (scrub_digest(&rows[i], &digest)) {
             scrub->counted[leaf] ^= view->leaf_share(view->arg, scrub->slot, rows[i].key, digest);

@@ -51,12 +51,13 @@ void tree_scrub_on_answer(struct tree_scrub *scrub, const struct replica_answer 
     struct budget *budget = scrub->replica->core->budget;
     const bool has_nodes = answer->err == RD_OK && replica_is_loaded(answer->entry) &&
                            object_has_nodes(replica_held(answer->entry));
+    const uint64_t before = scrub->place.bytes;
     const enum rd_err err = has_nodes ? read_piece(scrub, answer->entry) : RD_ENOTFOUND;
+    budget_defer(budget, scrub->place.bytes - before);
     if (replica_lacks_nodes(err) &&
         replica_await(scrub->replica, answer->entry, &answer->asker) == RD_OK)
         return;
     scrub->is_waiting = false;
-    budget_spend(budget, PIECE_BYTES);
     budget_work(budget, PIECE_WORK_US);
     if (err != RD_OK || scrub->place.tree == COLLECTION_TREES)
         end_key(scrub);

@@ -80,6 +80,24 @@ void scenario_damaged_scores_are_built_again(struct cluster *model) {
     find_in_all_ways(model, TREE_SCORES, 0);
 }
 
+/* The leaves of the key have a few hundred bytes, which is all that reading them may cost. */
+void scenario_scrub_counts_what_it_reads(struct cluster *model) {
+    struct world_conf conf = tree_conf(model, 3);
+    conf.node.anti_entropy = true;
+    conf.node.handoff_rate = 2000;
+    struct tree_stage s = tree_begin_with(&conf, RANKING);
+    for (unsigned i = 0; i < 20; i++)
+        shown_run(s.c, 1, s.key, "SADD {$k}%u a b c d e f", i);
+    for (unsigned ms = 0; ms < 70000; ms += 10000) { /* the scrub comes to the slot meanwhile */
+        cluster_elapse_ms(s.c, 10000);
+        const uint64_t before_us = world_now_us(cluster_world(s.c));
+        (void)cluster_repair(s.c);
+        cluster_expect_true(s.c, world_now_us(cluster_world(s.c)) - before_us < 5000000,
+                            "anti-entropy does not wait for the scrub");
+    }
+    tree_end(&s, STORED);
+}
+
 /* n1 finds the damage while it is cut off, and writes. What it cannot read must not look removed,
  * nor may that write's dot cover it. */
 void scenario_damage_keeps_the_vector(struct cluster *model) {

@@ -64,6 +64,22 @@ void scenario_one_member_among_many(struct cluster *model) {
     tree_end(&s, NULL);
 }
 
+/* At this handoff-rate the scrub of each replica reads the set for minutes. */
+void scenario_scrub_yields_to_repair(struct cluster *model) {
+    struct world_conf conf = large_conf(model, 3);
+    conf.node.anti_entropy = true;
+    conf.node.handoff_rate = 4000;
+    struct tree_stage s = begin_large(&conf);
+    struct cluster *c = s.c;
+    cluster_elapse_ms(c, 70000); /* the scrub has come to the slot */
+    tree_isolate(&s, 3);
+    cluster_set(c, 1, "missed", "v");
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 20000);
+    cluster_expect_stored(c, 3, "missed", "{v}");
+    tree_end(&s, NULL);
+}
+
 static bool has_a_backlog(struct tree_stage *s, unsigned node) {
     struct trees trees;
     bool has = false;

@@ -92,12 +92,14 @@ void scenario_row_number_used_again(struct cluster *model);
 void scenario_damaged_leaf_is_repaired(struct cluster *model);
 void scenario_damaged_inner_node_is_repaired(struct cluster *model);
 void scenario_damaged_scores_are_built_again(struct cluster *model);
+void scenario_scrub_counts_what_it_reads(struct cluster *model);
 void scenario_damage_keeps_the_vector(struct cluster *model);
 void scenario_group_skips_a_gap(struct cluster *model);
 void scenario_gap_that_nobody_can_fill(struct cluster *model);
 
 /* scenario_tree_repair.c */
 void scenario_one_member_among_many(struct cluster *model);
+void scenario_scrub_yields_to_repair(struct cluster *model);
 void scenario_hints_have_only_the_changes(struct cluster *model);
 void scenario_full_hint_refuses_a_write(struct cluster *model);
 void scenario_tree_is_transferred_in_pieces(struct cluster *model);
