@@ -24,6 +24,8 @@ static const struct scenario scenarios[] = {
      scenario_plain_write_over_a_gap},
     {"expire_in_pieces", "a key expires and is reaped though its EXPIRE has met a partial repair",
      0, scenario_expire_in_pieces},
+    {"write_in_the_last_millisecond", "a key does not expire in the middle of a transaction", 0,
+     scenario_write_in_the_last_millisecond},
     {"fold_by_a_foreign_expire", "no increment is lost to a PERSIST that a follower lacks", 0,
      scenario_fold_by_a_foreign_expire},
     {"subtree_dropped_unseen", "DEL and SET drop no subtree that has a concurrent addition", 0,

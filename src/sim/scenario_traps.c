@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "sim/mem.h"
+#include "sim/reply.h"
 #include "sim/scenario_trees.h"
 
 #define FILL "HSET $k " TREE_PAIRS("0")
@@ -322,6 +323,27 @@ void scenario_fold_by_the_own_expire(struct cluster *model) {
     cluster_elapse_ms(c, LIFE_MS);
     tree_run(&s, 3, "HSET $k m 1");
     tree_end(&s, "m=1 n=31");
+}
+
+/* The key is gone before two increments or after them, but never between them. */
+static void increment_twice(struct tree_stage *s, const char *commands) {
+    const struct op *op = cluster_await(s->c, shown_send(s->c, 1, s->key, "%s", commands));
+    cluster_expect_true(
+        s->c, op->err == RD_OK && (reply_is(op->result, "11 12") || reply_is(op->result, "1 2")),
+        "the second increment finds the first");
+}
+
+/* One of these TTLs ends in the very millisecond of the next transaction. */
+void scenario_write_in_the_last_millisecond(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, NULL);
+    for (unsigned ttl_ms = 1; ttl_ms < 12; ttl_ms++) {
+        shown_run(s.c, 1, s.key, "SET $k 10\nPEXPIRE $k %u", ttl_ms);
+        increment_twice(&s, "INCR $k\nINCR $k");
+        shown_run(s.c, 1, s.key, "DEL $k\nHSET $k a 10\nPEXPIRE $k %u", ttl_ms);
+        increment_twice(&s, "HINCRBY $k a 1\nHINCRBY $k a 1");
+    }
+    tree_run(&s, 1, "DEL $k\nHSET $k a 0");
+    tree_end(&s, "a=0");
 }
 
 /* The PERSIST is n2's, and has not come to n3 when n1 adds to the counter as the owner. */

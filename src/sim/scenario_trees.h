@@ -76,6 +76,7 @@ void scenario_del_takes_the_highest_vector(struct cluster *model);
 void scenario_del_takes_the_lowest_vector(struct cluster *model);
 void scenario_plain_write_over_a_gap(struct cluster *model);
 void scenario_expire_in_pieces(struct cluster *model);
+void scenario_write_in_the_last_millisecond(struct cluster *model);
 void scenario_fold_by_a_foreign_expire(struct cluster *model);
 void scenario_subtree_dropped_unseen(struct cluster *model);
 void scenario_context_takes_later_additions(struct cluster *model);
