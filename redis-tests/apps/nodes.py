@@ -89,6 +89,12 @@ class Nodes:
                 raise TimeoutError("the three nodes did not all serve within 30 s:\n" + self.logs())
             time.sleep(0.1)
 
+    def found_cluster(self) -> None:
+        """The first write founds a cluster, and needs all its members."""
+        with redis.Redis(HOST, self.ports[0], socket_timeout=30) as client:
+            client.set("first-write", 1)
+            client.delete("first-write")
+
     def logs(self) -> str:
         """The last lines of each node's log."""
         files = [own / "log" for own in self.folders if (own / "log").exists()]

@@ -123,6 +123,7 @@ class KillingRound:
 
 def faults_round(nodes: Nodes, database: int, file: Path) -> list[str]:
     verdicts = []
+    nodes.found_cluster()  # an application that starts slowly would meet the first fault
     with ThreadPoolExecutor(1) as pool:
         for victim in range(3):
             run = pool.submit(run_scenario, file, nodes.ports[(victim + 1) % 3], database,
