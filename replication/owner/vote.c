@@ -235,6 +235,7 @@ size_t votes_flush(struct owners *owners) {
 struct vote *votes_on_commit(struct owners *owners, enum rd_err err) {
     struct votes *votes = &owners->votes;
     struct vote *written = votes->sync_us == 0 ? votes->writing : NULL;
+    bool has_lost_a_right = false;
     for (struct vote *vote = written; vote != NULL; vote = vote->next_due) {
         if (err == RD_OK && buf_len(&vote->packed_next) > 0 &&
             !log_summary_is_newer(&vote->log, &vote->written.log)) {
@@ -245,6 +246,7 @@ struct vote *votes_on_commit(struct owners *owners, enum rd_err err) {
         }
         buf_free(&vote->packed_next);
         vote->is_due = err == RD_OK;
+        has_lost_a_right |= vote->written.may_vote && !vote_is_held(owners, vote);
     }
     if (written == NULL)
         return NULL;
@@ -255,6 +257,8 @@ struct vote *votes_on_commit(struct owners *owners, enum rd_err err) {
     votes->ticket = 0;
     votes->sync_us = owners_now_us(owners);
     votes_poll(owners);
+    if (has_lost_a_right) /* a repaired row may be waiting, which must not be stored without that */
+        votes_interrupt(owners);
     return NULL;
 }
 
