@@ -72,8 +72,10 @@ static enum rd_err on_give(struct owners *owners, struct partition *partition, u
     if (!is_same_gift(&vote->taken, member, message->give.attempt)) {
         if (vote_recovery_merge(owners, partition, &record) != RD_OK)
             return RD_OK;
-        if (!placement_is_home(owners->co->placement, in_ring))
+        if (!placement_is_home(owners->co->placement, in_ring)) {
             vote_set_held(owners, vote, record.may_vote && !vote->has_lost_rows);
+            vote->recovery = (struct recovery){0}; /* of an earlier place */
+        }
         vote->given = (struct vote_gift){0};
     }
     vote->taken =
