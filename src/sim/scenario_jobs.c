@@ -2,6 +2,7 @@
  * stage is that of scenario_trees.h, with majorities. */
 #include "sim/scenario.h"
 #include "sim/scenario_trees.h"
+#include "sim/stage.h"
 
 #define FILL "HSET $k " TREE_PAIRS("0")
 
@@ -307,6 +308,26 @@ static void tell_pull_during_join(struct cluster *model) {
     tree_end(&s, TREE_SHOWN("1") " x=2");
 }
 
+/* A follower must keep the result of one join while it waits for the other. */
+static void tell_two_long_joins(struct cluster *model) {
+    enum { MOST_RUNS = 20 };
+    struct world_conf conf = stage_conf(model, true);
+    conf.node.long_work_nodes = LONG_NODES;
+    conf.job_us = RUN_MS * 1000;
+    struct stage s = stage_begin(&conf);
+    struct world *world = cluster_world(s.cluster);
+    stage_ask(&s, s.d, "HSET {k}g " TREE_PAIRS("0") "\nHSET {k}h " TREE_PAIRS("0"), "12 12");
+    cluster_elapse_ms(s.cluster, 1000);
+    const uint64_t before = world_job_runs(world, s.b - 1);
+    struct op *op =
+        stage_send(&s, s.d, "HSET {k}g x %0*d\nHSET {k}h x %0*d", LONG_VALUE, 1, LONG_VALUE, 1);
+    cluster_elapse_ms(s.cluster, 2 * MOST_RUNS * RUN_MS);
+    const uint64_t runs = world_job_runs(world, s.b - 1) - before;
+    cluster_expect_true(s.cluster, runs >= 2 && runs < MOST_RUNS, "B's joins are jobs, and end");
+    cluster_expect_reply(s.cluster, op, "1 1");
+    stage_end(&s, "0 0", NULL);
+}
+
 static const struct scenario scenarios[] = {
     {"others_are_served_during_a_job", "only commands on its keys wait for a long command", 0,
      tell_others_are_served},
@@ -337,6 +358,8 @@ static const struct scenario scenarios[] = {
      tell_row_changes_under_entry},
     {"pull_waits_for_a_join", "a repair does not spoil the join of a long delta", 0,
      tell_pull_during_join},
+    {"two_long_joins_in_one_entry", "a follower accepts a transaction with two long deltas", 0,
+     tell_two_long_joins},
 };
 
 const struct scenario *scenario_list_jobs(size_t *count) {
