@@ -46,6 +46,19 @@
     X(PIPELINE_OVERTAKES, "a command does not wait for its predecessor")                           \
     X(REPEAT_IN_A_NEW_LOG, "a command is sent again although the log was begun anew")              \
     X(RESTART_KEEPS_ITS_VOTE, "a replica without a log counts as one that has it")                 \
+    X(RECOVERED_IS_NOT_COMMITTED, "a new owner applies the log that it has adopted at once")       \
+    X(DELTA_WITHOUT_ITS_BASE, "a follower takes its own row for a change that is only named")      \
+    X(EXPIRED_LOCK_RETURNS, "the removal of what has expired in a strict database is not written") \
+    X(POWER_FAILURE_FORGETS_A_VOTE, "a vote counts as synced when it is committed")                \
+    X(CANDIDATE_FORGETS_ITS_PROMISE, "a candidate begins its epoch before its promise is synced")  \
+    X(TRIMMED_BEFORE_THE_SYNC, "rows of a strict database count as synced when they are stored")   \
+    X(LOG_OUTLIVES_TOMBSTONE, "keys that a stored log names are reaped")                           \
+    X(READ_WITHOUT_A_BARRIER, "rows of a strict database are read without asking its owner")       \
+    X(DAMAGE_KEEPS_THE_VOTE, "a replica that finds a row damaged goes on voting")                  \
+    X(GIVER_AND_TAKER_BOTH_COUNT, "a replica goes on voting when it has passed its vote on")       \
+    X(LOG_STAYS_BEHIND, "the taker of a place gets the right to vote without the log")             \
+    X(REBUILT_FROM_ONE, "a replica without a vote gets one from any other")                        \
+    X(STRICT_BEFORE_A_HINT, "a database becomes strict while hints wait")                          \
     X(REPAIR_RAISES_THE_WHOLE_CLOCK,                                                               \
       "the first piece of a repair brings the sender's whole clock")                               \
     X(DEL_TAKES_THE_HIGHEST_VECTOR, "a computed DEL covers all writes that its replica knows of")  \

@@ -84,8 +84,9 @@ void owners_read_strictly(struct owners *owners, const struct client_request *cl
         most(client->cursor, (uint64_t)strictness_slot(database) << CLIENT_CURSOR_SLOT_SHIFT);
     barrier->open = 1;
     DL_APPEND(owners->barriers, barrier);
-    send_command(owners, barrier, TASK_BARRIER,
-                 has_key ? (struct resp_slice){client->key, client->key_len} : any_key);
+    if (!RD_PLANTED(owners->core, READ_WITHOUT_A_BARRIER))
+        send_command(owners, barrier, TASK_BARRIER,
+                     has_key ? (struct resp_slice){client->key, client->key_len} : any_key);
     end_part(owners, barrier);
 }
 

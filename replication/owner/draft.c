@@ -143,7 +143,8 @@ static enum rd_err note_lack(struct draft *draft, enum rd_err err, uint64_t uniq
 enum rd_err draft_show(struct draft *draft, uint64_t unique) {
     enum rd_err err = open_elements(draft, unique);
     err = err == RD_OK ? show(draft) : err;
-    if (err == RD_OK && draft->setting.is_strict)
+    if (err == RD_OK && draft->setting.is_strict &&
+        !RD_PLANTED(draft->setting.core, EXPIRED_LOCK_RETURNS))
         remove_expired(draft);
     return note_lack(draft, err, unique);
 }

@@ -241,7 +241,11 @@ static enum rd_err resolve_change(const struct working_set *keys, bool resets,
     object_free(&change->object);
     if (change->form == FORM_DIGEST) {
         change->object = view;
-        err = digest == change->base_digest && digest != 0 ? RD_OK : RD_EREFUSED;
+        err =
+            (digest == change->base_digest || RD_PLANTED(keys->co->core, DELTA_WITHOUT_ITS_BASE)) &&
+                    digest != 0
+                ? RD_OK
+                : RD_EREFUSED;
     } else {
         const bool is_collection = change->sent.collection != NULL;
         err = is_collection ? join_sent(keys, change, &view) : patch(change, &view);

@@ -127,7 +127,8 @@ static bool may_vote(const struct coordinator *co, uint16_t number) {
     const struct node_conf *conf = &co->core->conf;
     return !partition_is_strict(conf, number) ||
            (database_set_has(&co->core->rights.held, partition_database(conf, number)) &&
-            !mirror_is_closing(co->mirror, partition_in_ring(conf, number)));
+            (!mirror_is_closing(co->mirror, partition_in_ring(conf, number)) ||
+             RD_PLANTED(co->core, GIVER_AND_TAKER_BOTH_COUNT)));
 }
 
 bool liveness_is_fit(const struct liveness *liveness, uint16_t number, uint16_t member) {

@@ -92,7 +92,7 @@ void strict_logs_on_commit(struct owners *owners, enum rd_err err) {
 
 void strict_logs_touch(const struct owners *owners) {
     for (const struct vote *vote = owners->votes.all; vote != NULL; vote = vote->next)
-        if (is_home(owners, vote->partition))
+        if (is_home(owners, vote->partition) && !RD_PLANTED(owners->core, LOG_OUTLIVES_TOMBSTONE))
             vote_touch(owners->core, vote);
 }
 

@@ -190,7 +190,7 @@ static void win_strictly(struct owners *owners, struct partition *partition,
         partition_make_due(owners, partition);
     }
     candidacy->has_promised = true;
-    if (vote_has_promised(partition))
+    if (vote_has_promised(partition) || RD_PLANTED(owners->core, CANDIDATE_FORGETS_ITS_PROMISE))
         become_owner(owners, partition, best, is_own, best->head.id != 0);
 }
 

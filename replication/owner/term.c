@@ -481,7 +481,11 @@ void term_advance(struct owners *owners, struct partition *partition, const stru
     }
     if (!term->is_draining && (has_moved(term, homes) || term_count_enrolled(term) < majority))
         term_review(owners, partition, homes);
-    const uint8_t voters = RD_PLANTED(owners->core, OPEN_ROWS_SPREAD) ? 1 : majority;
+    const uint8_t voters =
+        RD_PLANTED(owners->core, OPEN_ROWS_SPREAD) ||
+                (log->commit == 0 && RD_PLANTED(owners->core, RECOVERED_IS_NOT_COMMITTED))
+            ? 1
+            : majority;
     const uint64_t own = vote_accepted(partition);
     log->commit =
         most(log->commit,

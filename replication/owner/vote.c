@@ -207,7 +207,9 @@ static enum rd_err flush_one(struct owners *owners, struct vote *vote) {
                                         .may_vote = record.may_vote,
                                         .log = record.log,
                                         .applied_epoch = partition->log.head.epoch,
-                                        .applied = partition->log.applied};
+                                        .applied = RD_PLANTED(owners->core, TRIMMED_BEFORE_THE_SYNC)
+                                                       ? UINT64_MAX
+                                                       : partition->log.applied};
     return RD_OK;
 }
 
@@ -266,7 +268,8 @@ void votes_poll(struct owners *owners) {
     struct votes *votes = &owners->votes;
     if (votes->sync_us == 0)
         return;
-    if (!core_is_synced(owners->core, &votes->ticket)) {
+    if (!RD_PLANTED(owners->core, POWER_FAILURE_FORGETS_A_VOTE) &&
+        !core_is_synced(owners->core, &votes->ticket)) {
         votes->poll_us = owners_now_us(owners) + POLL_US;
         return;
     }

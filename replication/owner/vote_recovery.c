@@ -103,8 +103,9 @@ void vote_recovery_advance(struct owners *owners, struct partition *partition,
             continue;
         if (!recovery->sources[place].has_answered && asks)
             ask(owners, partition, member);
-        is_complete &=
-            recovery->sources[place].has_answered && has_rows_of(owners, vote, homes, place);
+        is_complete &= recovery->sources[place].has_answered
+                           ? has_rows_of(owners, vote, homes, place)
+                           : !asks && RD_PLANTED(owners->core, REBUILT_FROM_ONE);
     }
     if (asks)
         recovery->next_ask_us = owners_now_us(owners) + OWNERS_TICK_US;

@@ -67,7 +67,8 @@ static void lost_row(struct replica *replica, const struct replica_entry *entry)
         return;
     }
     core_begin_incarnation(core);
-    core_note_loss(core, database_of(replica_name(entry).key));
+    if (!RD_PLANTED(core, DAMAGE_KEEPS_THE_VOTE))
+        core_note_loss(core, database_of(replica_name(entry).key));
     effects_log(core->effects, LOG_WARNING,
                 "A stored object of partition %u (slot %u) is damaged. It is not served, and will "
                 "be repaired from the other replicas",

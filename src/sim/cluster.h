@@ -15,6 +15,7 @@
 #define RD_SIM_CLUSTER_H
 
 #include "replication/core/wire.h"
+#include "replication/owner/message.h"
 #include "sim/world.h"
 
 struct cluster; /* opaque */
@@ -158,12 +159,28 @@ void cluster_elapse_ms(struct cluster *c, uint64_t ms);
 /* Runs until `node` sees all running nodes up. Expects it within a minute. */
 void cluster_await_up(struct cluster *c, unsigned node);
 
+/* Where the verbs below take a node: any. */
+#define CLUSTER_ANY 0
+
 /* The next `count` frames of a kind from one node to another are lost, or kept until
  * cluster_release. */
 void cluster_lose(struct cluster *c, unsigned from, unsigned to, enum wire_kind kind,
                   unsigned count);
 void cluster_keep(struct cluster *c, unsigned from, unsigned to, enum wire_kind kind,
                   unsigned count);
+
+/* The same of all frames that have a message of owners of that kind. */
+void cluster_lose_messages(struct cluster *c, unsigned from, unsigned to,
+                           enum owner_message_kind kind);
+void cluster_keep_messages(struct cluster *c, unsigned from, unsigned to,
+                           enum owner_message_kind kind);
+
+/* Runs until `from` has sent such a message. False: it has not within `most_ms`. */
+bool cluster_run_to_message(struct cluster *c, unsigned from, enum owner_message_kind kind,
+                            uint64_t most_ms);
+
+/* The same. Expects it within a minute. */
+void cluster_await_message(struct cluster *c, unsigned from, enum owner_message_kind kind);
 
 /* Until cluster_release no write of any kind gets from one node to the other. */
 void cluster_lose_writes(struct cluster *c, unsigned from, unsigned to);

@@ -156,43 +156,72 @@ void cluster_elapse_ms(struct cluster *c, uint64_t ms) {
 
 /* ---- frames ---------------------------------------------------------------------------------- */
 
-bool cluster_tap(void *arg, uint32_t from, uint32_t to, uint64_t link, struct blob *frame) {
-    struct cluster *c = arg;
-    if (c->rule_count == 0) {
-        return true;
-    }
-    const enum wire_kind kind = trace_frame_kind(frame);
-    for (size_t i = 0; i < c->rule_count; i++) {
-        struct frame_rule *rule = &c->rules[i];
-        if (rule->left == 0 || rule->from != from || rule->to != to || rule->kind != kind) {
-            continue;
-        }
-        rule->left--;
-        note(c, "    ... which is %s", rule->keep ? "kept back" : "lost");
-        if (rule->keep) {
-            c->kept = mem_grow(c->kept, &c->kept_cap, c->kept_count + 1, sizeof *c->kept);
-            c->kept[c->kept_count++] = (struct kept_frame){from, link, blob_ref(frame)};
-        }
-        return false;
-    }
-    return true;
+static bool is_about(const struct frame_rule *rule, unsigned from, unsigned to,
+                     const struct blob *frame) {
+    return rule->left > 0 && (rule->from == CLUSTER_ANY || rule->from == from) &&
+           (rule->to == CLUSTER_ANY || rule->to == to) && rule->kind == trace_frame_kind(frame) &&
+           (rule->message == MESSAGE_KINDS || trace_frame_has_message(frame, rule->message));
 }
 
-static void add_rule(struct cluster *c, unsigned from, unsigned to, enum wire_kind kind,
-                     unsigned count, bool keep) {
+bool cluster_tap(void *arg, uint32_t from, uint32_t to, uint64_t link, struct blob *frame) {
+    struct cluster *c = arg;
+    enum frame_fate fate = FRAME_COUNTED;
+    for (size_t i = 0; i < c->rule_count; i++) {
+        struct frame_rule *rule = &c->rules[i];
+        if ((fate == FRAME_COUNTED || rule->fate == FRAME_COUNTED) &&
+            is_about(rule, from + 1, to + 1, frame)) {
+            rule->left--;
+            fate = fate == FRAME_COUNTED ? rule->fate : fate;
+        }
+    }
+    if (fate != FRAME_COUNTED) {
+        note(c, "    ... which is %s", fate == FRAME_KEPT ? "kept back" : "lost");
+    }
+    if (fate == FRAME_KEPT) {
+        c->kept = mem_grow(c->kept, &c->kept_cap, c->kept_count + 1, sizeof *c->kept);
+        c->kept[c->kept_count++] = (struct kept_frame){from, link, blob_ref(frame)};
+    }
+    return fate == FRAME_COUNTED;
+}
+
+static void add_rule(struct cluster *c, struct frame_rule rule) {
     c->rules = mem_grow(c->rules, &c->rule_cap, c->rule_count + 1, sizeof *c->rules);
-    c->rules[c->rule_count++] = (struct frame_rule){
-        .from = from - 1, .to = to - 1, .kind = kind, .left = count, .keep = keep};
+    c->rules[c->rule_count++] = rule;
 }
 
 void cluster_lose(struct cluster *c, unsigned from, unsigned to, enum wire_kind kind,
                   unsigned count) {
-    add_rule(c, from, to, kind, count, false);
+    add_rule(c, (struct frame_rule){from, to, kind, MESSAGE_KINDS, count, FRAME_LOST});
 }
 
 void cluster_keep(struct cluster *c, unsigned from, unsigned to, enum wire_kind kind,
                   unsigned count) {
-    add_rule(c, from, to, kind, count, true);
+    add_rule(c, (struct frame_rule){from, to, kind, MESSAGE_KINDS, count, FRAME_KEPT});
+}
+
+void cluster_lose_messages(struct cluster *c, unsigned from, unsigned to,
+                           enum owner_message_kind kind) {
+    add_rule(c, (struct frame_rule){from, to, WIRE_OWNERS, kind, UINT32_MAX, FRAME_LOST});
+}
+
+void cluster_keep_messages(struct cluster *c, unsigned from, unsigned to,
+                           enum owner_message_kind kind) {
+    add_rule(c, (struct frame_rule){from, to, WIRE_OWNERS, kind, UINT32_MAX, FRAME_KEPT});
+}
+
+bool cluster_run_to_message(struct cluster *c, unsigned from, enum owner_message_kind kind,
+                            uint64_t most_ms) {
+    const uint64_t until_us = world_now_us(c->world) + most_ms * 1000;
+    add_rule(c, (struct frame_rule){from, CLUSTER_ANY, WIRE_OWNERS, kind, 1, FRAME_COUNTED});
+    while (c->rules[c->rule_count - 1].left > 0 && world_step(c->world, until_us)) {
+    }
+    return c->rules[--c->rule_count].left == 0;
+}
+
+void cluster_await_message(struct cluster *c, unsigned from, enum owner_message_kind kind) {
+    if (!cluster_run_to_message(c, from, kind, 60000)) {
+        cluster_fail(c, "a message is sent within a minute", message_name(kind), "none");
+    }
 }
 
 void cluster_lose_writes(struct cluster *c, unsigned from, unsigned to) {

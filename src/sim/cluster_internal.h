@@ -4,12 +4,15 @@
 
 #include "sim/cluster.h"
 
+enum frame_fate { FRAME_LOST, FRAME_KEPT, FRAME_COUNTED };
+
 /* What is to happen with the next frames of a kind. */
 struct frame_rule {
-    uint32_t from, to;
+    unsigned from, to; /* the numbers of nodes, or CLUSTER_ANY */
     enum wire_kind kind;
+    enum owner_message_kind message; /* that they must have; MESSAGE_KINDS: none */
     unsigned left;
-    bool keep;
+    enum frame_fate fate;
 };
 
 struct kept_frame {

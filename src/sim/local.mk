@@ -11,6 +11,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/check_strict.c src/sim/check_strict.h src/sim/serial_order.c src/sim/serial_order.h src/sim/model.c src/sim/model.h \
 	src/sim/app_registers.c src/sim/faults_strict.c src/sim/strict_switch.c src/sim/strict_switch.h src/sim/votes.c src/sim/votes.h \
 	src/sim/cluster_strict.c src/sim/cluster_strict.h src/sim/scenario_list_strict.c src/sim/scenario_strict.c \
+	src/sim/scenario_strict_logs.c src/sim/scenario_strict_members.c src/sim/scenario_strict_switch.c \
 	src/sim/fault_times.c src/sim/fault_times.h \
 	src/sim/scenario_streams.c \
 	src/sim/check_accepted.c src/sim/check_acknowledged.c \
@@ -147,6 +148,9 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/owner/batch.c replication/owner/executor.c replication/owner/follower.c \
 	replication/owner/oplog.c replication/owner/readiness.c replication/owner/route.c \
 	replication/owner/sender.c replication/owner/takeover.c replication/owner/term.c \
+	replication/owner/barrier.c replication/owner/draft.c replication/owner/entry.c \
+	replication/owner/liveness.c replication/owner/strict_logs.c replication/owner/vote.c \
+	replication/owner/vote_recovery.c replication/owner/vote_transfer.c replication/strict_switch.c \
 	replication/replica/replica_pin.c replication/replica/replica_trees.c replication/replica/replica_join.c \
 	replication/replica/replica_resume.c replication/replica/replica_table.c
 tests_cluster_check_planted_CPPFLAGS = $(AM_CPPFLAGS) -DRD_PLANTED_BUGS

@@ -26,6 +26,9 @@ const struct scenario *scenario_list_cache(size_t *count);
 const struct scenario *scenario_list_conversion(size_t *count);
 const struct scenario *scenario_list_owners(size_t *count);
 const struct scenario *scenario_list_strict(size_t *count);
+const struct scenario *scenario_list_strict_logs(size_t *count);
+const struct scenario *scenario_list_strict_members(size_t *count);
+const struct scenario *scenario_list_strict_switch(size_t *count);
 
 /* How many there are in all lists. */
 size_t scenario_count(void);

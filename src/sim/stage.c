@@ -3,6 +3,7 @@
 
 #include <stdarg.h>
 
+#include "sim/cluster_strict.h"
 #include "sim/mem.h"
 #include "sim/reply.h"
 
@@ -15,16 +16,35 @@ struct world_conf stage_conf(struct cluster *model, bool is_whole) {
     conf.memory = conf.resident = true;
     conf.node.partitioner = is_whole ? PARTITIONER_DATABASE : conf.node.partitioner;
     if (model != NULL) {
-        conf.node.planted_bug = world_node_conf(cluster_world(model), 0)->planted_bug;
+        const struct node_conf *like = world_node_conf(cluster_world(model), 0);
+        conf.node.planted_bug = like->planted_bug;
+        conf.node.strict_databases = is_whole ? like->strict_databases : conf.node.strict_databases;
     }
     return conf;
 }
 
-struct stage stage_begin(const struct world_conf *conf) {
+struct world_conf stage_conf_strict(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, true);
+    database_set_add(&conf.node.strict_databases, 0);
+    conf.node.partitions = 64;
+    conf.node.hinted_handoff = conf.node.read_repair = false;
+    conf.disk.sync_us = 10000000;
+    return conf;
+}
+
+static struct cluster *found(const struct world_conf *conf) {
+    if (database_set_has(&conf->node.strict_databases, 0)) {
+        return cluster_start_strict(conf);
+    }
     struct cluster *cluster = cluster_make(conf);
-    unsigned nodes[NODES];
     cluster_form(cluster);
     cluster_set(cluster, 1, "founded", "yes");
+    return cluster;
+}
+
+struct stage stage_begin(const struct world_conf *conf) {
+    struct cluster *cluster = found(conf);
+    unsigned nodes[NODES];
     size_t count = cluster_homes(cluster, "{k}x", nodes, conf->node.n);
     for (unsigned node = 1; node <= NODES; node++) {
         size_t at = 0;
@@ -97,6 +117,23 @@ void stage_restart(struct stage *stage, unsigned node) {
     cluster_restart(stage->cluster, node);
 }
 
+void stage_black_out(struct stage *stage) {
+    for (unsigned node = 1; node <= NODES; node++) {
+        cluster_crash_losing_unsynced(stage->cluster, node);
+    }
+}
+
+void stage_start_but(struct stage *stage, unsigned absent) {
+    for (unsigned node = 1; node <= NODES; node++) {
+        if (node != absent && world_state(cluster_world(stage->cluster), node - 1) == NODE_OFF) {
+            cluster_restart(stage->cluster, node);
+        }
+    }
+    for (unsigned node = 1; node <= NODES; node++) {
+        cluster_await_up(stage->cluster, node);
+    }
+}
+
 struct node_stats stage_stats(const struct stage *stage, unsigned node) {
     struct node_stats stats;
     node_stats(world_node(cluster_world(stage->cluster), node - 1), &stats);
@@ -115,6 +152,9 @@ void stage_end(struct stage *stage, const char *values, const char *or_else) {
     }
     cluster_elapse_ms(cluster, 8000);
     (void)cluster_repair(cluster);
+    if (world_is_strict(cluster_world(cluster), 0)) {
+        cluster_await_votes(cluster, 0);
+    }
     stage->connection = 0;
     struct op *read = cluster_await(cluster, stage_send(stage, stage->e, BOTH));
     const bool is_other =

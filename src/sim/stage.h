@@ -14,8 +14,12 @@ struct stage {
 };
 
 /* The configuration for a whole database, or the spread one. A bug that is planted in `model`,
- * which may be NULL, is planted here too. */
+ * which may be NULL, is planted here too; and a whole database is strict if it is there. */
 struct world_conf stage_conf(struct cluster *model, bool is_whole);
+
+/* The same for a strict one. Disks sync by themselves only every ten seconds, and a replica that
+ * has missed a write gets it neither as a hint nor by a read. */
+struct world_conf stage_conf_strict(struct cluster *model);
 
 /* Forms the cluster. The keys {k}x and {k}y hold "0", and A owns their partition. */
 struct stage stage_begin(const struct world_conf *conf);
@@ -38,6 +42,12 @@ void stage_thaw(struct stage *stage);
 
 /* Kills a node and starts it again at once. */
 void stage_restart(struct stage *stage, unsigned node);
+
+/* All nodes lose power, with all that they have not synced. They stay off. */
+void stage_black_out(struct stage *stage);
+
+/* Starts the nodes that are off, but not `absent`, and waits until they see each other. */
+void stage_start_but(struct stage *stage, unsigned absent);
 
 /* The counters of one node. */
 struct node_stats stage_stats(const struct stage *stage, unsigned node);

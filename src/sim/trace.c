@@ -226,3 +226,19 @@ enum wire_kind trace_frame_kind(const struct blob *frame) {
     assert(!"a frame of a known kind");
     return WIRE_KINDS;
 }
+
+/* The messages are the frame's only argument, on its fifth line. */
+bool trace_frame_has_message(const struct blob *frame, enum owner_message_kind kind) {
+    const uint8_t *at = frame->bytes, *end = frame->bytes + frame->len - strlen("\r\n");
+    for (unsigned line = 1; line < 5; line++) {
+        at = (const uint8_t *)memchr(at, '\n', (size_t)(end - at)) + 1;
+    }
+    struct unpacker unpacker = {.bytes = {at, (size_t)(end - at)}};
+    struct owner_message message;
+    while (unpack_has_more(&unpacker) && message_unpack(&unpacker, SLOT_COUNT, &message)) {
+        if (message.kind == kind) {
+            return true;
+        }
+    }
+    return false;
+}

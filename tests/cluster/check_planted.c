@@ -65,18 +65,23 @@ static bool found_by(uint64_t seed, int bug) {
     return !(WIFEXITED(status) && WEXITSTATUS(status) == 0);
 }
 
-/* Those of owners and of trees need rare schedules, so each has a scenario. NULL: this one has none. */
-static const struct scenario *scenario_for(int bug) {
-    if (bug == PLANTED_LATE_WRITE) {
+/* Those of owners, of trees and of strict databases need rare schedules, so each has a scenario: of
+ * its name, behind `prefix`. NULL: this one has none. */
+static const struct scenario *scenario_for(int bug, const char *prefix) {
+    static const struct scenario *(*const lists[])(size_t * count) = {
+        scenario_list_owners, scenario_list_trees, scenario_list_strict_logs,
+        scenario_list_strict_members, scenario_list_strict_switch};
+    char name[64];
+    if (bug == PLANTED_LATE_WRITE && prefix[0] == 0) {
         return scenario_find("machine_is_suspended");
     }
-    const char *name = bug == PLANTED_REPEAT_IN_A_NEW_LOG         ? "repeat_after_restarts"
-                       : bug == PLANTED_DELETED_TREE_LEAVES_NODES ? "row_number_used_again"
-                                                                  : names[bug];
-    for (unsigned of_trees = 0; of_trees < 2; of_trees++) {
+    snprintf(name, sizeof name, "%s%s", prefix,
+             bug == PLANTED_REPEAT_IN_A_NEW_LOG         ? "repeat_after_restarts"
+             : bug == PLANTED_DELETED_TREE_LEAVES_NODES ? "row_number_used_again"
+                                                        : names[bug]);
+    for (size_t k = 0; k < sizeof lists / sizeof *lists; k++) {
         size_t count;
-        const struct scenario *list =
-            (of_trees ? scenario_list_trees : scenario_list_owners)(&count);
+        const struct scenario *list = lists[k](&count);
         for (size_t i = 0; i < count; i++) {
             if (strcasecmp(list[i].name, name) == 0) {
                 return &list[i];
@@ -86,13 +91,20 @@ static const struct scenario *scenario_for(int bug) {
     return NULL;
 }
 
+/* For whoever works on one checker or scenario. NULL: all are tried. */
+static const char *only_bug(void) {
+    return getenv("PLANTED");
+}
+
 static bool fails_with(const struct scenario *scenario, int bug) {
     pid_t child = fork();
     ck_assert_int_ge(child, 0);
     if (child == 0) {
         struct world_conf conf;
         signal(SIGABRT, SIG_DFL);
-        close(STDERR_FILENO); /* the story */
+        if (only_bug() == NULL) {
+            close(STDERR_FILENO); /* the story */
+        }
         cluster_conf(&conf, 1);
         conf.node.planted_bug = bug;
         scenario->tell(cluster_make(&conf));
@@ -104,11 +116,13 @@ static bool fails_with(const struct scenario *scenario, int bug) {
 }
 
 START_TEST(is_found) {
-    const char *only = getenv("PLANTED"); /* for whoever works on one checker */
+    const char *only = only_bug();
     if (only != NULL && strcmp(only, names[_i]) != 0) {
         return;
     }
-    const struct scenario *scenario = scenario_for(_i);
+    const struct scenario *scenario = scenario_for(_i, ""), *strict = scenario_for(_i, "strict_");
+    ck_assert_msg(strict == NULL || fails_with(strict, _i), "%s is not found in a strict database",
+                  names[_i]);
     if (scenario != NULL) {
         ck_assert_msg(fails_with(scenario, _i), "%s is not found by its scenario", names[_i]);
         return;
@@ -137,7 +151,9 @@ int main(void) {
     TCase *tcase = tcase_create("planted");
     tcase_set_timeout(tcase, 300);
     tcase_add_loop_test(tcase, is_found, PLANTED_NONE + 1, PLANTED_COUNT);
-    tcase_add_test(tcase, finds_nothing_where_nothing_is);
+    if (only_bug() == NULL) {
+        tcase_add_test(tcase, finds_nothing_where_nothing_is);
+    }
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
