@@ -151,7 +151,7 @@ enum rd_err draft_show(struct draft *draft, uint64_t unique) {
 
 enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool with_overlay,
                        struct node_meter *meter, uint64_t unique) {
-    const struct working_key *key = draft->key;
+    struct working_key *key = draft->key;
     struct core *core = keys->co->core;
     const enum rd_err err =
         working_set_view(keys, key, with_overlay, &draft->basis, &draft->digest);

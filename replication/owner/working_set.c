@@ -101,12 +101,21 @@ struct working_key *working_set_acquire(struct working_set *set, struct resp_sli
     return key;
 }
 
+static void forget_rebase(struct working_key *key) {
+    if (key->rebase == NULL)
+        return;
+    object_free(&key->rebase->object);
+    free(key->rebase);
+    key->rebase = NULL;
+}
+
 static void free_key(struct working_set *set, struct working_key *key) {
     struct working_key **at = bucket_of(set, key->hash);
     while (*at != key)
         at = &(*at)->next;
     *at = key->next;
     set->count--;
+    forget_rebase(key);
     replica_unpin(working_set_replica(set, key), key->row);
     blob_unref(key->name);
     if (key->reading != NULL) {
@@ -149,7 +158,30 @@ enum rd_err working_key_rebase(const struct working_set *set, const struct worki
     return err;
 }
 
-enum rd_err working_set_view(const struct working_set *set, const struct working_key *key,
+/* The result is kept. A row has one long join at a time, so this one and a later one on the view
+ * would else replace each other without end. */
+static enum rd_err rebase_overlay(const struct working_set *set, struct working_key *key,
+                                  struct object *out) {
+    const uint64_t row_digest = replica_digest(key->row);
+    if (key->rebase != NULL && (key->rebase->row_digest != row_digest ||
+                                !replica_can_read(key->row, &key->rebase->object)))
+        forget_rebase(key);
+    if (key->rebase == NULL) {
+        struct key_rebase *rebase = malloc(sizeof *rebase);
+        const enum rd_err err = rebase != NULL
+                                    ? working_key_rebase(set, key, key->overlay, &rebase->object)
+                                    : RD_ENOMEM;
+        if (err != RD_OK) {
+            free(rebase);
+            return err;
+        }
+        rebase->row_digest = row_digest;
+        key->rebase = rebase;
+    }
+    return object_copy(&key->rebase->object, out);
+}
+
+enum rd_err working_set_view(const struct working_set *set, struct working_key *key,
                              bool with_overlay, struct object *out, uint64_t *digest) {
     const struct object *overlay = with_overlay ? key->overlay : NULL;
     const struct object *seen = key->reading != NULL ? &key->reading->seen : NULL;
@@ -158,7 +190,7 @@ enum rd_err working_set_view(const struct working_set *set, const struct working
                              replica_can_read(key->row, overlay));
     *digest = overlay != NULL ? key->overlay_digest : replica_digest(key->row);
     enum rd_err err = lacks_row
-                          ? working_key_rebase(set, key, overlay, out)
+                          ? rebase_overlay(set, key, out)
                           : object_copy(overlay != NULL ? overlay : replica_held(key->row), out);
     if (err != RD_OK || (!lacks_row && (seen == NULL || object_is_empty(seen))))
         return err;
@@ -181,6 +213,7 @@ struct key_reading *working_key_reading(struct working_key *key) {
 
 void working_key_overlay(struct working_key *key, const struct object *object, uint64_t digest,
                          bool is_of_view) {
+    forget_rebase(key);
     key->overlay = object;
     key->overlay_digest = digest;
     key->is_covered = is_of_view;

@@ -29,6 +29,12 @@ struct key_reading {
     struct buf deferred; /* struct asker: peers whose reads wait for these */
 };
 
+/* The join of an overlay and a row that it does not include. */
+struct key_rebase {
+    struct object object;
+    uint64_t row_digest;
+};
+
 struct working_key {
     struct working_key *next; /* in its bucket */
     uint64_t hash;
@@ -41,6 +47,7 @@ struct working_key {
     uint64_t overlay_digest;
     uint64_t covered_digest;                /* of a row that the overlay is known to include, */
     bool is_covered;                        /* if there is one */
+    struct key_rebase *rebase;              /* owned: the last one of this overlay; or NULL */
     struct draft *draft;                    /* of the batch that is being computed, or NULL */
     const struct long_command *reserved_by; /* other commands wait for it; or NULL */
     struct key_reading *reading;            /* owned; NULL: it has never been read */
@@ -94,7 +101,7 @@ enum rd_err working_key_rebase(const struct working_set *set, const struct worki
 
 /* Makes `*out` (overwritten) the view of a key whose row is loaded, with or without the overlay.
  * Errors: as of working_key_rebase. */
-enum rd_err working_set_view(const struct working_set *set, const struct working_key *key,
+enum rd_err working_set_view(const struct working_set *set, struct working_key *key,
                              bool with_overlay, struct object *out, uint64_t *digest);
 
 /* The key's reading, which is made if need be; NULL without memory. */

@@ -328,6 +328,38 @@ static void tell_two_long_joins(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+/* Of five home replicas, n2 has accepted a long entry that is not committed when its row changes.
+ * So the next entry needs two long joins there, the second on the result of the first. */
+static void change_row_between_joins(struct cluster *model, unsigned delay_ms) {
+    struct world_conf conf = conf_for(model, RUN_MS);
+    conf.nodes = conf.node.n = 5;
+    conf.node.request_timeout_ms = 30000;
+    conf.node.failure_timeout_ms = 100000;
+    struct tree_stage s = tree_begin_with(&conf, FILL);
+    const struct op *seen = cluster_get(s.c, 2, s.key);
+    struct op *first = shown_send(s.c, 1, s.key, "HSET $k x %0*d", LONG_VALUE, 1);
+    struct op *second = shown_send(s.c, 1, s.key, "HSET $k y %0*d", LONG_VALUE, 1);
+    await_a_run(&s, 1);
+    for (unsigned node = 3; node <= conf.nodes; node++)
+        cluster_keep(s.c, node, 1, WIRE_OWNERS, UINT32_MAX);
+    cluster_elapse_ms(s.c, delay_ms);
+    cluster_dynset(s.c, 2, s.key, NULL, seen);
+    cluster_elapse_ms(s.c, 3000);
+    const uint64_t before = runs_at(&s, 2);
+    cluster_elapse_ms(s.c, 1000);
+    cluster_expect_true(s.c, runs_at(&s, 2) == before, "the follower's jobs have ended");
+    (void)cluster_release(s.c);
+    cluster_expect_reply(s.c, first, "1");
+    cluster_expect_reply(s.c, second, "1");
+    shown_ask(s.c, 1, s.key, "HSET $k x 1 y 1", "0");
+    tree_end(&s, "x=1 y=1");
+}
+
+static void tell_join_on_a_join(struct cluster *model) {
+    for (unsigned runs = 2; runs < 14; runs += 2)
+        change_row_between_joins(model, runs * RUN_MS + RUN_MS / 2);
+}
+
 static const struct scenario scenarios[] = {
     {"others_are_served_during_a_job", "only commands on its keys wait for a long command", 0,
      tell_others_are_served},
@@ -360,6 +392,8 @@ static const struct scenario scenarios[] = {
      tell_pull_during_join},
     {"two_long_joins_in_one_entry", "a follower accepts a transaction with two long deltas", 0,
      tell_two_long_joins},
+    {"join_on_a_join", "two long joins of one key do not replace each other without end", 0,
+     tell_join_on_a_join},
 };
 
 const struct scenario *scenario_list_jobs(size_t *count) {
