@@ -55,7 +55,8 @@ static bool mark(struct coordinator *co, const struct strict_asker *asker) {
 }
 
 /* True if it has been answered. */
-static bool serve(struct coordinator *co, const struct strict_asker *asker) {
+static bool serve(const struct strict_switch *change, const struct strict_asker *asker) {
+    struct coordinator *co = change->co;
     const struct strictness *strictness = &co->core->strictness;
     const uint64_t waited_us = co->core->now.mono_us - asker->since_us;
     if (co->birth->state != BIRTH_BORN) {
@@ -63,8 +64,8 @@ static bool serve(struct coordinator *co, const struct strict_asker *asker) {
         return waited_us >= PATIENCE_US && refuse(co, asker, RD_ECLUSTERDOWN, REQUEST_NOT_FOUNDED);
     }
     if (database_set_has(&strictness->strict, asker->database)) {
-        coordinator_answer(co, &(struct requester){.tag = asker->tag},
-                           coordinator_reply_new(co, RD_OK));
+        const struct client_request probe = {.tag = asker->tag, .op = CLIENT_STRICT};
+        owners_read_strictly(change->owners, &probe, asker->database);
         return true;
     }
     if (!database_set_has(&strictness->marked, asker->database))
@@ -78,7 +79,7 @@ static bool serve(struct coordinator *co, const struct strict_asker *asker) {
 static void serve_all(struct strict_switch *change) {
     for (struct strict_asker **at = &change->askers; *at != NULL;) {
         struct strict_asker *asker = *at;
-        if (serve(change->co, asker)) {
+        if (serve(change, asker)) {
             *at = asker->next;
             free(asker);
         } else {

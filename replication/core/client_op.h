@@ -28,7 +28,7 @@ enum client_op {
                    * it was made from. RD_EAGAIN: there is a newer one, make it again */
     CLIENT_JOIN,  /* of a fresh node that was told whom to join (node_join): answered when it is a
                  * member, and its disk has that */
-    CLIENT_STRICT,   /* makes `database` strict (strict_switch.h); answered when it is */
+    CLIENT_STRICT,   /* makes `database` strict (strict_switch.h); answered when it serves */
     CLIENT_CONTINUE, /* the paused command of `connection` and `key` is over; there is no reply */
     CLIENT_SYNC /* WAITAOF (op_sync.h): the `number` of home replicas that have synced the write
                    * of `key` which began `waits_us` ago */

@@ -61,7 +61,7 @@ static void end_part(struct owners *owners, struct barrier *barrier) {
 
 void owners_read_strictly(struct owners *owners, const struct client_request *client,
                           uint32_t database) {
-    const bool has_key = !client_op_spans_keys(client->op);
+    const bool has_key = !client_op_spans_keys(client->op) && client->op != CLIENT_STRICT;
     uint8_t head[DATABASE_HEAD_BYTES];
     const struct resp_slice any_key = {head,
                                        database_write_key(database, resp_slice_text(""), head)};
@@ -121,6 +121,11 @@ static void delete_page(struct owners *owners, struct barrier *barrier) {
 
 static void answer(struct owners *owners, struct barrier *barrier) {
     struct client_reply *reply = coordinator_reply_new(owners->co, RD_OK);
+    if (barrier->client.op == CLIENT_STRICT && barrier->outcome.err != RD_OK) {
+        barrier->outcome.err = RD_EUNKNOWN;
+        snprintf(barrier->outcome.text, sizeof(barrier->outcome.text),
+                 "the database is strict, but does not serve yet; send the command again");
+    }
     if (reply != NULL) {
         *reply = barrier->outcome;
         client_reply_init(&barrier->outcome);
@@ -132,7 +137,8 @@ void barriers_advance(struct owners *owners) {
     while (owners->passed_barriers != NULL) {
         struct barrier *barrier = owners->passed_barriers;
         DL_DELETE(owners->passed_barriers, barrier);
-        if (barrier->outcome.err != RD_OK || barrier->step == DELETING) {
+        if (barrier->outcome.err != RD_OK || barrier->step == DELETING ||
+            barrier->client.op == CLIENT_STRICT) {
             answer(owners, barrier);
             release(barrier);
         } else if (barrier->client.op != CLIENT_FLUSH) {

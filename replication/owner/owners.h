@@ -112,7 +112,7 @@ void owners_flush(struct owners *owners);
 /* ---- strict databases ------------------------------------------------------------------------ */
 
 /* Begins a client's request that reads rows of strict `database`, or flushes it (barrier.h). It has
- * no `goal`. */
+ * no `goal`. A CLIENT_STRICT reads nothing, and is answered when the database serves. */
 void owners_read_strictly(struct owners *owners, const struct client_request *client,
                           uint32_t database);
 

@@ -416,6 +416,11 @@ static void expire(struct owners *owners, struct command *command) {
     else if (may_have_run(owners, command) && !command->only_reads)
         command_fail(command, RD_EUNKNOWN,
                      "the replicas did not answer in time: the write may have happened");
+    else if (command->sending.state == COMMAND_READY &&
+             partition_is_strict(&owners->core->conf, command->partition))
+        command_fail(command, RD_ENOQUORUM,
+                     "this strict database has no majority: a replica that is new or has lost data "
+                     "counts only when it has reached all others; nothing was written");
     else
         command_fail(command, RD_ENOQUORUM,
                      "the replicas did not answer in time; nothing was written");
