@@ -148,7 +148,7 @@ START_TEST(a_ticket_is_done_only_after_a_sync_that_succeeds) {
     while (!wal_sync_behind(sync_under_test, 1, -1)) {
         usleep(1000);
     }
-    ck_assert(!wal_sync_behind(sync_under_test, 2));
+    ck_assert(!wal_sync_behind(sync_under_test, 2, -1));
 }
 END_TEST
 
