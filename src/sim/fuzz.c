@@ -13,6 +13,8 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "replication/cluster/member.h"
+#include "replication/values/preflist.h"
 #include "sim/check_adopted.h"
 #include "sim/check_apps.h"
 #include "sim/check_dots.h"
@@ -66,9 +68,23 @@ static void on_event(void *arg, const struct sim_event *event) {
     }
 }
 
+/* A former home replica erases its copies some time after a move, whatever is read. */
+static bool erases_a_leftover(const struct node *node, const struct effect *put) {
+    if (put->store_put.value != NULL) {
+        return false;
+    }
+    uint16_t list[RING_MAX_MEMBERS];
+    size_t homes = 0;
+    node_preflist(node, slot_partition(put->store_put.at.slot, node_partitions(node)), list,
+                  RING_MAX_MEMBERS, &homes);
+    return !preflist_contains(list, homes, MEMBER_SELF);
+}
+
 static void on_row(void *arg, uint32_t node, const struct effect *put) {
     struct run *run = arg;
-    run->rows += put->store_put.at.space == STORE_OBJECTS && workload_is_key(put->store_put.at.key);
+    run->rows += put->store_put.at.space == STORE_OBJECTS &&
+                 workload_is_key(put->store_put.at.key) &&
+                 !erases_a_leftover(world_node(run->world, node), put);
     dots_see(run->dots, put, &run->violation);
     apps_see(run->apps, put);
     if (!run->judged) {
