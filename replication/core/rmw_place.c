@@ -3,10 +3,7 @@
 #include "replication/values/elements.h"
 
 void rmw_place_change(struct rmw_place *place, const struct rmw_output *out, uint64_t now_ms) {
-    /* A new expiry that is over deletes the key. With its old one it lives through that ms. */
-    const bool expired =
-        out->expires_ms != 0 &&
-        (out->expires_ms < now_ms || (out->expires_ms == now_ms && place->expires_ms != now_ms));
+    const bool expired = rmw_place_expires_by(place, out, now_ms);
     if (!expired && out->increment.adds)
         increment_follow(&place->increment, &out->increment);
     else if (expired || out->value == NULL || out->value != place->value) /* else only its expiry */

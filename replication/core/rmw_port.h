@@ -81,6 +81,14 @@ struct rmw_output {
     bool is_partial;            /* and its client will send it again, before its later commands */
 };
 
+/* True if the expiry in `out` deletes the place's key. With the one that it has, a key lives
+ * through that millisecond. */
+static inline bool rmw_place_expires_by(const struct rmw_place *place, const struct rmw_output *out,
+                                        uint64_t now_ms) {
+    return out->expires_ms != 0 &&
+           (out->expires_ms < now_ms || (out->expires_ms == now_ms && place->expires_ms != now_ms));
+}
+
 /* Makes of a place what a computation of it has said, which was not RMW_KEEP: so that the next one on the same key finds it. Takes over `out->value`. */
 void rmw_place_change(struct rmw_place *place, const struct rmw_output *out, uint64_t now_ms);
 

@@ -13,9 +13,7 @@ static const struct rmw_place *the_place(void *place, const struct resp_slice *k
 
 /* What the key will hold. Unlike rmw_place_change this only borrows, and changes no elements. */
 static void foresee(struct rmw_place *place, const struct rmw_output *out, uint64_t now_ms) {
-    const bool expired =
-        out->expires_ms != 0 &&
-        (out->expires_ms < now_ms || (out->expires_ms == now_ms && place->expires_ms != now_ms));
+    const bool expired = rmw_place_expires_by(place, out, now_ms);
     if (out->change == RMW_KEEP) {
         return;
     }
