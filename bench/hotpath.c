@@ -30,6 +30,7 @@
 #include "base/blob.h"
 #include "bench/replies.h"
 #include "bench/stepped_clock.h"
+#include "replication/node_testing.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/run/server_run.h"

@@ -7,35 +7,24 @@ replication_libreplication_a_SOURCES = \
 	replication/node_check.c \
 	replication/node_client.c \
 	replication/node_clock.c \
-	replication/node_clock.h \
-	replication/node_lend.h \
 	replication/node_disk.c \
-	replication/node_disk.h \
 	replication/node_frames.c \
 	replication/node_glance.c \
 	replication/node_gossip.c \
-	replication/node_level.c \
-	replication/node_level.h \
-	replication/node_limit.c \
-	replication/node_limit.h \
 	replication/node_notices.c \
 	replication/node_layout.c \
 	replication/node_places.c \
 	replication/node_private.h \
 	replication/node_ready.c \
-	replication/node_ready.h \
 	replication/node_remove.c \
 	replication/node_restored.c \
 	replication/node_scan.c \
 	replication/node_stop.c \
-	replication/node_stop.h \
-	replication/node_settled.c \
-	replication/node_settled.h \
-	replication/node_state.c \
+	replication/node_settings.c \
+	replication/node_testing.c \
+	replication/node_testing.h \
 	replication/node_time.c \
 	replication/node_time.h \
-	replication/node_users.c \
-	replication/node_users.h \
 	replication/node_view.c \
 	replication/node_writes.c \
 	replication/strict_switch.c \

@@ -11,7 +11,6 @@
 #include <utlist.h>
 
 #include "base/text.h"
-#include "replication/node_disk.h"
 #include "replication/node_private.h"
 #include "replication/owner/conversions.h"
 #include "replication/requests/requests.h"
@@ -144,8 +143,8 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
     return err;
 }
 
-enum rd_err node_new(const struct node_conf *conf, const uint64_t seed[4], struct node **out,
-                     char reason[256]) {
+enum rd_err node_new(const struct node_conf *conf, const struct node_setup *setup,
+                     struct node **out, char reason[256]) {
     enum rd_err err = check_conf(conf, reason);
     if (err != RD_OK)
         return err;
@@ -160,10 +159,12 @@ enum rd_err node_new(const struct node_conf *conf, const uint64_t seed[4], struc
     node->core.conf.seeds = NULL;
     node->core.conf.seed_count = 0;
     node->core.conf.meta_identity = node->core.conf.meta_birth = NULL;
-    prng_seed_wide(&node->core.prng, seed);
-    node_clock_restore(node, NULL);
+    prng_seed_wide(&node->core.prng, setup->seed);
+    node_clock_restore(node, setup->meta_time);
     node->core.watched.secret = conf->hash_secret;
     err = init_parts(node, conf, reason);
+    if (err == RD_OK)
+        err = node_take_setup(node, setup, reason);
     if (err != RD_OK) {
         node_free(&node);
         return err;
@@ -632,6 +633,7 @@ static void on_frame(struct node *node, const struct event *event) {
         peers_drop(&node->peers, link, "it sent a frame that cannot be decoded");
         return;
     }
+    node->core.lent = event->frame.whole; /* until the step ends */
     if (msg.kind != WIRE_WRITE)
         write_queue_run(&node->writes);
     core_trace(&node->core, "frame %s from %s", wire_name(msg.kind), link->host);
@@ -749,10 +751,11 @@ void node_step(struct node *node, struct instant now, const struct event *event,
         tree_cache_trim(&node->tree_cache);
     node->core.turns += event->kind == EV_TURN_END; /* all that was sent until here leaves now */
     node->core.effects = NULL;
+    node->core.lent = NULL;
     node->stepping = false;
 }
 
-void node_frames_leave(struct node *node) {
+void node_note_flush(struct node *node) {
     node->core.turns++;
 }
 
@@ -783,7 +786,7 @@ uint64_t node_deadline_us(const struct node *node) {
     return due;
 }
 
-bool node_has_dirty_rows(const struct node *node) {
+bool node_needs_commit(const struct node *node) {
     return node->batch.token == 0 &&
            (!write_queue_is_empty(&node->writes) || must_store_identity(node) ||
             must_store_birth(node) || must_store_users(node) || replica_dirty(&node->replica) ||

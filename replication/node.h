@@ -1,17 +1,19 @@
-/* The node: all of Dynamo's logic as one pure state machine, events in, effects out.
+/* The node: all replication logic as one deterministic state machine, events in, effects out.
  *
- * The driver (the server's loop, or the simulator) turns what happens into events and steps the node; the node appends
- * what should be done to an effects queue, which the driver drains after the step. Nothing in
- * here reads a clock, a socket, a file or a random device: the same bytes in give the same bytes out. `now` comes with
- * each step, randomness from a generator seeded at birth.
+ * The driver (the server's loop, or the simulator) turns what happens into events and steps the
+ * node. The node appends what should be done to a queue of effects, which the driver drains after
+ * the step. It reads no clock, socket, file or random device, so equal input gives equal output.
  *
- * One turn of the driver: step every event that came in; step EV_TURN_END, which makes the node emit the
- * batch of rows that this turn changed, closed by EFF_STORE_COMMIT; put the frames (EFF_SEND) on their way; commit the batch; step the completions.
- * A client is answered only by effects that follow the completion its answer rests on.
+ * One loop iteration of the driver:
+ *   1. Step every event that has arrived.
+ *   2. Step EV_TURN_END. The node emits the changed rows as a batch, closed by EFF_STORE_COMMIT.
+ *   3. Send the frames (EFF_SEND), commit the batch, and step the completions.
+ * A reply is emitted only after the completion that it depends on.
  *
- * Links are byte streams that carry frames. The node dials (EFF_DIAL), does the handshake itself, and closes what it
- * does not like. A link is named by a number the driver chose, never used twice in a process.
- */
+ * Links are byte streams that carry frames. The node dials (EFF_DIAL), does the handshake, and
+ * closes links that it rejects. The driver names each link by a number that it never reuses.
+ *
+ * This header is all that the server sees of the node. No function is called within a step. */
 #ifndef RD_REPLICATION_NODE_H
 #define RD_REPLICATION_NODE_H
 
@@ -19,6 +21,8 @@
 #include "replication/core/client_op.h"
 #include "replication/core/effects.h"
 #include "replication/core/latency.h"
+#include "replication/core/level.h"
+#include "replication/core/memory_limit.h"
 #include "replication/core/message.h"
 #include "replication/core/node_conf.h"
 #include "replication/core/node_stats.h"
@@ -30,37 +34,70 @@
 #include "replication/values/object.h"
 #include "resp/slice.h"
 
-/* ---- birth ---------------------------------------------------------------------------------------- */
-
 struct node; /* opaque: one in a server, hundreds in the simulator */
+struct subscriber_counts;
 
-/* Makes a node from its configuration and the rows its store held. `seed`: 256 bits from the system's
- * generator; never the same twice. `reason` gets one clear sentence on error. Errors: RD_ENOMEM, RD_ECONF, RD_ECORRUPT (a damaged meta row). Free with node_free. */
-enum rd_err node_new(const struct node_conf *conf, const uint64_t seed[4], struct node **out,
-                     char reason[256]);
+/* ---- life ------------------------------------------------------------------------------------ */
 
-/* Frees and nulls. Requests in flight are forgotten; the driver tells their clients. */
+/* What the driver supplies beside the configuration. */
+struct node_setup {
+    uint64_t seed[4]; /* random, never the same twice */
+    /* Rows "time", "converted" and "users" of STORE_META, borrowed by node_new; NULL: absent. */
+    struct blob *meta_time, *meta_converted, *meta_users;
+    struct store_view view; /* zeroed: the node counts no keys and compares no Merkle trees */
+    rmw_fn *rmw;            /* executes commands; NULL: they are refused */
+    void *rmw_arg;          /* borrowed for the node's life */
+};
+
+/* Creates a node; free it with node_free. Errors: RD_ENOMEM, RD_ECONF, RD_ECORRUPT (a damaged meta
+ * row); `reason` then has one sentence for the operator. */
+enum rd_err node_new(const struct node_conf *conf, const struct node_setup *setup,
+                     struct node **out, char reason[256]);
+
+/* What can be changed while the node runs. See node_conf.h for the fields that it has too. */
+struct node_settings {
+    uint32_t r, w;
+    bool commits_sync, trace;
+    bool sloppy_quorum, hinted_handoff;
+    uint64_t max_hint_bytes, handoff_rate;
+    bool anti_entropy;
+    uint32_t anti_entropy_interval_ms;
+    uint64_t tombstone_grace_ms;
+    uint64_t limit_bytes; /* `maxmemory` (eviction/eviction.h); 0: none */
+    enum eviction_policy limit_policy;
+    struct node_secrets secrets;
+};
+
+/* Replaces all settings; node_status has the current ones. Error: RD_ECONF if R or W is not in
+ * 1..N, and nothing has changed. */
+enum rd_err node_configure(struct node *node, const struct node_settings *settings);
+
+/* Begins a clean shutdown (node_stop.c); node_status tells when the process may end. The node wants
+ * an EV_TIMER at once. */
+void node_begin_stop(struct node *node);
+
+/* Frees and nulls. Requests in flight are dropped; the driver tells their clients. */
 void node_free(struct node **node);
 
-/* ---- events --------------------------------------------------------------------------------------- */
+/* ---- the step -------------------------------------------------------------------------------- */
 
 enum event_kind {
-    EV_TIMER,     /* node_deadline_us has passed (or not: harmless) */
-    EV_TURN_END,  /* the driver is about to commit and to write */
+    EV_TIMER,     /* node_deadline_us has passed; an early timer is harmless */
+    EV_TURN_END,  /* a loop iteration ends: the driver is about to commit and to write */
     EV_CLIENT,    /* a client's request */
-    EV_LINK_UP,   /* a connection came, or one that was dialled stands */
+    EV_LINK_UP,   /* a connection was accepted or established */
     EV_LINK_DOWN, /* it is gone; no frame of it follows */
     EV_DIAL_FAILED,
-    EV_FRAME,      /* one frame of a link: the arguments of one RESP array */
-    EV_MOVES,      /* some of a large frame has come over a link, or left, and more is to follow */
-    EV_STORE_GOT,  /* a read has finished */
-    EV_STORE_DONE, /* a commit has finished */
+    EV_FRAME,           /* one frame of a link: the arguments of one RESP array */
+    EV_MOVES,           /* a part of a large frame was sent or received */
+    EV_STORE_GOT,       /* a read has finished */
+    EV_STORE_DONE,      /* a commit has finished */
     EV_STORE_SCANNED,   /* a page of a scan has come */
     EV_BACKGROUND_DONE, /* the job of EFF_BACKGROUND has returned */
-    EV_LISTEN,  /* clients of this node listen to channels from now on, or none does any more */
-    EV_PUBLISH, /* a client has published a message */
-    EV_NOTICE,  /* for keyspace notifications and client-side caching */
-    EV_PASS     /* no client waits any more for the key that EFF_FILLED was about */
+    EV_LISTEN,          /* the first client has subscribed, or the last one has unsubscribed */
+    EV_PUBLISH,         /* a client has published a message */
+    EV_NOTICE,          /* for keyspace notifications and client-side caching */
+    EV_PASS             /* no client waits any more for the key that EFF_FILLED was about */
 };
 
 struct event {
@@ -69,7 +106,7 @@ struct event {
         const struct client_request *client;
         struct {
             uint64_t link;    /* chosen by the driver, never reused */
-            uint64_t dial;    /* of the EFF_DIAL it answers; 0: it came from outside */
+            uint64_t dial;    /* of the EFF_DIAL it answers; 0: it was accepted */
             const char *host; /* the peer's numeric address; borrowed */
         } link_up;
         struct {
@@ -84,6 +121,9 @@ struct event {
             uint64_t link;
             const struct resp_slice *argv; /* borrowed */
             size_t argc;
+            /* The blob that holds one large argument, or NULL. Borrowed; the node may keep a
+             * reference, since copying 10 MB would block the loop for milliseconds. */
+            struct blob *whole;
         } frame;
         struct {
             uint64_t link;
@@ -103,7 +143,7 @@ struct event {
             enum rd_err err;                /* of the page as a whole: count is 0 then */
             const struct scanned_row *rows; /* borrowed */
             size_t count;
-            bool end; /* nothing comes behind them */
+            bool end; /* this is the last page */
         } store_scanned;
         bool listens; /* true: EFF_HEARD follows */
         const struct message *message;
@@ -115,17 +155,30 @@ struct event {
     };
 };
 
-/* ---- the step ------------------------------------------------------------------------------------- */
-
-/* Steps the node: the only way in. Appends to `effects`. Never fails, never blocks, must not be re-entered. */
+/* Handles one event and appends to `effects`. Never fails, never blocks, is not reentrant. */
 void node_step(struct node *node, struct instant now, const struct event *event,
                struct effects *effects);
 
-/* Answers a CLIENT_READ without a step, if this node can do so alone and from memory: one replica is enough, it is a healthy home of the key, and nobody is
- * busy with the key. Then true; what `out` points to is the store's, borrowed until it is asked anything else. False: step the
- * request, which may have been marked to ask all homes (`thorough`), as a small share of reads does for read repair. */
-bool node_glance(struct node *node, struct instant now, struct client_request *request,
-                 struct client_glance *out);
+/* The driver flushes its links: all frames emitted so far may be sent. EV_TURN_END implies it. */
+void node_note_flush(struct node *node);
+
+/* The monotonic time at which the node wants EV_TIMER; UINT64_MAX: never. */
+uint64_t node_deadline_us(const struct node *node);
+
+/* About how much memory an EV_TURN_END would release by committing now. Only packed writes count
+ * (replica_put.c): the others stay in memory until peers answer. */
+uint64_t node_unstored_bytes(const struct node *node);
+
+/* ---- local reads, without a step ------------------------------------------------------------- */
+
+/* Prefetches the rows of at most ROWS_PREFETCHED keys whose requests come next. */
+void node_prefetch(const struct node *node, const struct resp_slice *keys, size_t count);
+
+/* Answers a CLIENT_READ from memory if one replica is enough, this node is a healthy home replica,
+ * and the key has no write in flight. `out` then points into the store, until that is next called.
+ * False: step the request. It may have been marked `thorough`, as a sample for read repair. */
+bool node_read_local(struct node *node, struct instant now, struct client_request *request,
+                     struct client_glance *out);
 
 /* The same for a key that holds a collection, or has never been written. The caller zeroes `*out`;
  * if the result is true it is the key's object, to be freed with object_free. */
@@ -137,28 +190,98 @@ bool node_open_collection(struct node *node, struct instant now, struct client_r
  * error, the read is to be submitted as a command. */
 struct tree_access node_tree_access(struct node *node, struct resp_slice key);
 
-/* All frames that were asked for so far leave now, or may. Behind EV_TURN_END that goes without saying. */
-void node_frames_leave(struct node *node);
+/* Records for eviction that a client reads `key`. Needed while any member has a `maxmemory`, that
+ * is while `cluster_state` of the memory limit is not 0. */
+void node_note_read(struct node *node, struct instant now, struct resp_slice key);
 
-/* The monotonic microsecond at which the node wants EV_TIMER; UINT64_MAX: no timer wanted. */
-uint64_t node_deadline_us(const struct node *node);
+/* ---- what a command needs to build its request and its reply --------------------------------- */
 
-/* True if something was changed that waits for EV_TURN_END. */
-bool node_has_dirty_rows(const struct node *node);
+/* The node's time (node_time.h) when its clocks show `now`, since 1970. All TTLs use it. */
+uint64_t node_clock_ms(const struct node *node, struct instant now);
 
-/* ---- who belongs to the cluster ------------------------------------------------------------------- */
+/* Appends the authenticated context for a client that has read `object`. Error: RD_ENOMEM. */
+enum rd_err node_seal(const struct node *node, const void *key, size_t key_len,
+                      const struct object *object, struct buf *out);
 
-/* Has this node, which was born nowhere, join the cluster of the node at `seed`, whoever of it is
- * away. It has begun to try then: for when it is a member, ask CLIENT_JOIN. Errors: RD_EREFUSED (it
- * belongs to a cluster), RD_ENOMEM. */
-enum rd_err node_join(struct node *node, const struct node_address *seed);
+/* True if a plain SET of this key stays in order with the other commands of its connection, so that
+ * later ones need not wait for its reply: in a whole database, and in a cluster of one node. */
+bool node_orders_sets(const struct node *node, struct resp_slice key);
 
-/* Has this node give away all it has, and leave its cluster then: from there on it answers
- * RD_EREMOVED. It has decided so, and not stored it yet: for that, ask CLIENT_LEAVE. Error:
- * RD_EREFUSED: it is in no cluster with others. */
-enum rd_err node_leave(struct node *node);
+/* The id of a write, begun by `until_us` (monotonic), that this node has acknowledged while a
+ * reachable replica has not; 0: there is none. A command that asks one replica only, such as a key
+ * count, waits for those, at most request-timeout. `last`: the previous result, 0 at first. */
+uint64_t node_unsettled_write(const struct node *node, uint64_t until_us, uint64_t last);
 
-/* ---- what an operator sees: queries that change nothing ------------------------------------------- */
+/* ---- views, which change nothing ------------------------------------------------------------- */
+
+/* State that is read for each command or loop iteration, and therefore not copied. */
+struct node_live {
+    struct node_id self;
+    const struct node_conf *conf; /* with the current settings; without seeds and meta rows */
+    const uint16_t *member_count;
+    const enum level *level; /* of the cluster; rows stored from now on may need it */
+    const struct database_set *strict_databases;
+    const struct memory_limit *limit;
+    const struct subscriber_counts *subscribers; /* at the other nodes */
+    const uint64_t *homes_hash; /* changes with the home replicas of any partition */
+    const bool *is_removed;     /* the node was removed or replaced, and will never serve again */
+    /* Its disk is an old copy that may lack purged deletions. The node serves nothing; the driver
+     * quarantines the disk and starts with an empty one. */
+    const bool *is_outdated;
+};
+
+/* Borrowed for the node's life, and always current. O(1). */
+const struct node_live *node_live(const struct node *node);
+
+/* The users of the cluster (cluster/users.h). EFF_USERS says when they have changed. */
+struct users_view {
+    struct resp_slice roster; /* values/roster.h; borrowed until the next step */
+    uint64_t version;         /* grows with each change of it */
+    uint64_t catch_ups; /* grows when the node learns of changes that it missed before it started */
+    bool behind;        /* it is fetching such changes: no client is to be served */
+};
+
+struct node_status {
+    struct node_stats stats;
+    struct node_settings settings;
+    struct users_view users;
+    uint64_t incarnation;      /* under which it issues dots (actors.h); new after each start */
+    uint64_t clock_waits_ms;   /* how far its time is ahead of clocks that were set back */
+    enum level level_possible; /* that all members understand; at least the one in use */
+    bool has_links;    /* to all members, whose clocks it knows; or the cluster is not founded */
+    bool awaits_users; /* since its start it has compared users with no member, and still can */
+    bool may_end;      /* after node_begin_stop: no request is left, and no member to wait for */
+};
+
+/* Describes this node. O(members). */
+void node_status(const struct node *node, struct instant now, struct node_status *out);
+
+#define NODE_REMOVED_REASON                                                                        \
+    "this node has left the cluster, or was replaced, and no longer serves requests; ask another " \
+    "one"
+
+/* Whether a request would be served now. Suspect members do not count for a quorum. */
+struct readiness {
+    /* RD_OK: any key can be read and written with the configured R and W. Else RD_EREMOVED,
+     * RD_ECLUSTERDOWN, RD_ENOQUORUM, RD_EFULL, or the error of the node's own disk. */
+    enum rd_err err;
+    char reason[256];            /* a sentence without keys or addresses; empty with RD_OK */
+    uint32_t partitions_failing; /* that lack a quorum; all of them if the node serves nothing */
+};
+
+/* The progress of all transfers from and to this node. */
+struct transfer_pace {
+    uint64_t keys_per_s, bytes_per_s; /* in the last seconds */
+    int64_t eta_s;                    /* until all has moved; -1: not known */
+};
+
+struct node_health {
+    struct readiness readiness;
+    struct transfer_pace pace;
+};
+
+/* Sums up the state of all partitions. O(partitions). */
+void node_health(const struct node *node, struct instant now, struct node_health *out);
 
 enum member_state { MEMBER_UP, MEMBER_SUSPECT, MEMBER_DOWN };
 enum member_status { MEMBER_JOINING, MEMBER_MEMBER, MEMBER_LEAVING, MEMBER_REMOVED };
@@ -166,164 +289,77 @@ enum member_status { MEMBER_JOINING, MEMBER_MEMBER, MEMBER_LEAVING, MEMBER_REMOV
 struct member_view {
     struct node_id id;
     struct node_address address; /* for clients */
-    uint16_t
-        tls_port; /* for those that speak TLS; 0: none. The same as the address's: there is no other */
-    uint16_t master_port, master_tls_port; /* where it shows what it is master of; 0: nowhere */
+    uint16_t tls_port;           /* 0: none; equal to the address's: there is no plain port */
+    uint16_t master_port, master_tls_port; /* for cluster-aware clients; 0: none */
     uint16_t cluster_port;
     char zone[RING_ZONE_BYTES];
     uint32_t vnodes;
     uint32_t group; /* the replica group by which it is placed; 0: none */
     enum member_state state;
     enum member_status status;
-    uint32_t partitions;     /* that it is a home of */
+    enum level level;        /* that it is known to understand */
+    uint32_t partitions;     /* that it is a home replica of */
     uint64_t hints_pending;  /* that this node holds for it */
     uint64_t hint_bytes;     /* of their rows */
     uint64_t hint_oldest_ms; /* the wall clock when the oldest of them came; 0: there is none */
     uint64_t heard_ms;       /* since it was last heard; 0 for the node itself */
+    int64_t clock_ahead_ms;  /* of the median of all members' clocks, if `has_clock` */
+    /* Its response times to this node, borrowed until the next step; NULL: none yet. */
+    const struct latency_counts *times;
+    bool has_clock;
     bool self;
-    bool twice; /* it was removed, and another index stands for it and for what it has left */
+    bool twice; /* it was removed, and another index represents it and its orphaned partitions */
 };
 
-/* The node's own id. */
-struct node_id node_self(const struct node *node);
-
-/* The random number under which it gives out dots (actors.h); another one after each start. */
-uint64_t node_incarnation(const struct node *node);
-
-/* The number of members known. Index 0 is the node itself, and an index always names the same member. */
-size_t node_member_count(const struct node *node);
-
-/* Describes one member; asserts index < count. */
+/* Describes a member; asserts index < member_count. Index 0 is the node itself, and an index always
+ * names the same member. */
 void node_member(const struct node *node, size_t index, struct instant now,
                  struct member_view *out);
 
-/* How long a member has taken to answer the reads and writes of this node. */
-void node_member_times(const struct node *node, size_t index, struct latency_counts *out);
-
-/* The preference list of `partition`, homes first, then fallbacks, as indices for node_member. Writes up to `max`, returns how many;
- * `homes`: how many of them are homes. */
+/* Writes up to `max` member indices of the preference list of `partition`, and returns how many.
+ * The first `*homes` are home replicas, the others fallback replicas. */
 size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out, size_t max,
                      size_t *homes);
 
-/* Changes whenever the homes of a partition do, or their order. */
-uint64_t node_homes_hash(const struct node *node);
-
-/* A place that is to come to this node, or to leave it. */
+/* A replica of a partition that moves from or to this node. */
 struct transfer_view {
     uint16_t partition;
-    uint16_t from, to; /* indices for node_member */
-    const char *state; /* "waiting", "filling", "closing" */
-    int64_t keys; /* live ones in the partition; -1: only who gives it knows, and has not said */
-    uint64_t keys_done, bytes_done; /* what went over so far */
+    uint16_t from, to;              /* member indices */
+    const char *state;              /* "waiting", "filling", "closing" */
+    int64_t keys;                   /* live ones in the partition; -1: not known yet */
+    uint64_t keys_done, bytes_done; /* transferred so far */
 };
 
-/* Describes what moves in `partition` from or to this node; false: nothing does. */
+/* Describes the transfer of `partition`; false: there is none. */
 bool node_transfer(const struct node *node, uint16_t partition, struct transfer_view *out);
 
-/* How fast that goes, for all partitions together. */
-struct transfer_pace {
-    uint64_t keys_per_s, bytes_per_s; /* in the last seconds */
-    int64_t eta_s;                    /* until all has moved; -1: not known */
+struct database_view {
+    uint64_t expiring;    /* keys with a TTL, as last counted: see node_count_expiring */
+    uint64_t mean_ttl_ms; /* of these */
+    bool has_vote;        /* it is strict, and this node counts for its majority (owner/vote.h) */
 };
 
-/* Tells it. O(partitions). */
-void node_transfer_pace(const struct node *node, struct instant now, struct transfer_pace *out);
+/* Describes a database. */
+struct database_view node_database(const struct node *node, uint32_t database);
 
-/* Tells what a change of members would move (outlook.h). For who goes `gone` is how its id begins, in hex digits, and `member` is found by that; `vnodes` 0: as many as this node has.
- * Errors as outlook_make, and RD_EREFUSED: `why` says it. */
+/* ---- what an operator asks for --------------------------------------------------------------- */
+
+/* Starts to join the cluster of the node at `seed`, even while members of it are down; CLIENT_JOIN
+ * waits for the result. Errors: RD_EREFUSED (this node belongs to a cluster), RD_ENOMEM. */
+enum rd_err node_join(struct node *node, const struct node_address *seed);
+
+/* Computes what a change of members would move (outlook.h). `gone` is a hex prefix of the id of the
+ * member that leaves; `vnodes` 0: as many as this node has. Errors: those of outlook_make, and
+ * RD_EREFUSED with a sentence in `why`. */
 enum rd_err node_plan(const struct node *node, struct outlook_change *change,
                       struct resp_slice gone, struct outlook *out, char why[OUTLOOK_REASON_BYTES]);
 
-/* The number of partitions. */
-uint32_t node_partitions(const struct node *node);
-
-/* The slot of a key under this node's partitioner. */
-uint16_t node_slot(const struct node *node, const void *key, size_t len);
-
-/* Requests for these keys, at most ROWS_PREFETCHED, come next: memory may bring their rows
- * meanwhile. */
-void node_expect(const struct node *node, const struct resp_slice *keys, size_t count);
-
-/* Has the keys that expire counted, if that was not done just now, for node_stats. To be called as
- * long as somebody may want to know. */
-void node_count_expiring(struct node *node);
-
-/* Returns how many keys of a database have a TTL (due_count.h), and gives their average TTL. */
-uint64_t node_expiring(const struct node *node, uint32_t database, uint64_t *mean_ttl_ms);
-
-/* Counters and states for INFO. */
-void node_stats(const struct node *node, struct node_stats *out);
-
-/* N, and R and W as they are now. */
-void node_quorum(const struct node *node, uint32_t *n, uint32_t *r, uint32_t *w);
-
-/* Changes R and W of requests to come, both in 1..N. Error: RD_ECONF. */
-enum rd_err node_set_quorum(struct node *node, uint32_t r, uint32_t w);
-
-/* Changes what peers have to know from now on (secrets.h). `secrets` is copied. */
-void node_set_secrets(struct node *node, const struct node_secrets *secrets);
-
-/* Changes how writes are kept for others from now on (see node_conf.h). */
-void node_set_handoff(struct node *node, bool sloppy_quorum, bool hinted_handoff,
-                      uint64_t max_hint_bytes, uint64_t handoff_rate);
-
-/* Seals the context of a client that was shown `object` under `key`. Error: RD_ENOMEM. */
-enum rd_err node_seal(const struct node *node, const void *key, size_t key_len,
-                      const struct object *object, struct buf *out);
-
-/* Says what the node may look up in the store, before the first step (copied). Without it the node counts nothing and compares no trees. */
-void node_set_store_view(struct node *node, const struct store_view *view);
-
-/* Begins exchanges with all that share `partition` (UINT32_MAX: any) and can be reached, and returns how many. They take a few seconds;
- * the next timer begins them. Not to be called within a step. */
+/* Schedules anti-entropy with each reachable replica of `partition` (UINT32_MAX: of any), and
+ * returns with how many. The next timer starts it. */
 unsigned node_repair(struct node *node, uint32_t partition);
 
-/* True if no exchange or recount is under way or wanted right now. */
-bool node_background_idle(const struct node *node);
-
-/* Switches anti-entropy on or off, and changes its interval. */
-void node_set_anti_entropy(struct node *node, bool on, uint32_t interval_ms);
-
-/* Switches the trace on or off (node_conf.trace). */
-void node_set_trace(struct node *node, bool on);
-
-/* Says whether each commit waits for the disk from now on. */
-void node_set_commits_sync(struct node *node, bool on);
-
-/* Changes how long a deletion is remembered at least. */
-void node_set_tombstone_grace(struct node *node, uint64_t grace_ms);
-
-/* Says what read-modify-writes compute, before the first step. Without it they are refused. `arg` is borrowed for the node's life. */
-void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg);
-
-/* True if a plain SET of this key keeps its place among the commands of its connection, so that
- * later ones need not wait for its reply: in a whole database, and in a cluster of one node. */
-bool node_orders_sets(const struct node *node, struct resp_slice key);
-
-/* The databases that this node knows to be strict. Borrowed; it grows in steps. */
-const struct database_set *node_strict_databases(const struct node *node);
-
-/* True if `database` is one of them; and if this node counts for its majority (owner/vote.h). */
-bool node_is_strict(const struct node *node, uint32_t database);
-bool node_has_vote(const struct node *node, uint32_t database);
-
-/* The subscribers at the other nodes (cluster/subscribers.h). Borrowed. */
-const struct subscriber_counts *node_subscribers_elsewhere(const struct node *node);
-
-/* True if there is a link to each other member, and they have told what their clocks show, or the
- * cluster is not born yet: a request meets all homes that are there, and a TTL is as long as it
- * should be. */
-bool node_has_links(const struct node *node);
-
-/* About how much memory is held by writes that an EV_TURN_END would commit now. Only packed ones
- * count (replica_put.c): the others stay in memory after their commit, until peers answer. */
-uint64_t node_unstored_bytes(const struct node *node);
-
-/* True if the members have found that this node's disk is an old copy, which may lack deletions that are forgotten by now. It serves nothing any more; the driver
- * is to set the disk aside, and to begin with an empty one. */
-bool node_is_outdated(const struct node *node);
-
-/* Asserts the node's invariants; for tests and the simulator. */
-void node_check(const struct node *node);
+/* Schedules a count of the keys with a TTL, unless one is recent. Call it periodically while a
+ * client may ask for that number. */
+void node_count_expiring(struct node *node);
 
 #endif

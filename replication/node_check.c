@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "replication/node_private.h"
+#include "replication/node_testing.h"
 #include "replication/requests/requests.h"
 
 /* Their tables are looked at in one of so many turns only: about four partitions in each. */

@@ -4,7 +4,6 @@
 
 #include "replication/core/lent.h"
 #include "replication/node_private.h"
-#include "replication/node_ready.h"
 #include "replication/requests/disk_space.h"
 #include "replication/requests/requests.h"
 #include "replication/requests/write_begin.h"
@@ -89,21 +88,6 @@ static bool change_members(struct node *node, const struct client_request *clien
 
 bool node_orders_sets(const struct node *node, struct resp_slice key) {
     return node->members.count == 1 || owners_is_whole(node->owners, key);
-}
-
-const struct database_set *node_strict_databases(const struct node *node) {
-    return &node->core.strictness.strict;
-}
-
-bool node_is_strict(const struct node *node, uint32_t database) {
-    return database_set_has(&node->core.strictness.strict, database);
-}
-
-bool node_has_vote(const struct node *node, uint32_t database) {
-    const struct node_conf *conf = &node->core.conf;
-    return database_set_has(&node->core.rights.held, database) &&
-           coordinator_is_home(&node->co,
-                               slot_partition(strictness_slot(database), conf->partitions));
 }
 
 /* True if the request is refused since its database is being made strict, or reads a strict one. */
@@ -281,4 +265,24 @@ void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *
     else
         write_begin_forwarded(&node->co, &from, &client);
     blob_unref(client.value);
+}
+
+#define ENTRY_OF_A_LOG UINT64_MAX /* no request has this name */
+
+static bool is_unsettled(const struct request *request, uint64_t until_us) {
+    bool writes = request->kind == REQUEST_WRITE || request->kind == REQUEST_SCAN; /* a flush */
+    return writes && request->replied && request->started_us <= until_us;
+}
+
+uint64_t node_unsettled_write(const struct node *node, uint64_t until_us, uint64_t last) {
+    const struct coordinator *co = &node->co;
+    const struct request *request =
+        last == 0 || last == ENTRY_OF_A_LOG ? NULL : co->slots[(uint32_t)last - 1];
+    if (request != NULL && request_id(request) == last)
+        return last;
+    for (request = co->lingering > 0 ? co->deadlines : NULL; request != NULL;
+         request = request->next)
+        if (is_unsettled(request, until_us))
+            return request_id(request);
+    return owners_is_unsettled(node->owners, until_us) ? ENTRY_OF_A_LOG : 0;
 }

@@ -5,8 +5,6 @@
  * whose clock is set back then, goes on from there. So the time is noted AHEAD_MS ahead, just
  * before the next value expires, and a value may expire that much too early behind a crash. An idle
  * node with no TTLs writes nothing. */
-#include "replication/node_clock.h"
-
 #include <assert.h>
 
 #include "base/text.h"

@@ -1,13 +1,22 @@
-/* Disks that are full or slow. See node_disk.h. */
-#include "replication/node_disk.h"
-
+/* What the node makes of a disk that is full or slow, its own or that of a peer.
+ *
+ * Full: only the store's reserve is free. The node refuses writes that add data, and takes those
+ * that remove some. Home replicas with space coordinate in its place (requests/disk_space.h).
+ *
+ * Slow: a commit takes more than a quarter of request-timeout. Requests that wait for it get more
+ * time, so clients slow down instead of failing. A commit that does not end counts as a disk that
+ * hangs: after failure-timeout, or after 30 seconds at a node that has no peers to take over.
+ *
+ * Peers hear of both in a DISK frame, which is repeated for as long as it holds. */
 #include "base/bounds.h"
 #include "replication/node_private.h"
 
-#define SLOW_SHARE 4     /* of request-timeout */
-#define FULL_US 2000000  /* a peer counts as full for so long after it has said so */
-#define REPEAT_US 250000 /* between two such frames */
-#define CALM_US 10000000 /* without a full disk, before the log says that there is space */
+#define SLOW_SHARE 4           /* of request-timeout */
+#define FULL_US 2000000        /* a peer counts as full for so long after it has said so */
+#define REPEAT_US 250000       /* between two such frames */
+#define STORE_CALM_US 10000000 /* without a failure: a full disk takes a small write now and then */
+#define STORE_FULL_US 3000000  /* see stays_full */
+#define CALM_US 10000000       /* without a full disk, before the log says that there is space */
 
 /* For how long the commit under way has run, or the sync of votes, if that is slow; else 0. */
 static uint64_t slow_us(const struct node *node) {
@@ -78,5 +87,45 @@ void node_on_disk(struct node *node, uint16_t member, const struct wire_msg *msg
     if (commit_us > 0) {
         cargo_lasts(&core->slow_disks, now_us, commit_us);
         cargo_lasts(&peer->watch.cargo, now_us, commit_us);
+    }
+}
+
+bool node_is_stuck(const struct node *node) {
+    return !node->identity.durable && node->core.store_err != RD_OK;
+}
+
+/* A full disk that has taken a small commit and failed again is not believed at once any more: the
+ * next write would fail too, which another node could have coordinated. */
+static bool stays_full(const struct node *node) {
+    return node->store_flaps && node->members.count > 1 &&
+           node->core.now.mono_us < node->store_failed_us + STORE_FULL_US;
+}
+
+void node_note_store(struct node *node, enum rd_err err) {
+    struct core *core = &node->core;
+    if (err == RD_OK) {
+        core->store_err = stays_full(node) ? core->store_err : RD_OK;
+        return;
+    }
+    if (core->store_err == RD_OK) {
+        node->next_probe_us = core->now.mono_us;
+        node->store_flaps = node->store_said && err == RD_EFULL;
+    }
+    if (!node->store_said)
+        effects_log(core->effects, LOG_WARNING,
+                    "Local storage rejects writes (%s). Until it recovers this node coordinates no "
+                    "writes; other nodes do",
+                    rd_err_text(err));
+    node->store_said = true;
+    node->store_failed_us = core->now.mono_us;
+    core->store_err = err;
+}
+
+void node_say_store_is_well(struct node *node) {
+    struct core *core = &node->core;
+    if (node->store_said && core->store_err == RD_OK &&
+        core->now.mono_us >= node->store_failed_us + STORE_CALM_US) {
+        effects_log(core->effects, LOG_NOTICE, "Local storage accepts writes again");
+        node->store_said = false;
     }
 }

@@ -4,7 +4,6 @@
 #include "base/prefetch.h"
 #include "replication/core/lent.h"
 #include "replication/core/question.h"
-#include "replication/node_disk.h"
 #include "replication/node_private.h"
 #include "replication/requests/requests.h"
 #include "replication/values/database.h"

@@ -41,8 +41,8 @@ __attribute__((always_inline)) static inline bool peek_alone(struct node *node, 
     return core->view.peek(core->view.arg, slot, key, row);
 }
 
-bool node_glance(struct node *node, struct instant now, struct client_request *request,
-                 struct client_glance *out) {
+bool node_read_local(struct node *node, struct instant now, struct client_request *request,
+                     struct client_glance *out) {
     struct peeked_row row;
     struct object_glance seen = {0};
     assert(node->magic == NODE_MAGIC && !node->stepping && request->op == CLIENT_READ);
@@ -99,4 +99,20 @@ bool node_read_at_once(struct node *node, struct client_request *request) {
     op_compare_show(&node->co, request->tag, (struct resp_slice){request->key, request->key_len},
                     &object);
     return true;
+}
+
+void node_note_read(struct node *node, struct instant now, struct resp_slice key) {
+    now.wall_us = node_clock_ms(node, now) * 1000;
+    reports_note_read(&node->eviction.reports, key, now);
+}
+
+void node_prefetch(const struct node *node, const struct resp_slice *keys, size_t count) {
+    const struct store_view *view = &node->core.view;
+    struct row_name rows[ROWS_PREFETCHED];
+    if (view->prefetch == NULL)
+        return;
+    for (size_t i = 0; i < count; i++)
+        rows[i] = (struct row_name){
+            slot_of_key(node->core.conf.partitioner, keys[i].data, keys[i].len), keys[i]};
+    view->prefetch(view->arg, rows, count, true);
 }

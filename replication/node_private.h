@@ -16,7 +16,6 @@
 #include "replication/core/core.h"
 #include "replication/eviction/eviction.h"
 #include "replication/node.h"
-#include "replication/node_clock.h"
 #include "replication/node_time.h"
 #include "replication/owner/owners.h"
 #include "replication/reap/expirations.h"
@@ -89,6 +88,7 @@ struct node {
     bool stepping;
     struct core core;     /* core.now.wall_us is the node's time, */
     struct instant clock; /* and this what its clocks show */
+    struct node_live live;
     struct node_time time;
     struct clock_watch clock_watch;
     struct expiries expiries;
@@ -152,12 +152,19 @@ struct node {
     struct applicant applicants[APPLICANTS];
     struct claim claim;
     struct removals removals;
-    bool stops;         /* see node_stop.h */
+    bool stops;         /* see node_stop.c */
     uint64_t worked_us; /* when it has last had a request since */
 };
 
 /* Whether the node was started on a disk that takes no writes: its peers must not see it before its generation is stored. */
 bool node_is_stuck(const struct node *node);
+
+/* True if something was changed that waits for EV_TURN_END. */
+bool node_needs_commit(const struct node *node);
+
+/* Starts to give all partitions away, and to leave the cluster. The decision is not stored yet.
+ * Error: RD_EREFUSED if the node is in no cluster with others. */
+enum rd_err node_leave(struct node *node);
 
 /* Whether it has given away all it had, to members who stay or to a successor. */
 bool node_has_left(const struct node *node);
@@ -168,6 +175,35 @@ uint64_t node_in_flight(const struct node *node);
 /* Notes how a commit has ended. While the store takes no writes the node coordinates none: each
  * would leave a burnt dot, and an actor that never ends, in the vectors of the other replicas. */
 void node_note_store(struct node *node, enum rd_err err);
+
+/* Looks whether the disk is full or slow (node_disk.c); to be called at each tick, and at the end
+ * of each commit while it still counts as under way. */
+void node_watch_disk(struct node *node);
+
+/* Takes a DISK frame of `member`. */
+void node_on_disk(struct node *node, uint16_t member, const struct wire_msg *msg);
+
+/* The last part of node_new, when all protocols are initialized; errors as there. */
+enum rd_err node_take_setup(struct node *node, const struct node_setup *setup, char reason[256]);
+
+/* Parts of node_status and node_health. node_has_drained is only for a node that stops. */
+struct node_settings node_settings(const struct node *node);
+bool node_awaits_users(const struct node *node);
+bool node_has_drained(const struct node *node);
+void node_transfer_pace(const struct node *node, struct instant now, struct transfer_pace *out);
+
+/* Starts the node's time from the row STORE_META "time". NULL, or an unreadable row: none. */
+void node_clock_restore(struct node *node, const struct blob *row);
+
+/* The node is about to stop: its next commit has the time, if there are keys that expire. */
+void node_clock_save(struct node *node);
+
+/* How far the wall clock of a member is ahead of the median of all members' clocks; false: it is
+ * not known. */
+bool node_clock_ahead(const struct node *node, size_t index, struct instant now, int64_t *ahead_ms);
+
+/* How far the node's time is ahead of clocks that were set back. */
+uint64_t node_clock_waits_ms(const struct node *node, struct instant now);
 
 /* Says that the store takes writes again, once it has done so for a while. */
 void node_say_store_is_well(struct node *node);
@@ -196,7 +232,7 @@ bool node_admits(struct node *node, const struct client_request *client);
 /* A client's request that is no write (node_client.c). */
 void node_on_client(struct node *node, const struct client_request *client);
 
-/* Within a step: answers a read from memory if node_glance would, but whatever the key holds.
+/* Within a step: answers a read from memory if node_read_local would, but whatever the key holds.
  * False: it has to become a request, which may have been made `thorough`. */
 bool node_read_at_once(struct node *node, struct client_request *request);
 

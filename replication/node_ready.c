@@ -1,12 +1,55 @@
-/* Readiness: the conditions on which reads and writes start, checked for all partitions. See
- * node_ready.h. */
-#include "replication/node_ready.h"
-
+/* Whether the node serves clients: after its start, and for each partition. */
 #include <stdio.h>
 
 #include "base/bounds.h"
 #include "replication/node_private.h"
 #include "replication/requests/disk_space.h"
+
+#define CLOCK_TOLD_US 500000 /* after a link came up: a peer tells its clock with its next tick */
+
+bool node_has_left(const struct node *node) {
+    return node->birth.gone || node->transfer.closed_us != 0;
+}
+
+/* When the last link with a peer came up. */
+static uint64_t linked_us(const struct peer *peer) {
+    uint64_t out_us = peer->outgoing != NULL ? peer->outgoing->since_us : 0;
+    uint64_t in_us = peer->incoming != NULL ? peer->incoming->since_us : 0;
+    return out_us > in_us ? out_us : in_us;
+}
+
+bool node_compares_clocks(const struct node *node) {
+    const struct peers *peers = &node->peers;
+    for (uint16_t i = 1; i < peers->peer_count; i++)
+        if (peers_reachable(peers, i) && clocks_ahead_ms(&node->husks.clocks, i) == CLOCK_UNHEARD &&
+            node->core.now.mono_us < linked_us(&peers->peers[i]) + CLOCK_TOLD_US)
+            return true;
+    return false;
+}
+
+bool node_is_open(const struct node *node) {
+    if (node_is_stuck(node))
+        return false;
+    if (node->birth.state == BIRTH_BORN)
+        return !node_has_left(node) && !peers_disowned(&node->peers);
+    return node->identity.durable && !node->peers.outcast && peers_met_enough(&node->peers) &&
+           !node_compares_clocks(node);
+}
+
+bool node_awaits_users(const struct node *node) {
+    const struct peers *peers = &node->peers;
+    if (node->users.heard || node->birth.state != BIRTH_BORN || node->birth.gone ||
+        node_is_stuck(node))
+        return false;
+    for (uint16_t i = MEMBER_SELF + 1; i < node->members.count; i++) {
+        const struct node_id *id = &node->members.items[i].id;
+        bool failed = i < peers->peer_count && peers->peers[i].dialler.pause_us != 0;
+        if (!node_id_is_estate(id) && certificate_has_holder(&node->birth.certificate, id) &&
+            (!failed || peers_reachable(peers, i)))
+            return true;
+    }
+    return false;
+}
 
 /* Fallback replicas and home replicas that are being rebuilt count in a sloppy quorum. But one
  * complete home replica is always needed: no other knows that a key does not exist. */
@@ -30,17 +73,13 @@ static bool has_quorum(const struct coordinator *co, uint16_t partition) {
     return complete > 0 && counted >= needed;
 }
 
-bool node_is_removed(const struct node *node) {
-    return node->birth.gone;
-}
-
-void node_readiness(const struct node *node, struct readiness *out) {
+static void check_readiness(const struct node *node, struct readiness *out) {
     const struct core *core = &node->core;
-    const uint32_t partitions = node_partitions(node);
+    const uint32_t partitions = core->conf.partitions;
     uint32_t full = 0;
     *out = (struct readiness){0};
     if (!node_is_open(node)) {
-        out->err = node_is_removed(node) ? RD_EREMOVED : RD_ECLUSTERDOWN;
+        out->err = node->birth.gone ? RD_EREMOVED : RD_ECLUSTERDOWN;
         out->partitions_failing = partitions;
         snprintf(out->reason, sizeof out->reason, "%s",
                  node_closed_reason(node, "this node has not reached its seeds yet"));
@@ -64,4 +103,9 @@ void node_readiness(const struct node *node, struct readiness *out) {
         snprintf(out->reason, sizeof out->reason, "the disk of this node rejects writes (%s)",
                  rd_err_text(core->store_err));
     }
+}
+
+void node_health(const struct node *node, struct instant now, struct node_health *out) {
+    check_readiness(node, &out->readiness);
+    node_transfer_pace(node, now, &out->pace);
 }

@@ -1,6 +1,12 @@
-/* Both ends of a clean stop. See node_stop.h. */
-#include "replication/node_stop.h"
-
+/* A clean stop: how a node ends without failing the writes of its peers' clients.
+ *
+ * A write that a peer has forwarded or proposed to this node has an
+ * unknown outcome if the link ends before the answer. So the node says STOPPING to all members,
+ * each tick until they have answered. From then on they give such writes to other home replicas,
+ * and answer when none of theirs waits for this node any more.
+ *
+ * Until its end it is a replica like any other. So a later home replica that computes without
+ * an owner reads it, and waits for a command that it still has on the key. */
 #include <assert.h>
 
 #include "replication/node_private.h"
@@ -34,7 +40,7 @@ void node_tick_stop(struct node *node) {
             (void)peers_say(&node->peers, member, &msg);
 }
 
-bool node_may_end(const struct node *node) {
+bool node_has_drained(const struct node *node) {
     bool awaits = false;
     assert(node->stops);
     for (uint16_t member = MEMBER_SELF + 1; member < node->peers.peer_count; member++)

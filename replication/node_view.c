@@ -9,21 +9,12 @@
 
 static_assert(OUTLOOK_REASON_BYTES == REPLACE_REASON_BYTES, "what others say fits");
 
-struct node_id node_self(const struct node *node) {
-    return node->core.self;
-}
-
-uint64_t node_incarnation(const struct node *node) {
-    return node->core.actors.incarnation;
+const struct node_live *node_live(const struct node *node) {
+    return &node->live;
 }
 
 uint64_t node_in_flight(const struct node *node) {
     return node->co.in_flight + node->compares.reads + owners_in_flight(node->owners);
-}
-
-/* The members shown: those that count, which before birth are all that said who they are. */
-size_t node_member_count(const struct node *node) {
-    return node->members.count;
 }
 
 static enum member_state state_of(const struct node *node, uint16_t index, struct instant now,
@@ -87,6 +78,7 @@ void node_member(const struct node *node, size_t index, struct instant now,
                                 .vnodes = member->vnodes,
                                 .group = group_of(node, member),
                                 .status = status_of(node, member),
+                                .level = birth_level_of(&node->birth, (uint16_t)index),
                                 .self = index == MEMBER_SELF};
     out->twice = out->status == MEMBER_REMOVED && left_by == MEMBER_NONE &&
                  members_find(&node->members, &estate) != MEMBER_NONE;
@@ -98,12 +90,9 @@ void node_member(const struct node *node, size_t index, struct instant now,
         out->hint_bytes = owed.bytes;
         out->hint_oldest_ms = owed.oldest_ms;
     }
+    out->has_clock = node_clock_ahead(node, index, now, &out->clock_ahead_ms);
+    out->times = index < node->peers.peer_count ? &node->peers.peers[index].times : NULL;
     out->partitions = placement_homes_of(&node->placement, (uint16_t)index);
-}
-
-void node_member_times(const struct node *node, size_t index, struct latency_counts *out) {
-    *out = index < node->peers.peer_count ? node->peers.peers[index].times
-                                          : (struct latency_counts){0};
 }
 
 size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out, size_t max,
@@ -113,10 +102,6 @@ size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out,
     if (*homes > max)
         *homes = max;
     return placement_list(&node->placement, partition, out, max);
-}
-
-uint64_t node_homes_hash(const struct node *node) {
-    return node->placement.order_hash;
 }
 
 bool node_transfer(const struct node *node, uint16_t partition, struct transfer_view *out) {
@@ -186,39 +171,17 @@ enum rd_err node_plan(const struct node *node, struct outlook_change *change,
     return outlook_make(&node->core, &node->placement, &node->members, change, out);
 }
 
-uint32_t node_partitions(const struct node *node) {
-    return node->core.conf.partitions;
-}
-
-uint16_t node_slot(const struct node *node, const void *key, size_t len) {
-    return slot_of_key(node->core.conf.partitioner, key, len);
-}
-
-void node_expect(const struct node *node, const struct resp_slice *keys, size_t count) {
-    const struct store_view *view = &node->core.view;
-    struct row_name rows[ROWS_PREFETCHED];
-    if (view->prefetch == NULL)
-        return;
-    for (size_t i = 0; i < count; i++)
-        rows[i] = (struct row_name){node_slot(node, keys[i].data, keys[i].len), keys[i]};
-    view->prefetch(view->arg, rows, count, true);
-}
-
 uint64_t node_unstored_bytes(const struct node *node) {
     return node->batch.token == 0 ? node->replica.packed_bytes : 0;
 }
 
-bool node_has_links(const struct node *node) {
+static bool has_links(const struct node *node) {
     bool all = true;
     for (uint16_t i = 0; i < node->members.count && node->birth.state == BIRTH_BORN; i++)
         all = all &&
               (i == MEMBER_SELF || status_of(node, &node->members.items[i]) == MEMBER_REMOVED ||
                peers_reachable(&node->peers, i));
     return all && !node_compares_clocks(node);
-}
-
-bool node_is_outdated(const struct node *node) {
-    return node->peers.outdated;
 }
 
 /* Who was removed may still run, and be linked for a moment: it is no member all the same. */
@@ -233,7 +196,7 @@ static void count_members(const struct node *node, struct node_stats *out) {
     }
 }
 
-void node_stats(const struct node *node, struct node_stats *out) {
+static void get_stats(const struct node *node, struct node_stats *out) {
     *out = node->core.stats;
     out->leaves_mended = node->scrub.mended;
     int64_t tombstones = node->core.tombstones.count;
@@ -262,41 +225,36 @@ void node_stats(const struct node *node, struct node_stats *out) {
         text_hex(node->birth.certificate.cluster.bytes, NODE_ID_BYTES, out->cluster_id);
 }
 
+void node_status(const struct node *node, struct instant now, struct node_status *out) {
+    const struct users *users = &node->users;
+    const enum level possible = birth_level_possible(&node->birth);
+    const enum level used = birth_level(&node->birth);
+    *out = (struct node_status){.settings = node_settings(node),
+                                .users = {.roster = resp_slice_of(&users->roster),
+                                          .version = users->version,
+                                          .catch_ups = users->catch_ups,
+                                          .behind = users->behind},
+                                .incarnation = node->core.actors.incarnation,
+                                .clock_waits_ms = node_clock_waits_ms(node, now),
+                                .level_possible = possible > used ? possible : used,
+                                .has_links = has_links(node),
+                                .awaits_users = node_awaits_users(node),
+                                .may_end = node->stops && node_has_drained(node)};
+    get_stats(node, &out->stats);
+}
+
+struct database_view node_database(const struct node *node, uint32_t database) {
+    const struct core *core = &node->core;
+    const uint16_t partition = slot_partition(strictness_slot(database), core->conf.partitions);
+    struct database_view view = {.has_vote = database_set_has(&core->rights.held, database) &&
+                                             coordinator_is_home(&node->co, partition)};
+    view.expiring = due_count_keys(&node->reap.expiring, database, database,
+                                   core->now.wall_us / 1000, &view.mean_ttl_ms);
+    return view;
+}
+
 void node_count_expiring(struct node *node) {
     node->reap.expiring.wanted = true;
-}
-
-uint64_t node_expiring(const struct node *node, uint32_t database, uint64_t *mean_ttl_ms) {
-    return due_count_keys(&node->reap.expiring, database, database, node->core.now.wall_us / 1000,
-                          mean_ttl_ms);
-}
-
-void node_quorum(const struct node *node, uint32_t *n, uint32_t *r, uint32_t *w) {
-    *n = node->core.conf.n;
-    *r = node->core.conf.r;
-    *w = node->core.conf.w;
-}
-
-enum rd_err node_set_quorum(struct node *node, uint32_t r, uint32_t w) {
-    uint32_t n = node->core.conf.n;
-    if (r < 1 || r > n || w < 1 || w > n)
-        return RD_ECONF;
-    node->core.conf.r = r;
-    node->core.conf.w = w;
-    return RD_OK;
-}
-
-void node_set_secrets(struct node *node, const struct node_secrets *secrets) {
-    peers_set_secrets(&node->peers, secrets);
-}
-
-void node_set_handoff(struct node *node, bool sloppy_quorum, bool hinted_handoff,
-                      uint64_t max_hint_bytes, uint64_t handoff_rate) {
-    struct node_conf *conf = &node->core.conf;
-    conf->sloppy_quorum = sloppy_quorum;
-    conf->hinted_handoff = hinted_handoff;
-    conf->max_hint_bytes = max_hint_bytes;
-    conf->handoff_rate = handoff_rate;
 }
 
 enum rd_err node_seal(const struct node *node, const void *key, size_t key_len,
@@ -311,18 +269,9 @@ enum rd_err node_seal(const struct node *node, const void *key, size_t key_len,
     return err;
 }
 
-void node_set_store_view(struct node *node, const struct store_view *view) {
-    node->core.view = *view;
-}
-
 unsigned node_repair(struct node *node, uint32_t partition) {
     assert(partition == UINT32_MAX || partition < node->core.conf.partitions);
     return node->birth.state == BIRTH_BORN ? exchange_repair(&node->exchange, partition) : 0;
-}
-
-bool node_background_idle(const struct node *node) {
-    return exchange_idle(&node->exchange) && reap_idle(&node->reap) &&
-           node->scrub.wanted_count == 0 && !scrub_dirty(&node->scrub) && !node->scrub.mending;
 }
 
 enum rd_err node_leave(struct node *node) {
@@ -335,30 +284,4 @@ enum rd_err node_join(struct node *node, const struct node_address *seed) {
         return RD_EREFUSED;
     node->core.conf.joins = true;
     return peers_add_seed(&node->peers, seed);
-}
-
-void node_set_anti_entropy(struct node *node, bool on, uint32_t interval_ms) {
-    node->core.conf.anti_entropy = on;
-    node->core.conf.anti_entropy_interval_ms = interval_ms;
-}
-
-void node_set_commits_sync(struct node *node, bool on) {
-    node->core.conf.commits_sync = on;
-}
-
-void node_set_trace(struct node *node, bool on) {
-    node->core.conf.trace = on;
-}
-
-void node_set_tombstone_grace(struct node *node, uint64_t grace_ms) {
-    node->core.conf.tombstone_grace_ms = grace_ms;
-}
-
-void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg) {
-    node->core.rmw = rmw;
-    node->core.rmw_arg = arg;
-}
-
-const struct subscriber_counts *node_subscribers_elsewhere(const struct node *node) {
-    return &node->subscribers.elsewhere;
 }

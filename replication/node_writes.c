@@ -7,7 +7,6 @@
 
 #include "replication/core/lent.h"
 #include "replication/core/question.h"
-#include "replication/node_lend.h"
 #include "replication/node_private.h"
 #include "replication/requests/disk_space.h"
 #include "replication/requests/together.h"
@@ -75,10 +74,6 @@ bool node_refuse_unaware(struct node *node, struct link *link, const struct wire
     birth_tell_over(&node->birth, link, true);
     write_queue_refuse(&node->writes, &asker, RD_EREFUSED);
     return true;
-}
-
-void node_lend(struct node *node, struct blob *whole) {
-    node->core.lent = whole;
 }
 
 /* True if this node has no copy of its own of what a WRITE is about: if it is to be kept for somebody, it is a hint. */

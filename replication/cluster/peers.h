@@ -81,14 +81,14 @@ struct peer {                         /* by member index */
     struct latency latency; /* of its answers to reads */
     bool old_copy;          /* let in with an old copy of its disk */
     bool vacant;            /* its address answers as another, empty node */
-    bool stops;             /* its process has said STOPPING (node_stop.h) */
+    bool stops;             /* its process has said STOPPING (node_stop.c) */
     bool lets_go;           /* it has answered this node's STOPPING */
     struct watch watch;
     enum watch_state said;   /* the state that the log has heard of */
     uint64_t checked_us;     /* when peers_check_on probed it last */
     uint64_t process;        /* that had the last ready link, */
     uint64_t met_us;         /* and when it had its first one */
-    uint64_t full_until_us;  /* its disk counts as full until then (node_disk.h) */
+    uint64_t full_until_us;  /* its disk counts as full until then (node_disk.c) */
     uint8_t limit_state;     /* bits of enum limit_state, as it has said last, */
     uint64_t limit_until_us; /* which hold until then (eviction/reports.h) */
 
@@ -279,7 +279,7 @@ bool peers_is_proven(const struct peers *peers, uint16_t member);
 /* True if only that keeps `member` from being healthy. */
 bool peers_awaits_proof(const struct peers *peers, uint16_t member);
 
-/* True if the disk of `member`, which may be this node, is full (node_disk.h). */
+/* True if the disk of `member`, which may be this node, is full (node_disk.c). */
 static inline bool peers_is_full(const struct peers *peers, uint16_t member) {
     if (member == MEMBER_SELF)
         return peers->core->disk_state == DISK_FULL;

@@ -156,7 +156,7 @@ struct client_reply {
         [200]; /* on an error: a sentence that says it, without a code. Last: it is seldom looked at */
 };
 
-/* What a read was answered with as it lay in memory: at once (node_glance), or with others (client_glances). */
+/* What a read was answered with as it lay in memory: at once (node_read_local), or with others (client_glances). */
 struct client_glance {
     struct resp_slice
         object; /* the encoded object, as object_decode takes it; no data: never written */

@@ -50,7 +50,7 @@ struct core {
     uint64_t flushed,
         stored; /* numbers of the last batch that was handed to the store, and of the last one that it has dealt with */
     enum rd_err store_err;      /* of the last commit: while it is an error, no dots are issued */
-    enum disk_state disk_state; /* as the view has said last; see node_disk.h */
+    enum disk_state disk_state; /* as the view has said last; see node_disk.c */
     struct node_stats stats;    /* counters only; states are filled in by node_stats() */
     struct store_view view;     /* zeroed: there is none */
     struct watched watched;     /* keys that a reaper has asked about */
@@ -59,7 +59,7 @@ struct core {
     struct budget *budget;      /* of all that nobody waits for; borrowed */
     struct cargo cargo;         /* large values that this node takes in, sends and stores */
     struct cargo slow_disks;    /* until when a commit was slow, here or at a peer */
-    struct blob *lent;          /* borrowed; see node_lend.h */
+    struct blob *lent;          /* borrowed; `whole` of the EV_FRAME being stepped */
     uint64_t
         husks_ms; /* values that expired before this, in wall ms, are stored as husks (husks.h); 0: none */
     uint64_t users_hash; /* of the roster of users (users.h); 0: there are none */

@@ -30,7 +30,7 @@ enum effect_kind {
     EFF_MESSAGE, /* for the clients of this node that listen */
     EFF_FILLED,  /* a key that one of them waits for has elements */
     EFF_NOTICE,  /* keys have changed or expired, or the classes of events are others */
-    EFF_USERS,   /* what node_users says has changed */
+    EFF_USERS,   /* the users in node_status have changed */
     EFF_BACKGROUND, /* a job for another thread; it ends with EV_BACKGROUND_DONE */
     EFF_LOG         /* also the trace: LOG_DEBUG lines, if node_conf.trace */
 };

@@ -1,5 +1,5 @@
 /* Arguments of a frame that need not be copied: those that are all of the blob that the driver has
- * lent (node_lend.h). `lent` may be NULL, and the bytes are copied if they are others. */
+ * lent (`whole` in node.h). `lent` may be NULL, and the bytes are copied if they are others. */
 #ifndef RD_REPLICATION_CORE_LENT_H
 #define RD_REPLICATION_CORE_LENT_H
 

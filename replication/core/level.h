@@ -18,7 +18,7 @@
  *   3. When all of it is there raise NODE_PROTOCOL_NEWEST and LEVEL_HIGHEST. Before that nobody
  *      understands the level, and birth_use_level is false everywhere.
  * Who only wants to know what is in use asks birth_level(birth) >= LEVEL_..., or, from outside,
- * node_level(node) >= LEVEL_...
+ * `level` of node_live.
  */
 #ifndef RD_REPLICATION_CORE_LEVEL_H
 #define RD_REPLICATION_CORE_LEVEL_H

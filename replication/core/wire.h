@@ -94,13 +94,13 @@ enum wire_kind {
     WIRE_SYNC_ANSWER,
     /* a forwarded request takes longer (op_forward.h) */
     WIRE_DELAY,
-    /* a node is about to stop (node_stop.h) */
+    /* a node is about to stop (node_stop.c) */
     WIRE_STOPPING,
     WIRE_STOPPING_ANSWER,
     /* counts of subscribers (subscribers.h) */
     WIRE_SUBSCRIBERS,
     WIRE_SUBSCRIBERS_ACK,
-    /* the sender's disk is full, or slow (node_disk.h) */
+    /* the sender's disk is full, or slow (node_disk.c) */
     WIRE_DISK,
     /* owners of partitions, their followers and senders (owner/message.h) */
     WIRE_OWNERS,

@@ -26,7 +26,7 @@ struct liveness {
     uint64_t late_us;          /* when this node's own timer last came late */
     uint64_t strike_us;        /* when `strikes` last changed */
     uint32_t strikes;          /* recent takeovers from a silent owner */
-    bool is_stopping;          /* this node is (node_stop.h) */
+    bool is_stopping;          /* this node is (node_stop.c) */
     struct refusals *refusals; /* owned, by partition */
 };
 

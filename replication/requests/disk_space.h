@@ -1,4 +1,4 @@
-/* Which writes are taken while some home replicas have a full disk (node_disk.h).
+/* Which writes are taken while some home replicas have a full disk (node_disk.c).
  *
  * While a write quorum of them has space, one of those coordinates, and the full ones refuse what
  * would make their copy larger. Otherwise the coordinator refuses writes that add data, before it

@@ -4,7 +4,7 @@
  * siblings. It adds no dot, so whoever has read the replicas may make it, and it is merged like a repair; what is written meanwhile or
  * afterwards is not covered by it and stays. A page is done when W homes of each of its keys have
  * it on disk. The request stays until the others have answered, too, or its time is up: see
- * node_settled.h.
+ * node_unsettled_write.
  */
 #ifndef RD_REPLICATION_REQUESTS_OP_FLUSH_H
 #define RD_REPLICATION_REQUESTS_OP_FLUSH_H

@@ -31,11 +31,7 @@
 #include "base/bounds.h"
 #include "base/hash.h"
 #include "net/volley.h"
-#include "replication/node_clock.h"
-#include "replication/node_lend.h"
-#include "replication/node_level.h"
-#include "replication/node_stop.h"
-#include "replication/node_users.h"
+#include "replication/node.h"
 #include "server/clock.h"
 #include "server/large_share.h"
 #include "server/links.h"
@@ -167,17 +163,11 @@ static void on_dial_failed(void *arg, uint64_t dial, const char *reason) {
 
 static void on_frame(void *arg, uint64_t link, const struct resp_slice *argv, size_t argc,
                      struct blob *whole) {
-    const struct event event = {.kind = EV_FRAME,
-                                .frame = {.link = link, .argv = argv, .argc = argc}};
+    const struct event event = {
+        .kind = EV_FRAME, .frame = {.link = link, .argv = argv, .argc = argc, .whole = whole}};
     struct driver *driver = arg;
     driver_read_clock(driver);
-    if (whole == NULL) {
-        step(driver, &event);
-    } else {
-        node_lend(driver->node, whole);
-        step(driver, &event);
-        node_lend(driver->node, NULL);
-    }
+    step(driver, &event);
     driver_settle(arg);
 }
 
@@ -300,9 +290,10 @@ static void give_message(struct driver *driver, const struct effect *effect) {
 }
 
 static void give_users(struct driver *driver) {
-    const struct users_view users = node_users(driver->node);
+    struct node_status status;
+    node_status(driver->node, driver->now, &status);
     if (driver->on_users != NULL) {
-        driver->on_users(driver->arg, &users);
+        driver->on_users(driver->arg, &status.users);
     }
 }
 
@@ -427,7 +418,7 @@ static void settle(struct driver *driver) {
 
 /* Here also leaves what was asked for since EV_TURN_END. */
 static void flush_links(struct driver *driver) {
-    node_frames_leave(driver->node);
+    node_note_flush(driver->node);
     links_flush(driver->links);
 }
 
@@ -440,8 +431,8 @@ static void commit(struct driver *driver, bool early) {
         flush_links(driver);
         volley_fire(driver->volley);
     }
-    if (driver->on_level != NULL && driver->level != node_level(driver->node)) {
-        driver->level = node_level(driver->node);
+    if (driver->on_level != NULL && driver->level != *node_live(driver->node)->level) {
+        driver->level = *node_live(driver->node)->level;
         driver->on_level(driver->arg, driver->level);
     }
     driver->committing = false;
@@ -532,68 +523,33 @@ static enum rd_err read_meta(struct driver *driver, const char *name, struct blo
     return err;
 }
 
-/* What time it is at the least: a clock that was set back while the node was off must not bring
- * back what has expired. */
-static enum rd_err restore_time(struct driver *driver, char reason[256]) {
-    struct blob *row = NULL;
-    enum rd_err err = read_meta(driver, "time", &row, reason);
-    if (err == RD_OK) {
-        node_clock_restore(driver->node, row);
-        blob_unref(row);
-    }
-    return err;
-}
-
-static enum rd_err restore_conversions(struct driver *driver, char reason[256]) {
-    struct blob *row = NULL;
-    enum rd_err err = read_meta(driver, "converted", &row, reason);
-    if (err == RD_OK) {
-        node_conversions_restore(driver->node, row);
-        blob_unref(row);
-    }
-    return err;
-}
-
-/* A node that cannot tell who its users are does not start. */
-static enum rd_err restore_users(struct driver *driver, char reason[256]) {
-    struct blob *row = NULL;
-    enum rd_err err = read_meta(driver, "users", &row, reason);
-    if (err == RD_OK && (err = node_users_restore(driver->node, row)) != RD_OK) {
-        snprintf(reason, 256, "the stored users cannot be read: %s", rd_err_text(err));
-    }
-    blob_unref(row);
-    return err;
-}
-
-static enum rd_err make_node(struct driver *driver, const struct node_conf *conf,
+static enum rd_err make_node(struct driver *driver, const struct driver_conf *given,
                              char reason[256]) {
-    struct node_conf mine = *conf;
-    uint64_t seed[4];
-    hash_random_bytes(seed, sizeof seed);
-    hash_random_bytes(&mine.hash_secret, sizeof mine.hash_secret);
-    mine.meta_identity = NULL;
-    mine.meta_birth = NULL;
-    enum rd_err err = read_meta(driver, "identity", &mine.meta_identity, reason);
-    if (err == RD_OK) {
-        err = read_meta(driver, "birth", &mine.meta_birth, reason);
+    struct node_conf conf = *given->node;
+    struct node_setup setup = {
+        .view = port_view(driver->store), .rmw = given->rmw, .rmw_arg = given->rmw_arg};
+    hash_random_bytes(setup.seed, sizeof setup.seed);
+    hash_random_bytes(&conf.hash_secret, sizeof conf.hash_secret);
+    const struct {
+        const char *name;
+        struct blob **row;
+    } metas[] = {{"identity", &conf.meta_identity},
+                 {"birth", &conf.meta_birth},
+                 {"time", &setup.meta_time},
+                 {"converted", &setup.meta_converted},
+                 {"users", &setup.meta_users}};
+    const size_t count = sizeof metas / sizeof metas[0];
+    size_t loaded = 0;
+    enum rd_err err = RD_OK;
+    while (loaded < count &&
+           (err = read_meta(driver, metas[loaded].name, metas[loaded].row, reason)) == RD_OK) {
+        loaded++;
     }
     if (err == RD_OK) {
-        err = node_new(&mine, seed, &driver->node, reason);
+        err = node_new(&conf, &setup, &driver->node, reason);
     }
-    if (err == RD_OK) {
-        err = restore_time(driver, reason);
-    }
-    if (err == RD_OK) {
-        err = restore_conversions(driver, reason);
-    }
-    if (err == RD_OK) {
-        err = restore_users(driver, reason);
-    }
-    blob_unref(mine.meta_identity);
-    blob_unref(mine.meta_birth);
-    if (err == RD_OK) {
-        const struct store_view view = port_view(driver->store);
-        node_set_store_view(driver->node, &view);
+    for (size_t i = 0; i < loaded; i++) {
+        blob_unref(*metas[i].row);
     }
     return err;
 }
@@ -682,7 +638,7 @@ enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char
         err = make_links(driver, conf, reason);
     }
     if (err == RD_OK) {
-        err = make_node(driver, conf->node, reason);
+        err = make_node(driver, conf, reason);
     }
     if (err == RD_OK) {
         const struct event event = {.kind = EV_TIMER};

@@ -46,7 +46,9 @@ struct driver_conf {
     int backlog;
     bool refuse_remote_peers; /* only loopback peers may connect: no secret protects the port */
     struct tls_context
-        *tls; /* what peers must speak TLS with; borrowed for good; NULL: they speak plainly */
+        *tls;    /* what peers must speak TLS with; borrowed for good; NULL: they speak plainly */
+    rmw_fn *rmw; /* with its argument, as in struct node_setup */
+    void *rmw_arg;
     /* The answer to a request: borrowed during the call; the callee may keep members by moving them out and zeroing them. */
     void (*on_reply)(void *arg, uint64_t tag, struct client_reply *reply);
     /* The same for a read that was answered with what memory had: borrowed during the call. */
@@ -130,7 +132,7 @@ struct instant driver_now(const struct driver *driver);
 bool driver_turn(struct driver *driver);
 
 /* No new peers and no new dials from now on; what is in flight goes on. The members are told
- * (node_stop.h), and the time is stored for the next start. */
+ * (node_stop.c), and the time is stored for the next start. */
 void driver_stop_listening(struct driver *driver);
 
 /* The job of `on_background` has returned. */

@@ -329,7 +329,7 @@ check_PROGRAMS += tests/unit/check_clients_random
 tests_unit_check_clients_random_SOURCES = tests/unit/check_clients_random.c $(SERVER_FAKE)
 tests_unit_check_clients_random_LDADD = $(READER) $(TEST_LIBS) $(CLIENT_SIDE)
 
-SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake_feed.c tests/unit/server_fake_ready.c \
+SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake_feed.c \
 	tests/unit/server_fake_elements.c tests/unit/server_fake_send.c tests/unit/server_fake.h
 
 dist_check_SCRIPTS += redis-tests/compare_with_redis.py

@@ -142,7 +142,7 @@ static enum rd_err number_shards(struct topology_range *ranges, size_t count, ui
 static enum rd_err compute_ranges(const struct node *node, const struct member_view *members,
                                   struct topology_range **out, size_t *out_count,
                                   uint32_t *shards) {
-    uint32_t partitions = node_partitions(node);
+    uint32_t partitions = node_live(node)->conf->partitions;
     struct topology_range *ranges = calloc(partitions, sizeof(*ranges));
     if (ranges == NULL) {
         return RD_ENOMEM;
@@ -171,7 +171,7 @@ static enum rd_err compute_ranges(const struct node *node, const struct member_v
 
 enum rd_err topology_update(struct topology *topology, const struct node *node,
                             struct instant now) {
-    size_t count = node_member_count(node);
+    size_t count = *node_live(node)->member_count;
     struct member_view *members = calloc(count, sizeof(*members));
     if (members == NULL) {
         return RD_ENOMEM;
@@ -179,7 +179,7 @@ enum rd_err topology_update(struct topology *topology, const struct node *node,
     for (size_t i = 0; i < count; i++) {
         node_member(node, i, now, &members[i]);
     }
-    uint64_t fingerprint = fingerprint_of(members, count, node_homes_hash(node));
+    uint64_t fingerprint = fingerprint_of(members, count, *node_live(node)->homes_hash);
     if (!topology->known || fingerprint != topology->fingerprint) {
         struct topology_range *ranges = NULL;
         size_t range_count = 0;

@@ -2,7 +2,7 @@
  * key only for its holder. No two clients hold it at the same time. */
 #include <inttypes.h>
 
-#include "replication/node_clock.h"
+#include "replication/node_testing.h"
 #include "sim/audit.h"
 #include "sim/reply.h"
 

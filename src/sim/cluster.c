@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/node_clock.h"
+#include "replication/node_testing.h"
 #include "sim/check_strict.h"
 #include "sim/check_trees.h"
 #include "sim/cluster_internal.h"

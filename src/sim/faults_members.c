@@ -102,8 +102,8 @@ bool faults_rejoin(struct faults *faults) {
             faults->leaving &= ~(UINT32_C(1) << i);
         } else if (world_state(faults->world, i) == NODE_RUNNING &&
                    !is_now(faults, i, MEMBER_LEAVING)) {
-            (void)node_leave(world_node(faults->world,
-                                        i)); /* it may have died before it had written that down */
+            (void)node_start_leaving(world_node(
+                faults->world, i)); /* it may have died before it had written that down */
         }
         all = false;
     }
@@ -126,7 +126,7 @@ void faults_change_members(struct faults *faults) {
         faults->joins++;
         faults_start_if_off(faults, node);
     } else if (world_state(faults->world, node) == NODE_RUNNING && faults->leaving == 0 &&
-               node_leave(world_node(faults->world, node)) == RD_OK) {
+               node_start_leaving(world_node(faults->world, node)) == RD_OK) {
         faults->leaving |= UINT32_C(1) << node;
         faults->leaving_us = world_now_us(faults->world);
         note_shrinking(faults, node);

@@ -3,7 +3,7 @@
 #ifndef RD_SIM_HISTORY_H
 #define RD_SIM_HISTORY_H
 
-#include "replication/node.h"
+#include "replication/node_testing.h"
 
 /* A node has computed an op's command. That may happen several times, or on several machines. */
 struct computation {

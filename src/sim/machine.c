@@ -12,8 +12,7 @@
 #include <string.h>
 
 #include "base/bounds.h"
-#include "replication/node_clock.h"
-#include "replication/node_stop.h"
+#include "replication/node_testing.h"
 #include "replication/values/preflist.h"
 #include "sim/mem.h"
 
@@ -368,7 +367,7 @@ bool machine_glance(struct world *world, uint32_t i, struct client_request *requ
         client_reply_release(&reply);
         return true;
     }
-    if (reads_elements || !node_glance(machine->node, now, request, &glance)) {
+    if (reads_elements || !node_read_local(machine->node, now, request, &glance)) {
         return false;
     }
     give_glance(world, i, request->tag, &glance);
@@ -444,7 +443,7 @@ void machine_end_turn(struct world *world, uint32_t i) {
     if (machine->commit_asked) {
         machine->commit_asked = false;
         disk_commit(&machine->disk, machine->commit_token, world->now_us);
-    } else if (machine->stops && node_may_end(machine->node)) {
+    } else if (machine->stops && node_last_status(machine->node).may_end) {
         world->clean_stops++;
         machine_crash(world, i, CRASH_PROCESS);
         return;

@@ -77,7 +77,7 @@ enum rd_err machine_start(struct world *world, uint32_t i);
 /* Ends it; see world_crash. */
 void machine_crash(struct world *world, uint32_t i, enum world_crash how);
 
-/* Until when nodes may hold the time of requests for the commit under way (node_disk.h): for as
+/* Until when nodes may hold the time of requests for the commit under way (node_disk.c): for as
  * long again as it has taken, if that is slow. Else 0. */
 uint64_t machine_slow_until_us(const struct world *world, uint32_t i);
 
@@ -114,7 +114,7 @@ void machine_step(struct world *world, uint32_t i, const struct event *event);
 /* The op reaches its node next. */
 void machine_submit(struct world *world, const struct op *op);
 
-/* Answers a read at once if the running node can (node_glance, node_open_collection); else false: it is to be stepped. */
+/* Answers a read at once if the running node can (node_read_local, node_open_collection); else false: it is to be stepped. */
 bool machine_glance(struct world *world, uint32_t i, struct client_request *request);
 
 /* Ends the node's turn: EV_TURN_END, frames, commit, timer. */

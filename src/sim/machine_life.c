@@ -8,10 +8,7 @@
 
 #include "base/hash.h"
 #include "replication/core/background.h"
-#include "replication/node_clock.h"
-#include "replication/node_level.h"
-#include "replication/node_stop.h"
-#include "replication/node_users.h"
+#include "replication/node_testing.h"
 #include "sim/machine.h"
 #include "sim/mem.h"
 #include "sim/outages.h"
@@ -24,45 +21,46 @@ static enum rd_err read_meta(struct machine *machine, const char *name, struct b
     return err == RD_ENOTFOUND ? RD_OK : err;
 }
 
-static enum rd_err make_node(struct world *world, struct machine *machine) {
-    uint64_t seed[4];
-    for (int k = 0; k < 4; k++) {
-        seed[k] = prng_u64(&world->prng);
-    }
-    snprintf(machine->start_reason, sizeof machine->start_reason, "the store cannot be read");
-    struct node_conf conf = machine->conf;
-    enum rd_err err = read_meta(machine, "identity", &conf.meta_identity);
-    if (err == RD_OK) {
-        err = read_meta(machine, "birth", &conf.meta_birth);
-    }
-    if (err == RD_OK) {
-        err = node_new(&conf, seed, &machine->node, machine->start_reason);
-    }
-    blob_unref(conf.meta_identity);
-    blob_unref(conf.meta_birth);
-    struct blob *row = NULL;
-    if (err == RD_OK && (err = read_meta(machine, "time", &row)) == RD_OK) {
-        node_clock_restore(machine->node, row);
-    }
-    blob_unref(row);
-    row = NULL;
-    if (err == RD_OK && (err = read_meta(machine, "converted", &row)) == RD_OK) {
-        node_conversions_restore(machine->node, row);
-    }
-    blob_unref(row);
-    row = NULL;
-    if (err == RD_OK && (err = read_meta(machine, "users", &row)) == RD_OK) {
-        err = node_users_restore(machine->node, row);
-    }
-    blob_unref(row);
-    return err;
-}
-
 static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
     const struct machine *machine = arg;
     struct world *world = machine->world;
     return commands_compute(&world->commands, &world->history,
                             (uint32_t)(machine - world->machines), world->now_us, in, out);
+}
+
+static enum rd_err make_node(struct world *world, struct machine *machine) {
+    struct node_conf conf = machine->conf;
+    struct node_setup setup = {
+        .view = port_view(machine->disk.store), .rmw = compute, .rmw_arg = machine};
+    for (int k = 0; k < 4; k++) {
+        setup.seed[k] = prng_u64(&world->prng);
+    }
+    if (!world->conf.memory) {
+        setup.view.peek = setup.view.peek_node = NULL;
+    }
+    snprintf(machine->start_reason, sizeof machine->start_reason, "the store cannot be read");
+    const struct {
+        const char *name;
+        struct blob **row;
+    } metas[] = {{"identity", &conf.meta_identity},
+                 {"birth", &conf.meta_birth},
+                 {"time", &setup.meta_time},
+                 {"converted", &setup.meta_converted},
+                 {"users", &setup.meta_users}};
+    const size_t count = sizeof metas / sizeof metas[0];
+    size_t loaded = 0;
+    enum rd_err err = RD_OK;
+    while (loaded < count &&
+           (err = read_meta(machine, metas[loaded].name, metas[loaded].row)) == RD_OK) {
+        loaded++;
+    }
+    if (err == RD_OK) {
+        err = node_new(&conf, &setup, &machine->node, machine->start_reason);
+    }
+    for (size_t i = 0; i < loaded; i++) {
+        blob_unref(*metas[i].row);
+    }
+    return err;
 }
 
 void machine_run_job(struct world *world, uint32_t i) {
@@ -95,13 +93,7 @@ enum rd_err machine_start(struct world *world, uint32_t i) {
     machine->start_reason[0] = 0;
     machine->state = NODE_RUNNING;
     machine->timer_us = UINT64_MAX;
-    struct store_view view = port_view(machine->disk.store);
-    if (!world->conf.memory) {
-        view.peek = view.peek_node = NULL;
-    }
     store_mem_set_resident(machine->disk.store, world->conf.resident);
-    node_set_store_view(machine->node, &view);
-    node_set_rmw(machine->node, compute, machine);
     network_listen(world->network, i, machine->conf.cluster_port, machine->life);
     machine->resumed_us = world->now_us;
     machine_step(

@@ -2,8 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replication/node.h"
-#include "replication/node_limit.h"
+#include "replication/node_testing.h"
 #include "sim/scenario.h"
 
 #define VALUE_BYTES 500
@@ -23,7 +22,7 @@ static struct node *node_of(struct cluster *c, unsigned node) {
 }
 
 static uint64_t used_bytes(struct cluster *c, unsigned node) {
-    return node_limit(node_of(c, node))->usage.bytes;
+    return node_live(node_of(c, node))->limit->usage.bytes;
 }
 
 static void set_limits(struct cluster *c, unsigned last, uint64_t bytes,
@@ -36,7 +35,8 @@ static void set_limits(struct cluster *c, unsigned last, uint64_t bytes,
 
 /* As the server does for each command that reads. */
 static void note_read(struct cluster *c, unsigned node, const char *key) {
-    cluster_expect_true(c, node_counts_reads(node_of(c, node)), "the node knows of the limits");
+    cluster_expect_true(c, node_live(node_of(c, node))->limit->cluster_state != 0,
+                        "the node knows of the limits");
     node_note_read(node_of(c, node), world_instant(cluster_world(c), node - 1),
                    resp_slice_text(key));
 }
@@ -132,7 +132,7 @@ static void evicted_keys_count_once(struct cluster *c) {
         evicted += world_notices(cluster_world(c), node - 1).evicted;
         expect_nearly_full(c, node);
     }
-    const uint64_t left = node_limit(node_of(c, 1))->usage.count;
+    const uint64_t left = node_live(node_of(c, 1))->limit->usage.count;
     cluster_expect_true(c, evicted + left == MANY, "each key is there, or was announced once");
     cluster_expect_true(c, stats.tombstones_reaped == evicted, "and has left no row behind");
 }

@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "replication/node_clock.h"
+#include "replication/node_testing.h"
 #include "sim/mem.h"
 
 #define SECOND_MS INT64_C(1000)
@@ -101,7 +101,7 @@ void scenario_one_wrong_clock(struct cluster *c) {
 static void let_clients_in(struct cluster *c, unsigned node) {
     struct world *world = cluster_world(c);
     uint64_t until_us = world_now_us(world) + 5000000;
-    while (!node_has_links(world_node(world, node - 1)))
+    while (!node_last_status(world_node(world, node - 1)).has_links)
         cluster_expect_true(c, world_step(world, until_us), "it has its links within seconds");
 }
 

@@ -1,4 +1,4 @@
-/* Scenarios: disks that have only their reserve left, and disks that are slow (node_disk.h). */
+/* Scenarios: disks that have only their reserve left, and disks that are slow (node_disk.c). */
 #include "sim/scenario.h"
 
 #define MS UINT64_C(1000)

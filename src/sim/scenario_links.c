@@ -6,8 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replication/node.h"
-#include "replication/node_stop.h"
+#include "replication/node_testing.h"
 #include "sim/scenario_clients.h"
 #include "sim/scenario_shown.h"
 
@@ -76,7 +75,7 @@ static size_t append_beside_a_stop(struct cluster *c, const char *key, unsigned 
     struct node *stopping = world_node(cluster_world(c), node - 1);
     struct op *ops[WRITES_MOST];
     size_t count = 0;
-    for (unsigned ms = 0; ms < 20 || !node_may_end(stopping); ms++) {
+    for (unsigned ms = 0; ms < 20 || !node_last_status(stopping).may_end; ms++) {
         cluster_expect_true(c, count < WRITES_MOST, "the others let it go soon");
         ops[count++] = cluster_append_later(c, 1 + (node + ms % 4) % 5, key, "x");
         if (ms == 19)

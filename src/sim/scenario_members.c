@@ -158,7 +158,7 @@ void scenario_leave_under_load(struct cluster *c) {
     c = places_begin(5, 5);
     write_all(c, 5, "v1");
     for (unsigned node = 5; node >= 3; node--) {
-        cluster_expect_true(c, node_leave(world_node(cluster_world(c), node - 1)) == RD_OK,
+        cluster_expect_true(c, node_start_leaving(world_node(cluster_world(c), node - 1)) == RD_OK,
                             "a node may leave");
         snprintf(value, sizeof value, "v%u", write_until_settled(c, node - 1));
         expect_left(c, node);
@@ -169,10 +169,10 @@ void scenario_leave_under_load(struct cluster *c) {
         expect_left(c, node);
         cluster_crash(c, node);
     }
-    cluster_expect_true(c, node_leave(world_node(cluster_world(c), 1)) == RD_OK,
+    cluster_expect_true(c, node_start_leaving(world_node(cluster_world(c), 1)) == RD_OK,
                         "so may one of two");
     snprintf(value, sizeof value, "v%u", write_until_settled(c, 1));
-    cluster_expect_true(c, node_leave(world_node(cluster_world(c), 0)) == RD_EREFUSED,
+    cluster_expect_true(c, node_start_leaving(world_node(cluster_world(c), 0)) == RD_EREFUSED,
                         "but not the last one");
     cluster_expect(c, 1, "w7", value);
     cluster_stop(&c);

@@ -24,7 +24,7 @@ static void read_beside_a_leaver(unsigned late, unsigned away) {
     cluster_hold(c, away, 4);
     cluster_elapse_ms(c, 2000);
     cluster_keep(c, late, 4, WIRE_READ_ANSWER, UINT32_MAX);
-    cluster_expect_true(c, node_leave(world_node(cluster_world(c), 4)) == RD_OK,
+    cluster_expect_true(c, node_start_leaving(world_node(cluster_world(c), 4)) == RD_OK,
                         "a node may leave");
     for (uint32_t held = places_held(c, 4, 5); count < READS; count++) {
         if (places_held(c, 4, 5) != held) {
@@ -173,7 +173,9 @@ void scenario_join_beside_busy_clients(struct cluster *c) {
     unsigned seconds = 0, promised = 0;
     for (; seconds < 30 && (promised == 0 || places_status(c, 2, 2) != MEMBER_MEMBER); seconds++) {
         if (promised == 0 && lab_disk_rows(world_disk(world, 1)->store) > STORED_KEYS / 8) {
-            node_transfer_pace(world_node(world, 1), world_instant(world, 1), &pace);
+            struct node_health health;
+            node_health(world_node(world, 1), world_instant(world, 1), &health);
+            pace = health.pace;
             promised = seconds + (unsigned)pace.eta_s;
         }
         busy_second(c);
@@ -213,7 +215,7 @@ static void leave_between(unsigned after_ms) {
     cluster_cut(c, 2, 3);
     cluster_restart(c, 2);
     places_await(c, 2, MEMBER_MEMBER);
-    cluster_expect_true(c, node_leave(world_node(cluster_world(c), 0)) == RD_OK,
+    cluster_expect_true(c, node_start_leaving(world_node(cluster_world(c), 0)) == RD_OK,
                         "a node may leave");
     for (unsigned tick = 0; tick < 2000 && !has_given_all(c); tick++) {
         cluster_elapse_ms(c, 10);
@@ -320,7 +322,7 @@ static struct cluster *begin_behind(char key[16]) {
         was_first[i] = cluster_homes(c, key, &home, 1) == 1 && home == 1;
     }
     lose_news(c);
-    cluster_expect_true(c, node_leave(world_node(cluster_world(c), 0)) == RD_OK,
+    cluster_expect_true(c, node_start_leaving(world_node(cluster_world(c), 0)) == RD_OK,
                         "a node may leave");
     for (unsigned tick = 0; tick < 1000; tick++) {
         cluster_elapse_ms(c, 10);
@@ -426,7 +428,7 @@ void scenario_partition_comes_back(struct cluster *c) {
     node_stats(world_node(world, 0), &stats);
     cluster_expect_true(c, has_dropped_a_key(c, 1) && stats.fresh_incarnations == 0,
                         "n1 has begun to drop copies, and is not through");
-    cluster_expect_true(c, node_leave(world_node(world, 3)) == RD_OK, "a node may leave");
+    cluster_expect_true(c, node_start_leaving(world_node(world, 3)) == RD_OK, "a node may leave");
     places_await(c, 4, MEMBER_REMOVED);
     node_stats(world_node(world, 0), &stats);
     cluster_expect_true(c, stats.fresh_incarnations > 0, "n1 has met writes that it had dropped");

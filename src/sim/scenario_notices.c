@@ -188,7 +188,7 @@ static bool all_count(struct cluster *c, const uint64_t subscribers[NODES]) {
     }
     for (unsigned i = 0; i < NODES; i++) {
         const struct node *node = world_node(cluster_world(c), i);
-        right &= subscriber_counts_get(node_subscribers_elsewhere(node), CHANNEL_PLAIN,
+        right &= subscriber_counts_get(node_live(node)->subscribers, CHANNEL_PLAIN,
                                        resp_slice_text("news")) == sum - subscribers[i];
     }
     return right;

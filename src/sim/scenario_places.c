@@ -65,7 +65,7 @@ void places_write(struct cluster *c, unsigned node, const char *value) {
 }
 
 void places_leave(struct cluster *c, unsigned node) {
-    cluster_expect_true(c, node_leave(world_node(cluster_world(c), node - 1)) == RD_OK,
+    cluster_expect_true(c, node_start_leaving(world_node(cluster_world(c), node - 1)) == RD_OK,
                         "a node may leave");
 }
 

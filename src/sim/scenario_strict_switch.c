@@ -13,7 +13,8 @@ static struct stage begin_ordinary(struct cluster *model) {
 }
 
 static bool is_strict_at(const struct stage *s, unsigned node) {
-    return node_is_strict(world_node(cluster_world(s->cluster), node - 1), 0);
+    return database_set_has(
+        node_live(world_node(cluster_world(s->cluster), node - 1))->strict_databases, 0);
 }
 
 static void make_strict(struct stage *s) {

@@ -1,5 +1,5 @@
 /* Scenarios: clocks that are wrong, and reads in the midst of writes. */
-#include "replication/node_clock.h"
+#include "replication/node_testing.h"
 #include "sim/scenario.h"
 
 static const unsigned n123[] = {1, 2, 3};

@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "replication/node_users.h"
+#include "replication/node_testing.h"
 #include "replication/values/roster.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
 
 static struct users_view view_of(struct cluster *c, unsigned node) {
-    return node_users(world_node(cluster_world(c), node - 1));
+    return node_last_status(world_node(cluster_world(c), node - 1)).users;
 }
 
 /* `text` "": the user is deleted. */
@@ -75,7 +75,7 @@ static void watch_return(struct cluster *c, unsigned node) {
         const struct node *it = world_node(cluster_world(c), node - 1);
         struct node_stats stats;
         node_stats(it, &stats);
-        cluster_expect_true(c, node_awaits_users(it) || stats.members_up == 1,
+        cluster_expect_true(c, node_last_status(it).awaits_users || stats.members_up == 1,
                             "it serves nobody before it has the change");
         cluster_expect_true(c, ms < 20000, "it gets the change");
         was_behind = was_behind || view_of(c, node).behind;

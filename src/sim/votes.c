@@ -11,7 +11,7 @@ static bool has_vote(const struct world *world, const struct node_id *id, uint32
         }
         const struct node_id self = node_self(node);
         if (node_id_compare(&self, id) == 0) {
-            return node_has_vote(node, database);
+            return node_database(node, database).has_vote;
         }
     }
     return false;

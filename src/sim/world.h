@@ -59,7 +59,7 @@ void world_crash(struct world *world, uint32_t node, enum world_crash how);
  * doing. */
 void world_crash_after(struct world *world, uint32_t node, uint64_t effects, enum world_crash how);
 
-/* Tells a running node to stop (node_stop.h). Its process ends as soon as the node may end. */
+/* Tells a running node to stop (node_stop.c). Its process ends as soon as the node may end. */
 void world_stop(struct world *world, uint32_t node);
 
 /* Kills the process if it has been told to stop, and has not yet. */

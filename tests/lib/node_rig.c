@@ -494,7 +494,7 @@ void rig_store_birth(struct rig *rig, unsigned peers) {
 }
 
 void rig_start(struct rig *rig, const struct node_conf *conf) {
-    const uint64_t seed[4] = {1, rig->next_link + 2, 3, 4};
+    const struct node_setup node_setup = {.seed = {1, rig->next_link + 2, 3, 4}};
     char reason[256] = "";
     rig->conf = *conf;
     rig->conf.meta_identity = rig_row(rig, 2, "identity");
@@ -504,7 +504,7 @@ void rig_start(struct rig *rig, const struct node_conf *conf) {
     rig->effects.items = calloc(ROOM_FOR_EFFECTS, sizeof(struct effect));
     rig->effects.cap = ROOM_FOR_EFFECTS;
     assert(rig->effects.items != NULL);
-    enum rd_err err = node_new(&rig->conf, seed, &rig->node, reason);
+    enum rd_err err = node_new(&rig->conf, &node_setup, &rig->node, reason);
     if (err != RD_OK)
         fprintf(stderr, "%s\n", reason);
     assert(err == RD_OK);

@@ -3,7 +3,7 @@
 
 #include <unistd.h>
 
-#include "replication/node_users.h"
+#include "replication/node.h"
 #include "replication/values/roster.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"

@@ -84,7 +84,7 @@ END_TEST
 /* node_new with the row "birth" cut to `len` bytes, or whole and with one byte changed. */
 static enum rd_err try_row(const struct blob *row, size_t len, size_t at, uint8_t change) {
     struct node_conf conf = rig_conf();
-    const uint64_t seed[4] = {9, 9, 9, 9};
+    const struct node_setup node_setup = {.seed = {9, 9, 9, 9}};
     struct node *node = NULL;
     char reason[256] = "";
     struct blob *damaged;
@@ -93,7 +93,7 @@ static enum rd_err try_row(const struct blob *row, size_t len, size_t at, uint8_
         damaged->bytes[at] ^= change;
     conf.meta_identity = rig_row(&rig, 2, "identity");
     conf.meta_birth = damaged;
-    enum rd_err err = node_new(&conf, seed, &node, reason);
+    enum rd_err err = node_new(&conf, &node_setup, &node, reason);
     if (err == RD_OK)
         node_free(&node);
     else if (err != RD_ECONF)
@@ -170,7 +170,7 @@ START_TEST(settings_are_fixed_at_birth) {
                                         "partitions", "partitions"};
     static const char *const before[] = {"3", "crc16", "siblings", "16", "16"};
     static const char *const now[] = {"4", "md5", "last-write-wins", "32", "4096"};
-    const uint64_t seed[4] = {9, 9, 9, 9};
+    const struct node_setup node_setup = {.seed = {9, 9, 9, 9}};
     start_born();
     for (size_t i = 0; i <= sizeof(names) / sizeof(names[0]); i++) {
         struct node_conf conf = rig_conf();
@@ -182,7 +182,7 @@ START_TEST(settings_are_fixed_at_birth) {
         conf.partitioner ^= i == 1;
         conf.conflict_resolution ^= i == 2;
         conf.partitions = i == 3 ? conf.partitions * 2 : i == 4 ? 4096 : conf.partitions;
-        enum rd_err err = node_new(&conf, seed, &node, reason);
+        enum rd_err err = node_new(&conf, &node_setup, &node, reason);
         if (i == sizeof(names) / sizeof(names[0])) {
             ck_assert_int_eq(err, RD_OK);
             node_free(&node);
@@ -201,11 +201,11 @@ END_TEST
 
 START_TEST(a_stored_unborn_is_unborn) {
     struct node_conf conf = rig_conf();
-    const uint64_t seed[4] = {9, 9, 9, 9};
+    const struct node_setup node_setup = {.seed = {9, 9, 9, 9}};
     struct node *node = NULL;
     char reason[256] = "";
     ck_assert_int_eq(blob_new("\0", 1, &conf.meta_birth), RD_OK);
-    ck_assert_int_eq(node_new(&conf, seed, &node, reason), RD_OK);
+    ck_assert_int_eq(node_new(&conf, &node_setup, &node, reason), RD_OK);
     ck_assert_int_eq(node->birth.state, BIRTH_UNBORN);
     node_free(&node);
     blob_unref(conf.meta_birth);

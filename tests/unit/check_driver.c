@@ -11,7 +11,7 @@
 
 #include "net/address.h"
 #include "net/volley.h"
-#include "replication/node.h"
+#include "replication/node_testing.h"
 #include "replication/values/slot.h"
 #include "server/driver.h"
 #include "server/large_share.h"

@@ -1,6 +1,6 @@
 /* replication/node: starts and restarts, what clients and peers may ask, forwarding, counting,
  * limits. Reads, writes and the birth have tests of their own. */
-#include "replication/node.h"
+#include "replication/node_testing.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,10 +28,10 @@ static void teardown(void) {
 /* ---- starting -------------------------------------------------------------------------------- */
 
 static enum rd_err try_conf(const struct node_conf *conf, char reason[256]) {
-    const uint64_t seed[4] = {4, 3, 2, 1};
+    const struct node_setup node_setup = {.seed = {4, 3, 2, 1}};
     struct node *node = NULL;
     reason[0] = 0;
-    enum rd_err err = node_new(conf, seed, &node, reason);
+    enum rd_err err = node_new(conf, &node_setup, &node, reason);
     ck_assert_int_eq(err == RD_OK, node != NULL);
     node_free(&node);
     node_free(&node); /* and once more: nothing */
@@ -110,16 +110,17 @@ END_TEST
 
 START_TEST(a_generator_that_repeats_itself_is_noticed) {
     struct node_conf conf = rig_conf();
-    const uint64_t seed[4] = {1, 2, 3, rig.next_link + 4}; /* what rig_start would take now */
+    const struct node_setup node_setup = {
+        .seed = {1, 2, 3, rig.next_link + 4}}; /* what rig_start would take now */
     char reason[256];
     struct node *node;
-    ck_assert_int_eq(node_new(&conf, seed, &node, reason), RD_OK);
+    ck_assert_int_eq(node_new(&conf, &node_setup, &node, reason), RD_OK);
     struct effects effects = {0};
     node_step(node, rig.now, &(struct event){.kind = EV_TURN_END}, &effects);
     conf.meta_identity = blob_ref(effects.items[0].store_put.value);
     effects_free(&effects);
     node_free(&node);
-    ck_assert_int_eq(node_new(&conf, seed, &node, reason), RD_ECONF);
+    ck_assert_int_eq(node_new(&conf, &node_setup, &node, reason), RD_ECONF);
     ck_assert_str_eq(reason, "the system's random generator repeats itself: two starts of this "
                              "node got the same numbers, which could lose data");
     blob_unref(conf.meta_identity);

@@ -1,4 +1,4 @@
-/* replication/node_glance: which reads are answered without a step, and that they say what others would. One node of three, which is a home
+/* replication/node_read_local: which reads are answered without a step, and that they say what others would. One node of three, which is a home
  * of the key; the test is its store's memory. */
 #include <stdio.h>
 #include <string.h>
@@ -61,7 +61,7 @@ static const char *look(uint32_t r) {
     static char text[64];
     struct client_request request = request_of(r);
     struct client_glance glance;
-    if (!node_glance(rig.node, rig.now, &request, &glance))
+    if (!node_read_local(rig.node, rig.now, &request, &glance))
         return "no";
     if (!glance.found)
         return "nil";
@@ -80,7 +80,7 @@ START_TEST(one_replica_is_enough) {
     struct client_request monotonic = request_of(1);
     struct client_glance glance;
     monotonic.monotonic = true;
-    ck_assert(!node_glance(rig.node, rig.now, &monotonic, &glance));
+    ck_assert(!node_read_local(rig.node, rig.now, &monotonic, &glance));
     store("A3 | | deleted 9");
     ck_assert_str_eq(look(1), "nil");
 }
@@ -171,7 +171,7 @@ START_TEST(a_share_of_reads_compares_all_homes) {
     for (unsigned i = 0; i < 64 * READ_CHECKED_SHARE; i++) {
         struct client_glance glance;
         request = request_of(1);
-        chosen += !node_glance(rig.node, rig.now, &request, &glance);
+        chosen += !node_read_local(rig.node, rig.now, &request, &glance);
         ck_assert(!request.thorough || chosen > 0);
         if (request.thorough && chosen == 1) { /* it does compare them */
             uint64_t tag = rig_ask(&rig, request);
@@ -186,8 +186,8 @@ START_TEST(a_share_of_reads_compares_all_homes) {
 END_TEST
 
 int main(void) {
-    Suite *suite = suite_create("node_glance");
-    TCase *tcase = tcase_create("node_glance");
+    Suite *suite = suite_create("node_read_local");
+    TCase *tcase = tcase_create("node_read_local");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, one_replica_is_enough);
     tcase_add_test(tcase, only_what_is_in_memory_and_plain);

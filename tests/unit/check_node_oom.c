@@ -314,7 +314,7 @@ END_TEST
 /* node_new itself. */
 START_TEST(a_start) {
     struct node_conf conf = rig_conf();
-    const uint64_t seed[4] = {1, 2, 3, 4};
+    const struct node_setup node_setup = {.seed = {1, 2, 3, 4}};
     struct node_address seeds[2] = {{"a", 1}, {"b", 2}};
     char reason[256];
     rig.conf = conf;
@@ -327,7 +327,7 @@ START_TEST(a_start) {
     for (unsigned n = 1;; n++) {
         struct node *node = NULL;
         oom_fail_at(n);
-        enum rd_err err = node_new(&conf, seed, &node, reason);
+        enum rd_err err = node_new(&conf, &node_setup, &node, reason);
         bool failed = oom_stop();
         if (!failed) {
             ck_assert_int_eq(err, RD_OK);

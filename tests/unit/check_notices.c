@@ -257,8 +257,7 @@ static uint64_t count_none(void *arg, uint16_t first_slot, uint16_t last_slot) {
 }
 
 static uint64_t expiring(void) {
-    uint64_t mean_ttl_ms;
-    return node_expiring(rig.node, 0, &mean_ttl_ms);
+    return node_database(rig.node, 0).expiring;
 }
 
 /* Rows change behind the position of the walk that counts them, and ahead of it. */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/node_settled.h"
+#include "replication/node_testing.h"
 #include "replication/values/key_order.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"

@@ -226,7 +226,7 @@ START_TEST(a_replica_with_a_damaged_vote_counts_when_it_has_heard_all_others) {
     expect_error(rig, ask(rig, "?"), RD_ENOQUORUM);
     cluster.is_cut_off[away] = false;
     rig_cluster_elapse(&cluster, LONG_MS);
-    ck_assert(node_has_vote(cluster.nodes[damaged].node, 0));
+    ck_assert(node_database(cluster.nodes[damaged].node, 0).has_vote);
     cluster.is_cut_off[away] = true;
     rig_cluster_elapse(&cluster, LONG_MS);
     expect_value(rig, ask(rig, "b"), "ab");

@@ -30,8 +30,7 @@ static uint64_t known(void) {
 }
 
 static uint64_t elsewhere(const char *name) {
-    return subscriber_counts_get(node_subscribers_elsewhere(rig.node), CHANNEL_PLAIN,
-                                 rig_slice(name));
+    return subscriber_counts_get(node_live(rig.node)->subscribers, CHANNEL_PLAIN, rig_slice(name));
 }
 
 /* Gives the frame for `peer` back as that peer's own, and then the node's acknowledgement: so the

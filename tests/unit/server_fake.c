@@ -13,11 +13,9 @@
 
 #include "exec/table/transaction.h"
 #include "net/volley.h"
+#include "replication/cluster/subscriber_counts.h"
 #include "replication/core/scan_page.h"
 #include "replication/node.h"
-#include "replication/node_clock.h"
-#include "replication/node_level.h"
-#include "replication/node_settled.h"
 #include "replication/values/database.h"
 #include "replication/values/elements_tree.h"
 #include "replication/values/key_order.h"
@@ -605,32 +603,6 @@ uint64_t node_clock_ms(const struct node *node, struct instant now) {
     return now.wall_us / 1000;
 }
 
-bool node_clock_ahead(const struct node *node, size_t index, struct instant now,
-                      int64_t *ahead_ms) {
-    (void)node, (void)index, (void)now, (void)ahead_ms;
-    return false;
-}
-
-enum level node_level(const struct node *node) {
-    (void)node;
-    return LEVEL_LOWEST;
-}
-
-enum level node_level_possible(const struct node *node) {
-    (void)node;
-    return LEVEL_LOWEST;
-}
-
-enum level node_level_of(const struct node *node, size_t index) {
-    (void)node, (void)index;
-    return LEVEL_LOWEST;
-}
-
-uint64_t node_clock_waits_ms(const struct node *node, struct instant now) {
-    (void)node, (void)now;
-    return 0;
-}
-
 struct store *driver_store(const struct driver *driver) {
     return (struct store *)driver;
 }
@@ -670,10 +642,6 @@ static const struct fake *fake_of(const struct node *node) {
     return node->driver.fake;
 }
 
-size_t node_member_count(const struct node *node) {
-    return fake_of(node)->member_count;
-}
-
 void node_member(const struct node *node, size_t index, struct instant now,
                  struct member_view *out) {
     (void)now;
@@ -686,6 +654,7 @@ void node_member(const struct node *node, size_t index, struct instant now,
         .status = (enum member_status)member->status,
         .partitions = fake_of(node)->partitions,
         .heard_ms = index * 10,
+        .level = LEVEL_LOWEST,
         .self = index == 0,
     };
     memset(out->id.bytes, member->id, sizeof(out->id.bytes));
@@ -704,27 +673,8 @@ size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out,
     return count;
 }
 
-uint64_t node_homes_hash(const struct node *node) {
-    return fake_of(node)->partitions; /* its homes follow from these and the members */
-}
-
-uint32_t node_partitions(const struct node *node) {
-    return fake_of(node)->partitions;
-}
-
-void node_expect(const struct node *node, const struct resp_slice *keys, size_t count) {
+void node_prefetch(const struct node *node, const struct resp_slice *keys, size_t count) {
     (void)node, (void)keys, (void)count;
-}
-
-uint16_t node_slot(const struct node *node, const void *key, size_t len) {
-    (void)node;
-    return slot_of_key(PARTITIONER_CRC16, key, len);
-}
-
-struct node_id node_self(const struct node *node) {
-    struct node_id id;
-    memset(id.bytes, fake_of(node)->members[0].id, sizeof(id.bytes));
-    return id;
 }
 
 enum rd_err node_seal(const struct node *node, const void *key, size_t key_len,
@@ -762,15 +712,6 @@ enum rd_err node_plan(const struct node *node, struct outlook_change *change,
     return RD_EREFUSED;
 }
 
-void node_transfer_pace(const struct node *node, struct instant now, struct transfer_pace *out) {
-    (void)now;
-    *out = fake_of(node)->pace;
-}
-
-void node_stats(const struct node *node, struct node_stats *out) {
-    *out = (struct node_stats){.members = (uint32_t)fake_of(node)->member_count, .open = true};
-}
-
 uint64_t spare_memory_total(void) {
     return UINT64_C(1) << 30;
 }
@@ -780,8 +721,45 @@ uint64_t node_unsettled_write(const struct node *node, uint64_t until_us, uint64
     return fake_of(node)->unsettled;
 }
 
-void node_quorum(const struct node *node, uint32_t *n, uint32_t *r, uint32_t *w) {
-    *n = fake_of(node)->n;
-    *r = fake_of(node)->r;
-    *w = fake_of(node)->w;
+/* Tests change the fake between calls, so this is filled anew each time. */
+const struct node_live *node_live(const struct node *node) {
+    static const struct database_set no_databases;
+    static const struct memory_limit no_limit;
+    static const struct subscriber_counts no_subscribers;
+    static const enum level level = LEVEL_LOWEST;
+    static const bool never = false;
+    static struct node_conf conf = {.partitioner = PARTITIONER_CRC16};
+    static uint16_t member_count;
+    static uint64_t homes_hash;
+    static struct node_live live = {.conf = &conf,
+                                    .member_count = &member_count,
+                                    .level = &level,
+                                    .strict_databases = &no_databases,
+                                    .limit = &no_limit,
+                                    .subscribers = &no_subscribers,
+                                    .homes_hash = &homes_hash,
+                                    .is_removed = &never,
+                                    .is_outdated = &never};
+    const struct fake *fake = fake_of(node);
+    conf.n = fake->n;
+    conf.r = fake->r;
+    conf.w = fake->w;
+    conf.partitions = fake->partitions;
+    member_count = (uint16_t)fake->member_count;
+    homes_hash = fake->partitions; /* its home replicas follow from these and the members */
+    memset(live.self.bytes, fake->members[0].id, sizeof(live.self.bytes));
+    return &live;
+}
+
+void node_status(const struct node *node, struct instant now, struct node_status *out) {
+    const struct fake *fake = fake_of(node);
+    (void)now;
+    *out = (struct node_status){.stats = {.members = (uint32_t)fake->member_count, .open = true},
+                                .settings = {.r = fake->r, .w = fake->w},
+                                .level_possible = LEVEL_LOWEST};
+}
+
+void node_health(const struct node *node, struct instant now, struct node_health *out) {
+    (void)now;
+    *out = (struct node_health){.pace = fake_of(node)->pace};
 }

@@ -1,6 +1,5 @@
 /* The store of the fake server (server_fake.h) has no rows to glance at, to back up or to count as
  * expiring, and only database 0. */
-#include "replication/cluster/subscriber_counts.h"
 #include "replication/node.h"
 #include "store/feed.h"
 
@@ -9,34 +8,13 @@ uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
     return 0;
 }
 
-const struct database_set *node_strict_databases(const struct node *node) {
-    static const struct database_set none;
-    (void)node;
-    return &none;
-}
-
-bool node_is_strict(const struct node *node, uint32_t database) {
-    return database_set_has(node_strict_databases(node), database);
-}
-
-bool node_has_vote(const struct node *node, uint32_t database) {
-    return node_is_strict(node, database);
-}
-
-const struct subscriber_counts *node_subscribers_elsewhere(const struct node *node) {
-    static const struct subscriber_counts none;
-    (void)node;
-    return &none;
+struct database_view node_database(const struct node *node, uint32_t database) {
+    (void)node, (void)database;
+    return (struct database_view){0};
 }
 
 void node_count_expiring(struct node *node) {
     (void)node;
-}
-
-uint64_t node_expiring(const struct node *node, uint32_t database, uint64_t *mean_ttl_ms) {
-    (void)node, (void)database;
-    *mean_ttl_ms = 0;
-    return 0;
 }
 
 enum rd_err store_feed_open(struct store *store, struct store_feed **out,
@@ -60,8 +38,8 @@ void store_feed_close(struct store_feed *feed) {
 }
 
 /* Every read is a request that the test answers. */
-bool node_glance(struct node *node, struct instant now, struct client_request *request,
-                 struct client_glance *out) {
+bool node_read_local(struct node *node, struct instant now, struct client_request *request,
+                     struct client_glance *out) {
     (void)node, (void)now, (void)request, (void)out;
     return false;
 }
@@ -76,4 +54,10 @@ bool node_open_collection(struct node *node, struct instant now, struct client_r
                           struct object *out) {
     (void)node, (void)now, (void)request, (void)out;
     return false;
+}
+
+void node_note_read(struct node *node, struct instant now, struct resp_slice key) {
+    (void)node;
+    (void)now;
+    (void)key;
 }

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "replication/node_users.h"
+#include "replication/node.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"

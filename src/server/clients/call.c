@@ -18,7 +18,7 @@
 
 #include "base/prefetch.h"
 #include "exec/table/command_table.h"
-#include "replication/node_settled.h"
+#include "replication/node.h"
 #include "replication/values/object.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"

@@ -173,7 +173,7 @@ enum call_progress call_wait_ended(struct call *call, enum wait_end why);
 /* Makes a blob of an argument. A long one that came in a blob of its own is shared, not copied. Errors: as blob_new. */
 enum rd_err call_arg_blob(const struct call *call, const struct resp_slice *arg, struct blob **out);
 
-/* True if the node can answer this read at once (node_glance); else the request is to be submitted. `out` is borrowed until anything else is asked
+/* True if the node can answer this read at once (node_read_local); else the request is to be submitted. `out` is borrowed until anything else is asked
  * of the driver. */
 bool call_glance(struct call *call, struct client_request *request, struct client_glance *out);
 

@@ -41,7 +41,7 @@ bool call_is_of_whole_database(const struct call *call) {
 }
 
 bool call_is_of_strict_database(const struct call *call) {
-    return node_is_strict(node_of(call), call->database);
+    return database_set_has(node_live(node_of(call))->strict_databases, call->database);
 }
 
 static uint16_t slot_of_database(const struct call *call) {
@@ -193,7 +193,7 @@ static enum sort sort_of_script(const struct call *call, uint32_t slot) {
 
 enum rd_err call_order_line_up(struct call *call, const struct command_keys *keys) {
     const bool is_script = call->row->joint == VALUE_SCRIPT;
-    const bool is_single = node_member_count(node_of(call)) == 1;
+    const bool is_single = *node_live(node_of(call))->member_count == 1;
     if (is_whole(call, keys)) {
         const uint32_t slot = is_single ? ALL_SLOTS : call->client->transaction.slot;
         if (is_plain_exec(call) && call_take_transaction(call, call->client)) {

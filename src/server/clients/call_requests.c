@@ -22,7 +22,7 @@ void call_leave_order(struct call *call) {
 bool call_glance(struct call *call, struct client_request *request, struct client_glance *out) {
     struct driver *driver = call->clients->server->driver;
     fill_in(call, request);
-    return node_glance(driver_node(driver), driver_now(driver), request, out);
+    return node_read_local(driver_node(driver), driver_now(driver), request, out);
 }
 
 bool call_open_collection(struct call *call, struct client_request *request, struct object *out) {

@@ -302,7 +302,7 @@ static size_t keys_ahead(struct client *client, const struct buf *in, struct res
 /* Most of the time of a small request is spent waiting for memory, so the rows of many are asked for together. */
 static void expect(const struct clients *clients, const struct resp_slice *keys, size_t count) {
     if (count > 1) {
-        node_expect(driver_node(clients->server->driver), keys, count);
+        node_prefetch(driver_node(clients->server->driver), keys, count);
     }
 }
 

@@ -12,7 +12,7 @@
 
 #include "exec/table/command_table.h"
 #include "exec/types/values.h"
-#include "replication/node_limit.h"
+#include "replication/node.h"
 #include "replication/values/database.h"
 #include "replication/values/slot.h"
 #include "server/clients/access.h"
@@ -232,7 +232,8 @@ void dispatch(struct client *client, const struct resp_slice *argv, size_t argc)
         return;
     }
     client->last_command = call->row;
-    if (node_counts_reads(driver_node(client->clients->server->driver)) && keys.count > 0) {
+    if (node_live(driver_node(client->clients->server->driver))->limit->cluster_state != 0 &&
+        keys.count > 0) {
         key_reads_note(call, &keys);
     }
     if (client->transaction.open && (call->row->flags & COMMAND_IN_MULTI) == 0) {

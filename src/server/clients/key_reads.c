@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "replication/node_limit.h"
+#include "replication/node.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/driver.h"

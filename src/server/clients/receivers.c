@@ -7,7 +7,7 @@
 #include "server/server.h"
 
 static const struct subscriber_counts *elsewhere_of(const struct server *server) {
-    return node_subscribers_elsewhere(driver_node(server->driver));
+    return node_live(driver_node(server->driver))->subscribers;
 }
 
 struct tally {

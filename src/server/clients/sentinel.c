@@ -23,13 +23,11 @@ uint16_t sentinel_port(const struct member_view *member, bool tls) {
 
 /* A node that is cut off from the others must not keep clients for itself. */
 static bool reaches_quorums(const struct node *node) {
-    struct node_stats stats = {0};
-    uint32_t n = 0;
-    uint32_t r = 0;
-    uint32_t w = 0;
-    node_stats(node, &stats);
-    node_quorum(node, &n, &r, &w);
-    return stats.open && (stats.members_up == stats.members || stats.members_up >= (r > w ? r : w));
+    struct node_status status;
+    node_status(node, clock_now(), &status);
+    const uint32_t up = status.stats.members_up;
+    return status.stats.open &&
+           (up == status.stats.members || (up >= status.settings.r && up >= status.settings.w));
 }
 
 /* The partition of the first database that is not sharded: its owner computes the commands of
@@ -38,7 +36,7 @@ static uint16_t preferred_partition(const struct server *server, const struct no
     const uint16_t slot = server->config->partitioner == PARTITIONER_DATABASE
                               ? slot_of_tag(PARTITIONER_DATABASE, "", 0)
                               : database_slot(1);
-    return slot_partition(slot, node_partitions(node));
+    return slot_partition(slot, node_live(node)->conf->partitions);
 }
 
 bool sentinel_find_master(const struct server *server, bool tls, struct member_view *out) {

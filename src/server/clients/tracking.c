@@ -10,7 +10,7 @@
 #include <utlist.h>
 
 #include "exec/types/values.h"
-#include "replication/node_clock.h"
+#include "replication/node.h"
 #include "replication/values/database.h"
 #include "replication/version/bytes.h"
 #include "server/clients/call.h"
@@ -129,10 +129,8 @@ static void on_gathered(void *arg, const struct key_timer *timer) {
 
 static void gather(struct tracking *tracking, struct resp_slice key, uint64_t fingerprint) {
     struct key_timer *timer = key_timers_find(&tracking->gathering, key);
-    const struct node *node = driver_node(tracking->clients->server->driver);
-    uint32_t n = 0, r = 0, w = 0;
-    node_quorum(node, &n, &r, &w);
-    n = node_member_count(node) < n ? (uint32_t)node_member_count(node) : n;
+    const struct node_live *live = node_live(driver_node(tracking->clients->server->driver));
+    const uint32_t n = *live->member_count < live->conf->n ? *live->member_count : live->conf->n;
     if (timer == NULL && n > 1) {
         timer = key_timers_add(&tracking->gathering, key, TRACKING_GATHER_MS);
     }

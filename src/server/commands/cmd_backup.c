@@ -24,11 +24,11 @@ static void end_backup(struct client *client) {
 /* A new cluster takes writes a little before it is founded. */
 static bool has_its_keys(const struct server *server) {
     const struct node *node = driver_node(server->driver);
-    struct node_stats stats;
+    struct node_status status;
     struct member_view self;
-    node_stats(node, &stats);
+    node_status(node, driver_now(server->driver), &status);
     node_member(node, 0, driver_now(server->driver), &self);
-    return (stats.born || stats.open) && self.status != MEMBER_JOINING;
+    return (status.stats.born || status.stats.open) && self.status != MEMBER_JOINING;
 }
 
 static enum call_progress start(struct call *call) {
@@ -50,7 +50,7 @@ static enum call_progress start(struct call *call) {
     }
     client->end_backup = end_backup;
     log_line(server->log, LOG_NOTICE, "The client %s has begun a backup", client->address);
-    const struct node_id self = node_self(driver_node(server->driver));
+    const struct node_id self = node_live(driver_node(server->driver))->self;
     struct resp_writer *w = call_reply(call);
     resp_write_array(w, 2);
     resp_write_bulk(w, self.bytes, sizeof self.bytes);

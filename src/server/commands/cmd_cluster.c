@@ -9,7 +9,6 @@
 
 #include "base/text.h"
 #include "replication/node.h"
-#include "replication/node_ready.h"
 #include "replication/values/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -307,10 +306,10 @@ enum call_progress cmd_cluster_info(struct call *call) {
         return CALL_DONE;
     }
     const struct node *node = driver_node(call_server(call)->driver);
-    struct readiness readiness;
+    struct node_health health;
     struct driver_stats driver = {0};
     struct census census;
-    node_readiness(node, &readiness);
+    node_health(node, clock_now(), &health);
     driver_stats(call_server(call)->driver, &driver);
     enum rd_err err = take_census(topology, &census);
     if (err != RD_OK) {
@@ -318,8 +317,8 @@ enum call_progress cmd_cluster_info(struct call *call) {
     }
     /* Cluster clients give up on "fail", so the state is "ok" while any slot is served: as in Redis
      * with cluster-require-full-coverage no. */
-    const size_t failing =
-        (size_t)readiness.partitions_failing * SLOT_COUNT / node_partitions(node);
+    const size_t failing = (size_t)health.readiness.partitions_failing * SLOT_COUNT /
+                           node_live(node)->conf->partitions;
     char text[768];
     int len = snprintf(
         text, sizeof(text),
@@ -336,7 +335,7 @@ enum call_progress cmd_cluster_info(struct call *call) {
 }
 
 enum call_progress cmd_cluster_myid(struct call *call) {
-    struct node_id self = node_self(driver_node(call_server(call)->driver));
+    struct node_id self = node_live(driver_node(call_server(call)->driver))->self;
     describe_id(&self, call_reply(call));
     return CALL_DONE;
 }

@@ -3,7 +3,6 @@
 
 #include "base/text.h"
 #include "replication/node.h"
-#include "replication/node_ready.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -21,7 +20,7 @@ enum call_progress cmd_ping(struct call *call) {
     if (call->argc > 2) {
         return call_error(call, "ERR wrong number of arguments for 'ping' command");
     }
-    if (node_is_removed(driver_node(call_server(call)->driver))) {
+    if (*node_live(driver_node(call_server(call)->driver))->is_removed) {
         return call_fail(call, RD_EREMOVED, NODE_REMOVED_REASON);
     }
     if (call->client != NULL && listening_only(call->client)) { /* it expects nothing but arrays */

@@ -219,8 +219,8 @@ enum call_progress cmd_dyndel(struct call *call) {
 
 static enum call_progress show_quorum(struct call *call) {
     const struct client *client = call->client;
-    uint32_t n = 0, r = 0, w = 0;
-    node_quorum(driver_node(call_server(call)->driver), &n, &r, &w);
+    const struct node_conf *conf = node_live(driver_node(call_server(call)->driver))->conf;
+    const uint32_t n = conf->n, r = conf->r, w = conf->w;
     struct resp_writer *writer = call_reply(call);
     resp_write_map(writer, 4);
     resp_write_text(writer, "n");

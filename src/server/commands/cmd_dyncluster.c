@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "replication/node.h"
-#include "replication/node_level.h"
 #include "replication/values/preflist.h"
 #include "replication/values/slot.h"
 #include "server/clients/call.h"
@@ -18,8 +17,7 @@
 #include "server/server.h"
 
 /* Programs read fields by their place, too: new ones come at the end. */
-static void write_member(struct resp_writer *w, const struct member_view *member,
-                         enum level level) {
+static void write_member(struct resp_writer *w, const struct member_view *member) {
     resp_write_map(w, 11 + (member->group != 0) + (member->tls_port != 0));
     resp_write_text(w, "id");
     describe_id(&member->id, w);
@@ -42,7 +40,7 @@ static void write_member(struct resp_writer *w, const struct member_view *member
     resp_write_text(w, "last-heard-ms");
     resp_write_int(w, (int64_t)member->heard_ms);
     resp_write_text(w, "level");
-    resp_write_int(w, (int64_t)level);
+    resp_write_int(w, (int64_t)member->level);
     if (member->group != 0) {
         resp_write_text(w, "replica-group");
         resp_write_int(w, member->group);
@@ -56,7 +54,7 @@ static void write_member(struct resp_writer *w, const struct member_view *member
 enum call_progress cmd_dyncluster_nodes(struct call *call) {
     const struct node *node = driver_node(call_server(call)->driver);
     struct instant now = clock_now();
-    size_t count = node_member_count(node), shown = 0;
+    size_t count = *node_live(node)->member_count, shown = 0;
     struct member_view member;
     for (size_t i = 0; i < count; i++) {
         node_member(node, i, now, &member);
@@ -67,7 +65,7 @@ enum call_progress cmd_dyncluster_nodes(struct call *call) {
     for (size_t i = 0; i < count; i++) {
         node_member(node, i, now, &member);
         if (!member.twice) {
-            write_member(w, &member, node_level_of(node, i));
+            write_member(w, &member);
         }
     }
     return CALL_DONE;
@@ -93,7 +91,7 @@ static void write_hints(struct resp_writer *w, const struct member_view *member,
 enum call_progress cmd_dyncluster_hints(struct call *call) {
     const struct node *node = driver_node(call_server(call)->driver);
     struct instant now = clock_now();
-    size_t count = node_member_count(node), owed = 0;
+    size_t count = *node_live(node)->member_count, owed = 0;
     struct member_view member;
     for (size_t i = 0; i < count; i++) {
         node_member(node, i, now, &member);
@@ -114,7 +112,7 @@ static void write_partition(struct resp_writer *w, const struct node *node, uint
                             const struct node_id *ids) {
     uint16_t list[PREFLIST_MAX_N];
     size_t homes = 0;
-    uint32_t partitions = node_partitions(node);
+    uint32_t partitions = node_live(node)->conf->partitions;
     size_t count = node_preflist(node, partition, list, PREFLIST_MAX_N, &homes);
     count = homes < count ? homes : count;
     uint16_t first = slot_first(partition, partitions);
@@ -134,7 +132,7 @@ static void write_partition(struct resp_writer *w, const struct node *node, uint
 
 enum call_progress cmd_dyncluster_repair(struct call *call) {
     struct node *node = driver_node(call_server(call)->driver);
-    int64_t partition = 0, partitions = node_partitions(node);
+    int64_t partition = 0, partitions = node_live(node)->conf->partitions;
     bool all = call->argc == 2 || (call->argc == 3 && call_arg_is(call, 2, "all"));
     if (!all && (call->argc != 4 || !call_arg_is(call, 2, "partition"))) {
         return call_error(call, "ERR syntax error");
@@ -177,7 +175,7 @@ static enum call_progress told_about_removal(struct call *call, uint32_t part,
                                              struct client_reply *reply) {
     struct server *server = call_server(call);
     char text[sizeof reply->text + sizeof FORCE_IS_OUTSIDE + 2];
-    if (node_strict_databases(driver_node(server->driver))->count == 0) {
+    if (node_live(driver_node(server->driver))->strict_databases->count == 0) {
         return told_about_node(call, part, reply);
     }
     if (reply->err != RD_OK && strstr(reply->text, "FORCE") != NULL) {
@@ -236,7 +234,7 @@ enum call_progress cmd_dyncluster_strict(struct call *call) {
     if (all.database == 0 && server->config->partitioner != PARTITIONER_DATABASE) {
         return call_error(call, "ERR database 0 can be strict only with 'partitioner database'");
     }
-    if (node_is_strict(driver_node(server->driver), all.database)) {
+    if (database_set_has(node_live(driver_node(server->driver))->strict_databases, all.database)) {
         return call_ok(call);
     }
     call->number = all.database;
@@ -245,7 +243,7 @@ enum call_progress cmd_dyncluster_strict(struct call *call) {
 
 enum call_progress cmd_dyncluster_ring(struct call *call) {
     const struct node *node = driver_node(call_server(call)->driver);
-    int64_t first = 0, end = node_partitions(node);
+    int64_t first = 0, end = node_live(node)->conf->partitions;
     if (call->argc != 2) {
         if (call->argc != 4 || !call_arg_is(call, 2, "partition")) {
             return call_error(call, "ERR syntax error");
@@ -261,7 +259,7 @@ enum call_progress cmd_dyncluster_ring(struct call *call) {
         first = partition;
         end = partition + 1;
     }
-    size_t members = node_member_count(node);
+    size_t members = *node_live(node)->member_count;
     struct node_id *ids = malloc(members * sizeof(*ids));
     if (ids == NULL) {
         return call_fail(call, RD_ENOMEM, NULL);
@@ -329,17 +327,17 @@ enum call_progress cmd_dyncluster_transfers(struct call *call) {
     const struct node *node = driver_node(call_server(call)->driver);
     struct instant now = clock_now();
     struct transfer_view moves;
-    struct transfer_pace pace;
+    struct node_health health;
     size_t count = 0;
-    for (uint32_t p = 0; p < node_partitions(node); p++) {
+    for (uint32_t p = 0; p < node_live(node)->conf->partitions; p++) {
         count += node_transfer(node, (uint16_t)p, &moves);
     }
-    node_transfer_pace(node, now, &pace);
+    node_health(node, now, &health);
     struct resp_writer *w = call_reply(call);
     resp_write_array(w, count);
-    for (uint32_t p = 0; p < node_partitions(node); p++) {
+    for (uint32_t p = 0; p < node_live(node)->conf->partitions; p++) {
         if (node_transfer(node, (uint16_t)p, &moves)) {
-            write_transfer(w, node, &moves, &pace, now);
+            write_transfer(w, node, &moves, &health.pace, now);
         }
     }
     return CALL_DONE;

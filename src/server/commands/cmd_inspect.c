@@ -173,13 +173,14 @@ enum call_progress cmd_dynreplicas(struct call *call) {
 
 enum call_progress cmd_dynpreflist(struct call *call) {
     const struct node *node = driver_node(call_server(call)->driver);
-    size_t members = node_member_count(node);
+    size_t members = *node_live(node)->member_count;
     uint16_t *list = malloc(members * sizeof(*list));
     if (list == NULL) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
-    uint16_t slot = node_slot(node, call->argv[1].data, call->argv[1].len);
-    uint16_t partition = slot_partition(slot, node_partitions(node));
+    uint16_t slot =
+        slot_of_key(node_live(node)->conf->partitioner, call->argv[1].data, call->argv[1].len);
+    uint16_t partition = slot_partition(slot, node_live(node)->conf->partitions);
     size_t homes = 0;
     size_t count = node_preflist(node, partition, list, members, &homes);
     struct resp_writer *w = call_reply(call);

@@ -215,7 +215,8 @@ enum rd_err cmd_value_send(struct call *call, uint32_t part, const struct resp_s
 bool cmd_value_one_slot(const struct call *call, const struct resp_slice *one,
                         const struct resp_slice *other) {
     const struct node *node = driver_node(call_server(call)->driver);
-    return node_slot(node, one->data, one->len) == node_slot(node, other->data, other->len);
+    return slot_of_key(node_live(node)->conf->partitioner, one->data, one->len) ==
+           slot_of_key(node_live(node)->conf->partitioner, other->data, other->len);
 }
 
 bool multi_is_better(const struct call *call) {

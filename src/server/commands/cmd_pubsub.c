@@ -126,7 +126,7 @@ enum call_progress cmd_sunsubscribe(struct call *call) {
 /* ---- messages ------------------------------ */
 
 static const struct subscriber_counts *elsewhere_of(const struct call *call) {
-    return node_subscribers_elsewhere(driver_node(call_server(call)->driver));
+    return node_live(driver_node(call_server(call)->driver))->subscribers;
 }
 
 static enum call_progress publish(struct call *call, bool sharded) {

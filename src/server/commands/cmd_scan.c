@@ -112,8 +112,10 @@ static int walk_wants(const struct walk *walk, const struct resp_slice *key, uin
 static bool is_foreign(const struct call *call, const struct walk *walk,
                        const struct resp_slice *key) {
     return walk->masters &&
-           !topology_owns(call->clients->topology,
-                          node_slot(driver_node(call_server(call)->driver), key->data, key->len));
+           !topology_owns(
+               call->clients->topology,
+               slot_of_key(node_live(driver_node(call_server(call)->driver))->conf->partitioner,
+                           key->data, key->len));
 }
 
 /* Goes to the next slot if a page in the middle of one has brought nothing. */
@@ -559,7 +561,7 @@ static void flush_enter(struct flush_lane *lane, uint32_t database) {
 static uint32_t flush_next_strict(const struct call *call, const struct flush *flush,
                                   uint32_t from) {
     const struct database_set *strict =
-        node_strict_databases(driver_node(call_server(call)->driver));
+        node_live(driver_node(call_server(call)->driver))->strict_databases;
     uint32_t at = flush->all ? database_set_next(strict, from) : DATABASE_MOST;
     while (at < DATABASE_MOST && flush->masters &&
            !topology_owns(call->clients->topology, strictness_slot(at))) {

@@ -61,7 +61,7 @@ static bool find_other_sentinel(const struct call *call, size_t index, struct me
 static size_t count_other_sentinels(const struct call *call) {
     size_t count = 0;
     struct member_view member;
-    for (size_t i = 0; i < node_member_count(driver_node(call_server(call)->driver)); i++) {
+    for (size_t i = 0; i < *node_live(driver_node(call_server(call)->driver))->member_count; i++) {
         count += find_other_sentinel(call, i, &member);
     }
     return count;
@@ -138,7 +138,7 @@ enum call_progress cmd_sentinel_sentinels(struct call *call) {
     struct resp_writer *w = call_reply(call);
     struct member_view member;
     resp_write_array(w, count_other_sentinels(call));
-    for (size_t i = 0; i < node_member_count(driver_node(call_server(call)->driver)); i++) {
+    for (size_t i = 0; i < *node_live(driver_node(call_server(call)->driver))->member_count; i++) {
         if (find_other_sentinel(call, i, &member)) {
             resp_write_map(w, 1 + INSTANCE_FIELDS);
             resp_write_text(w, "name");

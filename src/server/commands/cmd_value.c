@@ -9,7 +9,7 @@
 #include "exec/table/requests.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/values.h"
-#include "replication/node_limit.h"
+#include "replication/node.h"
 #include "replication/values/object.h"
 #include "replication/version/hlc.h"
 #include "server/clients/call.h"
@@ -153,7 +153,7 @@ static enum rd_err compute_here(struct call *call, struct object *object,
         return err;
     }
     if (call->row->value == value_object) {
-        (void)memory_limit_find_use(node_limit(node), key, op.now_ms, &op.use);
+        (void)memory_limit_find_use(node_live(node)->limit, key, op.now_ms, &op.use);
     }
     if (is_tracked(call)) {
         tracking_field_expires(
@@ -262,8 +262,9 @@ enum call_progress cmd_value_read(struct call *call) {
 enum call_progress cmd_value_read_use(struct call *call) {
     const struct node *node = driver_node(call_server(call)->driver);
     struct key_use use = {0};
-    return node_counts_reads(node) &&
-                   !memory_limit_find_use(node_limit(node), call->argv[2], call_time_ms(call), &use)
+    return node_live(node)->limit->cluster_state != 0 &&
+                   !memory_limit_find_use(node_live(node)->limit, call->argv[2], call_time_ms(call),
+                                          &use)
                ? read_at_home(call)
                : cmd_value_read(call);
 }

@@ -138,12 +138,11 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
 
 /* Replicas that a write of this connection would have, beside one: nothing was written yet. */
 static enum call_progress reply_all(struct call *call) {
-    struct node_stats stats;
-    uint32_t n, r, w;
+    struct node_status status;
     const struct node *node = driver_node(call_server(call)->driver);
-    node_stats(node, &stats);
-    node_quorum(node, &n, &r, &w);
-    uint64_t up = stats.members_up < n ? stats.members_up : n;
+    const uint32_t n = node_live(node)->conf->n;
+    node_status(node, driver_now(call_server(call)->driver), &status);
+    uint64_t up = status.stats.members_up < n ? status.stats.members_up : n;
     resp_write_int(call_reply(call), up > 0 ? (int64_t)up - 1 : 0);
     return CALL_DONE;
 }

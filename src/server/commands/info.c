@@ -70,7 +70,7 @@ static enum rd_err info_clocks(struct server *server, struct buf *out) {
     struct instant now = driver_now(server->driver);
     size_t wrong = 0;
     enum rd_err err = RD_OK;
-    for (size_t i = 0; i < node_member_count(node) && err == RD_OK; i++) {
+    for (size_t i = 0; i < *node_live(node)->member_count && err == RD_OK; i++) {
         struct member_view member;
         char id[NODE_ID_HEX + 1];
         int64_t ahead_ms;

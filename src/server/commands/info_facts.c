@@ -14,10 +14,7 @@
 #include "net/tls.h"
 #include "net/volley.h"
 #include "replication/core/strictness.h"
-#include "replication/node_clock.h"
-#include "replication/node_level.h"
-#include "replication/node_limit.h"
-#include "replication/node_ready.h"
+#include "replication/node.h"
 #include "replication/values/database.h"
 #include "replication/values/preflist.h"
 #include "server/allocator.h"
@@ -153,13 +150,14 @@ static struct info_cpu cpu_of(int who) {
 }
 
 const char *info_role(const struct server *server) {
-    return node_is_removed(driver_node(server->driver)) ? "removed" : "master";
+    return *node_live(driver_node(server->driver))->is_removed ? "removed" : "master";
 }
 
 static bool is_home_of(const struct node *node, uint32_t database) {
     uint16_t list[PREFLIST_MAX_N];
     size_t homes = 0;
-    const uint16_t partition = slot_partition(strictness_slot(database), node_partitions(node));
+    const uint16_t partition =
+        slot_partition(strictness_slot(database), node_live(node)->conf->partitions);
     const size_t count = node_preflist(node, partition, list, PREFLIST_MAX_N, &homes);
     for (size_t i = 0; i < least(count, homes); i++) {
         if (list[i] == 0) { /* this node */
@@ -176,11 +174,11 @@ static void show_databases(const struct database_set *set, struct info_databases
 
 /* Nobody votes before the cluster is founded. */
 static void gather_strict(const struct node *node, struct info_facts *facts) {
-    const struct database_set *strict = node_strict_databases(node);
+    const struct database_set *strict = node_live(node)->strict_databases;
     struct database_set voteless = {0};
     for (uint32_t at = database_set_next(strict, 0); facts->node.born && at < DATABASE_MOST;
          at = database_set_next(strict, at + 1)) {
-        if (is_home_of(node, at) && !node_has_vote(node, at)) {
+        if (is_home_of(node, at) && !node_database(node, at).has_vote) {
             (void)database_set_add(&voteless, at);
         }
     }
@@ -190,16 +188,22 @@ static void gather_strict(const struct node *node, struct info_facts *facts) {
 
 static void gather_cluster(const struct server *server, struct info_facts *facts) {
     const struct node *node = driver_node(server->driver);
-    struct node_id self = node_self(node);
-    node_stats(node, &facts->node);
+    struct node_id self = node_live(node)->self;
+    const struct node_conf *conf = node_live(node)->conf;
+    struct node_status status;
+    node_status(node, clock_now(), &status);
+    facts->node = status.stats;
     text_hex(self.bytes, sizeof self.bytes, facts->cluster.node_id);
-    node_quorum(node, &facts->cluster.n, &facts->cluster.r, &facts->cluster.w);
+    facts->cluster.n = conf->n;
+    facts->cluster.r = conf->r;
+    facts->cluster.w = conf->w;
     facts->process.role = info_role(server);
     facts->cluster.name = server->config->cluster_name;
     facts->cluster.protocol = NODE_PROTOCOL_NEWEST;
-    facts->cluster.level = node_level(node);
-    facts->cluster.level_possible = node_level_possible(node);
-    facts->cluster.partitions = node_partitions(node);
+    facts->cluster.level = *node_live(node)->level;
+    facts->cluster.level_possible = status.level_possible;
+    facts->cluster.clock_waits_ms = status.clock_waits_ms;
+    facts->cluster.partitions = conf->partitions;
     facts->cluster.has_hints = facts->node.hints_pending > 0;
     facts->cluster.max_hint_bytes = server->config->max_hint_bytes;
     gather_strict(node, facts);
@@ -210,8 +214,8 @@ bool info_clock_is_wrong(const struct node *node, size_t index, struct instant n
                          int64_t *ahead_ms) {
     struct member_view member;
     node_member(node, index, now, &member);
-    return member.state != MEMBER_DOWN && member.status != MEMBER_REMOVED &&
-           node_clock_ahead(node, index, now, ahead_ms) &&
+    *ahead_ms = member.clock_ahead_ms;
+    return member.state != MEMBER_DOWN && member.status != MEMBER_REMOVED && member.has_clock &&
            (*ahead_ms >= CLOCK_WRONG_MS || *ahead_ms <= -CLOCK_WRONG_MS);
 }
 
@@ -223,7 +227,7 @@ uint64_t info_hint_age_ms(const struct member_view *member, struct instant now) 
 static void gather_members(const struct server *server, struct info_facts *facts) {
     const struct node *node = driver_node(server->driver);
     struct instant now = driver_now(server->driver);
-    for (size_t i = 0; i < node_member_count(node); i++) {
+    for (size_t i = 0; i < *node_live(node)->member_count; i++) {
         struct member_view member;
         int64_t ahead_ms = 0;
         node_member(node, i, now, &member);
@@ -235,15 +239,14 @@ static void gather_members(const struct server *server, struct info_facts *facts
             facts->cluster.oldest_hint_ms = info_hint_age_ms(&member, now);
         }
     }
-    facts->cluster.clock_waits_ms = node_clock_waits_ms(node, now);
-    struct readiness readiness;
-    node_readiness(node, &readiness);
-    facts->cluster.ready = readiness.err == RD_OK && !server->clients->access->loading;
-    facts->cluster.partitions_failing = readiness.partitions_failing;
+    struct node_health health;
+    node_health(node, now, &health);
+    facts->cluster.ready = health.readiness.err == RD_OK && !server->clients->access->loading;
+    facts->cluster.partitions_failing = health.readiness.partitions_failing;
 }
 
 static void gather_limit(const struct server *server, struct info_facts *facts) {
-    const struct memory_limit *limit = node_limit(driver_node(server->driver));
+    const struct memory_limit *limit = node_live(driver_node(server->driver))->limit;
     facts->limit.bytes = limit->bytes;
     facts->limit.used_bytes = limit->usage.bytes;
     facts->limit.policy = config_choice_name("maxmemory-policy", (int)limit->policy);
@@ -287,7 +290,8 @@ bool info_next_database(struct server *server, const struct info_facts *facts, u
         uint64_t keys = i == 0 ? first_keys : store_above_in_slot(store, database_slot(i));
         if (keys > 0) {
             uint64_t held = i == 0 ? facts->store.live_keys - facts->store.above_keys : keys;
-            uint64_t ttl_ms, expiring = node_expiring(driver_node(server->driver), i, &ttl_ms);
+            const struct database_view view = node_database(driver_node(server->driver), i);
+            uint64_t ttl_ms = view.mean_ttl_ms, expiring = view.expiring;
             if (keys < held) {
                 expiring = (uint64_t)((double)expiring * ratio(keys, held) + 0.5);
             }

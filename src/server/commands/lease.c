@@ -86,9 +86,7 @@ struct resp_slice lease_key(const struct leased *value,
 
 /* The node's own R: the copy serves all connections, whatever DYNQUORUM one of them has said. */
 static uint32_t read_quorum(const struct call *call) {
-    uint32_t n, r, w;
-    node_quorum(driver_node(call_server(call)->driver), &n, &r, &w);
-    return r;
+    return node_live(driver_node(call_server(call)->driver))->conf->r;
 }
 
 enum { READ_OBJECT, READ_DUMP };
@@ -207,11 +205,11 @@ enum call_progress lease_outlast(struct call *call, const struct leased *value, 
     static const struct timeval pause = {0, LEASE_US + MARGIN_US};
     struct server *server = call_server(call);
     struct lease *lease = value->lease(call);
-    struct node_stats stats;
+    struct node_status status;
     lease->until_us = lease->renew_us = 0;
     lease->changed_us = now_us(call);
-    node_stats(driver_node(server->driver), &stats);
-    if (stats.members <= 1) {
+    node_status(driver_node(server->driver), driver_now(server->driver), &status);
+    if (status.stats.members <= 1) {
         return next(call);
     }
     struct detour *detour = begin(call, value, next);

@@ -3,7 +3,6 @@
 
 #include "base/text.h"
 #include "replication/node.h"
-#include "replication/node_clock.h"
 #include "server/clock.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -68,8 +67,7 @@ bool expiry_resolve(struct call *call, const struct expiry_option *option, uint6
 }
 
 bool quorum_parse(struct call *call, size_t index, const char *what, uint32_t *out) {
-    uint32_t n = 0, r = 0, w = 0;
-    node_quorum(driver_node(call_server(call)->driver), &n, &r, &w);
+    const uint32_t n = node_live(driver_node(call_server(call)->driver))->conf->n;
     int64_t value = 0;
     if (!call_arg_i64(call, index, &value)) {
         return false;

@@ -520,7 +520,8 @@ static enum rd_err place(struct call *call, struct resp_slice key, struct client
     }
     const struct node *node = driver_node(call_server(call)->driver);
     request->resumes =
-        node_slot(node, key.data, key.len) == node_slot(node, paused_at.data, paused_at.len);
+        slot_of_key(node_live(node)->conf->partitioner, key.data, key.len) ==
+        slot_of_key(node_live(node)->conf->partitioner, paused_at.data, paused_at.len);
     call->connection = request->resumes ? order->connection : 0;
     return RD_OK;
 }

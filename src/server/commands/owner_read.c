@@ -14,15 +14,13 @@
 
 bool owner_read_is_needed(const struct call *call) {
     const struct node *node = driver_node(call_server(call)->driver);
-    uint32_t n, r, w;
     if (call_follows(call) || call_is_of_strict_database(call)) {
         return true;
     }
-    if (!call_is_of_whole_database(call) || node_member_count(node) == 1) {
+    if (!call_is_of_whole_database(call) || *node_live(node)->member_count == 1) {
         return false;
     }
-    node_quorum(node, &n, &r, &w);
-    return (call->r != 0 ? call->r : r) > 1;
+    return (call->r != 0 ? call->r : node_live(node)->conf->r) > 1;
 }
 
 /* For a command that can have several keys, though this one has not. */

@@ -49,11 +49,11 @@ static bool is_checked(struct store *store) {
     return is_new || is_same;
 }
 
-void old_keys_note_checked(struct store *store, const struct node *node) {
+void old_keys_note_checked(struct store *store, uint64_t incarnation) {
     uint8_t bytes[sizeof(uint64_t)];
     struct store_put put = {
         .at = {.space = STORE_META, .key = CHECKED, .key_len = strlen(CHECKED)}};
-    bytes_put_u64(bytes, node_incarnation(node));
+    bytes_put_u64(bytes, incarnation);
     if (blob_new(bytes, sizeof bytes, &put.value) == RD_OK) { /* else the next start looks again */
         (void)store_put(store, &put);
         blob_unref(put.value);

@@ -7,7 +7,7 @@
 #ifndef RD_SERVER_RUN_OLD_KEYS_H
 #define RD_SERVER_RUN_OLD_KEYS_H
 
-#include "replication/node.h"
+#include "replication/core/node_conf.h"
 #include "store/open.h"
 
 /* Renames such objects and hints, and merges them with rows that have the new name already. Blocks
@@ -16,8 +16,8 @@
 enum rd_err old_keys_rename(struct store *store, const struct node_conf *conf,
                             const struct start_watch *watch, uint64_t *renamed);
 
-/* After old_keys_rename has succeeded: notes in the open batch that `node` began without such
- * rows. */
-void old_keys_note_checked(struct store *store, const struct node *node);
+/* After old_keys_rename has succeeded: notes in the open batch that the node with this
+ * incarnation (node_status) began without such rows. */
+void old_keys_note_checked(struct store *store, uint64_t incarnation);
 
 #endif

@@ -20,8 +20,7 @@
 #include "net/socket.h"
 #include "net/tls.h"
 #include "net/volley.h"
-#include "replication/node_stop.h"
-#include "replication/node_users.h"
+#include "replication/node.h"
 #include "server/allocator.h"
 #include "server/background_worker.h"
 #include "server/clients/access.h"
@@ -123,14 +122,20 @@ static void on_users(void *arg, const struct users_view *users) {
     settings_tell_doors(clients->server);
 }
 
+static struct node_status status_of(const struct server *server) {
+    struct node_status status;
+    node_status(driver_node(server->driver), driver_now(server->driver), &status);
+    return status;
+}
+
 static bool nothing_in_flight(struct server *server) {
-    return node_may_end(driver_node(server->driver)) && clients_busy(server->clients) == 0;
+    return status_of(server).may_end && clients_busy(server->clients) == 0;
 }
 
 /* Who comes before there are links to the others would be told that these cannot be reached. */
 static void wait_for_members(struct server *server) {
-    const struct node *node = driver_node(server->driver);
-    if (node_has_links(node) && !node_awaits_users(node)) {
+    const struct node_status status = status_of(server);
+    if (status.has_links && !status.awaits_users) {
         return;
     }
     for (size_t i = 0; i < LISTENERS; i++) {
@@ -142,10 +147,10 @@ static void wait_for_members(struct server *server) {
 }
 
 static void let_clients_in(struct server *server) {
-    const struct node *node = driver_node(server->driver);
-    bool awaits_users = node_awaits_users(node);
+    const struct node_status status = status_of(server);
+    const bool awaits_users = status.awaits_users;
     uint64_t until_us = server->waiting_until_us + (awaits_users ? (USERS_MS - MEET_MS) * 1000 : 0);
-    if (clock_now().mono_us < until_us && (awaits_users || !node_has_links(node))) {
+    if (clock_now().mono_us < until_us && (awaits_users || !status.has_links)) {
         return;
     }
     for (size_t i = 0; i < LISTENERS; i++) {
@@ -167,7 +172,7 @@ void server_run(struct server *server) {
         if (server->waiting_until_us > 0) {
             let_clients_in(server);
         }
-        if (!server->stopping && node_is_outdated(driver_node(server->driver))) {
+        if (!server->stopping && *node_live(driver_node(server->driver))->is_outdated) {
             server->outdated = true;
             server_stop(server);
         }
@@ -347,6 +352,8 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
             .backlog = (int)config->tcp_backlog,
             .refuse_remote_peers = peer_secrets_keep_remote_out(config),
             .tls = config->tls_cluster ? server->tls : NULL,
+            .rmw = compute,
+            .rmw_arg = server,
             .on_reply = clients_on_reply,
             .on_glance = clients_on_glance,
             .on_expected = clients_on_expected,
@@ -364,10 +371,9 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
         err = driver_new(&driver, &server->driver, why);
     }
     if (err == RD_OK && is_checked) {
-        old_keys_note_checked(server->store, driver_node(server->driver));
+        old_keys_note_checked(server->store, status_of(server).incarnation);
     }
     if (err == RD_OK) {
-        node_set_rmw(driver_node(server->driver), compute, server);
         err = background_worker_new(server, on_background_done, &server->background);
         snprintf(why, sizeof why, "%s", rd_err_text(err));
     }
@@ -547,7 +553,7 @@ static bool is_seed(const struct config *config, const struct node_address *addr
 
 /* Where the other members are: the empty store will not know. */
 static enum rd_err add_seeds(const struct node *node, struct config *config) {
-    size_t count = node_member_count(node);
+    size_t count = *node_live(node)->member_count;
     struct node_address *seeds =
         realloc(config->seeds, (config->seed_count + count) * sizeof *seeds);
     if (seeds == NULL) {

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "replication/node.h"
-#include "replication/node_limit.h"
 #include "server/clients/client.h"
 #include "server/clients/observers.h"
 #include "server/config/doors.h"
@@ -49,11 +48,23 @@ static bool take_tls(struct server *server, char reason[CONFIG_REASON_BYTES]) {
     return true;
 }
 
+static struct node_settings current_settings(const struct server *server) {
+    struct node_status status;
+    node_status(driver_node(server->driver), driver_now(server->driver), &status);
+    return status.settings;
+}
+
+/* For changes that leave R and W as they are, and so cannot be refused. */
+static void configure(struct server *server, const struct node_settings *settings) {
+    (void)node_configure(driver_node(server->driver), settings);
+}
+
 static bool take_quorums(struct server *server, char reason[CONFIG_REASON_BYTES]) {
     const struct config *config = server->config;
-    return is_fine(node_set_quorum(driver_node(server->driver), (uint32_t)config->read_quorum,
-                                   (uint32_t)config->write_quorum),
-                   reason);
+    struct node_settings settings = current_settings(server);
+    settings.r = (uint32_t)config->read_quorum;
+    settings.w = (uint32_t)config->write_quorum;
+    return is_fine(node_configure(driver_node(server->driver), &settings), reason);
 }
 
 static bool take_fsync(struct server *server, char reason[CONFIG_REASON_BYTES]) {
@@ -61,35 +72,48 @@ static bool take_fsync(struct server *server, char reason[CONFIG_REASON_BYTES]) 
     if (!is_fine(store_set_fsync(server->store, fsync), reason)) {
         return false;
     }
-    node_set_commits_sync(driver_node(server->driver), fsync == STORE_FSYNC_ALWAYS);
+    struct node_settings settings = current_settings(server);
+    settings.commits_sync = fsync == STORE_FSYNC_ALWAYS;
+    configure(server, &settings);
     return true;
 }
 
 static void take_anti_entropy(struct server *server) {
-    node_set_anti_entropy(driver_node(server->driver), server->config->anti_entropy,
-                          (uint32_t)server->config->anti_entropy_interval_ms);
+    struct node_settings settings = current_settings(server);
+    settings.anti_entropy = server->config->anti_entropy;
+    settings.anti_entropy_interval_ms = (uint32_t)server->config->anti_entropy_interval_ms;
+    configure(server, &settings);
 }
 
 static void take_handoff(struct server *server) {
     const struct config *config = server->config;
-    node_set_handoff(driver_node(server->driver), config->sloppy_quorum, config->hinted_handoff,
-                     config->max_hint_bytes, config->handoff_rate);
+    struct node_settings settings = current_settings(server);
+    settings.sloppy_quorum = config->sloppy_quorum;
+    settings.hinted_handoff = config->hinted_handoff;
+    settings.max_hint_bytes = config->max_hint_bytes;
+    settings.handoff_rate = config->handoff_rate;
+    configure(server, &settings);
 }
 
 static void take_grace(struct server *server) {
-    node_set_tombstone_grace(driver_node(server->driver),
-                             (uint64_t)server->config->tombstone_grace_s * 1000);
+    struct node_settings settings = current_settings(server);
+    settings.tombstone_grace_ms = (uint64_t)server->config->tombstone_grace_s * 1000;
+    configure(server, &settings);
 }
 
 static void take_limit(struct server *server) {
     store_set_limit(server->store, (uint64_t)server->config->max_data_bytes);
-    node_set_limit(driver_node(server->driver), (uint64_t)server->config->max_data_bytes,
-                   (enum eviction_policy)server->config->eviction_policy);
+    struct node_settings settings = current_settings(server);
+    settings.limit_bytes = (uint64_t)server->config->max_data_bytes;
+    settings.limit_policy = (enum eviction_policy)server->config->eviction_policy;
+    configure(server, &settings);
 }
 
 static void take_loglevel(struct server *server) {
     log_set_level(server->log, (enum log_level)server->config->loglevel);
-    node_set_trace(driver_node(server->driver), server->config->loglevel == LOG_DEBUG);
+    struct node_settings settings = current_settings(server);
+    settings.trace = server->config->loglevel == LOG_DEBUG;
+    configure(server, &settings);
 }
 
 static void take_protection(struct server *server) {
@@ -97,9 +121,9 @@ static void take_protection(struct server *server) {
 }
 
 static void take_secrets(struct server *server) {
-    struct node_secrets secrets;
-    peer_secrets_of(server->config, &secrets);
-    node_set_secrets(driver_node(server->driver), &secrets);
+    struct node_settings settings = current_settings(server);
+    peer_secrets_of(server->config, &settings.secrets);
+    configure(server, &settings);
     take_protection(server);
 }
 
@@ -120,7 +144,7 @@ static const struct {
     const char *name;
     trier *try;
     taker *take; /* one of both */
-} settings[] = {
+} directives[] = {
     {"maxclients", take_maxclients, NULL},
     {"tls-cert-file", take_tls, NULL},
     {"tls-key-file", take_tls, NULL},
@@ -148,7 +172,7 @@ static const struct {
     {"protected-mode", NULL, take_protection},
 };
 
-#define SETTINGS (sizeof settings / sizeof settings[0])
+#define SETTINGS (sizeof directives / sizeof directives[0])
 
 static bool is_named(const char *const *names, size_t count, const char *name) {
     for (size_t i = 0; i < count; i++) {
@@ -164,17 +188,17 @@ static bool take_all(struct server *server, const char *const *names, size_t cou
     trier *tried = NULL;
     taker *taken = NULL;
     for (size_t i = 0; i < SETTINGS; i++) {
-        if (!is_named(names, count, settings[i].name)) {
+        if (!is_named(names, count, directives[i].name)) {
             continue;
         }
-        if (settings[i].try != NULL && settings[i].try != tried) {
-            tried = settings[i].try;
+        if (directives[i].try != NULL && directives[i].try != tried) {
+            tried = directives[i].try;
             if (!tried(server, reason)) {
                 return false;
             }
         }
-        if (settings[i].take != NULL && settings[i].take != taken) {
-            taken = settings[i].take;
+        if (directives[i].take != NULL && directives[i].take != taken) {
+            taken = directives[i].take;
             taken(server);
         }
     }

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "replication/node_users.h"
+#include "replication/node.h"
 #include "replication/values/roster.h"
 #include "server/clients/access.h"
 #include "server/clients/client_list.h"
@@ -30,8 +30,9 @@ enum rd_err user_setup_check(const struct config *config, bool *no_login,
 }
 
 static void follow(struct server *server) {
-    const struct users_view users = node_users(driver_node(server->driver));
-    access_on_users(server->clients, &users);
+    struct node_status status;
+    node_status(driver_node(server->driver), driver_now(server->driver), &status);
+    access_on_users(server->clients, &status.users);
 }
 
 /* Who has edited a file and restarted expects it to count. */

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "replication/node_ready.h"
+#include "replication/node.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
@@ -18,8 +18,9 @@ void probes_answer_health(struct evhttp_request *request) {
 }
 
 void probes_answer_ready(const struct server *server, struct evhttp_request *request) {
-    struct readiness readiness;
-    node_readiness(driver_node(server->driver), &readiness);
+    struct node_health health;
+    node_health(driver_node(server->driver), driver_now(server->driver), &health);
+    const struct readiness readiness = health.readiness;
     if (server->clients->access->loading) {
         http_refuse(request, HTTP_SERVUNAVAIL, ACCESS_LOADING);
     } else if (readiness.err != RD_OK) {

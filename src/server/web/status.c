@@ -134,10 +134,9 @@ static void write_member(struct resp_writer *w, const struct survey_member *memb
 
 /* For each partition the indices of its home replicas. */
 static void write_ring(struct resp_writer *w, const struct node *node) {
-    uint32_t n, r, quorum;
-    node_quorum(node, &n, &r, &quorum);
-    resp_write_array(w, node_partitions(node));
-    for (uint32_t p = 0; p < node_partitions(node); p++) {
+    const uint32_t n = node_live(node)->conf->n;
+    resp_write_array(w, node_live(node)->conf->partitions);
+    for (uint32_t p = 0; p < node_live(node)->conf->partitions; p++) {
         uint16_t list[PREFLIST_MAX_N];
         size_t homes = 0;
         (void)node_preflist(node, (uint16_t)p, list, n, &homes);

@@ -5,14 +5,14 @@
 #include <stdlib.h>
 
 #include "base/text.h"
-#include "replication/node_clock.h"
+#include "replication/node.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"
 #include "server/commands/info_facts.h"
 
 static void add_transfers(const struct node *node, struct survey *survey) {
     struct transfer_view moves;
-    for (uint32_t p = 0; p < node_partitions(node); p++) {
+    for (uint32_t p = 0; p < node_live(node)->conf->partitions; p++) {
         if (!node_transfer(node, (uint16_t)p, &moves)) {
             continue;
         }
@@ -30,7 +30,7 @@ static void add_transfers(const struct node *node, struct survey *survey) {
 enum rd_err survey_take(struct server *server, struct survey *out) {
     const struct node *node = driver_node(server->driver);
     struct instant now = clock_now();
-    struct survey survey = {.count = node_member_count(node)};
+    struct survey survey = {.count = *node_live(node)->member_count};
     survey.members = calloc(survey.count, sizeof *survey.members);
     if (survey.members == NULL) {
         return RD_ENOMEM;
@@ -45,12 +45,14 @@ enum rd_err survey_take(struct server *server, struct survey *out) {
         snprintf(member->address, sizeof member->address, "%s:%u", view->address.host,
                  (unsigned)view->address.port);
         member->hint_age_ms = info_hint_age_ms(view, now);
-        member->clock_known =
-            view->state != MEMBER_DOWN && node_clock_ahead(node, i, now, &member->clock_ahead_ms);
-        node_member_times(node, i, &member->times);
+        member->clock_known = view->state != MEMBER_DOWN && view->has_clock;
+        member->clock_ahead_ms = view->clock_ahead_ms;
+        member->times = view->times != NULL ? *view->times : (struct latency_counts){0};
     }
     add_transfers(node, &survey);
-    node_transfer_pace(node, now, &survey.pace);
+    struct node_health health;
+    node_health(node, now, &health);
+    survey.pace = health.pace;
     *out = survey;
     return RD_OK;
 }
