@@ -469,7 +469,6 @@ static void measure_runs(const char *dir) {
     struct blob *value = NULL;
     struct store *store = open_store(dir, 16000, &value);
     struct store_stats stats;
-    store_allow_runs(store);
     for (unsigned batch = 0; batch < MERGES; batch++) {
         commit_batches(store, value, batch, batch + 1);
         if (store_blocks_merge(store) != RD_OK) {

@@ -125,7 +125,6 @@ static void open_store(struct bench *bench, enum store_fsync fsync) {
     if (store_blocks_open(&conf, &bench->store, reason) != RD_OK) {
         die(reason);
     }
-    store_allow_runs(bench->store);
 }
 
 /* How long this thread has waited for a processor, so far. */

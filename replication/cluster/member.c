@@ -49,8 +49,6 @@ enum level member_level(const struct member *member) {
 }
 
 void member_set_level(struct member *self, enum level level) {
-    if (level == LEVEL_FIRST)
-        return;
     if (self->version >> VERSION_COUNT_SHIFT == 0) /* there are no ports, and that is to stay so */
         self->version = (uint64_t)1 << VERSION_COUNT_SHIFT;
     self->version |= (uint64_t)level << VERSION_LEVEL_SHIFT;

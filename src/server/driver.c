@@ -624,7 +624,6 @@ enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char
     driver->on_expected = conf->on_expected;
     driver->on_commit = conf->on_commit;
     driver->on_level = conf->on_level;
-    store_allow_runs(driver->store);
     driver->on_background = conf->on_background;
     driver->on_heard = conf->on_heard;
     driver->on_message = conf->on_message;

@@ -63,6 +63,7 @@ struct store_blocks {
     struct blob *read;   /* the last value read from memory: used again if nobody has kept it */
     struct blob *peeked; /* the last value of the table that was peeked at */
     enum store_fsync fsync;
+    bool stays_flat;         /* as in struct store_conf */
     unsigned format_level;   /* the level that the folder's format has */
     uint64_t seq;            /* of the newest commit */
     uint64_t usual_limit;    /* of a memtable, where the disk has space for it */

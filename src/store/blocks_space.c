@@ -50,8 +50,7 @@ static uint64_t rewrite_bytes(struct store_blocks *engine) {
     const struct table_space *space = &engine->writer.space;
     uint64_t bytes = space->section_bytes + node_rewrite_bytes(engine);
     for (int i = 0; i < STORE_SPACES; i++) {
-        const bool is_counted =
-            i == STORE_NODES || (i == STORE_OBJECTS && engine->store.allows_runs);
+        const bool is_counted = i == STORE_NODES || (i == STORE_OBJECTS && !engine->stays_flat);
         bytes += is_counted ? 0 : space->flat_bytes[i];
     }
     return bytes;

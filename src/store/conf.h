@@ -23,6 +23,9 @@ struct store_conf {
     struct start_watch watch; /* of the start; and of the end, as long as it is not taken away */
     uint64_t secret; /* random: with it nobody can choose keys that slow down finding others */
     bool locked;     /* the caller holds the folder's lock (sqlite_dir_lock) */
+    /* blocks: a flat table gets no sorted runs. For bulk loads, whose rows come in order, so that
+     * merges only append. */
+    bool stays_flat;
 
     /* For tests and benchmarks; 0: a default. */
 

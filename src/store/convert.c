@@ -130,6 +130,7 @@ static enum rd_err convert(const struct store_conf *conf, const char *folder,
     original.locked = true;
     fresh.dir = folder;
     fresh.fsync = STORE_FSYNC_NO;
+    fresh.stays_flat = true;
     if (mkdir(folder, 0700) != 0) {
         return disk_say(disk_errno(errno), reason, "cannot make %s: %s", folder, strerror(errno));
     }

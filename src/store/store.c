@@ -669,10 +669,6 @@ enum rd_err store_sync(struct store *store) {
     return err;
 }
 
-void store_allow_runs(struct store *store) {
-    store->allows_runs = true;
-}
-
 void store_set_level(struct store *store, unsigned level) {
     store->level = level > store->level ? level : store->level;
 }

@@ -189,10 +189,6 @@ uint64_t store_losses(const struct store *store);
  * store_put does the same for a row that needs LEVEL_TREES. */
 void store_set_level(struct store *store, unsigned level);
 
-/* From now on the engine `blocks` may give a large table sorted runs, which release 0.1.0 cannot
- * read. A table that has them keeps them in any case. */
-void store_allow_runs(struct store *store);
-
 /* Fills `out`. */
 void store_stats(const struct store *store, struct store_stats *out);
 

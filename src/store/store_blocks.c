@@ -79,7 +79,7 @@ static void hand_over(struct store_blocks *engine) {
     engine->frozen = true;
     engine->prepared = false;
     engine->moved = 0;
-    engine->writer.may_begin_runs = engine->store.allows_runs;
+    engine->writer.may_begin_runs = !engine->stays_flat;
     engine->writer.spare_bytes = engine->memtable_limit;
     engine->writer.policy.reclaims = engine->store.reserve.state != DISK_OK;
     engine->writer.policy.is_limited = engine->store.reserve.limit_bytes != 0;
@@ -717,6 +717,7 @@ static enum rd_err set_up(struct store_blocks *engine, const struct store_conf *
         wal_sync_enable(journal->sync, conf->fsync == STORE_FSYNC_EVERYSEC);
     }
     engine->writer.compresses_from = table_compresses_from(conf->compression);
+    engine->stays_flat = conf->stays_flat;
     engine_set_most(engine);
     store_measure_disk(&engine->store);
     if (pending) {

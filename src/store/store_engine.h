@@ -114,7 +114,6 @@ struct store {
     uint64_t last_ticket; /* of store_sync_behind */
     int sync_fd;          /* see store_notify_syncs; -1: there is none */
     uint64_t losses;      /* see store_losses */
-    bool allows_runs;     /* see store_allow_runs */
     unsigned level; /* the highest that the folder has had, or that store_set_level was told */
     size_t awaited; /* gets and scans whose rows are being brought */
     int wake_fd;    /* readable when some of them are there; -1: there is none */

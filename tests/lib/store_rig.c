@@ -78,6 +78,7 @@ enum rd_err rig_start(struct rig *rig, char reason[STORE_REASON_BYTES]) {
         .cache_bytes = rig->cache_bytes != 0 ? rig->cache_bytes : 1 << 20,
         .memtable_bytes = rig->memtable_bytes,
         .journal_bytes = rig->memtable_bytes == 0 && rig->engine < RIG_SMALL ? 256 << 10 : 32 << 10,
+        .stays_flat = rig->stays_flat,
         .vfs = rig->vfs,
         .watch = rig->watch,
     };
@@ -88,11 +89,7 @@ enum rd_err rig_start(struct rig *rig, char reason[STORE_REASON_BYTES]) {
     if (rig->engine == RIG_COLLIDING) {
         conf.ignored_hash_bits = ~(uint64_t)1;
     }
-    enum rd_err err = store_open(&conf, &rig->store, reason);
-    if (err == RD_OK && !rig->stays_flat) {
-        store_allow_runs(rig->store);
-    }
-    return err;
+    return store_open(&conf, &rig->store, reason);
 }
 
 static bool has_blocks(const struct rig *rig) {

@@ -264,7 +264,7 @@ static void change_catalogue(const char *sql) {
     catalogue_close(&catalogue);
 }
 
-START_TEST(runs_begin_only_when_they_are_allowed) {
+START_TEST(a_bulk_load_begins_no_runs) {
     rig.stays_flat = true;
     ck_assert_int_eq(format_after_many(0, false), 8);
     rig.stays_flat = false;
@@ -321,7 +321,7 @@ int main(void) {
     tcase_add_test(tcase, a_catalogue_that_is_written_anew_keeps_it);
     tcase_add_test(tcase, it_says_whether_there_are_runs);
     tcase_add_loop_test(tcase, runs_of_format_11_are_read_beside_new_ones, 0, 2);
-    tcase_add_test(tcase, runs_begin_only_when_they_are_allowed);
+    tcase_add_test(tcase, a_bulk_load_begins_no_runs);
     tcase_add_loop_test(tcase, one_copy_of_the_manifest_is_enough, 0, 2);
     tcase_add_loop_test(tcase, runs_without_a_manifest_are_refused, 0, 3);
     tcase_add_loop_test(tcase, other_formats_are_refused_in_words, 0, 2);

@@ -120,7 +120,7 @@ END_TEST
 /* Its first merge must not have to rewrite all of it. */
 START_TEST(a_large_flat_table_gets_its_filters_bit_by_bit) {
     enum { BATCHES = 24 };
-    rig.store->allows_runs = false;
+    engine()->stays_flat = true;
     fill(1, BATCHES);
     ck_assert_uint_eq(stats().runs, 0);
     for (unsigned merges = 1; merges <= 4; merges++) {
