@@ -9,9 +9,7 @@
  *
  * The driver numbers the changes, and holds back the reply to a SUBSCRIBE or UNSUBSCRIBE until the
  * members have its change (NOTICE_SUBSCRIBERS_KNOWN). A member that is not healthy, or has been
- * behind for MESSAGES_PATIENCE_US, is not waited for until it has caught up.
- *
- * Members with an older protocol send no counts, and get none. */
+ * behind for MESSAGES_PATIENCE_US, is not waited for until it has caught up. */
 #ifndef RD_REPLICATION_CLUSTER_SUBSCRIBERS_H
 #define RD_REPLICATION_CLUSTER_SUBSCRIBERS_H
 

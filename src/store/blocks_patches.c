@@ -5,9 +5,6 @@
 
 void engine_find_patches(struct store_blocks *engine, const struct batch *batch) {
     const struct memtable *mem = &engine_active(engine)->mem;
-    if (engine->format_level == 0) { /* release 0.1.0 can still open the folder */
-        return;
-    }
     for (size_t i = 0; i < batch->count; i++) {
         struct batch_row *row = &batch->rows[i];
         const struct blob *now = row->now.value;

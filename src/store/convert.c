@@ -92,7 +92,7 @@ static enum rd_err compare_page(struct job *job, enum store_space space, const s
 }
 
 static bool counts_are_equal(const struct store *a, const struct store *b) {
-    return a->level == b->level && memcmp(a->live, b->live, sizeof a->live) == 0 &&
+    return a->level <= b->level && memcmp(a->live, b->live, sizeof a->live) == 0 &&
            memcmp(a->leaves, b->leaves,
                   (size_t)SLOT_COUNT * STORE_LEAVES_PER_SLOT * sizeof *a->leaves) == 0;
 }

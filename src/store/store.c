@@ -17,7 +17,6 @@
 
 #include "base/prefetch.h"
 #include "replication/core/level.h"
-#include "replication/values/hint.h"
 #include "store/store_engine.h"
 #include "store/timing.h"
 
@@ -463,28 +462,12 @@ enum rd_err store_meta_get(struct store *store, const char *name, struct blob **
     return store_get_now(store, &at, out);
 }
 
-/* True of a row that releases before LEVEL_TREES cannot read. */
-static bool needs_trees(const struct store_put *put) {
-    struct resp_slice object;
-    if (put->at.space >= STORE_NODES || put->value == NULL) {
-        return put->at.space >= STORE_NODES;
-    }
-    if (put->value->len <= sizeof(uint64_t)) { /* an object has more than its checksum */
-        return false;
-    }
-    if (put->at.space == STORE_HINTS) {
-        return hint_object_bytes(put->value, &object) == RD_OK && object_row_has_collection(object);
-    }
-    return put->at.space == STORE_OBJECTS &&
-           object_row_has_collection((struct resp_slice){put->value->bytes, put->value->len});
-}
-
 enum rd_err store_put(struct store *store, const struct store_put *put) {
     checked(store);
     key_check(&put->at);
     store->stats.puts++;
-    if (store->level < LEVEL_TREES && needs_trees(put)) {
-        store->level = LEVEL_TREES;
+    if (store->level < LEVEL_LOWEST) {
+        store->level = LEVEL_LOWEST;
     }
     return batch_put(&store->batch, put);
 }

@@ -158,7 +158,6 @@ static void store_and_die(struct rig *rig, struct key *key, bool merges) {
     pid_t pid = fork();
     if (pid == 0) {
         MUST(rig_start(rig, reason) == RD_OK);
-        store_set_level(rig->store, 1);
         uint64_t before = key->row->len;
         _exit(store_versions(rig, key, merges) < 2 * before + (uint64_t)WRITES * 1000 ? 0 : 3);
     }
@@ -208,7 +207,6 @@ START_TEST(the_patch_of_a_failed_commit_does_not_count_behind_a_merge) {
     struct blob *stored = blob_ref(key.row);
     rig_make_dir(&rig);
     ck_assert_msg(rig_start(&rig, reason) == RD_OK, "%s", reason);
-    store_set_level(rig.store, 1);
     MUST(store_version(&rig, &key) == RD_OK);
     write_key(&key);
     shim_fail_flushes(true);
@@ -225,16 +223,6 @@ START_TEST(the_patch_of_a_failed_commit_does_not_count_behind_a_merge) {
 }
 END_TEST
 
-START_TEST(a_folder_that_the_first_release_opens_has_no_patches) {
-    struct rig rig = {.fsync = STORE_FSYNC_NO};
-    struct key key = new_key(STRING, 5);
-    rig_open(&rig, RIG_BLOCKS);
-    ck_assert_uint_gt(store_versions(&rig, &key, false), (uint64_t)WRITES * 14000);
-    rig_close(&rig);
-    free_key(&key);
-}
-END_TEST
-
 /* Else a start would have to apply patches without end. */
 START_TEST(patches_fill_a_journal_by_the_size_of_their_rows) {
     char reason[STORE_REASON_BYTES];
@@ -243,7 +231,6 @@ START_TEST(patches_fill_a_journal_by_the_size_of_their_rows) {
     struct store_stats stats = {0};
     rig_make_dir(&rig);
     ck_assert_msg(rig_start(&rig, reason) == RD_OK, "%s", reason);
-    store_set_level(rig.store, 1);
     (void)store_versions(&rig, &key, false);
     for (int i = 0; i < 1000 && stats.merges == 0; i++) { /* the merger may be busy for a while */
         MUST(rig_put(&rig, rig_key(STORE_META, 0, BYTES("m"), NULL, 0), NULL, 0) == RD_OK);
@@ -292,7 +279,6 @@ int main(void) {
     tcase_add_loop_test(tc, a_damaged_patch_is_refused_or_stays_in_bounds, 0, LARGE_STRING);
     tcase_add_loop_test(tc, a_start_applies_the_patches, 0, 2 * SORTS);
     tcase_add_test(tc, the_patch_of_a_failed_commit_does_not_count_behind_a_merge);
-    tcase_add_test(tc, a_folder_that_the_first_release_opens_has_no_patches);
     tcase_add_test(tc, patches_fill_a_journal_by_the_size_of_their_rows);
     tcase_add_test(tc, a_patch_that_appends_is_applied_in_place);
     suite_add_tcase(suite, tc);

@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "replication/core/level.h"
 #include "store/catalogue.h"
 #include "store/store_blocks.h"
 #include "store/table_salvage.h"
@@ -79,35 +80,40 @@ static void live_and_die(void (*life)(void)) {
 
 static void store_what_needs_it(void) {
     put(1);
-    store_set_level(rig.store, 1);
+    store_set_level(rig.store, LEVEL_STRICT);
     put(2);
 }
 
 START_TEST(it_rises_with_the_first_commit_that_may_need_it) {
     start();
     put(1);
-    store_set_level(rig.store, 0);
-    put(2);
     stop();
-    ck_assert_int_eq(swap_format(0), 8);
+    ck_assert_int_eq(swap_format(0), 17);
     live_and_die(store_what_needs_it);
-    ck_assert_int_eq(swap_format(0), 9);
+    ck_assert_int_eq(swap_format(0), 20);
     start();
     expect(1);
     expect(2);
     put(3); /* who has not heard of a level yet takes nothing back */
     stop();
-    ck_assert_int_eq(swap_format(0), 9);
+    ck_assert_int_eq(swap_format(0), 20);
+}
+END_TEST
+
+START_TEST(an_old_format_is_read_but_not_written) {
+    static const int old_formats[] = {8, 9, 14};
     start();
-    store_set_level(rig.store, 2);
-    put(4);
+    put(1);
     stop();
-    ck_assert_int_eq(swap_format(0), 14);
+    (void)swap_format(old_formats[_i]);
     start();
-    expect(4);
-    put(5);
+    expect(1);
     stop();
-    ck_assert_int_eq(swap_format(0), 14);
+    ck_assert_int_eq(swap_format(0), old_formats[_i]);
+    start();
+    put(2);
+    stop();
+    ck_assert_int_eq(swap_format(0), 17);
 }
 END_TEST
 
@@ -118,10 +124,10 @@ static void store_little(void) {
 /* The process was killed when the folder had its new format, and the commit was not written. */
 START_TEST(a_crash_in_between_loses_nothing) {
     live_and_die(store_little);
-    ck_assert_int_eq(swap_format(9), 8);
+    ck_assert_int_eq(swap_format(20), 17);
     start();
     expect(1);
-    store_set_level(rig.store, 1);
+    store_set_level(rig.store, LEVEL_STRICT);
     put(2);
     stop();
     start();
@@ -152,7 +158,7 @@ static int fail_power(const struct shim_image *image, enum shim_loss loss, uint6
     bool needs_it = has(2);
     stop();
     int format = swap_format(0);
-    ck_assert_int_ge(format, needs_it ? 9 : 8);
+    ck_assert_int_ge(format, needs_it ? 20 : 17);
     return format;
 }
 
@@ -164,7 +170,7 @@ START_TEST(power_fails_while_it_rises) {
     start();
     put(1);
     shim_mark(1, true);
-    store_set_level(rig.store, 1);
+    store_set_level(rig.store, LEVEL_STRICT);
     put(2);
     shim_mark(2, true);
     stop();
@@ -177,7 +183,7 @@ START_TEST(power_fails_while_it_rises) {
         }
         for (int loss = SHIM_LOSE_ALL; loss <= SHIM_LOSE_NONE; loss++) {
             int format = fail_power(image, (enum shim_loss)loss, step);
-            raised_without_need += format == 9 && shim_image_mark(image, true) == 1;
+            raised_without_need += format == 20 && shim_image_mark(image, true) == 1;
         }
     }
     ck_assert_uint_gt(raised_without_need, 0); /* so some failed in the very middle */
@@ -193,17 +199,16 @@ START_TEST(a_catalogue_that_is_written_anew_keeps_it) {
     expect(1);
     expect(2);
     stop();
-    ck_assert_int_eq(swap_format(0), 9);
+    ck_assert_int_eq(swap_format(0), 20);
 }
 END_TEST
 
 enum { MANY = 200 };
 
 /* Writes far more than a memtable holds, or erases it all. Returns the format after that. */
-static int format_after_many(unsigned level, bool erase) {
+static int format_after_many(bool erase) {
     rig.memtable_bytes = 2000;
     start();
-    store_set_level(rig.store, level);
     for (unsigned key = 0; key < MANY; key++) {
         MUST(rig_put(&rig, address(&key), erase ? NULL : &key, sizeof key) == RD_OK);
         MUST(key % 50 < 49 || (rig_commit(&rig) == RD_OK && rig_merge(&rig) == RD_OK));
@@ -217,21 +222,21 @@ static int format_after_many(unsigned level, bool erase) {
 }
 
 START_TEST(it_says_whether_there_are_runs) {
-    ck_assert_int_eq(format_after_many(0, false), 12);
-    ck_assert_int_eq(format_after_many(0, true), 8);
-    ck_assert_int_eq(format_after_many(0, false), 12);
+    ck_assert_int_eq(format_after_many(false), 19);
+    ck_assert_int_eq(format_after_many(true), 17);
+    ck_assert_int_eq(format_after_many(false), 19);
     live_and_die(store_what_needs_it);
-    ck_assert_int_eq(swap_format(0), 13);
+    ck_assert_int_eq(swap_format(0), 22);
     ck_assert_int_eq(table_mark_damaged(rig.dir, true), RD_OK);
     start();
     expect(MANY - 1);
     stop();
-    ck_assert_int_eq(swap_format(0), 13);
-    ck_assert_int_eq(format_after_many(0, true), 9);
+    ck_assert_int_eq(swap_format(0), 22);
+    ck_assert_int_eq(format_after_many(true), 20);
 }
 END_TEST
 
-/* The folder is what format_after_many(1, false) left in commit e5cb587b. */
+/* The folder is what format_after_many left in commit e5cb587b, at level 1. */
 START_TEST(runs_of_format_11_are_read_beside_new_ones) {
     char archive[4096];
     char *const words[] = {(char[]){"tar"}, (char[]){"-xJf"}, archive,
@@ -245,7 +250,7 @@ START_TEST(runs_of_format_11_are_read_beside_new_ones) {
     MUST(waitpid(pid, &status, 0) == pid && status == 0);
     MUST(_i == 0 || table_mark_damaged(rig.dir, true) == RD_OK);
     for (unsigned keys = MANY; keys <= 2 * MANY; keys += MANY) {
-        ck_assert_int_eq(swap_format(0), keys == MANY ? 11 : 13);
+        ck_assert_int_eq(swap_format(0), keys == MANY ? 11 : 19);
         start();
         for (unsigned key = 0; key < keys + MANY; key++) {
             (key < keys ? expect : put)(key);
@@ -266,16 +271,16 @@ static void change_catalogue(const char *sql) {
 
 START_TEST(a_bulk_load_begins_no_runs) {
     rig.stays_flat = true;
-    ck_assert_int_eq(format_after_many(0, false), 8);
+    ck_assert_int_eq(format_after_many(false), 17);
     rig.stays_flat = false;
-    ck_assert_int_eq(format_after_many(1, false), 13);
+    ck_assert_int_eq(format_after_many(false), 19);
     rig.stays_flat = true;
-    ck_assert_int_eq(format_after_many(1, false), 13);
+    ck_assert_int_eq(format_after_many(false), 19);
 }
 END_TEST
 
 START_TEST(one_copy_of_the_manifest_is_enough) {
-    ck_assert_int_eq(format_after_many(0, false), 12);
+    ck_assert_int_eq(format_after_many(false), 19);
     change_catalogue(_i == 0 ? "UPDATE manifest SET checksum=1" : "UPDATE runs SET checksum=1");
     ck_assert_uint_eq(store_blocks_check(rig.dir, stdout), 1);
     start();
@@ -288,7 +293,7 @@ START_TEST(runs_without_a_manifest_are_refused) {
     static const char *const harms[] = {"UPDATE manifest SET checksum=1; DELETE FROM runs",
                                         "DROP TABLE manifest; DROP TABLE runs",
                                         "PRAGMA user_version=8"};
-    ck_assert_int_eq(format_after_many(0, false), 12);
+    ck_assert_int_eq(format_after_many(false), 19);
     change_catalogue(harms[_i]);
     ck_assert_int_eq(rig_start(&rig, reason), RD_ECORRUPT);
     ck_assert_msg(strstr(reason, "data.db is damaged") != NULL, "%s", reason);
@@ -316,6 +321,7 @@ int main(void) {
     TCase *tcase = tcase_create("format");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, it_rises_with_the_first_commit_that_may_need_it);
+    tcase_add_loop_test(tcase, an_old_format_is_read_but_not_written, 0, 3);
     tcase_add_test(tcase, a_crash_in_between_loses_nothing);
     tcase_add_test(tcase, power_fails_while_it_rises);
     tcase_add_test(tcase, a_catalogue_that_is_written_anew_keeps_it);

@@ -30,7 +30,6 @@ static struct store_key address(const unsigned *key) {
 static void start(struct world *world) {
     char reason[STORE_REASON_BYTES];
     ck_assert_msg(rig_start(&world->rig, reason) == RD_OK, "%s", reason);
-    store_set_level(world->rig.store, 1);
 }
 
 static struct world *new_world(uint64_t cache_bytes) {

@@ -173,7 +173,6 @@ START_TEST(a_damaged_row_stops_counting) {
 END_TEST
 
 START_TEST(a_damaged_page_costs_only_its_rows) {
-    store_set_level(rig.store, 1);
     fill();
     store_close(&rig.store);
     long at = find_in_file(0, 0, "value0150");
@@ -185,7 +184,7 @@ START_TEST(a_damaged_page_costs_only_its_rows) {
     ck_assert_uint_eq(store_live_count(rig.store, 0, 16383), left);
     store_close(&rig.store);
     expect_check(true, "1 meta rows");
-    ck_assert_int_eq(look_up("PRAGMA user_version"), 109);
+    ck_assert_int_eq(look_up("PRAGMA user_version"), 111);
     ck_assert_uint_gt(disk_file_bytes(rig.dir, "data.damaged.db"), 0);
 }
 END_TEST
@@ -389,9 +388,12 @@ END_TEST
 
 START_TEST(the_format_follows_the_level) {
     ck_assert_int_eq(look_up("PRAGMA user_version"), 108);
-    store_set_level(rig.store, 1);
+    ck_assert_int_eq(put(1, true), RD_OK);
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
-    ck_assert_int_eq(look_up("PRAGMA user_version"), 109);
+    ck_assert_int_eq(look_up("PRAGMA user_version"), 111);
+    store_set_level(rig.store, 4);
+    ck_assert_int_eq(rig_commit(&rig), RD_OK);
+    ck_assert_int_eq(look_up("PRAGMA user_version"), 112);
     store_close(&rig.store);
     edit("PRAGMA user_version=113");
     ck_assert_int_eq(rig_start(&rig, reason), RD_ECONF);

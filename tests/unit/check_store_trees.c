@@ -164,23 +164,6 @@ START_TEST(a_damaged_leaf_costs_only_its_own_elements) {
 }
 END_TEST
 
-static uint32_t format(void) {
-    struct store_stats stats;
-    store_stats(rig.store, &stats);
-    return stats.format;
-}
-
-START_TEST(the_first_row_of_a_tree_raises_the_format) {
-    rig_open(&rig, _i == 0 ? RIG_BLOCKS : RIG_SQLITE);
-    store_set_level(rig.store, 2);
-    MUST(rig_put(&rig, head_key(), BYTES("string")) == RD_OK && rig_commit(&rig) == RD_OK);
-    ck_assert_uint_eq(format(), _i == 0 ? 14 : 110);
-    add(1);
-    rig_reopen(&rig);
-    ck_assert_uint_eq(format(), _i == 0 ? 17 : 111);
-}
-END_TEST
-
 /* As a command on a whole key makes it. */
 START_TEST(one_commit_has_many_nodes) {
     const uint64_t count = getenv("RD_LONG") != NULL ? 100000 : 3000;
@@ -322,8 +305,9 @@ START_TEST(a_database_without_trees_gets_their_tables) {
     store_close(&rig.store);
     run_sql("DROP VIEW key_nodes; DROP TABLE nodes; DROP TABLE dropped; DROP TABLE branch_rows;");
     ck_assert_msg(rig_start(&rig, reason) == RD_OK, "%s", reason);
-    MUST(rig_put(&rig, head_key(), BYTES("string")) == RD_OK && rig_commit(&rig) == RD_OK);
     ck_assert_int_eq(run_sql("SELECT count(*) FROM sqlite_master WHERE name = 'nodes'"), 0);
+    MUST(rig_put(&rig, head_key(), BYTES("string")) == RD_OK && rig_commit(&rig) == RD_OK);
+    ck_assert_int_eq(run_sql("SELECT count(*) FROM sqlite_master WHERE name = 'nodes'"), 1);
     fill(0, 300);
     rig_reopen(&rig);
     ck_assert_uint_eq(read_back(0), 300);
@@ -396,7 +380,6 @@ int main(void) {
     tcase_set_timeout(tc, 120);
     tcase_add_loop_test(tc, nodes_are_stored_and_count_as_no_keys, 0, RIG_ENGINES);
     tcase_add_loop_test(tc, a_damaged_leaf_costs_only_its_own_elements, 0, 3);
-    tcase_add_loop_test(tc, the_first_row_of_a_tree_raises_the_format, 0, 2);
     tcase_add_loop_test(tc, a_head_and_its_nodes_survive_together, 0, 3);
     tcase_add_loop_test(tc, the_journal_gets_what_has_changed, 0, 2);
     tcase_add_loop_test(tc, a_patch_of_any_bytes_is_right, 0, 2);
