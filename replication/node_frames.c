@@ -5,7 +5,11 @@
 #include "replication/core/lent.h"
 #include "replication/core/question.h"
 #include "replication/node_private.h"
+#include "replication/requests/op_count.h"
+#include "replication/requests/op_forward.h"
+#include "replication/requests/op_sync.h"
 #include "replication/requests/requests.h"
+#include "replication/requests/syncs.h"
 #include "replication/values/database.h"
 
 /* ---- membership ----------------------------------------------------------------------------------- */

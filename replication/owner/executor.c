@@ -11,6 +11,7 @@
 #include "replication/owner/sender.h"
 #include "replication/owner/term.h"
 #include "replication/replica/tree_job.h"
+#include "replication/requests/op_write_targets.h"
 
 #define BATCH_BYTES (1U << 20) /* of orders */
 #define READ_AHEAD 256         /* commands whose keys are read together */

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/requests/op_write.h"
+#include "replication/requests/op_write_targets.h"
 #include "replication/requests/together.h"
 
 static void note_failure(struct entry *entry, enum rd_err err, const char *text) {

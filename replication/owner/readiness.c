@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/requests/op_read.h"
 #include "replication/values/object_elements.h"
 
 #define MOST_OPEN_READS 4096

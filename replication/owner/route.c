@@ -6,6 +6,7 @@
 
 #include "replication/owner/queue.h"
 #include "replication/owner/sender.h"
+#include "replication/requests/op_forward.h"
 
 #define DECLINED_US 100000  /* for so long a home replica that has declined is not asked again */
 #define MESSAGE_BYTES 60000 /* of commands; one that is longer has a message to itself */

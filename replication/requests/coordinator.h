@@ -18,95 +18,12 @@
 #include "replication/replica/mirror.h"
 #include "replication/replica/replica.h"
 #include "replication/requests/awaited.h"
-#include "replication/requests/hint_search.h"
-#include "replication/requests/op_count.h"
-#include "replication/requests/op_forward.h"
-#include "replication/requests/op_read.h"
-#include "replication/requests/op_report.h"
-#include "replication/requests/op_scan.h"
-#include "replication/requests/op_sync.h"
-#include "replication/requests/op_write.h"
-#include "replication/requests/syncs.h"
+#include "replication/requests/request_state.h"
 
-enum request_kind {
-    REQUEST_PARKED, /* a write that waits for the cluster's birth */
-    REQUEST_READ,
-    REQUEST_WRITE,
-    REQUEST_FORWARD,
-    REQUEST_REPORT,
-    REQUEST_COUNT,
-    REQUEST_SCAN,
-    REQUEST_SYNC,
-    REQUEST_SEARCH /* for hints */
-};
-
-/* Who is answered in the end. */
-enum requester_kind {
-    FROM_CLIENT, /* of this node */
-    FROM_PEER,   /* which has forwarded the request */
-    FROM_PART,   /* it is a part of the work on a command: see struct coordinator_hooks */
-    FROM_NOBODY
-};
-
-struct requester {
-    enum requester_kind kind;
-    union {
-        uint64_t tag;  /* the client's */
-        void *subject; /* of a part */
-    };
-    uint16_t member; /* the peer */
-    uint64_t id;     /* the peer's name for the request, or what a part is for */
-};
-
-/* What a write wants, kept while it waits: everything owned. */
-struct write_order {
-    struct blob *value; /* NULL: delete */
-    bool with_context;
-    struct context context;
-    struct blob *token; /* the sealed context as it came, to be forwarded; NULL: none */
-    uint64_t expires_ms;
-    uint32_t w;
-    enum level level; /* as in struct client_request */
-
-    /* Of a command that is forwarded (op_forward_command); as in struct client_request: */
-    bool is_command;
-    bool adopts, only_reads, monotonic;
-    uint8_t awaited_at;
-    uint32_t r;
-    struct blob *rmw; /* its order; NULL: it is a SET or DEL */
-    struct buf others;
-    uint64_t waits_us, behind_us;
-};
+struct coordinator;
 
 /* Frees what it owns. */
 void write_order_free(struct write_order *order);
-
-struct request {
-    uint32_t slot, generation;
-    enum request_kind kind;
-    struct requester from;
-    struct blob *key; /* owned reference; NULL for COUNT and SCAN */
-    uint16_t hash_slot, partition;
-    uint64_t started_us, deadline_us;
-    bool replied; /* the requester has its answer; the request lives on for late answers */
-    uint32_t
-        silent; /* homes (by place) that have held it up: not waited for in what it does next */
-    uint32_t more_ms;            /* beyond request-timeout: the most that a DELAY has said */
-    uint64_t hedge_us;           /* READ: when more replicas are asked; 0: not wanted */
-    struct request *prev, *next; /* by deadline */
-    struct request *hedge_prev, *hedge_next;
-    struct write_order order; /* PARKED, WRITE, FORWARD */
-    union {
-        struct op_read read;
-        struct op_write write;
-        struct op_forward forward;
-        struct op_report report;
-        struct op_count count;
-        struct op_scan scan;
-        struct hint_search search;
-        struct op_sync *sync;
-    };
-};
 
 /* What a kind of request does about each event. NULL: nothing. */
 struct request_row {
@@ -148,6 +65,30 @@ struct coordinator_hooks {
 #define REQUEST_NOT_FOUNDED                                                                        \
     "the cluster has not been founded yet, and too few of its future members are online to found " \
     "it; nothing was written"
+
+/* Where recent cursors stood, so that the next page need not look for it. */
+#define SCAN_REMEMBERED 64
+#define SCAN_REMEMBERED_BYTES 65536
+struct scan_memory {
+    struct {
+        uint64_t cursor;
+        struct blob *key;
+    } places[SCAN_REMEMBERED];
+    uint32_t next;
+};
+
+/* Frees what is remembered. */
+static inline void scan_memory_free(struct scan_memory *memory) {
+    for (uint32_t i = 0; i < SCAN_REMEMBERED; i++)
+        blob_unref(memory->places[i].key);
+    *memory = (struct scan_memory){0};
+}
+
+/* The questions that this node has to answer. Zeroed: none. Freed by coordinator_free. */
+struct syncs {
+    struct buf waiting;  /* for the next batch */
+    struct buf in_batch; /* for the end of the one that is being committed */
+};
 
 struct coordinator {
     const struct request_row *rows; /* by kind: requests.h */

@@ -3,8 +3,6 @@
 
 #include <assert.h>
 
-#include "replication/requests/coordinator.h"
-
 static uint64_t bit_of(uint16_t member) {
     assert(member < RING_MAX_MEMBERS);
     return UINT64_C(1) << member % 64;

@@ -7,23 +7,13 @@
 #ifndef RD_REPLICATION_REQUESTS_HINT_SEARCH_H
 #define RD_REPLICATION_REQUESTS_HINT_SEARCH_H
 
-#include "replication/replica/scan_jobs.h"
-#include "replication/values/ring.h"
-
-struct coordinator;
-struct request;
+#include "replication/requests/coordinator.h"
 
 enum hints_found {
     HINTS_UNASKED,
     HINTS_AWAITED,
     HINTS_NONE,
     HINTS_MAYBE /* a member has one, or cannot say */
-};
-
-/* Part of the request that asks. */
-struct hint_search {
-    uint64_t awaited[RING_MAX_MEMBERS / 64]; /* a bit for each member */
-    uint32_t awaited_count;
 };
 
 /* False if all members are homes of the partition, and always have been. */

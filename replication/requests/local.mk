@@ -6,6 +6,7 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/awaited.h \
 	replication/requests/coordinator.c \
 	replication/requests/coordinator.h \
+	replication/requests/request_state.h \
 	replication/requests/disk_space.c \
 	replication/requests/disk_space.h \
 	replication/requests/forwarded.c \

@@ -11,6 +11,7 @@
 #include "base/bounds.h"
 #include "base/prefetch.h"
 #include "replication/requests/coordinator.h"
+#include "replication/requests/op_read.h"
 #include "replication/values/object_elements.h"
 #include "replication/values/slot.h"
 #include "replication/version/bytes.h"

@@ -3,7 +3,6 @@
 
 #include <assert.h>
 
-#include "replication/requests/coordinator.h"
 #include "replication/values/database.h"
 
 static void finish(struct coordinator *co, struct request *request) {

@@ -3,21 +3,7 @@
 #ifndef RD_REPLICATION_REQUESTS_OP_COUNT_H
 #define RD_REPLICATION_REQUESTS_OP_COUNT_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "replication/values/ring.h"
-
-struct client_request;
-struct coordinator;
-struct request;
-struct wire_msg;
-
-struct op_count {
-    uint64_t sum;
-    uint8_t awaited[RING_MAX_MEMBERS / 8]; /* bit by member index */
-    uint16_t awaited_count;
-};
+#include "replication/requests/coordinator.h"
 
 /* Starts. May end the request at once. */
 void op_count_start(struct coordinator *co, struct request *request,

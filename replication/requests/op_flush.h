@@ -9,27 +9,7 @@
 #ifndef RD_REPLICATION_REQUESTS_OP_FLUSH_H
 #define RD_REPLICATION_REQUESTS_OP_FLUSH_H
 
-#include "replication/values/object.h"
-#include "replication/values/preflist.h"
-
-struct coordinator;
-struct request;
-
-struct flush_item {
-    struct blob *key;      /* owned reference */
-    struct object deleted; /* the tombstone; freed once it is sent */
-    uint16_t homes[PREFLIST_MAX_N];
-    uint16_t asked, answered; /* bits by position in `homes` */
-    uint16_t filling;         /* likewise: those that count for nothing yet */
-    uint8_t home_count, needed, good;
-};
-
-struct op_flush {
-    struct flush_item *items; /* owned */
-    uint32_t count, cap, done;
-    uint32_t open;    /* answers that are still to come */
-    uint64_t deleted; /* keys that a reader would have seen */
-};
+#include "replication/requests/coordinator.h"
 
 /* Notes one key of the page and what all replicas together hold of it; `live`: a reader would see it. `held` is left empty. Error: RD_ENOMEM. */
 enum rd_err op_flush_add(struct coordinator *co, struct request *request, struct blob *key,

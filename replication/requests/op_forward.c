@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/bounds.h"
-#include "replication/requests/coordinator.h"
 #include "replication/requests/disk_space.h"
+#include "replication/requests/op_write.h"
 
 static bool was_tried(const struct op_forward *op, uint16_t member) {
     for (uint8_t i = 0; i < op->tried_count; i++)

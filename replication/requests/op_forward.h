@@ -21,27 +21,7 @@
 #ifndef RD_REPLICATION_REQUESTS_OP_FORWARD_H
 #define RD_REPLICATION_REQUESTS_OP_FORWARD_H
 
-#include <stdbool.h>
-
-#include "replication/core/wire.h"
-#include "replication/values/preflist.h"
-
-struct coordinator;
-struct request;
-
-/* Homes, and then fallbacks. */
-#define FORWARD_MAX_TRIES (2 * PREFLIST_MAX_N)
-
-struct op_forward {
-    uint16_t tried[FORWARD_MAX_TRIES]; /* members that turned it away */
-    uint8_t tried_count;
-    uint64_t began_us;
-    bool checking;    /* it waits for a home to answer a probe; nobody has it */
-    uint16_t member;  /* else: who has it now */
-    uint64_t link;    /* over which it was sent */
-    uint64_t turn;    /* in which */
-    uint64_t sent_us; /* and when */
-};
+#include "replication/requests/coordinator.h"
 
 /* Starts, with request->order filled. May end the request at once. */
 void op_forward_start(struct coordinator *co, struct request *request);

@@ -4,7 +4,6 @@
 #include <assert.h>
 
 #include "compat/old_row.h"
-#include "replication/requests/coordinator.h"
 #include "replication/requests/read_repair.h"
 #include "replication/values/counter.h"
 #include "replication/values/object_elements.h"

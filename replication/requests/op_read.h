@@ -29,59 +29,7 @@
 #ifndef RD_REPLICATION_REQUESTS_OP_READ_H
 #define RD_REPLICATION_REQUESTS_OP_READ_H
 
-#include "replication/values/object.h"
-#include "replication/values/preflist.h"
-#include "replication/values/quorum.h"
-
-struct client_reply;
-struct coordinator;
-struct request;
-
-/* What one replica said; members are indexes, 0 the node itself. */
-struct read_answer {
-    uint16_t member;
-    enum rd_err err;             /* RD_OK or RD_ENOTFOUND are good */
-    bool same;                   /* its object has the digest it was asked with */
-    const struct object *object; /* borrowed; NULL unless RD_OK and not the same */
-    uint64_t digest;             /* of `object`, if it is known; else 0 */
-    uint64_t withheld;           /* RD_ETOOBIG, when asked by digest: that digest; else 0 */
-};
-
-struct read_home {
-    uint16_t member;
-    bool fallback; /* it is no home: it answers from its hint */
-    bool filling;  /* a home that counts as a fallback does, until it has been filled */
-    bool asked, answered, good;
-    bool silent;     /* it has not answered, and is not waited for alone */
-    bool damaged;    /* its row is: it has to be repaired, and counts for nothing */
-    uint32_t number; /* in the quorum */
-    uint64_t asked_us;
-    uint64_t asked_digest; /* what it was told is here already */
-    uint64_t digest;       /* of its answer */
-    bool repairing;        /* MONOTONIC: its repair has not been acknowledged */
-};
-
-#define READ_MAX_NODES (2 * PREFLIST_MAX_N)
-
-struct op_read {
-    struct quorum quorum;
-    uint8_t home_count, count; /* homes; all */
-    uint8_t healthy;           /* so many of the homes, the first, were healthy */
-    uint8_t wanted; /* R of the client; a node that stood still asks for more (quorum.needed) */
-    bool monotonic, repairing;
-    bool own_first; /* the own copy is being read, the others are asked behind it */
-    bool brief, by_digest;
-    bool for_command, is_turn; /* see op_read_for_command */
-    bool is_strict;            /* only home replicas with a vote count */
-    bool ask_all;              /* this read checks all homes */
-    uint8_t absorbing;         /* so many answers are being merged into the own copy */
-    uint64_t own_digest;       /* of the own copy; 0: none, or not read yet */
-    uint64_t withheld;         /* the last such digest that was answered; 0: none */
-    uint64_t hedge_delay_us;
-    struct object merged;
-    /* Homes in the order in which they are asked, then fallbacks. Behind `count` they mean nothing. */
-    struct read_home homes[READ_MAX_NODES];
-};
+#include "replication/requests/coordinator.h"
 
 /* One read in so many asks all homes. */
 #define READ_CHECKED_SHARE 64

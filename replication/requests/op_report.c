@@ -5,7 +5,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "replication/requests/coordinator.h"
+#include "replication/requests/op_read.h"
+#include "replication/requests/tally.h"
 
 void op_report_release(struct request *request) {
     client_reply_free(request->report.reply);

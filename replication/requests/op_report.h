@@ -3,21 +3,7 @@
 #ifndef RD_REPLICATION_REQUESTS_OP_REPORT_H
 #define RD_REPLICATION_REQUESTS_OP_REPORT_H
 
-#include "replication/requests/tally.h"
-
-struct client_reply;
-struct client_request;
-
-#define REPORT_MAX_NODES (3 * PREFLIST_MAX_N)
-
-struct op_report {
-    struct client_reply *reply; /* filled line by line; owned. By digest: maybe without clocks */
-    struct tally tally;
-    uint16_t members[REPORT_MAX_NODES]; /* as the lines of the reply: homes, then fallbacks */
-    uint8_t home_count, count, awaited;
-    bool all_asked;
-    const struct replica_report *own; /* in `reply`: what the node itself holds, if it is a home */
-};
+#include "replication/requests/coordinator.h"
 
 /* Starts. May end the request at once. */
 void op_report_start(struct coordinator *co, struct request *request,

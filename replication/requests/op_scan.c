@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/bounds.h"
-#include "replication/requests/coordinator.h"
+#include "replication/requests/op_flush.h"
 #include "replication/requests/op_scan_wave.h"
 #include "replication/values/database.h"
 #include "replication/values/key_order.h"

@@ -4,6 +4,10 @@
 #include <stdlib.h>
 
 #include "replication/requests/coordinator.h"
+#include "replication/requests/op_read.h"
+#include "replication/requests/op_report.h"
+#include "replication/requests/syncs.h"
+#include "replication/requests/tally.h"
 
 /* Each stage begins when the one before it has ended. Fallback replicas come first: a hint that
  * they have handed off meanwhile is then found at its home. This node comes before the other homes,

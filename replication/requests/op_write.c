@@ -4,8 +4,8 @@
 #include <assert.h>
 
 #include "replication/replica/new_object.h"
-#include "replication/requests/coordinator.h"
 #include "replication/requests/disk_space.h"
+#include "replication/requests/op_write_targets.h"
 #include "replication/requests/over_limit.h"
 #include "replication/values/key_order.h"
 #include "replication/values/object_elements.h"

@@ -27,53 +27,7 @@
 #ifndef RD_REPLICATION_REQUESTS_OP_WRITE_H
 #define RD_REPLICATION_REQUESTS_OP_WRITE_H
 
-#include "replication/replica/replica.h"
-#include "replication/requests/op_write_targets.h"
-#include "replication/values/object.h"
-#include "replication/values/quorum.h"
-
-struct coordinator;
-struct request;
-struct requester;
-
-enum write_state { WRITE_LOADING, WRITE_CATCHING_UP, WRITE_WRITING, WRITE_RELOADING };
-
-/* What one replica said. */
-struct write_answer {
-    uint16_t member;
-    uint64_t round;
-    enum rd_err err;
-    uint32_t uncovered;
-    const struct object *object; /* borrowed; NULL if nothing is uncovered */
-    const struct version
-        *met; /* borrowed; what the replica knew when it merged the write; or NULL */
-};
-
-struct op_write {
-    enum write_state state;
-    uint64_t round; /* 1, 2...; at most one more than there are homes */
-    uint32_t heard; /* homes (by place) that acknowledged an earlier round */
-    struct quorum quorum;
-    bool standing_in;    /* the node is no home of the key: its copy is a hint */
-    uint8_t catching_up; /* answers still expected in CATCHING_UP */
-    uint16_t silent;     /* others that could not be asked then, or gave no good answer */
-    uint16_t listed;     /* of the partition's list of members so many were asked then; 0: homes */
-    bool asked_again;    /* the homes have been, behind all others */
-    bool stored;         /* the node's own copy is durable in this round */
-    bool is_made;        /* a command has made its object: see struct made_write */
-    uint64_t together;   /* likewise */
-    bool sent;           /* something left this node: the outcome may be unknown */
-    bool existed;
-    struct dot dot;       /* issued in the last round, unless the order is a deletion */
-    uint64_t stamp;       /* of the value with that dot, if the write is a plain one */
-    struct object seen;   /* what other replicas hold beyond the local copy, beside the write */
-    struct object over;   /* what others have in its place: its writers saw it */
-    struct context met;   /* what those replicas knew of when they merged the round */
-    struct buf context;   /* the sealed context for the reply */
-    struct blob *encoded; /* the object that this round sends */
-    struct blob *delta;   /* what is sent in its place to those who have the one before; or NULL */
-    struct write_targets to;
-};
+#include "replication/requests/coordinator.h"
 
 /* Starts the write for a request just opened, with request->order filled. May end it at once. */
 void op_write_start(struct coordinator *co, struct request *request);

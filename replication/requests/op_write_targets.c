@@ -6,7 +6,6 @@
 
 #include <assert.h>
 
-#include "replication/requests/coordinator.h"
 #include "replication/requests/together.h"
 
 static uint32_t bit(uint8_t home) {

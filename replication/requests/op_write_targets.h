@@ -14,42 +14,11 @@
 #ifndef RD_REPLICATION_REQUESTS_OP_WRITE_TARGETS_H
 #define RD_REPLICATION_REQUESTS_OP_WRITE_TARGETS_H
 
-#include "base/err.h"
-#include "replication/values/hint.h"
-#include "replication/values/preflist.h"
-#include "replication/values/quorum.h"
-
-struct coordinator;
-struct request;
-
-#define WRITE_MAX_TARGETS (2 * PREFLIST_MAX_N)
+#include "replication/requests/coordinator.h"
 
 /* Frames to fallbacks that are to count say so in their round, too: a late answer to one that was
  * not must not be taken for it. */
 #define WRITE_ROUND_MUST 256
-
-struct write_target {
-    uint16_t member;
-    bool asked, answered;
-    bool good; /* it has the object, durably */
-    bool
-        missed; /* a home: not healthy when asked, or lost since, or silent, or it refused; a fallback: silent */
-    bool must;    /* a fallback: asked as one that is to count */
-    bool filling; /* a home that counts as a fallback does, until it has been filled */
-    uint8_t home; /* a fallback: the place of the home that it stands for */
-    bool whole;   /* it was sent the whole object after what had changed */
-    bool refused; /* it has said RD_EREFUSED once */
-    bool has_number;
-    uint32_t number; /* in the quorum */
-    uint64_t asked_us;
-};
-
-struct write_targets {
-    uint8_t home_count, count;
-    uint32_t kept; /* bit i: the coordinator itself keeps a hint for home i */
-    /* Homes first, then fallbacks as they are asked. Behind `count` they mean nothing. */
-    struct write_target all[WRITE_MAX_TARGETS];
-};
 
 /* How many nodes a write of the partition can count on at the most. */
 uint32_t write_targets_reachable(const struct coordinator *co, uint16_t partition);

@@ -1,8 +1,6 @@
 /* Read repair. See read_repair.h. */
 #include "replication/requests/read_repair.h"
 
-#include "replication/requests/coordinator.h"
-
 /* What a fallback keeps the merged object for: all homes that have not answered well. */
 static void owe_missing(const struct coordinator *co, const struct op_read *op,
                         struct hint_owed *owed) {

@@ -5,7 +5,7 @@
 #ifndef RD_REPLICATION_REQUESTS_READ_REPAIR_H
 #define RD_REPLICATION_REQUESTS_READ_REPAIR_H
 
-#include "replication/requests/op_read.h"
+#include "replication/requests/coordinator.h"
 
 /* True if `home` answered with another digest than the merged object's, or could not because its
  * row is damaged. */

@@ -10,6 +10,15 @@
 #include <utlist.h>
 
 #include "replication/requests/coordinator.h"
+#include "replication/requests/hint_search.h"
+#include "replication/requests/op_count.h"
+#include "replication/requests/op_flush.h"
+#include "replication/requests/op_forward.h"
+#include "replication/requests/op_read.h"
+#include "replication/requests/op_report.h"
+#include "replication/requests/op_scan.h"
+#include "replication/requests/op_sync.h"
+#include "replication/requests/op_write.h"
 #include "replication/requests/write_begin.h"
 
 #define REVIEW_SHARE 4 /* of request-timeout: who has waited so long is looked at again */

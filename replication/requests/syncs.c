@@ -4,8 +4,6 @@
 #include <assert.h>
 #include <string.h>
 
-#include "replication/requests/coordinator.h"
-
 struct sync_question {
     uint64_t id;
     uint16_t member;

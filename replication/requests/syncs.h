@@ -6,20 +6,9 @@
 #ifndef RD_REPLICATION_REQUESTS_SYNCS_H
 #define RD_REPLICATION_REQUESTS_SYNCS_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "base/buf.h"
-
-struct coordinator;
+#include "replication/requests/coordinator.h"
 
 typedef void syncs_answer_fn(struct coordinator *co, uint64_t id, uint16_t member, bool synced);
-
-/* The questions that this node has to answer. Zeroed: none. Freed by coordinator_free. */
-struct syncs {
-    struct buf waiting;  /* for the next batch */
-    struct buf in_batch; /* for the end of the one that is being committed */
-};
 
 /* Asks `member`, which may be this node, for the request `id`; op_sync_answer gets the answer.
  * False if none will come: there is no link or no memory, or its release does not know SYNC. */

@@ -8,27 +8,7 @@
 #ifndef RD_REPLICATION_REQUESTS_TALLY_H
 #define RD_REPLICATION_REQUESTS_TALLY_H
 
-#include "replication/requests/op_read.h"
-
-struct client_reply;
-struct client_request;
-
-/* What one replica holds. Zeroed: nothing. */
-struct holding {
-    uint64_t digest;
-    bool meets_goal;
-};
-
-struct tally {
-    struct object merged; /* of all answers */
-    struct object goal;   /* empty: there is none */
-    struct holding own;   /* of this node as a home replica; others need not send the same */
-    uint64_t first;       /* the first digest that was counted; 0: none yet */
-    uint64_t withheld;    /* as in struct op_read */
-    uint32_t w;           /* so many replicas have acknowledged the write that is asked about */
-    bool by_digest;       /* see op_read.h */
-    bool is_mixed;        /* not all digests were `first` */
-};
+#include "replication/requests/coordinator.h"
 
 /* Begins a zeroed tally. If there is no memory to copy the client's goal, it has none. */
 void tally_begin(struct tally *tally, const struct coordinator *co,

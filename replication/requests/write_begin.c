@@ -7,6 +7,8 @@
 
 #include "replication/requests/coordinator.h"
 #include "replication/requests/disk_space.h"
+#include "replication/requests/op_forward.h"
+#include "replication/requests/op_write.h"
 #include "replication/values/slot.h"
 
 /* One that covers nothing may have been sealed before the cluster was born,

@@ -8,6 +8,7 @@
 #include "replication/core/lent.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/coordinator.h"
+#include "replication/requests/op_write.h"
 #include "replication/requests/over_limit.h"
 #include "replication/requests/write_begin.h"
 #include "replication/values/delta.h"

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "replication/requests/op_write_targets.h"
 #include "tests/lib/node_rig_oom.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/oom.h"
