@@ -26,7 +26,9 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_report.c \
 	replication/requests/op_report.h \
 	replication/requests/op_scan.c \
+	replication/requests/op_scan_reply.c \
 	replication/requests/op_scan.h \
+	replication/requests/op_scan_reply.h \
 	replication/requests/op_scan_wave.c \
 	replication/requests/op_scan_wave.h \
 	replication/requests/op_sync.c \

@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "replication/requests/op_scan.h"
+#include "replication/requests/op_scan_reply.h"
 
 /* How an acknowledgement names its item. */
 #define ITEM_BITS 16

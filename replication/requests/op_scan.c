@@ -10,6 +10,7 @@
 
 #include "base/bounds.h"
 #include "replication/requests/op_flush.h"
+#include "replication/requests/op_scan_reply.h"
 #include "replication/requests/op_scan_wave.h"
 #include "replication/values/database.h"
 #include "replication/values/key_order.h"
@@ -17,30 +18,6 @@
 #define REPLY_BYTES (1u << 20) /* of keys */
 #define COUNT_MOST SCAN_ANSWER_ROWS
 #define DISPUTED_ROWS 64 /* asked for with tombstones, at first */
-
-/* ---- where recent cursors stood ------------------------------------------------------------------ */
-
-static uint64_t cursor_of(const struct scan_position *at) {
-    uint64_t place =
-        at->key == NULL ? 0 : scan_place((struct resp_slice){at->key->bytes, at->key->len});
-    return (uint64_t)at->slot << SCAN_PLACE_BITS | place;
-}
-
-static void remember(struct scan_memory *memory, uint64_t cursor, struct blob *key) {
-    if (key->len > SCAN_REMEMBERED_BYTES)
-        return;
-    uint32_t i = memory->next++ % SCAN_REMEMBERED;
-    blob_unref(memory->places[i].key);
-    memory->places[i].cursor = cursor;
-    memory->places[i].key = blob_ref(key);
-}
-
-static struct blob *recall(const struct scan_memory *memory, uint64_t cursor) {
-    for (uint32_t i = 0; i < SCAN_REMEMBERED; i++)
-        if (memory->places[i].key != NULL && memory->places[i].cursor == cursor)
-            return memory->places[i].key;
-    return NULL;
-}
 
 /* ---- the end ------------------------------------------------------------------------------------- */
 
@@ -52,31 +29,6 @@ void op_scan_release(struct request *request) {
     buf_free(&op->keys);
     buf_free(&op->kinds);
     op_flush_free(&op->deletion);
-}
-
-static bool is_at_end(const struct op_scan *op) {
-    return op->at.slot > op->last_slot;
-}
-
-void op_scan_finish(struct coordinator *co, struct request *request) {
-    struct op_scan *op = &request->scan;
-    struct client_reply *reply = coordinator_reply_new(co, RD_OK);
-    if (reply != NULL) {
-        reply->cursor = is_at_end(op) ? 0 : cursor_of(&op->at);
-        assert(reply->cursor != 0 || is_at_end(op));
-        reply->after_key = blob_ref(is_at_end(op) ? NULL : op->at.key);
-        reply->keys = op->keys;
-        reply->kinds = op->kinds;
-        op->keys = op->kinds = (struct buf){0};
-        reply->stand_ins = op->stand_ins;
-        reply->number = op->flush ? op->deletion.deleted : op->key_count;
-        if (reply->after_key != NULL && !op->exact)
-            remember(&co->scan_memory, reply->cursor, reply->after_key);
-    }
-    if (op->flush && op->deletion.open > 0)
-        coordinator_reply(co, request, reply); /* op_flush closes it */
-    else
-        coordinator_finish(co, request, reply);
 }
 
 /* The page is merged. */
@@ -95,8 +47,8 @@ static void fail_memory(struct coordinator *co, struct request *request) {
 
 /* True if a page that ends here is not where it began, nor where cursors mean the end. */
 static bool has_moved(const struct op_scan *op) {
-    uint64_t cursor = cursor_of(&op->at);
-    return is_at_end(op) || (cursor != op->began_cursor && cursor != 0);
+    uint64_t cursor = scan_cursor_of(&op->at);
+    return scan_is_at_end(op) || (cursor != op->began_cursor && cursor != 0);
 }
 
 /* ---- waves --------------------------------------------------------------------------------------- */
@@ -180,7 +132,7 @@ void op_scan_start(struct coordinator *co, struct request *request,
     scan_position_slot(&op->at, (uint16_t)slot);
     op->place = client->cursor & ((UINT64_C(1) << SCAN_PLACE_BITS) - 1);
     op->wave_partitions = first_guess(co, op->count);
-    struct blob *known = op->place == 0 ? NULL : recall(&co->scan_memory, client->cursor);
+    struct blob *known = op->place == 0 ? NULL : scan_recall(&co->scan_memory, client->cursor);
     if (client->key != NULL) {
         const struct resp_slice key = {client->key, client->key_len};
         if (scan_position_key(&op->at, (uint16_t)slot, key) != RD_OK) {
@@ -351,7 +303,7 @@ static bool is_full(const struct op_scan *op) {
 static bool may_end(const struct op_scan *op, bool slot_is_done) {
     if (op->exact || slot_is_done || op->at.key == NULL)
         return true;
-    return op->in_slot >= SCAN_CUT_ROWS && cursor_of(&op->at) != op->began_cursor;
+    return op->in_slot >= SCAN_CUT_ROWS && scan_cursor_of(&op->at) != op->began_cursor;
 }
 
 enum merged { MERGED_ALL, MERGED_ENOUGH, MERGED_TO_DISPUTE, MERGED_NO_MEMORY };
@@ -408,7 +360,7 @@ static void on_wave(struct coordinator *co, struct request *request) {
     op->most_rows = merged == MERGED_TO_DISPUTE && !op->falls_short
                         ? DISPUTED_ROWS
                         : (uint32_t)least(2 * (uint64_t)op->most_rows, SCAN_ANSWER_ROWS);
-    bool enough = merged == MERGED_ENOUGH || is_at_end(op) ||
+    bool enough = merged == MERGED_ENOUGH || scan_is_at_end(op) ||
                   (is_late(co, request) && has_moved(op)) || (is_full(op) && may_end(op, false));
     if (enough) {
         conclude(co, request);

@@ -28,7 +28,6 @@
 
 #include "replication/requests/coordinator.h"
 
-#define SCAN_CUT_ROWS 256      /* of one slot in a page, before it is cut */
 #define SCAN_MOST_PASSED 4096  /* keys of other databases, before a page ends all the same */
 #define SCAN_LOCATE_TIMEOUTS 8 /* a place is looked for during so many request-timeouts */
 
@@ -53,9 +52,6 @@ void op_scan_release(struct request *request);
 
 /* Places have moved: lists that are under way are asked for anew, of who holds them now. */
 void op_scan_moved(struct coordinator *co, struct request *request);
-
-/* Replies with the page, once the merged lists are done and, in a flush, its deletions too. */
-void op_scan_finish(struct coordinator *co, struct request *request);
 
 /* Asserts the invariants of a scan that has been started. */
 void op_scan_check(const struct request *request);

@@ -9,7 +9,6 @@
 
 #include "base/bounds.h"
 #include "replication/requests/coordinator.h"
-#include "replication/requests/op_scan.h"
 
 #define LEAST_ROWS 16 /* asked for beyond what is missing: for keys that have expired */
 

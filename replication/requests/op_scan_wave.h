@@ -18,6 +18,8 @@ struct op_scan;
 struct request;
 struct scan_source;
 
+#define SCAN_CUT_ROWS 256 /* of one slot in a page, before it is cut */
+
 /* Forgets all sources and what they have listed. */
 void scan_wave_forget(struct op_scan *op);
 
