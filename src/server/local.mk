@@ -134,8 +134,10 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/call.c src/server/clients/call.h \
 	src/server/clients/channels.c src/server/clients/channels.h \
 	src/server/clients/client.c src/server/clients/client.h \
+	src/server/clients/client_types.h \
 	src/server/clients/client_list.c src/server/clients/client_list.h \
 	src/server/clients/client_state.c \
+	src/server/clients/client_state.h \
 	src/server/clients/client_stats.c src/server/clients/client_stats.h \
 	src/server/clients/client_welcome.c \
 	src/server/clients/delivery.c src/server/clients/delivery.h \

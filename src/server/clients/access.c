@@ -5,8 +5,7 @@
 
 #include "replication/node.h"
 #include "server/clients/call.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/client_state.h"
 #include "server/clock.h"
 #include "server/config/config.h"
 #include "server/log.h"

@@ -6,23 +6,11 @@
 #ifndef RD_SERVER_CLIENTS_ACCESS_H
 #define RD_SERVER_CLIENTS_ACCESS_H
 
-#include "server/acl/accounts.h"
-#include "server/acl/denials.h"
+#include "server/clients/client_types.h"
 
 #define ACCESS_LOADING "LOADING this node is fetching the users from the other nodes; try again"
 
-struct call;
-struct client;
-struct clients;
 struct users_view;
-
-struct access {
-    struct acl_accounts accounts;
-    struct acl_denials denials;
-    uint64_t version, catch_ups; /* of the users_view that the accounts follow */
-    bool loading;                /* the accounts are not to be relied on: nobody is served */
-    bool starved; /* that is for lack of memory: access_on_users is to be called again */
-};
 
 /* Makes the access of a node that has the default user only. Error: RD_ENOMEM. */
 enum rd_err access_new(const struct command_table *commands, struct access **out);

@@ -1,8 +1,6 @@
 /* A call that has ended, in the statistics and the slow log. See call.h. */
 #include "exec/table/command_table.h"
 #include "server/clients/call.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
 #include "server/clock.h"
 #include "server/driver.h"
 #include "server/server.h"

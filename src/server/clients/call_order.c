@@ -9,8 +9,6 @@
 #include "replication/node.h"
 #include "replication/values/database.h"
 #include "server/clients/call.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
 #include "server/driver.h"
 #include "server/server.h"
 

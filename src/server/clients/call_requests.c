@@ -1,6 +1,5 @@
 /* What a call asks of the node. The answers come to call.c. See call.h. */
 #include "server/clients/call.h"
-#include "server/clients/client_list.h"
 #include "server/driver.h"
 #include "server/server.h"
 

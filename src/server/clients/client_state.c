@@ -1,14 +1,12 @@
 /* What a connection knows about itself, changed by commands and shown by CLIENT LIST. Not here: its bytes (client.c). */
-#include "server/clients/client.h"
+#include "server/clients/client_state.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "exec/table/command.h"
-#include "server/clients/access.h"
-#include "server/clients/call.h"
-#include "server/clients/client_list.h"
+#include "server/clients/listening.h"
 #include "server/clients/tracker.h"
 #include "server/clock.h"
 #include "server/config/config.h"

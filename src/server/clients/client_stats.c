@@ -4,8 +4,7 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
-#include "server/clients/access.h"
-#include "server/clients/client_list.h"
+#include "server/clients/client_types.h"
 #include "server/server.h"
 
 /* Takes the first word of an error. A script can make that any text, and it becomes part of a name

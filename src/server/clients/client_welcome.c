@@ -9,8 +9,6 @@
 
 #include "net/address.h"
 #include "net/tls.h"
-#include "server/clients/access.h"
-#include "server/clients/client_list.h"
 #include "server/clock.h"
 #include "server/config/config.h"
 #include "server/log.h"

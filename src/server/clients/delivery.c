@@ -6,8 +6,8 @@
 
 #include "resp/writer.h"
 #include "server/clients/call.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/client_state.h"
+#include "server/clients/listening.h"
 #include "server/driver.h"
 #include "server/server.h"
 

@@ -3,7 +3,7 @@
 #define RD_SERVER_CLIENTS_DISPATCH_H
 
 #include "resp/slice.h"
-#include "server/clients/client.h"
+#include "server/clients/client_types.h"
 
 /* Finds the command and checks what can be checked before it runs, in Redis's order; then runs it, or parks it until its
  * keys are free. The arguments may go after the call. Without memory the connection is doomed. */

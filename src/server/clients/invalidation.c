@@ -7,6 +7,7 @@
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/clients/listening.h"
 #include "server/clients/tracker.h"
 
 /* The keys that a call holds, or of a batch, are a set, kept as the subscriptions of one

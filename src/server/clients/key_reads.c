@@ -5,7 +5,6 @@
 
 #include "replication/node.h"
 #include "server/clients/call.h"
-#include "server/clients/client.h"
 #include "server/driver.h"
 #include "server/server.h"
 

@@ -8,8 +8,7 @@
 
 #include <utlist.h>
 
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/client_state.h"
 #include "server/driver.h"
 #include "server/server.h"
 

@@ -11,31 +11,7 @@
 #ifndef RD_SERVER_CLIENTS_LARGE_LINE_H
 #define RD_SERVER_CLIENTS_LARGE_LINE_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "server/large_share.h"
-
-struct client;
-struct event;
-
-/* What a connection has for this. Zeroed when it is new. */
-struct large_place {
-    struct client *prev, *next; /* in the line */
-    bool held;                  /* it is in the line, and nothing is read from it */
-    uint64_t bytes, since_us;   /* of the value that waits */
-    uint64_t commands;          /* how many the connection has sent */
-    uint64_t asked;             /* the number, from 1, of the last one that had a large value */
-    uint64_t finished;          /* how many were finished when that one began */
-    uint64_t small_rows;        /* large_share.small_rows at that time */
-};
-
-/* Zeroed: nobody waits. */
-struct large_line {
-    struct large_share share; /* the driver keeps it up to date */
-    struct client *first;     /* the one that has waited longest */
-    struct event *timer;      /* owned; NULL: nobody has waited yet */
-};
+#include "server/clients/client_types.h"
 
 /* `bytes`, at least LARGE_SHARE_BYTES, are missing of an argument: holds the connection if it has
  * to wait, at most once per command. When it may go on it is touched (client_touch). */

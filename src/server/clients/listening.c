@@ -3,8 +3,6 @@
 
 #include <utlist.h>
 
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
 #include "server/driver.h"
 #include "server/server.h"
 

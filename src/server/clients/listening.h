@@ -8,25 +8,7 @@
 #ifndef RD_SERVER_CLIENTS_LISTENING_H
 #define RD_SERVER_CLIENTS_LISTENING_H
 
-#include <stdbool.h>
-#include <stddef.h>
-
-#include "server/clients/channels.h"
-
-struct client;
-struct clients;
-
-/* Whether messages come from other nodes. */
-enum hearing { HEARING_NOTHING, HEARING_SOON, HEARING_ALL };
-
-struct listening {
-    struct channels channels;
-    enum hearing hearing;
-    enum hearing changes;   /* the same for the names of keys that change (tracking.h) */
-    struct waiter *waiters; /* of delivery.c */
-    uint64_t changed;       /* how many times a subscription has begun or ended */
-    struct client *held;    /* whose output is held, in order of their `awaited_change` */
-};
+#include "server/clients/client_types.h"
 
 /* The on_change of `channels`: tells the node, and holds the output of the client `owner`. */
 void listening_on_change(void *owner, const struct subscriber_count *count);

@@ -7,6 +7,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/invalidation.h"
 #include "server/clients/keyspace.h"
+#include "server/clients/listening.h"
 #include "server/clients/monitor.h"
 #include "server/clients/tracking.h"
 #include "server/server.h"

@@ -4,8 +4,6 @@
 #include <event2/event.h>
 #include <string.h>
 
-#include "server/clients/call.h"
-#include "server/clients/client_list.h"
 #include "server/clock.h"
 #include "server/server.h"
 

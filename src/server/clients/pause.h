@@ -6,25 +6,7 @@
 #ifndef RD_SERVER_CLIENTS_PAUSE_H
 #define RD_SERVER_CLIENTS_PAUSE_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "base/err.h"
-
-struct call;
-struct clients;
-struct command;
-struct event;
-
-/* Zeroed: there was none yet. */
-struct pause {
-    bool on;
-    bool all;             /* not only those that write */
-    uint64_t until_us;    /* monotonic */
-    struct event *timer;  /* owned */
-    struct call *waiting; /* list through next_ready, the oldest first */
-    struct call *last;
-};
+#include "server/clients/client_types.h"
 
 /* Has them wait for so long from now, or as long as a pause that is under way. Error: RD_ENOMEM. */
 enum rd_err pause_begin(struct clients *clients, uint64_t ms, bool all);

@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "server/acl/accounts.h"
 #include "server/acl/check.h"
-#include "server/clients/client.h"
 
 #define ERROR_TEXT_BYTES 1024
 

@@ -5,8 +5,7 @@
 
 #include "replication/values/database.h"
 #include "replication/values/preflist.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/client_state.h"
 #include "server/clients/delivery.h"
 #include "server/clock.h"
 #include "server/driver.h"

@@ -6,25 +6,7 @@
 #ifndef RD_SERVER_CLIENTS_SENTINEL_H
 #define RD_SERVER_CLIENTS_SENTINEL_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "replication/node.h"
-#include "resp/slice.h"
-
-#define SENTINEL_ASKED_NAMES 32
-#define SENTINEL_NAME_BYTES 128 /* with the zero at the end */
-
-struct server;
-
-/* Zeroed: no client has asked, and no master is known. */
-struct sentinel {
-    struct node_address masters[2]; /* as last seen, without TLS and with it; port 0: none yet */
-    bool in_use;                    /* a client has asked for the master */
-    char asked[SENTINEL_ASKED_NAMES][SENTINEL_NAME_BYTES]; /* a ring of master names */
-    size_t asked_count;                                    /* ever put into it */
-};
+#include "server/clients/client_types.h"
 
 /* The member's port for clients with or without TLS; 0: it has none. */
 uint16_t sentinel_port(const struct member_view *member, bool tls);

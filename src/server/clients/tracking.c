@@ -18,6 +18,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/invalidation.h"
 #include "server/clients/key_timers.h"
+#include "server/clients/listening.h"
 #include "server/driver.h"
 #include "server/server.h"
 

@@ -7,6 +7,7 @@
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"
+#include "server/clients/pause.h"
 #include "server/commands/commands.h"
 #include "server/commands/options.h"
 

@@ -21,6 +21,7 @@
 #include "server/clients/access.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/clients/listening.h"
 #include "server/clients/tracking.h"
 #include "server/clock.h"
 #include "server/commands/info.h"

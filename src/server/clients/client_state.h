@@ -1,0 +1,58 @@
+/* What commands, calls and the list of connections change in a connection, or ask of it. Nothing
+ * here reads or writes its socket (client.h). */
+#ifndef RD_SERVER_CLIENTS_CLIENT_STATE_H
+#define RD_SERVER_CLIENTS_CLIENT_STATE_H
+
+#include "server/clients/client_types.h"
+
+/* Puts the connection on the list that clients_flush looks at. */
+void client_touch(struct client *client);
+
+/* How much may be unsent before large values that reads have brought are let go: with a limit on
+ * output they count for it. */
+size_t client_room_for_large(const struct client *client);
+
+/* A reply was added to the output: checks the limits of client-output-buffer-limit. */
+void client_check_output(struct client *client);
+
+/* True if a new connection is the default user without a password. */
+bool clients_need_no_login(const struct clients *clients);
+
+/* Makes the connection that of `account`; `authenticated`: it has proven so, or need not. */
+void client_assign(struct client *client, struct acl_account *account, bool authenticated);
+
+/* No password is asked for any more: the connection may go on without one, as if it had just
+ * come. */
+void client_let_in(struct client *client);
+
+/* Ends all subscriptions. */
+void client_stop_listening(struct client *client);
+
+/* Makes the state that commands see as it was when the connection was new (RESET). */
+void client_reset(struct client *client);
+
+/* Sets *field to a copy of `len` bytes, to NULL if len is 0. Errors, nothing changed: RD_ENOMEM;
+ * RD_ETOOBIG: there are more than CLIENT_TEXT_BYTES. */
+enum rd_err client_set_text(char **field, const void *bytes, size_t len);
+
+/* True if `text` is fit to be shown in a line of CLIENT LIST: printable ASCII without spaces. */
+bool client_text_is_plain(const struct resp_slice *text);
+
+/* Notes the key that the connection wrote last, for WAIT. Without memory for it the write before is
+ * waited for. */
+void client_note_write(struct client *client, const struct resp_slice *key);
+
+/* Bytes that the connection has in memory: what it has sent and is not done with, replies that
+ * it has not taken yet, what is queued behind MULTI, the keys of WATCH, and its names. */
+uint64_t client_memory_bytes(const struct client *client);
+
+/* Brings the connection's part of clients->memory_bytes up to date. */
+void client_count_memory(struct client *client);
+
+/* The connection goes: takes its part out. */
+void client_forget_memory(struct client *client);
+
+/* Appends the connection's line of CLIENT LIST, without an end of line. Error: RD_ENOMEM. */
+enum rd_err client_describe(const struct client *client, struct buf *out);
+
+#endif

@@ -1,0 +1,399 @@
+/* The state of calls, of connections, and of the list of all connections.
+ *
+ * The three point to each other, and most modules of this folder work on all of them. So the types
+ * are here, and the functions in the headers that the sections name. */
+#ifndef RD_SERVER_CLIENTS_CLIENT_TYPES_H
+#define RD_SERVER_CLIENTS_CLIENT_TYPES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "exec/table/command.h"
+#include "exec/table/key_names.h"
+#include "exec/table/transaction.h"
+#include "replication/core/client_op.h"
+#include "replication/node.h"
+#include "resp/command.h"
+#include "resp/slice.h"
+#include "resp/writer.h"
+#include "server/acl/accounts.h"
+#include "server/acl/denials.h"
+#include "server/clients/channels.h"
+#include "server/clients/lanes.h"
+#include "server/clients/observation.h"
+#include "server/clients/pace.h"
+#include "server/clients/slowlog.h"
+#include "server/clients/tickets.h"
+#include "server/clients/wait_lines.h"
+#include "server/large_share.h"
+
+struct acl_account;
+struct call;
+struct client;
+struct clients;
+struct command_table;
+struct event;
+struct observer_hooks;
+struct server;
+struct slowlog_copy;
+struct store_feed;
+struct tls;
+struct tls_context;
+struct topology;
+struct tracker;
+struct tracking;
+struct waiter;
+
+/* ---- a call (call.h) ------------------------------------------------------------------------- */
+
+/* Why a call that waits for what may never come is to end. */
+enum wait_end {
+    WAIT_GOES_ON,
+    WAIT_ENDS_TIMEOUT, /* its time is up, or CLIENT UNBLOCK says so */
+    WAIT_ENDS_ERROR,   /* CLIENT UNBLOCK ... ERROR */
+    WAIT_ENDS_STOP,    /* the server ends, and with it the connection */
+    WAIT_ENDS_GONE     /* the connection has gone */
+};
+
+/* Of a call that runs several commands one after the other, and makes one reply of theirs. */
+struct call_steps {
+    /* Called whenever a command has ended: takes its reply and begins the next one. At last it sets
+     * call->steps to NULL, frees them, and writes the call's reply. */
+    enum call_progress (*next)(struct call *call);
+    void (*free)(struct call_steps *steps); /* if the call is freed before that */
+    struct buf messages; /* published meanwhile for the connection: they go behind the reply */
+};
+
+/* Takes the answer to one of a call's requests. */
+typedef enum call_progress reply_fn(struct call *call, uint32_t part, struct client_reply *reply);
+
+struct call {
+    struct call *next;     /* the connection's next call; or of the free list, or of the orphans */
+    struct call *previous; /* of the orphans */
+    struct clients *clients;
+    struct client *client;          /* NULL once the connection has gone */
+    const struct command *row;      /* NULL: the first argument names no command */
+    const struct resp_slice *argv;  /* keys under their stored names (key_names.h) */
+    const struct resp_slice *given; /* as the client has named them; they last as long as argv does
+                                     * without call_keep_args */
+    size_t argc;
+
+    /* The connection's state when the command came. */
+    uint8_t proto;
+    bool muted; /* CLIENT REPLY: the reply is thrown away */
+    bool monotonic;
+    bool brief; /* its reads are (client_op.h) */
+    uint32_t database;
+    uint32_t r, w;                     /* 0: the node's own */
+    uint64_t connection;               /* of its requests (client_op.h): the number of its lane */
+    const struct acl_account *account; /* whose rights it has; NULL: it may do everything */
+
+    /* For the command's function. */
+    reply_fn *on_reply;
+    enum call_progress (*on_glance)(struct call *call, const struct client_glance *glance);
+    void (*show)(struct resp_writer *reply, const struct resp_slice *value);
+    void *state; /* freed with the call by free_state, if that is set */
+    void (*free_state)(void *state);
+    uint64_t number; /* for commands that need no more than that */
+    /* Set as long as it waits for what may never come: has it end, at once or soon. */
+    void (*end_wait)(struct call *call, enum wait_end why);
+    struct observation observation;
+    struct call_steps *steps; /* owned; NULL: it is one command */
+
+    /* The rest belongs to call.c and dispatch.c. */
+    struct resp_slice *kept;   /* owned copy of the arguments, one allocation */
+    struct key_names names;    /* of arguments that have keys */
+    struct slowlog_copy *copy; /* owned: of the arguments, once `args_gone`; for the slow log */
+    struct lane_claim one_claim;
+    struct lane_claim *claims; /* &one_claim, or owned */
+    size_t claim_count;
+    size_t waiting; /* claims not granted yet; for a barrier also 1, or the calls named next */
+    struct call *barrier;     /* of a connection that has gone: it waits for this call */
+    struct call *next_ready;  /* or the next of those that wait for writes to settle */
+    uint64_t settle_us;       /* monotonic: writes begun later are not waited for; 0: not asked */
+    uint64_t unsettled_write; /* the one it waits for: node_unsettled_write */
+    struct resp_writer writer;
+    bool writing; /* `writer` is set up */
+    bool direct;  /* it writes to the connection's output, not to `out` */
+    bool parked;
+    bool done;
+    uint8_t denied;       /* enum acl_reason: it has lost a right while it waited */
+    size_t last_key_at;   /* among its arguments; 0: it has no key */
+    command_fn *on_first; /* see call_when_first; NULL: it does not wait for that */
+    bool args_gone;       /* the command waits, and nobody has kept its arguments */
+    bool failed;          /* the reply is an error */
+    bool rejected;        /* it never ran */
+    size_t reply_at;      /* where in the output the reply begins */
+    struct buf out;
+    size_t held_bytes;                           /* its part of the connection's */
+    size_t kept_bytes;                           /* likewise: of `kept` */
+    struct put_off *put_off;                     /* owned: reads that have to be made once more */
+    enum rd_err (*ask_again)(struct call *call); /* see call_put_off_until_room; or NULL */
+    uint64_t put_off_us;                         /* monotonic: when the first of them was put off */
+    uint64_t begun_us;                           /* monotonic */
+};
+
+/* ---- a connection (client.h) ----------------------------------------------------------------- */
+
+#define CLIENT_MAX_IN_FLIGHT 1024
+#define CLIENT_MAX_UNSENT_BYTES (4u << 20)
+#define CLIENT_FIRST_EXPECTED_BYTES (256u << 10) /* of a reply, before one has come */
+#define CLIENT_STRANGER_UNSENT_BYTES (16u << 10) /* of one that has not said the password yet */
+#define CLIENT_ADDRESS_BYTES 64
+#define CLIENT_HANDSHAKE_US 10000000 /* for TLS: who has no certificate must not keep others out */
+#define CLIENT_TEXT_BYTES 1024       /* of a name, or of what the client's library says of itself */
+#define CLIENT_TEXT_TOO_LONG "Client names, library names and versions have at most 1024 bytes."
+#define CLIENT_DISCARD_BYTES (1u << 30) /* of a command that was refused as too long */
+#define CLIENT_DISCARD_IDLE_US 5000000
+#define CLIENT_PATIENCE_MS 50
+#define CLIENT_STRANGER_INPUT_BYTES (1u << 20) /* of commands that wait, before the password */
+#define CLIENT_TURN_BYTES (1u << 20)           /* of commands, before the loop looks at others */
+
+/* See large_line.h. Zeroed when it is new. */
+struct large_place {
+    struct client *prev, *next; /* in the line */
+    bool held;                  /* it is in the line, and nothing is read from it */
+    uint64_t bytes, since_us;   /* of the value that waits */
+    uint64_t commands;          /* how many the connection has sent */
+    uint64_t asked;             /* the number, from 1, of the last one that had a large value */
+    uint64_t finished;          /* how many were finished when that one began */
+    uint64_t small_rows;        /* large_share.small_rows at that time */
+};
+
+enum client_reply_mode { CLIENT_REPLY_ON, CLIENT_REPLY_OFF };
+
+struct client {
+    struct client *previous, *next; /* all connections, oldest first */
+    struct clients *clients;
+    uint64_t id; /* never used twice by a process */
+    int fd;
+    struct tls *tls;                          /* owned; NULL: it speaks plainly */
+    bool greeted;                             /* TLS only: the handshake has ended */
+    struct event *readable, *writable;        /* owned */
+    char address[CLIENT_ADDRESS_BYTES];       /* "ip:port" of the peer */
+    char local_address[CLIENT_ADDRESS_BYTES]; /* of our side */
+
+    /* What commands see and change. */
+    int proto;
+    bool authenticated;
+    bool guarded;                /* its calls are checked: access.h */
+    struct acl_account *account; /* its user; the default one until it is authenticated */
+    bool monotonic;
+    uint32_t database; /* SELECT */
+    struct transaction transaction;
+    struct listener listener; /* what it is subscribed to */
+    uint32_t r, w;            /* 0: the node's own */
+    enum client_reply_mode reply_mode;
+    bool no_evict;  /* maxmemory-clients does not close it */
+    bool no_touch;  /* its reads do not count for eviction */
+    bool skip_next; /* CLIENT REPLY SKIP: the next command's reply is thrown away */
+    char *name, *lib_name, *lib_version; /* owned; NULL: none */
+    const struct command *last_command;  /* for CLIENT LIST */
+    uint64_t born_us, active_us;         /* monotonic */
+
+    /* CLIENT TRACKING and MONITOR. */
+    struct tracker *tracker; /* owned (tracking.h); NULL: it does not track */
+    size_t tracked_bytes;    /* in memory for its keys and prefixes */
+    bool caching_said;       /* CLIENT CACHING came right before the next command */
+    bool is_target;          /* some connection has named it with REDIRECT */
+    bool monitors;
+    struct client *next_monitor;
+
+    /* DYNCLUSTER BACKUP. */
+    struct store_feed *backup; /* owned, and freed by `end_backup`; NULL: none is running */
+    void (*end_backup)(struct client *client);
+
+    /* Input. */
+    struct buf in;
+    struct resp_command_reader reader;
+    size_t ahead;                 /* so many of the next commands have had their rows asked for */
+    struct key_names names_ahead; /* of these */
+    size_t recv_bytes;            /* how much to ask for next time */
+    bool reading;                 /* `readable` is armed */
+    bool in_read;                 /* the next volley reads from it */
+    bool ended;                   /* the peer sends no more */
+    bool hungry;                  /* the input holds no whole command */
+    size_t turn_bytes;    /* so many of commands may be taken before others have their turn */
+    size_t discard_bytes; /* so many more are read and thrown away before it is closed */
+    struct large_place large;
+
+    /* Calls, oldest first. */
+    struct call *first_call, *last_call;
+    size_t in_flight;
+    size_t held_bytes;     /* read for them, and replies that wait for those before them */
+    size_t kept_bytes;     /* their arguments, where these are kept */
+    size_t expected_bytes; /* of a command and its reply, by the last ones */
+    bool reads_put_off;    /* some of them have reads to be made again */
+    struct call *alone;    /* nothing is parsed before it has finished */
+    uint16_t open_slot;    /* of the lane that they are in, */
+    uint8_t open_sorts;    /* and what they are: both are call_order.c's */
+    struct call *barrier;  /* waits for all before it; nothing is parsed meanwhile */
+
+    /* Output. */
+    struct buf out;
+    uint64_t awaited_change; /* `out` is held until all nodes have it (listening.h); 0: it is not */
+    struct client *previous_held, *next_held;
+    struct buf wrote;       /* a byte, and the key that this connection wrote last; empty: none */
+    uint64_t wrote_us;      /* when that write began, monotonic */
+    bool has_written;       /* also without naming a key, as FLUSHALL does */
+    bool writing;           /* `writable` is armed */
+    size_t room_bytes;      /* commands wait while more than that is unsent */
+    bool stalled;           /* the peer writes, and reads nothing: all that it sends is taken */
+    bool watched;           /* `writable` tells when the peer has taken nothing for long */
+    int unacknowledged;     /* bytes that the system held for the peer when that was looked at */
+    size_t counted_bytes;   /* its part of clients->memory_bytes */
+    uint64_t soft_since_us; /* when the output went over its soft limit; 0: it is below */
+
+    bool last_words; /* no more commands; close when all replies are sent */
+    bool doomed;     /* close at the next flush, whatever is unsent */
+    bool starved;    /* in the list of those who wait for room in the pace's window */
+    struct client *next_starved;
+    bool dirty; /* in the list of connections that clients_flush looks at */
+    struct client *next_dirty;
+};
+
+/* ---- all connections (client_list.h) --------------------------------------------------------- */
+
+/* See access.h. */
+struct access {
+    struct acl_accounts accounts;
+    struct acl_denials denials;
+    uint64_t version, catch_ups; /* of the users_view that the accounts follow */
+    bool loading;                /* the accounts are not to be relied on: nobody is served */
+    bool starved; /* that is for lack of memory: access_on_users is to be called again */
+};
+
+/* See large_line.h. Zeroed: nobody waits. */
+struct large_line {
+    struct large_share share; /* the driver keeps it up to date */
+    struct client *first;     /* the one that has waited longest */
+    struct event *timer;      /* owned; NULL: nobody has waited yet */
+};
+
+/* Whether messages come from other nodes. */
+enum hearing { HEARING_NOTHING, HEARING_SOON, HEARING_ALL };
+
+/* See listening.h. */
+struct listening {
+    struct channels channels;
+    enum hearing hearing;
+    enum hearing changes;   /* the same for the names of keys that change (tracking.h) */
+    struct waiter *waiters; /* of delivery.c */
+    uint64_t changed;       /* how many times a subscription has begun or ended */
+    struct client *held;    /* whose output is held, in order of their `awaited_change` */
+};
+
+/* See pause.h. Zeroed: there was none yet. */
+struct pause {
+    bool on;
+    bool all;             /* not only those that write */
+    uint64_t until_us;    /* monotonic */
+    struct event *timer;  /* owned */
+    struct call *waiting; /* list through next_ready, the oldest first */
+    struct call *last;
+};
+
+#define SENTINEL_ASKED_NAMES 32
+#define SENTINEL_NAME_BYTES 128 /* with the zero at the end */
+
+/* See sentinel.h. Zeroed: no client has asked, and no master is known. */
+struct sentinel {
+    struct node_address masters[2]; /* as last seen, without TLS and with it; port 0: none yet */
+    bool in_use;                    /* a client has asked for the master */
+    char asked[SENTINEL_ASKED_NAMES][SENTINEL_NAME_BYTES]; /* a ring of master names */
+    size_t asked_count;                                    /* ever put into it */
+};
+
+/* What `INFO commandstats` shows of one command. */
+struct command_stats {
+    uint64_t calls, usec, rejected, failed;
+};
+
+/* What `INFO errorstats` shows of one error code. */
+#define ERROR_CODE_BYTES 32
+#define ERROR_CODES_MAX 256
+struct error_stats {
+    char code[ERROR_CODE_BYTES];
+    uint64_t count;
+};
+
+/* Snapshots, one per second, from which the instantaneous rates of INFO come. */
+#define RATE_SAMPLES 16
+struct rate_sample {
+    uint64_t mono_us, commands, input_bytes, output_bytes;
+};
+
+/* Bytes that are asked for. */
+#define CLIENT_READS 32 /* at most in one volley */
+struct client_read {
+    struct client *client;
+    size_t asked;
+    ssize_t got;
+    bool into_own;      /* the connection's own input, which goes on there */
+    bool apart;         /* a long argument (resp_command_room) */
+    struct buf scratch; /* else; empty between two volleys */
+};
+
+struct clients {
+    struct server *server;                /* borrowed */
+    const struct command_table *commands; /* borrowed */
+    struct client *first, *last;
+    size_t count;
+    uint64_t memory_bytes;  /* that all connections have: client_memory_bytes */
+    uint64_t memory_limit;  /* on that: what maxmemory-clients came to a second ago */
+    uint64_t evicted_count; /* closed because that was too much */
+    uint64_t machine_bytes; /* of memory, or what this process may have of it */
+    uint64_t next_id;
+    struct client *first_dirty;
+    struct client *first_starved, *last_starved; /* they wait for room in the pace's window */
+    struct pace pace;
+    struct large_line large_line;
+    uint64_t now_us; /* monotonic; as of the last bytes or answer that came */
+
+    struct resp_limits limits; /* shared by all readers; follow the configuration */
+    bool open;                 /* no password was asked for when that was looked at last */
+    struct access *access;     /* owned: the users */
+    struct buf computed; /* room for a reply while a function on values writes it; else empty */
+    struct lanes lanes;
+    struct tickets tickets;
+    struct listening listening;
+    struct pause pause;
+    struct sentinel sentinel;
+    bool observed;                      /* commands are watched: see observation.h */
+    const struct observer_hooks *hooks; /* NULL: they never were */
+    struct tracking *tracking;          /* owned; NULL: no connection tracks keys */
+    struct client *monitors;            /* a list through `next_monitor` */
+    struct wait_lines waits;            /* for elements of lists and sorted sets */
+    struct wait_lines readers;          /* for entries of streams */
+    size_t blocked;                     /* so many have found nothing yet */
+    size_t looks;                       /* so many more may be looked at until the next tick */
+    struct event *look;                 /* owned; NULL: nobody has waited yet. See blocking.h */
+    struct call *free_calls;            /* a list through `next` */
+    size_t free_call_count;
+    struct call *first_ready, *last_ready; /* parked calls that may run now */
+    bool running_ready;
+    struct call *first_unsettled; /* calls that wait for writes to settle; through `next_ready` */
+    struct call *
+        /* parked or waiting calls without a connection; a list through `next` and `previous` */
+        orphans;
+
+    struct client_read reads[CLIENT_READS]; /* that wait for the next volley */
+    size_t read_count;
+
+    uint64_t http_logged_us; /* when the last HTTP request was complained of */
+    uint64_t tls_logged_us;  /* the same for TLS sessions that have failed */
+
+    struct topology *topology;           /* owned: what CLUSTER says, cached */
+    struct event *tick;                  /* owned */
+    struct command_stats *command_stats; /* owned, command_total() of them */
+    struct error_stats errors[ERROR_CODES_MAX];
+    size_t error_count;
+    struct slowlog slowlog;
+    struct rate_sample rates[RATE_SAMPLES];
+    size_t rate_count;
+};
+
+#endif
