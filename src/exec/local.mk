@@ -34,6 +34,7 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/single_events.c src/exec/table/single_events.h \
 	src/exec/table/transaction.c src/exec/table/transaction.h \
 	src/exec/table/transaction_run.c src/exec/table/transaction_run.h \
+	src/exec/table/transaction_private.h \
 	src/exec/table/requests.c src/exec/table/requests.h \
 	src/exec/table/snapshot.c src/exec/table/snapshot.h \
 	src/exec/table/pubsub_facts.c src/exec/table/pubsub_facts.h \
@@ -47,11 +48,10 @@ noinst_LIBRARIES += src/exec/lua/liblua.a
 src_exec_lua_liblua_a_SOURCES = \
 	src/exec/lua/convert.c \
 	src/exec/lua/intern.c \
-	src/exec/lua/json.h \
 	src/exec/lua/json_decode.c \
 	src/exec/lua/json_encode.c \
 	src/exec/lua/json_library.c \
-	src/exec/lua/library.c src/exec/lua/library.h \
+	src/exec/lua/library.c \
 	src/exec/lua/limits.c \
 	src/exec/lua/msgpack_library.c \
 	src/exec/lua/patterns.c \
@@ -72,7 +72,6 @@ src_exec_types_libtypes_a_SOURCES = \
 	src/exec/types/geo.c src/exec/types/geo.h \
 	src/exec/types/geo_value.h \
 	src/exec/types/lcs.c src/exec/types/lcs.h \
-	src/exec/types/list.h \
 	src/exec/types/element_siblings.c src/exec/types/element_siblings.h \
 	src/exec/types/zset_find.c \
 	src/exec/types/joins.c src/exec/types/joins.h \

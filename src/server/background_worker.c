@@ -6,6 +6,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "exec/table/transaction_run.h"
 #include "server/compute.h"
 #include "server/script_clock.h"
 #include "server/server.h"

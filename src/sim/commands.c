@@ -12,6 +12,8 @@
 #include "exec/table/key_names.h"
 #include "exec/table/requests.h"
 #include "exec/table/transaction.h"
+#include "exec/table/transaction_run.h"
+#include "exec/table/transaction_script.h"
 #include "exec/table/value_compute.h"
 #include "replication/values/elements.h"
 #include "replication/version/bytes.h"

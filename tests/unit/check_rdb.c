@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "exec/types/list.h"
+#include "exec/types/collection_values.h"
 #include "exec/types/rdb_packed.h"
 #include "exec/types/rdb_stream.h"
 #include "exec/types/rdb_string.h"

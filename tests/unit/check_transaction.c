@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/prng.h"
+#include "exec/table/transaction_run.h"
 #include "resp/words.h"
 #include "server/commands/command_rows.h"
 #include "tests/lib/oom.h"

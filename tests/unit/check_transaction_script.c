@@ -13,6 +13,7 @@
 #include "exec/table/key_listing.h"
 #include "exec/table/questions.h"
 #include "exec/table/snapshot.h"
+#include "exec/table/transaction_run.h"
 #include "exec/types/value.h"
 #include "replication/core/client_op.h"
 #include "replication/values/database.h"

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "exec/table/transaction.h"
+#include "exec/table/transaction_run.h"
 #include "net/volley.h"
 #include "replication/cluster/subscriber_counts.h"
 #include "replication/core/scan_page.h"

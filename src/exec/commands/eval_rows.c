@@ -3,6 +3,7 @@
 
 #include "exec/commands/row_words.h"
 #include "exec/table/transaction.h"
+#include "exec/table/transaction_script.h"
 
 #define SCRIPTING COMMAND_ACL_SCRIPTING
 #define FUNCTIONS .acl = SCRIPTING, .group = "scripting", .since = "7.0.0"

@@ -9,6 +9,7 @@
 #include "exec/commands/collection_rows.h"
 #include "exec/commands/row_words.h"
 #include "exec/table/transaction.h"
+#include "exec/table/transaction_script.h"
 #include "exec/types/values.h"
 
 static const struct command rows[] = {

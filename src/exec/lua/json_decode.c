@@ -1,4 +1,4 @@
-/* cjson.decode: JSON text becomes a value of Lua, by recursive descent. See json.h.
+/* cjson.decode: JSON text becomes a value of Lua, by recursive descent. See script_private.h.
  *
  * The token of a string, number, boolean or null has its value on top of Lua's stack. */
 #include <ctype.h>
@@ -8,7 +8,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "exec/lua/json.h"
 #include "exec/lua/script_private.h"
 
 /* The first six are in the order of PUNCTUATION. */

@@ -1,4 +1,5 @@
-/* cjson.encode: a value of Lua becomes JSON text in the run's scratch buffer. See json.h. */
+/* cjson.encode: a value of Lua becomes JSON text in the run's scratch buffer. See
+ * script_private.h. */
 #include <lauxlib.h>
 #include <limits.h>
 #include <math.h>
@@ -6,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "exec/lua/json.h"
 #include "exec/lua/script_private.h"
 
 struct encoder {

@@ -1,9 +1,8 @@
-/* The functions of the table `cjson`: their arguments, and the settings. See json.h. */
+/* The functions of the table `cjson`: their arguments, and the settings. See script_private.h. */
 #include <lauxlib.h>
 #include <limits.h>
 #include <stdbool.h>
 
-#include "exec/lua/json.h"
 #include "exec/lua/script_private.h"
 
 #define MOST_PRECISION 14

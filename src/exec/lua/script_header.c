@@ -7,7 +7,6 @@
 #include <strings.h>
 
 #include "base/hash.h"
-#include "exec/lua/library.h"
 #include "exec/lua/script.h"
 
 #define FLAGS "flags="

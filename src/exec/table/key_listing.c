@@ -9,7 +9,7 @@
 #include "exec/table/command_table.h"
 #include "exec/table/key_names.h"
 #include "exec/table/questions.h"
-#include "exec/table/transaction_run.h"
+#include "exec/table/transaction_private.h"
 #include "exec/types/value_kind.h"
 #include "replication/core/client_op.h"
 #include "replication/values/database.h"

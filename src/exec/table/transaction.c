@@ -1,6 +1,6 @@
 /* Transactions: what is queued, its keys, and the order that is made of it. See transaction.h.
  *
- * An order is: the protocol with a mark added (transaction_run.h); with scripts, what struct transaction_head has; the number of watched keys, and
+ * An order is: the protocol with a mark added (transaction_private.h); with scripts, what struct transaction_head has; the number of watched keys, and
  * each with its version, and perhaps a history or a time; the number of commands, and each with its
  * arguments. It may come from a peer, so nothing in it is taken for granted. */
 #include "exec/table/transaction.h"
@@ -10,7 +10,7 @@
 
 #include "base/hash.h"
 #include "exec/table/command_table.h"
-#include "exec/table/transaction_run.h"
+#include "exec/table/transaction_private.h"
 #include "exec/types/collection_values.h"
 #include "exec/types/sort.h"
 #include "replication/core/client_op.h"

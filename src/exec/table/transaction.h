@@ -141,16 +141,10 @@ struct transaction_head {
     bool knows_jobs; /* TRANSACTION_SNAPSHOT may be answered with `needs_job` */
 };
 
-/* True of an order with TRANSACTION_JOB. False of NULL. */
-bool transaction_is_for_job(const struct blob *order);
-
 /* Makes the order of a transaction that has scripts. Errors: RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err transaction_pack_scripted(const struct transaction *transaction,
                                       const struct transaction_head *head, int proto,
                                       struct blob **out);
-
-/* The function of EVAL and its like, PUBLISH, KEYS and SCAN: it runs nothing. */
-void value_script(struct value_op *op);
 
 /* What the computation of such an order replies. */
 enum transaction_outcome {
@@ -172,28 +166,11 @@ struct transaction_answer {
     bool needs_job;             /* LATE: it is to go on with TRANSACTION_JOB, not on a snapshot */
 };
 
-/* Reads it. Error: RD_EREFUSED. */
-enum rd_err transaction_read_answer(struct resp_slice bytes, struct transaction_answer *out);
-
-/* Takes the message at *at (0 at first), and moves *at behind it. False: there is none left. */
-bool transaction_next_message(struct resp_slice messages, size_t *at, struct message *out);
-
 /* A call that a script's user may not make. */
 struct transaction_denial {
     uint8_t reason;           /* enum acl_reason */
     struct resp_slice object; /* the command, key or channel; borrowed */
 };
-
-/* Like transaction_next_message, for the calls that were denied: they are among the messages. */
-bool transaction_next_denial(struct resp_slice messages, size_t *at,
-                             struct transaction_denial *out);
-
-/* The bytes of the call trace (call_trace.h) among the messages. Empty if none was asked for, or if
- * the order was computed by a node with a peer protocol before 15. */
-struct resp_slice transaction_call_trace(struct resp_slice messages);
-
-/* Of an order that `is_keyless`: finds among the messages a key that it has changed. */
-bool transaction_changed_key(struct resp_slice messages, struct resp_slice *out);
 
 /* ---- computing ------------------------------------------------------------------------------- */
 
@@ -224,15 +201,5 @@ struct transaction_tools {
     uint64_t (*receivers)(void *arg, const struct message *message);
     void *receivers_arg;
 };
-
-/* The computation of read-modify-writes: of an order of value_pack, transaction_pack or
- * transaction_pack_scripted. Errors as for value_compute; also RD_ETOOLARGE: the transaction is too
- * much work. */
-enum rd_err transaction_run(const struct transaction_tools *tools, const struct rmw_input *in,
-                            struct rmw_output *out);
-
-/* The same where there are no scripts. */
-enum rd_err transaction_compute(const struct command_table *commands, uint64_t max_bytes,
-                                const struct rmw_input *in, struct rmw_output *out);
 
 #endif

@@ -1,85 +1,20 @@
-/* A transaction while it is computed: private to this folder. */
+/* Computes the order of a transaction (transaction.h) or of a single command, at a home replica. */
 #ifndef RD_EXEC_TABLE_TRANSACTION_RUN_H
 #define RD_EXEC_TABLE_TRANSACTION_RUN_H
 
-#include "exec/table/call_trace.h"
-#include "exec/table/found_places.h"
 #include "exec/table/transaction.h"
 
-/* The first byte of an order is the protocol of the reply (2 or 3) and one of these; without one it
- * is of value_pack. */
-#define TRANSACTION_MARK 0x10
-#define TRANSACTION_SCRIPTED_MARK 0x20 /* there are scripts; enum transaction_task is added */
+/* True of an order with TRANSACTION_JOB. False of NULL. */
+bool transaction_is_for_job(const struct blob *order);
 
-/* Added to the database in an order's head. */
-#define TRANSACTION_TRACED (UINT64_C(1) << 32)
-#define TRANSACTION_BY_NAME (UINT64_C(1) << 33) /* these four as in struct transaction_head */
-#define TRANSACTION_GIVES_TEXTS (UINT64_C(1) << 34)
-#define TRANSACTION_KEYLESS (UINT64_C(1) << 35)
-#define TRANSACTION_KNOWS_JOBS (UINT64_C(1) << 36)
+/* The computation of read-modify-writes: of an order of value_pack, transaction_pack or
+ * transaction_pack_scripted. Errors as for value_compute; also RD_ETOOLARGE: the transaction is too
+ * much work. */
+enum rd_err transaction_run(const struct transaction_tools *tools, const struct rmw_input *in,
+                            struct rmw_output *out);
 
-#define TRANSACTION_KEPT_BYTES 4096
-
-/* Why an order with scripts has to be given up. */
-enum scripted_stop {
-    SCRIPTED_GOES_ON,
-    SCRIPTED_LARGE,    /* a script took too much memory */
-    SCRIPTED_LATE,     /* or too much time */
-    SCRIPTED_CROWDED,  /* they are about too many keys */
-    SCRIPTED_NO_TEXT,  /* that of one of them is not here */
-    SCRIPTED_OVERTAKEN /* their changes come after those of somebody else */
-};
-
-/* What only an order with scripts has. */
-struct scripted {
-    enum transaction_task task;
-    uint64_t seed;
-    uint32_t database;          /* of the client */
-    struct resp_slice rights;   /* of its user; empty: all */
-    unsigned denials;           /* that are among the messages */
-    uint64_t cpu_us;            /* what its scripts have taken */
-    struct found_places found;  /* of keys that the order does not name */
-    struct buf messages;        /* packed: the calls of PUBLISH and SPUBLISH */
-    struct buf told, questions; /* those with facts, and those without (questions.h) */
-    struct buf texts;           /* of the EVALs so far: see SCRIPTED_MOST_TEXTS */
-    struct call_trace trace;    /* stays empty unless `traced` */
-    bool traced, is_by_name, gives_texts, is_keyless,
-        knows_jobs; /* as in struct transaction_head */
-    enum scripted_stop stop;
-    size_t stopped_at;   /* LARGE, LATE: where in the reply the error begins */
-    bool guesses_follow; /* its first guess came after an open question, and so may be needless */
-    bool needs_job;      /* as in struct transaction_answer */
-    bool no_writes;      /* the script under way must not write */
-};
-
-struct run {
-    const struct transaction_tools *tools;
-    uint64_t now_ms;
-    struct rmw_place *places; /* by key */
-    size_t count;
-    const struct rmw_input *in;
-    struct resp_slice order;
-    size_t at; /* in it */
-    int proto;
-    uint64_t work;
-    uint32_t misses;   /* so many commands have lacked nodes of a tree: it will be run again */
-    bool lacks_nodes;  /* the command under way has */
-    bool writes;       /* it has meant to, whatever it has changed */
-    bool in_script;    /* the command under way has been called by one */
-    struct buf one;    /* the reply of a function on one key */
-    struct buf *reply; /* of the transaction */
-    struct scripted *scripted;
-    struct buf *events; /* of its commands (key_events.h); NULL: they are not wanted */
-
-    /* Carries out a command and appends its reply: for scripts. Errors: RD_ENOMEM; RD_EREFUSED: it
-     * is not understood here; RD_ETOOLARGE: it is too much work. */
-    enum rd_err (*command)(struct run *run, const struct resp_slice *argv, size_t argc);
-};
-
-/* RD_ETOOLARGE if it has become too much work. */
-static inline enum rd_err transaction_check_limits(const struct run *run) {
-    bool more = run->work > TRANSACTION_MOST_WORK || buf_len(run->reply) > TRANSACTION_MOST_REPLY;
-    return more ? RD_ETOOLARGE : RD_OK;
-}
+/* The same where there are no scripts. */
+enum rd_err transaction_compute(const struct command_table *commands, uint64_t max_bytes,
+                                const struct rmw_input *in, struct rmw_output *out);
 
 #endif

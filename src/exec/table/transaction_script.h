@@ -7,11 +7,14 @@
 #ifndef RD_EXEC_TABLE_TRANSACTION_SCRIPT_H
 #define RD_EXEC_TABLE_TRANSACTION_SCRIPT_H
 
-#include "exec/table/transaction_run.h"
+#include "exec/table/transaction_private.h"
 
 /* An EVALSHA in an order can name one of its first so many texts, if that stands before it. So a
  * thousand calls of a long script carry its text once. */
 #define SCRIPTED_MOST_TEXTS 64
+
+/* The function of EVAL and its like, PUBLISH, KEYS and SCAN: it runs nothing. */
+void value_script(struct value_op *op);
 
 /* True of EVALSHA and EVALSHA_RO. */
 bool scripted_is_by_name(const struct command *row);
@@ -44,5 +47,24 @@ bool scripted_is_void(const struct scripted *scripted);
 
 /* Frees what it owns. */
 void scripted_free(struct scripted *scripted);
+
+/* ---- reading the answer (struct transaction_answer) ------------------------------------------ */
+
+/* Reads it. Error: RD_EREFUSED. */
+enum rd_err transaction_read_answer(struct resp_slice bytes, struct transaction_answer *out);
+
+/* Takes the message at *at (0 at first), and moves *at behind it. False: there is none left. */
+bool transaction_next_message(struct resp_slice messages, size_t *at, struct message *out);
+
+/* Like transaction_next_message, for the calls that were denied: they are among the messages. */
+bool transaction_next_denial(struct resp_slice messages, size_t *at,
+                             struct transaction_denial *out);
+
+/* The bytes of the call trace (call_trace.h) among the messages. Empty if none was asked for, or if
+ * the order was computed by a node with a peer protocol before 15. */
+struct resp_slice transaction_call_trace(struct resp_slice messages);
+
+/* Of an order that `is_keyless`: finds among the messages a key that it has changed. */
+bool transaction_changed_key(struct resp_slice messages, struct resp_slice *out);
 
 #endif

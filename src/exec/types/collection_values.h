@@ -3,7 +3,10 @@
 #ifndef RD_EXEC_TYPES_COLLECTION_VALUES_H
 #define RD_EXEC_TYPES_COLLECTION_VALUES_H
 
+#include <stdbool.h>
+
 #include "exec/types/value.h"
+#include "replication/values/elements.h"
 
 /* Hashes. */
 value_fn value_hdel;
@@ -112,5 +115,18 @@ value_fn value_bzpop; /* BZPOPMIN, BZPOPMAX */
 /* Parses their timeout, in seconds, into milliseconds, rounded up; 0: for ever. Returns Redis's
  * error, or NULL. */
 const char *value_timeout(struct resp_slice text, uint64_t now_ms, int64_t *out_ms);
+
+/* ---- a list as elements: how one is added at an end, and taken from there -------------------- */
+
+/* Adds `value`, borrowed like that of elements_put. Errors: RD_ENOMEM; RD_ECORRUPT: the elements
+ * there have names that are no positions. */
+enum rd_err list_push(struct elements *elements, bool left, struct resp_slice value);
+
+/* Removes the element at an end and returns it; it lives until elements_free. Asserts that there
+ * is one. */
+struct resp_slice list_pop(struct elements *elements, bool left);
+
+/* elements_have_range for `count` elements at an end, before they are popped one by one. */
+bool list_have_end(const struct elements *elements, bool left, uint32_t count);
 
 #endif

@@ -6,8 +6,8 @@
 
 #include "base/bounds.h"
 #include "base/text.h"
+#include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
-#include "exec/types/list.h"
 #include "exec/types/rdb_packed.h"
 #include "exec/types/rdb_stream.h"
 #include "exec/types/rdb_string.h"

@@ -6,8 +6,8 @@
 
 #include "base/bounds.h"
 #include "base/text.h"
-#include "exec/types/zset_range.h"
 #include "replication/collection/element_key.h"
+#include "replication/values/zset_member.h"
 
 static int compare_shown(const void *a, const void *b) {
     const struct shown_element *left = a, *right = b;

@@ -5,7 +5,6 @@
 
 #include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
-#include "exec/types/list.h"
 #include "replication/values/position.h"
 
 static void write_value(struct value_op *op, struct resp_slice value) {

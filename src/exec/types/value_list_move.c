@@ -1,7 +1,6 @@
 /* Several lists: LMOVE, RPOPLPUSH, LMPOP. */
 #include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
-#include "exec/types/list.h"
 #include "exec/types/places.h"
 #include "exec/types/value_kind.h"
 #include "replication/values/database.h"

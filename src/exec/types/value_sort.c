@@ -7,7 +7,6 @@
 
 #include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
-#include "exec/types/list.h"
 #include "exec/types/places.h"
 #include "exec/types/shown_order.h"
 #include "exec/types/sort.h"

@@ -4,7 +4,6 @@
 
 #include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
-#include "exec/types/list.h"
 #include "exec/types/places.h"
 #include "exec/types/zset_range.h"
 #include "replication/values/database.h"

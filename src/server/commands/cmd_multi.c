@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
+#include "exec/table/transaction_run.h"
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
 #include "server/clients/client.h"

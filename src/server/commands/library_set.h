@@ -7,7 +7,7 @@
 #define RD_SERVER_COMMANDS_LIBRARY_SET_H
 
 #include "base/blob.h"
-#include "exec/lua/library.h"
+#include "exec/lua/script.h"
 
 struct library {
     struct blob *record; /* an owned reference; all slices point into it */

@@ -25,6 +25,7 @@
 #include "exec/table/key_events.h"
 #include "exec/table/pubsub_facts.h"
 #include "exec/table/questions.h"
+#include "exec/table/transaction_script.h"
 #include "exec/types/value.h"
 #include "replication/values/database.h"
 #include "replication/values/slot.h"

@@ -15,6 +15,7 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "exec/table/command_table.h"
+#include "exec/table/transaction_run.h"
 #include "exec/table/value_compute.h"
 #include "net/listener.h"
 #include "net/socket.h"
