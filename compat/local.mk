@@ -9,6 +9,7 @@ compat_libcompat_a_SOURCES = \
 	compat/old_counter.c compat/old_counter.h \
 	compat/old_patch.c compat/old_patch.h \
 	compat/old_row.c compat/old_row.h \
+	compat/old_format.h \
 	compat/page.c compat/page.h \
 	compat/page_key.c compat/page_key.h \
 	compat/translate.c compat/translate.h

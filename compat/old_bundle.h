@@ -18,7 +18,7 @@
 #ifndef RD_COMPAT_OLD_BUNDLE_H
 #define RD_COMPAT_OLD_BUNDLE_H
 
-#include "compat/old_row.h"
+#include "compat/old_format.h"
 #include "replication/collection/ormap_bytes.h"
 #include "replication/version/hlc.h"
 

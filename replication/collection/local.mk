@@ -22,7 +22,8 @@ replication_collection_libcollection_a_SOURCES = \
 	replication/collection/ormap.h \
 	replication/collection/ormap_bytes.h \
 	replication/collection/ormap_context.c replication/collection/ormap_context.h \
-	replication/collection/ormap_increment.c replication/collection/ormap_increment.h \
+	replication/collection/ormap_increment.c \
+	replication/collection/ormap_private.h \
 	replication/collection/ormap_join.c \
 	replication/collection/ormap_repair.c \
 	replication/collection/ormap_sibling.c replication/collection/ormap_sibling.h \

@@ -1,5 +1,11 @@
-/* Adding and folding increments. See ormap_increment.h. */
-#include "replication/collection/ormap_increment.h"
+/* How an actor adds an increment to the siblings of a name, and folds its earlier ones
+ * (ormap_sibling.h).
+ *
+ * Two increments may become one only if no replica will ever remove just one of them, or let just
+ * one expire. That is so if all home replicas have both, and nothing that the writer lacks
+ * (`stable_counter`), and if both go by one EXPIRE that they all have too, or by none and have
+ * inherited the same time. */
+#include "replication/collection/ormap_private.h"
 
 #include "base/bounds.h"
 #include "replication/collection/ormap_bytes.h"

@@ -6,7 +6,7 @@
 #include "replication/collection/ormap.h"
 
 #include "replication/collection/ormap_bytes.h"
-#include "replication/collection/ormap_increment.h"
+#include "replication/collection/ormap_private.h"
 #include "replication/collection/ormap_summary.h"
 
 struct writer {

@@ -7,6 +7,7 @@
 #define RD_REPLICATION_CORE_STRICTNESS_H
 
 #include "replication/values/database_set.h"
+#include "replication/values/slot.h"
 
 /* Zeroed: all databases are ordinary. */
 struct strictness {

@@ -14,6 +14,7 @@
 #include "replication/requests/op_scan_wave.h"
 #include "replication/values/database.h"
 #include "replication/values/key_order.h"
+#include "replication/values/object_elements.h"
 
 #define REPLY_BYTES (1u << 20) /* of keys */
 #define COUNT_MOST SCAN_ANSWER_ROWS

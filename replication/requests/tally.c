@@ -1,6 +1,8 @@
 /* What the replicas of a key hold; see tally.h. */
 #include "replication/requests/tally.h"
 
+#include "replication/values/object_elements.h"
+
 void tally_begin(struct tally *tally, const struct coordinator *co,
                  const struct client_request *client) {
     tally->by_digest = client->by_digest;

@@ -14,6 +14,7 @@
 #define RD_REPLICATION_VALUES_COUNTING_H
 
 #include "replication/values/floors.h"
+#include "replication/values/object.h"
 
 #define COUNTING_PARTS 4
 #define COUNTING_FLOORS 64

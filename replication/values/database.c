@@ -100,6 +100,6 @@ uint16_t database_slot(uint32_t number) {
 }
 
 uint32_t database_in_slot(uint16_t slot) {
-    assert(slot < SLOT_COUNT);
+    assert(slot < DATABASE_MOST);
     return slot == 0 ? 0 : database_slot(slot);
 }

@@ -18,11 +18,10 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "replication/values/slot.h"
 #include "resp/slice.h"
 
-#define DATABASE_MOST SLOT_COUNT /* of them, with database 0 */
-#define DATABASE_HEAD_BYTES 16   /* an escape has as many */
+#define DATABASE_MOST 16384    /* of them, with database 0: one for each slot */
+#define DATABASE_HEAD_BYTES 16 /* an escape has as many */
 #define DATABASE_ESCAPE_FIRST_BYTE 0x85
 
 /* The last one is not for clients: the texts of scripts are there. What is about all databases is

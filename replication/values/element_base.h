@@ -5,8 +5,9 @@
 #ifndef RD_REPLICATION_VALUES_ELEMENT_BASE_H
 #define RD_REPLICATION_VALUES_ELEMENT_BASE_H
 
+#include "base/arena.h"
 #include "replication/collection/collection.h"
-#include "replication/values/elements.h"
+#include "replication/values/element.h"
 
 /* Elements are sorted by `order`, and then by name. That is the order of their keys in the trees
  * (collection/element_key.h): `order` is the hash of the name, the encoded score, or 0. */

@@ -3,7 +3,7 @@
  * a sorted set. */
 #include "replication/values/elements.h"
 
-#include "replication/values/elements_state.h"
+#include "replication/values/elements_private.h"
 
 /* What stands for an element that could not be read. */
 static const struct element unknown = {.name = {(const uint8_t *)"", 0},

@@ -33,13 +33,8 @@
 #include "base/err.h"
 #include "replication/collection/amount.h"
 #include "replication/collection/kind.h"
+#include "replication/values/element.h"
 #include "resp/slice.h"
-
-struct element {
-    struct resp_slice name, value;
-    uint64_t expires_ms;               /* absolute wall time in ms; 0: never, or with the key */
-    const struct increment *increment; /* of a change: how the value came about; or NULL */
-};
 
 struct elements_state;
 

@@ -1,7 +1,7 @@
 /* The order of a sorted set, as a second overlay. See elements_ranks.h. */
 #include "replication/values/elements_ranks.h"
 
-#include "replication/values/elements_state.h"
+#include "replication/values/elements_private.h"
 
 /* Only a value can be -0, which the result of a union shows. */
 static struct zset_member member_of(const struct ordered_element *at) {

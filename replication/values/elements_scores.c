@@ -1,6 +1,7 @@
-/* Keeps the order of a sorted set in step with its members. See elements_state.h. */
-#include "replication/values/elements_ranks.h"
-#include "replication/values/elements_state.h"
+/* Keeps the order of a sorted set in step with its members. See elements_private.h. */
+#include "replication/values/elements_private.h"
+
+#include "replication/values/zset_member.h"
 
 uint64_t elements_order_of_score(double score) {
     uint8_t key[SCORE_BYTES];

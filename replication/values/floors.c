@@ -105,8 +105,7 @@ enum rd_err floors_check(const struct blob *value) {
     return err;
 }
 
-/* Appends the floors in the value of a sibling, as far as they are sound. Error: RD_ENOMEM. */
-static enum rd_err add_all(const struct blob *value, struct floors *floors) {
+enum rd_err floors_add_encoded(const struct blob *value, struct floors *floors) {
     struct floor floor;
     struct dot entry;
     uint64_t entries = 0;
@@ -117,23 +116,4 @@ static enum rd_err add_all(const struct blob *value, struct floors *floors) {
     while (err == RD_OK && read_floor(value, &at, &floor) == RD_OK)
         err = floors_add(floors, &floor);
     return err == RD_ENOMEM ? err : RD_OK;
-}
-
-enum rd_err floors_of(const struct object *object, uint64_t wall_ms, struct floors *out) {
-    bool met_expire = false;
-    enum rd_err err = RD_OK;
-    *out = (struct floors){0};
-    for (uint32_t i = 0; i < object->count && err == RD_OK; i++) {
-        const struct sibling *sibling = &object->siblings[i];
-        if (sibling->kind != KIND_TTL)
-            continue;
-        if (sibling_is_floors(sibling) ||
-            (!met_expire && expiry_passed(sibling->key_expires_ms, wall_ms)))
-            err = add_all(sibling->value, out);
-        met_expire |= !sibling_is_floors(sibling);
-    }
-    if (err != RD_OK)
-        floors_free(out);
-    floors_sort(out);
-    return err;
 }

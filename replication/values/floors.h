@@ -13,11 +13,9 @@
 #ifndef RD_REPLICATION_VALUES_FLOORS_H
 #define RD_REPLICATION_VALUES_FLOORS_H
 
+#include "base/blob.h"
 #include "replication/collection/amount.h"
-#include "replication/values/object.h"
-
-/* `key_expires_ms` of a sibling that has nothing but floors. */
-#define FLOORS_MS 1
+#include "replication/version/version.h"
 
 struct floor {
     uint64_t part;      /* its id */
@@ -32,15 +30,6 @@ struct floors {
     struct floor *items; /* owned; after floors_sort by part, each once */
     uint32_t count, cap;
 };
-
-/* True of a sibling that has nothing but floors. */
-static inline bool sibling_is_floors(const struct sibling *sibling) {
-    return sibling->kind == KIND_TTL && sibling->key_expires_ms == FLOORS_MS;
-}
-
-/* Makes `*out` (overwritten) the floors that count at `wall_ms`, sorted. Error: RD_ENOMEM, nothing
- * is owned. */
-enum rd_err floors_of(const struct object *object, uint64_t wall_ms, struct floors *out);
 
 /* Frees all; there are none again. */
 void floors_free(struct floors *floors);
@@ -61,5 +50,8 @@ enum rd_err floors_encode(const struct version *version, const struct floors *fl
 
 /* Looks at such a value that comes from outside. Errors: RD_EPROTO, RD_ETOOBIG, RD_ENOMEM. */
 enum rd_err floors_check(const struct blob *value);
+
+/* Appends the floors in the value of a sibling, as far as they are sound. Error: RD_ENOMEM. */
+enum rd_err floors_add_encoded(const struct blob *value, struct floors *floors);
 
 #endif

@@ -135,3 +135,22 @@ uint64_t lifetime_last_ms(const struct object *object) {
     }
     return last;
 }
+
+enum rd_err floors_of(const struct object *object, uint64_t wall_ms, struct floors *out) {
+    bool met_expire = false;
+    enum rd_err err = RD_OK;
+    *out = (struct floors){0};
+    for (uint32_t i = 0; i < object->count && err == RD_OK; i++) {
+        const struct sibling *sibling = &object->siblings[i];
+        if (sibling->kind != KIND_TTL)
+            continue;
+        if (sibling_is_floors(sibling) ||
+            (!met_expire && expiry_passed(sibling->key_expires_ms, wall_ms)))
+            err = floors_add_encoded(sibling->value, out);
+        met_expire |= !sibling_is_floors(sibling);
+    }
+    if (err != RD_OK)
+        floors_free(out);
+    floors_sort(out);
+    return err;
+}

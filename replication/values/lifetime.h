@@ -15,6 +15,7 @@
 #ifndef RD_REPLICATION_VALUES_LIFETIME_H
 #define RD_REPLICATION_VALUES_LIFETIME_H
 
+#include "replication/values/floors.h"
 #include "replication/values/object.h"
 
 /* Of more EXPIREs that did not know each other, the oldest are passed over, on all nodes alike. */
@@ -52,5 +53,9 @@ uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms);
 /* When the last sibling that can be read expires; 0: one never does. 1: nothing is left that says
  * when, as where only EXPIREs are. */
 uint64_t lifetime_last_ms(const struct object *object);
+
+/* Makes `*out` (overwritten) the floors that count at `wall_ms`, sorted. Error: RD_ENOMEM, nothing
+ * is owned. */
+enum rd_err floors_of(const struct object *object, uint64_t wall_ms, struct floors *out);
 
 #endif

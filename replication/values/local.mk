@@ -7,10 +7,11 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/element_base.c replication/values/element_base.h \
 	replication/values/overlay.c replication/values/overlay.h \
 	replication/values/elements.c replication/values/elements.h \
+	replication/values/element.h \
 	replication/values/zset_member.h \
 	replication/values/elements_ranks.c replication/values/elements_ranks.h \
 	replication/values/elements_scores.c \
-	replication/values/elements_state.h \
+	replication/values/elements_private.h \
 	replication/values/elements_tree.c replication/values/elements_tree.h \
 	replication/values/actors.c \
 	replication/values/actors.h \

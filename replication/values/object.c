@@ -22,8 +22,6 @@
 #include <string.h>
 
 #include "base/bounds.h"
-#include "replication/values/floors.h"
-#include "replication/values/object_elements.h"
 #include "replication/version/hlc.h"
 
 /* Merges of up to this many siblings work on the stack. */

@@ -47,6 +47,14 @@ struct sibling {
     bool summed; /* only in a reader's copy: the value was made of several siblings */
 };
 
+/* `key_expires_ms` of a sibling that has nothing but floors (floors.h). */
+#define FLOORS_MS 1
+
+/* True of a sibling that has nothing but floors. */
+static inline bool sibling_is_floors(const struct sibling *sibling) {
+    return sibling->kind == KIND_TTL && sibling->key_expires_ms == FLOORS_MS;
+}
+
 /* A zeroed struct is the object of a key never written. */
 struct object {
     struct version version;
@@ -98,9 +106,6 @@ static inline bool object_is_empty(const struct object *object) {
 /* True if both have the same vector, dots, stamps and expiries (values follow from dots). */
 bool object_equal(const struct object *a, const struct object *b);
 
-/* True if `object` has all writes of `past`, or what has replaced them. False without memory. */
-bool object_includes(const struct object *object, const struct object *past);
-
 /* The order of siblings in an object: negative if `a` stands before `b`. */
 static inline int sibling_compare(const struct sibling *a, const struct sibling *b) {
     if (a->stamp != b->stamp) {
@@ -120,13 +125,9 @@ static inline bool object_is_plain(const struct object *object) {
     return i == object->count;
 }
 
-/* For those who have no store; object_join is for replicas. Of collections that have nodes only one
- * is kept, so the result is exact only if it has none.
- *
- * Joins `from` into `into`: a sibling stays if both have it, or if the other side's vector does not
- * cover its dot. If one of them has a husk of it, `into` keeps what it has; of a counter the value, whose life was prolonged elsewhere. `result` may be NULL. Errors: RD_ENOMEM, RD_ETOOBIG (no decoder would take it), nothing changed. */
-enum rd_err object_merge(struct object *into, const struct object *from,
-                         struct object_merge_result *result);
+/* As object_merge (object_elements.h), of objects that have no collection. */
+enum rd_err object_merge_siblings(struct object *into, const struct object *from,
+                                  struct object_merge_result *result);
 
 /* Drops all siblings but the newest, but no part of a counter, and returns how many went: what last-write-wins does after
  * each merge or write. */

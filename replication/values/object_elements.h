@@ -37,6 +37,19 @@ enum rd_err object_collection(const struct object *object, struct collection **o
 /* Takes over `collection` as the object's, whose vector must cover its clock. */
 void object_set_collection(struct object *object, struct collection *collection);
 
+/* For those who have no store; object_join is for replicas. Of collections that have nodes only one
+ * is kept, so the result is exact only if it has none.
+ *
+ * Joins `from` into `into`: a sibling stays if both have it, or if the other side's vector does not
+ * cover its dot. If one of them has a husk of it, `into` keeps what it has; of a counter the value,
+ * whose life was prolonged elsewhere. `result` may be NULL. Errors: RD_ENOMEM, RD_ETOOBIG (no
+ * decoder would take it), nothing changed. */
+enum rd_err object_merge(struct object *into, const struct object *from,
+                         struct object_merge_result *result);
+
+/* True if `object` has all writes of `past`, or what has replaced them. False without memory. */
+bool object_includes(const struct object *object, const struct object *past);
+
 /* The end of object_join, once the collections have been joined: merges the strings, and takes over
  * `joined`, also on error. Errors: RD_ENOMEM, RD_ETOOBIG, RD_EPROTO. */
 enum rd_err object_finish_join(struct object *into, const struct object *from,
@@ -56,11 +69,5 @@ enum rd_err object_export(const struct object *object, const struct collection *
 /* The same with the delta of collection_diff. */
 enum rd_err object_diff(const struct object *object, const struct collection_query *query,
                         const struct tree_access *access, struct object *out, struct buf *next);
-
-/* ---- for object.c ---------------------------------------------------------------------------- */
-
-/* As object_merge, of objects that have no collection. */
-enum rd_err object_merge_siblings(struct object *into, const struct object *from,
-                                  struct object_merge_result *result);
 
 #endif

@@ -5,7 +5,7 @@
 #include <math.h>
 
 #include "replication/collection/score.h"
-#include "replication/values/elements.h"
+#include "replication/values/element.h"
 
 struct zset_member {
     struct resp_slice name;

@@ -1,6 +1,7 @@
 /* sim/check_left: see check_left.h. */
 #include "sim/check_left.h"
 
+#include "replication/values/object_elements.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
 #include "sim/stored.h"

@@ -2,6 +2,7 @@
 #include "replication/values/adoption.h"
 
 #include "replication/values/hint.h"
+#include "replication/values/object_elements.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
 

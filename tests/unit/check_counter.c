@@ -8,6 +8,7 @@
 
 #include "base/prng.h"
 #include "replication/values/counting.h"
+#include "replication/values/object_elements.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"

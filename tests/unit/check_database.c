@@ -2,6 +2,7 @@
 #include "replication/values/database.h"
 
 #include "base/prng.h"
+#include "replication/values/slot.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
 

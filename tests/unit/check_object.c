@@ -2,6 +2,7 @@
  * check_object_codec.c. */
 #include "replication/values/object.h"
 
+#include "replication/values/object_elements.h"
 #include "replication/version/hlc.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"

@@ -4,6 +4,7 @@
 #include "replication/values/object.h"
 
 #include "base/prng.h"
+#include "replication/values/object_elements.h"
 #include "replication/version/hlc.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"

@@ -3,6 +3,7 @@
 #include "replication/values/object.h"
 
 #include "base/prng.h"
+#include "replication/values/object_elements.h"
 #include "tests/lib/run.h"
 
 #include <stdlib.h>

@@ -7,6 +7,7 @@
 
 #include "compat/old_patch.h"
 #include "compat/translate.h"
+#include "replication/values/object_elements.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"

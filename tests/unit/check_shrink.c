@@ -6,6 +6,7 @@
 
 #include "base/prng.h"
 #include "replication/core/watched.h"
+#include "replication/values/object_elements.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"

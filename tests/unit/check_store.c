@@ -8,6 +8,7 @@
 
 #include "base/prng.h"
 #include "replication/values/database.h"
+#include "replication/values/slot.h"
 #include "store/row.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"

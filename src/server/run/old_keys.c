@@ -9,6 +9,7 @@
 #include "replication/cluster/birth.h"
 #include "replication/replica/shrink.h"
 #include "replication/values/hint.h"
+#include "replication/values/object_elements.h"
 #include "replication/version/bytes.h"
 #include "server/clock.h"
 #include "server/store_wait.h"

@@ -1,7 +1,8 @@
 /* What the files that implement elements.h share. */
-#ifndef RD_REPLICATION_VALUES_ELEMENTS_STATE_H
-#define RD_REPLICATION_VALUES_ELEMENTS_STATE_H
+#ifndef RD_REPLICATION_VALUES_ELEMENTS_PRIVATE_H
+#define RD_REPLICATION_VALUES_ELEMENTS_PRIVATE_H
 
+#include "replication/values/elements.h"
 #include "replication/values/overlay.h"
 
 /* It lies in the arena of its elements, from when they are opened or first changed. */
