@@ -18,6 +18,7 @@
 #include "base/show.h"
 #include "commit.h"
 #include "server/clients/opening.h"
+#include "server/config/config_load.h"
 #include "server/config/doors.h"
 #include "server/config/trial.h"
 #include "server/log.h"

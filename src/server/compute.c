@@ -6,6 +6,7 @@
 #include "exec/table/transaction_run.h"
 #include "exec/types/value.h"
 #include "server/acl/check.h"
+#include "server/acl/words.h"
 #include "server/log.h"
 #include "server/server.h"
 

@@ -72,6 +72,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/cmd_gathered.c \
 	src/server/commands/cmd_inspect.c \
 	src/server/commands/cmd_keys.c \
+	src/server/commands/cmd_keys.h \
 	src/server/commands/cmd_latency.c \
 	src/server/commands/cmd_memory.c \
 	src/server/commands/cmd_monitor.c \
@@ -201,16 +202,18 @@ src_server_acl_libacl_a_SOURCES = \
 	src/server/acl/listing.c src/server/acl/listing.h \
 	src/server/acl/selector.c src/server/acl/selector.h \
 	src/server/acl/user.c src/server/acl/user.h \
-	src/server/acl/words.c
+	src/server/acl/words.c src/server/acl/words.h
 
 # The configuration.
 noinst_LIBRARIES += src/server/config/libconfig.a
 src_server_config_libconfig_a_SOURCES = \
 	src/server/config/config.h \
 	src/server/config/config_change.c \
+	src/server/config/config_change.h \
 	src/server/config/config_file.c src/server/config/config_file.h \
 	src/server/config/config_host.c \
 	src/server/config/config_load.c \
+	src/server/config/config_load.h \
 	src/server/config/config_replace.c src/server/config/config_replace.h \
 	src/server/config/config_rewrite.c src/server/config/config_rewrite.h \
 	src/server/config/config_sample.c \

@@ -9,6 +9,7 @@
 #include "store/block_file.h"
 #include "store/catalogue.h"
 #include "store/disk.h"
+#include "store/sqlite_survey.h"
 #include "store/store_sqlite.h"
 #include "store/table_salvage.h"
 

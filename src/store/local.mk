@@ -70,7 +70,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/blocks_space.c \
 	src/store/blocks_stats.c src/store/blocks_sync.c \
 	src/store/sqlite_rows.c src/store/sqlite_rows.h \
-	src/store/sqlite_node.c src/store/sqlite_node.h \
+	src/store/sqlite_node.c \
 	src/store/sqlite_schema.h \
 	src/store/sqlite_bind.c src/store/sqlite_shown.c src/store/sqlite_shown.h \
 	src/store/sqlite_survey.c src/store/sqlite_survey.h \

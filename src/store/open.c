@@ -13,6 +13,7 @@
 #include "store/block_file.h"
 #include "store/disk.h"
 #include "store/sqlite_file.h"
+#include "store/sqlite_survey.h"
 #include "store/store_blocks.h"
 #include "store/store_engine.h"
 #include "store/store_sqlite.h"

@@ -1,5 +1,5 @@
-/* The elements and children of a node, for people; see sqlite_node.h. */
-#include "store/sqlite_node.h"
+/* The elements and children of a node, for people; see sqlite_shown.h. */
+#include "store/sqlite_shown.h"
 
 #include <inttypes.h>
 

@@ -10,8 +10,8 @@
 #include "replication/values/database.h"
 #include "replication/values/key_order.h"
 #include "store/disk.h"
-#include "store/sqlite_node.h"
 #include "store/sqlite_schema.h"
+#include "store/sqlite_shown.h"
 #include "store/sqlite_synced.h"
 #include "store/timing.h"
 

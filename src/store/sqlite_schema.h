@@ -42,7 +42,7 @@
     "  PRIMARY KEY (object, number)) WITHOUT ROWID;\n"
 
 /* In element_rows, sibling_rows and branch_rows `object` is the id of an object, or the negative id
- * of a node (sqlite_node.h). */
+ * of a node (sqlite_shown.h). */
 #define SCHEMA_TREE_TABLES(temp)                                                                   \
     SCHEMA_SPACE(temp, "nodes", "") SCHEMA_SPACE(temp, "dropped", "")                              \
     "CREATE INDEX nodes_name ON nodes (hex(name));\n"                                              \

@@ -5,7 +5,6 @@
 #include "replication/values/lifetime.h"
 #include "replication/version/hlc.h"
 #include "store/sqlite_file.h"
-#include "store/sqlite_node.h"
 
 enum rd_err shown_prepare(struct shown_tables *tables, sqlite3 *db) {
     static const char *const sql[SHOWN_STATEMENTS] = {

@@ -26,7 +26,7 @@ struct shown_tables {
     struct buf id, fields;                 /* owned: of the last entry of a stream */
 };
 
-/* One object, or one node (sqlite_node.h), as a reader sees it. Zeroed: there is no key. */
+/* One object, or one node, as a reader sees it. Zeroed: there is no key. */
 struct shown {
     struct object object;         /* owned */
     const struct sibling *winner; /* NULL: there is no key */
@@ -60,6 +60,26 @@ int shown_bind(sqlite3_stmt *stmt, int first, const struct store_key *at,
 /* Makes the rows of the object or node `id` in these tables those of `shown`; elements that are
  * unchanged are not written. Errors as sqlite_file_error. */
 enum rd_err shown_write_parts(struct shown_tables *tables, int64_t id, const struct shown *shown);
+
+/* ---- nodes ----------------------------------------------------------------------------------- */
+
+/* What is written of one node of a collection's tree.
+ *
+ * The elements of a leaf are rows of element_rows and sibling_rows. An inner node lists its
+ * children in branch_rows, and the views follow these from the root. So they show nothing of a
+ * subtree that was dropped and waits to be erased, and a write touches only the rows of its
+ * leaf. */
+
+/* Fills the zeroed `*out` from a row of STORE_NODES, which it borrows. Bytes that are no node show
+ * nothing. `row` may be NULL. */
+void shown_read_node(const struct store_key *at, const struct blob *row, struct shown *out);
+
+/* Fills in the root of out->object's collection, given the winner, and counts what has lost. */
+void shown_read_root(struct shown *out);
+
+/* Writes the elements and the siblings of shown->node, and its children. The statements are bound
+ * to their object, which has no siblings yet but for strings. Errors as sqlite_file_error. */
+enum rd_err shown_write_node(struct shown_tables *tables, const struct shown *shown);
 
 /* ---- for sqlite_node.c ----------------------------------------------------------------------- */
 

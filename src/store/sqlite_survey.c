@@ -10,7 +10,6 @@
 #include "base/hash.h"
 #include "store/disk.h"
 #include "store/sqlite_synced.h"
-#include "store/store_sqlite.h"
 
 #define REBUILT_FILE "data.rebuilt.db"
 #define DAMAGED_FILE "data.damaged.db"

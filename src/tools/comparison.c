@@ -7,6 +7,7 @@
 #include "exec/types/rdb_collection.h"
 #include "replication/values/hll.h"
 #include "replication/values/stream_group.h"
+#include "tools/transfer_sources.h"
 
 /* Redis 6.2 passes on expiries as durations, and tells them so too. */
 #define RELATIVE_ERROR_MS 2000

@@ -9,6 +9,7 @@
 #include "tools/aof_reader.h"
 #include "tools/import_modes.h"
 #include "tools/replay.h"
+#include "tools/transfer_sources.h"
 
 struct aof_file {
     char path[PATH_MAX];

@@ -13,6 +13,7 @@
 #include "tools/comparison.h"
 #include "tools/import_modes.h"
 #include "tools/replica_link.h"
+#include "tools/transfer_sources.h"
 
 #define READ_BYTES ((size_t)256 << 10)
 #define WAIT_MS 2         /* for bytes of the stream */

@@ -5,9 +5,11 @@ src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
 	src/tools/connection.c src/tools/connection.h \
 	src/tools/rdb_file.c src/tools/rdb_file.h \
 	src/tools/transfer.c src/tools/transfer.h src/tools/transfer_file.c src/tools/transfer_server.c \
+	src/tools/transfer_sources.h \
 	src/tools/sender.c src/tools/sender.h src/tools/sender_pieces.c src/tools/sender_pieces.h \
 	src/tools/pieces.c src/tools/pieces.h src/tools/pieces_stream.c \
-	src/tools/scan_ask.c src/tools/scan_key.c src/tools/scan_key.h src/tools/scan_private.h src/tools/scan_stream.c \
+	src/tools/scan_ask.c src/tools/scan_key.c src/tools/scan_key.h src/tools/scan_stream.c \
+	src/tools/scan_key_private.h \
 	src/tools/tool_export.c src/tools/tool_import.c \
 	src/tools/tool_convert.c
 src_redynamo_tools_LDADD = $(EXEC_LIBS) $(UP_TO_STORE) $(LUA_LIBS) $(SSL_LIBS) -lm

@@ -6,6 +6,7 @@
 #include "exec/types/rdb_types.h"
 #include "tools/replay_private.h"
 #include "tools/sender_pieces.h"
+#include "tools/transfer_sources.h"
 
 /* ---- databases ------------------------------------------------------------------------------- */
 

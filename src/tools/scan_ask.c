@@ -1,8 +1,8 @@
-/* The questions of a scan; see scan_private.h. */
+/* The questions of a scan; see scan_key_private.h. */
 #include <stdio.h>
 #include <string.h>
 
-#include "tools/scan_private.h"
+#include "tools/scan_key_private.h"
 #include "tools/transfer.h"
 
 bool scan_fail(struct scan *scan, const char *reason) {

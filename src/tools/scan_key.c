@@ -10,7 +10,7 @@
 #include "exec/types/rdb_collection.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/zset_range.h"
-#include "tools/scan_private.h"
+#include "tools/scan_key_private.h"
 #include "tools/transfer.h"
 
 #define FIRST_STEP 5000 /* elements */

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "replication/values/stream_group.h"
 #include "store/timing.h"
-#include "tools/scan_private.h"
+#include "tools/scan_key_private.h"
 #include "tools/transfer.h"
 
 #define ID_BYTES (2 * (size_t)TRANSFER_NUMBER_BYTES)

@@ -16,6 +16,7 @@
 #include "exec/types/rdb_types.h"
 #include "replication/values/stream.h"
 #include "tools/pieces.h"
+#include "tools/transfer_sources.h"
 
 #define WRITE_BYTES 65536
 #define BULK_BYTES ((uint64_t)16 << 20) /* any Redynamo, and Redis, take that by default */

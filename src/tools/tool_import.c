@@ -6,6 +6,7 @@
 #include "store/timing.h"
 #include "tools/comparison.h"
 #include "tools/import_modes.h"
+#include "tools/transfer_sources.h"
 
 static enum tool_status copy(const struct import_options *options) {
     struct importer importer;

@@ -11,7 +11,7 @@
 
 #include "store/timing.h"
 #include "tools/rdb_file.h"
-#include "tools/transfer.h"
+#include "tools/transfer_sources.h"
 
 static enum rd_err hand_key(struct transfer *transfer, const struct rdb_file *file,
                             const struct rdb_entry *entry, struct resp_slice name) {

@@ -4,7 +4,7 @@
 #include "store/timing.h"
 #include "tools/rdb_file.h"
 #include "tools/scan_key.h"
-#include "tools/transfer.h"
+#include "tools/transfer_sources.h"
 
 struct source {
     struct transfer *transfer;

@@ -6,6 +6,9 @@
 #include <strings.h>
 
 #include "server/config/config.h"
+#include "server/config/config_change.h"
+#include "server/config/config_file.h"
+#include "server/config/config_load.h"
 #include "server/config/config_rewrite.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

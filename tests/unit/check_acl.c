@@ -8,6 +8,7 @@
 #include "server/acl/denials.h"
 #include "server/acl/describe.h"
 #include "server/acl/listing.h"
+#include "server/acl/words.h"
 #include "server/commands/command_rows.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"

@@ -7,6 +7,9 @@
 #include <unistd.h>
 
 #include "server/config/config.h"
+#include "server/config/config_change.h"
+#include "server/config/config_file.h"
+#include "server/config/config_load.h"
 #include "server/config/config_table.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"

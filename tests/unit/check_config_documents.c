@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/config/config.h"
+#include "server/config/config_load.h"
 #include "server/config/config_table.h"
 #include "tests/lib/run.h"
 

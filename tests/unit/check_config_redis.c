@@ -3,6 +3,9 @@
 #include <string.h>
 
 #include "server/config/config.h"
+#include "server/config/config_change.h"
+#include "server/config/config_file.h"
+#include "server/config/config_load.h"
 #include "tests/lib/run.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))

@@ -2,6 +2,8 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "server/config/config_file.h"
+#include "server/config/config_load.h"
 #include "server/config/setup.h"
 #include "tests/lib/run.h"
 

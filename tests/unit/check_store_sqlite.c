@@ -12,6 +12,7 @@
 #include "store/open.h"
 #include "store/peek.h"
 #include "store/sqlite_rows.h"
+#include "store/sqlite_survey.h"
 #include "store/store_sqlite.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"

@@ -26,6 +26,7 @@
 #include "server/clock.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/script_copies.h"
+#include "server/config/config_load.h"
 #include "server/driver.h"
 #include "server/log.h"
 #include "server/script_clock.h"

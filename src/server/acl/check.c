@@ -9,6 +9,7 @@
 #include "exec/types/sort.h"
 #include "replication/values/database.h"
 #include "server/acl/selector.h"
+#include "server/acl/words.h"
 
 #define SHOWN_BYTES 200 /* of a name in a sentence */
 

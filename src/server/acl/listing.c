@@ -8,6 +8,7 @@
 #include "server/acl/accounts.h"
 #include "server/acl/describe.h"
 #include "server/acl/selector.h"
+#include "server/acl/words.h"
 #include "server/config/config_text.h"
 
 struct acl_listed {

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "exec/table/command_access.h"
+#include "server/acl/words.h"
 
 #define UNKNOWN "Unknown command or category name in ACL"
 #define BEHIND_ALL(flag, reset, what)                                                              \

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "server/acl/selector.h"
+#include "server/acl/words.h"
 
 static enum rd_err add_selector(struct acl_user *user, const struct acl_syntax *syntax) {
     struct acl_selector *selectors =

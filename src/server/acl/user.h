@@ -11,31 +11,10 @@
 #include "base/buf.h"
 #include "base/hash.h"
 #include "exec/table/command_table.h"
+#include "server/acl/selector.h"
 
 #define ACL_DEFAULT_USER "default"
 #define ACL_REASON_BYTES 512
-
-/* What a key pattern allows: one of these, or both. */
-#define ACL_READ 1u
-#define ACL_WRITE 2u
-
-/* One "+" or "-". Of those that match a command the last one decides. */
-struct acl_command_rule {
-    char *text; /* owned, in lower case: "+get", "-@admin", "+select|0" */
-    bool is_category;
-    size_t category;
-    const struct command *row;  /* NULL: a category, or a command that this server does not have */
-    const char *first_argument; /* within `text`: only calls that have it; NULL: all */
-};
-
-struct acl_selector {
-    bool all_keys, all_channels;
-    bool all_commands;   /* what holds where no rule matches */
-    struct buf keys;     /* each a byte of ACL_READ and ACL_WRITE, a pattern, and a zero */
-    struct buf channels; /* each a pattern and a zero */
-    struct acl_command_rule *rules; /* owned */
-    size_t rule_count;
-};
 
 /* Zeroed, it is only good for acl_user_init, acl_user_unpack and acl_user_free. */
 struct acl_user {
@@ -46,17 +25,6 @@ struct acl_user {
     struct buf passwords; /* SHA-256 of each */
     struct acl_selector *selectors; /* owned; the first one is the user's own, without brackets */
     size_t selector_count;
-};
-
-/* What rules are read with. */
-struct acl_syntax {
-    const struct command_table *commands;
-    bool all_channels; /* acl-pubsub-default: new users and selectors have them */
-    bool packed;       /* the rules are those of acl_user_pack: no pattern is repeated */
-    /* True if rules may name this command ("debug", "cluster|meet") or category ("@json"), which
-     * is not in the table. NULL: they may name any command, as rules must that another node has
-     * accepted. */
-    bool (*tolerates)(struct resp_slice name);
 };
 
 /* Makes a user who is off and may do nothing. Error: RD_ENOMEM. Free with acl_user_free in any
@@ -94,14 +62,5 @@ bool acl_user_is_nopass(const struct acl_user *user, const char *requirepass);
  * for the right one. */
 bool acl_user_admits(const struct acl_user *user, const char *requirepass,
                      struct resp_slice password);
-
-/* True if it can be the name of a user: it has no blank and no zero. */
-bool acl_is_word(struct resp_slice text);
-
-/* Takes the first word off `text`. False: there are only blanks. */
-bool acl_next_word(struct resp_slice *text, struct resp_slice *word);
-
-/* Splits a text at its blanks. *words is to be freed. Error: RD_ENOMEM. */
-enum rd_err acl_split(struct resp_slice text, struct resp_slice **words, size_t *count);
 
 #endif

@@ -1,8 +1,9 @@
-/* The words of which names and rules are made. They know no quotes, as in Redis's ACL files. */
-#include <stdlib.h>
-#include <strings.h>
+/* Words of names and rules. See words.h. */
+#include "server/acl/words.h"
 
-#include "server/acl/selector.h"
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
 
 static bool is_blank(uint8_t c) {
     return c == ' ' || (c >= '\t' && c <= '\r');

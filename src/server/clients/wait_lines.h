@@ -19,6 +19,9 @@
 #include "replication/values/elements.h"
 #include "resp/slice.h"
 
+/* A key that is waited for is looked at so often, since the word of its home may be lost. */
+#define BLOCKING_LOOK_US 1000000
+
 struct wait_line {
     UT_hash_handle hh;
     struct wait_line *prev, *next; /* all lines, that looked at longest ago first */

@@ -33,7 +33,6 @@
 
 struct call;
 
-#define BLOCKING_LOOK_US 1000000
 #define BLOCKING_TICK_US 100000
 #define BLOCKING_LOOKS 100
 

@@ -7,6 +7,7 @@
 
 #include "replication/values/roster.h"
 #include "server/acl/describe.h"
+#include "server/acl/words.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"

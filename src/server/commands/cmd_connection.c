@@ -9,7 +9,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"
 #include "server/commands/commands.h"
-#include "server/commands/info.h"
+#include "server/commands/info_facts.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"

@@ -7,6 +7,7 @@
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
 #include "server/clients/keyspace.h"
+#include "server/commands/cmd_keys.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/cmd_value.h"
 #include "server/commands/commands.h"

@@ -6,6 +6,7 @@
 #include "replication/values/object.h"
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
+#include "server/commands/cmd_keys.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/commands.h"
 #include "server/commands/gather.h"

@@ -4,7 +4,7 @@
 #include "server/clients/monitor.h"
 #include "server/clients/observers.h"
 #include "server/commands/commands.h"
-#include "server/commands/info.h"
+#include "server/commands/info_facts.h"
 
 enum call_progress cmd_monitor(struct call *call) {
     if (call->client != NULL) {

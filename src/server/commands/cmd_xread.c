@@ -26,7 +26,6 @@
 #include "server/clients/call_order.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
-#include "server/commands/blocking.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/cmd_value.h"
 #include "server/commands/commands.h"

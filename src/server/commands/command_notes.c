@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "server/acl/user.h"
+#include "server/acl/words.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 

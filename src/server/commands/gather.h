@@ -55,7 +55,4 @@ void gather_note_value(struct call *call, size_t index, struct client_reply *rep
 void gather_note_string(struct call *call, size_t index, struct client_reply *reply,
                         int64_t *number, struct blob **values);
 
-/* Sets the keys of MSET's arguments, and replies OK, or `number` if that is not 0. */
-enum call_progress gather_sets(struct call *call, int64_t number);
-
 #endif

@@ -6,17 +6,11 @@
 #include "base/err.h"
 #include "resp/slice.h"
 
-/* The compatibility level that INFO and HELLO show. */
-#define INFO_REDIS_VERSION "7.2.0"
-
 struct server;
 
 /* Appends the sections named by `names` (any case; none: the default ones; also "default", "all", "everything"), in the fixed order. `keys`: how many the
  * keyspace section is to show. Error: RD_ENOMEM. */
 enum rd_err info_write(struct server *server, const struct resp_slice *names, size_t count,
                        uint64_t keys, struct buf *out);
-
-/* The role that INFO, ROLE and HELLO show: "master", or "removed". Static. */
-const char *info_role(const struct server *server);
 
 #endif

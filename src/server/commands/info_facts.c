@@ -24,7 +24,6 @@
 #include "server/clients/listening.h"
 #include "server/clients/tracking.h"
 #include "server/clock.h"
-#include "server/commands/info.h"
 #include "server/config/config_table.h"
 #include "store/open.h"
 

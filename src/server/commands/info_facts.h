@@ -9,6 +9,9 @@
 #include "server/vitals.h"
 #include "store/store.h"
 
+/* The compatibility level that INFO and HELLO show. */
+#define INFO_REDIS_VERSION "7.2.0"
+
 #define INFO_NO_VALUE INT64_MIN /* in a member of type int64_t: the field is left out */
 
 /* Facts that take a walk or system calls, and are gathered only for who asks. */
@@ -104,5 +107,8 @@ bool info_clock_is_wrong(const struct node *node, size_t index, struct instant n
 
 /* How long the oldest hint for a member has waited; 0: there is none. */
 uint64_t info_hint_age_ms(const struct member_view *member, struct instant now);
+
+/* The role that INFO, ROLE and HELLO show: "master", or "removed". Static. */
+const char *info_role(const struct server *server);
 
 #endif

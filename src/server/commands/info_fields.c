@@ -6,7 +6,6 @@
  */
 #include "server/commands/info_fields.h"
 
-#include "server/commands/info.h"
 #include "server/commands/info_facts.h"
 
 // clang-format off

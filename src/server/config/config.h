@@ -166,53 +166,12 @@ struct config {
     void *on_change_arg; /* of both */
 };
 
-/* All defaults. Errors: RD_ENOMEM. Free with config_free. */
-enum rd_err config_new(struct config **out);
-
-/* Frees and nulls. */
-void config_free(struct config **config);
-
-/* Reads a configuration file (NULL: none), then the directives of the command line, `--name value...` in argv[0..argc), then checks what
- * belongs together. `reason`: one line naming file, line and cause of the first mistake. Reading goes on
- * behind a wrong directive, and `mistakes` gets up to CONFIG_MOST_MISTAKES of them. Errors: RD_ENOMEM, RD_EIO,
- * RD_ECONF. After an error the configuration is only good for its `mistakes` and config_free. */
-enum rd_err config_load(struct config *config, const char *file, int argc, char *const *argv,
-                        char reason[CONFIG_REASON_BYTES]);
-
-/* The same for a text in memory; `name` stands for the file in reasons. Without the final checks: call config_finish. */
-enum rd_err config_parse(struct config *config, const char *name, const char *text, size_t len,
-                         char reason[CONFIG_REASON_BYTES]);
-
 /* True if the text is an address, or can be the name of a host. */
 bool config_is_host(const char *text);
 
 /* Parses "host:port", an IPv6 address in brackets. False: it is none, or names what cannot be a
  * host. */
 bool config_parse_seed(const struct resp_slice *word, struct node_address *out);
-
-/* Checks what belongs together and fills in what depends on other values. Error: RD_ECONF. */
-enum rd_err config_finish(struct config *config, char reason[CONFIG_REASON_BYTES]);
-
-/* CONFIG GET: calls `emit` once for each directive that matches any of the patterns (glob, any case), in the order of the table. `name` and
- * `value` are borrowed during the call. Error: RD_ENOMEM. */
-enum rd_err config_get(const struct config *config, const struct resp_slice *patterns, size_t count,
-                       void (*emit)(void *arg, const char *name, const char *value), void *arg);
-
-/* CONFIG SET: `count` pairs of name and value, all or none. A directive that cannot change may be set to the value
- * in force, and one of Redis that means nothing here to any. On error `*failed` is the index of the pair, and `reason` what Redis says
- * behind "CONFIG SET failed (possibly related to argument 'name') - ", such as "can't set immutable config".
- * Errors: RD_ENOTFOUND (no such directive), RD_EEXIST (named twice), RD_ECONF, RD_ENOMEM. */
-enum rd_err config_set(struct config *config, const struct resp_slice *names,
-                       const struct resp_slice *values, size_t count, size_t *failed,
-                       char reason[CONFIG_REASON_BYTES]);
-
-/* CONFIG REWRITE: writes what differs from the configuration file into it, so that a start from it gives the same settings. The file is replaced at
- * once or not at all, and keeps owner and rights. `reason`: the sentence behind "ERR". Errors: RD_ENOTFOUND (there is no file), RD_ECONF (no start from
- * the file would succeed, or give these settings), RD_EIO, RD_ENOMEM. */
-enum rd_err config_rewrite(const struct config *config, char reason[CONFIG_REASON_BYTES]);
-
-/* Appends a commented sample file with every directive and its default. Error: RD_ENOMEM. */
-enum rd_err config_sample(struct buf *out);
 
 /* How many databases clients can choose from. */
 static inline uint32_t config_databases(const struct config *config) {

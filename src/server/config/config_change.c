@@ -2,7 +2,7 @@
  *
  * CONFIG SET is all or nothing: old values are moved aside, new ones set, the owner asked, and if anyone
  * objects the old ones are moved back, which cannot fail, and the owner is told once more. */
-#include "server/config/config.h"
+#include "server/config/config_change.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* Where directives come from: files and the command line. Private to config*.c. */
+/* Where directives come from: files and the command line. */
 #ifndef RD_SERVER_CONFIG_CONFIG_FILE_H
 #define RD_SERVER_CONFIG_CONFIG_FILE_H
 
@@ -38,5 +38,9 @@ enum rd_err config_read_arguments(struct config *config, int argc, char *const *
  * there is one, else `err`. */
 enum rd_err config_first_mistake(const struct config *config, enum rd_err err,
                                  char reason[CONFIG_REASON_BYTES]);
+
+/* As config_load, for a text in memory; `name` stands for the file in reasons. Without the final checks: call config_finish. */
+enum rd_err config_parse(struct config *config, const char *name, const char *text, size_t len,
+                         char reason[CONFIG_REASON_BYTES]);
 
 #endif

@@ -1,5 +1,5 @@
 /* A configuration's life: defaults, loading, what belongs together. */
-#include "server/config/config.h"
+#include "server/config/config_load.h"
 
 #include <assert.h>
 #include <stdio.h>

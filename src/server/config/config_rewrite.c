@@ -22,6 +22,7 @@
 #include "base/text.h"
 #include "resp/words.h"
 #include "server/config/config_file.h"
+#include "server/config/config_load.h"
 #include "server/config/config_replace.h"
 #include "server/config/config_table.h"
 #include "server/config/config_text.h"

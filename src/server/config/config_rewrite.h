@@ -10,4 +10,9 @@
 enum rd_err config_rewrite_text(const struct config *config, const struct resp_slice *text,
                                 struct buf *out, char reason[CONFIG_REASON_BYTES]);
 
+/* CONFIG REWRITE: writes what differs from the configuration file into it, so that a start from it gives the same settings. The file is replaced at
+ * once or not at all, and keeps owner and rights. `reason`: the sentence behind "ERR". Errors: RD_ENOTFOUND (there is no file), RD_ECONF (no start from
+ * the file would succeed, or give these settings), RD_EIO, RD_ENOMEM. */
+enum rd_err config_rewrite(const struct config *config, char reason[CONFIG_REASON_BYTES]);
+
 #endif

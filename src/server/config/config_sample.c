@@ -1,5 +1,5 @@
 /* The sample file: the table, written out. */
-#include "server/config/config.h"
+#include "server/config/config_load.h"
 
 #include <string.h>
 

@@ -36,6 +36,7 @@
 #include "server/commands/order.h"
 #include "server/commands/script_copies.h"
 #include "server/compute.h"
+#include "server/config/config_load.h"
 #include "server/config/peer_secrets.h"
 #include "server/config/setup.h"
 #include "server/driver.h"

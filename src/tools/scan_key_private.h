@@ -1,6 +1,6 @@
 /* What the files of scan_key.h share. */
-#ifndef RD_TOOLS_SCAN_PRIVATE_H
-#define RD_TOOLS_SCAN_PRIVATE_H
+#ifndef RD_TOOLS_SCAN_KEY_PRIVATE_H
+#define RD_TOOLS_SCAN_KEY_PRIVATE_H
 
 #include "replication/values/elements.h"
 #include "tools/scan_key.h"
