@@ -43,11 +43,9 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/peers_health.c \
 	replication/cluster/peers_private.h \
 	replication/cluster/peers_secrets.c \
-	replication/cluster/peers_view.c \
 	replication/cluster/placement.c \
 	replication/cluster/placement.h \
 	replication/cluster/probe.c \
-	replication/cluster/probe.h \
 	replication/cluster/secrets.c \
 	replication/cluster/secrets.h \
 	replication/cluster/subscriber_counts.c \

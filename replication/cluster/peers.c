@@ -15,7 +15,6 @@
 
 #include "base/hash.h"
 #include "base/text.h"
-#include "replication/cluster/probe.h"
 
 #define FIRST_PAUSE_US 50000
 #define LONGEST_PAUSE_US 1000000

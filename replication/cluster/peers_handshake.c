@@ -9,7 +9,6 @@
 #include <utlist.h>
 
 #include "replication/cluster/identity.h"
-#include "replication/cluster/probe.h"
 
 /* What a dead process has sent last comes within this time; what comes later is of one that lives. */
 #define ECHO_US 100000

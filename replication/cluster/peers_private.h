@@ -63,4 +63,15 @@ struct dialler *peers_dialler_of(struct peers *peers, const struct link *link);
 /* The handshake of a link that this node has dialled is over. */
 void peers_end_shaking(struct peers *peers, struct link *link);
 
+/* ---- probe.c --------------------------------------------------------------------------------- */
+
+/* Through so many others a peer is probed that does not answer. */
+#define PROBE_RELAYS 3
+
+/* Lets all watches see the time, sends the probes they want, and logs who is down, suspect or up again. */
+void probe_tick(struct peers *peers);
+
+/* A PROBE or PROBE-ANSWER of the ready peer `from`. Error: RD_EPROTO: it cannot be understood. */
+enum rd_err probe_message(struct peers *peers, uint16_t from, const struct wire_msg *msg);
+
 #endif

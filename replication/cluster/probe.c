@@ -1,5 +1,12 @@
-/* Probes. What is decided about a peer is decided in failure.c; here are frames and the choice of relays. */
-#include "replication/cluster/probe.h"
+/* Probes on the wire: sends what the watches of failure.h wish for, answers, and passes on.
+ *
+ *     asker --PROBE--> target --PROBE-ANSWER--> asker                                       direct
+ *     asker --PROBE target--> relay --PROBE asker--> target --ANSWER asker--> relay --ANSWER target--> asker     through another
+ *
+ * A relay keeps nothing: the frames carry who asked and whom. It passes a probe on once, never twice.
+ * What is decided about a peer is decided in failure.c.
+ */
+#include "replication/cluster/peers_private.h"
 
 #include <assert.h>
 #include <string.h>

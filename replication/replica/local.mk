@@ -28,14 +28,11 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/new_object.h \
 	replication/replica/replica.c \
 	replication/replica/replica.h \
-	replication/replica/replica_check.c \
 	replication/replica/replica_hint.c \
 	replication/replica/replica_private.h \
 	replication/replica/replica_put.c \
-	replication/replica/replica_replace.c \
 	replication/replica/replica_pin.c \
 	replication/replica/replica_shrink.c \
-	replication/replica/replica_snapshot.c \
 	replication/replica/replica_store.c \
 	replication/replica/scan_jobs.c \
 	replication/replica/scan_jobs.h \

@@ -212,25 +212,6 @@ bool replica_has_forgotten(const struct core *core, const struct replica_entry *
                            : actors_forgot(&core->actors, &entry->held.version, seen);
 }
 
-void replica_mark_changed(struct replica *replica, struct replica_entry *entry, uint64_t digest) {
-    if (entry->held.collection != NULL || entry->trees != NULL)
-        (void)replica_trees_settle(replica, entry); /* without memory the flush tries again */
-    entry->digest = digest;
-    entry->logged = entry->is_old = false;
-    blob_unref(entry->row);
-    entry->row = NULL;
-    if (entry->dirty)
-        return;
-    replica_note_birth(replica, entry);
-    entry->dirty = true;
-    entry->next_dirty = replica->dirty;
-    replica->dirty = entry;
-}
-
-void replica_mark_dirty(struct replica *replica, struct replica_entry *entry) {
-    replica_mark_changed(replica, entry, object_digest(&entry->held));
-}
-
 void replica_settle(struct replica *replica, struct object *object) {
     if (replica->core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS ||
         RD_PLANTED(replica->core, LWW_BY_WALL_CLOCK))
@@ -634,4 +615,102 @@ enum rd_err replica_merge_loaded(struct replica *replica, struct replica_entry *
     waiter->loaded = true;
     replica_admit(replica, entry, waiter);
     return RD_OK;
+}
+
+/* ---- requests about hints, and those that make a copy smaller -------------------------------- */
+
+enum rd_err replica_keep(struct replica *replica, struct blob *key, struct object *sent,
+                         const struct hint_owed *owed, const struct asker *asker) {
+    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
+    if (waiter == NULL || (waiter->hint = calloc(1, sizeof(*waiter->hint))) == NULL) {
+        replica_waiter_free(replica, waiter);
+        object_free(sent);
+        return RD_ENOMEM;
+    }
+    waiter->hint->owed = *owed;
+    waiter->sent = *sent;
+    waiter->has_sent = true;
+    *sent = (struct object){0};
+    return replica_ask(replica, key, waiter);
+}
+
+enum rd_err replica_strike(struct replica *replica, struct blob *key, const struct strike *strike,
+                           const struct hint_owed *instead) {
+    struct asker nobody = {0};
+    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, &nobody);
+    if (waiter == NULL || (waiter->hint = calloc(1, sizeof(*waiter->hint))) == NULL) {
+        replica_waiter_free(replica, waiter);
+        return RD_ENOMEM;
+    }
+    waiter->hint->strike = true;
+    waiter->hint->struck = *strike;
+    if (instead != NULL)
+        waiter->hint->owed = *instead;
+    return replica_ask(replica, key, waiter);
+}
+
+enum rd_err replica_shrink(struct replica *replica, struct blob *key, uint64_t digest,
+                           struct version *kept, const struct asker *asker) {
+    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
+    assert(replica->ledger == NULL);
+    if (waiter == NULL || (waiter->shrink = calloc(1, sizeof(*waiter->shrink))) == NULL) {
+        replica_waiter_free(replica, waiter);
+        version_free(kept);
+        return RD_ENOMEM;
+    }
+    *waiter->shrink = (struct waiter_shrink){digest, *kept};
+    *kept = (struct version){0};
+    return replica_ask(replica, key, waiter);
+}
+
+enum rd_err replica_make_husks(struct replica *replica, struct blob *key,
+                               const struct asker *asker) {
+    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
+    assert(replica->ledger == NULL);
+    if (waiter == NULL)
+        return RD_ENOMEM;
+    waiter->husks = true;
+    return replica_ask(replica, key, waiter);
+}
+
+enum rd_err replica_forget(struct replica *replica, struct blob *key, const struct asker *asker) {
+    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
+    assert(replica->ledger == NULL);
+    if (waiter == NULL)
+        return RD_ENOMEM;
+    waiter->forget = true;
+    return replica_ask(replica, key, waiter);
+}
+
+/* ---- the invariants -------------------------------------------------------------------------- */
+
+static void check_entry(const struct replica *replica, const struct replica_entry *entry) {
+    assert(entry->loaded || (!entry->dirty && object_is_empty(&entry->held)));
+    object_check(&entry->held);
+    assert(!entry->loaded || entry->packed || entry->digest == object_digest(&entry->held));
+    assert(entry->packed ? entry->row != NULL && object_is_empty(&entry->held)
+                         : entry->row == NULL || entry->dirty);
+    assert(entry->changing != NULL ? entry->pins > 0 : entry->readers == NULL);
+    assert((entry->hint != NULL) == (replica->ledger != NULL));
+    if (entry->hint != NULL)
+        hint_check(&entry->hint->owed);
+    if (entry->loaded && replica_is_durable(entry))
+        assert(entry->first == NULL);
+    assert(entry->first != NULL || entry->pins > 0 || entry->dirty || entry->last_batch != 0 ||
+           !entry->loaded);
+}
+
+void replica_check(const struct replica *replica) {
+    uint64_t count = 0, born = 0, counted = 0;
+    for (uint32_t i = 0; i < replica->bucket_count; i++) {
+        counted += replica->births[i];
+        for (const struct replica_entry *entry = replica->buckets[i]; entry != NULL;
+             entry = entry->next_in_bucket) {
+            assert((entry->hash & (replica->bucket_count - 1)) == i);
+            check_entry(replica, entry);
+            born += entry->born;
+            count++;
+        }
+    }
+    assert(count == replica->entry_count && born == counted);
 }

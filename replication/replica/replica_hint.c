@@ -21,36 +21,6 @@ const struct hint_owed *replica_owed(const struct replica_entry *entry) {
     return &entry->hint->owed;
 }
 
-enum rd_err replica_keep(struct replica *replica, struct blob *key, struct object *sent,
-                         const struct hint_owed *owed, const struct asker *asker) {
-    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
-    if (waiter == NULL || (waiter->hint = calloc(1, sizeof(*waiter->hint))) == NULL) {
-        replica_waiter_free(replica, waiter);
-        object_free(sent);
-        return RD_ENOMEM;
-    }
-    waiter->hint->owed = *owed;
-    waiter->sent = *sent;
-    waiter->has_sent = true;
-    *sent = (struct object){0};
-    return replica_ask(replica, key, waiter);
-}
-
-enum rd_err replica_strike(struct replica *replica, struct blob *key, const struct strike *strike,
-                           const struct hint_owed *instead) {
-    struct asker nobody = {0};
-    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, &nobody);
-    if (waiter == NULL || (waiter->hint = calloc(1, sizeof(*waiter->hint))) == NULL) {
-        replica_waiter_free(replica, waiter);
-        return RD_ENOMEM;
-    }
-    waiter->hint->strike = true;
-    waiter->hint->struck = *strike;
-    if (instead != NULL)
-        waiter->hint->owed = *instead;
-    return replica_ask(replica, key, waiter);
-}
-
 /* ---- merging ------------------------------------------------------------------------------------- */
 
 /* The bytes that the row takes with `sent` merged in. */

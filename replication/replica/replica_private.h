@@ -321,7 +321,7 @@ void replica_note_old_row(struct replica_entry *entry, struct resp_slice row);
 /* The entry's long join has ended (long_join.h). */
 void replica_on_joined(struct replica_entry *entry);
 
-/* ---- replica_snapshot.c ---------------------------------------------------------------------- */
+/* ---- snapshots (replica_waiter.c) ------------------------------------------------------------ */
 
 /* Gives a reader that is about to be admitted a copy of `held`, if its asker can do with that and
  * there is memory. */

@@ -5,39 +5,6 @@
 #include "replication/replica/replica_private.h"
 #include "replication/replica/shrink.h"
 
-enum rd_err replica_shrink(struct replica *replica, struct blob *key, uint64_t digest,
-                           struct version *kept, const struct asker *asker) {
-    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
-    assert(replica->ledger == NULL);
-    if (waiter == NULL || (waiter->shrink = calloc(1, sizeof(*waiter->shrink))) == NULL) {
-        replica_waiter_free(replica, waiter);
-        version_free(kept);
-        return RD_ENOMEM;
-    }
-    *waiter->shrink = (struct waiter_shrink){digest, *kept};
-    *kept = (struct version){0};
-    return replica_ask(replica, key, waiter);
-}
-
-enum rd_err replica_make_husks(struct replica *replica, struct blob *key,
-                               const struct asker *asker) {
-    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
-    assert(replica->ledger == NULL);
-    if (waiter == NULL)
-        return RD_ENOMEM;
-    waiter->husks = true;
-    return replica_ask(replica, key, waiter);
-}
-
-enum rd_err replica_forget(struct replica *replica, struct blob *key, const struct asker *asker) {
-    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
-    assert(replica->ledger == NULL);
-    if (waiter == NULL)
-        return RD_ENOMEM;
-    waiter->forget = true;
-    return replica_ask(replica, key, waiter);
-}
-
 void replica_apply_forget(struct replica *replica, struct replica_entry *entry) {
     if (object_is_empty(&entry->held) && entry->load_err != RD_ECORRUPT)
         return;

@@ -203,3 +203,22 @@ void replica_free_table(struct replica *replica) {
     free(replica->buckets);
     free(replica->births);
 }
+
+void replica_mark_changed(struct replica *replica, struct replica_entry *entry, uint64_t digest) {
+    if (entry->held.collection != NULL || entry->trees != NULL)
+        (void)replica_trees_settle(replica, entry); /* without memory the flush tries again */
+    entry->digest = digest;
+    entry->logged = entry->is_old = false;
+    blob_unref(entry->row);
+    entry->row = NULL;
+    if (entry->dirty)
+        return;
+    replica_note_birth(replica, entry);
+    entry->dirty = true;
+    entry->next_dirty = replica->dirty;
+    replica->dirty = entry;
+}
+
+void replica_mark_dirty(struct replica *replica, struct replica_entry *entry) {
+    replica_mark_changed(replica, entry, object_digest(&entry->held));
+}

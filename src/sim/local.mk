@@ -49,7 +49,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/load.c src/sim/load.h \
 	src/sim/losses.c src/sim/losses.h \
 	src/sim/outages.c src/sim/outages.h \
-	src/sim/machine.c src/sim/machine.h src/sim/machine_life.c \
+	src/sim/machine.c src/sim/machine.h \
 	src/sim/mem.c src/sim/mem.h \
 	src/sim/network.c src/sim/network.h \
 	src/sim/pbs.c src/sim/pbs.h \
@@ -144,7 +144,7 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/cluster/identity.c replication/requests/op_read.c replication/requests/op_write.c replication/requests/op_write_targets.c \
 	replication/cluster/probe.c replication/reap/reap.c replication/reap/reap_part.c replication/reap/reap_round.c \
 	replication/replica/new_object.c replication/replica/replica.c replication/replica/replica_put.c \
-	replication/replica/replica_replace.c replication/replica/replica_snapshot.c replication/replica/replica_store.c \
+	replication/replica/replica_waiter.c replication/replica/replica_store.c \
 	replication/owner/batch.c replication/owner/executor.c replication/owner/follower.c \
 	replication/owner/oplog.c replication/owner/readiness.c replication/owner/route.c \
 	replication/owner/sender.c replication/owner/takeover.c replication/owner/term.c \
