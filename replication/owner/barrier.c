@@ -59,8 +59,7 @@ static void end_part(struct owners *owners, struct barrier *barrier) {
     DL_APPEND(owners->passed_barriers, barrier);
 }
 
-void owners_read_strictly(struct owners *owners, const struct client_request *client,
-                          uint32_t database) {
+void barrier_read(struct owners *owners, const struct client_request *client, uint32_t database) {
     const bool has_key = !client_op_spans_keys(client->op) && client->op != CLIENT_STRICT;
     uint8_t head[DATABASE_HEAD_BYTES];
     const struct resp_slice any_key = {head,

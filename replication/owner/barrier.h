@@ -20,4 +20,7 @@ void barriers_advance(struct owners *owners);
 /* Frees all; nobody is answered. */
 void barriers_free(struct owners *owners);
 
+/* Does owners_read_strictly (owners.h). */
+void barrier_read(struct owners *owners, const struct client_request *client, uint32_t database);
+
 #endif

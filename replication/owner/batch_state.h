@@ -3,12 +3,20 @@
 #define RD_REPLICATION_OWNER_BATCH_STATE_H
 
 #include "replication/owner/draft.h"
-#include "replication/owner/readiness.h"
+#include "replication/owner/state.h"
 
 #define BATCH_MOST 256 /* commands */
 
 /* One step of the node computes for about so long at most, so that peers hear from it. */
 #define BATCH_MOST_BUSY_US 20000
+
+/* What a command may rely on (readiness.h). */
+struct clearance {
+    bool is_verified;             /* the hashes are equal, so no key has to be read */
+    struct key_standing standing; /* of all keys then */
+    uint64_t serial;              /* a reading counts if it began at this one or later, */
+    uint8_t r;                    /* with this quorum */
+};
 
 /* Commands of one slot that are computed one after the other on the same drafts, and written as one
  * entry. Nothing of it outlives the step. */

@@ -3,6 +3,7 @@
 
 #include "compat/conversion.h"
 #include "replication/owner/conversions.h"
+#include "replication/owner/readiness.h"
 
 #define NEEDS_MAJORITY                                                                             \
     "this collection is still to be converted from an older release, which needs a majority of "   \

@@ -60,12 +60,7 @@ static enum duty begin_renewal(struct owners *owners, struct blob *key) {
     return DUTY_NOW;
 }
 
-void owners_set_evicted(struct owners *owners, owners_evicted_fn *evicted, void *arg) {
-    owners->evicted = evicted;
-    owners->evicted_arg = arg;
-}
-
-void owners_evict(struct owners *owners, struct resp_slice key, uint64_t digest) {
+void duties_evict(struct owners *owners, struct resp_slice key, uint64_t digest) {
     struct blob *name = NULL;
     struct command *command = blob_new(key.data, key.len, &name) == RD_OK
                                   ? duties_new_command(owners, name, TASK_PUT)

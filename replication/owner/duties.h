@@ -13,4 +13,7 @@ void duties_tick(struct owners *owners);
 /* Returns a command on `key` that nobody waits for, still to be submitted; NULL without memory. */
 struct command *duties_new_command(struct owners *owners, struct blob *key, enum task task);
 
+/* Does owners_evict (owners.h). */
+void duties_evict(struct owners *owners, struct resp_slice key, uint64_t digest);
+
 #endif

@@ -6,8 +6,10 @@
 #include <utlist.h>
 
 #include "replication/owner/batch.h"
+#include "replication/owner/conversions.h"
 #include "replication/owner/fan_out.h"
 #include "replication/owner/queue.h"
+#include "replication/owner/readiness.h"
 #include "replication/owner/sender.h"
 #include "replication/owner/term.h"
 #include "replication/replica/tree_job.h"

@@ -43,6 +43,7 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/outbox.h \
 	replication/owner/owners.c \
 	replication/owner/owners.h \
+	replication/owner/owner_ports.h \
 	replication/owner/partition_number.h \
 	replication/owner/queue.c \
 	replication/owner/queue.h \

@@ -8,6 +8,7 @@
 
 #include "replication/owner/barrier.h"
 #include "replication/owner/batch_state.h"
+#include "replication/owner/conversions.h"
 #include "replication/owner/duties.h"
 #include "replication/owner/executor.h"
 #include "replication/owner/fan_out.h"
@@ -719,4 +720,48 @@ void owners_free(struct owners *owners) {
     free(owners->liveness.refusals);
     free(owners->partitions);
     free(owners);
+}
+
+/* ---- evictions and strict databases ---------------------------------------------------------- */
+
+void owners_set_evicted(struct owners *owners, owners_evicted_fn *evicted, void *arg) {
+    owners->evicted = evicted;
+    owners->evicted_arg = arg;
+}
+
+void owners_evict(struct owners *owners, struct resp_slice key, uint64_t digest) {
+    duties_evict(owners, key, digest);
+}
+
+void owners_read_strictly(struct owners *owners, const struct client_request *client,
+                          uint32_t database) {
+    barrier_read(owners, client, database);
+}
+
+void owners_set_vote_port(struct owners *owners, const struct vote_port *port) {
+    owners->votes.port = *port;
+}
+
+bool owners_have_due_votes(const struct owners *owners) {
+    return owners->votes.due != NULL && owners->votes.writing == NULL;
+}
+
+size_t owners_flush_votes(struct owners *owners) {
+    return owners->votes.due != NULL ? votes_flush(owners) : 0;
+}
+
+uint64_t owners_syncing_since_us(const struct owners *owners) {
+    return owners->votes.sync_us;
+}
+
+void owners_on_got(struct owners *owners, uint64_t token, enum rd_err err, const struct blob *row) {
+    vote_on_loaded(owners, owners->partitions[token & ~OWNERS_STORE_TOKEN]->vote, err, row);
+}
+
+bool owners_give_votes(struct owners *owners, const struct place_gift *gift) {
+    return strict_logs_give_votes(owners, gift);
+}
+
+bool owners_use_database(const struct owners *owners, uint32_t database) {
+    return strict_logs_use_database(owners, database);
 }

@@ -25,6 +25,7 @@
 #ifndef RD_REPLICATION_OWNER_OWNERS_H
 #define RD_REPLICATION_OWNER_OWNERS_H
 
+#include "replication/owner/owner_ports.h"
 #include "replication/requests/coordinator.h"
 
 struct owners; /* opaque */
@@ -58,17 +59,7 @@ void owners_continue(struct owners *owners, const struct client_request *client)
 bool owners_has_fresh(const struct owners *owners);
 bool owners_has_many(const struct owners *owners);
 
-enum eviction_outcome {
-    EVICTION_DONE,
-    EVICTION_ABSENT, /* the key was deleted before, or has expired */
-    EVICTION_FAILED  /* it has been written since, or too few replicas could be reached */
-};
-
-/* Is told how an eviction has ended. `key` is borrowed. */
-typedef void owners_evicted_fn(void *arg, struct resp_slice key, uint64_t digest,
-                               enum eviction_outcome outcome);
-
-/* Says who that is, before the first eviction. Borrows `arg`. */
+/* Says who is told how evictions end, before the first one. Borrows `arg`. */
 void owners_set_evicted(struct owners *owners, owners_evicted_fn *evicted, void *arg);
 
 /* Deletes `key` (copied) on all replicas, if its object has this digest, which is not 0. The
@@ -100,7 +91,8 @@ void owners_begin_stop(struct owners *owners);
 void owners_on_timer(struct owners *owners);
 uint64_t owners_due_us(const struct owners *owners);
 
-/* Begins renewals and conversions, and tells peers of jobs. To be called about each PEERS_TICK_US. */
+/* Begins renewals and conversions, and tells peers of jobs. To be called about each
+ * PEERS_TICK_US. */
 void owners_tick_background(struct owners *owners);
 
 /* Does all that the events have made possible. Returns whether there was anything. */
@@ -119,25 +111,8 @@ void owners_read_strictly(struct owners *owners, const struct client_request *cl
 /* True if a command or a log of this node has a key of `database`, which is not strict yet. */
 bool owners_use_database(const struct owners *owners, uint32_t database);
 
-/* What votes need to know of transfers and exchanges, which lie above. Each function gets `arg`. */
-struct vote_port {
-    void *arg;
-    /* True if this node has all rows for a place that `member` is giving it in this attempt. */
-    bool (*is_taking)(void *arg, uint16_t partition, uint16_t member, uint64_t attempt);
-    /* True if this node has all that `member` had at the first call, at which `*pass` is 0. Else
-     * sees to that. */
-    bool (*has_compared)(void *arg, uint16_t partition, uint16_t member, uint64_t *pass);
-};
-
-/* Copies it, before the first step. */
+/* Copies the port, before the first step. */
 void owners_set_vote_port(struct owners *owners, const struct vote_port *port);
-
-/* A place that this node is about to give away. */
-struct place_gift {
-    uint16_t partition, taker;
-    uint64_t attempt; /* another one each time that the transfer begins */
-    bool giver_stays; /* a home replica of the partition */
-};
 
 /* True if the taker has this node's votes in the strict databases there. Else sees to that. */
 bool owners_give_votes(struct owners *owners, const struct place_gift *gift);
@@ -150,9 +125,7 @@ size_t owners_flush_votes(struct owners *owners);
 /* Since when committed votes have waited for their sync, in monotonic us; 0: none do. */
 uint64_t owners_syncing_since_us(const struct owners *owners);
 
-#define OWNERS_STORE_TOKEN (UINT64_C(1) << 61) /* set in the tokens of its store reads */
-
-/* The store has answered such a read. `row` is borrowed. */
+/* The store has answered a read whose token has OWNERS_STORE_TOKEN. `row` is borrowed. */
 void owners_on_got(struct owners *owners, uint64_t token, enum rd_err err, const struct blob *row);
 
 /* ---- questions ------------------------------------------------------------------------------- */

@@ -12,8 +12,7 @@
 #ifndef RD_REPLICATION_OWNER_READINESS_H
 #define RD_REPLICATION_OWNER_READINESS_H
 
-#include "replication/owner/draft.h"
-#include "replication/owner/state.h"
+#include "replication/owner/batch_state.h"
 #include "replication/values/database.h"
 
 /* A head and its pages are read again so often at most, to have them as of one moment. */
@@ -25,14 +24,6 @@ enum readiness {
     NEEDS_ENTRY,    /* the followers are to be sent one, so that they answer */
     NEEDS_READS,    /* readiness_read is to be called */
     FAILS           /* it has been given its error */
-};
-
-/* What a command may rely on. */
-struct clearance {
-    bool is_verified;             /* the hashes are equal, so no key has to be read */
-    struct key_standing standing; /* of all keys then */
-    uint64_t serial;              /* a reading counts if it began at this one or later, */
-    uint8_t r;                    /* with this quorum */
 };
 
 /* True if all writes of the key go through the owner. */

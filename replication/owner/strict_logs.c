@@ -96,29 +96,7 @@ void strict_logs_touch(const struct owners *owners) {
             vote_touch(owners->core, vote);
 }
 
-/* ---- of owners.h ----------------------------------------------------------------------------- */
-
-void owners_set_vote_port(struct owners *owners, const struct vote_port *port) {
-    owners->votes.port = *port;
-}
-
-bool owners_have_due_votes(const struct owners *owners) {
-    return owners->votes.due != NULL && owners->votes.writing == NULL;
-}
-
-size_t owners_flush_votes(struct owners *owners) {
-    return owners->votes.due != NULL ? votes_flush(owners) : 0;
-}
-
-uint64_t owners_syncing_since_us(const struct owners *owners) {
-    return owners->votes.sync_us;
-}
-
-void owners_on_got(struct owners *owners, uint64_t token, enum rd_err err, const struct blob *row) {
-    vote_on_loaded(owners, owners->partitions[token & ~OWNERS_STORE_TOKEN]->vote, err, row);
-}
-
-bool owners_give_votes(struct owners *owners, const struct place_gift *gift) {
+bool strict_logs_give_votes(struct owners *owners, const struct place_gift *gift) {
     const struct node_conf *conf = &owners->core->conf;
     bool is_done = open_all(owners);
     for (struct vote *vote = owners->votes.all; vote != NULL; vote = vote->next)
@@ -139,7 +117,7 @@ static bool has_key_of(const struct entry *entries, uint32_t database) {
     return false;
 }
 
-bool owners_use_database(const struct owners *owners, uint32_t database) {
+bool strict_logs_use_database(const struct owners *owners, uint32_t database) {
     const struct node_conf *conf = &owners->core->conf;
     const struct partition *partition =
         owners->partitions[partition_in_ring(conf, partition_of_database(conf, database))];

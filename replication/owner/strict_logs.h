@@ -1,5 +1,5 @@
-/* What the partitions of strict databases do besides the others: they see to their votes (vote.h).
- * The parts of owners.h that are about the disk and about places are here too. */
+/* What the partitions of strict databases do besides the others: they see to their votes
+ * (vote.h). */
 #ifndef RD_REPLICATION_OWNER_STRICT_LOGS_H
 #define RD_REPLICATION_OWNER_STRICT_LOGS_H
 
@@ -22,5 +22,11 @@ void strict_logs_on_commit(struct owners *owners, enum rd_err err);
 
 /* Counts the keys of the stored logs as touched (watched.h). */
 void strict_logs_touch(const struct owners *owners);
+
+/* Does owners_give_votes (owners.h). */
+bool strict_logs_give_votes(struct owners *owners, const struct place_gift *gift);
+
+/* Does owners_use_database (owners.h). */
+bool strict_logs_use_database(const struct owners *owners, uint32_t database);
 
 #endif

@@ -3,7 +3,7 @@
 #define RD_REPLICATION_OWNER_VOTE_STATE_H
 
 #include "replication/owner/oplog.h"
-#include "replication/owner/owners.h"
+#include "replication/owner/owner_ports.h"
 
 /* How far a vote had got when it was written. */
 struct vote_marks {
