@@ -10,13 +10,18 @@ EXEC_LIBS = \
 # The commands, as data.
 noinst_LIBRARIES += src/exec/commands/librows.a
 src_exec_commands_librows_a_SOURCES = \
-	src/exec/commands/blocking_rows.c src/exec/commands/blocking_rows.h \
-	src/exec/commands/collection_rows.c src/exec/commands/collection_rows.h \
+	src/exec/commands/bitmap_rows.c src/exec/commands/bitmap_rows.h \
 	src/exec/commands/eval_rows.c src/exec/commands/eval_rows.h \
 	src/exec/commands/exec_rows.c src/exec/commands/exec_rows.h \
+	src/exec/commands/geo_rows.c src/exec/commands/geo_rows.h \
+	src/exec/commands/hash_rows.c src/exec/commands/hash_rows.h \
 	src/exec/commands/hll_rows.c src/exec/commands/hll_rows.h \
-	src/exec/commands/joint_rows.c src/exec/commands/joint_rows.h \
+	src/exec/commands/list_rows.c src/exec/commands/list_rows.h \
+	src/exec/commands/set_rows.c src/exec/commands/set_rows.h \
+	src/exec/commands/sort_rows.c src/exec/commands/sort_rows.h \
 	src/exec/commands/stream_rows.c src/exec/commands/stream_rows.h \
+	src/exec/commands/string_rows.c src/exec/commands/string_rows.h \
+	src/exec/commands/zset_rows.c src/exec/commands/zset_rows.h \
 	src/exec/commands/row_words.h
 
 # What a command is, and how one is found.

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exec/commands/collection_rows.h"
+#include "exec/commands/hash_rows.h"
 #include "exec/types/value.h"
 #include "replication/values/elements_tree.h"
 #include "tests/lib/oom.h"
@@ -192,7 +192,7 @@ static enum rd_err run_alone(struct collection_keys *keys, const struct command 
 
 enum rd_err collection_keys_run(struct collection_keys *keys, const struct resp_slice *argv,
                                 size_t argc, int proto, struct buf *reply) {
-    const struct command *row = command_find(&collection_rows, argv[0].data, argv[0].len);
+    const struct command *row = command_find(&hash_rows, argv[0].data, argv[0].len);
     struct resp_writer w;
     buf_truncate(reply, 0);
     resp_writer_init(&w, reply, proto);

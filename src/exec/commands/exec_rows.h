@@ -5,7 +5,7 @@
 
 #include "exec/table/command_table.h"
 
-/* The rows of the commands on strings and keys, and behind them all others. */
+/* The rows of the commands on keys of any type, and behind them those of each type. */
 extern const struct command_table exec_rows;
 
 #endif

@@ -1,5 +1,5 @@
 /* The functions (value.h) on hashes, sets, sorted sets, lists and streams, one per command or group
- * of commands; what each does is said by its row in collection_rows.c and the like. */
+ * of commands; what each does is said by its row in hash_rows.c and the like. */
 #ifndef RD_EXEC_TYPES_COLLECTION_VALUES_H
 #define RD_EXEC_TYPES_COLLECTION_VALUES_H
 
