@@ -89,13 +89,13 @@ base/%.o resp/%.o compat/%.o replication/%.o src/exec/%.o src/net/%.o src/server
 # In a link -fno-lto wins even against a later -flto=auto. tests/linked checks the result.
 %/redynamo-server: NO_LTO =
 
-src/exec/lua/%.o tests/unit/check_script.o: CFLAGS += $(LUA_CFLAGS)
+src/exec/lua/%.o tests/unit/exec/lua/check_script.o: CFLAGS += $(LUA_CFLAGS)
 
 # The tests' own files are half of what a fresh build compiles, and need no optimizing: scripts/test gives TEST_CFLAGS.
-tests/%.o redis-tests/%.o src/sim/scenario%.o src/sim/experiment%.o: CFLAGS += $(TEST_CFLAGS)
+tests/%.o redis-tests/%.o src/sim/scenarios/%.o src/sim/experiments/experiment%.o: CFLAGS += $(TEST_CFLAGS)
 
 # And what the tests run, but spend little time in: with sanitizers an optimized file takes three times as long to compile.
-src/exec/%.o src/server/%.o src/net/%.o src/tools/%.o src/sim/check%.o src/sim/faults%.o bench/%.o: CFLAGS += $(EDGE_CFLAGS)
+src/exec/%.o src/server/%.o src/net/%.o src/tools/%.o src/sim/checks/check%.o src/sim/apps/check%.o src/sim/workload/faults%.o bench/%.o: CFLAGS += $(EDGE_CFLAGS)
 
 # The libFuzzer programs, only after configure --enable-fuzzers. What they reach counts the branches that were taken. What decodes tells them
 # besides what it compares with what, by calls that would cost the simulator a third of its speed anywhere else.

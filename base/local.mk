@@ -18,31 +18,31 @@ base_libbase_a_SOURCES = \
 	base/text.c base/text.h
 
 check_PROGRAMS += \
-	tests/unit/check_arena \
-	tests/unit/check_blob \
-	tests/unit/check_buf \
-	tests/unit/check_err \
-	tests/unit/check_hash \
-	tests/unit/check_pages \
-	tests/unit/check_pool \
-	tests/unit/check_prng \
-	tests/unit/check_show \
-	tests/unit/check_text \
-	tests/unit/check_text_glob
+	tests/unit/base/check_arena \
+	tests/unit/base/check_blob \
+	tests/unit/base/check_buf \
+	tests/unit/base/check_err \
+	tests/unit/base/check_hash \
+	tests/unit/base/check_pages \
+	tests/unit/base/check_pool \
+	tests/unit/base/check_prng \
+	tests/unit/base/check_show \
+	tests/unit/base/check_text \
+	tests/unit/base/check_text_glob
 
-tests_unit_check_arena_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
-tests_unit_check_arena_LDFLAGS = $(OOM_LDFLAGS)
-tests_unit_check_blob_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
-tests_unit_check_blob_LDFLAGS = $(OOM_LDFLAGS)
-tests_unit_check_buf_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
-tests_unit_check_buf_LDFLAGS = $(OOM_LDFLAGS)
-tests_unit_check_err_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
-tests_unit_check_hash_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
-tests_unit_check_hash_LDFLAGS = -Wl,--wrap=EVP_md5
-tests_unit_check_pages_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
-tests_unit_check_pool_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
-tests_unit_check_pool_LDFLAGS = $(OOM_LDFLAGS)
-tests_unit_check_prng_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
-tests_unit_check_show_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
-tests_unit_check_text_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
-tests_unit_check_text_glob_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
+tests_unit_base_check_arena_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
+tests_unit_base_check_arena_LDFLAGS = $(OOM_LDFLAGS)
+tests_unit_base_check_blob_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
+tests_unit_base_check_blob_LDFLAGS = $(OOM_LDFLAGS)
+tests_unit_base_check_buf_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
+tests_unit_base_check_buf_LDFLAGS = $(OOM_LDFLAGS)
+tests_unit_base_check_err_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
+tests_unit_base_check_hash_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
+tests_unit_base_check_hash_LDFLAGS = -Wl,--wrap=EVP_md5
+tests_unit_base_check_pages_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
+tests_unit_base_check_pool_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
+tests_unit_base_check_pool_LDFLAGS = $(OOM_LDFLAGS)
+tests_unit_base_check_prng_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
+tests_unit_base_check_show_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
+tests_unit_base_check_text_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
+tests_unit_base_check_text_glob_LDADD = $(TEST_LIBS) $(UP_TO_BASE)

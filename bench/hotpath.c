@@ -37,7 +37,7 @@
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/run/server_run.h"
-#include "store/store_blocks.h"
+#include "store/blocks_engine/store_blocks.h"
 
 enum { NODES_MAX = 3, KEYS = 64, VALUE_BYTES = 100, ROUNDS = 3, DEPTH = 16, FIELDS = 500 };
 enum { ELEMENTS = 20, TURN_US = 2 };

@@ -40,14 +40,14 @@ bench: bench/store bench/load bench/limits
 EXTRA_DIST += bench/collections bench/large-keys bench/run bench/peers bench/lib
 
 check_PROGRAMS += \
-	tests/unit/check_bench_histogram \
-	tests/unit/check_bench_keys \
-	tests/unit/check_bench_load
-tests_unit_check_bench_histogram_LDADD = $(TEST_LIBS) $(BENCH_LIBS)
-tests_unit_check_bench_keys_LDADD = $(TEST_LIBS) $(BENCH_LIBS)
-tests_unit_check_bench_load_LDADD = $(TEST_LIBS) $(BENCH_LIBS)
+	tests/unit/bench/check_bench_histogram \
+	tests/unit/bench/check_bench_keys \
+	tests/unit/bench/check_bench_load
+tests_unit_bench_check_bench_histogram_LDADD = $(TEST_LIBS) $(BENCH_LIBS)
+tests_unit_bench_check_bench_keys_LDADD = $(TEST_LIBS) $(BENCH_LIBS)
+tests_unit_bench_check_bench_load_LDADD = $(TEST_LIBS) $(BENCH_LIBS)
 
 # The program against servers. It is a test from outside, so that it lies with those.
-check_PROGRAMS += redis-tests/check_load
-redis_tests_check_load_LDADD = $(REDIS_TEST_LIBS)
-EXTRA_redis_tests_check_load_DEPENDENCIES = bench/load
+check_PROGRAMS += redis-tests/connections/check_load
+redis_tests_connections_check_load_LDADD = $(REDIS_TEST_LIBS)
+EXTRA_redis_tests_connections_check_load_DEPENDENCIES = bench/load

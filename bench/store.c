@@ -36,9 +36,9 @@
 #include "base/prng.h"
 #include "replication/values/context.h"
 #include "replication/values/object.h"
-#include "replication/values/slot.h"
-#include "store/store_blocks.h"
-#include "store/timing.h"
+#include "replication/values/ring/slot.h"
+#include "store/blocks_engine/store_blocks.h"
+#include "store/common/timing.h"
 
 enum { VALUE = 100, KEY = 20, FILE_BYTES = 256 << 20, RECORD_ROW_BYTES = 24 };
 

@@ -19,10 +19,10 @@ SHOWN_TEXT = tests/unit/shown_text.c tests/unit/shown_text.h
 dist_check_SCRIPTS += tests/models/conversion.py
 TESTS += tests/models/conversion.py
 
-check_PROGRAMS += tests/unit/check_old_rows
-tests_unit_check_old_rows_SOURCES = tests/unit/check_old_rows.c $(SHOWN_TEXT)
-tests_unit_check_old_rows_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_old_rows_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/compat/check_old_rows
+tests_unit_compat_check_old_rows_SOURCES = tests/unit/compat/check_old_rows.c $(SHOWN_TEXT)
+tests_unit_compat_check_old_rows_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_compat_check_old_rows_LDFLAGS = $(OOM_LDFLAGS)
 EXTRA_DIST += tests/unit/old_rows.txt
 
 EXTRA_PROGRAMS += tests/fuzz/fuzz_old_row

@@ -4,7 +4,7 @@
 # acknowledged, counters.h counts up, proc.h has processes, ports and WAIT_FOR, run.h runs a program's tests. A test waits for states, never for times. Each test
 # program takes its ports so that any number of them can run side by side. By hand, in the folder of the build:
 #
-#   TOP_SRCDIR=.. TOP_BUILDDIR=$PWD redis-tests/check_faults
+#   TOP_SRCDIR=.. TOP_BUILDDIR=$PWD redis-tests/cluster/check_faults
 
 check_LIBRARIES += redis-tests/lib/libredistest.a
 redis_tests_lib_libredistest_a_SOURCES = \
@@ -23,222 +23,222 @@ redis_tests_lib_libredistest_a_SOURCES = \
 
 REDIS_TEST_LIBS = redis-tests/lib/libredistest.a $(READER) $(TEST_LIBS) $(UP_TO_RESP) $(HIREDIS_LIBS) $(SSL_LIBS) -lpthread
 
-check_PROGRAMS += redis-tests/check_connection
-redis_tests_check_connection_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/connections/check_connection
+redis_tests_connections_check_connection_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_groups
-redis_tests_check_groups_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_groups
+redis_tests_cluster_check_groups_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_strings
-redis_tests_check_strings_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_strings
+redis_tests_types_check_strings_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_crowds
-redis_tests_check_crowds_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/connections/check_crowds
+redis_tests_connections_check_crowds_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_dyn
-redis_tests_check_dyn_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_dyn
+redis_tests_types_check_dyn_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_differential
-redis_tests_check_differential_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_differential
+redis_tests_types_check_differential_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_differential_random
-redis_tests_check_differential_random_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_differential_random
+redis_tests_types_check_differential_random_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_counters
-redis_tests_check_counters_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_counters
+redis_tests_types_check_counters_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_whole_keys
-redis_tests_check_whole_keys_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_whole_keys
+redis_tests_types_check_whole_keys_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_collections
-redis_tests_check_collections_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_collections
+redis_tests_types_check_collections_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_other_side
-redis_tests_check_other_side_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_other_side
+redis_tests_types_check_other_side_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_ordered
-redis_tests_check_ordered_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_ordered
+redis_tests_types_check_ordered_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_carts
-redis_tests_check_carts_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_carts
+redis_tests_types_check_carts_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_increments
-redis_tests_check_increments_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_increments
+redis_tests_types_check_increments_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_pubsub
-redis_tests_check_pubsub_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_pubsub
+redis_tests_commands_check_pubsub_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_events
-redis_tests_check_events_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_events
+redis_tests_commands_check_events_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_tracking
-redis_tests_check_tracking_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_tracking
+redis_tests_commands_check_tracking_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_waiting
-redis_tests_check_waiting_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_waiting
+redis_tests_types_check_waiting_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_databases
-redis_tests_check_databases_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_databases
+redis_tests_commands_check_databases_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_transactions
-redis_tests_check_transactions_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_transactions
+redis_tests_commands_check_transactions_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_call_order
-redis_tests_check_call_order_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_call_order
+redis_tests_commands_check_call_order_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_scripts
-redis_tests_check_scripts_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_scripts
+redis_tests_commands_check_scripts_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_script_orders
-redis_tests_check_script_orders_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_script_orders
+redis_tests_commands_check_script_orders_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_script_jobs
-redis_tests_check_script_jobs_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_script_jobs
+redis_tests_commands_check_script_jobs_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_expiry
-redis_tests_check_expiry_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_expiry
+redis_tests_types_check_expiry_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_manual
-redis_tests_check_manual_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_manual
+redis_tests_commands_check_manual_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_clocks
-redis_tests_check_clocks_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_clocks
+redis_tests_cluster_check_clocks_LDADD = $(REDIS_TEST_LIBS)
 check_DATA += redis-tests/lib/skew.so
 
-check_PROGRAMS += redis-tests/check_faults
-redis_tests_check_faults_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_faults
+redis_tests_cluster_check_faults_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_outages
-redis_tests_check_outages_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_outages
+redis_tests_cluster_check_outages_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_strict
-redis_tests_check_strict_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_strict
+redis_tests_cluster_check_strict_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_strict_faults
-redis_tests_check_strict_faults_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_strict_faults
+redis_tests_cluster_check_strict_faults_LDADD = $(REDIS_TEST_LIBS)
 
 # Faults of the network, in namespaces: a short version in `make check`, the long one by itself.
-check_PROGRAMS += redis-tests/check_netfaults
-redis_tests_check_netfaults_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_netfaults
+redis_tests_cluster_check_netfaults_LDADD = $(REDIS_TEST_LIBS)
 redis-tests/lib/skew.so: redis-tests/lib/skew.c
 	$(AM_V_CC)$(CC) -std=gnu11 -O2 -Wall -fPIC -shared -o $@ $<
 EXTRA_DIST += redis-tests/lib/skew.c
 CLEANFILES += redis-tests/lib/skew.so
-check-faults: redis-tests/check_netfaults redis-tests/check_strict_faults redis-tests/lib/skew.so \
+check-faults: redis-tests/cluster/check_netfaults redis-tests/cluster/check_strict_faults redis-tests/lib/skew.so \
 		src/redynamo-server
 	TOP_SRCDIR='$(abs_top_srcdir)' TOP_BUILDDIR='$(abs_top_builddir)' FAULTS=long \
-		redis-tests/check_strict_faults
+		redis-tests/cluster/check_strict_faults
 	TOP_SRCDIR='$(abs_top_srcdir)' TOP_BUILDDIR='$(abs_top_builddir)' FAULTS=long \
-		redis-tests/check_netfaults
+		redis-tests/cluster/check_netfaults
 .PHONY: check-faults
 
-check_PROGRAMS += redis-tests/check_leaving
-redis_tests_check_leaving_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_leaving
+redis_tests_cluster_check_leaving_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_membership
-redis_tests_check_membership_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_membership
+redis_tests_cluster_check_membership_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_share
-redis_tests_check_share_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_share
+redis_tests_cluster_check_share_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_lost
-redis_tests_check_lost_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_lost
+redis_tests_cluster_check_lost_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_backups
-redis_tests_check_backups_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_backups
+redis_tests_cluster_check_backups_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_PROGRAMS += tests/lib/grow_old
 tests_lib_grow_old_SOURCES = tests/lib/grow_old.c
 tests_lib_grow_old_LDADD = $(UP_TO_STORE)
 check_DATA += tests/lib/grow_old
 
-check_PROGRAMS += redis-tests/check_old_data
-redis_tests_check_old_data_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/upgrades/check_old_data
+redis_tests_upgrades_check_old_data_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_DIST += redis-tests/fixtures
 
-check_PROGRAMS += redis-tests/check_old_keys
-redis_tests_check_old_keys_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/upgrades/check_old_keys
+redis_tests_upgrades_check_old_keys_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_formats
-redis_tests_check_formats_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/upgrades/check_formats
+redis_tests_upgrades_check_formats_LDADD = $(REDIS_TEST_LIBS)
 
 # Skipped without the server of an older release: scripts/test --long brings it.
-check_PROGRAMS += redis-tests/check_conversion
-redis_tests_check_conversion_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/upgrades/check_conversion
+redis_tests_upgrades_check_conversion_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_releases
-redis_tests_check_releases_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/upgrades/check_releases
+redis_tests_upgrades_check_releases_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_users
-redis_tests_check_users_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/connections/check_users
+redis_tests_connections_check_users_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_secrets
-redis_tests_check_secrets_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_secrets
+redis_tests_cluster_check_secrets_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_peers
-redis_tests_check_peers_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/cluster/check_peers
+redis_tests_cluster_check_peers_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_tls
-redis_tests_check_tls_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/connections/check_tls
+redis_tests_connections_check_tls_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_DIST += redis-tests/clients/redis_py_tls.py
 
-check_PROGRAMS += redis-tests/check_topology
-redis_tests_check_topology_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/connections/check_topology
+redis_tests_connections_check_topology_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_cache
-redis_tests_check_cache_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/server/check_cache
+redis_tests_server_check_cache_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_sentinel
-redis_tests_check_sentinel_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/connections/check_sentinel
+redis_tests_connections_check_sentinel_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_DIST += redis-tests/clients/sentinel.py redis-tests/clients/sentinel.js redis-tests/clients/sentinel.php
 
-check_PROGRAMS += redis-tests/check_libraries
-redis_tests_check_libraries_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/connections/check_libraries
+redis_tests_connections_check_libraries_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_DIST += redis-tests/clients/redis_py.py redis-tests/clients/node.js redis-tests/clients/package.json
 
 # Not part of make check: scripts/test --long apps runs them.
 EXTRA_DIST += redis-tests/apps
 
-check_PROGRAMS += redis-tests/check_web
-redis_tests_check_web_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/server/check_web
+redis_tests_server_check_web_LDADD = $(REDIS_TEST_LIBS)
 
 # Not part of make check: scripts/test --long page runs it.
 EXTRA_DIST += redis-tests/page
 
-check_PROGRAMS += redis-tests/check_excess
-redis_tests_check_excess_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_excess
+redis_tests_commands_check_excess_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_scan
-redis_tests_check_scan_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_scan
+redis_tests_commands_check_scan_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_disk
-redis_tests_check_disk_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/server/check_disk
+redis_tests_server_check_disk_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_startup
-redis_tests_check_startup_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/server/check_startup
+redis_tests_server_check_startup_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_protocol
-redis_tests_check_protocol_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/connections/check_protocol
+redis_tests_connections_check_protocol_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_pause
-redis_tests_check_pause_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/connections/check_pause
+redis_tests_connections_check_pause_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_pipelines
-redis_tests_check_pipelines_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/connections/check_pipelines
+redis_tests_connections_check_pipelines_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_long_keys
-redis_tests_check_long_keys_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_long_keys
+redis_tests_types_check_long_keys_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_two_types
-redis_tests_check_two_types_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_two_types
+redis_tests_types_check_two_types_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_batches
-redis_tests_check_batches_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_batches
+redis_tests_commands_check_batches_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_joins
-redis_tests_check_joins_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_joins
+redis_tests_types_check_joins_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_bounds
-redis_tests_check_bounds_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/commands/check_bounds
+redis_tests_commands_check_bounds_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/check_draws
-redis_tests_check_draws_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_draws
+redis_tests_types_check_draws_LDADD = $(REDIS_TEST_LIBS)

@@ -30,22 +30,22 @@ replication_libreplication_a_SOURCES = \
 	replication/strict_switch.c \
 	replication/strict_switch.h
 
-check_PROGRAMS += tests/unit/check_silence
-tests_unit_check_silence_SOURCES = tests/unit/check_silence.c $(NODE_RIG)
-tests_unit_check_silence_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/check_silence
+tests_unit_replication_check_silence_SOURCES = tests/unit/replication/check_silence.c $(NODE_RIG)
+tests_unit_replication_check_silence_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_handoff
-tests_unit_check_handoff_SOURCES = tests/unit/check_handoff.c $(NODE_RIG) $(NODE_RIG_OOM)
-tests_unit_check_handoff_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_handoff_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/replica/check_handoff
+tests_unit_replication_replica_check_handoff_SOURCES = tests/unit/replication/replica/check_handoff.c $(NODE_RIG) $(NODE_RIG_OOM)
+tests_unit_replication_replica_check_handoff_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_replica_check_handoff_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_hint_pace
-tests_unit_check_hint_pace_SOURCES = tests/unit/check_hint_pace.c $(NODE_RIG)
-tests_unit_check_hint_pace_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/replica/check_hint_pace
+tests_unit_replication_replica_check_hint_pace_SOURCES = tests/unit/replication/replica/check_hint_pace.c $(NODE_RIG)
+tests_unit_replication_replica_check_hint_pace_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_node_time
-tests_unit_check_node_time_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_node_time_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/check_node_time
+tests_unit_replication_check_node_time_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_check_node_time_LDFLAGS = $(OOM_LDFLAGS)
 
 # Tests of protocols drive one node on a bench.
 NODE_RIG_OOM = tests/lib/node_rig_oom.c tests/lib/node_rig_oom.h
@@ -56,145 +56,145 @@ NODE_RIG = \
 	tests/lib/node_rig_words.c tests/lib/node_rig_words.h \
 	tests/unit/object_text.c tests/unit/object_text.h
 
-check_PROGRAMS += tests/unit/check_crowds
-tests_unit_check_crowds_SOURCES = tests/unit/check_crowds.c $(NODE_RIG)
-tests_unit_check_crowds_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/replica/check_crowds
+tests_unit_replication_replica_check_crowds_SOURCES = tests/unit/replication/replica/check_crowds.c $(NODE_RIG)
+tests_unit_replication_replica_check_crowds_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_op_write
-tests_unit_check_op_write_SOURCES = tests/unit/check_op_write.c $(NODE_RIG)
-tests_unit_check_op_write_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/requests/check_op_write
+tests_unit_replication_requests_check_op_write_SOURCES = tests/unit/replication/requests/check_op_write.c $(NODE_RIG)
+tests_unit_replication_requests_check_op_write_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 REPLICA_WORDS = tests/unit/replica_words.c tests/unit/replica_words.h $(NODE_RIG)
 
-check_PROGRAMS += tests/unit/check_acks
-tests_unit_check_acks_SOURCES = tests/unit/check_acks.c $(NODE_RIG)
-tests_unit_check_acks_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/cluster/check_acks
+tests_unit_replication_cluster_check_acks_SOURCES = tests/unit/replication/cluster/check_acks.c $(NODE_RIG)
+tests_unit_replication_cluster_check_acks_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_replica_put
-tests_unit_check_replica_put_SOURCES = tests/unit/check_replica_put.c $(REPLICA_WORDS)
-tests_unit_check_replica_put_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_replica_put_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/replica/check_replica_put
+tests_unit_replication_replica_check_replica_put_SOURCES = tests/unit/replication/replica/check_replica_put.c $(REPLICA_WORDS)
+tests_unit_replication_replica_check_replica_put_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_replica_check_replica_put_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_replica
-tests_unit_check_replica_SOURCES = tests/unit/check_replica.c $(REPLICA_WORDS)
-tests_unit_check_replica_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_replica_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/replica/check_replica
+tests_unit_replication_replica_check_replica_SOURCES = tests/unit/replication/replica/check_replica.c $(REPLICA_WORDS)
+tests_unit_replication_replica_check_replica_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_replica_check_replica_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_op_read
-tests_unit_check_op_read_SOURCES = tests/unit/check_op_read.c $(NODE_RIG)
-tests_unit_check_op_read_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_op_read_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/requests/check_op_read
+tests_unit_replication_requests_check_op_read_SOURCES = tests/unit/replication/requests/check_op_read.c $(NODE_RIG)
+tests_unit_replication_requests_check_op_read_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_requests_check_op_read_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_exchange
-tests_unit_check_exchange_SOURCES = tests/unit/check_exchange.c $(NODE_RIG) $(NODE_RIG_OOM) $(NODE_RIG_LEAVES)
-tests_unit_check_exchange_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_exchange_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/repair/check_exchange
+tests_unit_replication_repair_check_exchange_SOURCES = tests/unit/replication/repair/check_exchange.c $(NODE_RIG) $(NODE_RIG_OOM) $(NODE_RIG_LEAVES)
+tests_unit_replication_repair_check_exchange_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_repair_check_exchange_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_reap
-tests_unit_check_reap_SOURCES = tests/unit/check_reap.c $(NODE_RIG) $(NODE_RIG_OOM) $(NODE_RIG_LEAVES)
-tests_unit_check_reap_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_reap_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/reap/check_reap
+tests_unit_replication_reap_check_reap_SOURCES = tests/unit/replication/reap/check_reap.c $(NODE_RIG) $(NODE_RIG_OOM) $(NODE_RIG_LEAVES)
+tests_unit_replication_reap_check_reap_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_reap_check_reap_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_husks
-tests_unit_check_husks_SOURCES = tests/unit/check_husks.c $(NODE_RIG) $(NODE_RIG_OOM) $(NODE_RIG_LEAVES)
-tests_unit_check_husks_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_husks_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/reap/check_husks
+tests_unit_replication_reap_check_husks_SOURCES = tests/unit/replication/reap/check_husks.c $(NODE_RIG) $(NODE_RIG_OOM) $(NODE_RIG_LEAVES)
+tests_unit_replication_reap_check_husks_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_reap_check_husks_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_birth
-tests_unit_check_birth_SOURCES = tests/unit/check_birth.c $(NODE_RIG)
-tests_unit_check_birth_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/cluster/check_birth
+tests_unit_replication_cluster_check_birth_SOURCES = tests/unit/replication/cluster/check_birth.c $(NODE_RIG)
+tests_unit_replication_cluster_check_birth_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_birth_row
-tests_unit_check_birth_row_SOURCES = tests/unit/check_birth_row.c $(NODE_RIG)
-tests_unit_check_birth_row_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/cluster/check_birth_row
+tests_unit_replication_cluster_check_birth_row_SOURCES = tests/unit/replication/cluster/check_birth_row.c $(NODE_RIG)
+tests_unit_replication_cluster_check_birth_row_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_birth_level
-tests_unit_check_birth_level_SOURCES = tests/unit/check_birth_level.c $(NODE_RIG)
-tests_unit_check_birth_level_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/cluster/check_birth_level
+tests_unit_replication_cluster_check_birth_level_SOURCES = tests/unit/replication/cluster/check_birth_level.c $(NODE_RIG)
+tests_unit_replication_cluster_check_birth_level_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_wire
-tests_unit_check_wire_SOURCES = tests/unit/check_wire.c $(NODE_RIG)
-tests_unit_check_wire_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_wire_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/core/check_wire
+tests_unit_replication_core_check_wire_SOURCES = tests/unit/replication/core/check_wire.c $(NODE_RIG)
+tests_unit_replication_core_check_wire_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_core_check_wire_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_frames
-tests_unit_check_frames_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
+check_PROGRAMS += tests/unit/replication/check_frames
+tests_unit_replication_check_frames_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
 EXTRA_DIST += tests/unit/frames.txt
 
-check_PROGRAMS += tests/unit/check_claim
-tests_unit_check_claim_SOURCES = tests/unit/check_claim.c $(NODE_RIG)
-tests_unit_check_claim_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/rebalance/check_claim
+tests_unit_replication_rebalance_check_claim_SOURCES = tests/unit/replication/rebalance/check_claim.c $(NODE_RIG)
+tests_unit_replication_rebalance_check_claim_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_handshake
-tests_unit_check_handshake_SOURCES = tests/unit/check_handshake.c $(NODE_RIG)
-tests_unit_check_handshake_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/cluster/check_handshake
+tests_unit_replication_cluster_check_handshake_SOURCES = tests/unit/replication/cluster/check_handshake.c $(NODE_RIG)
+tests_unit_replication_cluster_check_handshake_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_host_names
-tests_unit_check_host_names_SOURCES = tests/unit/check_host_names.c $(NODE_RIG)
-tests_unit_check_host_names_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/cluster/check_host_names
+tests_unit_replication_cluster_check_host_names_SOURCES = tests/unit/replication/cluster/check_host_names.c $(NODE_RIG)
+tests_unit_replication_cluster_check_host_names_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_key_deadlines
-tests_unit_check_key_deadlines_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_key_deadlines_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/reap/check_key_deadlines
+tests_unit_replication_reap_check_key_deadlines_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_reap_check_key_deadlines_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_notices
-tests_unit_check_notices_SOURCES = tests/unit/check_notices.c $(NODE_RIG)
-tests_unit_check_notices_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/cluster/check_notices
+tests_unit_replication_cluster_check_notices_SOURCES = tests/unit/replication/cluster/check_notices.c $(NODE_RIG)
+tests_unit_replication_cluster_check_notices_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_subscribers
-tests_unit_check_subscribers_SOURCES = tests/unit/check_subscribers.c $(NODE_RIG)
-tests_unit_check_subscribers_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/cluster/check_subscribers
+tests_unit_replication_cluster_check_subscribers_SOURCES = tests/unit/replication/cluster/check_subscribers.c $(NODE_RIG)
+tests_unit_replication_cluster_check_subscribers_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 EXTRA_PROGRAMS += tests/fuzz/fuzz_subscriber_counts
 tests_fuzz_fuzz_subscriber_counts_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_subscriber_counts_LDFLAGS = $(FUZZ_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_messages
-tests_unit_check_messages_SOURCES = tests/unit/check_messages.c $(NODE_RIG)
-tests_unit_check_messages_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/cluster/check_messages
+tests_unit_replication_cluster_check_messages_SOURCES = tests/unit/replication/cluster/check_messages.c $(NODE_RIG)
+tests_unit_replication_cluster_check_messages_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_protocol
-tests_unit_check_protocol_SOURCES = tests/unit/check_protocol.c tests/unit/greetings_12.h $(NODE_RIG)
-tests_unit_check_protocol_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/cluster/check_protocol
+tests_unit_replication_cluster_check_protocol_SOURCES = tests/unit/replication/cluster/check_protocol.c tests/unit/greetings_12.h $(NODE_RIG)
+tests_unit_replication_cluster_check_protocol_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_secrets
-tests_unit_check_secrets_SOURCES = tests/unit/check_secrets.c $(NODE_RIG)
-tests_unit_check_secrets_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/cluster/check_secrets
+tests_unit_replication_cluster_check_secrets_SOURCES = tests/unit/replication/cluster/check_secrets.c $(NODE_RIG)
+tests_unit_replication_cluster_check_secrets_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_peers
-tests_unit_check_peers_SOURCES = tests/unit/check_peers.c $(NODE_RIG)
-tests_unit_check_peers_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/cluster/check_peers
+tests_unit_replication_cluster_check_peers_SOURCES = tests/unit/replication/cluster/check_peers.c $(NODE_RIG)
+tests_unit_replication_cluster_check_peers_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_op_forward
-tests_unit_check_op_forward_SOURCES = tests/unit/check_op_forward.c $(NODE_RIG)
-tests_unit_check_op_forward_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/requests/check_op_forward
+tests_unit_replication_requests_check_op_forward_SOURCES = tests/unit/replication/requests/check_op_forward.c $(NODE_RIG)
+tests_unit_replication_requests_check_op_forward_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_op_compare
-tests_unit_check_op_compare_SOURCES = tests/unit/check_op_compare.c $(NODE_RIG) $(NODE_RIG_OOM)
-tests_unit_check_op_compare_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_op_compare_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/requests/check_op_compare
+tests_unit_replication_requests_check_op_compare_SOURCES = tests/unit/replication/requests/check_op_compare.c $(NODE_RIG) $(NODE_RIG_OOM)
+tests_unit_replication_requests_check_op_compare_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_requests_check_op_compare_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_node_glance
-tests_unit_check_node_glance_SOURCES = tests/unit/check_node_glance.c $(NODE_RIG)
-tests_unit_check_node_glance_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/check_node_glance
+tests_unit_replication_check_node_glance_SOURCES = tests/unit/replication/check_node_glance.c $(NODE_RIG)
+tests_unit_replication_check_node_glance_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_write_queue
-tests_unit_check_write_queue_SOURCES = tests/unit/check_write_queue.c $(NODE_RIG)
-tests_unit_check_write_queue_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/requests/check_write_queue
+tests_unit_replication_requests_check_write_queue_SOURCES = tests/unit/replication/requests/check_write_queue.c $(NODE_RIG)
+tests_unit_replication_requests_check_write_queue_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_node_disk
-tests_unit_check_node_disk_SOURCES = tests/unit/check_node_disk.c $(NODE_RIG)
-tests_unit_check_node_disk_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/check_node_disk
+tests_unit_replication_check_node_disk_SOURCES = tests/unit/replication/check_node_disk.c $(NODE_RIG)
+tests_unit_replication_check_node_disk_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_node
-tests_unit_check_node_SOURCES = tests/unit/check_node.c $(NODE_RIG)
-tests_unit_check_node_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/check_node
+tests_unit_replication_check_node_SOURCES = tests/unit/replication/check_node.c $(NODE_RIG)
+tests_unit_replication_check_node_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 FUZZED_DECODERS = \
 	replication/cluster/certificate.c replication/cluster/layout.c replication/cluster/member.c \
 	replication/core/scan_page.c replication/core/wire.c \
 	replication/collection/ormap_slice_codec.c \
-	replication/owner/command.c replication/owner/entry.c replication/owner/message.c replication/owner/sessions.c \
+	replication/owner/command.c replication/owner/log/entry.c replication/owner/message.c replication/owner/log/sessions.c \
 	replication/reap/reap_pack.c \
 	replication/collection/btree_node.c replication/values/context.c replication/values/hint.c replication/values/object_codec.c
 
@@ -222,61 +222,61 @@ tests_fuzz_fuzz_node_SOURCES = tests/fuzz/fuzz_node.c tests/lib/node_rig.c tests
 tests_fuzz_fuzz_node_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_node_LDFLAGS = $(FUZZ_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_together
-tests_unit_check_together_SOURCES = tests/unit/check_together.c $(NODE_RIG) $(NODE_RIG_OOM)
-tests_unit_check_together_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_together_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/requests/check_together
+tests_unit_replication_requests_check_together_SOURCES = tests/unit/replication/requests/check_together.c $(NODE_RIG) $(NODE_RIG_OOM)
+tests_unit_replication_requests_check_together_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_requests_check_together_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_node_oom
-tests_unit_check_node_oom_SOURCES = tests/unit/check_node_oom.c $(NODE_RIG) $(NODE_RIG_OOM) $(RIG_CLUSTER)
-tests_unit_check_node_oom_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_node_oom_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/check_node_oom
+tests_unit_replication_check_node_oom_SOURCES = tests/unit/replication/check_node_oom.c $(NODE_RIG) $(NODE_RIG_OOM) $(RIG_CLUSTER)
+tests_unit_replication_check_node_oom_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_check_node_oom_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_op_scan_wave
-tests_unit_check_op_scan_wave_SOURCES = tests/unit/check_op_scan_wave.c $(NODE_RIG)
-tests_unit_check_op_scan_wave_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/requests/check_op_scan_wave
+tests_unit_replication_requests_check_op_scan_wave_SOURCES = tests/unit/replication/requests/check_op_scan_wave.c $(NODE_RIG)
+tests_unit_replication_requests_check_op_scan_wave_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_op_scan
-tests_unit_check_op_scan_SOURCES = tests/unit/check_op_scan.c $(NODE_RIG)
-tests_unit_check_op_scan_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/requests/check_op_scan
+tests_unit_replication_requests_check_op_scan_SOURCES = tests/unit/replication/requests/check_op_scan.c $(NODE_RIG)
+tests_unit_replication_requests_check_op_scan_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 # Places that move.
 NODE_RIG_PLACES = tests/lib/node_rig_places.c tests/lib/node_rig_places.h $(NODE_RIG_LEAVES)
 
-check_PROGRAMS += tests/unit/check_transfer
-tests_unit_check_transfer_SOURCES = tests/unit/check_transfer.c $(NODE_RIG) $(NODE_RIG_PLACES)
-tests_unit_check_transfer_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/rebalance/check_transfer
+tests_unit_replication_rebalance_check_transfer_SOURCES = tests/unit/replication/rebalance/check_transfer.c $(NODE_RIG) $(NODE_RIG_PLACES)
+tests_unit_replication_rebalance_check_transfer_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_mirror
-tests_unit_check_mirror_SOURCES = tests/unit/check_mirror.c $(NODE_RIG) $(NODE_RIG_PLACES)
-tests_unit_check_mirror_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/replica/check_mirror
+tests_unit_replication_replica_check_mirror_SOURCES = tests/unit/replication/replica/check_mirror.c $(NODE_RIG) $(NODE_RIG_PLACES)
+tests_unit_replication_replica_check_mirror_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_leftovers
-tests_unit_check_leftovers_SOURCES = tests/unit/check_leftovers.c $(NODE_RIG) $(NODE_RIG_PLACES)
-tests_unit_check_leftovers_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/rebalance/check_leftovers
+tests_unit_replication_rebalance_check_leftovers_SOURCES = tests/unit/replication/rebalance/check_leftovers.c $(NODE_RIG) $(NODE_RIG_PLACES)
+tests_unit_replication_rebalance_check_leftovers_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_estate
-tests_unit_check_estate_SOURCES = tests/unit/check_estate.c $(NODE_RIG) $(NODE_RIG_PLACES)
-tests_unit_check_estate_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/rebalance/check_estate
+tests_unit_replication_rebalance_check_estate_SOURCES = tests/unit/replication/rebalance/check_estate.c $(NODE_RIG) $(NODE_RIG_PLACES)
+tests_unit_replication_rebalance_check_estate_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_awaited
-tests_unit_check_awaited_SOURCES = tests/unit/check_awaited.c $(NODE_RIG) $(NODE_RIG_PLACES)
-tests_unit_check_awaited_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/requests/check_awaited
+tests_unit_replication_requests_check_awaited_SOURCES = tests/unit/replication/requests/check_awaited.c $(NODE_RIG) $(NODE_RIG_PLACES)
+tests_unit_replication_requests_check_awaited_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 # Owners, followers and senders: rigs that are each other's peers.
 RIG_CLUSTER = tests/lib/rig_cluster.c tests/lib/rig_cluster.h
 
-check_PROGRAMS += tests/unit/check_owners
-tests_unit_check_owners_SOURCES = tests/unit/check_owners.c $(NODE_RIG) $(RIG_CLUSTER)
-tests_unit_check_owners_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/owner/check_owners
+tests_unit_replication_owner_check_owners_SOURCES = tests/unit/replication/owner/check_owners.c $(NODE_RIG) $(RIG_CLUSTER)
+tests_unit_replication_owner_check_owners_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_strict_votes
-tests_unit_check_strict_votes_SOURCES = tests/unit/check_strict_votes.c $(NODE_RIG) $(RIG_CLUSTER)
-tests_unit_check_strict_votes_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/owner/check_strict_votes
+tests_unit_replication_owner_check_strict_votes_SOURCES = tests/unit/replication/owner/check_strict_votes.c $(NODE_RIG) $(RIG_CLUSTER)
+tests_unit_replication_owner_check_strict_votes_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_owner_messages
-tests_unit_check_owner_messages_SOURCES = tests/unit/check_owner_messages.c $(NODE_RIG) $(RIG_CLUSTER)
-tests_unit_check_owner_messages_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/owner/check_owner_messages
+tests_unit_replication_owner_check_owner_messages_SOURCES = tests/unit/replication/owner/check_owner_messages.c $(NODE_RIG) $(RIG_CLUSTER)
+tests_unit_replication_owner_check_owner_messages_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 EXTRA_PROGRAMS += tests/fuzz/fuzz_owners
 tests_fuzz_fuzz_owners_SOURCES = tests/fuzz/fuzz_owners.c tests/lib/node_rig.c tests/lib/node_rig.h $(RIG_CLUSTER)

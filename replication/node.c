@@ -13,11 +13,11 @@
 #include "base/text.h"
 #include "replication/node_private.h"
 #include "replication/owner/conversions.h"
-#include "replication/requests/op_sync.h"
+#include "replication/requests/common/syncs.h"
+#include "replication/requests/read/op_sync.h"
 #include "replication/requests/requests.h"
-#include "replication/requests/syncs.h"
-#include "replication/requests/together.h"
-#include "replication/requests/write_begin.h"
+#include "replication/requests/write/together.h"
+#include "replication/requests/write/write_begin.h"
 #include "replication/version/bytes.h"
 
 #define PROBE_US 1000000 /* between two looks at a store that takes no writes */

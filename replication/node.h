@@ -20,18 +20,18 @@
 #include "base/err.h"
 #include "replication/core/client_op.h"
 #include "replication/core/effects.h"
-#include "replication/core/latency.h"
 #include "replication/core/level.h"
 #include "replication/core/memory_limit.h"
 #include "replication/core/message.h"
 #include "replication/core/node_conf.h"
 #include "replication/core/node_stats.h"
+#include "replication/core/pacing/latency.h"
 #include "replication/core/rmw_port.h"
 #include "replication/core/store_port.h"
 #include "replication/rebalance/outlook.h"
 #include "replication/values/instant.h"
-#include "replication/values/node_id.h"
 #include "replication/values/object.h"
+#include "replication/values/ring/node_id.h"
 #include "resp/slice.h"
 
 struct node; /* opaque: one in a server, hundreds in the simulator */
@@ -233,7 +233,7 @@ struct node_live {
 /* Borrowed for the node's life, and always current. O(1). */
 const struct node_live *node_live(const struct node *node);
 
-/* The users of the cluster (cluster/users.h). EFF_USERS says when they have changed. */
+/* The users of the cluster (cluster/broadcast/users.h). EFF_USERS says when they have changed. */
 struct users_view {
     struct resp_slice roster; /* values/roster.h; borrowed until the next step */
     uint64_t version;         /* grows with each change of it */
@@ -336,7 +336,7 @@ bool node_transfer(const struct node *node, uint16_t partition, struct transfer_
 struct database_view {
     uint64_t expiring;    /* keys with a TTL, as last counted: see node_count_expiring */
     uint64_t mean_ttl_ms; /* of these */
-    bool has_vote;        /* it is strict, and this node counts for its majority (owner/vote.h) */
+    bool has_vote;        /* it is strict, and this node counts for its majority (vote.h) */
 };
 
 /* Describes a database. */

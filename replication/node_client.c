@@ -4,9 +4,9 @@
 
 #include "replication/core/lent.h"
 #include "replication/node_private.h"
-#include "replication/requests/disk_space.h"
 #include "replication/requests/requests.h"
-#include "replication/requests/write_begin.h"
+#include "replication/requests/write/disk_space.h"
+#include "replication/requests/write/write_begin.h"
 
 /* The links of a node that starts come up within this time of each other. */
 #define MEETING_US 300000

@@ -1,7 +1,7 @@
 /* What the node makes of a disk that is full or slow, its own or that of a peer.
  *
  * Full: only the store's reserve is free. The node refuses writes that add data, and takes those
- * that remove some. Home replicas with space coordinate in its place (requests/disk_space.h).
+ * that remove some. Home replicas with space coordinate in its place (requests/write/disk_space.h).
  *
  * Slow: a commit takes more than a quarter of request-timeout. Requests that wait for it get more
  * time, so clients slow down instead of failing. A commit that does not end counts as a disk that

@@ -5,12 +5,12 @@
 #include "replication/core/lent.h"
 #include "replication/core/question.h"
 #include "replication/node_private.h"
-#include "replication/requests/op_count.h"
-#include "replication/requests/op_forward.h"
-#include "replication/requests/op_sync.h"
+#include "replication/requests/common/syncs.h"
+#include "replication/requests/read/op_sync.h"
 #include "replication/requests/requests.h"
-#include "replication/requests/syncs.h"
-#include "replication/values/database.h"
+#include "replication/requests/scan/op_count.h"
+#include "replication/requests/write/op_forward.h"
+#include "replication/values/ring/database.h"
 
 /* ---- membership ----------------------------------------------------------------------------------- */
 

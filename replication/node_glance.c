@@ -11,7 +11,7 @@
 
 #include "replication/node_private.h"
 #include "replication/values/object_elements.h"
-#include "replication/values/slot.h"
+#include "replication/values/ring/slot.h"
 
 /* Finds the row in memory, if it alone may answer the read. */
 __attribute__((always_inline)) static inline bool peek_alone(struct node *node, struct instant now,

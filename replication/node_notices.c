@@ -1,5 +1,5 @@
 /* From the rows that a node stores to notices: the one place through which every change of a copy
- * goes, whatever has caused it. See cluster/notices.h and reap/expirations.h. */
+ * goes, whatever has caused it. See cluster/broadcast/notices.h and reap/expirations.h. */
 #include "replication/node_private.h"
 
 #define SPACE_OBJECTS 0

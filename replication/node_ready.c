@@ -3,7 +3,7 @@
 
 #include "base/bounds.h"
 #include "replication/node_private.h"
-#include "replication/requests/disk_space.h"
+#include "replication/requests/write/disk_space.h"
 
 #define CLOCK_TOLD_US 500000 /* after a link came up: a peer tells its clock with its next tick */
 

@@ -8,8 +8,8 @@
 #include "replication/core/lent.h"
 #include "replication/core/question.h"
 #include "replication/node_private.h"
-#include "replication/requests/disk_space.h"
-#include "replication/requests/together.h"
+#include "replication/requests/write/disk_space.h"
+#include "replication/requests/write/together.h"
 #include "replication/values/delta.h"
 #include "replication/values/object_elements.h"
 

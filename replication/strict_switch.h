@@ -11,13 +11,13 @@
  *
  * There is no way back, so nobody has to agree on an outcome. A write that has slipped in after
  * the database was found empty stays: the home replicas compare their rows before any of them
- * votes (owner/vote_recovery.h). A member that goes offline holds the rest up until it is back or
- * removed. */
+ * votes (owner/strict/vote_recovery.h). A member that goes offline holds the rest up until it is
+ * back or removed. */
 #ifndef RD_REPLICATION_STRICT_SWITCH_H
 #define RD_REPLICATION_STRICT_SWITCH_H
 
 #include "replication/owner/owners.h"
-#include "replication/replica/hints.h"
+#include "replication/replica/hints/hints.h"
 
 /* The numbers stand in frames. */
 enum strict_step { STRICT_QUIET = 1, STRICT_DRAINED = 2 };

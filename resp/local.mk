@@ -18,28 +18,28 @@ if FUZZERS_ENABLED
 tests/lib/reader.o: AM_CFLAGS += $(FUZZ_CFLAGS)
 endif
 
-check_PROGRAMS += tests/unit/check_resp_ahead
-tests_unit_check_resp_ahead_LDADD = $(TEST_LIBS) $(UP_TO_RESP)
+check_PROGRAMS += tests/unit/resp/check_resp_ahead
+tests_unit_resp_check_resp_ahead_LDADD = $(TEST_LIBS) $(UP_TO_RESP)
 
-check_PROGRAMS += tests/unit/check_resp_words
-tests_unit_check_resp_words_SOURCES = tests/unit/check_resp_words.c $(RESP_SHOW)
-tests_unit_check_resp_words_LDADD = $(READER) $(TEST_LIBS) $(UP_TO_RESP)
-tests_unit_check_resp_words_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/resp/check_resp_words
+tests_unit_resp_check_resp_words_SOURCES = tests/unit/resp/check_resp_words.c $(RESP_SHOW)
+tests_unit_resp_check_resp_words_LDADD = $(READER) $(TEST_LIBS) $(UP_TO_RESP)
+tests_unit_resp_check_resp_words_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_resp_command
-tests_unit_check_resp_command_SOURCES = tests/unit/check_resp_command.c $(RESP_SHOW)
-tests_unit_check_resp_command_LDADD = $(READER) $(TEST_LIBS) $(UP_TO_RESP)
-tests_unit_check_resp_command_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/resp/check_resp_command
+tests_unit_resp_check_resp_command_SOURCES = tests/unit/resp/check_resp_command.c $(RESP_SHOW)
+tests_unit_resp_check_resp_command_LDADD = $(READER) $(TEST_LIBS) $(UP_TO_RESP)
+tests_unit_resp_check_resp_command_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_resp_reader
-tests_unit_check_resp_reader_SOURCES = tests/unit/check_resp_reader.c $(RESP_SHOW)
-tests_unit_check_resp_reader_LDADD = $(READER) $(TEST_LIBS) $(UP_TO_RESP)
-tests_unit_check_resp_reader_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/resp/check_resp_reader
+tests_unit_resp_check_resp_reader_SOURCES = tests/unit/resp/check_resp_reader.c $(RESP_SHOW)
+tests_unit_resp_check_resp_reader_LDADD = $(READER) $(TEST_LIBS) $(UP_TO_RESP)
+tests_unit_resp_check_resp_reader_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_resp_writer
-tests_unit_check_resp_writer_SOURCES = tests/unit/check_resp_writer.c $(RESP_SHOW)
-tests_unit_check_resp_writer_LDADD = $(READER) $(TEST_LIBS) $(UP_TO_RESP)
-tests_unit_check_resp_writer_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/resp/check_resp_writer
+tests_unit_resp_check_resp_writer_SOURCES = tests/unit/resp/check_resp_writer.c $(RESP_SHOW)
+tests_unit_resp_check_resp_writer_LDADD = $(READER) $(TEST_LIBS) $(UP_TO_RESP)
+tests_unit_resp_check_resp_writer_LDFLAGS = $(OOM_LDFLAGS)
 
 RESP_SHOW = tests/unit/resp_show.c tests/unit/resp_show.h
 

@@ -24,13 +24,13 @@ dist-hook:
 dist_doc_DATA = redynamo.conf
 
 # What the server makes of configuration files, seen from outside.
-check_PROGRAMS += redis-tests/check_saved_config
-redis_tests_check_saved_config_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/server/check_saved_config
+redis_tests_server_check_saved_config_LDADD = $(REDIS_TEST_LIBS)
 
 # Guards that are open, who runs into them, and who may read what a node writes.
-check_PROGRAMS += redis-tests/check_guards
-redis_tests_check_guards_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/server/check_guards
+redis_tests_server_check_guards_LDADD = $(REDIS_TEST_LIBS)
 
 # Each setting that can be changed takes effect.
-check_PROGRAMS += redis-tests/check_settings
-redis_tests_check_settings_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/server/check_settings
+redis_tests_server_check_settings_LDADD = $(REDIS_TEST_LIBS)

@@ -25,7 +25,7 @@
 #include "server/old_disk.h"
 #include "server/run/server_run.h"
 #include "server/run/user_setup.h"
-#include "store/open.h"
+#include "store/directory/open.h"
 
 enum task { RUN, CHECK_CONFIG, CHECK_STORE, ADOPT, SHOW_VERSION, SHOW_HELP };
 

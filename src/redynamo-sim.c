@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "base/text.h"
-#include "sim/experiment.h"
+#include "sim/experiments/experiment.h"
 #include "sim/jobs.h"
-#include "sim/scenario.h"
+#include "sim/scenarios/scenario.h"
 
 static const char usage[] =
     "usage: redynamo-sim fuzz --seeds A:B [--jobs J] [--twice] [--trace]\n"

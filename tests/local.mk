@@ -1,18 +1,18 @@
 # Tests: what is shared by all. Each test is declared in the local.mk of the floor it tests.
 #
-# A unit test of module resp/writer is tests/unit/check_writer.c, one program with its own main, and
+# A unit test of module resp/writer is tests/unit/resp/check_writer.c, one program with its own main, and
 # three lines in resp/local.mk (the source is found by the program's name):
 #
-#   check_PROGRAMS += tests/unit/check_writer
-#   tests_unit_check_writer_LDADD = $(TEST_LIBS) $(UP_TO_RESP)
-#   tests_unit_check_writer_LDFLAGS = $(OOM_LDFLAGS)      # only if it includes tests/lib/oom.h
+#   check_PROGRAMS += tests/unit/resp/check_writer
+#   tests_unit_resp_check_writer_LDADD = $(TEST_LIBS) $(UP_TO_RESP)
+#   tests_unit_resp_check_writer_LDFLAGS = $(OOM_LDFLAGS)      # only if it includes tests/lib/oom.h
 #
 # UP_TO_<FLOOR> (see Makefile.am) links that floor and those below, nothing else. A test of more files says
-# so with tests_unit_check_writer_SOURCES. OOM_LDFLAGS (configure.ac) sends the program's own allocations
+# so with tests_unit_resp_check_writer_SOURCES. OOM_LDFLAGS (configure.ac) sends the program's own allocations
 # through tests/lib/oom.c. Data files a test reads go to EXTRA_DIST, and the test
 # finds them under the environment variable TOP_SRCDIR
 # (TOP_BUILDDIR: the programs). `make check` runs every check_PROGRAMS, in parallel
-# with -j, and scripts/tidy; one alone: make check TESTS=tests/unit/check_writer.
+# with -j, and scripts/tidy; one alone: make check TESTS=tests/unit/resp/check_writer.
 # A script as a test: dist_check_SCRIPTS += path/name and TESTS += path/name.
 #
 # A fuzzer of the same module is tests/fuzz/fuzz_writer.c with LLVMFuzzerTestOneInput and
@@ -47,7 +47,7 @@ AM_TESTS_ENVIRONMENT = \
 	TIDY_CPPFLAGS='$(AM_CPPFLAGS) $(LUA_CFLAGS)'; export TIDY_CPPFLAGS; \
 	TIDY_BUILD='$(abs_top_builddir)'; export TIDY_BUILD;
 
-check_PROGRAMS += redis-tests/check_large
-redis_tests_check_large_LDADD = $(REDIS_TEST_LIBS)
-check_PROGRAMS += tests/unit/check_sim_large
-tests_unit_check_sim_large_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
+check_PROGRAMS += redis-tests/connections/check_large
+redis_tests_connections_check_large_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += tests/unit/sim/check_sim_large
+tests_unit_sim_check_sim_large_LDADD = $(TEST_LIBS) $(UP_TO_SIM)

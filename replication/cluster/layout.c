@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/values/ring.h"
+#include "replication/values/ring/ring.h"
 #include "replication/version/varint.h"
 
 void layout_free(struct layout *layout) {

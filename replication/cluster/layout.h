@@ -13,7 +13,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "replication/values/node_id.h"
+#include "replication/values/ring/node_id.h"
 #include "resp/slice.h"
 
 enum layout_status {

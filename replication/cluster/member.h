@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "replication/core/level.h"
 #include "replication/core/node_conf.h"
-#include "replication/values/node_id.h"
+#include "replication/values/ring/node_id.h"
 #include "resp/slice.h"
 
 #define MEMBER_SELF 0

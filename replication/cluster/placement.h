@@ -13,7 +13,7 @@
 #include "replication/cluster/member.h"
 #include "replication/cluster/successors.h"
 #include "replication/core/node_conf.h"
-#include "replication/values/seating.h"
+#include "replication/values/ring/seating.h"
 
 struct placement {
     struct seating first;  /* at birth; both name members by their indexes in the member map */

@@ -10,8 +10,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "replication/values/node_id.h"
-#include "replication/values/ring.h"
+#include "replication/values/ring/node_id.h"
+#include "replication/values/ring/ring.h"
 #include "resp/slice.h"
 
 #include <stdbool.h>

@@ -35,22 +35,22 @@ replication_collection_libcollection_a_SOURCES = \
 
 ORMAP_RIG = tests/unit/ormap_rig.c tests/unit/ormap_rig.h
 
-check_PROGRAMS += tests/unit/check_ormap
-tests_unit_check_ormap_SOURCES = tests/unit/check_ormap.c $(ORMAP_RIG)
-tests_unit_check_ormap_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_ormap_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/collection/check_ormap
+tests_unit_replication_collection_check_ormap_SOURCES = tests/unit/replication/collection/check_ormap.c $(ORMAP_RIG)
+tests_unit_replication_collection_check_ormap_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_collection_check_ormap_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_ormap_traps
-tests_unit_check_ormap_traps_SOURCES = tests/unit/check_ormap_traps.c $(ORMAP_RIG)
-tests_unit_check_ormap_traps_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/collection/check_ormap_traps
+tests_unit_replication_collection_check_ormap_traps_SOURCES = tests/unit/replication/collection/check_ormap_traps.c $(ORMAP_RIG)
+tests_unit_replication_collection_check_ormap_traps_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_ormap_histories
-tests_unit_check_ormap_histories_SOURCES = tests/unit/check_ormap_histories.c $(ORMAP_RIG)
-tests_unit_check_ormap_histories_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/collection/check_ormap_histories
+tests_unit_replication_collection_check_ormap_histories_SOURCES = tests/unit/replication/collection/check_ormap_histories.c $(ORMAP_RIG)
+tests_unit_replication_collection_check_ormap_histories_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_ormap_versions
-tests_unit_check_ormap_versions_SOURCES = tests/unit/check_ormap_versions.c $(ORMAP_RIG)
-tests_unit_check_ormap_versions_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/collection/check_ormap_versions
+tests_unit_replication_collection_check_ormap_versions_SOURCES = tests/unit/replication/collection/check_ormap_versions.c $(ORMAP_RIG)
+tests_unit_replication_collection_check_ormap_versions_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
 EXTRA_PROGRAMS += tests/fuzz/fuzz_ormap
 tests_fuzz_fuzz_ormap_LDADD = $(UP_TO_VALUES)

@@ -7,8 +7,8 @@
 #include "base/err.h"
 #include "replication/core/level.h"
 #include "replication/core/node_conf.h"
-#include "replication/values/node_id.h"
 #include "replication/values/object.h"
+#include "replication/values/ring/node_id.h"
 #include "resp/slice.h"
 
 enum client_op {
@@ -97,7 +97,7 @@ struct client_request {
     uint64_t cursor;    /* 0: from the beginning */
     uint16_t last_slot; /* included; SLOT_COUNT - 1: all */
     uint32_t count;     /* so many keys are enough; at most 1024 */
-    uint32_t database;  /* only keys of this one (values/database.h); COUNT, too */
+    uint32_t database;  /* only keys of this one (values/ring/database.h); COUNT, too */
     bool all_databases; /* ... or of any */
     bool exact;         /* SCAN: the caller keeps after_key, so the page may end anywhere */
     bool forced;     /* REMOVE: even if others may lack some of what the member had acknowledged */

@@ -20,8 +20,8 @@
 #include "replication/values/actors.h"
 #include "replication/values/cargo.h"
 #include "replication/values/instant.h"
-#include "replication/values/node_id.h"
 #include "replication/values/object.h"
+#include "replication/values/ring/node_id.h"
 #include "replication/version/hlc.h"
 
 /* How many rows of this node are tombstones: counted once after a start, by a pass over the rows that are due, and kept up to date. */

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <utlist.h>
 
-#include "replication/values/database.h"
-#include "replication/values/key_order.h"
+#include "replication/values/ring/database.h"
+#include "replication/values/ring/key_order.h"
 
 #define PAUSE_US 1000000 /* between two walks, and */
 #define REST 20          /* so many times what the last one took */

@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-#include "replication/values/slot.h"
+#include "replication/values/ring/slot.h"
 
 void due_walk_rewind(struct due_walk *walk, uint64_t after_ms) {
     blob_unref(walk->after);

@@ -2,70 +2,54 @@
 
 noinst_LIBRARIES += replication/core/libcore.a
 replication_core_libcore_a_SOURCES = \
-	replication/core/budget.c \
-	replication/core/core.c \
-	replication/core/budget.h \
-	replication/core/client_op.h \
-	replication/core/core.h \
-	replication/core/due_count.c \
-	replication/core/due_count.h \
-	replication/core/due_walk.c \
-	replication/core/due_walk.h \
 	replication/core/background.h \
-	replication/core/effects.c \
-	replication/core/effects.h \
-	replication/core/flow.c \
-	replication/core/flow.h \
-	replication/core/key_usage.c \
-	replication/core/key_usage.h \
-	replication/core/latency.c \
-	replication/core/latency.h \
-	replication/core/lent.c \
-	replication/core/lent.h \
-	replication/core/level.c \
-	replication/core/level.h \
+	replication/core/client_op.h \
+	replication/core/core.c replication/core/core.h \
+	replication/core/due_count.c replication/core/due_count.h \
+	replication/core/due_walk.c replication/core/due_walk.h \
+	replication/core/effects.c replication/core/effects.h \
+	replication/core/key_usage.c replication/core/key_usage.h \
+	replication/core/lent.c replication/core/lent.h \
+	replication/core/level.c replication/core/level.h \
 	replication/core/memory_limit.h \
 	replication/core/message.h \
-	replication/core/notice.h \
 	replication/core/node_conf.h \
 	replication/core/node_stats.h \
+	replication/core/notice.h \
 	replication/core/planted.h \
-	replication/core/progress.c \
-	replication/core/progress.h \
+	replication/core/progress.c replication/core/progress.h \
 	replication/core/question.h \
-	replication/core/renewals.c \
-	replication/core/renewals.h \
+	replication/core/renewals.c replication/core/renewals.h \
 	replication/core/rmw_place.c \
 	replication/core/rmw_port.h \
-	replication/core/scan_page.c \
-	replication/core/scan_page.h \
+	replication/core/scan_page.c replication/core/scan_page.h \
 	replication/core/store_port.h \
-	replication/core/strictness.c \
-	replication/core/strictness.h \
-	replication/core/watched.c \
-	replication/core/watched.h \
-	replication/core/wire.c \
-	replication/core/wire.h
+	replication/core/strictness.c replication/core/strictness.h \
+	replication/core/watched.c replication/core/watched.h \
+	replication/core/wire.c replication/core/wire.h \
+	replication/core/pacing/budget.c replication/core/pacing/budget.h \
+	replication/core/pacing/flow.c replication/core/pacing/flow.h \
+	replication/core/pacing/latency.c replication/core/pacing/latency.h
 
-check_PROGRAMS += tests/unit/check_flow
-tests_unit_check_flow_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
+check_PROGRAMS += tests/unit/replication/core/check_flow
+tests_unit_replication_core_check_flow_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
 
-check_PROGRAMS += tests/unit/check_budget
-tests_unit_check_budget_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
+check_PROGRAMS += tests/unit/replication/core/check_budget
+tests_unit_replication_core_check_budget_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
 
-check_PROGRAMS += tests/unit/check_progress
-tests_unit_check_progress_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
+check_PROGRAMS += tests/unit/replication/core/check_progress
+tests_unit_replication_core_check_progress_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
 
-check_PROGRAMS += tests/unit/check_latency
-tests_unit_check_latency_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
+check_PROGRAMS += tests/unit/replication/core/check_latency
+tests_unit_replication_core_check_latency_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
 
 EXTRA_PROGRAMS += tests/fuzz/fuzz_wire
 tests_fuzz_fuzz_wire_LDADD = $(UP_TO_CORE)
 tests_fuzz_fuzz_wire_LDFLAGS = $(FUZZ_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_scan_page
-tests_unit_check_scan_page_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
-tests_unit_check_scan_page_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/core/check_scan_page
+tests_unit_replication_core_check_scan_page_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
+tests_unit_replication_core_check_scan_page_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_question
-tests_unit_check_question_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
+check_PROGRAMS += tests/unit/replication/core/check_question
+tests_unit_replication_core_check_question_LDADD = $(TEST_LIBS) $(UP_TO_CORE)

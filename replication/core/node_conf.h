@@ -8,9 +8,9 @@
 
 #include "base/blob.h"
 #include "replication/core/planted.h"
-#include "replication/values/database_set.h"
-#include "replication/values/ring.h"
-#include "replication/values/slot.h"
+#include "replication/values/ring/database_set.h"
+#include "replication/values/ring/ring.h"
+#include "replication/values/ring/slot.h"
 #include "resp/slice.h"
 
 /* Protocols of peers: a link speaks the newest that both of its ends know (handshake.h). The newest

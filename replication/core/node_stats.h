@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "replication/values/node_id.h"
+#include "replication/values/ring/node_id.h"
 
 struct node_stats {
     uint64_t read_repairs, sibling_reads, quorum_failures_read, quorum_failures_write;

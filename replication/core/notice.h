@@ -1,6 +1,6 @@
 /* A notice: what a node and its driver tell each other for keyspace notifications, client-side
  * caching and counts of subscribers (EV_NOTICE, EFF_NOTICE). How notices travel between nodes:
- * cluster/notices.h. */
+ * cluster/broadcast/notices.h. */
 #ifndef RD_REPLICATION_CORE_NOTICE_H
 #define RD_REPLICATION_CORE_NOTICE_H
 
@@ -16,7 +16,7 @@ enum notice_kind {
     NOTICE_TRACK,       /* clients of this node cache keys from now on; EFF_HEARD follows */
     NOTICE_UNTRACK,     /* none does any more */
     NOTICE_OWN_CLASSES, /* `classes` holds for this node, until the cluster has a value */
-    NOTICE_SUBSCRIBERS, /* `count` holds for the clients of this node (cluster/subscribers.h) */
+    NOTICE_SUBSCRIBERS, /* `count` holds for the clients of this node (subscribers.h) */
     /* Both ways. */
     NOTICE_CLASSES,     /* `classes` holds for the whole cluster from now on */
     NOTICE_ALL_CHANGED, /* any key may have changed: caches are to be emptied */

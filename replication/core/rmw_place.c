@@ -1,6 +1,6 @@
 /* What becomes of a place. See rmw_port.h. */
 #include "replication/core/rmw_port.h"
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
 
 void rmw_place_change(struct rmw_place *place, const struct rmw_output *out, uint64_t now_ms) {
     const bool expired = rmw_place_expires_by(place, out, now_ms);

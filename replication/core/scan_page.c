@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/values/key_order.h"
+#include "replication/values/ring/key_order.h"
 #include "replication/version/varint.h"
 
 static struct resp_slice blob_slice(const struct blob *blob) {

@@ -10,7 +10,7 @@
 #include "base/buf.h"
 #include "replication/core/client_op.h"
 #include "replication/values/object.h"
-#include "replication/values/slot.h"
+#include "replication/values/ring/slot.h"
 #include "resp/slice.h"
 
 /* Before all keys of a slot, or right behind one of them. Slot SLOT_COUNT: behind everything. */

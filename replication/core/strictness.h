@@ -1,4 +1,4 @@
-/* Which databases are strict, and in which of them this node has a vote (owner/vote.h).
+/* Which databases are strict, and in which of them this node has a vote (owner/strict/vote.h).
  *
  * A database of a running cluster is first *marked*: nobody begins a request there any more. It is
  * strict when nothing of its earlier requests is left (strict_switch.h). Both sets only grow, and
@@ -6,8 +6,8 @@
 #ifndef RD_REPLICATION_CORE_STRICTNESS_H
 #define RD_REPLICATION_CORE_STRICTNESS_H
 
-#include "replication/values/database_set.h"
-#include "replication/values/slot.h"
+#include "replication/values/ring/database_set.h"
+#include "replication/values/ring/slot.h"
 
 /* Zeroed: all databases are ordinary. */
 struct strictness {

@@ -106,7 +106,7 @@ enum wire_kind {
     WIRE_OWNERS,
     /* maxmemory, and keys that were read (eviction/reports.h) */
     WIRE_USAGE,
-    /* pieces of a collection (replica/pulls.h) */
+    /* pieces of a collection (replica/joins/pulls.h) */
     WIRE_PULL,
     WIRE_PULL_ANSWER,
     /* a database is being made strict (strict_switch.h) */
@@ -241,7 +241,8 @@ struct wire_msg {
             uint64_t id; /* request, given back in the answer */
             uint64_t
                 digest; /* of what the asker holds: who holds the same need not send it; 0: send it */
-            uint64_t turn; /* 1: the asker computes on it without an owner (owner/queue.h) */
+            uint64_t
+                turn; /* 1: the asker computes on it without an owner (owner/execution/queue.h) */
             struct resp_slice key;
             uint64_t fallback; /* 1: wanted is what the receiver keeps for others */
             uint64_t brief;    /* enum wire_brief; any other number is as WIRE_WHOLE */

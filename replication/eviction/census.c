@@ -4,9 +4,9 @@
  * thrown away, and counted again. */
 #include "replication/eviction/census.h"
 
-#include "replication/values/database.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object_elements.h"
+#include "replication/values/ring/database.h"
 
 #define SPACE_OBJECTS 0
 #define PAGE_BYTES 262144

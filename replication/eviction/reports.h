@@ -6,7 +6,7 @@
 #ifndef RD_REPLICATION_EVICTION_REPORTS_H
 #define RD_REPLICATION_EVICTION_REPORTS_H
 
-#include "replication/cluster/peers.h"
+#include "replication/cluster/peers/peers.h"
 #include "replication/cluster/placement.h"
 
 /* Zeroed but for the first three: nothing is to be sent. */

@@ -7,7 +7,7 @@
 
 #include "replication/owner/message.h"
 #include "replication/owner/working_set.h"
-#include "replication/requests/hint_search.h"
+#include "replication/requests/common/hint_search.h"
 
 /* The numbers of both enums stand in frames. */
 enum task {

@@ -1,8 +1,8 @@
 /* Queueing and relaying commands. See intake.h. */
 #include "replication/owner/intake.h"
 
-#include "replication/owner/queue.h"
-#include "replication/owner/term.h"
+#include "replication/owner/execution/queue.h"
+#include "replication/owner/log/term.h"
 
 /* Queues hold so many times max_requests. Senders send the rest again. */
 #define QUEUED_PER_REQUEST 4

@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-#include "replication/requests/coordinator.h"
+#include "replication/requests/common/coordinator.h"
 
 /* A frame leaves at once when it has so many bytes. */
 #define FRAME_BYTES 60000

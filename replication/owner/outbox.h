@@ -6,7 +6,7 @@
 #define RD_REPLICATION_OWNER_OUTBOX_H
 
 #include "replication/owner/message.h"
-#include "replication/values/ring.h"
+#include "replication/values/ring/ring.h"
 
 struct coordinator;
 

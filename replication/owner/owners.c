@@ -6,25 +6,25 @@
 
 #include <utlist.h>
 
-#include "replication/owner/barrier.h"
-#include "replication/owner/batch_state.h"
 #include "replication/owner/conversions.h"
 #include "replication/owner/duties.h"
-#include "replication/owner/executor.h"
-#include "replication/owner/fan_out.h"
-#include "replication/owner/follower.h"
+#include "replication/owner/execution/batch_state.h"
+#include "replication/owner/execution/executor.h"
+#include "replication/owner/execution/fan_out.h"
+#include "replication/owner/execution/long_command.h"
+#include "replication/owner/execution/queue.h"
+#include "replication/owner/execution/readiness.h"
 #include "replication/owner/intake.h"
-#include "replication/owner/long_command.h"
-#include "replication/owner/queue.h"
-#include "replication/owner/readiness.h"
+#include "replication/owner/log/follower.h"
+#include "replication/owner/log/takeover.h"
+#include "replication/owner/log/term.h"
 #include "replication/owner/refresh.h"
 #include "replication/owner/route.h"
 #include "replication/owner/sender.h"
-#include "replication/owner/strict_logs.h"
-#include "replication/owner/takeover.h"
-#include "replication/owner/term.h"
-#include "replication/owner/vote_recovery.h"
-#include "replication/owner/vote_transfer.h"
+#include "replication/owner/strict/barrier.h"
+#include "replication/owner/strict/strict_logs.h"
+#include "replication/owner/strict/vote_recovery.h"
+#include "replication/owner/strict/vote_transfer.h"
 
 #define MANY_FRESH 64      /* commands: what they need is still in the processor's cache */
 #define MESSAGES_AT_ONCE 8 /* their partitions come from memory together */

@@ -26,7 +26,7 @@
 #define RD_REPLICATION_OWNER_OWNERS_H
 
 #include "replication/owner/owner_ports.h"
-#include "replication/requests/coordinator.h"
+#include "replication/requests/common/coordinator.h"
 
 struct owners; /* opaque */
 

@@ -6,7 +6,7 @@
 
 #include <utlist.h>
 
-#include "replication/owner/readiness.h"
+#include "replication/owner/execution/readiness.h"
 #include "replication/owner/sender.h"
 
 struct refresh {

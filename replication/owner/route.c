@@ -4,9 +4,9 @@
 #include <assert.h>
 #include <string.h>
 
-#include "replication/owner/queue.h"
+#include "replication/owner/execution/queue.h"
 #include "replication/owner/sender.h"
-#include "replication/requests/op_forward.h"
+#include "replication/requests/write/op_forward.h"
 
 #define DECLINED_US 100000  /* for so long a home replica that has declined is not asked again */
 #define MESSAGE_BYTES 60000 /* of commands; one that is longer has a message to itself */

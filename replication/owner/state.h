@@ -5,12 +5,12 @@
 
 #include "base/prefetch.h"
 #include "replication/owner/command.h"
-#include "replication/owner/liveness.h"
-#include "replication/owner/oplog.h"
+#include "replication/owner/log/liveness.h"
+#include "replication/owner/log/oplog.h"
 #include "replication/owner/outbox.h"
 #include "replication/owner/owner_ports.h"
-#include "replication/owner/vote_state.h"
-#include "replication/requests/coordinator.h"
+#include "replication/owner/strict/vote_state.h"
+#include "replication/requests/common/coordinator.h"
 
 struct barrier;
 struct candidacy;

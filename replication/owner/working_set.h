@@ -8,7 +8,7 @@
 
 #include "base/pool.h"
 #include "replication/owner/partition_number.h"
-#include "replication/requests/coordinator.h"
+#include "replication/requests/common/coordinator.h"
 
 struct draft;
 

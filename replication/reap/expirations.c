@@ -6,7 +6,7 @@
 #include "replication/replica/shrink.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object_elements.h"
-#include "replication/values/slot.h"
+#include "replication/values/ring/slot.h"
 
 #define PAGE_BYTES 262144
 #define PATIENCE_US 10000000    /* for a page: there may have been no memory for the answer */

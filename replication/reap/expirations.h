@@ -18,7 +18,7 @@
 #ifndef RD_REPLICATION_REAP_EXPIRATIONS_H
 #define RD_REPLICATION_REAP_EXPIRATIONS_H
 
-#include "replication/cluster/notices.h"
+#include "replication/cluster/broadcast/notices.h"
 #include "replication/cluster/placement.h"
 #include "replication/core/due_walk.h"
 #include "replication/reap/key_deadlines.h"

@@ -12,8 +12,8 @@
 #include "replication/cluster/clocks.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/placement.h"
-#include "replication/core/budget.h"
 #include "replication/core/due_walk.h"
+#include "replication/core/pacing/budget.h"
 #include "replication/replica/copies.h"
 #include "replication/replica/replica.h"
 

@@ -17,8 +17,8 @@
 
 #include "replication/core/due_count.h"
 #include "replication/repair/exchange.h"
-#include "replication/replica/hints.h"
-#include "replication/requests/coordinator.h"
+#include "replication/replica/hints/hints.h"
+#include "replication/requests/common/coordinator.h"
 
 #define REAP_MAX_KEYS 1024    /* of a round: so many are taken in, or let go, in one go */
 #define REAP_MAX_BYTES 262144 /* of their names */

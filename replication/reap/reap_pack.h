@@ -3,7 +3,7 @@
 #define RD_REPLICATION_REAP_REAP_PACK_H
 
 #include "base/buf.h"
-#include "replication/values/node_id.h"
+#include "replication/values/ring/node_id.h"
 #include "replication/version/version.h"
 #include "resp/slice.h"
 

@@ -15,7 +15,7 @@
 #ifndef RD_REPLICATION_REBALANCE_CLAIM_H
 #define RD_REPLICATION_REBALANCE_CLAIM_H
 
-#include "replication/requests/coordinator.h"
+#include "replication/requests/common/coordinator.h"
 
 #define CLAIM_WAITERS 8
 

@@ -7,7 +7,7 @@
 #ifndef RD_REPLICATION_REBALANCE_COMPARED_H
 #define RD_REPLICATION_REBALANCE_COMPARED_H
 
-#include "replication/cluster/birth.h"
+#include "replication/cluster/bootstrap/birth.h"
 #include "replication/repair/exchange.h"
 
 /* Times that end in _at are values of layout.moves. */

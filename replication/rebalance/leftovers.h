@@ -7,10 +7,10 @@
 #ifndef RD_REPLICATION_REBALANCE_LEFTOVERS_H
 #define RD_REPLICATION_REBALANCE_LEFTOVERS_H
 
-#include "replication/cluster/birth.h"
+#include "replication/cluster/bootstrap/birth.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/placement.h"
-#include "replication/core/budget.h"
+#include "replication/core/pacing/budget.h"
 #include "replication/replica/copies.h"
 #include "replication/replica/mirror.h"
 #include "replication/replica/replica.h"

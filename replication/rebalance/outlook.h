@@ -11,8 +11,8 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "replication/values/node_id.h"
-#include "replication/values/ring.h"
+#include "replication/values/ring/node_id.h"
+#include "replication/values/ring/ring.h"
 
 struct core;
 struct members;

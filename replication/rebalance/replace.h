@@ -19,7 +19,7 @@
 #ifndef RD_REPLICATION_REBALANCE_REPLACE_H
 #define RD_REPLICATION_REBALANCE_REPLACE_H
 
-#include "replication/cluster/birth.h"
+#include "replication/cluster/bootstrap/birth.h"
 #include "replication/rebalance/compared.h"
 #include "replication/repair/exchange.h"
 

@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "replication/replica/hints.h"
+#include "replication/replica/hints/hints.h"
 #include "replication/version/bytes.h"
 
 #define OUTBOXES 16 /* members that are spoken to in one tick */

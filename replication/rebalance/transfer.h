@@ -22,13 +22,13 @@
 #ifndef RD_REPLICATION_REBALANCE_TRANSFER_H
 #define RD_REPLICATION_REBALANCE_TRANSFER_H
 
-#include "replication/cluster/birth.h"
+#include "replication/cluster/bootstrap/birth.h"
 #include "replication/cluster/placement.h"
 #include "replication/owner/owners.h"
 #include "replication/rebalance/estate.h"
 #include "replication/repair/exchange.h"
 #include "replication/replica/mirror.h"
-#include "replication/requests/coordinator.h"
+#include "replication/requests/common/coordinator.h"
 
 #define TRANSFER_BATCH 128        /* places that one member gets from another at a time */
 #define TRANSFER_AGAIN_US 1000000 /* what was said is said again, if nothing came of it */

@@ -4,7 +4,7 @@
  * restart. They would not take it from a node that is gone. */
 #include "replication/rebalance/transfer.h"
 
-#include "replication/replica/hints.h"
+#include "replication/replica/hints/hints.h"
 
 #define GIVE_UP_US 60000000
 

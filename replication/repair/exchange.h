@@ -19,17 +19,17 @@
 #ifndef RD_REPLICATION_REPAIR_EXCHANGE_H
 #define RD_REPLICATION_REPAIR_EXCHANGE_H
 
-#include "replication/cluster/peers.h"
+#include "replication/cluster/peers/peers.h"
 #include "replication/cluster/placement.h"
-#include "replication/core/budget.h"
-#include "replication/core/flow.h"
+#include "replication/core/pacing/budget.h"
+#include "replication/core/pacing/flow.h"
 #include "replication/repair/scrub.h"
 #include "replication/repair/slot_parts.h"
 #include "replication/replica/copies.h"
 #include "replication/replica/mirror.h"
 #include "replication/replica/replica.h"
-#include "replication/requests/op_read.h"
-#include "replication/requests/op_write.h"
+#include "replication/requests/read/op_read.h"
+#include "replication/requests/write/op_write.h"
 #include "replication/values/merkle.h"
 
 #define EXCHANGE_MAX_NODES 2048 /* in one message */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "replication/repair/exchange_private.h"
-#include "replication/values/key_order.h"
+#include "replication/values/ring/key_order.h"
 #include "replication/version/bytes.h"
 
 #define PAGE_ROWS SCAN_MAX_ROWS

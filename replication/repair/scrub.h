@@ -9,8 +9,8 @@
 
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/placement.h"
-#include "replication/core/budget.h"
 #include "replication/core/core.h"
+#include "replication/core/pacing/budget.h"
 #include "replication/repair/tree_scrub.h"
 
 #define SCRUB_LEAVES 16 /* at most, of a slot */

@@ -16,7 +16,7 @@
 
 #include "base/blob.h"
 #include "base/buf.h"
-#include "replication/values/key_order.h"
+#include "replication/values/ring/key_order.h"
 
 #define SLOT_PARTS 16
 #define SLOT_HASHES (UINT64_C(1) << KEY_PLACE_BITS)

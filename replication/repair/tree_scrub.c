@@ -1,7 +1,7 @@
 /* See tree_scrub.h. */
 #include "replication/repair/tree_scrub.h"
 
-#include "replication/core/budget.h"
+#include "replication/core/pacing/budget.h"
 #include "replication/values/object_elements.h"
 
 #define PIECE_BYTES 65536

@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "replication/values/key_order.h"
+#include "replication/values/ring/key_order.h"
 
 void hint_ledger_init(struct hint_ledger *ledger, struct core *core) {
     *ledger = (struct hint_ledger){.core = core};

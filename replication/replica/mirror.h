@@ -7,7 +7,7 @@
 #ifndef RD_REPLICATION_REPLICA_MIRROR_H
 #define RD_REPLICATION_REPLICA_MIRROR_H
 
-#include "replication/cluster/peers.h"
+#include "replication/cluster/peers/peers.h"
 #include "replication/core/progress.h"
 
 #define MIRROR_MAX 65536 /* frames without an answer */

@@ -23,7 +23,7 @@
 #include "replication/core/core.h"
 #include "replication/replica/hint_ledger.h"
 #include "replication/replica/mirror.h"
-#include "replication/replica/tree_cache.h"
+#include "replication/replica/trees/tree_cache.h"
 
 /* Who asked, and so where the answer goes. */
 enum asker_kind {

@@ -8,8 +8,8 @@
 
 #include "replication/core/due_count.h"
 #include "replication/replica/replica_private.h"
-#include "replication/values/key_order.h"
-#include "replication/values/slot.h"
+#include "replication/values/ring/key_order.h"
+#include "replication/values/ring/slot.h"
 
 /* A counter has no more siblings than this, unless it has seen many restarts and partitions. */
 #define FEW_SIBLINGS 8

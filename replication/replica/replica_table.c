@@ -8,7 +8,7 @@
 
 #include "base/hash.h"
 #include "replication/replica/replica_private.h"
-#include "replication/values/key_order.h"
+#include "replication/values/ring/key_order.h"
 
 #define FIRST_BUCKETS 64
 

@@ -9,17 +9,17 @@
 
 #include <utlist.h>
 
-#include "replication/requests/coordinator.h"
-#include "replication/requests/hint_search.h"
-#include "replication/requests/op_count.h"
-#include "replication/requests/op_flush.h"
-#include "replication/requests/op_forward.h"
-#include "replication/requests/op_read.h"
-#include "replication/requests/op_report.h"
-#include "replication/requests/op_scan.h"
-#include "replication/requests/op_sync.h"
-#include "replication/requests/op_write.h"
-#include "replication/requests/write_begin.h"
+#include "replication/requests/common/coordinator.h"
+#include "replication/requests/common/hint_search.h"
+#include "replication/requests/read/op_read.h"
+#include "replication/requests/read/op_report.h"
+#include "replication/requests/read/op_sync.h"
+#include "replication/requests/scan/op_count.h"
+#include "replication/requests/scan/op_flush.h"
+#include "replication/requests/scan/op_scan.h"
+#include "replication/requests/write/op_forward.h"
+#include "replication/requests/write/op_write.h"
+#include "replication/requests/write/write_begin.h"
 
 #define REVIEW_SHARE 4 /* of request-timeout: who has waited so long is looked at again */
 

@@ -17,8 +17,8 @@
 #ifndef RD_REPLICATION_VALUES_ADOPTION_H
 #define RD_REPLICATION_VALUES_ADOPTION_H
 
-#include "replication/values/node_id.h"
 #include "replication/values/object.h"
+#include "replication/values/ring/node_id.h"
 
 /* Numbers are what clients are answered. */
 enum adoption {

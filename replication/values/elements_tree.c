@@ -1,7 +1,7 @@
 /* From a collection to elements, and from their edits to a write. See elements_tree.h. */
 #include "replication/values/elements_tree.h"
 
-#include "replication/values/elements_private.h"
+#include "replication/values/elements/elements_private.h"
 
 /* ---- opening --------------------------------------------------------------------------------- */
 

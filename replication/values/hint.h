@@ -6,9 +6,9 @@
 #ifndef RD_REPLICATION_VALUES_HINT_H
 #define RD_REPLICATION_VALUES_HINT_H
 
-#include "replication/values/node_id.h"
 #include "replication/values/object.h"
-#include "replication/values/preflist.h"
+#include "replication/values/ring/node_id.h"
+#include "replication/values/ring/preflist.h"
 
 #define HINT_MAX_TARGETS PREFLIST_MAX_N
 

@@ -2,141 +2,121 @@
 
 noinst_LIBRARIES += replication/values/libvalues.a
 replication_values_libvalues_a_SOURCES = \
-	replication/values/object_elements.c replication/values/object_elements.h \
-	replication/values/edit_list.c replication/values/edit_list.h \
-	replication/values/element_base.c replication/values/element_base.h \
-	replication/values/overlay.c replication/values/overlay.h \
-	replication/values/elements.c replication/values/elements.h \
-	replication/values/element.h \
-	replication/values/zset_member.h \
-	replication/values/elements_ranks.c replication/values/elements_ranks.h \
-	replication/values/elements_scores.c \
-	replication/values/elements_private.h \
-	replication/values/elements_tree.c replication/values/elements_tree.h \
-	replication/values/actors.c \
-	replication/values/actors.h \
-	replication/values/adoption.c \
-	replication/values/adoption.h \
-	replication/values/delta.c replication/values/delta.h \
-	replication/values/counter.c \
-	replication/values/counter.h \
-	replication/values/counting.c \
-	replication/values/counting.h \
-	replication/values/first_homes.c \
-	replication/values/first_homes.h \
-	replication/values/floors.c \
-	replication/values/floors.h \
+	replication/values/actors.c replication/values/actors.h \
+	replication/values/adoption.c replication/values/adoption.h \
 	replication/values/cargo.h \
-	replication/values/context.c \
-	replication/values/context.h \
-	replication/values/database.c \
-	replication/values/database.h \
-	replication/values/database_set.c \
-	replication/values/database_set.h \
-	replication/values/hint.c \
-	replication/values/hint.h \
+	replication/values/context.c replication/values/context.h \
+	replication/values/counter.c replication/values/counter.h \
+	replication/values/counting.c replication/values/counting.h \
+	replication/values/delta.c replication/values/delta.h \
+	replication/values/elements_tree.c replication/values/elements_tree.h \
+	replication/values/floors.c replication/values/floors.h \
+	replication/values/hint.c replication/values/hint.h \
 	replication/values/instant.h \
-	replication/values/key_order.c \
-	replication/values/key_order.h \
-	replication/values/lifetime.c \
-	replication/values/lifetime.h \
-	replication/values/merkle.c \
-	replication/values/merkle.h \
-	replication/values/node_id.h \
-	replication/values/object.c \
-	replication/values/object.h \
+	replication/values/lifetime.c replication/values/lifetime.h \
+	replication/values/merkle.c replication/values/merkle.h \
+	replication/values/object.c replication/values/object.h \
 	replication/values/object_codec.c \
 	replication/values/object_digest.c \
+	replication/values/object_elements.c replication/values/object_elements.h \
 	replication/values/object_life.c \
-	replication/values/preflist.c \
-	replication/values/preflist.h \
-	replication/values/quorum.c \
-	replication/values/quorum.h \
-	replication/values/ring.c \
-	replication/values/ring.h \
-	replication/values/roster.c \
-	replication/values/roster.h \
-	replication/values/seating.c \
-	replication/values/seating.h \
-	replication/values/slot.c \
-	replication/values/slot.h \
+	replication/values/quorum.c replication/values/quorum.h \
+	replication/values/roster.c replication/values/roster.h \
+	replication/values/elements/edit_list.c replication/values/elements/edit_list.h \
+	replication/values/elements/element.h \
+	replication/values/elements/element_base.c replication/values/elements/element_base.h \
+	replication/values/elements/elements.c replication/values/elements/elements.h \
+	replication/values/elements/elements_private.h \
+	replication/values/elements/elements_ranks.c replication/values/elements/elements_ranks.h \
+	replication/values/elements/elements_scores.c \
+	replication/values/elements/overlay.c replication/values/elements/overlay.h \
+	replication/values/elements/zset_member.h \
+	replication/values/ring/database.c replication/values/ring/database.h \
+	replication/values/ring/database_set.c replication/values/ring/database_set.h \
+	replication/values/ring/first_homes.c replication/values/ring/first_homes.h \
+	replication/values/ring/key_order.c replication/values/ring/key_order.h \
+	replication/values/ring/node_id.h \
+	replication/values/ring/preflist.c replication/values/ring/preflist.h \
+	replication/values/ring/ring.c replication/values/ring/ring.h \
+	replication/values/ring/seating.c replication/values/ring/seating.h \
+	replication/values/ring/slot.c replication/values/ring/slot.h \
 	replication/version/version.h
 
-check_PROGRAMS += tests/unit/check_varint
-tests_unit_check_varint_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_varint_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/version/check_varint
+tests_unit_replication_version_check_varint_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_version_check_varint_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_version
-tests_unit_check_version_SOURCES = tests/unit/check_version.c tests/unit/must.h
-tests_unit_check_version_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_version_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/version/check_version
+tests_unit_replication_version_check_version_SOURCES = tests/unit/replication/version/check_version.c tests/unit/must.h
+tests_unit_replication_version_check_version_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_version_check_version_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_merkle
-tests_unit_check_merkle_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_merkle_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/values/check_merkle
+tests_unit_replication_values_check_merkle_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_values_check_merkle_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_adoption
-tests_unit_check_adoption_SOURCES = tests/unit/check_adoption.c tests/unit/must.h
-tests_unit_check_adoption_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/values/check_adoption
+tests_unit_replication_values_check_adoption_SOURCES = tests/unit/replication/values/check_adoption.c tests/unit/must.h
+tests_unit_replication_values_check_adoption_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_hint
-tests_unit_check_hint_SOURCES = tests/unit/check_hint.c tests/unit/must.h
-tests_unit_check_hint_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/values/check_hint
+tests_unit_replication_values_check_hint_SOURCES = tests/unit/replication/values/check_hint.c tests/unit/must.h
+tests_unit_replication_values_check_hint_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_hlc
-tests_unit_check_hlc_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/version/check_hlc
+tests_unit_replication_version_check_hlc_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_database
-tests_unit_check_database_SOURCES = tests/unit/check_database.c tests/unit/must.h
-tests_unit_check_database_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/values/check_database
+tests_unit_replication_values_check_database_SOURCES = tests/unit/replication/values/check_database.c tests/unit/must.h
+tests_unit_replication_values_check_database_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_slot
-tests_unit_check_slot_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/values/check_slot
+tests_unit_replication_values_check_slot_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_key_order
-tests_unit_check_key_order_SOURCES = tests/unit/check_key_order.c tests/lib/crowd.h
-tests_unit_check_key_order_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/values/check_key_order
+tests_unit_replication_values_check_key_order_SOURCES = tests/unit/replication/values/check_key_order.c tests/lib/crowd.h
+tests_unit_replication_values_check_key_order_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_quorum
-tests_unit_check_quorum_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/values/check_quorum
+tests_unit_replication_values_check_quorum_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_object
-tests_unit_check_object_SOURCES = tests/unit/check_object.c tests/unit/object_text.c tests/unit/object_text.h
-tests_unit_check_object_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_object_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/values/check_object
+tests_unit_replication_values_check_object_SOURCES = tests/unit/replication/values/check_object.c tests/unit/object_text.c tests/unit/object_text.h
+tests_unit_replication_values_check_object_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_values_check_object_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_counter
-tests_unit_check_counter_SOURCES = tests/unit/check_counter.c tests/unit/must.h
-tests_unit_check_counter_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_counter_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/values/check_counter
+tests_unit_replication_values_check_counter_SOURCES = tests/unit/replication/values/check_counter.c tests/unit/must.h
+tests_unit_replication_values_check_counter_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_values_check_counter_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_object_codec
-tests_unit_check_object_codec_SOURCES = tests/unit/check_object_codec.c tests/unit/object_text.c tests/unit/object_text.h
-tests_unit_check_object_codec_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_object_codec_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/values/check_object_codec
+tests_unit_replication_values_check_object_codec_SOURCES = tests/unit/replication/values/check_object_codec.c tests/unit/object_text.c tests/unit/object_text.h
+tests_unit_replication_values_check_object_codec_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_values_check_object_codec_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_object_histories
-tests_unit_check_object_histories_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/values/check_object_histories
+tests_unit_replication_values_check_object_histories_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_object_laws
-tests_unit_check_object_laws_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/values/check_object_laws
+tests_unit_replication_values_check_object_laws_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_context
-tests_unit_check_context_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_context_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/values/check_context
+tests_unit_replication_values_check_context_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_values_check_context_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_roster
-tests_unit_check_roster_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+check_PROGRAMS += tests/unit/replication/values/check_roster
+tests_unit_replication_values_check_roster_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_ring
-tests_unit_check_ring_SOURCES = tests/unit/check_ring.c tests/unit/members_make.h
-tests_unit_check_ring_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_ring_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/values/check_ring
+tests_unit_replication_values_check_ring_SOURCES = tests/unit/replication/values/check_ring.c tests/unit/members_make.h
+tests_unit_replication_values_check_ring_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_values_check_ring_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_preflist
-tests_unit_check_preflist_SOURCES = tests/unit/check_preflist.c tests/unit/members_make.h
-tests_unit_check_preflist_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_preflist_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/values/check_preflist
+tests_unit_replication_values_check_preflist_SOURCES = tests/unit/replication/values/check_preflist.c tests/unit/members_make.h
+tests_unit_replication_values_check_preflist_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_values_check_preflist_LDFLAGS = $(OOM_LDFLAGS)
 
 EXTRA_PROGRAMS += tests/fuzz/fuzz_object
 tests_fuzz_fuzz_object_LDADD = $(UP_TO_VALUES)
@@ -146,20 +126,20 @@ EXTRA_PROGRAMS += tests/fuzz/fuzz_context
 tests_fuzz_fuzz_context_LDADD = $(UP_TO_VALUES)
 tests_fuzz_fuzz_context_LDFLAGS = $(FUZZ_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_actors
-tests_unit_check_actors_SOURCES = tests/unit/check_actors.c tests/unit/object_text.c tests/unit/object_text.h
-tests_unit_check_actors_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/values/check_actors
+tests_unit_replication_values_check_actors_SOURCES = tests/unit/replication/values/check_actors.c tests/unit/object_text.c tests/unit/object_text.h
+tests_unit_replication_values_check_actors_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_btree
-tests_unit_check_btree_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_btree_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/collection/check_btree
+tests_unit_replication_collection_check_btree_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_collection_check_btree_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_vector
-tests_unit_check_vector_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/version/check_vector
+tests_unit_replication_version_check_vector_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/check_elements_tree
-tests_unit_check_elements_tree_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
-tests_unit_check_elements_tree_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/values/check_elements_tree
+tests_unit_replication_values_check_elements_tree_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_values_check_elements_tree_LDFLAGS = $(OOM_LDFLAGS)
 
 EXTRA_PROGRAMS += tests/fuzz/fuzz_btree
 tests_fuzz_fuzz_btree_LDADD = $(UP_TO_VALUES)

@@ -25,7 +25,7 @@
 #include "base/blob.h"
 #include "replication/collection/collection.h"
 #include "replication/values/context.h"
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
 #include "replication/version/version.h"
 #include "resp/slice.h"
 

@@ -71,54 +71,57 @@ src_exec_lua_liblua_a_SOURCES = \
 # Pure functions on values.
 noinst_LIBRARIES += src/exec/types/libtypes.a
 src_exec_types_libtypes_a_SOURCES = \
-	src/exec/types/bits.h \
 	src/exec/types/collection_values.h \
 	src/exec/types/collections.c src/exec/types/collections.h \
-	src/exec/types/geo.c src/exec/types/geo.h \
-	src/exec/types/geo_value.h \
-	src/exec/types/lcs.c src/exec/types/lcs.h \
-	src/exec/types/element_siblings.c src/exec/types/element_siblings.h \
-	src/exec/types/zset_find.c \
 	src/exec/types/joins.c src/exec/types/joins.h \
 	src/exec/types/places.c src/exec/types/places.h \
-	src/exec/types/rdb_collection.c src/exec/types/rdb_collection.h \
-	src/exec/types/rdb_packed.c src/exec/types/rdb_packed.h \
-	src/exec/types/hll_count.c src/exec/types/hll_count.h \
-	src/exec/types/hll_values.c src/exec/types/hll_values.h \
-	src/exec/types/rdb_stream.h src/exec/types/rdb_stream_read.c src/exec/types/rdb_stream_write.c \
-	src/exec/types/rdb_string.c src/exec/types/rdb_string.h src/exec/types/rdb_types.h \
-	src/exec/types/stream_text.c src/exec/types/stream_text.h \
-	src/exec/types/sort.h \
-	src/exec/types/stream_read.h \
-	src/exec/types/value.c src/exec/types/value.h \
-	src/exec/types/value_bitfield.c \
-	src/exec/types/value_bitop.c \
-	src/exec/types/value_bits.c \
-	src/exec/types/value_expiry.c \
-	src/exec/types/value_geo.c \
-	src/exec/types/value_lcs.c \
-	src/exec/types/value_geo_search.c \
-	src/exec/types/value_hash.c \
-	src/exec/types/value_hash_expiry.c \
 	src/exec/types/shown_order.c src/exec/types/shown_order.h \
+	src/exec/types/value.c src/exec/types/value.h \
 	src/exec/types/value_kind.c src/exec/types/value_kind.h \
-	src/exec/types/value_list.c \
-	src/exec/types/value_list_move.c \
-	src/exec/types/value_numbers.c \
-	src/exec/types/value_objects.c \
-	src/exec/types/value_set.c \
-	src/exec/types/value_set_algebra.c \
-	src/exec/types/value_simple.c \
-	src/exec/types/value_sort.c \
-	src/exec/types/value_stream.c \
-	src/exec/types/value_stream_group.c \
-	src/exec/types/value_stream_info.c \
-	src/exec/types/value_stream_pending.c \
-	src/exec/types/value_stream_read.c \
-	src/exec/types/value_strings.c \
-	src/exec/types/value_waiting.c \
-	src/exec/types/value_zset.c \
-	src/exec/types/value_zset_algebra.c \
-	src/exec/types/value_zset_range.c \
 	src/exec/types/values.h \
-	src/exec/types/zset_range.c src/exec/types/zset_range.h
+	src/exec/types/bitmap/bits.h \
+	src/exec/types/bitmap/value_bitfield.c \
+	src/exec/types/bitmap/value_bitop.c \
+	src/exec/types/bitmap/value_bits.c \
+	src/exec/types/geo/geo.c src/exec/types/geo/geo.h \
+	src/exec/types/geo/geo_value.h \
+	src/exec/types/geo/value_geo.c \
+	src/exec/types/geo/value_geo_search.c \
+	src/exec/types/hash/value_hash.c \
+	src/exec/types/hash/value_hash_expiry.c \
+	src/exec/types/hll/hll_count.c src/exec/types/hll/hll_count.h \
+	src/exec/types/hll/hll_values.c src/exec/types/hll/hll_values.h \
+	src/exec/types/keys/element_siblings.c src/exec/types/keys/element_siblings.h \
+	src/exec/types/keys/value_expiry.c \
+	src/exec/types/keys/value_objects.c \
+	src/exec/types/keys/value_waiting.c \
+	src/exec/types/list/value_list.c \
+	src/exec/types/list/value_list_move.c \
+	src/exec/types/rdb/rdb_collection.c src/exec/types/rdb/rdb_collection.h \
+	src/exec/types/rdb/rdb_packed.c src/exec/types/rdb/rdb_packed.h \
+	src/exec/types/rdb/rdb_stream.h \
+	src/exec/types/rdb/rdb_stream_read.c \
+	src/exec/types/rdb/rdb_stream_write.c \
+	src/exec/types/rdb/rdb_string.c src/exec/types/rdb/rdb_string.h \
+	src/exec/types/rdb/rdb_types.h \
+	src/exec/types/set/value_set.c \
+	src/exec/types/set/value_set_algebra.c \
+	src/exec/types/sort/sort.h \
+	src/exec/types/sort/value_sort.c \
+	src/exec/types/stream/stream_read.h \
+	src/exec/types/stream/stream_text.c src/exec/types/stream/stream_text.h \
+	src/exec/types/stream/value_stream.c \
+	src/exec/types/stream/value_stream_group.c \
+	src/exec/types/stream/value_stream_info.c \
+	src/exec/types/stream/value_stream_pending.c \
+	src/exec/types/stream/value_stream_read.c \
+	src/exec/types/string/lcs.c src/exec/types/string/lcs.h \
+	src/exec/types/string/value_lcs.c \
+	src/exec/types/string/value_numbers.c \
+	src/exec/types/string/value_simple.c \
+	src/exec/types/string/value_strings.c \
+	src/exec/types/zset/value_zset.c \
+	src/exec/types/zset/value_zset_algebra.c \
+	src/exec/types/zset/value_zset_range.c \
+	src/exec/types/zset/zset_find.c \
+	src/exec/types/zset/zset_range.c src/exec/types/zset/zset_range.h

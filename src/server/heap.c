@@ -16,7 +16,7 @@
 #include "base/pages.h"
 #include "server/allocator.h"
 #include "server/clock.h"
-#include "store/thread.h"
+#include "store/common/thread.h"
 
 #define LEAST_BYTES                                                                                \
     ((uint64_t)1 << 30) /* smaller ones gain little, and who touches new memory may wait for ms */

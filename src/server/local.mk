@@ -54,127 +54,121 @@ src/server/web/page_files.c: $(PAGE_FILES)
 noinst_LIBRARIES += src/server/commands/libcommands.a
 src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/acl_rows.c \
-	src/server/commands/cmd_acl.c src/server/commands/cmd_acl.h \
-	src/server/commands/cmd_acl_change.c \
-	src/server/commands/user_sources.c src/server/commands/user_sources.h \
-	src/server/commands/blocking.c src/server/commands/blocking.h \
 	src/server/commands/client_rows.c src/server/commands/client_rows.h \
-	src/server/commands/cmd_adopt.c \
-	src/server/commands/cmd_backup.c \
-	src/server/commands/cmd_upgraded.c \
-	src/server/commands/cmd_client.c \
-	src/server/commands/cmd_cluster.c \
-	src/server/commands/cmd_command.c \
-	src/server/commands/cmd_connection.c \
-	src/server/commands/cmd_dyn.c \
-	src/server/commands/cmd_dyncluster.c \
-	src/server/commands/cmd_eval.c src/server/commands/cmd_eval.h \
-	src/server/commands/cmd_gathered.c \
-	src/server/commands/cmd_inspect.c \
-	src/server/commands/cmd_keys.c \
-	src/server/commands/cmd_keys.h \
-	src/server/commands/cmd_latency.c \
-	src/server/commands/cmd_memory.c \
-	src/server/commands/cmd_monitor.c \
-	src/server/commands/cmd_move.c src/server/commands/cmd_move.h \
-	src/server/commands/cmd_multi.c src/server/commands/cmd_multi.h \
-	src/server/commands/digest_tries.h \
-	src/server/commands/exec_steps.c src/server/commands/exec_steps.h \
-	src/server/commands/exec_reply.c src/server/commands/exec_reply.h \
-	src/server/commands/slot_submit.c src/server/commands/slot_submit.h \
-	src/server/commands/cmd_pairs.c \
-	src/server/commands/cmd_plan.c \
-	src/server/commands/cmd_pubsub.c src/server/commands/cmd_pubsub.h \
-	src/server/commands/cmd_scan.c src/server/commands/cmd_scan.h \
-	src/server/commands/cmd_sentinel.c \
-	src/server/commands/cmd_server.c \
-	src/server/commands/cmd_slowlog.c \
-	src/server/commands/cmd_string.c \
-	src/server/commands/cmd_tracking.c \
-	src/server/commands/cmd_value.c src/server/commands/cmd_value.h \
-	src/server/commands/cmd_wait.c \
-	src/server/commands/cmd_xread.c src/server/commands/cmd_xread.h \
-	src/server/commands/command_docs.c src/server/commands/command_docs.h \
-	src/server/commands/command_notes.c src/server/commands/command_notes.h \
 	src/server/commands/command_rows.c src/server/commands/command_rows.h \
-	src/server/commands/command_syntax.c src/server/commands/command_syntax.h \
-	src/server/commands/commands.h \
-	src/server/commands/gather.c src/server/commands/gather.h \
-	src/server/commands/give_back.c src/server/commands/give_back.h \
-	src/server/commands/info.c src/server/commands/info.h \
-	src/server/commands/info_facts.c src/server/commands/info_facts.h \
-	src/server/commands/info_fields.c src/server/commands/info_fields.h \
-	src/server/commands/info_manual.c src/server/commands/info_value.c \
-	src/server/commands/master_view.c src/server/commands/master_view.h \
-	src/server/commands/options.c src/server/commands/options.h \
-	src/server/commands/owner_read.c src/server/commands/owner_read.h \
-	src/server/commands/order.c src/server/commands/order.h \
 	src/server/commands/pubsub_rows.c src/server/commands/pubsub_rows.h \
-	src/server/commands/sentinel_rows.c src/server/commands/sentinel_rows.h \
 	src/server/commands/routes.c src/server/commands/routes.h \
-	src/server/commands/reading.c src/server/commands/reading.h \
-	src/server/commands/cmd_function.c src/server/commands/cmd_function.h \
-	src/server/commands/cmd_function_load.c \
-	src/server/commands/cmd_script_flush.c \
-	src/server/commands/cmd_sort.c src/server/commands/cmd_sort.h \
-	src/server/commands/collection_read.c \
-	src/server/commands/collection_read.h \
-	src/server/commands/sibling_list.c \
-	src/server/commands/sibling_list.h \
-	src/server/commands/lease.c src/server/commands/lease.h \
-	src/server/commands/library_set.c src/server/commands/library_set.h \
-	src/server/commands/script_copies.c src/server/commands/script_copies.h \
 	src/server/commands/script_rows.c src/server/commands/script_rows.h \
-	src/server/commands/script_texts.c src/server/commands/script_texts.h \
-	src/server/commands/sibling_view.c src/server/commands/sibling_view.h
+	src/server/commands/sentinel_rows.c src/server/commands/sentinel_rows.h \
+	src/server/commands/admin/cmd_adopt.c \
+	src/server/commands/admin/cmd_backup.c \
+	src/server/commands/admin/cmd_cluster.c \
+	src/server/commands/admin/cmd_command.c \
+	src/server/commands/admin/cmd_dyncluster.c \
+	src/server/commands/admin/cmd_latency.c \
+	src/server/commands/admin/cmd_memory.c \
+	src/server/commands/admin/cmd_plan.c \
+	src/server/commands/admin/cmd_sentinel.c \
+	src/server/commands/admin/cmd_server.c \
+	src/server/commands/admin/cmd_slowlog.c \
+	src/server/commands/admin/cmd_upgraded.c \
+	src/server/commands/common/cmd_scan.c src/server/commands/common/cmd_scan.h \
+	src/server/commands/common/cmd_value.c src/server/commands/common/cmd_value.h \
+	src/server/commands/common/collection_read.c src/server/commands/common/collection_read.h \
+	src/server/commands/common/command_docs.c src/server/commands/common/command_docs.h \
+	src/server/commands/common/command_notes.c src/server/commands/common/command_notes.h \
+	src/server/commands/common/command_syntax.c src/server/commands/common/command_syntax.h \
+	src/server/commands/common/commands.h \
+	src/server/commands/common/digest_tries.h \
+	src/server/commands/common/exec_reply.c src/server/commands/common/exec_reply.h \
+	src/server/commands/common/gather.c src/server/commands/common/gather.h \
+	src/server/commands/common/master_view.c src/server/commands/common/master_view.h \
+	src/server/commands/common/options.c src/server/commands/common/options.h \
+	src/server/commands/common/owner_read.c src/server/commands/common/owner_read.h \
+	src/server/commands/common/reading.c src/server/commands/common/reading.h \
+	src/server/commands/common/slot_submit.c src/server/commands/common/slot_submit.h \
+	src/server/commands/connection/cmd_acl.c src/server/commands/connection/cmd_acl.h \
+	src/server/commands/connection/cmd_acl_change.c \
+	src/server/commands/connection/cmd_client.c \
+	src/server/commands/connection/cmd_connection.c \
+	src/server/commands/connection/cmd_monitor.c \
+	src/server/commands/connection/cmd_pubsub.c src/server/commands/connection/cmd_pubsub.h \
+	src/server/commands/connection/cmd_tracking.c \
+	src/server/commands/connection/user_sources.c src/server/commands/connection/user_sources.h \
+	src/server/commands/info/info.c src/server/commands/info/info.h \
+	src/server/commands/info/info_facts.c src/server/commands/info/info_facts.h \
+	src/server/commands/info/info_fields.c src/server/commands/info/info_fields.h \
+	src/server/commands/info/info_manual.c \
+	src/server/commands/info/info_value.c \
+	src/server/commands/keys/blocking.c src/server/commands/keys/blocking.h \
+	src/server/commands/keys/cmd_dyn.c \
+	src/server/commands/keys/cmd_gathered.c \
+	src/server/commands/keys/cmd_inspect.c \
+	src/server/commands/keys/cmd_keys.c src/server/commands/keys/cmd_keys.h \
+	src/server/commands/keys/cmd_move.c src/server/commands/keys/cmd_move.h \
+	src/server/commands/keys/cmd_pairs.c \
+	src/server/commands/keys/cmd_sort.c src/server/commands/keys/cmd_sort.h \
+	src/server/commands/keys/cmd_string.c \
+	src/server/commands/keys/cmd_wait.c \
+	src/server/commands/keys/cmd_xread.c src/server/commands/keys/cmd_xread.h \
+	src/server/commands/keys/give_back.c src/server/commands/keys/give_back.h \
+	src/server/commands/keys/sibling_list.c src/server/commands/keys/sibling_list.h \
+	src/server/commands/keys/sibling_view.c src/server/commands/keys/sibling_view.h \
+	src/server/commands/transactions/cmd_eval.c src/server/commands/transactions/cmd_eval.h \
+	src/server/commands/transactions/cmd_function.c src/server/commands/transactions/cmd_function.h \
+	src/server/commands/transactions/cmd_function_load.c \
+	src/server/commands/transactions/cmd_multi.c src/server/commands/transactions/cmd_multi.h \
+	src/server/commands/transactions/cmd_script_flush.c \
+	src/server/commands/transactions/exec_steps.c src/server/commands/transactions/exec_steps.h \
+	src/server/commands/transactions/lease.c src/server/commands/transactions/lease.h \
+	src/server/commands/transactions/library_set.c src/server/commands/transactions/library_set.h \
+	src/server/commands/transactions/order.c src/server/commands/transactions/order.h \
+	src/server/commands/transactions/script_copies.c src/server/commands/transactions/script_copies.h \
+	src/server/commands/transactions/script_texts.c src/server/commands/transactions/script_texts.h
 
 # Connections, and their commands under way.
 noinst_LIBRARIES += src/server/clients/libclients.a
 src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/access.c src/server/clients/access.h \
 	src/server/clients/call.c src/server/clients/call.h \
-	src/server/clients/channels.c src/server/clients/channels.h \
-	src/server/clients/client.c src/server/clients/client.h \
-	src/server/clients/client_types.h \
-	src/server/clients/client_list.c src/server/clients/client_list.h \
-	src/server/clients/client_state.c \
-	src/server/clients/client_state.h \
-	src/server/clients/client_stats.c src/server/clients/client_stats.h \
-	src/server/clients/client_welcome.c \
-	src/server/clients/delivery.c src/server/clients/delivery.h \
-	src/server/clients/dispatch.c src/server/clients/dispatch.h \
-	src/server/clients/invalidation.c src/server/clients/invalidation.h \
-	src/server/clients/key_timers.c src/server/clients/key_timers.h \
-	src/server/clients/key_reads.c src/server/clients/key_reads.h \
-	src/server/clients/keyspace.c src/server/clients/keyspace.h \
+	src/server/clients/call_count.c \
 	src/server/clients/call_order.c src/server/clients/call_order.h \
-	src/server/clients/call_count.c src/server/clients/call_requests.c \
-	src/server/clients/receivers.c src/server/clients/receivers.h \
-	src/server/clients/lanes.c src/server/clients/lanes.h \
+	src/server/clients/call_requests.c \
+	src/server/clients/client.c src/server/clients/client.h \
+	src/server/clients/client_list.c src/server/clients/client_list.h \
+	src/server/clients/client_state.c src/server/clients/client_state.h \
+	src/server/clients/client_stats.c src/server/clients/client_stats.h \
+	src/server/clients/client_types.h \
+	src/server/clients/client_welcome.c \
+	src/server/clients/dispatch.c src/server/clients/dispatch.h \
+	src/server/clients/key_reads.c src/server/clients/key_reads.h \
 	src/server/clients/large_line.c src/server/clients/large_line.h \
 	src/server/clients/listening.c src/server/clients/listening.h \
-	src/server/clients/monitor.c src/server/clients/monitor.h \
-	src/server/clients/observation.h \
-	src/server/clients/observers.c src/server/clients/observers.h \
-	src/server/clients/pace.c src/server/clients/pace.h \
 	src/server/clients/pause.c src/server/clients/pause.h \
-	src/server/clients/sentinel.c src/server/clients/sentinel.h \
 	src/server/clients/reply.c \
-	src/server/clients/slowlog.c src/server/clients/slowlog.h \
-	src/server/clients/tickets.c src/server/clients/tickets.h \
-	src/server/clients/tracker.h \
-	src/server/clients/tracking.c src/server/clients/tracking.h \
-	src/server/clients/wait_lines.c src/server/clients/wait_lines.h
+	src/server/clients/common/channels.c src/server/clients/common/channels.h \
+	src/server/clients/common/key_timers.c src/server/clients/common/key_timers.h \
+	src/server/clients/common/lanes.c src/server/clients/common/lanes.h \
+	src/server/clients/common/observation.h \
+	src/server/clients/common/pace.c src/server/clients/common/pace.h \
+	src/server/clients/common/slowlog.c src/server/clients/common/slowlog.h \
+	src/server/clients/common/tickets.c src/server/clients/common/tickets.h \
+	src/server/clients/common/tracker.h \
+	src/server/clients/common/wait_lines.c src/server/clients/common/wait_lines.h \
+	src/server/clients/pubsub/delivery.c src/server/clients/pubsub/delivery.h \
+	src/server/clients/pubsub/invalidation.c src/server/clients/pubsub/invalidation.h \
+	src/server/clients/pubsub/keyspace.c src/server/clients/pubsub/keyspace.h \
+	src/server/clients/pubsub/monitor.c src/server/clients/pubsub/monitor.h \
+	src/server/clients/pubsub/observers.c src/server/clients/pubsub/observers.h \
+	src/server/clients/pubsub/receivers.c src/server/clients/pubsub/receivers.h \
+	src/server/clients/pubsub/sentinel.c src/server/clients/pubsub/sentinel.h \
+	src/server/clients/pubsub/tracking.c src/server/clients/pubsub/tracking.h
 
 # The parts: driver, log, clocks, what is measured.
 noinst_LIBRARIES += src/server/libserver.a
 src_server_libserver_a_SOURCES = \
 	src/server/allocator.c src/server/allocator.h \
 	src/server/clock.c src/server/clock.h \
-	src/server/script_clock.c src/server/script_clock.h \
-	src/server/background_worker.c src/server/background_worker.h \
-	src/server/worker_thread.c src/server/worker_thread.h \
-	src/server/script_worker.c src/server/script_worker.h \
 	src/server/compute.c src/server/compute.h \
 	src/server/describe.c src/server/describe.h \
 	src/server/driver.c src/server/driver.h \
@@ -185,12 +179,16 @@ src_server_libserver_a_SOURCES = \
 	src/server/links.c src/server/links.h \
 	src/server/log.c src/server/log.h \
 	src/server/old_disk.c src/server/old_disk.h \
-	src/server/store_wait.c src/server/store_wait.h \
+	src/server/script_clock.c src/server/script_clock.h \
 	src/server/server.h \
 	src/server/spikes.c src/server/spikes.h \
+	src/server/store_wait.c src/server/store_wait.h \
 	src/server/topology.c src/server/topology.h \
 	src/server/unreached.c src/server/unreached.h \
-	src/server/vitals.c src/server/vitals.h
+	src/server/vitals.c src/server/vitals.h \
+	src/server/workers/background_worker.c src/server/workers/background_worker.h \
+	src/server/workers/script_worker.c src/server/workers/script_worker.h \
+	src/server/workers/worker_thread.c src/server/workers/worker_thread.h
 
 # Users and their rights, as pure rules.
 noinst_LIBRARIES += src/server/acl/libacl.a
@@ -227,112 +225,112 @@ src_server_config_libconfig_a_SOURCES = \
 	src/server/config/trial.c src/server/config/trial.h
 
 # The client side.
-check_PROGRAMS += tests/unit/check_lanes
-tests_unit_check_lanes_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
-tests_unit_check_lanes_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/server/clients/check_lanes
+tests_unit_server_clients_check_lanes_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+tests_unit_server_clients_check_lanes_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_access
-tests_unit_check_access_SOURCES = tests/unit/check_access.c $(SERVER_FAKE)
-tests_unit_check_access_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/clients/check_access
+tests_unit_server_clients_check_access_SOURCES = tests/unit/server/clients/check_access.c $(SERVER_FAKE)
+tests_unit_server_clients_check_access_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_channels
-tests_unit_check_channels_SOURCES = tests/unit/check_channels.c $(SERVER_FAKE)
-tests_unit_check_channels_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/clients/check_channels
+tests_unit_server_clients_check_channels_SOURCES = tests/unit/server/clients/check_channels.c $(SERVER_FAKE)
+tests_unit_server_clients_check_channels_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_invalidation
-tests_unit_check_invalidation_SOURCES = tests/unit/check_invalidation.c $(SERVER_FAKE)
-tests_unit_check_invalidation_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/clients/check_invalidation
+tests_unit_server_clients_check_invalidation_SOURCES = tests/unit/server/clients/check_invalidation.c $(SERVER_FAKE)
+tests_unit_server_clients_check_invalidation_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_blocking
-tests_unit_check_blocking_SOURCES = tests/unit/check_blocking.c $(SERVER_FAKE)
-tests_unit_check_blocking_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/commands/check_blocking
+tests_unit_server_commands_check_blocking_SOURCES = tests/unit/server/commands/check_blocking.c $(SERVER_FAKE)
+tests_unit_server_commands_check_blocking_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_tickets
-tests_unit_check_tickets_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
-tests_unit_check_tickets_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/server/clients/check_tickets
+tests_unit_server_clients_check_tickets_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+tests_unit_server_clients_check_tickets_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_key_names
-tests_unit_check_key_names_SOURCES = tests/unit/check_key_names.c $(SERVER_FAKE)
-tests_unit_check_key_names_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
-tests_unit_check_key_names_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/exec/table/check_key_names
+tests_unit_exec_table_check_key_names_SOURCES = tests/unit/exec/table/check_key_names.c $(SERVER_FAKE)
+tests_unit_exec_table_check_key_names_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+tests_unit_exec_table_check_key_names_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_transaction
-tests_unit_check_transaction_SOURCES = tests/unit/check_transaction.c $(SERVER_FAKE)
-tests_unit_check_transaction_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
-tests_unit_check_transaction_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/exec/table/check_transaction
+tests_unit_exec_table_check_transaction_SOURCES = tests/unit/exec/table/check_transaction.c $(SERVER_FAKE)
+tests_unit_exec_table_check_transaction_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+tests_unit_exec_table_check_transaction_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_order
-tests_unit_check_order_SOURCES = tests/unit/check_order.c $(SERVER_FAKE)
-tests_unit_check_order_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/commands/check_order
+tests_unit_server_commands_check_order_SOURCES = tests/unit/server/commands/check_order.c $(SERVER_FAKE)
+tests_unit_server_commands_check_order_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_script
-tests_unit_check_script_LDADD = $(TEST_LIBS) src/server/libserver.a src/exec/lua/liblua.a $(UP_TO_RESP) $(LUA_LIBS) -lm
-tests_unit_check_script_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/exec/lua/check_script
+tests_unit_exec_lua_check_script_LDADD = $(TEST_LIBS) src/server/libserver.a src/exec/lua/liblua.a $(UP_TO_RESP) $(LUA_LIBS) -lm
+tests_unit_exec_lua_check_script_LDFLAGS = $(OOM_LDFLAGS)
 EXTRA_PROGRAMS += tests/fuzz/fuzz_json
 tests_fuzz_fuzz_json_LDADD = src/server/libserver.a src/exec/lua/liblua.a $(UP_TO_RESP) $(LUA_LIBS) -lm
 tests_fuzz_fuzz_json_LDFLAGS = $(FUZZ_LDFLAGS)
 EXTRA_DIST += tests/fuzz/corpus/fuzz_json/values
 
-check_PROGRAMS += tests/unit/check_library_set
-tests_unit_check_library_set_LDADD = $(TEST_LIBS) src/server/commands/libcommands.a $(UP_TO_SERVER)
-tests_unit_check_library_set_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/server/commands/check_library_set
+tests_unit_server_commands_check_library_set_LDADD = $(TEST_LIBS) src/server/commands/libcommands.a $(UP_TO_SERVER)
+tests_unit_server_commands_check_library_set_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_transaction_script
-tests_unit_check_transaction_script_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+check_PROGRAMS += tests/unit/exec/table/check_transaction_script
+tests_unit_exec_table_check_transaction_script_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 
-check_PROGRAMS += tests/unit/check_values
-tests_unit_check_values_SOURCES = tests/unit/check_values.c $(SERVER_FAKE)
-tests_unit_check_values_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
-tests_unit_check_values_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/exec/types/check_values
+tests_unit_exec_types_check_values_SOURCES = tests/unit/exec/types/check_values.c $(SERVER_FAKE)
+tests_unit_exec_types_check_values_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+tests_unit_exec_types_check_values_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_slowlog
-tests_unit_check_slowlog_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
-tests_unit_check_slowlog_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/server/clients/check_slowlog
+tests_unit_server_clients_check_slowlog_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+tests_unit_server_clients_check_slowlog_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_pace
-tests_unit_check_pace_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/clients/check_pace
+tests_unit_server_clients_check_pace_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_unreached
-tests_unit_check_unreached_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/check_unreached
+tests_unit_server_check_unreached_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_histogram
-tests_unit_check_histogram_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/check_histogram
+tests_unit_server_check_histogram_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += redis-tests/check_monitoring
-redis_tests_check_monitoring_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/server/check_monitoring
+redis_tests_server_check_monitoring_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += tests/unit/check_command_table
-tests_unit_check_command_table_SOURCES = tests/unit/check_command_table.c $(SERVER_FAKE)
-tests_unit_check_command_table_LDADD = $(READER) $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/commands/check_command_table
+tests_unit_server_commands_check_command_table_SOURCES = tests/unit/server/commands/check_command_table.c $(SERVER_FAKE)
+tests_unit_server_commands_check_command_table_LDADD = $(READER) $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_clients
-tests_unit_check_clients_SOURCES = tests/unit/check_clients.c $(SERVER_FAKE)
-tests_unit_check_clients_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/clients/check_clients
+tests_unit_server_clients_check_clients_SOURCES = tests/unit/server/clients/check_clients.c $(SERVER_FAKE)
+tests_unit_server_clients_check_clients_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_client_tls
-tests_unit_check_client_tls_SOURCES = tests/unit/check_client_tls.c $(SERVER_FAKE)
-tests_unit_check_client_tls_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/clients/check_client_tls
+tests_unit_server_clients_check_client_tls_SOURCES = tests/unit/server/clients/check_client_tls.c $(SERVER_FAKE)
+tests_unit_server_clients_check_client_tls_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_commands
-tests_unit_check_commands_SOURCES = tests/unit/check_commands.c $(SERVER_FAKE)
-tests_unit_check_commands_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/commands/check_commands
+tests_unit_server_commands_check_commands_SOURCES = tests/unit/server/commands/check_commands.c $(SERVER_FAKE)
+tests_unit_server_commands_check_commands_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_topology
-tests_unit_check_topology_SOURCES = tests/unit/check_topology.c $(SERVER_FAKE)
-tests_unit_check_topology_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/check_topology
+tests_unit_server_check_topology_SOURCES = tests/unit/server/check_topology.c $(SERVER_FAKE)
+tests_unit_server_check_topology_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_large_replies
-tests_unit_check_large_replies_SOURCES = tests/unit/check_large_replies.c $(SERVER_FAKE)
-tests_unit_check_large_replies_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/clients/check_large_replies
+tests_unit_server_clients_check_large_replies_SOURCES = tests/unit/server/clients/check_large_replies.c $(SERVER_FAKE)
+tests_unit_server_clients_check_large_replies_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_clients_oom
-tests_unit_check_clients_oom_SOURCES = tests/unit/check_clients_oom.c $(SERVER_FAKE)
-tests_unit_check_clients_oom_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
-tests_unit_check_clients_oom_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/server/clients/check_clients_oom
+tests_unit_server_clients_check_clients_oom_SOURCES = tests/unit/server/clients/check_clients_oom.c $(SERVER_FAKE)
+tests_unit_server_clients_check_clients_oom_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+tests_unit_server_clients_check_clients_oom_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_clients_random
-tests_unit_check_clients_random_SOURCES = tests/unit/check_clients_random.c $(SERVER_FAKE)
-tests_unit_check_clients_random_LDADD = $(READER) $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/server/clients/check_clients_random
+tests_unit_server_clients_check_clients_random_SOURCES = tests/unit/server/clients/check_clients_random.c $(SERVER_FAKE)
+tests_unit_server_clients_check_clients_random_LDADD = $(READER) $(TEST_LIBS) $(CLIENT_SIDE)
 
 SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake_feed.c \
 	tests/unit/server_fake_elements.c tests/unit/server_fake_send.c tests/unit/server_fake.h
@@ -344,35 +342,35 @@ TESTS += redis-tests/compare_with_redis.py
 CLIENT_SIDE = $(SERVER_LIBS) $(EXEC_LIBS) src/net/libnet.a $(UP_TO_REPLICATION) $(LUA_LIBS) $(LIBEVENT_LIBS) $(SSL_LIBS) $(URING_LIBS)
 
 # Configuration, loop, driver.
-check_PROGRAMS += tests/unit/check_config
-tests_unit_check_config_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
-tests_unit_check_config_LDFLAGS = $(OOM_LDFLAGS)
-check_PROGRAMS += tests/unit/check_config_documents
-tests_unit_check_config_documents_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
-check_PROGRAMS += tests/unit/check_config_redis
-tests_unit_check_config_redis_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
-check_PROGRAMS += tests/unit/check_give_back
-tests_unit_check_give_back_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
-check_PROGRAMS += tests/unit/check_config_rewrite
-tests_unit_check_config_rewrite_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
-tests_unit_check_config_rewrite_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/server/config/check_config
+tests_unit_server_config_check_config_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+tests_unit_server_config_check_config_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/server/config/check_config_documents
+tests_unit_server_config_check_config_documents_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+check_PROGRAMS += tests/unit/server/config/check_config_redis
+tests_unit_server_config_check_config_redis_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+check_PROGRAMS += tests/unit/server/commands/check_give_back
+tests_unit_server_commands_check_give_back_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+check_PROGRAMS += tests/unit/server/config/check_config_rewrite
+tests_unit_server_config_check_config_rewrite_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+tests_unit_server_config_check_config_rewrite_LDFLAGS = $(OOM_LDFLAGS)
 EXTRA_PROGRAMS += tests/fuzz/fuzz_config
 tests_fuzz_fuzz_config_LDADD = $(UP_TO_SERVER)
 tests_fuzz_fuzz_config_LDFLAGS = $(FUZZ_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_driver
-tests_unit_check_driver_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+check_PROGRAMS += tests/unit/server/check_driver
+tests_unit_server_check_driver_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 
-check_PROGRAMS += tests/unit/check_acl
-tests_unit_check_acl_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
-tests_unit_check_acl_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/server/acl/check_acl
+tests_unit_server_acl_check_acl_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+tests_unit_server_acl_check_acl_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_log
-tests_unit_check_log_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
-tests_unit_check_log_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/server/check_log
+tests_unit_server_check_log_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+tests_unit_server_check_log_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_expiry
-tests_unit_check_expiry_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+check_PROGRAMS += tests/unit/server/check_expiry
+tests_unit_server_check_expiry_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 
-check_PROGRAMS += tests/unit/check_setup
-tests_unit_check_setup_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+check_PROGRAMS += tests/unit/server/config/check_setup
+tests_unit_server_config_check_setup_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)

@@ -7,14 +7,14 @@
 
 #include "base/text.h"
 #include "compat/page_key.h"
-#include "replication/cluster/birth.h"
+#include "replication/cluster/bootstrap/birth.h"
 #include "replication/cluster/identity.h"
-#include "replication/values/slot.h"
+#include "replication/values/ring/slot.h"
 #include "resp/writer.h"
 #include "server/store_wait.h"
 #include "store/adoption_orders.h"
-#include "store/open.h"
-#include "store/peek.h"
+#include "store/directory/open.h"
+#include "store/directory/peek.h"
 
 #define KEPT_BYTES (1u << 20)
 

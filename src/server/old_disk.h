@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "store/types.h"
+#include "store/common/types.h"
 
 /* Writes a DYNCLUSTER ADOPT to `to` for each key that the store in `dir`, which no process may have
  * open, has rows of, and several for a collection with nodes;

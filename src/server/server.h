@@ -10,7 +10,7 @@
 #include "base/err.h"
 #include "exec/lua/shelf.h"
 #include "exec/table/command_table.h"
-#include "replication/cluster/subscriber_counts.h"
+#include "replication/cluster/broadcast/subscriber_counts.h"
 #include "server/config/config.h"
 
 #define SERVER_RUN_ID_HEX 40
@@ -60,10 +60,10 @@ struct server {
     struct heap *heap;                      /* owned; NULL without huge-pages */
     struct vitals *vitals;                  /* owned: what it measures of itself */
     struct script_engine *scripts;          /* owned: runs them */
-    struct order *long_scripts;             /* list of commands/order.c: the first one runs */
-    struct shelf shelf;                     /* the texts of those that EVALSHA may name */
-    struct shelf sent_texts;                /* and of those that it has been sent as an owner */
-    struct script_copies *script_copies;    /* owned: the libraries of functions */
+    struct order *long_scripts; /* list of commands/transactions/order.c: the first one runs */
+    struct shelf shelf;         /* the texts of those that EVALSHA may name */
+    struct shelf sent_texts;    /* and of those that it has been sent as an owner */
+    struct script_copies *script_copies; /* owned: the libraries of functions */
     struct server_counters counters;
     char run_id[SERVER_RUN_ID_HEX + 1];
     uint64_t started_mono_us;

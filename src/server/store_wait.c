@@ -3,7 +3,7 @@
 
 #include <poll.h>
 
-#include "replication/values/slot.h"
+#include "replication/values/ring/slot.h"
 
 #define PAGE_ROWS 256
 #define PAGE_BYTES (1u << 20)

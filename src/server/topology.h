@@ -13,7 +13,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "replication/node.h"
-#include "replication/values/preflist.h"
+#include "replication/values/ring/preflist.h"
 
 /* Slots whose home nodes are the same in the same order: the first healthy home first, then as
  * preferred. With cluster-client-port the first one alone. */

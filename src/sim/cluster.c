@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "replication/node_testing.h"
-#include "sim/check_strict.h"
-#include "sim/check_trees.h"
+#include "sim/checks/check_strict.h"
+#include "sim/checks/check_trees.h"
 #include "sim/cluster_internal.h"
-#include "sim/mem.h"
-#include "sim/reply.h"
+#include "sim/world/mem.h"
+#include "sim/world/reply.h"
 
 /* ---- begin and end --------------------------------------------------------------------------- */
 

@@ -16,7 +16,7 @@
 
 #include "replication/core/wire.h"
 #include "replication/owner/message.h"
-#include "sim/world.h"
+#include "sim/world/world.h"
 
 struct cluster; /* opaque */
 
@@ -94,7 +94,7 @@ void cluster_expect(struct cluster *c, unsigned node, const char *key, const cha
 /* The same through every running node. */
 void cluster_expect_everywhere(struct cluster *c, const char *key, const char *values);
 
-/* The reply of a command, waited for, as reply_text (sim/reply.h) writes it. */
+/* The reply of a command, waited for, as reply_text (sim/world/reply.h) writes it. */
 void cluster_expect_reply(struct cluster *c, struct op *op, const char *text);
 
 /* The op's outcome, waited for. */

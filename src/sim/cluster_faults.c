@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "sim/cluster_internal.h"
-#include "sim/mem.h"
-#include "sim/trace.h"
-#include "sim/trees.h"
+#include "sim/world/mem.h"
+#include "sim/world/trace.h"
+#include "sim/world/trees.h"
 
 /* ---- the network ----------------------------------------------------------------------------- */
 

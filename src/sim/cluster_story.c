@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "sim/cluster_internal.h"
-#include "sim/mem.h"
+#include "sim/world/mem.h"
 
 /* True for lines that are about the story, not about how a cluster stays alive. */
 static bool tells(const char *line) {

@@ -1,8 +1,8 @@
 /* sim/cluster_strict: see cluster_strict.h. */
 #include "sim/cluster_strict.h"
 
-#include "sim/mem.h"
-#include "sim/votes.h"
+#include "sim/world/mem.h"
+#include "sim/world/votes.h"
 
 #define VOTES_US 60000000
 

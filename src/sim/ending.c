@@ -1,12 +1,12 @@
 /* sim/ending: see ending.h. */
 #include "sim/ending.h"
 
-#include "sim/check_kept.h"
-#include "sim/check_left.h"
-#include "sim/judge.h"
-#include "sim/mem.h"
-#include "sim/stored.h"
-#include "sim/workload.h"
+#include "sim/checks/check_kept.h"
+#include "sim/checks/check_left.h"
+#include "sim/checks/judge.h"
+#include "sim/workload/workload.h"
+#include "sim/world/mem.h"
+#include "sim/world/stored.h"
 
 #define SECOND_US UINT64_C(1000000)
 #define QUIET_US (3 * SECOND_US) /* by then all frames that were under way have arrived */

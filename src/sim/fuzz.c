@@ -14,18 +14,18 @@
 
 #include "base/bounds.h"
 #include "replication/cluster/member.h"
-#include "replication/values/preflist.h"
-#include "sim/check_adopted.h"
-#include "sim/check_apps.h"
-#include "sim/check_dots.h"
-#include "sim/check_kept.h"
-#include "sim/check_left.h"
+#include "replication/values/ring/preflist.h"
+#include "sim/apps/check_apps.h"
+#include "sim/checks/check_adopted.h"
+#include "sim/checks/check_dots.h"
+#include "sim/checks/check_kept.h"
+#include "sim/checks/check_left.h"
+#include "sim/checks/judge.h"
 #include "sim/ending.h"
-#include "sim/faults.h"
-#include "sim/judge.h"
-#include "sim/mem.h"
 #include "sim/run.h"
-#include "sim/workload.h"
+#include "sim/workload/faults.h"
+#include "sim/workload/workload.h"
+#include "sim/world/mem.h"
 
 #define SECOND_US UINT64_C(1000000)
 #define FORM_US (60 * SECOND_US)

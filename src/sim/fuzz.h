@@ -6,9 +6,9 @@
 #include <stdio.h>
 
 #include "replication/core/planted.h"
-#include "sim/facts.h"
-#include "sim/plan.h"
-#include "sim/trace.h"
+#include "sim/checks/facts.h"
+#include "sim/workload/plan.h"
+#include "sim/world/trace.h"
 
 /* Rare branches that many seeds together must reach. X(name, text) */
 #define FUZZ_SOMETIMES(X)                                                                          \

@@ -20,7 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "sim/mem.h"
+#include "sim/world/mem.h"
 
 struct shared {     /* by all processes */
     uint64_t taken; /* seeds, from the first on */

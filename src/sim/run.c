@@ -1,8 +1,8 @@
 /* sim/run: see run.h. */
 #include "sim/run.h"
 
-#include "sim/mem.h"
-#include "sim/workload.h"
+#include "sim/workload/workload.h"
+#include "sim/world/mem.h"
 
 #define SECOND_US UINT64_C(1000000)
 #define ANSWER_US (30 * SECOND_US)

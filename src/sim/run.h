@@ -4,11 +4,11 @@
 
 #include <stdio.h>
 
-#include "sim/facts.h"
-#include "sim/judge.h"
-#include "sim/plan.h"
-#include "sim/strict_switch.h"
-#include "sim/world.h"
+#include "sim/apps/strict_switch.h"
+#include "sim/checks/facts.h"
+#include "sim/checks/judge.h"
+#include "sim/workload/plan.h"
+#include "sim/world/world.h"
 
 struct run {
     struct plan plan;

@@ -2,7 +2,7 @@
 #ifndef RD_STORE_ADOPTION_ORDERS_H
 #define RD_STORE_ADOPTION_ORDERS_H
 
-#include "replication/values/node_id.h"
+#include "replication/values/ring/node_id.h"
 #include "store/store.h"
 
 /* All borrowed. */

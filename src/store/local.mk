@@ -2,274 +2,280 @@
 
 noinst_LIBRARIES += src/store/libstore.a
 src_store_libstore_a_SOURCES = \
-	src/store/backup_row.c src/store/backup_row.h \
 	src/store/adoption_orders.c src/store/adoption_orders.h \
-	src/store/feed.c src/store/feed.h \
-	src/store/staging.c src/store/staging.h \
-	src/store/batch.c src/store/batch.h \
-	src/store/block.c src/store/block.h \
-	src/store/block_batch.c src/store/block_batch.h \
-	src/store/block_builder.c src/store/block_builder.h \
-	src/store/block_compress.c src/store/block_compress.h \
-	src/store/block_file.c src/store/block_file.h \
-	src/store/block_lookup.c src/store/block_lookup.h \
-	src/store/block_map.c src/store/block_map.h \
-	src/store/bloom.c src/store/bloom.h \
-	src/store/cache.c src/store/cache.h \
-	src/store/catalogue.c src/store/catalogue.h \
-	src/store/catalogue_format.c src/store/catalogue_format.h \
-	src/store/catalogue_pages.c src/store/catalogue_pages.h \
-	src/store/catalogue_runs.c src/store/catalogue_runs.h \
-	src/store/checkpointer.c src/store/checkpointer.h \
-	src/store/conf.h \
-	src/store/convert.c src/store/convert.h \
-	src/store/commit_writer.c src/store/commit_writer.h \
-	src/store/disk.c src/store/disk.h \
-	src/store/entry_text.c src/store/entry_text.h \
-	src/store/flat_merge.c src/store/flat_merge.h \
-	src/store/hash_index.c src/store/hash_index.h \
-	src/store/journal.c src/store/journal.h \
-	src/store/late.c src/store/late.h \
-	src/store/leftover.c src/store/leftover.h \
-	src/store/timing.c src/store/timing.h \
-	src/store/mem_row.c src/store/mem_row.h \
-	src/store/mem_tree.c src/store/mem_tree.h \
-	src/store/memtable.c src/store/memtable.h \
-	src/store/manifest.c src/store/manifest.h \
-	src/store/merge_job.c src/store/merge_job.h \
-	src/store/merger.c src/store/merger.h \
-	src/store/open.c src/store/open.h \
 	src/store/page.c src/store/page.h \
-	src/store/peek.c src/store/peek.h \
 	src/store/port.c src/store/port.h \
-	src/store/record.c src/store/record.h \
 	src/store/reserve.c src/store/reserve.h \
-	src/store/blocks_patches.c src/store/row_patch.c src/store/row_patch.h \
-	src/store/patch_steps.h src/store/tree_patch.c src/store/tree_patch.h \
-	src/store/tree_pieces.c src/store/tree_pieces.h \
-	src/store/blocks_loan.c src/store/shared_values.c src/store/shared_values.h \
-	src/store/row.c src/store/row.h \
 	src/store/row_list.c src/store/row_list.h \
-	src/store/run.c src/store/run.h \
-	src/store/run_builder.c src/store/run_builder.h \
-	src/store/run_scan.c src/store/run_scan.h \
-	src/store/runs_merge.c src/store/runs_merge.h \
-	src/store/runs_plan.c src/store/runs_plan.h \
-	src/store/sections.c src/store/sections.h \
 	src/store/scan_order.c src/store/scan_order.h \
-	src/store/spare_memory.c src/store/spare_memory.h \
-	src/store/start_watch.h \
-	src/store/blocks_check.c \
-	src/store/blocks_engine.h \
-	src/store/sqlite_file.c src/store/sqlite_file.h \
-	src/store/blocks_pace.c \
-	src/store/blocks_read.c \
-	src/store/blocks_recount.c \
-	src/store/blocks_recover.c \
-	src/store/blocks_scan.c \
-	src/store/blocks_space.c \
-	src/store/blocks_stats.c src/store/blocks_sync.c \
-	src/store/sqlite_rows.c src/store/sqlite_rows.h \
-	src/store/sqlite_node.c \
-	src/store/sqlite_schema.h \
-	src/store/sqlite_bind.c src/store/sqlite_shown.c src/store/sqlite_shown.h \
-	src/store/sqlite_survey.c src/store/sqlite_survey.h \
-	src/store/sqlite_synced.c src/store/sqlite_synced.h \
-	src/store/store_queue.c \
-	src/store/store_scans.c \
-	src/store/store_sqlite.c src/store/store_sqlite.h \
 	src/store/store.c src/store/store.h \
 	src/store/store_engine.h \
 	src/store/store_mem.c src/store/store_mem.h \
-	src/store/aside.c src/store/aside.h src/store/store_blocks.c src/store/store_blocks.h \
-	src/store/table.c src/store/table.h \
-	src/store/table_merge.c src/store/table_merge.h \
-	src/store/table_salvage.c src/store/table_salvage.h \
-	src/store/table_snapshot.c src/store/table_snapshot.h \
-	src/store/thread.c src/store/thread.h \
-	src/store/types.h \
-	src/store/wal_gather.c src/store/wal_gather.h \
-	src/store/wal_sync.c src/store/wal_sync.h \
-	src/store/writable.c src/store/writable.h
+	src/store/store_queue.c \
+	src/store/store_scans.c \
+	src/store/tree_pieces.c src/store/tree_pieces.h \
+	src/store/backup/backup_row.c src/store/backup/backup_row.h \
+	src/store/backup/feed.c src/store/backup/feed.h \
+	src/store/block/block.c src/store/block/block.h \
+	src/store/block/block_batch.c src/store/block/block_batch.h \
+	src/store/block/block_builder.c src/store/block/block_builder.h \
+	src/store/block/block_compress.c src/store/block/block_compress.h \
+	src/store/block/block_file.c src/store/block/block_file.h \
+	src/store/block/block_lookup.c src/store/block/block_lookup.h \
+	src/store/block/block_map.c src/store/block/block_map.h \
+	src/store/block/bloom.c src/store/block/bloom.h \
+	src/store/blocks_engine/blocks_check.c \
+	src/store/blocks_engine/blocks_engine.h \
+	src/store/blocks_engine/blocks_loan.c \
+	src/store/blocks_engine/blocks_pace.c \
+	src/store/blocks_engine/blocks_patches.c \
+	src/store/blocks_engine/blocks_read.c \
+	src/store/blocks_engine/blocks_recount.c \
+	src/store/blocks_engine/blocks_recover.c \
+	src/store/blocks_engine/blocks_scan.c \
+	src/store/blocks_engine/blocks_space.c \
+	src/store/blocks_engine/blocks_stats.c \
+	src/store/blocks_engine/blocks_sync.c \
+	src/store/blocks_engine/commit_writer.c src/store/blocks_engine/commit_writer.h \
+	src/store/blocks_engine/late.c src/store/blocks_engine/late.h \
+	src/store/blocks_engine/store_blocks.c src/store/blocks_engine/store_blocks.h \
+	src/store/common/batch.c src/store/common/batch.h \
+	src/store/common/cache.c src/store/common/cache.h \
+	src/store/common/conf.h \
+	src/store/common/disk.c src/store/common/disk.h \
+	src/store/common/hash_index.c src/store/common/hash_index.h \
+	src/store/common/row.c src/store/common/row.h \
+	src/store/common/shared_values.c src/store/common/shared_values.h \
+	src/store/common/spare_memory.c src/store/common/spare_memory.h \
+	src/store/common/sqlite_file.c src/store/common/sqlite_file.h \
+	src/store/common/start_watch.h \
+	src/store/common/thread.c src/store/common/thread.h \
+	src/store/common/timing.c src/store/common/timing.h \
+	src/store/common/types.h \
+	src/store/common/wal_sync.c src/store/common/wal_sync.h \
+	src/store/compaction/flat_merge.c src/store/compaction/flat_merge.h \
+	src/store/compaction/merge_job.c src/store/compaction/merge_job.h \
+	src/store/compaction/merger.c src/store/compaction/merger.h \
+	src/store/compaction/run_builder.c src/store/compaction/run_builder.h \
+	src/store/compaction/runs_merge.c src/store/compaction/runs_merge.h \
+	src/store/compaction/runs_plan.c src/store/compaction/runs_plan.h \
+	src/store/compaction/table_merge.c src/store/compaction/table_merge.h \
+	src/store/directory/aside.c src/store/directory/aside.h \
+	src/store/directory/convert.c src/store/directory/convert.h \
+	src/store/directory/open.c src/store/directory/open.h \
+	src/store/directory/peek.c src/store/directory/peek.h \
+	src/store/directory/staging.c src/store/directory/staging.h \
+	src/store/journal/journal.c src/store/journal/journal.h \
+	src/store/journal/patch_steps.h \
+	src/store/journal/record.c src/store/journal/record.h \
+	src/store/journal/row_patch.c src/store/journal/row_patch.h \
+	src/store/journal/tree_patch.c src/store/journal/tree_patch.h \
+	src/store/memtable/mem_row.c src/store/memtable/mem_row.h \
+	src/store/memtable/mem_tree.c src/store/memtable/mem_tree.h \
+	src/store/memtable/memtable.c src/store/memtable/memtable.h \
+	src/store/recovery/leftover.c src/store/recovery/leftover.h \
+	src/store/recovery/table_salvage.c src/store/recovery/table_salvage.h \
+	src/store/recovery/writable.c src/store/recovery/writable.h \
+	src/store/sqlite_engine/checkpointer.c src/store/sqlite_engine/checkpointer.h \
+	src/store/sqlite_engine/entry_text.c src/store/sqlite_engine/entry_text.h \
+	src/store/sqlite_engine/sqlite_bind.c \
+	src/store/sqlite_engine/sqlite_node.c \
+	src/store/sqlite_engine/sqlite_rows.c src/store/sqlite_engine/sqlite_rows.h \
+	src/store/sqlite_engine/sqlite_schema.h \
+	src/store/sqlite_engine/sqlite_shown.c src/store/sqlite_engine/sqlite_shown.h \
+	src/store/sqlite_engine/sqlite_survey.c src/store/sqlite_engine/sqlite_survey.h \
+	src/store/sqlite_engine/sqlite_synced.c src/store/sqlite_engine/sqlite_synced.h \
+	src/store/sqlite_engine/store_sqlite.c src/store/sqlite_engine/store_sqlite.h \
+	src/store/sqlite_engine/wal_gather.c src/store/sqlite_engine/wal_gather.h \
+	src/store/table/catalogue.c src/store/table/catalogue.h \
+	src/store/table/catalogue_format.c src/store/table/catalogue_format.h \
+	src/store/table/catalogue_pages.c src/store/table/catalogue_pages.h \
+	src/store/table/catalogue_runs.c src/store/table/catalogue_runs.h \
+	src/store/table/manifest.c src/store/table/manifest.h \
+	src/store/table/run.c src/store/table/run.h \
+	src/store/table/run_scan.c src/store/table/run_scan.h \
+	src/store/table/sections.c src/store/table/sections.h \
+	src/store/table/table.c src/store/table/table.h \
+	src/store/table/table_snapshot.c src/store/table/table_snapshot.h
 
 # A disk that loses power or fails, see tests/lib/shim_vfs.h.
 SHIM_FILES = tests/lib/shim_files.c tests/lib/shim_vfs.c tests/lib/shim_vfs.h
 SHIM_WRAPS = -Wl,--wrap=open64,--wrap=pread64,--wrap=pwrite64,--wrap=fdatasync \
 	-Wl,--wrap=ftruncate64,--wrap=fallocate64,--wrap=sync_file_range
 
-check_PROGRAMS += tests/unit/check_store_parts
-tests_unit_check_store_parts_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_store_parts_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/store/check_store_parts
+tests_unit_store_check_store_parts_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_parts_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_store
-tests_unit_check_store_SOURCES = tests/unit/check_store.c \
+check_PROGRAMS += tests/unit/store/check_store
+tests_unit_store_check_store_SOURCES = tests/unit/store/check_store.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_store_LDFLAGS = $(OOM_LDFLAGS)
+tests_unit_store_check_store_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_store_random
-tests_unit_check_store_random_SOURCES = tests/unit/check_store_random.c \
+check_PROGRAMS += tests/unit/store/check_store_random
+tests_unit_store_check_store_random_SOURCES = tests/unit/store/check_store_random.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_random_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_random_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_store_late
-tests_unit_check_store_late_SOURCES = tests/unit/check_store_late.c \
+check_PROGRAMS += tests/unit/store/check_store_late
+tests_unit_store_check_store_late_SOURCES = tests/unit/store/check_store_late.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_late_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_store_late_LDFLAGS = $(OOM_LDFLAGS) -Wl,--wrap=preadv64v2,--wrap=pread64,--wrap=fdatasync \
+tests_unit_store_check_store_late_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_late_LDFLAGS = $(OOM_LDFLAGS) -Wl,--wrap=preadv64v2,--wrap=pread64,--wrap=fdatasync \
 	-Wl,--wrap=posix_fadvise64
 
-check_PROGRAMS += tests/unit/check_store_commit
-tests_unit_check_store_commit_SOURCES = tests/unit/check_store_commit.c \
+check_PROGRAMS += tests/unit/store/check_store_commit
+tests_unit_store_check_store_commit_SOURCES = tests/unit/store/check_store_commit.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_commit_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_store_commit_LDFLAGS = $(OOM_LDFLAGS) -Wl,--wrap=pwrite64
+tests_unit_store_check_store_commit_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_commit_LDFLAGS = $(OOM_LDFLAGS) -Wl,--wrap=pwrite64
 
-check_PROGRAMS += tests/unit/check_journal
-tests_unit_check_journal_SOURCES = tests/unit/check_journal.c $(SHIM_FILES)
-tests_unit_check_journal_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_journal_LDFLAGS = $(OOM_LDFLAGS) $(SHIM_WRAPS)
+check_PROGRAMS += tests/unit/store/check_journal
+tests_unit_store_check_journal_SOURCES = tests/unit/store/check_journal.c $(SHIM_FILES)
+tests_unit_store_check_journal_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_journal_LDFLAGS = $(OOM_LDFLAGS) $(SHIM_WRAPS)
 
-check_PROGRAMS += tests/unit/check_block
-tests_unit_check_block_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+check_PROGRAMS += tests/unit/store/check_block
+tests_unit_store_check_block_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_block_batch
-tests_unit_check_block_batch_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+check_PROGRAMS += tests/unit/store/check_block_batch
+tests_unit_store_check_block_batch_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_block_dense
-tests_unit_check_block_dense_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+check_PROGRAMS += tests/unit/store/check_block_dense
+tests_unit_store_check_block_dense_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_block_file
-tests_unit_check_block_file_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_block_file_LDFLAGS = -Wl,--wrap=sync_file_range
+check_PROGRAMS += tests/unit/store/check_block_file
+tests_unit_store_check_block_file_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_block_file_LDFLAGS = -Wl,--wrap=sync_file_range
 
-check_PROGRAMS += tests/unit/check_block_map
-tests_unit_check_block_map_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_block_map_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/store/check_block_map
+tests_unit_store_check_block_map_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_block_map_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_table_merge
-tests_unit_check_table_merge_SOURCES = tests/unit/check_table_merge.c \
+check_PROGRAMS += tests/unit/store/check_table_merge
+tests_unit_store_check_table_merge_SOURCES = tests/unit/store/check_table_merge.c \
 	tests/unit/table_words.c tests/unit/table_words.h
-tests_unit_check_table_merge_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_table_merge_LDFLAGS = $(OOM_LDFLAGS)
+tests_unit_store_check_table_merge_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_table_merge_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_table_damage
-tests_unit_check_table_damage_SOURCES = tests/unit/check_table_damage.c \
+check_PROGRAMS += tests/unit/store/check_table_damage
+tests_unit_store_check_table_damage_SOURCES = tests/unit/store/check_table_damage.c \
 	tests/unit/table_words.c tests/unit/table_words.h
-tests_unit_check_table_damage_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_table_damage_LDFLAGS = -Wl,--wrap=pread64,--wrap=pwrite64,--wrap=fstatvfs64,--wrap=rename,--wrap=unlink
+tests_unit_store_check_table_damage_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_table_damage_LDFLAGS = -Wl,--wrap=pread64,--wrap=pwrite64,--wrap=fstatvfs64,--wrap=rename,--wrap=unlink
 
-check_PROGRAMS += tests/unit/check_table_runs
-tests_unit_check_table_runs_SOURCES = tests/unit/check_table_runs.c \
+check_PROGRAMS += tests/unit/store/check_table_runs
+tests_unit_store_check_table_runs_SOURCES = tests/unit/store/check_table_runs.c \
 	tests/unit/table_words.c tests/unit/table_words.h
-tests_unit_check_table_runs_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_table_runs_LDFLAGS = $(OOM_LDFLAGS) -Wl,--wrap=pread64,--wrap=pwrite64
+tests_unit_store_check_table_runs_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_table_runs_LDFLAGS = $(OOM_LDFLAGS) -Wl,--wrap=pread64,--wrap=pwrite64
 
-check_PROGRAMS += tests/unit/check_store_runs
-tests_unit_check_store_runs_SOURCES = tests/unit/check_store_runs.c \
+check_PROGRAMS += tests/unit/store/check_store_runs
+tests_unit_store_check_store_runs_SOURCES = tests/unit/store/check_store_runs.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_runs_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_runs_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_hash_index
-tests_unit_check_hash_index_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+check_PROGRAMS += tests/unit/store/check_hash_index
+tests_unit_store_check_hash_index_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_cache
-tests_unit_check_cache_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+check_PROGRAMS += tests/unit/store/check_cache
+tests_unit_store_check_cache_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_memtable
-tests_unit_check_memtable_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_memtable_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/store/check_memtable
+tests_unit_store_check_memtable_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_memtable_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_store_collisions
-tests_unit_check_store_collisions_SOURCES = tests/unit/check_store_collisions.c \
+check_PROGRAMS += tests/unit/store/check_store_collisions
+tests_unit_store_check_store_collisions_SOURCES = tests/unit/store/check_store_collisions.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_collisions_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_collisions_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_store_due
-tests_unit_check_store_due_SOURCES = tests/unit/check_store_due.c \
+check_PROGRAMS += tests/unit/store/check_store_due
+tests_unit_store_check_store_due_SOURCES = tests/unit/store/check_store_due.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_due_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_due_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_store_mem
-tests_unit_check_store_mem_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_store_mem_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/store/check_store_mem
+tests_unit_store_check_store_mem_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_mem_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_store_blocks
-tests_unit_check_store_blocks_SOURCES = tests/unit/check_store_blocks.c \
+check_PROGRAMS += tests/unit/store/check_store_blocks
+tests_unit_store_check_store_blocks_SOURCES = tests/unit/store/check_store_blocks.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_blocks_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_store_blocks_LDFLAGS = $(OOM_LDFLAGS)
+tests_unit_store_check_store_blocks_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_blocks_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_store_sqlite
-tests_unit_check_store_sqlite_SOURCES = tests/unit/check_store_sqlite.c \
+check_PROGRAMS += tests/unit/store/check_store_sqlite
+tests_unit_store_check_store_sqlite_SOURCES = tests/unit/store/check_store_sqlite.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_sqlite_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_sqlite_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_store_trees
-tests_unit_check_store_trees_SOURCES = tests/unit/check_store_trees.c \
-	src/tools/backup_nodes.c src/tools/row_run.c src/tools/row_sorter.c \
+check_PROGRAMS += tests/unit/store/check_store_trees
+tests_unit_store_check_store_trees_SOURCES = tests/unit/store/check_store_trees.c \
+	src/tools/backup/backup_nodes.c src/tools/backup/row_run.c src/tools/backup/row_sorter.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_trees_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_trees_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_store_convert
-tests_unit_check_store_convert_SOURCES = tests/unit/check_store_convert.c \
+check_PROGRAMS += tests/unit/store/check_store_convert
+tests_unit_store_check_store_convert_SOURCES = tests/unit/store/check_store_convert.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_convert_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_store_convert_LDFLAGS = -Wl,--wrap=rename,--wrap=unlink,--wrap=unlinkat
+tests_unit_store_check_store_convert_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_convert_LDFLAGS = -Wl,--wrap=rename,--wrap=unlink,--wrap=unlinkat
 
-check_PROGRAMS += tests/unit/check_store_room
-tests_unit_check_store_room_SOURCES = tests/unit/check_store_room.c \
+check_PROGRAMS += tests/unit/store/check_store_room
+tests_unit_store_check_store_room_SOURCES = tests/unit/store/check_store_room.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_room_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_room_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_wal_sync
-tests_unit_check_wal_sync_SOURCES = tests/unit/check_wal_sync.c \
+check_PROGRAMS += tests/unit/store/check_wal_sync
+tests_unit_store_check_wal_sync_SOURCES = tests/unit/store/check_wal_sync.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_wal_sync_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_wal_sync_LDFLAGS = -Wl,--wrap=fdatasync
+tests_unit_store_check_wal_sync_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_wal_sync_LDFLAGS = -Wl,--wrap=fdatasync
 
-check_PROGRAMS += tests/unit/check_store_crash
-tests_unit_check_store_crash_SOURCES = tests/unit/check_store_crash.c \
+check_PROGRAMS += tests/unit/store/check_store_crash
+tests_unit_store_check_store_crash_SOURCES = tests/unit/store/check_store_crash.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_crash_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_crash_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_store_restart
-tests_unit_check_store_restart_SOURCES = tests/unit/check_store_restart.c \
+check_PROGRAMS += tests/unit/store/check_store_restart
+tests_unit_store_check_store_restart_SOURCES = tests/unit/store/check_store_restart.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h $(SHIM_FILES)
-tests_unit_check_store_restart_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_store_restart_LDFLAGS = $(SHIM_WRAPS)
+tests_unit_store_check_store_restart_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_restart_LDFLAGS = $(SHIM_WRAPS)
 
-check_PROGRAMS += tests/unit/check_store_format
-tests_unit_check_store_format_SOURCES = tests/unit/check_store_format.c \
+check_PROGRAMS += tests/unit/store/check_store_format
+tests_unit_store_check_store_format_SOURCES = tests/unit/store/check_store_format.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h $(SHIM_FILES)
-tests_unit_check_store_format_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_store_format_LDFLAGS = $(SHIM_WRAPS)
+tests_unit_store_check_store_format_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_format_LDFLAGS = $(SHIM_WRAPS)
 EXTRA_DIST += tests/unit/format-11.tar.xz
 
-check_PROGRAMS += tests/unit/check_row_patch
-tests_unit_check_row_patch_SOURCES = tests/unit/check_row_patch.c \
+check_PROGRAMS += tests/unit/store/check_row_patch
+tests_unit_store_check_row_patch_SOURCES = tests/unit/store/check_row_patch.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h $(SHIM_FILES)
-tests_unit_check_row_patch_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_row_patch_LDFLAGS = $(SHIM_WRAPS)
+tests_unit_store_check_row_patch_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_row_patch_LDFLAGS = $(SHIM_WRAPS)
 
-check_PROGRAMS += tests/unit/check_store_shared
-tests_unit_check_store_shared_SOURCES = tests/unit/check_store_shared.c \
+check_PROGRAMS += tests/unit/store/check_store_shared
+tests_unit_store_check_store_shared_SOURCES = tests/unit/store/check_store_shared.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_shared_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_shared_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_store_rights
-tests_unit_check_store_rights_SOURCES = tests/unit/check_store_rights.c \
+check_PROGRAMS += tests/unit/store/check_store_rights
+tests_unit_store_check_store_rights_SOURCES = tests/unit/store/check_store_rights.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_rights_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_rights_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/check_store_power
-tests_unit_check_store_power_SOURCES = tests/unit/check_store_power.c \
+check_PROGRAMS += tests/unit/store/check_store_power
+tests_unit_store_check_store_power_SOURCES = tests/unit/store/check_store_power.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h $(SHIM_FILES)
-tests_unit_check_store_power_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_store_power_LDFLAGS = $(SHIM_WRAPS)
+tests_unit_store_check_store_power_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_store_power_LDFLAGS = $(SHIM_WRAPS)
 
 if FUZZERS_ENABLED
-src/store/block.o src/store/manifest.o src/store/run.o: AM_CFLAGS += $(FUZZ_CFLAGS)
+src/store/block/block.o src/store/table/manifest.o src/store/table/run.o: AM_CFLAGS += $(FUZZ_CFLAGS)
 endif
 EXTRA_PROGRAMS += tests/fuzz/fuzz_block
 tests_fuzz_fuzz_block_LDADD = $(UP_TO_STORE)

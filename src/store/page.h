@@ -7,9 +7,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "store/block_map.h"
-#include "store/row.h"
-#include "store/types.h"
+#include "store/block/block_map.h"
+#include "store/common/row.h"
+#include "store/common/types.h"
 
 /* A row that would hold up the loop, and that a thread reads for a scan which begins with it. */
 struct huge_row {

@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-#include "store/shared_values.h"
+#include "store/common/shared_values.h"
 
 static_assert(ROWS_PREFETCHED <= STORE_PREFETCHED, "the node's rows are fetched at once");
 static_assert(SPACE_TREE_NODES == STORE_NODES && SPACE_DROPPED_NODES == STORE_DROPPED,

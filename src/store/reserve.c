@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "base/bounds.h"
-#include "store/timing.h"
+#include "store/common/timing.h"
 
 #define MB ((uint64_t)1 << 20)
 #define BASE_BYTES (16 * MB)

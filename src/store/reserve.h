@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "replication/core/store_port.h"
-#include "store/batch.h"
+#include "store/common/batch.h"
 
 #define RESERVE_FILE "data.reserve"
 

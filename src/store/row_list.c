@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/key_order.h"
+#include "replication/values/ring/key_order.h"
 
 void row_list_init(struct row_list *list, uint64_t seed) {
     *list = (struct row_list){0};

@@ -12,7 +12,7 @@
 
 #include "base/err.h"
 #include "base/prng.h"
-#include "store/row.h"
+#include "store/common/row.h"
 
 #define ROW_LIST_LEVELS                                                                            \
     12 /* a quarter of the rows of a level are in the next one: enough for 4^12 rows */

@@ -6,9 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "store/common/row.h"
+#include "store/common/types.h"
 #include "store/page.h"
-#include "store/row.h"
-#include "store/types.h"
 
 struct scan_order {
     struct scan_order *next;

@@ -17,8 +17,8 @@
 
 #include "base/prefetch.h"
 #include "replication/core/level.h"
+#include "store/common/timing.h"
 #include "store/store_engine.h"
-#include "store/timing.h"
 
 #define STORE_MAGIC 0x53544f52u
 

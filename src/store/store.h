@@ -33,8 +33,8 @@
 #include "base/blob.h"
 #include "base/err.h"
 #include "replication/core/store_port.h"
-#include "replication/values/database.h"
-#include "store/types.h"
+#include "replication/values/ring/database.h"
+#include "store/common/types.h"
 
 /* So many submissions can wait for store_poll without the store needing memory for it. With more of them waiting it allocates, and
  * aborts the process if there is none: an answer can be late, but never forgotten. Drivers poll before (store_pending). */

@@ -12,13 +12,13 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "replication/values/slot.h"
-#include "store/batch.h"
-#include "store/conf.h"
+#include "replication/values/ring/slot.h"
+#include "store/common/batch.h"
+#include "store/common/conf.h"
+#include "store/common/types.h"
 #include "store/page.h"
 #include "store/reserve.h"
 #include "store/scan_order.h"
-#include "store/types.h"
 
 struct table_snapshot;
 struct store;

@@ -2,9 +2,9 @@
 #include <stdio.h>
 
 #include "base/hash.h"
-#include "store/convert.h"
-#include "store/open.h"
-#include "store/timing.h"
+#include "store/common/timing.h"
+#include "store/directory/convert.h"
+#include "store/directory/open.h"
 #include "tools/tool.h"
 
 #define CACHE_BYTES ((uint64_t)256 << 20)

@@ -1,7 +1,7 @@
 /* The checkers are checked: each planted bug is found by the scenario of its name, or within a
  * bounded number of seeds, and without one nothing is. */
 #include "sim/fuzz.h"
-#include "sim/scenario.h"
+#include "sim/scenarios/scenario.h"
 
 #include "tests/lib/run.h"
 

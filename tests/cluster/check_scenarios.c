@@ -1,5 +1,5 @@
 /* The scenarios of src/sim, each as a test; those that record a trace are compared with it. */
-#include "sim/scenario.h"
+#include "sim/scenarios/scenario.h"
 
 #include <stdio.h>
 #include <string.h>

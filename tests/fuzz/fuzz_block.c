@@ -1,12 +1,12 @@
 /* Blocks of rows, as if their checksum were right: whatever is read lies inside, can be written and read again, and is found by its
  * address. The first byte is the space. */
-#include "store/block.h"
+#include "store/block/block.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/row.h"
+#include "store/common/row.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
  *
  * The input is the manifest's length, whether to salvage, the manifest, and then the file of
  * blocks, in which a unit is one byte. */
-#include "store/manifest.h"
+#include "store/table/manifest.h"
 
 #include <assert.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  * is found in a table. */
 #include <assert.h>
 
-#include "replication/cluster/subscriber_counts.h"
+#include "replication/cluster/broadcast/subscriber_counts.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

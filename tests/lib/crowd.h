@@ -1,4 +1,4 @@
-/* Keys as somebody chooses them who wants to harm: as many as he likes with one hash, or with one place (replication/values/key_order.h).
+/* Keys as somebody chooses them who wants to harm: as many as he likes with one hash, or with one place (replication/values/ring/key_order.h).
  * XXH3 of 8 bytes can be turned back, and what it is to multiply by zero is without effect.
  */
 #ifndef RD_TESTS_LIB_CROWD_H

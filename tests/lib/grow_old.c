@@ -2,8 +2,8 @@
  * wait so long. */
 #include <stdio.h>
 
-#include "replication/values/node_id.h"
-#include "store/open.h"
+#include "replication/values/ring/node_id.h"
+#include "store/directory/open.h"
 
 int main(int argc, char **argv) {
     char reason[STORE_REASON_BYTES] = "usage: grow_old DIR";

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/cluster/birth.h"
+#include "replication/cluster/bootstrap/birth.h"
 #include "replication/replica/shrink.h"
-#include "replication/values/key_order.h"
+#include "replication/values/ring/key_order.h"
 #include "tests/lib/node_rig_notes.h"
 
 #define ROOM_FOR_EFFECTS 1024 /* so that the queue never grows inside a step */

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replication/values/slot.h"
+#include "replication/values/ring/slot.h"
 #include "tests/unit/object_text.h"
 
 /* Encodes the object that `text` says and returns how many siblings it has. */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
 
 #define FIRST_PORT 7000 /* as in the rig's certificate */
 #define FIRST_CLUSTER_PORT 17000

@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "store/open.h"
-#include "store/store_blocks.h"
+#include "store/blocks_engine/store_blocks.h"
+#include "store/directory/open.h"
 #include "store/store_mem.h"
 
 /* ---- SQLite's memory ------------------------------------------------------------------------------- */

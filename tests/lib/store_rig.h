@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/start_watch.h"
+#include "store/common/start_watch.h"
 #include "store/store.h"
 
 #define RIG_TOKEN 77

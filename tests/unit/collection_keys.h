@@ -6,7 +6,7 @@
 
 #include "base/buf.h"
 #include "base/prng.h"
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
 #include "resp/words.h"
 
 #define KEYS_MOST 64

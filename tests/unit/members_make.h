@@ -3,7 +3,7 @@
 #define RD_TESTS_MEMBERS_MAKE_H
 
 #include "base/prng.h"
-#include "replication/values/ring.h"
+#include "replication/values/ring/ring.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* The store of the fake server (server_fake.h) has no rows to glance at, to back up or to count as
  * expiring, and only database 0. */
 #include "replication/node.h"
-#include "store/feed.h"
+#include "store/backup/feed.h"
 
 uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
     (void)store, (void)slot;

@@ -5,15 +5,15 @@
 #ifndef RD_TESTS_UNIT_SIM_HISTORIES_H
 #define RD_TESTS_UNIT_SIM_HISTORIES_H
 
-#include "sim/judge.h"
+#include "sim/checks/judge.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "sim/mem.h"
-#include "sim/outages.h"
-#include "sim/workload.h"
+#include "sim/workload/workload.h"
+#include "sim/world/mem.h"
+#include "sim/world/outages.h"
 #include "tests/lib/run.h"
 
 static struct history history;

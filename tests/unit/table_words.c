@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "replication/values/key_order.h"
+#include "replication/values/ring/key_order.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
 

@@ -3,7 +3,7 @@
 #define RD_TESTS_TABLE_WORDS_H
 
 #include "base/prng.h"
-#include "store/table_merge.h"
+#include "store/compaction/table_merge.h"
 #include "tests/lib/crowd.h"
 
 enum { ROWS = 1500, LONGEST = 200000, MOST_DUE = 40, MOST_UNITS = 1 << 16 };

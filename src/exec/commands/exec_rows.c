@@ -1,8 +1,8 @@
 /* The commands on keys of any type, and those without keys that a transaction can compute.
  *
- * Invariants, checked by tests/unit/check_command_table.c: rows are sorted by name; names are lower
- * case; every row has a summary, a version, a complexity and a route; keys lie within the smallest
- * call that the arity allows. */
+ * Invariants, checked by tests/unit/server/commands/check_command_table.c: rows are sorted by name;
+ * names are lower case; every row has a summary, a version, a complexity and a route; keys lie
+ * within the smallest call that the arity allows. */
 #include "exec/commands/exec_rows.h"
 
 #include "exec/commands/row_words.h"

@@ -3,7 +3,7 @@
 
 #include "exec/commands/eval_rows.h"
 #include "exec/commands/row_words.h"
-#include "exec/types/hll_values.h"
+#include "exec/types/hll/hll_values.h"
 
 #define HLLS .acl = COMMAND_ACL_HYPERLOGLOG, .group = "hyperloglog"
 

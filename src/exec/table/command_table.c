@@ -7,7 +7,7 @@
 
 #include "base/bounds.h"
 #include "base/text.h"
-#include "exec/types/rdb_collection.h"
+#include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/values.h"
 #include "replication/version/bytes.h"
 

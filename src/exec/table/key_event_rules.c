@@ -1,5 +1,5 @@
-/* The table of keyspace events. Names and order are those of Redis: redis-tests/check_events.c
- * compares them. */
+/* The table of keyspace events. Names and order are those of Redis:
+ * redis-tests/commands/check_events.c compares them. */
 #include "exec/table/key_event_rules.h"
 
 #include <string.h>

@@ -15,7 +15,7 @@
 #include "exec/table/event_classes.h"
 #include "exec/table/key_event_rules.h"
 #include "exec/types/value_kind.h"
-#include "replication/values/stream_group.h"
+#include "replication/values/stream/stream_group.h"
 #include "replication/version/bytes.h"
 
 /* A key that is named twice is recognised among so many before it. */

@@ -3,7 +3,8 @@
  *
  * A read-modify-write is computed at a home replica, maybe several times, and may fail afterwards.
  * So that node publishes nothing. If the order has KEY_EVENTS_WANTED it appends the events to the
- * reply, and the client's node publishes them when the write has succeeded (clients/keyspace.h). */
+ * reply, and the client's node publishes them when the write has succeeded
+ * (clients/pubsub/keyspace.h). */
 #ifndef RD_EXEC_TABLE_KEY_EVENTS_H
 #define RD_EXEC_TABLE_KEY_EVENTS_H
 

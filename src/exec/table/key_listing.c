@@ -12,7 +12,7 @@
 #include "exec/table/transaction_private.h"
 #include "exec/types/value_kind.h"
 #include "replication/core/client_op.h"
-#include "replication/values/database.h"
+#include "replication/values/ring/database.h"
 #include "replication/version/bytes.h"
 
 #define SYNTAX_ERROR "ERR syntax error"

@@ -6,7 +6,7 @@
 #ifndef RD_EXEC_TABLE_KEY_LISTING_H
 #define RD_EXEC_TABLE_KEY_LISTING_H
 
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
 #include "resp/slice.h"
 
 struct command;

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/database.h"
+#include "replication/values/ring/database.h"
 
 void key_names_trim(struct key_names *names, size_t keep) {
     if (names->bytes > keep) {

@@ -1,5 +1,5 @@
 /* Where the arguments of a command become keys: each key that a client names gets the name under
- * which it is stored (replication/values/database.h).
+ * which it is stored (replication/values/ring/database.h).
  *
  * Everything behind that point has stored names only: calls, queued transactions, orders that go to
  * other nodes. Whoever replies a key, or shows one, takes database_shown of it.

@@ -11,7 +11,7 @@
 #include "exec/table/transaction.h"
 #include "exec/types/value.h"
 #include "replication/values/elements_tree.h"
-#include "replication/values/stream.h"
+#include "replication/values/stream/stream.h"
 #include "replication/version/bytes.h"
 
 enum { PART_NAME, PART_FACTS, PART_VALUE, PART_INCREMENT, PART_ELEMENTS, KEY_PARTS };

@@ -19,7 +19,7 @@
 #include "base/buf.h"
 #include "replication/core/message.h"
 #include "replication/core/rmw_port.h"
-#include "replication/values/slot.h"
+#include "replication/values/ring/slot.h"
 #include "resp/slice.h"
 
 struct command;
@@ -70,7 +70,7 @@ struct transaction {
 };
 
 /* True of a command without a function on values that may be queued all the same: it is about the
- * connection or the node, which runs it itself (commands/exec_steps.h). */
+ * connection or the node, which runs it itself (commands/transactions/exec_steps.h). */
 bool transaction_is_local(const struct command *row);
 
 /* Forgets everything, watched keys too. */

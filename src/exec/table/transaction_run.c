@@ -12,7 +12,7 @@
 #include "exec/types/collection_values.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/values.h"
-#include "replication/values/database.h"
+#include "replication/values/ring/database.h"
 #include "replication/version/bytes.h"
 
 /* The slowest commands, such as ZUNIONSTORE, do so many bytes of work in a microsecond. */

@@ -23,11 +23,11 @@
 #include "exec/table/pubsub_facts.h"
 #include "exec/table/snapshot.h"
 #include "exec/table/value_compute.h"
-#include "exec/types/sort.h"
+#include "exec/types/sort/sort.h"
 #include "exec/types/values.h"
 #include "replication/core/client_op.h"
-#include "replication/values/database.h"
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
+#include "replication/values/ring/database.h"
 #include "replication/version/bytes.h"
 
 /* ---- places ---------------------------------------------------------------------------------- */

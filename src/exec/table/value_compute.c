@@ -6,7 +6,7 @@
 #include "exec/table/command_table.h"
 #include "exec/table/key_events.h"
 #include "exec/table/transaction.h"
-#include "exec/types/element_siblings.h"
+#include "exec/types/keys/element_siblings.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/values.h"
 

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #include "exec/types/value.h"
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
 
 /* Hashes. */
 value_fn value_hdel;

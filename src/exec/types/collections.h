@@ -1,5 +1,5 @@
 /* What commands on hashes, sets, sorted sets and lists share. They find the elements in
- * op->elements (replication/values/elements.h) and change them where they stand; how their
+ * op->elements (replication/values/elements/elements.h) and change them where they stand; how their
  * arguments are judged and what errors come first is as in Redis 7.2. */
 #ifndef RD_EXEC_TYPES_COLLECTIONS_H
 #define RD_EXEC_TYPES_COLLECTIONS_H
@@ -10,7 +10,7 @@
 
 #include "base/prng.h"
 #include "exec/types/value.h"
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
 
 /* So many elements a reply has at most that may name one more than once (SRANDMEMBER key
  * -1000000000). */

@@ -6,7 +6,7 @@
 #define RD_EXEC_TYPES_JOINS_H
 
 #include "exec/types/value.h"
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
 
 /* A join with a LIMIT below this may stop early, and reads only what it comes to. */
 #define JOIN_SMALL_LIMIT 8192

@@ -1,37 +1,37 @@
 # What commands on collections see of a key.
 replication_values_libvalues_a_SOURCES += \
 	replication/values/hll.c replication/values/hll.h \
-	replication/values/position.c replication/values/position.h \
+	replication/values/elements/position.c replication/values/elements/position.h \
 	replication/collection/score.h \
-	replication/values/consumer_index.c replication/values/consumer_index.h \
-	replication/values/stream.c replication/values/stream.h \
-	replication/values/stream_group.c replication/values/stream_group.h \
-	replication/values/stream_references.c replication/values/stream_references.h
+	replication/values/stream/consumer_index.c replication/values/stream/consumer_index.h \
+	replication/values/stream/stream.c replication/values/stream/stream.h \
+	replication/values/stream/stream_group.c replication/values/stream/stream_group.h \
+	replication/values/stream/stream_references.c replication/values/stream/stream_references.h
 
-check_PROGRAMS += tests/unit/check_position
-tests_unit_check_position_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+check_PROGRAMS += tests/unit/replication/values/check_position
+tests_unit_replication_values_check_position_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
 # Commands on collections without a cluster.
-check_PROGRAMS += tests/unit/check_collection_values
-tests_unit_check_collection_values_SOURCES = tests/unit/check_collection_values.c \
+check_PROGRAMS += tests/unit/exec/types/check_collection_values
+tests_unit_exec_types_check_collection_values_SOURCES = tests/unit/exec/types/check_collection_values.c \
 	tests/unit/collection_keys.c tests/unit/collection_keys.h $(SERVER_FAKE)
-tests_unit_check_collection_values_LDADD = redis-tests/lib/libredistest.a $(READER) $(TEST_LIBS) $(CLIENT_SIDE)
-tests_unit_check_collection_values_LDFLAGS = $(OOM_LDFLAGS)
+tests_unit_exec_types_check_collection_values_LDADD = redis-tests/lib/libredistest.a $(READER) $(TEST_LIBS) $(CLIENT_SIDE)
+tests_unit_exec_types_check_collection_values_LDFLAGS = $(OOM_LDFLAGS)
 
 # Streams on two sides of a partition.
-check_PROGRAMS += tests/unit/check_streams
-tests_unit_check_streams_SOURCES = tests/unit/check_streams.c $(SERVER_FAKE)
-tests_unit_check_streams_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/exec/types/check_streams
+tests_unit_exec_types_check_streams_SOURCES = tests/unit/exec/types/check_streams.c $(SERVER_FAKE)
+tests_unit_exec_types_check_streams_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_rdb
-tests_unit_check_rdb_SOURCES = tests/unit/check_rdb.c src/tools/rdb_file.c
-tests_unit_check_rdb_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/exec/types/check_rdb
+tests_unit_exec_types_check_rdb_SOURCES = tests/unit/exec/types/check_rdb.c src/tools/transfer/rdb_file.c
+tests_unit_exec_types_check_rdb_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_element_siblings
-tests_unit_check_element_siblings_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/exec/types/check_element_siblings
+tests_unit_exec_types_check_element_siblings_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/check_hll
-tests_unit_check_hll_LDADD = $(TEST_LIBS) $(CLIENT_SIDE) -lm
+check_PROGRAMS += tests/unit/exec/types/check_hll
+tests_unit_exec_types_check_hll_LDADD = $(TEST_LIBS) $(CLIENT_SIDE) -lm
 
-check_PROGRAMS += tests/unit/check_geo
-tests_unit_check_geo_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+check_PROGRAMS += tests/unit/exec/types/check_geo
+tests_unit_exec_types_check_geo_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)

@@ -4,7 +4,7 @@
 #define RD_EXEC_TYPES_PLACES_H
 
 #include "exec/types/value.h"
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
 
 /* True if the key holds a collection of that kind, or nothing. Else the error is written. */
 bool place_is(struct value_op *op, size_t index, enum kind kind);

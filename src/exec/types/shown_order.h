@@ -6,7 +6,7 @@
 #ifndef RD_EXEC_TYPES_SHOWN_ORDER_H
 #define RD_EXEC_TYPES_SHOWN_ORDER_H
 
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
 
 /* Redis keeps so many integers in order. */
 #define SHOWN_BY_NUMBER_MOST 512

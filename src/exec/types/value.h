@@ -16,7 +16,7 @@
 #include "base/blob.h"
 #include "base/buf.h"
 #include "replication/core/rmw_port.h"
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
 #include "resp/slice.h"
 #include "resp/writer.h"
 

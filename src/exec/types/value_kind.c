@@ -2,7 +2,7 @@
 #include "exec/types/value_kind.h"
 
 #include "base/text.h"
-#include "replication/values/stream.h"
+#include "replication/values/stream/stream.h"
 
 /* Above these Redis's default configuration changes from the compact form to the large one. */
 #define COMPACT_MOST 512 /* fields of a hash, or integers of a set */

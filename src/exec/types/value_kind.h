@@ -3,7 +3,7 @@
 #define RD_EXEC_TYPES_VALUE_KIND_H
 
 #include "exec/types/value.h"
-#include "replication/values/elements.h"
+#include "replication/values/elements/elements.h"
 
 /* True if these are the elements of a collection: there is no empty one. */
 static inline bool value_collects(const struct elements *elements) {

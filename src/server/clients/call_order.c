@@ -7,7 +7,7 @@
 #include "exec/table/command_table.h"
 #include "exec/types/collection_values.h"
 #include "replication/node.h"
-#include "replication/values/database.h"
+#include "replication/values/ring/database.h"
 #include "server/clients/call.h"
 #include "server/driver.h"
 #include "server/server.h"

@@ -30,7 +30,7 @@
 #include "server/log.h"
 #include "server/server.h"
 #include "server/topology.h"
-#include "store/spare_memory.h"
+#include "store/common/spare_memory.h"
 
 #define CALLS_IN_CACHE 160 /* while more wait for replies, the processor's cache loses them */
 #define TICK_SECONDS 1

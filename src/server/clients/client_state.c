@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "exec/table/command.h"
+#include "server/clients/common/tracker.h"
 #include "server/clients/listening.h"
-#include "server/clients/tracker.h"
 #include "server/clock.h"
 #include "server/config/config.h"
 #include "server/log.h"

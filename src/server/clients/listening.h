@@ -1,8 +1,8 @@
 /* Which connections are subscribed to channels, and whether the other nodes know that some are.
  *
  * When a connection's subscriptions change, its output is held until the other nodes count that
- * (replication/cluster/subscribers.h). Commands that it has sent meanwhile go on, so a pipeline
- * waits once.
+ * (replication/cluster/broadcast/subscribers.h). Commands that it has sent meanwhile go on, so a
+ * pipeline waits once.
  *
  * How they begin, and what they are sent: delivery.h. */
 #ifndef RD_SERVER_CLIENTS_LISTENING_H

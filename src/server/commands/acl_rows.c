@@ -1,5 +1,5 @@
 /* ACL and its subcommands, as data like those of command_rows.c, with the same invariants. */
-#include "server/commands/cmd_acl.h"
+#include "server/commands/connection/cmd_acl.h"
 
 #include "exec/commands/row_words.h"
 #include "server/commands/client_rows.h"

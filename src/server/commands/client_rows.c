@@ -3,7 +3,7 @@
 #include "server/commands/client_rows.h"
 
 #include "exec/commands/row_words.h"
-#include "server/commands/commands.h"
+#include "server/commands/common/commands.h"
 #include "server/commands/script_rows.h"
 
 const struct command client_subcommands[CLIENT_SUBCOMMANDS] = {

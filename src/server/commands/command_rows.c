@@ -1,7 +1,7 @@
 /* The commands that a server runs itself, as data; exec/commands has the others. Not here: what they do (cmd_*.c), how one is found (command_table.c), how they are shown
  * (command_docs.c).
  *
- * Invariants, checked by tests/unit/check_command_table.c: rows are sorted by name; names are lower case; every row has a
+ * Invariants, checked by tests/unit/server/commands/check_command_table.c: rows are sorted by name; names are lower case; every row has a
  * summary, a version, a complexity and a function; keys lie within the smallest call that the arity allows.
  */
 #include "server/commands/command_rows.h"
@@ -9,9 +9,9 @@
 #include "exec/commands/row_words.h"
 #include "exec/types/values.h"
 #include "server/commands/client_rows.h"
-#include "server/commands/cmd_acl.h"
-#include "server/commands/command_notes.h"
-#include "server/commands/commands.h"
+#include "server/commands/common/command_notes.h"
+#include "server/commands/common/commands.h"
+#include "server/commands/connection/cmd_acl.h"
 #include "server/commands/pubsub_rows.h"
 #include "server/commands/routes.h"
 #include "server/commands/sentinel_rows.h"

@@ -2,7 +2,7 @@
 #include "server/commands/pubsub_rows.h"
 
 #include "exec/commands/row_words.h"
-#include "server/commands/commands.h"
+#include "server/commands/common/commands.h"
 
 const struct command pubsub_subcommands[PUBSUB_SUBCOMMANDS] = {
     {"pubsub|channels", cmd_pubsub_facts, -2, .flags = MESSAGES, .group = "pubsub",

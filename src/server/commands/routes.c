@@ -2,10 +2,10 @@
 #include "server/commands/routes.h"
 
 #include "server/clients/call.h"
-#include "server/commands/cmd_eval.h"
-#include "server/commands/cmd_sort.h"
-#include "server/commands/cmd_value.h"
-#include "server/commands/commands.h"
+#include "server/commands/common/cmd_value.h"
+#include "server/commands/common/commands.h"
+#include "server/commands/keys/cmd_sort.h"
+#include "server/commands/transactions/cmd_eval.h"
 
 /* One key needs no transaction: it is a plain read. */
 static enum call_progress cmd_pfcount(struct call *call) {

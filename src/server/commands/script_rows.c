@@ -3,9 +3,9 @@
 
 #include "exec/commands/exec_rows.h"
 #include "exec/commands/row_words.h"
-#include "server/commands/cmd_eval.h"
-#include "server/commands/cmd_function.h"
-#include "server/commands/commands.h"
+#include "server/commands/common/commands.h"
+#include "server/commands/transactions/cmd_eval.h"
+#include "server/commands/transactions/cmd_function.h"
 
 #define SCRIPTING COMMAND_ACL_SCRIPTING
 

@@ -3,7 +3,7 @@
 #include "server/commands/sentinel_rows.h"
 
 #include "exec/commands/row_words.h"
-#include "server/commands/commands.h"
+#include "server/commands/common/commands.h"
 
 #define DISCOVERY .flags = ALWAYS, .acl = CONNECTION, .group = "sentinel"
 #define BY_MEMBERS .complexity = "O(N) where N is the number of members"

@@ -18,7 +18,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "replication/node.h"
-#include "replication/values/database_set.h"
+#include "replication/values/ring/database_set.h"
 #include "resp/slice.h"
 
 #define CONFIG_REASON_BYTES 512

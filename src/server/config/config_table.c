@@ -7,8 +7,8 @@
 #include "base/text.h"
 #include "net/tls.h"
 #include "replication/core/key_usage.h"
-#include "replication/values/preflist.h"
-#include "store/conf.h"
+#include "replication/values/ring/preflist.h"
+#include "store/common/conf.h"
 
 #define AT(field) offsetof(struct config, field)
 #define KB 1024LL

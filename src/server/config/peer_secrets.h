@@ -1,4 +1,4 @@
-/* What the configuration asks of peers: see replication/cluster/secrets.h. */
+/* What the configuration asks of peers: see replication/cluster/peers/secrets.h. */
 #ifndef RD_SERVER_CONFIG_PEER_SECRETS_H
 #define RD_SERVER_CONFIG_PEER_SECRETS_H
 

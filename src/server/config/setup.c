@@ -10,7 +10,7 @@
 #include "net/tls.h"
 #include "replication/core/background.h"
 #include "server/config/peer_secrets.h"
-#include "store/conf.h"
+#include "store/common/conf.h"
 
 #define MAX_REQUESTS 65536 /* in flight in one node */
 #define OTHER_FILES 512    /* that are not clients: links to peers, the store, the log */

@@ -15,11 +15,11 @@
 
 #include "net/listener.h"
 #include "net/tls.h"
-#include "replication/cluster/birth.h"
+#include "replication/cluster/bootstrap/birth.h"
 #include "server/config/config_text.h"
 #include "server/config/config_users.h"
 #include "server/config/setup.h"
-#include "store/peek.h"
+#include "store/directory/peek.h"
 
 static enum rd_err refuse(char reason[CONFIG_REASON_BYTES], const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -6,7 +6,7 @@
 
 #include <utlist.h>
 
-#include "replication/cluster/birth.h"
+#include "replication/cluster/bootstrap/birth.h"
 #include "replication/replica/shrink.h"
 #include "replication/values/hint.h"
 #include "replication/values/object_elements.h"

@@ -1,14 +1,14 @@
 /* Keys of release 0.1.0 whose names look like keys of a database above 0.
  *
  * That release knew no databases, and stored such a name as it is. Today it is stored escaped
- * (replication/values/database.h), so the rows are renamed before the node starts. Finding them
- * takes a pass over all rows. The meta row "keys-checked" saves that pass when the last process
- * that ran on the store was of a release that makes it. Older releases ignore that row. */
+ * (replication/values/ring/database.h), so the rows are renamed before the node starts. Finding
+ * them takes a pass over all rows. The meta row "keys-checked" saves that pass when the last
+ * process that ran on the store was of a release that makes it. Older releases ignore that row. */
 #ifndef RD_SERVER_RUN_OLD_KEYS_H
 #define RD_SERVER_RUN_OLD_KEYS_H
 
 #include "replication/core/node_conf.h"
-#include "store/open.h"
+#include "store/directory/open.h"
 
 /* Renames such objects and hints, and merges them with rows that have the new name already. Blocks
  * until that is committed, and tells `watch` how far it is. `*renamed` counts the rows. Errors:

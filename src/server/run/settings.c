@@ -6,7 +6,7 @@
 
 #include "replication/node.h"
 #include "server/clients/client.h"
-#include "server/clients/observers.h"
+#include "server/clients/pubsub/observers.h"
 #include "server/config/doors.h"
 #include "server/config/peer_secrets.h"
 #include "server/config/setup.h"

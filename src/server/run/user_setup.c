@@ -9,7 +9,7 @@
 #include "server/clients/access.h"
 #include "server/clients/client_list.h"
 #include "server/commands/command_rows.h"
-#include "server/commands/user_sources.h"
+#include "server/commands/connection/user_sources.h"
 #include "server/driver.h"
 #include "server/log.h"
 #include "server/server.h"

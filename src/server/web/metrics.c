@@ -8,8 +8,8 @@
 
 #include "exec/table/command_table.h"
 #include "server/clients/client_list.h"
-#include "server/commands/info_facts.h"
-#include "server/commands/info_fields.h"
+#include "server/commands/info/info_facts.h"
+#include "server/commands/info/info_fields.h"
 #include "server/describe.h"
 #include "server/web/exposition.h"
 #include "server/web/http.h"

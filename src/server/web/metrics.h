@@ -1,5 +1,5 @@
-/* /metrics: the counters and gauges of INFO (commands/info_fields.h), and metrics with labels for
- * each command, error, database and member. */
+/* /metrics: the counters and gauges of INFO (commands/info/info_fields.h), and metrics with labels
+ * for each command, error, database and member. */
 #ifndef RD_SERVER_WEB_METRICS_H
 #define RD_SERVER_WEB_METRICS_H
 

@@ -8,7 +8,7 @@
 #include "replication/node.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"
-#include "server/commands/info_facts.h"
+#include "server/commands/info/info_facts.h"
 
 static void add_transfers(const struct node *node, struct survey *survey) {
     struct transfer_view moves;

@@ -3,7 +3,7 @@
 #ifndef RD_SERVER_WEB_SURVEY_H
 #define RD_SERVER_WEB_SURVEY_H
 
-#include "replication/core/latency.h"
+#include "replication/core/pacing/latency.h"
 #include "replication/node.h"
 
 struct server;

@@ -1,0 +1,253 @@
+/* maxmemory and its policies, on real servers. What may go wrong between nodes is in
+ * src/sim/scenarios/replicas/scenario_cache.c. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/prng.h"
+#include "redis-tests/lib/client.h"
+#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/run.h"
+#include "redis-tests/lib/show.h"
+
+#define LIMIT 200000
+#define VALUE_BYTES 1000
+#define MANY 800 /* such values: four times the limit */
+#define OOM "-OOM command not allowed when used memory > 'maxmemory'*"
+
+static struct cluster *cluster;
+static struct client client;
+
+static void start(size_t nodes, const char *policy, const char *more) {
+    char directives[256];
+    snprintf(directives, sizeof directives, "maxmemory %d\nmaxmemory-policy %s\n%s", LIMIT, policy,
+             more);
+    cluster = cluster_start(nodes, directives);
+    client_open(&client, cluster->nodes[0].port);
+}
+
+static void stop(void) {
+    client_close(&client);
+    cluster_free(&cluster);
+}
+
+static long long used_bytes(size_t node) {
+    return node_info(&cluster->nodes[node], "maxmemory_used");
+}
+
+static void await_limit(void) {
+    for (size_t i = 0; i < cluster->count; i++) {
+        WAIT_FOR(used_bytes(i) <= LIMIT);
+    }
+}
+
+static long long count_keys(void) {
+    return strtoll(ask(&client, "DBSIZE") + 1, NULL, 10);
+}
+
+static long long count_evicted(void) {
+    long long count = 0;
+    for (size_t i = 0; i < cluster->count; i++) {
+        count += node_info(&cluster->nodes[i], "evicted_keys");
+    }
+    return count;
+}
+
+static void set_value(const char *prefix, int number, const char *options) {
+    expect(&client, "+OK", "SET %s%d %0*d %s", prefix, number, VALUE_BYTES, number, options);
+}
+
+static void set_values(const char *prefix, int count, const char *options) {
+    for (int i = 0; i < count; i++) {
+        set_value(prefix, i, options);
+    }
+}
+
+static const struct {
+    const char *name;
+    const char *hot, *cold, *lasting; /* what EXISTS replies afterwards */
+} policies[] = {
+    {"allkeys-lru", ":1", ":0", ":0"},  {"allkeys-lfu", ":1", ":0", ":0"},
+    {"allkeys-lrm", ":0", ":0", ":0"},  {"allkeys-random", ":*", ":*", ":*"},
+    {"volatile-lru", ":1", ":0", ":1"}, {"volatile-lfu", ":1", ":0", ":1"},
+    {"volatile-lrm", ":0", ":0", ":1"}, {"volatile-random", ":*", ":*", ":1"},
+    {"volatile-ttl", ":0", ":1", ":1"},
+};
+
+START_TEST(each_policy_chooses_its_keys) {
+    start(1, policies[_i].name, "");
+    expect(&client, "+OK", "SET hot 1 EX 1000");
+    expect(&client, "+OK", "SET cold 1 EX 9000");
+    expect(&client, "+OK", "SET lasting 1");
+    for (int i = 0; i < MANY; i++) {
+        set_value("key", i, "EX 5000");
+        (void)ask(&client, "GET hot");
+        (void)ask(&client, "EXISTS cold lasting"); /* which is no use */
+    }
+    await_limit();
+    ck_assert_int_ge(used_bytes(0), LIMIT - 2 * VALUE_BYTES);
+    expect(&client, policies[_i].hot, "EXISTS hot");
+    expect(&client, policies[_i].cold, "EXISTS cold");
+    expect(&client, policies[_i].lasting, "EXISTS lasting");
+    WAIT_FOR(count_evicted() + count_keys() == MANY + 3);
+    expect(&client, "+OK", "CONFIG RESETSTAT");
+    ck_assert_int_eq(count_evicted(), 0);
+    stop();
+}
+END_TEST
+
+START_TEST(a_cluster_evicts_on_all_replicas) {
+    struct client other;
+    struct raw listener;
+    start(3, "allkeys-lru", "notify-keyspace-events Ee\n");
+    client_open(&other, cluster->nodes[2].port);
+    raw_open(&listener, cluster->nodes[1].port);
+    raw_command(&listener, "SUBSCRIBE __keyevent@1__:evicted");
+    raw_expect(&listener, "*subscribe*");
+    expect(&other, "+OK", "SELECT 1");
+    expect(&other, ":1", "HSET hot a 1");
+    expect(&other, ":1", "HSET cold a 1");
+    for (int i = 0; i < MANY; i++) {
+        set_value("key", i, "");
+        expect(&other, "\"1\"", "HGET hot a");
+    }
+    await_limit();
+    ck_assert_int_ge(used_bytes(0), LIMIT * 3 / 4);
+    raw_expect(&listener, "[\"message\", \"__keyevent@1__:evicted\", \"cold\"]");
+    WAIT_FOR(count_evicted() + count_keys() == MANY + 1);
+    WAIT_FOR(used_bytes(0) == used_bytes(1) && used_bytes(1) == used_bytes(2));
+    raw_close(&listener);
+    client_close(&other);
+    stop();
+}
+END_TEST
+
+static const struct exchange when_full[] = {
+    {"SET new 1", OOM},        {"APPEND key0 1", OOM},
+    {"HSET hash a 1", OOM},    {"EVAL \"return redis.call('set', KEYS[1], 1)\" 1 new", OOM},
+    {"EXISTS new hash", ":0"}, {"STRLEN key0", ":1000"},
+    {"LPOP list", "\"a\""},    {"EVAL \"return redis.call('del', KEYS[1])\" 1 key0", ":1"},
+};
+
+START_TEST(a_node_that_cannot_evict_refuses_writes) {
+    start(1, _i == 0 ? "noeviction" : "volatile-lru", "");
+    expect(&client, ":2", "RPUSH list a b");
+    set_values("key", 100, "");
+    expect(&client, "+OK", "CONFIG SET maxmemory 50000");
+    WAIT_FOR(ask(&client, "SET probe 1")[0] == '-');
+    PLAY(&client, when_full);
+    ck_assert_int_eq(count_evicted(), 0);
+    expect(&client, "+OK", "FLUSHALL");
+    expect_soon(&client, "+OK", "SET new 1");
+    expect(&client, "+OK", "SET large %060000d PX 300", 0);
+    expect_soon(&client, "+OK", "SET new 2");
+    stop();
+}
+END_TEST
+
+START_TEST(keys_that_were_there_before_are_counted) {
+    start(1, "allkeys-lru", _i == 0 ? "" : "storage-engine sqlite\n");
+    expect(&client, "+OK", "CONFIG SET maxmemory 0");
+    set_values("key", MANY, "");
+    ck_assert_int_eq(used_bytes(0), 0);
+    ck_assert_int_eq(count_keys(), MANY);
+    expect(&client, "+OK", "CONFIG SET maxmemory %d", LIMIT);
+    WAIT_FOR(count_keys() <= LIMIT / VALUE_BYTES);
+    await_limit();
+    WAIT_FOR(count_evicted() + count_keys() == MANY);
+    const long long before = used_bytes(0);
+    ck_assert_int_ge(before, LIMIT - 2 * VALUE_BYTES);
+    client_close(&client);
+    node_stop(&cluster->nodes[0]);
+    node_start(&cluster->nodes[0]);
+    client_open(&client, cluster->nodes[0].port);
+    WAIT_FOR(used_bytes(0) == before);
+    stop();
+}
+END_TEST
+
+START_TEST(a_large_collection_goes_as_a_whole) {
+    start(1, "allkeys-lru", "");
+    for (int i = 0; i < 100; i++) {
+        expect(&client, ":1", "HSET large field%d %0*d", i, VALUE_BYTES, i);
+    }
+    ck_assert_int_ge(used_bytes(0), 100LL * VALUE_BYTES);
+    set_values("key", 120, "");
+    expect_soon(&client, ":0", "EXISTS large");
+    await_limit();
+    ck_assert_int_ge(count_keys(), 100); /* all, unless they are as old to the millisecond */
+    stop();
+}
+END_TEST
+
+static long long disk_bytes(const struct node *node) {
+    struct buf out = {0};
+    ck_assert_int_eq(proc_run(&out, "du -sB1 %s/data", node->dir), 0);
+    const long long bytes = strtoll(show_text(&out), NULL, 10);
+    buf_free(&out);
+    return bytes;
+}
+
+/* The values do not compress. */
+START_TEST(the_disk_holds_at_most_twice_the_limit) {
+    enum { LIMIT_BYTES = 20 << 20, BYTES = 20000, COUNT = 6 * LIMIT_BYTES / BYTES };
+    static char value[BYTES];
+    char key[32];
+    struct prng prng;
+    prng_seed(&prng, 1);
+    start(1, "allkeys-lru", "maxmemory 20mb\n");
+    for (int i = 0; i < COUNT; i++) {
+        const char *argv[] = {"SET", key, value};
+        const size_t lengths[] = {3, (size_t)snprintf(key, sizeof key, "key%d", i), BYTES};
+        prng_fill(&prng, value, BYTES);
+        freeReplyObject(client_call(&client, 3, argv, lengths));
+    }
+    WAIT_FOR(count_evicted() + count_keys() == COUNT && used_bytes(0) <= LIMIT_BYTES);
+    WAIT_FOR(disk_bytes(&cluster->nodes[0]) <= 2LL * LIMIT_BYTES);
+    stop();
+}
+END_TEST
+
+static long long number_of(struct client *at, const char *command) {
+    const char *reply = ask(at, "%s", command);
+    ck_assert_msg(reply[0] == ':', "%s: %s", command, reply);
+    return strtoll(reply + 1, NULL, 10);
+}
+
+/* Of the two nodes one has no replica of the key. */
+START_TEST(object_counts_reads_at_any_node) {
+    struct client other;
+    start(2, "allkeys-lfu", "replication-factor 1\nread-quorum 1\nwrite-quorum 1\n");
+    client_open(&other, cluster->nodes[1].port);
+    struct client *both[] = {&client, &other};
+    expect(&client, "+OK", "SET key 1");
+    for (int reader = 0; reader < 2; reader++) {
+        struct client *asker = both[1 - reader];
+        const long long frequency = number_of(asker, "OBJECT FREQ key");
+        expect(both[reader], "+OK", "CLIENT NO-TOUCH ON");
+        WAIT_FOR(ask(both[reader], "GET key")[0] == '"' &&
+                 number_of(asker, "OBJECT IDLETIME key") >= 1);
+        expect(both[reader], "+OK", "CLIENT NO-TOUCH OFF");
+        WAIT_FOR(ask(both[reader], "GET key")[0] == '"' &&
+                 number_of(asker, "OBJECT IDLETIME key") == 0 &&
+                 number_of(asker, "OBJECT FREQ key") > frequency);
+    }
+    ck_assert_int_gt(number_of(&client, "EVAL \"return redis.call('object','freq','key')\" 1 key"),
+                     5);
+    client_close(&other);
+    stop();
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("cache");
+    TCase *own = run_group(suite, NULL, NULL);
+    tcase_add_loop_test(own, each_policy_chooses_its_keys, 0, sizeof policies / sizeof *policies);
+    tcase_add_test(own, a_cluster_evicts_on_all_replicas);
+    tcase_add_loop_test(own, a_node_that_cannot_evict_refuses_writes, 0, 2);
+    tcase_add_loop_test(own, keys_that_were_there_before_are_counted, 0, 2);
+    tcase_add_test(own, a_large_collection_goes_as_a_whole);
+    tcase_add_test(own, the_disk_holds_at_most_twice_the_limit);
+    tcase_add_test(own, object_counts_reads_at_any_node);
+    return run_tests(suite);
+}

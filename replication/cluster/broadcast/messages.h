@@ -1,0 +1,107 @@
+/* Messages of publish and subscribe, as they go between nodes: nothing of them is stored, kept or
+ * sent twice.
+ *
+ * A node whose clients listen to any channel says so to all members that it has a link to (LISTEN),
+ * and to each that it is linked to later. Who publishes sends a message (MESSAGE) to those nodes
+ * alone. How many subscribers each channel has there: subscribers.h.
+ *
+ * A client that has been told that it is subscribed is to get what is published anywhere from then
+ * on. So the first subscription of a node waits until the members in reach have said that they know
+ * (HEARD), MESSAGES_PATIENCE_US at most. When nobody listens any more the others are told so only
+ * after MESSAGES_LINGER_US: who comes meanwhile need not wait.
+ *
+ * Messages of one node come in the order in which they were published there, or not at all: they
+ * are numbered, go over one link as long as that stands, and one that comes behind a later one is
+ * dropped.
+ *
+ * LISTEN also says whether clients of the node cache keys, so that it wants the names of those that
+ * change (notices.h). Until a member has answered that, and whenever a link to it is lost, changes
+ * there may go unnoticed: so caches are emptied when a link is lost, and again with the answer.
+ */
+#ifndef RD_REPLICATION_CLUSTER_BROADCAST_MESSAGES_H
+#define RD_REPLICATION_CLUSTER_BROADCAST_MESSAGES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "replication/cluster/peers/peers.h"
+#include "replication/core/core.h"
+#include "replication/core/message.h"
+#include "replication/core/wire.h"
+
+#define MESSAGES_PATIENCE_US 1000000
+#define MESSAGES_LINGER_US 60000000
+
+/* What is known of a member, by its index. */
+struct hearer {
+    bool listens;     /* it wants messages */
+    uint64_t owes;    /* the LISTEN that it has not answered; 0: none */
+    uint64_t link;    /* over which it was sent the last message; 0: none yet */
+    uint64_t process; /* of the member: that of `last` */
+    uint64_t last;    /* the number of the newest message that came from it */
+    bool tracks;      /* it wants the names of keys that change */
+    bool missed;      /* some of these could not be sent to it */
+    bool unconfirmed; /* it may not know that this node wants them */
+    uint64_t listen;  /* the number of its newest LISTEN, of `process` */
+};
+
+struct messages {
+    struct core *core;   /* borrowed */
+    struct peers *peers; /* borrowed */
+    struct hearer *hearers;
+    uint16_t hearer_count;
+    bool listens;                 /* clients of this node do */
+    bool told;                    /* the others were told so */
+    uint64_t listen;              /* the number of the last LISTEN */
+    uint64_t patience_us;         /* the clients wait for EFF_HEARD until then; 0: they do not */
+    uint64_t quiet_us;            /* nobody listens since then */
+    uint64_t sent;                /* the number of the last message */
+    bool tracks, told_tracks;     /* as `listens` and `told`, of clients that cache keys */
+    uint64_t untracked_us;        /* none does since then */
+    uint16_t listeners, trackers; /* how many other members listen, and track */
+};
+
+/* Sets up a node without listeners; borrows `core` and `peers`. */
+void messages_init(struct messages *messages, struct core *core, struct peers *peers);
+
+/* Frees what it owns. */
+void messages_free(struct messages *messages);
+
+/* Clients of this node listen from now on (EFF_HEARD follows, maybe at once), or none does any
+ * more. */
+void messages_listen(struct messages *messages, bool listens);
+
+/* The same for clients that cache keys. */
+void messages_track(struct messages *messages, bool tracks);
+
+/* Tells the clients of this node that cache keys, if any do, that all keys may have changed. */
+void messages_empty_caches(const struct messages *messages);
+
+/* True if clients of any node listen to channels, as far as this node knows. */
+static inline bool messages_anybody_listens(const struct messages *messages) {
+    return messages->listens || messages->listeners > 0;
+}
+
+/* The same for clients that cache keys. */
+static inline bool messages_anybody_tracks(const struct messages *messages) {
+    return messages->tracks || messages->trackers > 0;
+}
+
+/* Gives a message to the own clients (EFF_MESSAGE), if any listen, and to the members that want
+ * messages. */
+void messages_publish(struct messages *messages, const struct message *message);
+
+/* `member` has just been linked to. */
+void messages_met(struct messages *messages, uint16_t member);
+
+/* `member` has lost a link. */
+void messages_lost(struct messages *messages, uint16_t member);
+
+/* A LISTEN, HEARD or MESSAGE that came over `link`. Error: RD_EPROTO. */
+enum rd_err messages_take(struct messages *messages, const struct link *link,
+                          const struct wire_msg *msg);
+
+/* To be called about each PEERS_TICK_US. */
+void messages_tick(struct messages *messages);
+
+#endif

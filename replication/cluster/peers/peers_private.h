@@ -1,0 +1,77 @@
+/* What the files of peers share among themselves. */
+#ifndef RD_REPLICATION_CLUSTER_PEERS_PEERS_PRIVATE_H
+#define RD_REPLICATION_CLUSTER_PEERS_PEERS_PRIVATE_H
+
+#include "replication/cluster/peers/peers.h"
+
+#define PEERS_PROOFS_BYTES (SECRETS_MOST * HASH_HMAC_BYTES)
+
+/* There may be hundreds of links, and each frame looks for one: short chains. */
+#undef HASH_BKT_CAPACITY_THRESH
+#define HASH_BKT_CAPACITY_THRESH 2U
+
+/* Makes room for all members; without memory for it the newest are not dialled yet. */
+void peers_grow(struct peers *peers);
+
+/* Encodes and sends over that very link. False: no memory. */
+bool peers_say_on(struct peers *peers, struct link *link, const struct wire_msg *msg);
+
+/* Logs a refusal once, however often it is repeated. */
+void peers_log_refusal(struct peers *peers, const char *what, const struct link *link,
+                       const char *how, const char *reason);
+
+/* Notes why the seed that `link` was dialled for could not be met; `said`: those are the peer's
+ * words. Nothing if it was dialled for none. */
+void peers_note_unmet(struct peers *peers, const struct link *link, bool said, const char *reason);
+
+/* One end of a link wants it to end. */
+static inline void peers_note_retired(struct peers *peers, struct link *link) {
+    link->retired_us = peers->core->now.mono_us;
+    link->ends_us =
+        link->retired_us + PEERS_RETIRE_US + (uint64_t)peers->core->conf.request_timeout_ms * 1000;
+    peers->retiring = true;
+}
+
+/* True if a link has been retired for so long that whatever was asked over it has been answered, or
+ * never will be. */
+static inline bool peers_is_idle(const struct peers *peers, const struct link *link) {
+    uint64_t patience_us = (uint64_t)peers->core->conf.request_timeout_ms * 1000;
+    return link->retired_us != 0 &&
+           peers->core->now.mono_us >= link->retired_us + patience_us + PEERS_TICK_US;
+}
+
+/* Fills in the proofs of a CHALLENGE for the node that has dialled `link`. `proofs` is borrowed by
+ * `hello`. */
+void peers_prove_all(struct peers *peers, struct link *link, uint8_t proofs[PEERS_PROOFS_BYTES],
+                     struct wire_hello *hello);
+
+/* True if the peer has proven a secret that counts, which becomes that of the link. `others`:
+ * further proofs. */
+bool peers_take_proof(struct peers *peers, struct link *link, struct resp_slice proof,
+                      struct resp_slice others);
+
+/* Refuses a peer that has proven none. `link` is gone afterwards. */
+void peers_refuse_secret(struct peers *peers, struct link *link);
+
+/* Whose dial it is: a member's or a seed's; NULL: nobody's. */
+struct dialler *peers_find_dial(struct peers *peers, uint64_t dial, uint16_t *member,
+                                uint32_t *seed);
+
+/* The dialler that an outgoing link came from. */
+struct dialler *peers_dialler_of(struct peers *peers, const struct link *link);
+
+/* The handshake of a link that this node has dialled is over. */
+void peers_end_shaking(struct peers *peers, struct link *link);
+
+/* ---- probe.c --------------------------------------------------------------------------------- */
+
+/* Through so many others a peer is probed that does not answer. */
+#define PROBE_RELAYS 3
+
+/* Lets all watches see the time, sends the probes they want, and logs who is down, suspect or up again. */
+void probe_tick(struct peers *peers);
+
+/* A PROBE or PROBE-ANSWER of the ready peer `from`. Error: RD_EPROTO: it cannot be understood. */
+enum rd_err probe_message(struct peers *peers, uint16_t from, const struct wire_msg *msg);
+
+#endif

@@ -1,0 +1,124 @@
+/* Who has to prove what, and what happens when that changes. Which secrets there are is secrets.c's
+ * business, what a proof is made of handshake.c's. */
+#include <stdio.h>
+#include <string.h>
+
+#include "replication/cluster/peers/peers_private.h"
+
+void peers_init_secrets(struct peers *peers) {
+    const struct node_conf *conf = &peers->core->conf;
+    struct node_secrets *set = &peers->secrets.set;
+    memcpy(set->own, conf->secret, sizeof(set->own));
+    memcpy(set->other, conf->other_secret, sizeof(set->other));
+    set->by_birth = conf->members_by_birth;
+}
+
+void peers_set_secrets(struct peers *peers, const struct node_secrets *secrets) {
+    const struct node_secrets *now = &peers->secrets.set;
+    if (strcmp(now->own, secrets->own) == 0 && strcmp(now->other, secrets->other) == 0 &&
+        now->by_birth == secrets->by_birth)
+        return;
+    peers->secrets.set = *secrets;
+    peers->secrets.changed_us = peers->core->now.mono_us;
+    peers->secrets.changed = true;
+}
+
+void peers_prove_all(struct peers *peers, struct link *link, uint8_t proofs[PEERS_PROOFS_BYTES],
+                     struct wire_hello *hello) {
+    struct secret_list list;
+    secrets_list(&peers->secrets, peers->birth, &list);
+    for (size_t i = 0; i < list.count; i++)
+        handshake_prove(list.items[i], false, &link->theirs, &link->mine,
+                        proofs + i * HASH_HMAC_BYTES);
+    hello->proof = (struct resp_slice){proofs, HASH_HMAC_BYTES};
+    if (list.count > 1)
+        hello->proofs =
+            (struct resp_slice){proofs + HASH_HMAC_BYTES, (list.count - 1) * HASH_HMAC_BYTES};
+}
+
+/* True if `proof`, or one of `others`, is what whoever knows `secret` says. */
+static bool proves(const struct link *link, const char *secret, struct resp_slice proof,
+                   struct resp_slice others) {
+    uint8_t expected[HASH_HMAC_BYTES];
+    const struct handshake_facts *dialler = link->outgoing ? &link->mine : &link->theirs;
+    const struct handshake_facts *acceptor = link->outgoing ? &link->theirs : &link->mine;
+    handshake_prove(secret, !link->outgoing, dialler, acceptor, expected);
+    if (proof.len == HASH_HMAC_BYTES && hash_equal(expected, proof.data, HASH_HMAC_BYTES))
+        return true;
+    for (size_t at = 0; at + HASH_HMAC_BYTES <= others.len; at += HASH_HMAC_BYTES)
+        if (hash_equal(expected, others.data + at, HASH_HMAC_BYTES))
+            return true;
+    return false;
+}
+
+bool peers_take_proof(struct peers *peers, struct link *link, struct resp_slice proof,
+                      struct resp_slice others) {
+    struct secret_list list;
+    const char *proven = NULL;
+    secrets_list(&peers->secrets, peers->birth, &list);
+    for (size_t i = 0; i < list.count && proven == NULL; i++)
+        if (proves(link, list.items[i], proof, others))
+            proven = list.items[i];
+    if (proven != NULL)
+        snprintf(link->secret, sizeof(link->secret), "%s", proven);
+    return proven != NULL;
+}
+
+/* Neither node can know which secret is the right one, unless only one of them has a cluster. */
+void peers_refuse_secret(struct peers *peers, struct link *link) {
+    char reason[HANDSHAKE_REASON_BYTES];
+    snprintf(
+        reason, sizeof(reason), "%s%s",
+        peers->birth == NULL && link->theirs.born
+            ? "my cluster-secret differs from that of your cluster, so mine has to be corrected"
+            : "your cluster-secret differs from mine",
+        peers->secrets.set.by_birth ? " (requirepass counts where none is set)" : "");
+    peers_refuse(peers, link, reason, REFUSED);
+}
+
+/* ---- changes --------------------------------------------------------------------------------- */
+
+static bool is_stale(const struct secret_list *list, const struct link *link) {
+    return link != NULL && !secrets_have(list, link->secret);
+}
+
+/* Who has dialled closes; if that one does not, the other end does. */
+static void end_retired(struct peers *peers) {
+    struct link *link, *next;
+    uint64_t now_us = peers->core->now.mono_us;
+    peers->retiring = false;
+    HASH_ITER(hh, peers->links, link, next) {
+        if (link->retired_us == 0)
+            continue;
+        peers->retiring = true;
+        bool idle = peers_is_idle(peers, link) || now_us >= link->ends_us;
+        if (idle && (link->outgoing || now_us >= link->ends_us + PEERS_RETIRE_US))
+            peers_close(peers, link);
+    }
+}
+
+/* One link of each member at a time: the other one serves meanwhile. */
+void peers_tend_secrets(struct peers *peers) {
+    struct secret_list list;
+    if (peers->retiring)
+        end_retired(peers);
+    if (!peers->secrets.changed)
+        return;
+    bool late = peers->core->now.mono_us >= peers->secrets.changed_us + 2 * PEERS_RETIRE_US;
+    secrets_list(&peers->secrets, peers->birth, &list);
+    peers->secrets.changed = false;
+    for (uint16_t i = 0; i < peers->peer_count; i++) {
+        const struct peer *peer = &peers->peers[i];
+        bool out = is_stale(&list, peer->outgoing);
+        bool in = is_stale(&list, peer->incoming);
+        peers->secrets.changed |= out || in;
+        if (out)
+            peers_retire(peers, peer->outgoing);
+        else if (in && (peer->outgoing != NULL || late))
+            peers_retire(peers, peer->incoming);
+    }
+    if (!peers->secrets.changed)
+        effects_log(peers->core->effects, LOG_NOTICE,
+                    "The cluster secret has changed: every connection to another member now uses "
+                    "an accepted one");
+}

@@ -1,0 +1,606 @@
+/* One attempt at a batch. See batch.h. */
+#include "replication/owner/execution/batch.h"
+
+#include <assert.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "compat/page.h"
+#include "replication/owner/conversions.h"
+#include "replication/owner/execution/chores.h"
+#include "replication/owner/execution/conversion_step.h"
+#include "replication/owner/execution/long_command.h"
+#include "replication/owner/execution/readiness.h"
+#include "replication/owner/strict/context_put.h"
+#include "replication/replica/new_object.h"
+#include "replication/requests/write/disk_space.h"
+#include "replication/requests/write/over_limit.h"
+#include "replication/requests/write/together.h"
+#include "replication/values/ring/key_order.h"
+
+/* A command is begun so often at most: each time it may have found the name of another key. */
+#define MOST_ATTEMPTS 128
+
+/* The objects of an entry may have to travel whole, in one frame. Together they can have so many
+ * times max-object-size, but no more bytes than its highest setting. */
+#define MOST_OBJECTS_WRITTEN 3
+#define MOST_BYTES_WRITTEN (UINT64_C(512) << 20)
+
+/* Attempts that have lacked nodes. A few are usual, one for each level of a tree. A script that
+ * needs each element to find the next would take one for each leaf. */
+#define USUAL_NODE_ATTEMPTS 8
+#define MOST_READ_AHEAD_SHIFT 14
+
+#define FEW_KEYS 16 /* their places fit on the stack */
+
+#define TOO_MUCH_WRITTEN                                                                           \
+    "a key would exceed max-object-size, or the changed keys together "                            \
+    "would exceed three times that size"
+#define TOO_MUCH_CHANGED "one command, transaction or script can change 512 MB of elements at most"
+#define NEVER_ENDS                                                                                 \
+    "the script was given up: each time it ran it needed further keys; pass its keys to EVAL"
+#define TOO_MANY_UNFENCED                                                                          \
+    "so many keys can be changed together only while most home replicas are online, and all "      \
+    "nodes are upgraded"
+
+static struct core *core_of(const struct batch *batch) {
+    return batch->owners->core;
+}
+
+/* ---- drafts ---------------------------------------------------------------------------------- */
+
+/* A number that no other draft has: of this process, whose incarnation is random. */
+static uint64_t unique_number(const struct batch *batch) {
+    return core_of(batch)->actors.incarnation ^
+           ++batch->owners->serial * UINT64_C(0x9e3779b97f4a7c15);
+}
+
+/* NULL without memory. */
+static struct draft *add_draft(struct batch *batch, struct working_key *key) {
+    struct draft *draft = pool_take(&batch->owners->spare_drafts, sizeof(*draft));
+    if (draft == NULL)
+        return NULL;
+    memset(draft, 0, offsetof(struct draft, elements));
+    draft->key = key;
+    draft->place.key = working_key_name(key);
+    key->draft = draft;
+    if (batch->drafts == NULL)
+        batch->drafts = draft;
+    else
+        batch->last_draft->next = draft;
+    batch->last_draft = draft;
+    batch->draft_count++;
+    return draft;
+}
+
+static enum rd_err open_draft(struct batch *batch, struct draft *draft,
+                              const struct clearance *clearance) {
+    const enum rd_err err = draft_open(draft, &batch->owners->keys, batch->term != NULL,
+                                       &batch->meter, unique_number(batch));
+    draft->standing = readiness_standing(draft->key, clearance, draft->digest, batch->w);
+    draft->is_purged &= batch->term != NULL; /* another side may have prolonged it */
+    return err;
+}
+
+static void close_drafts(struct batch *batch) {
+    for (struct draft *draft = batch->drafts, *next; draft != NULL; draft = next) {
+        next = draft->next;
+        draft->key->draft = NULL;
+        draft_close(draft);
+        pool_give(&batch->owners->spare_drafts, draft);
+    }
+    batch->drafts = NULL;
+    if (batch->arena.chunks != NULL)
+        arena_free(&batch->arena);
+}
+
+static enum rd_err open_drafts(struct batch *batch) {
+    for (uint32_t i = 0; i < batch->count; i++) {
+        struct command *command = batch->commands[i];
+        for (uint32_t k = 0; !command->running.is_skipped && k < command->running.key_count; k++) {
+            struct working_key *key = command->running.keys[k];
+            if (key->draft == NULL) {
+                const enum rd_err err = add_draft(batch, key) == NULL
+                                            ? RD_ENOMEM
+                                            : open_draft(batch, key->draft, &batch->clearances[i]);
+                if (err != RD_OK)
+                    return err;
+            }
+            const enum rd_err waits =
+                command->task == TASK_ORDER ? conversion_step_admit(batch, key->draft) : RD_OK;
+            if (waits != RD_OK)
+                return waits;
+        }
+    }
+    return RD_OK;
+}
+
+/* How old the readings may be, if this node has stood still or waited for a slow disk since the
+ * first command came; else 0. Others may have written the keys in that time. */
+static uint64_t age_us(const struct batch *batch) {
+    const struct core *core = core_of(batch);
+    const struct running *running = &batch_leader(batch)->running;
+    const bool stood_still = batch->owners->co->peers->failure.late_us >= running->queued_us ||
+                             core->slow_disks.until_us > running->queued_us;
+    if (!stood_still || core->now.wall_us <= running->wall_us || RD_PLANTED(core, LATE_WRITE))
+        return 0;
+    return core->now.wall_us - running->wall_us;
+}
+
+static struct draft_making describe_making(const struct batch *batch) {
+    const struct term *term = batch->term;
+    struct draft_making making = {.is_logged = term != NULL &&
+                                               (batch->homes->count > 1 || batch->homes->is_strict),
+                                  .age_us = age_us(batch),
+                                  .log = term != NULL ? &batch->partition->log : NULL,
+                                  .stored_by_all = batch->partition->log.stored};
+    for (uint8_t place = 0; term != NULL && place < term->homes.count; place++)
+        if (place != term->place)
+            making.stored_by_all = least(making.stored_by_all, term->followers[place].stored);
+    return making;
+}
+
+/* ---- running commands ------------------------------------------------------------------------ */
+
+/* For rmw_input: the place of a key that the command has not named. One that is not ready is shown
+ * as absent, so that the command goes on and finds as many as it can. */
+static enum rd_err find_place(void *arg, struct resp_slice name, struct rmw_place **out) {
+    struct batch *batch = arg;
+    struct command *command = batch->commands[batch->current];
+    const struct clearance *clearance = &batch->clearances[batch->current];
+    const bool is_hint = command->running.keys[0]->is_hint;
+    struct working_key *key = working_set_find(&batch->owners->keys, name, is_hint);
+    if (key != NULL && key->draft != NULL && key->draft->user == batch->current + 1) {
+        *out = &key->draft->place;
+        return RD_OK;
+    }
+    if (command->running.key_count >= RMW_MOST_KEYS)
+        return RD_EFULL;
+    key = command_add_key(&batch->owners->commands, command, name, is_hint);
+    const bool is_new = key != NULL && key->draft == NULL;
+    if (key == NULL || (is_new && add_draft(batch, key) == NULL))
+        return RD_ENOMEM;
+    bool is_ready = readiness_allows(key, clearance);
+    if (is_new && is_ready) {
+        const enum rd_err err = open_draft(batch, key->draft, clearance);
+        if (err != RD_OK)
+            return err;
+    }
+    if (is_ready && collection_has_anchors(key->draft->basis.collection))
+        is_ready = conversion_step_admit(batch, key->draft) == RD_OK; /* the next attempt waits */
+    if (is_new && !is_ready)
+        draft_open_absent(key->draft, unique_number(batch));
+    batch->lacks_keys |= !is_ready;
+    key->draft->user = batch->current + 1;
+    *out = &key->draft->place;
+    return RD_OK;
+}
+
+static enum rd_err compute_order(struct batch *batch, struct command *command,
+                                 struct rmw_output *out) {
+    const struct core *core = core_of(batch);
+    struct working_key *const *keys = command->running.keys;
+    const uint32_t count = command->running.named_count;
+    struct rmw_place room[FEW_KEYS];
+    struct rmw_place *places = count <= FEW_KEYS ? room : malloc(count * sizeof(*places));
+    if (places == NULL)
+        return RD_ENOMEM;
+    for (uint32_t i = 0; i < count; i++)
+        places[i] = keys[i]->draft->place;
+    const struct rmw_input in = {.order = command->order,
+                                 .now_ms = core->now.wall_us / 1000,
+                                 .places = places,
+                                 .place_count = count,
+                                 .is_unfenced = batch->term == NULL,
+                                 .find = find_place,
+                                 .find_arg = batch};
+    const enum rd_err err = core->rmw != NULL ? core->rmw(core->rmw_arg, &in, out) : RD_EREFUSED;
+    for (uint32_t i = 0; i < count; i++)
+        command->running.keys[i]->draft->place = places[i];
+    if (places != room)
+        free(places);
+    return err;
+}
+
+static uint64_t count_changes(const struct command *command) {
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < command->running.key_count; i++)
+        count += elements_change_count(&command->running.keys[i]->draft->elements);
+    return count;
+}
+
+/* Computes an order, unless it turns out to be long, or has been computed by its job. */
+static enum rd_err compute_or_defer(struct batch *batch, struct command *command,
+                                    struct rmw_output *out) {
+    struct running *running = &command->running;
+    enum rd_err err = RD_OK;
+    if (running->job != NULL) {
+        const struct draft_making making = describe_making(batch);
+        batch->has_long = !long_command_take(batch, &making, out, &err);
+        return err;
+    }
+    const uint64_t limit = long_command_limit(batch, command);
+    if (limit == 0)
+        return compute_order(batch, command, out);
+    batch->has_long = command->order->len >= limit * BACKGROUND_BYTES_PER_NODE;
+    if (!batch->has_long) {
+        const uint64_t before = count_changes(command);
+        node_meter_start(&batch->meter, (uint32_t)limit, &out->has_script);
+        err = compute_order(batch, command, out);
+        batch->has_long = batch->meter.is_over || out->wants_job ||
+                          (err == RD_OK && !out->has_script &&
+                           count_changes(command) >= before + limit * BACKGROUND_CHANGES_PER_NODE);
+        node_meter_start(&batch->meter, 0, NULL);
+    }
+    running->is_long = batch->has_long;
+    running->is_alone |= batch->has_long;
+    return err;
+}
+
+static void compute_put(const struct batch *batch, struct command *command, struct draft *draft) {
+    const struct rmw_output out = {.change = command->order != NULL ? RMW_SET : RMW_DELETE,
+                                   .value = blob_ref(command->order),
+                                   .expires_ms = command->expires_ms};
+    command->result.existed = draft_exists(draft);
+    rmw_place_change(&draft->place, &out, core_of(batch)->now.wall_us / 1000);
+}
+
+static bool is_outdated_eviction(const struct command *command, const struct draft *draft) {
+    return command->if_digest != 0 && draft_exists(draft) &&
+           (draft->has_changed || draft->digest != command->if_digest);
+}
+
+static enum rd_err compute(struct batch *batch, struct command *command, struct rmw_output *out) {
+    struct draft *first = command->running.keys[0]->draft;
+    switch (command->task) {
+    case TASK_ORDER:
+        command->result.existed = command->only_reads && draft_exists(first);
+        return compute_or_defer(batch, command, out);
+    case TASK_PUT:
+        if (is_outdated_eviction(command, first))
+            return RD_EEXIST;
+        compute_put(batch, command, first);
+        return RD_OK;
+    case TASK_CONTEXT_PUT: {
+        const enum rd_err err = context_put_check(batch->owners->co, command, first);
+        if (err == RD_OK)
+            compute_put(batch, command, first);
+        return err;
+    }
+    case TASK_BARRIER:
+        out->only_reads = true;
+        return RD_OK;
+    case TASK_ADOPT: {
+        const enum rd_err err = chores_adopt(batch->owners->co, command, first);
+        conversions_note_adoption(batch->owners, first->place.key, &first->adopted);
+        return err;
+    }
+    case TASK_RENEW:
+        return chores_renew(batch->owners->co, first);
+    default:
+        return RD_OK; /* a conversion is all in conversion_step.h */
+    }
+}
+
+/* If the command's client waits for elements, and has got none, notes that (awaited.h); if it has
+ * got some, who waits behind it. */
+static void note_waiters(const struct batch *batch, const struct command *command) {
+    const struct running *running = &command->running;
+    const bool awaits_all = command->awaited_at == AWAITED_ALL || running->named_count == 1;
+    if ((command->waits_us | command->behind_us) == 0)
+        return;
+    for (uint32_t i = 0; i < running->named_count; i++) {
+        const struct working_key *key = running->keys[i];
+        const uint64_t waits_us =
+            key->draft->place.changed ? command->behind_us : command->waits_us;
+        if (waits_us > 0 && (awaits_all || i + 1 == command->awaited_at))
+            awaited_add(&batch->owners->co->awaited, working_key_name(key), running->member,
+                        waits_us - 1);
+    }
+}
+
+/* Notes in the drafts what the command has done. Error: RD_ETOOLARGE. */
+static enum rd_err note_changes(const struct batch *batch, struct command *command,
+                                bool means_to_write) {
+    const struct running *running = &command->running;
+    uint64_t stamp = 0;
+    enum rd_err err = RD_OK;
+    command->result.fallbacks = running->keys[0]->is_hint;
+    for (uint32_t i = 0; running->key_count > 1 && i < running->key_count; i++)
+        stamp = most(stamp, object_newest_stamp(&running->keys[i]->draft->basis));
+    for (uint32_t i = 0; i < running->key_count; i++) {
+        struct draft *draft = running->keys[i]->draft;
+        const struct blob *value = draft->place.value;
+        if (draft->place.changed && value != NULL &&
+            value->len > core_of(batch)->conf.max_object_bytes)
+            err = RD_ETOOLARGE;
+        draft->has_changed |= draft->place.changed;
+        draft->place.changed = false;
+        draft->is_relied_on |= means_to_write;
+        draft->after_stamp = most(draft->after_stamp, stamp); /* one transaction wins everywhere */
+        if (draft->key->reading != NULL)
+            command->result.fallbacks =
+                (uint32_t)most(command->result.fallbacks, draft->key->reading->report.fallbacks);
+    }
+    return err;
+}
+
+/* Runs the current command. False: its changes are to be thrown away. */
+static bool run_command(struct batch *batch) {
+    struct command *command = batch->commands[batch->current];
+    struct rmw_output out = {0};
+    command_decide(command, VERDICT_DONE, RD_OK);
+    for (uint32_t i = 0; i < command->running.key_count; i++)
+        command->running.keys[i]->draft->user = batch->current + 1;
+    enum rd_err err = compute(batch, command, &out);
+    const bool is_too_much = err == RD_ETOOLARGE;
+    const bool is_paused = out.is_partial || command->reserves_ms != 0;
+    batch->busy_us += out.busy_us;
+    if (batch->has_long) {
+        buf_free(&out.reply);
+        return false;
+    }
+    if (command->task == TASK_ORDER)
+        command->result.bytes = out.reply;
+    command->result.verdict = is_paused && command->connection != 0 ? VERDICT_PAUSED : VERDICT_DONE;
+    for (uint32_t i = 0; i < command->running.key_count; i++)
+        batch->lacks_nodes |= command->running.keys[i]->draft != NULL &&
+                              draft_lacks_nodes(command->running.keys[i]->draft);
+    if (err == RD_OK && !out.is_void && !batch->lacks_keys && !batch->lacks_nodes)
+        note_waiters(batch, command);
+    const bool is_client = command_is_of_client(command);
+    const enum rd_err noted =
+        note_changes(batch, command, is_client && (!out.only_reads || command->monotonic));
+    err = err != RD_OK ? err : noted;
+    if (err != RD_OK) {
+        command_fail(command, err, "%s; nothing was written",
+                     is_too_much                  ? RMW_TOO_MUCH
+                     : err == RD_ETOOMANYSIBLINGS ? CONTEXT_PUT_REFUSED
+                                                  : rd_err_text(err));
+    }
+    return err == RD_OK && !out.is_void && !batch->lacks_keys;
+}
+
+/* Leaves the commands behind the current one to a later batch. */
+static void cut_short(struct batch *batch) {
+    while (batch->count > batch->current + 1)
+        batch->computed_count -= !batch->commands[--batch->count]->running.is_skipped;
+    batch->spoiled = batch->count;
+}
+
+/* Where nodes are missing all commands run in any case, so that one attempt asks for those of all. */
+static void run_commands(struct batch *batch) {
+    for (batch->current = 0; batch->current < batch->count; batch->current++) {
+        if (batch->commands[batch->current]->running.is_skipped || run_command(batch)) {
+            if (batch->busy_us >= BATCH_MOST_BUSY_US && batch->spoiled == batch->count)
+                cut_short(batch);
+            continue;
+        }
+        batch->spoiled = (uint32_t)least(batch->spoiled, batch->current);
+        if (!batch->lacks_nodes || batch->lacks_keys || batch->has_long)
+            break;
+    }
+    for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
+        draft->place.changed = draft->has_changed;
+}
+
+/* ---- the entry ------------------------------------------------------------------------------- */
+
+/* A command that finds nothing to change may be the repetition of one that reached few replicas. */
+static bool is_written_back(const struct batch *batch, const struct draft *draft) {
+    return draft->is_relied_on && (draft->standing.is_scarce || draft->standing.is_unstored) &&
+           draft->digest != 0 && !draft->key->is_hint &&
+           !RD_PLANTED(core_of(batch), NO_OP_RESTS_ON_ONE_COPY);
+}
+
+/* Blocking commands on one key only take elements, or put back what they have just taken. */
+static bool only_restores(const struct batch *batch) {
+    for (uint32_t i = 0; i < batch->count; i++) {
+        const struct command *command = batch->commands[i];
+        if (!command->running.is_skipped && command->task != TASK_RENEW &&
+            (command->waits_us == 0 || command->running.named_count > 1))
+            return false;
+    }
+    return true;
+}
+
+/* Errors: of the elements, RD_ENOSPACE, RD_EMAXMEMORY. */
+static enum rd_err conclude_draft(struct batch *batch, struct draft *draft) {
+    const struct coordinator *co = batch->owners->co;
+    const enum rd_err err = draft_conclude(draft);
+    if (err != RD_OK || !draft->writes)
+        return err;
+    if (disk_space_is_short(co) && draft_adds_data(draft) && !only_restores(batch) &&
+        disk_space_refuses(co, batch->homes->partition, batch->w))
+        return RD_ENOSPACE;
+    if (over_limit_anywhere(co->core) && draft_adds_data(draft) && !only_restores(batch) &&
+        over_limit_refuses(co, batch->homes->partition, draft->place.key))
+        return RD_EMAXMEMORY;
+    return RD_OK;
+}
+
+static enum rd_err make_changes(struct batch *batch, struct entry *entry) {
+    const uint64_t one = core_of(batch)->conf.max_object_bytes;
+    const uint64_t all = least(MOST_OBJECTS_WRITTEN * one, MOST_BYTES_WRITTEN);
+    const struct draft_making making = describe_making(batch);
+    uint64_t bytes = 0, changed_bytes = 0, string_bytes = 0, room = one;
+    for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next) {
+        if (!draft->writes) {
+            if (!is_written_back(batch, draft) || object_bytes(&draft->basis) > room)
+                continue;
+            room -= object_bytes(&draft->basis);
+        }
+        struct key_change *change = &entry->changes[entry->count++];
+        const enum rd_err err = draft_make(draft, &batch->owners->keys, &making, change);
+        if (err != RD_OK) {
+            batch->lacks_nodes |= draft->lacks_nodes;
+            batch->why = err == RD_ETOOLARGE && draft->collects ? TOO_MUCH_WRITTEN : NULL;
+            return err;
+        }
+        bytes += draft->writes ? change->row->len + change->name->len : 0;
+        changed_bytes += change->has_nodes && change->delta != NULL ? change->delta->len : 0;
+        string_bytes += draft->writes && !draft->collects && !draft->counts ? change->row->len : 0;
+        entry->bytes += sizeof(*change) + change->name->len +
+                        (change->delta != NULL ? change->delta->len : change->row->len);
+    }
+    batch->why = TOO_MUCH_CHANGED;
+    if (changed_bytes > MOST_BYTES_WRITTEN)
+        return RD_ETOOLARGE;
+    batch->why = TOO_MUCH_WRITTEN;
+    return entry->count > 1 && (bytes > all || string_bytes > one) ? RD_ETOOLARGE : RD_OK;
+}
+
+/* A read writes only to purge what has expired. That can wait until the disk takes writes again. */
+static bool may_change(const struct batch *batch) {
+    return batch->spoiled == batch->count && (batch->w != 0 || core_of(batch)->store_err == RD_OK);
+}
+
+static enum rd_err make_entry(struct batch *batch, struct entry **out) {
+    const struct core *core = core_of(batch);
+    uint32_t count = 0;
+    bool is_unstored = false;
+    for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next) {
+        const enum rd_err err = may_change(batch) ? conclude_draft(batch, draft) : RD_OK;
+        if (err != RD_OK)
+            return err;
+        count += draft->writes || is_written_back(batch, draft);
+        is_unstored |= draft->standing.is_unstored;
+    }
+    if (batch->term == NULL && count > TOGETHER_MOST) {
+        batch->why = TOO_MANY_UNFENCED;
+        return RD_ETOOLARGE;
+    }
+    struct entry *entry = entry_new(batch->partition->number, count);
+    if (entry == NULL)
+        return RD_ENOMEM;
+    struct command *leader = batch_leader(batch);
+    enum rd_err err = may_change(batch) ? make_changes(batch, entry) : RD_OK;
+    if (err == RD_OK && leader->task == TASK_CONTEXT_PUT && leader->result.err == RD_OK)
+        err =
+            context_put_reply(batch->owners->co, leader,
+                              entry->count > 0 ? &entry->changes[0].object : &batch->drafts->basis);
+    if (err != RD_OK) {
+        entry_free(&batch->owners->keys, entry);
+        return err;
+    }
+    if (is_unstored)
+        entry->store_batch = core->flushed + replica_dirty(working_set_replica(&batch->owners->keys,
+                                                                               batch->drafts->key));
+    *out = entry;
+    return RD_OK;
+}
+
+/* ---- what comes of an attempt ---------------------------------------------------------------- */
+
+static void fail_leader(const struct batch *batch, enum rd_err err) {
+    struct command *leader = batch_leader(batch);
+    const char *why = batch->why;
+    if (err == RD_ELOADING) {
+        command_decide(leader, VERDICT_RETURNED, err);
+    } else if (err == RD_ECROWDED) {
+        command_fail(leader, err,
+                     "%d other keys have the same hash as this one, which happens only if "
+                     "somebody chooses such names; nothing was written",
+                     KEY_PLACE_MOST);
+    } else {
+        command_fail(leader, err, "%s; nothing was written", why != NULL ? why : rd_err_text(err));
+    }
+}
+
+/* True if the spoiled command is to be begun again. */
+static bool repeats_spoiled(struct batch *batch) {
+    struct command *command = batch->commands[batch->spoiled];
+    command->running.is_alone = true;
+    if (!batch->lacks_keys)
+        return batch->computed_count > 1;
+    if (batch->computed_count > 1 || ++command->running.attempts < MOST_ATTEMPTS)
+        return true;
+    command_fail(command, RD_ETOOLARGE, NEVER_ENDS "; nothing was written");
+    return false;
+}
+
+static bool wants_job(const struct batch *batch) {
+    const struct running *running = &batch_leader(batch)->running;
+    return running->is_long && running->job == NULL && !running->stays_inline;
+}
+
+/* A draft that could not be opened has no view to give to the job. */
+static enum rd_err start_job(struct batch *batch) {
+    const struct draft_making making = describe_making(batch);
+    for (const struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
+        batch->lacks_nodes |= draft->lacks_nodes;
+    return batch->lacks_nodes ? RD_OK : long_command_start(batch, &making);
+}
+
+/* Error: that of the batch as a whole. Without one, `*out` is NULL if it is to be chosen again. */
+static enum rd_err attempt(struct batch *batch, struct entry **out) {
+    enum rd_err err = open_drafts(batch);
+    if (err != RD_OK)
+        return err;
+    if (wants_job(batch))
+        return start_job(batch);
+    run_commands(batch);
+    if (batch->lacks_nodes || batch->has_long)
+        return RD_OK;
+    if (command_converts(batch_leader(batch)))
+        err = conversion_step_compute(batch);
+    if (err != RD_OK || batch->must_repeat ||
+        (batch->spoiled < batch->count && repeats_spoiled(batch)))
+        return err;
+    return make_entry(batch, out);
+}
+
+/* Error: as of working_key_await. */
+static enum rd_err await_nodes(const struct batch *batch) {
+    const struct working_set *keys = &batch->owners->keys;
+    const uint32_t attempts = ++batch_leader(batch)->running.node_attempts;
+    enum rd_err err = RD_OK;
+    for (const struct draft *draft = batch->drafts; draft != NULL && err == RD_OK;
+         draft = draft->next) {
+        if (!draft_lacks_nodes(draft))
+            continue;
+        if (attempts > USUAL_NODE_ATTEMPTS)
+            draft_read_ahead(draft, keys,
+                             UINT64_C(4)
+                                 << least(attempts - USUAL_NODE_ATTEMPTS, MOST_READ_AHEAD_SHIFT));
+        err = working_key_await(keys, draft->key);
+    }
+    return err;
+}
+
+struct entry *batch_compute(struct batch *batch, bool *is_stuck) {
+    struct partition *partition = batch->partition;
+    struct entry *entry = NULL;
+    memset(&batch->drafts, 0, sizeof(*batch) - offsetof(struct batch, drafts));
+    batch->spoiled = batch->count;
+    node_meter_start(&batch->meter, 0, NULL);
+    const bool had_job = batch_leader(batch)->running.job != NULL;
+    enum rd_err err = attempt(batch, &entry);
+    if (batch->lacks_nodes)
+        err = await_nodes(batch);
+    for (struct draft *draft = batch->drafts; draft != NULL && entry != NULL; draft = draft->next)
+        replica_release_nodes(draft->key->row);
+    close_drafts(batch);
+    if (had_job)
+        long_command_end(batch_leader(batch));
+    *is_stuck = false;
+    if (err != RD_OK && batch->computed_count > 1) {
+        struct command *leader = batch_leader(batch);
+        command_drop_keys(&batch->owners->commands, leader, leader->running.named_count);
+        partition->batch_limit = batch->computed_count / 2;
+        return NULL;
+    }
+    if (err != RD_OK) {
+        if (batch->computed_count == 1)
+            fail_leader(batch, err);
+        entry = entry_new(partition->number, 0);
+        *is_stuck = entry == NULL;
+    } else if (entry != NULL && partition->batch_limit != 0) {
+        partition->batch_limit =
+            partition->batch_limit < BATCH_MOST ? partition->batch_limit + 1 : 0;
+    }
+    if (entry != NULL)
+        entry->w = (uint8_t)most(batch->w, 1);
+    return entry;
+}

@@ -1,0 +1,58 @@
+/* A batch while it is computed: what batch.c and those who compute its commands share. */
+#ifndef RD_REPLICATION_OWNER_EXECUTION_BATCH_STATE_H
+#define RD_REPLICATION_OWNER_EXECUTION_BATCH_STATE_H
+
+#include "replication/owner/execution/draft.h"
+#include "replication/owner/state.h"
+
+#define BATCH_MOST 256 /* commands */
+
+/* One step of the node computes for about so long at most, so that peers hear from it. */
+#define BATCH_MOST_BUSY_US 20000
+
+/* What a command may rely on (readiness.h). */
+struct clearance {
+    bool is_verified;             /* the hashes are equal, so no key has to be read */
+    struct key_standing standing; /* of all keys then */
+    uint64_t serial;              /* a reading counts if it began at this one or later, */
+    uint8_t r;                    /* with this quorum */
+};
+
+/* Commands of one slot that are computed one after the other on the same drafts, and written as one
+ * entry. Nothing of it outlives the step. */
+struct batch {
+    struct owners *owners;
+    struct partition *partition;
+    const struct homes *homes;
+    struct term *term; /* NULL: they run without an owner */
+    struct command *commands[BATCH_MOST];
+    struct clearance clearances[BATCH_MOST]; /* of each */
+    uint32_t count;
+    uint32_t computed_count; /* of them: those that are not skipped */
+    size_t order_bytes;
+    uint8_t w; /* of those that may write; 0: none may */
+
+    struct node_meter meter; /* of the command that runs */
+    /* Of one attempt: */
+    struct draft *drafts, *last_draft; /* list */
+    uint32_t draft_count;
+    uint32_t current;   /* the command that runs */
+    uint32_t spoiled;   /* the first one whose changes are to be thrown away; `count`: none */
+    bool lacks_keys;    /* the one that runs has looked at a key that is not ready */
+    bool lacks_nodes;   /* a draft does: all is computed again when they have come */
+    bool has_long;      /* a command has turned out to be: they are to be chosen again */
+    bool must_repeat;   /* it has to be computed again, with more keys */
+    uint64_t busy_us;   /* about how long it has taken; 0: not long */
+    struct arena arena; /* of the edits of a conversion */
+    const char *why;    /* what an error means; NULL: nothing special */
+};
+
+/* The first command that is computed. */
+static inline struct command *batch_leader(const struct batch *batch) {
+    uint32_t i = 0;
+    while (i + 1 < batch->count && batch->commands[i]->running.is_skipped)
+        i++;
+    return batch->commands[i];
+}
+
+#endif

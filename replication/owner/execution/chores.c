@@ -1,0 +1,53 @@
+/* Adoptions and renewals. See chores.h. */
+#include "replication/owner/execution/chores.h"
+
+#include "replication/values/adoption.h"
+#include "replication/values/hll.h"
+#include "replication/values/lifetime.h"
+#include "replication/values/object_elements.h"
+
+/* The other parts of a large collection may come later: for so long nothing is concluded from their
+ * absence. */
+#define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
+
+enum rd_err chores_adopt(const struct coordinator *co, struct command *command,
+                         struct draft *draft) {
+    struct adoption_order order;
+    if (draft->standing.missing != 0) /* the others may know of a deletion */
+        return RD_ENOQUORUM;
+    const enum rd_err err =
+        adoption_unpack((struct resp_slice){command->order->bytes, command->order->len}, &order);
+    if (err != RD_OK)
+        return err;
+    const bool remembers = certificate_awaits(&co->birth->certificate, &order.from);
+    const uint8_t verdict = (uint8_t)adoption_judge(&draft->basis, &order, remembers);
+    if (object_is_delta(&order.object))
+        co->core->keeps_gaps_until_us = co->core->now.mono_us + ADOPTION_US;
+    draft->adopts = verdict == ADOPTION_TAKEN;
+    if (draft->adopts)
+        draft->adopted = order.object;
+    else
+        object_free(&order.object);
+    return buf_append(&command->result.bytes, &verdict, 1);
+}
+
+/* A renewal is computed as an EXPIRE from the earliest time of an element to the latest. */
+enum rd_err chores_renew(const struct coordinator *co, struct draft *draft) {
+    const uint64_t now_ms = co->core->now.wall_us / 1000;
+    struct rmw_place *place = &draft->place;
+    const bool is_union = hll_expires_in_part(&draft->basis, now_ms);
+    const uint64_t early_ms = is_union ? 0 : lifetime_early_ms(&draft->basis, now_ms);
+    if (!is_union && early_ms == 0)
+        return RD_OK;
+    if (draft->standing.missing != 0)
+        return RD_ENOQUORUM;
+    if (is_union) {
+        place->changed = place->value != NULL && hll_is(place->value);
+        rmw_place_forget(place, place->value);
+    } else {
+        draft->was_ms = early_ms;
+        place->expires_ms = lifetime_last_ms(&draft->basis);
+        place->changed = true;
+    }
+    return RD_OK;
+}

@@ -1,0 +1,477 @@
+/* From a view to a place, and from a place to a new object. See draft.h. */
+#include "replication/owner/execution/draft.h"
+
+#include "replication/owner/log/oplog.h"
+#include "replication/replica/new_object.h"
+#include "replication/values/counter.h"
+#include "replication/values/delta.h"
+#include "replication/values/elements_tree.h"
+#include "replication/values/hll.h"
+#include "replication/values/lifetime.h"
+#include "replication/values/stream/stream.h"
+
+#define SHORT_ROW_BYTES 400 /* about twice the shortest delta of a collection */
+
+/* ---- opening --------------------------------------------------------------------------------- */
+
+static void show_string(struct draft *draft, const struct object *object,
+                        const struct sibling *winner) {
+    draft->place.version = object_version_name(object, winner);
+    draft->place.value = blob_ref(winner->value);
+    draft->place.expires_ms = draft->was_ms = winner->expires_ms;
+    draft->shown = blob_ref(winner->value);
+}
+
+/* The same of a basis that is a simple counter, without copying the object. Errors: as
+ * counter_fold_simple. */
+static enum rd_err show_simple_counter(struct draft *draft, const struct object *strings,
+                                       uint64_t now_ms) {
+    struct object folded = *strings;
+    struct sibling sum;
+    const enum rd_err err = counter_fold_simple(strings, now_ms, &sum);
+    if (err != RD_OK)
+        return err;
+    folded.siblings = &sum;
+    folded.count = 1;
+    show_string(draft, &folded, &sum);
+    blob_unref(sum.value);
+    return RD_OK;
+}
+
+/* Fills the place with the string that the basis shows, which may be a counter. */
+static enum rd_err open_string(struct draft *draft, const struct object *strings, uint64_t now_ms) {
+    if (strings->count == 1 && !draft->is_counter) {
+        show_string(draft, strings, strings->siblings);
+        return RD_OK;
+    }
+    enum rd_err err = show_simple_counter(draft, strings, now_ms);
+    if (err != RD_EAGAIN)
+        return err;
+    struct object folded = {0};
+    err = object_copy(strings, &folded);
+    if (err == RD_OK && draft->is_counter)
+        err = counter_fold_string(&folded, now_ms);
+    if (err == RD_OK)
+        err = hll_join_siblings(&folded, now_ms);
+    const struct sibling *winner = err == RD_OK ? object_winner(&folded, now_ms) : NULL;
+    if (winner != NULL)
+        show_string(draft, &folded, winner);
+    object_free(&folded);
+    return err;
+}
+
+static enum rd_err open_elements(struct draft *draft, uint64_t unique) {
+    const struct draft_setting *setting = &draft->setting;
+    const enum rd_err err =
+        elements_open(&draft->basis, &setting->access, setting->core->now.wall_us / 1000, unique,
+                      &draft->elements);
+    draft->place.elements = &draft->elements;
+    draft->elements.writer = setting->writer;
+    draft->elements.alone = setting->is_alone;
+    return err;
+}
+
+static enum rd_err show_collection(struct draft *draft, uint64_t now_ms) {
+    const struct collection *stored = draft->basis.collection;
+    struct rmw_place *place = &draft->place;
+    place->version = draft->digest;
+    place->expires_ms = draft->was_ms =
+        collection_expires_ms(elements_collection(&draft->elements));
+    draft->was_count = elements_count(&draft->elements);
+    if (!collection_has_expired_part(stored, now_ms))
+        return RD_OK;
+    struct collection_reader reader;
+    collection_read(stored, &draft->setting.access, &reader);
+    draft->is_purged = collection_has_nodes(stored);
+    return collection_lapsed_ms(&reader, now_ms, &place->lapsed_ms);
+}
+
+/* Fills the place with what the basis shows. */
+static enum rd_err show(struct draft *draft) {
+    const uint64_t now_ms = draft->setting.core->now.wall_us / 1000;
+    struct rmw_place *place = &draft->place;
+    struct object strings = draft->basis;
+    strings.collection = NULL;
+    const bool has_elements =
+        draft->basis.collection != NULL && elements_count(&draft->elements) > 0;
+    const struct sibling *winner = object_winner(has_elements ? &draft->basis : &strings, now_ms);
+    draft->is_counter = counter_is_string(&strings);
+    place->use = draft->setting.use;
+    if (winner != NULL)
+        place->use.used_ms = most(place->use.used_ms, object_written_ms(&draft->basis, winner));
+    if (has_elements)
+        return show_collection(draft, now_ms);
+    if (winner == NULL) {
+        place->history = version_name(&draft->basis.version);
+        return RD_OK;
+    }
+    return open_string(draft, &strings, now_ms);
+}
+
+/* True if a node whose clock is further behind might show something of it. */
+static bool has_expired_value(const struct object *object, uint64_t now_ms) {
+    for (uint32_t i = 0; i < object->count; i++)
+        if (object->siblings[i].kind == KIND_STRING)
+            return true;
+    return object->collection != NULL && (object->collection->form == COLLECTION_HUSK ||
+                                          collection_has_expired_part(object->collection, now_ms));
+}
+
+/* What a command of a strict database has seen expire must not return under an owner whose clock is
+ * behind. So its removal is written with the command. */
+static void remove_expired(struct draft *draft) {
+    const uint64_t now_ms = draft->setting.core->now.wall_us / 1000;
+    const struct collection *stored = draft->basis.collection;
+    if (draft_exists(draft)) {
+        draft->is_purged = stored != NULL && elements_count(&draft->elements) > 0 &&
+                           collection_has_expired_part(stored, now_ms);
+    } else if (has_expired_value(&draft->basis, now_ms)) {
+        rmw_place_change(&draft->place, &(struct rmw_output){.change = RMW_DELETE}, now_ms);
+        draft->place.changed = false;
+        draft->has_changed = true;
+    }
+}
+
+static enum rd_err note_lack(struct draft *draft, enum rd_err err, uint64_t unique) {
+    if (!replica_lacks_nodes(err))
+        return err;
+    draft_open_absent(draft, unique);
+    draft->lacks_nodes = true;
+    return RD_OK;
+}
+
+enum rd_err draft_show(struct draft *draft, uint64_t unique) {
+    enum rd_err err = open_elements(draft, unique);
+    err = err == RD_OK ? show(draft) : err;
+    if (err == RD_OK && draft->setting.is_strict &&
+        !RD_PLANTED(draft->setting.core, EXPIRED_LOCK_RETURNS))
+        remove_expired(draft);
+    return note_lack(draft, err, unique);
+}
+
+enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool with_overlay,
+                       struct node_meter *meter, uint64_t unique) {
+    struct working_key *key = draft->key;
+    struct core *core = keys->co->core;
+    const enum rd_err err =
+        working_set_view(keys, key, with_overlay, &draft->basis, &draft->digest);
+    if (err != RD_OK)
+        return note_lack(draft, err, unique);
+    draft->setting = (struct draft_setting){
+        .core = core,
+        .access = working_key_access(keys, key),
+        .writer = new_object_writer(core, key->is_hint ? key->row : NULL),
+        .is_alone = keys->co->members->count == 1,
+        .is_damaged = replica_is_damaged(key->row),
+        .is_strict = partition_is_strict(&core->conf, key->partition),
+        .has_seen = key->reading != NULL && !object_is_empty(&key->reading->seen)};
+    node_meter_attach(meter, &draft->metered, &draft->setting.access);
+    (void)memory_limit_find_use(&core->limit, draft->place.key, core->now.wall_us / 1000,
+                                &draft->setting.use);
+    return draft_show(draft, unique);
+}
+
+bool draft_lacks_nodes(const struct draft *draft) {
+    return draft->lacks_nodes || (object_has_nodes(&draft->basis) &&
+                                  replica_lacks_nodes(elements_error(&draft->elements)));
+}
+
+void draft_read_ahead(const struct draft *draft, const struct working_set *keys, uint64_t count) {
+    const struct tree_access access = working_key_access(keys, draft->key);
+    struct collection_reader reader;
+    if (!object_has_nodes(&draft->basis))
+        return;
+    collection_read(draft->basis.collection, &access, &reader);
+    collection_load_ahead(&reader, 0, count);
+}
+
+bool draft_exists(const struct draft *draft) {
+    return draft->place.value != NULL || elements_count(draft->place.elements) > 0;
+}
+
+void draft_close(struct draft *draft) {
+    if (draft->place.elements != NULL)
+        elements_free(&draft->elements);
+    blob_unref(draft->place.value);
+    blob_unref(draft->shown);
+    object_free(&draft->basis);
+    if (draft->adopts)
+        object_free(&draft->adopted);
+    if (draft->made != NULL) {
+        object_free(&draft->made->object);
+        blob_unref(draft->made->row);
+        blob_unref(draft->made->delta);
+        free(draft->made);
+    }
+}
+
+void draft_open_absent(struct draft *draft, uint64_t unique) {
+    draft_close(draft);
+    draft->shown = NULL;
+    draft->was_ms = 0;
+    draft->place = (struct rmw_place){.key = draft->place.key, .elements = &draft->elements};
+    elements_init(&draft->elements, KIND_STRING, unique);
+}
+
+/* ---- concluding ------------------------------------------------------------------------------ */
+
+/* True if the place's string is to be written as a change of a counter. A cluster of one node has
+ * nobody whose increments could be lost. */
+static bool is_about_counter(const struct draft *draft) {
+    const struct rmw_place *place = &draft->place;
+    if (!place->changed || place->value == NULL)
+        return false;
+    if (place->increment.adds)
+        return draft->is_counter || !draft->setting.is_alone;
+    return draft->is_counter && place->value == draft->shown &&
+           place->increment.from == INCREMENT_FROM_READ;
+}
+
+static void take_counter(struct draft *draft) {
+    struct rmw_place *place = &draft->place;
+    draft->counts = place->changed = place->increment.adds || place->expires_ms != draft->was_ms;
+    blob_unref(draft->shown);
+    draft->shown = place->value;
+    place->value = NULL;
+}
+
+/* True if what is to be written are elements of a collection, put or removed, or its expiry. */
+static bool is_about_elements(const struct draft *draft) {
+    const struct elements *elements = &draft->elements;
+    if (!draft->place.changed || draft->place.value != NULL)
+        return false;
+    if (elements->replaced)
+        return elements_count(elements) > 0;
+    return elements_change_count(elements) > 0 ||
+           (elements_count(elements) > 0 && draft->expires_ms != draft->was_ms);
+}
+
+enum rd_err draft_conclude(struct draft *draft) {
+    struct rmw_place *place = &draft->place;
+    if (draft->made != NULL)
+        return RD_OK;
+    draft->writes = draft->adopts || draft->conversion != NULL;
+    if (!place->changed) {
+        draft->expires_ms = draft->was_ms;
+        draft->collects = draft->is_purged && !draft->adopts;
+        draft->writes |= draft->collects;
+        return elements_error(&draft->elements);
+    }
+    const bool is_there = place->value != NULL || elements_count(&draft->elements) > 0;
+    draft->expires_ms = is_there ? place->expires_ms : 0;
+    draft->collects = is_about_elements(draft);
+    if (is_about_counter(draft))
+        take_counter(draft);
+    else if (is_there && place->value == NULL && !draft->collects)
+        place->changed = false; /* what was changed is as before: an EXPIRE to the same time */
+    const bool has_something_to_delete =
+        draft->basis.count > 0 || draft->basis.collection != NULL || draft->setting.is_damaged;
+    draft->writes = draft->collects || draft->counts ||
+                    (place->changed && (place->value != NULL || has_something_to_delete));
+    return elements_error(&draft->elements);
+}
+
+/* Consumers must be able to work a stream off, and a field to get an expiry. */
+static bool adds_elements(const struct elements *elements) {
+    return elements->kind == KIND_STREAM ? stream_has_grown(elements)
+                                         : elements_have_additions(elements);
+}
+
+/* A string that only gets another expiry is written with the value that was read. */
+bool draft_adds_data(const struct draft *draft) {
+    if (draft->collects)
+        return adds_elements(&draft->elements);
+    if (draft->counts)
+        return draft->place.increment.adds;
+    return draft->adopts || (draft->place.value != NULL && draft->place.value != draft->shown);
+}
+
+/* ---- the new object -------------------------------------------------------------------------- */
+
+static enum change_wakes find_wakes(const struct draft *draft) {
+    const struct elements *elements = &draft->elements;
+    if (!draft->collects || elements_count(elements) == 0)
+        return WAKES_NOBODY;
+    if (elements->kind == KIND_LIST || elements->kind == KIND_ZSET)
+        return WAKES_ONE;
+    return elements->kind == KIND_STREAM && stream_has_grown(elements) ? WAKES_ALL : WAKES_NOBODY;
+}
+
+/* Others may know of dots of this node that its row has lost. */
+static void remember_dots(struct core *core, const struct working_key *key) {
+    const struct object *held = replica_held(key->row);
+    if (!key->is_hint && key->reading != NULL &&
+        replica_has_forgotten(core, key->row, &key->reading->seen.version))
+        core_renew_names(core, held, &key->reading->seen);
+}
+
+/* Increments are plain values on a single node. */
+static enum rd_err list_changes(const struct draft *draft, struct arena *arena,
+                                struct ormap_write *out, bool *has_increments) {
+    struct ormap_change *changes = NULL;
+    const enum rd_err err = elements_list_changes(&draft->elements, arena, &changes, &out->count);
+    for (size_t i = 0; err == RD_OK && i < out->count; i++) {
+        if (changes[i].kind == ORMAP_INCREMENT && draft->setting.is_alone)
+            changes[i].kind = ORMAP_PUT;
+        *has_increments |= changes[i].kind == ORMAP_INCREMENT;
+    }
+    out->changes = changes;
+    return err;
+}
+
+/* An element is never cut, so it must fit a row and a frame as a string does. */
+static bool has_long_element(const struct ormap_write *write, uint64_t most_bytes) {
+    for (size_t i = 0; i < write->count; i++) {
+        const struct ormap_change *change = &write->changes[i];
+        if ((change->kind == ORMAP_PUT || change->kind == ORMAP_INCREMENT) &&
+            change->name.len + change->value.len > most_bytes)
+            return true;
+    }
+    return false;
+}
+
+/* A collection that is or was empty begins anew, and so loses its EXPIREs. */
+static enum rd_err describe_change(const struct draft *draft, const struct draft_making *making,
+                                   struct arena *arena, struct collection_change *out) {
+    const struct elements *elements = &draft->elements;
+    const struct collection *stored = draft->basis.collection;
+    const bool has_hidden = stored != NULL && (stored->summary.kinds & 1u << KIND_HIDDEN) != 0;
+    const bool is_empty = draft->was_count == 0 || elements_count(elements) == 0;
+    struct ormap_write *write = &out->write;
+    bool has_increments = false;
+    *out = (struct collection_change){.kind = elements->kind, .access = draft->setting.access};
+    write->clears = elements->replaced || (is_empty && !has_hidden);
+    write->key_expires_ms = draft->expires_ms;
+    write->sets_expiry = !write->clears && (is_empty || draft->expires_ms != draft->was_ms);
+    write->is_agreed = draft->standing.is_agreed;
+    const enum rd_err err = list_changes(draft, arena, write, &has_increments);
+    if (err == RD_OK && has_long_element(write, draft->setting.core->conf.max_object_bytes))
+        return RD_ETOOLARGE;
+    if (has_increments && making->log != NULL && draft->standing.missing == 0)
+        write->stable_counter =
+            most(oplog_first_counter_after(making->log, making->stored_by_all, draft->key), 1) - 1;
+    return err;
+}
+
+static struct counter_change describe_count(const struct draft *draft) {
+    return (struct counter_change){.increment = draft->place.increment,
+                                   .value = {draft->shown->bytes, draft->shown->len},
+                                   .was_ms = draft->was_ms,
+                                   .expires_ms = draft->expires_ms,
+                                   .is_agreed = draft->standing.is_agreed};
+}
+
+static enum rd_err change_object(const struct draft *draft, const struct draft_making *making,
+                                 struct key_change *out) {
+    const struct working_key *key = draft->key;
+    const struct draft_setting *setting = &draft->setting;
+    struct collection_change elements;
+    struct counter_change counter;
+    struct arena arena = {0};
+    const struct change change = {
+        .value = draft->place.value,
+        .counter = draft->counts ? &counter : NULL,
+        .collection = draft->collects || draft->conversion != NULL ? &elements : NULL,
+        .adopted = draft->adopts ? &draft->adopted : NULL,
+        .access = &setting->access,
+        .expires_ms = draft->expires_ms,
+        .hint = key != NULL && key->is_hint ? key->row : NULL,
+        .actor = setting->actor,
+        .computed = true,
+        .logged = making->is_logged,
+        .behind_stamp = draft->after_stamp,
+        .age_us = making->age_us};
+    if (draft->counts)
+        counter = describe_count(draft);
+    if (draft->conversion != NULL)
+        elements =
+            (struct collection_change){.access = setting->access, .conversion = draft->conversion};
+    enum rd_err err = draft->collects ? describe_change(draft, making, &arena, &elements) : RD_OK;
+    if (err == RD_OK)
+        err = new_object_make(setting->core, &change, &out->object, &out->dot);
+    out->first_counter = version_get(&draft->basis.version, &out->dot.actor) + 1;
+    arena_free(&arena);
+    return err;
+}
+
+/* A collection that has just got nodes is sent with all that it had before, and so is one that
+ * other replicas' answers have gone into: neither need be in this node's row. A short one is sent
+ * whole unless that is much longer, since a follower need not join it then. */
+static enum rd_err make_collection_delta(const struct draft *draft, struct key_change *out) {
+    const struct collection *since = draft->basis.collection;
+    if (out->has_nodes && (!collection_has_nodes(since) || draft->setting.has_seen))
+        since = NULL;
+    if (!out->has_nodes &&
+        (since == NULL || collection_has_nodes(since) || out->object.collection->base == NULL ||
+         out->row->len < SHORT_ROW_BYTES))
+        return RD_OK;
+    const enum rd_err err = key_change_export(out, since, &out->delta);
+    if (err == RD_OK && !out->has_nodes && 2 * (size_t)out->delta->len > out->row->len) {
+        blob_unref(out->delta);
+        out->delta = NULL;
+    }
+    return err;
+}
+
+/* Fills all of a zeroed `*out` but its key. */
+static enum rd_err build(struct draft *draft, const struct draft_making *making,
+                         struct key_change *out) {
+    const bool writes = draft->writes;
+    out->base_digest = draft->digest;
+    out->form = writes ? FORM_WHOLE : FORM_DIGEST;
+    out->wakes = find_wakes(draft);
+    enum rd_err err = object_copy(&draft->basis, &out->object);
+    if (err == RD_OK && writes)
+        err = change_object(draft, making, out);
+    if (err == RD_OK)
+        err = key_change_describe(out);
+    draft->lacks_nodes = replica_lacks_nodes(err);
+    if (err != RD_OK || !writes || draft->setting.is_alone)
+        return err;
+    if (out->object.collection != NULL)
+        err = make_collection_delta(draft, out);
+    else if (!draft->adopts && out->digest != draft->digest)
+        out->delta = delta_make(&draft->basis, &out->object);
+    if (out->delta != NULL)
+        out->form = FORM_DELTA;
+    return err;
+}
+
+enum rd_err draft_make(struct draft *draft, const struct working_set *keys,
+                       const struct draft_making *making, struct key_change *out) {
+    struct working_key *key = draft->key;
+    struct core *core = keys->co->core;
+    const bool is_made = draft->made != NULL;
+    *out = is_made ? *draft->made : (struct key_change){0};
+    free(draft->made);
+    draft->made = NULL;
+    out->name = blob_ref(key->name);
+    out->key = key;
+    key->refs++;
+    if (draft->writes && object_is_empty(&draft->basis) &&
+        replica_is_crowded(working_set_replica(keys, key), key->row))
+        return RD_ECROWDED;
+    if (is_made)
+        return RD_OK;
+    if (draft->writes)
+        remember_dots(core, key);
+    if (draft->adopts && replica_has_forgotten(core, key->row, &draft->adopted.version))
+        core_begin_incarnation(core); /* replicas that are lost may know later dots */
+    return build(draft, making, out);
+}
+
+struct actor draft_choose_actor(const struct draft *draft, const struct draft_making *making) {
+    const struct working_key *key = draft->key;
+    const struct change change = {.hint = key->is_hint ? key->row : NULL,
+                                  .logged = making->is_logged};
+    remember_dots(draft->setting.core, key);
+    return new_object_actor(draft->setting.core, &change, &draft->basis);
+}
+
+enum rd_err draft_make_ahead(struct draft *draft, const struct draft_making *making) {
+    const enum rd_err err = draft_conclude(draft);
+    if (err != RD_OK)
+        return err;
+    draft->made = calloc(1, sizeof *draft->made);
+    return draft->made != NULL ? build(draft, making, draft->made) : RD_ENOMEM;
+}

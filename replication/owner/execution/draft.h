@@ -1,0 +1,120 @@
+/* A key while a batch of commands is computed on it: what a reader would see, and what becomes of
+ * it (rmw_port.h).
+ *
+ * What has been computed is written in one of four ways: a string in the place of all there is; a
+ * deletion of all there is; the elements of a collection that have changed; or the change of a
+ * counter (counting.h), if a string has been incremented, or is one and gets another expiry. */
+#ifndef RD_REPLICATION_OWNER_EXECUTION_DRAFT_H
+#define RD_REPLICATION_OWNER_EXECUTION_DRAFT_H
+
+#include "replication/owner/log/entry.h"
+#include "replication/replica/trees/node_meter.h"
+#include "replication/values/elements/elements.h"
+
+struct conversion_edit;
+struct oplog;
+
+/* What is known of the other home replicas' copies of a key. */
+struct key_standing {
+    uint32_t missing; /* bit `member % 32` for each one that may have more than the view */
+    bool is_agreed;   /* all have just the view */
+    bool is_scarce;   /* fewer than W may have it */
+    bool is_unstored; /* it shows a write that may be on no disk yet */
+};
+
+/* What a draft knows of its node. Between draft_show and draft_make_ahead it looks at nothing else,
+ * so that can happen on another thread (long_command.h). */
+struct draft_setting {
+    struct core *core; /* borrowed */
+    struct tree_access access;
+    struct key_use use;
+    uint64_t writer;           /* new_object_writer */
+    bool is_alone;             /* the cluster has one node */
+    bool is_damaged;           /* the key's row is */
+    bool is_strict;            /* its database is */
+    bool has_seen;             /* answers of other replicas have gone into the view */
+    const struct actor *actor; /* borrowed: as in struct change */
+};
+
+struct draft {
+    struct rmw_place place; /* first: commands are given its address */
+    struct draft *next;     /* in its batch */
+    struct working_key *key;
+    struct object basis; /* the view */
+    uint64_t digest;     /* of that */
+    struct key_standing standing;
+    struct draft_setting setting;
+    struct metered_source metered;
+    struct key_change *made;     /* owned: by draft_make_ahead; or NULL */
+    uint64_t was_ms, expires_ms; /* the key's expiry as it was read, and from now on; 0: never */
+    struct blob *shown;    /* a reference: the string that was read, then its new sum; or NULL */
+    struct object adopted; /* what an old disk has, if that is to be merged */
+    const struct conversion_edit *conversion; /* all that is written, if not NULL; borrowed */
+    uint64_t after_stamp;                     /* its stamp is to come after this one */
+    uint32_t user;     /* 1 + the place in the batch of the last command that has had it */
+    bool is_counter;   /* `basis` has the parts or floors of a string (counter.h) */
+    bool has_changed;  /* by a command before the one that runs */
+    bool is_relied_on; /* a command that means to write has looked at it */
+    bool writes;       /* it has a new object */
+    bool collects;     /* its elements are written, which stay beside whatever there is */
+    bool counts;       /* likewise the change of a counter, whose value is `shown` */
+    bool adopts;
+    bool lacks_nodes;         /* it could not be opened, and is shown as absent */
+    bool is_purged;           /* some of a large collection has expired, which is worth a write */
+    uint64_t was_count;       /* of its elements */
+    struct elements elements; /* of `basis`, and what the commands have changed in them */
+};
+
+/* Fills a draft whose `key` is set, and whose other fields before `elements` are
+ * zeroed. `unique`: as in elements_init. It is to be closed also after an error: RD_ENOMEM. */
+enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool with_overlay,
+                       struct node_meter *meter, uint64_t unique);
+
+/* The second half of that, for a draft that has its place's `key`, `basis`, `digest` and
+ * `setting`. */
+enum rd_err draft_show(struct draft *draft, uint64_t unique);
+
+/* Makes it that of an absent key, for a command whose result is going to be thrown away. */
+void draft_open_absent(struct draft *draft, uint64_t unique);
+
+/* True if it lacks nodes of its collection: what has been computed on it is to be thrown away. */
+bool draft_lacks_nodes(const struct draft *draft);
+
+/* Has more nodes fetched than its commands have asked for, about `count`. */
+void draft_read_ahead(const struct draft *draft, const struct working_set *keys, uint64_t count);
+
+/* True if a reader would see the key now. */
+bool draft_exists(const struct draft *draft);
+
+/* All commands have run: decides how the place is written. An error is that of its elements. */
+enum rd_err draft_conclude(struct draft *draft);
+
+/* True if what is written takes more space on disk. */
+bool draft_adds_data(const struct draft *draft);
+
+/* How a new object is to be made. */
+struct draft_making {
+    bool is_logged;  /* it waits in a log before it gets into the row */
+    uint64_t age_us; /* as in struct change */
+    /* Set if the key's followers are known to have nothing that the owner lacks: */
+    const struct oplog *log;
+    uint64_t stored_by_all; /* the last entry of it */
+};
+
+/* Makes the new object, which takes a reference to the key; unless it `writes`, that is the view.
+ * `*out` is to be freed with its entry, also after an error: as of new_object_make, or
+ * RD_ECROWDED. */
+enum rd_err draft_make(struct draft *draft, const struct working_set *keys,
+                       const struct draft_making *making, struct key_change *out);
+
+/* The actor for the setting of a copy of the draft. */
+struct actor draft_choose_actor(const struct draft *draft, const struct draft_making *making);
+
+/* Does the long part of draft_conclude and draft_make, on a draft that has an actor.
+ * Errors: as of these. */
+enum rd_err draft_make_ahead(struct draft *draft, const struct draft_making *making);
+
+/* Frees what it owns. */
+void draft_close(struct draft *draft);
+
+#endif

@@ -1,0 +1,123 @@
+/* Entries as plain writes. See fan_out.h. */
+#include "replication/owner/execution/fan_out.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replication/requests/write/op_write.h"
+#include "replication/requests/write/op_write_targets.h"
+#include "replication/requests/write/together.h"
+
+static void note_failure(struct entry *entry, enum rd_err err, const char *text) {
+    if (entry->err != RD_OK)
+        return;
+    entry->err = err;
+    entry->text = text != NULL ? strdup(text) : NULL;
+}
+
+void fan_out_on_answer(struct owners *owners, struct entry *entry,
+                       const struct client_reply *reply) {
+    struct partition *partition = owners->partitions[entry->partition];
+    assert(entry->unanswered > 0);
+    entry->unanswered--;
+    if (reply == NULL || reply->err != RD_OK)
+        note_failure(entry, reply != NULL ? reply->err : RD_EUNKNOWN,
+                     reply != NULL ? reply->text : NULL);
+    else
+        entry->fallbacks = (uint32_t)most(entry->fallbacks, reply->stand_ins);
+    if (entry->unanswered == 0)
+        partition_make_due(owners, partition);
+    oplog_collect(&owners->keys, &partition->log, entry);
+}
+
+/* What all writes of one entry have in common. */
+static struct made_write describe(struct owners *owners, const struct entry *entry,
+                                  const struct homes *homes) {
+    return (struct made_write){.w = entry->w,
+                               .silent = liveness_silent_places(&owners->liveness, homes),
+                               .together = entry->count > 1 ? ++owners->serial : 0};
+}
+
+static enum rd_err open_write(struct owners *owners, struct entry *entry, struct made_write *write,
+                              const struct key_change *change, struct request **out) {
+    const struct requester from = part_requester(PART_WRITE, entry);
+    write->key = change->name;
+    write->row = change->row;
+    write->delta = change->form == FORM_DELTA ? change->delta : NULL;
+    if (write->delta != NULL &&
+        object_row_has_collection((struct resp_slice){write->delta->bytes, write->delta->len})) {
+        write->row = change->has_nodes ? change->delta : change->row; /* either can be merged */
+        write->delta = NULL;
+    }
+    write->dot = change->dot;
+    const enum rd_err err = op_write_open_made(owners->co, &from, write, out);
+    entry->unanswered += err == RD_OK;
+    return err;
+}
+
+void fan_out_stored(struct owners *owners, struct entry *entry, const struct homes *homes,
+                    uint32_t stored) {
+    if (entry->unanswered > 0 || entry->written == entry->count)
+        return;
+    struct made_write write = describe(owners, entry, homes);
+    const uint32_t end = (uint32_t)least(entry->count, entry->written + TOGETHER_MOST);
+    if (write_targets_reachable(owners->co, homes->partition) < least(write.w, homes->count)) {
+        note_failure(entry, RD_EUNKNOWN, NULL);
+        write.w = 1; /* the hints are still to be kept */
+    }
+    while (entry->written < end) {
+        struct request *request;
+        if (open_write(owners, entry, &write, &entry->changes[entry->written++], &request) == RD_OK)
+            op_write_send_made(owners->co, request, stored);
+        else
+            note_failure(entry, RD_EUNKNOWN, NULL);
+    }
+}
+
+static enum rd_err store_all(struct owners *owners, struct entry *entry,
+                             struct request *const *requests) {
+    struct replica *replica = working_set_replica(&owners->keys, entry->changes[0].key);
+    enum rd_err err = RD_OK;
+    uint32_t done = 0;
+    for (; done < entry->count; done++) {
+        struct key_change *change = &entry->changes[done];
+        err = op_write_store(owners->co, requests[done], change->key->row, &change->object);
+        if (err != RD_OK)
+            break;
+    }
+    for (uint32_t i = 0; i < done; i++) {
+        if (err == RD_OK)
+            replica_bind(replica, &entry->changes[i].key->row, 1);
+        else
+            replica_take_back(replica, entry->changes[i].key->row, err);
+    }
+    return err;
+}
+
+enum rd_err fan_out_unfenced(struct owners *owners, struct entry *entry,
+                             const struct homes *homes) {
+    if (entry->count == 0)
+        return RD_OK;
+    struct request **requests = calloc(entry->count, sizeof(*requests));
+    struct made_write write = describe(owners, entry, homes);
+    enum rd_err err = requests != NULL ? RD_OK : RD_ENOMEM;
+    uint32_t opened = 0;
+    while (err == RD_OK && opened < entry->count) {
+        err = open_write(owners, entry, &write, &entry->changes[opened], &requests[opened]);
+        opened += err == RD_OK;
+    }
+    if (err == RD_OK)
+        err = store_all(owners, entry, requests);
+    entry->written = entry->count;
+    for (uint32_t i = 0; i < opened; i++) {
+        if (err == RD_OK)
+            op_write_send_made(owners->co, requests[i], 0);
+        else
+            coordinator_finish(owners->co, requests[i], NULL);
+    }
+    for (uint32_t i = 0; i < entry->count; i++)
+        key_change_let_go(&owners->keys, &entry->changes[i]);
+    free(requests);
+    return err;
+}

@@ -1,0 +1,29 @@
+/* Gives the changes of an entry to plain writes (op_write.h), which know fallback replicas and
+ * hints.
+ *
+ * An owner does so for the home replicas that are not following it. A node that computes without an
+ * owner does so for all. Each change is one request, and what leaves for one peer is one frame. */
+#ifndef RD_REPLICATION_OWNER_EXECUTION_FAN_OUT_H
+#define RD_REPLICATION_OWNER_EXECUTION_FAN_OUT_H
+
+#include "replication/owner/state.h"
+
+/* Sends the next changes of an entry that is stored here. `stored`: a bit for each place that has
+ * it already. To be called again until fan_out_is_done. */
+void fan_out_stored(struct owners *owners, struct entry *entry, const struct homes *homes,
+                    uint32_t stored);
+
+/* Stores all changes of an entry that is in no log, in one commit, and sends them. After an error
+ * nothing has been written: RD_ENOQUORUM, RD_EOVERLOADED, RD_ETOOBIG, RD_ENOMEM. */
+enum rd_err fan_out_unfenced(struct owners *owners, struct entry *entry, const struct homes *homes);
+
+/* True if each change has reached W replicas, or has failed: then entry->err says how. */
+static inline bool fan_out_is_done(const struct entry *entry) {
+    return entry->written == entry->count && entry->unanswered == 0;
+}
+
+/* One of these requests has ended with `reply`, which is NULL without memory. */
+void fan_out_on_answer(struct owners *owners, struct entry *entry,
+                       const struct client_reply *reply);
+
+#endif

@@ -1,0 +1,280 @@
+/* See long_command.h. */
+#include "replication/owner/execution/long_command.h"
+
+#include "replication/replica/joins/tree_job.h"
+
+/* Plain writes and repair do not wait for a job, and may spoil it. */
+#define MOST_LOST_JOBS 3
+
+/* What a draft is before its command has run. */
+struct draft_start {
+    struct draft *draft;          /* owned; NULL: a batch has taken it */
+    struct draft_setting setting; /* with the job's `core` and `access` */
+    struct actor actor;
+    struct key_standing standing;
+    struct resp_slice name;  /* of the key */
+    struct working_key *key; /* a reference, which the job does not touch */
+    uint64_t digest, unique;
+    bool is_open;
+};
+
+struct long_command {
+    struct tree_job job; /* first */
+    struct owners *owners;
+    uint16_t partition;
+    struct core core; /* private: only its configuration, time and clock are set */
+    uint64_t incarnation;
+    struct blob *order; /* a reference, which the job does not touch */
+    struct blob lent_order;
+    bool is_unfenced;
+    uint64_t after_stamp; /* as of its drafts */
+    struct draft_making making;
+    struct rmw_output out;
+    uint32_t count, named_count;
+    struct draft_start starts[];
+};
+
+/* ---- on the other thread --------------------------------------------------------------------- */
+
+static void close_all(struct long_command *run) {
+    for (uint32_t i = 0; i < run->count; i++) {
+        if (run->starts[i].is_open)
+            draft_close(run->starts[i].draft);
+        run->starts[i].is_open = false;
+    }
+    buf_free(&run->out.reply);
+    run->out = (struct rmw_output){0};
+}
+
+static enum rd_err open_one(const struct long_command *run, struct draft_start *start,
+                            const struct job_input *input) {
+    struct draft *draft = start->draft;
+    memset(draft, 0, offsetof(struct draft, elements));
+    draft->place.key = start->name;
+    draft->digest = start->digest;
+    draft->standing = start->standing;
+    draft->setting = start->setting;
+    start->is_open = true;
+    enum rd_err err = object_copy(&input->object, &draft->basis);
+    if (err == RD_OK)
+        err = draft_show(draft, start->unique);
+    draft->is_purged &= !run->is_unfenced;
+    draft->after_stamp = run->after_stamp;
+    return err;
+}
+
+static enum rd_err open_all(struct long_command *run) {
+    enum rd_err err = RD_OK;
+    bool lacks_nodes = false;
+    for (uint32_t i = 0; i < run->count && err == RD_OK; i++) {
+        err = open_one(run, &run->starts[i], &run->job.inputs[i]);
+        lacks_nodes |= run->starts[i].draft->lacks_nodes;
+    }
+    return err == RD_OK && lacks_nodes ? RD_EAGAIN : err;
+}
+
+/* A key that the command has not found before is not ready for it. */
+static enum rd_err find_place(void *arg, struct resp_slice key, struct rmw_place **out) {
+    struct long_command *run = arg;
+    for (uint32_t i = run->named_count; i < run->count; i++) {
+        *out = &run->starts[i].draft->place;
+        if (resp_slice_equal((*out)->key, key))
+            return RD_OK;
+    }
+    return RD_EREFUSED;
+}
+
+static enum rd_err compute(struct long_command *run, rmw_fn *rmw, void *rmw_arg) {
+    struct rmw_place *places = malloc(run->named_count * sizeof *places);
+    if (places == NULL)
+        return RD_ENOMEM;
+    for (uint32_t i = 0; i < run->named_count; i++)
+        places[i] = run->starts[i].draft->place;
+    const struct rmw_input in = {.order = &run->lent_order,
+                                 .now_ms = run->core.now.wall_us / 1000,
+                                 .places = places,
+                                 .place_count = run->named_count,
+                                 .is_unfenced = run->is_unfenced,
+                                 .find = find_place,
+                                 .find_arg = run};
+    enum rd_err err = rmw(rmw_arg, &in, &run->out);
+    for (uint32_t i = 0; i < run->named_count; i++)
+        run->starts[i].draft->place = places[i];
+    free(places);
+    for (uint32_t i = 0; i < run->count; i++) {
+        struct draft *draft = run->starts[i].draft;
+        draft->place.changed |= draft->has_changed;
+        err = draft_lacks_nodes(draft) ? RD_EAGAIN : err;
+    }
+    return err;
+}
+
+static enum rd_err work(struct tree_job *job, rmw_fn *rmw, void *rmw_arg) {
+    struct long_command *run = (struct long_command *)job;
+    close_all(run);
+    enum rd_err err = open_all(run);
+    if (err == RD_OK)
+        err = compute(run, rmw, rmw_arg);
+    for (uint32_t i = 0; i < run->count && err == RD_OK && !run->out.is_void; i++)
+        err = draft_make_ahead(run->starts[i].draft, &run->making);
+    return err;
+}
+
+/* ---- on the node's thread -------------------------------------------------------------------- */
+
+static void on_end(struct tree_job *job) {
+    struct long_command *run = (struct long_command *)job;
+    partition_make_due(run->owners, run->owners->partitions[run->partition]);
+}
+
+static void free_run(struct tree_job *job) {
+    struct long_command *run = (struct long_command *)job;
+    close_all(run);
+    for (uint32_t i = 0; i < run->count; i++) {
+        free(run->starts[i].draft);
+        if (run->starts[i].key != NULL)
+            working_set_release(&run->owners->keys, run->starts[i].key);
+    }
+    blob_unref(run->order);
+    free(run);
+}
+
+static enum rd_err add_key(struct long_command *run, const struct draft *open,
+                           struct draft_start *start) {
+    start->key = open->key;
+    start->key->refs++;
+    start->draft = malloc(sizeof *start->draft);
+    const enum rd_err err =
+        start->draft != NULL ? tree_job_add(&run->job, open->key->row, &open->basis) : RD_ENOMEM;
+    if (err != RD_OK)
+        return err;
+    start->name = open->place.key;
+    start->digest = open->digest;
+    start->standing = open->standing;
+    start->actor = draft_choose_actor(open, &run->making);
+    start->setting = open->setting;
+    start->setting.core = &run->core;
+    start->setting.access = run->job.inputs[run->job.input_count - 1].access;
+    start->setting.actor = &start->actor;
+    run->after_stamp = most(run->after_stamp, object_newest_stamp(&open->basis));
+    start->unique = open->elements.unique;
+    return RD_OK;
+}
+
+uint32_t long_command_limit(const struct batch *batch, const struct command *command) {
+    const struct running *running = &command->running;
+    if (command->task != TASK_ORDER || running->stays_inline)
+        return 0;
+    return batch->owners->core->conf.long_work_nodes;
+}
+
+enum rd_err long_command_start(struct batch *batch, const struct draft_making *making) {
+    static const struct tree_job_class class = {work, on_end, free_run};
+    struct command *command = batch_leader(batch);
+    struct running *running = &command->running;
+    const struct core *core = batch->owners->core;
+    struct long_command *run = calloc(1, sizeof *run + running->key_count * sizeof *run->starts);
+    if (run == NULL)
+        return RD_ENOMEM;
+    run->job.class = &class;
+    run->job.replica = working_set_replica(&batch->owners->keys, running->keys[0]);
+    run->owners = batch->owners;
+    run->partition = command->partition;
+    run->core = (struct core){.conf = core->conf, .now = core->now, .hlc = core->hlc};
+    run->order = blob_ref(command->order);
+    run->lent_order = (struct blob){.refs = 1, .len = run->order->len, .bytes = run->order->bytes};
+    run->job.port.order = &run->lent_order;
+    run->is_unfenced = batch->term == NULL;
+    run->making = (struct draft_making){.is_logged = making->is_logged, .age_us = making->age_us};
+    run->named_count = running->named_count;
+    enum rd_err err = tree_job_reserve(&run->job, running->key_count);
+    for (; err == RD_OK && run->count < running->key_count; run->count++)
+        err = add_key(run, running->keys[run->count]->draft, &run->starts[run->count]);
+    if (err != RD_OK) {
+        tree_job_abandon(&run->job);
+        return err;
+    }
+    for (uint32_t i = 0; i < run->count; i++)
+        run->starts[i].key->reserved_by = run;
+    run->incarnation = core->actors.incarnation;
+    running->job = run;
+    tree_job_start(&run->job);
+    return RD_OK;
+}
+
+bool long_command_holds_up(const struct command *command) {
+    const struct running *running = &command->running;
+    if (running->job != NULL)
+        return !running->job->job.has_ended;
+    for (uint32_t i = 0; i < running->key_count; i++)
+        if (running->keys[i]->reserved_by != NULL)
+            return true;
+    return false;
+}
+
+static bool is_current(const struct long_command *run, const struct batch *batch,
+                       const struct draft_making *making) {
+    bool is = run->job.err != RD_EAGAIN && run->job.err != RD_EREFUSED &&
+              run->incarnation == batch->owners->core->actors.incarnation &&
+              run->is_unfenced == (batch->term == NULL) &&
+              run->making.is_logged == making->is_logged;
+    for (uint32_t i = 0; is && i < run->count; i++) {
+        const struct working_key *key = run->starts[i].key;
+        is = run->starts[i].is_open && key->draft != NULL && !key->draft->lacks_nodes &&
+             key->draft->digest == run->starts[i].digest &&
+             replica_can_read(key->row, &run->job.inputs[i].original);
+    }
+    return is;
+}
+
+/* Drafts point into themselves, so the batch is given the job's own ones. */
+static void exchange_draft(struct batch *batch, struct draft_start *start,
+                           const struct job_input *input) {
+    struct draft *old = start->key->draft, *own = start->draft;
+    struct object *made = own->made != NULL ? &own->made->object : NULL;
+    if (made != NULL && made->collection != NULL) {
+        struct collection *version = tree_job_bring_back(input, made->collection);
+        collection_unref(made->collection);
+        made->collection = version;
+    }
+    own->key = old->key;
+    own->next = old->next;
+    own->standing = old->standing;
+    own->user = old->user;
+    own->key->draft = own;
+    batch->last_draft = batch->last_draft == old ? own : batch->last_draft;
+    start->draft = old; /* to be closed with the job */
+}
+
+bool long_command_take(struct batch *batch, const struct draft_making *making,
+                       struct rmw_output *out, enum rd_err *err) {
+    struct running *running = &batch_leader(batch)->running;
+    struct long_command *run = running->job;
+    if (!is_current(run, batch, making)) {
+        running->stays_inline =
+            run->job.err == RD_EREFUSED || ++running->lost_jobs == MOST_LOST_JOBS;
+        return false;
+    }
+    for (uint32_t i = 0; i < run->count; i++)
+        exchange_draft(batch, &run->starts[i], &run->job.inputs[i]);
+    for (struct draft **link = &batch->drafts; *link != NULL; link = &(*link)->next)
+        *link = (*link)->key->draft;
+    hlc_seen(&batch->owners->core->hlc, run->core.hlc.last);
+    *out = run->out;
+    out->busy_us = 0;
+    *err = run->job.err;
+    run->out = (struct rmw_output){0};
+    return true;
+}
+
+void long_command_end(struct command *command) {
+    struct long_command *run = command->running.job;
+    if (run == NULL)
+        return;
+    command->running.job = NULL;
+    for (uint32_t i = 0; i < run->count; i++)
+        run->starts[i].key->reserved_by = NULL;
+    if (run->owners->core->effects != NULL) /* else the node is being freed */
+        partition_make_due(run->owners, run->owners->partitions[run->partition]);
+    tree_job_abandon(&run->job);
+}

@@ -1,0 +1,33 @@
+/* Where commands wait to be computed at this node: in the queue of a term, or without an owner.
+ *
+ * Two nodes that compute without an owner may both take themselves for the first healthy home
+ * replica, for a moment after one of them has come back. So their reads say what they are for, and
+ * the later home replica lets the earlier one go first. No lock is kept anywhere: nodes that cannot
+ * reach each other both go on, and what they write is merged. */
+#ifndef RD_REPLICATION_OWNER_EXECUTION_QUEUE_H
+#define RD_REPLICATION_OWNER_EXECUTION_QUEUE_H
+
+#include "replication/owner/state.h"
+
+/* Takes a reference of the command, acquires its keys, and adds it to the term's queue, or to the
+ * commands that run without an owner. `member`: as in struct running. If its keys are wrong, or
+ * there is no memory for them, it is queued with its error. */
+void queue_add(struct owners *owners, struct partition *partition, struct command *command,
+               uint16_t member, bool is_unfenced);
+
+/* Takes out the first command of the term's queue, and releases its keys. The caller gets the
+ * reference. */
+struct command *queue_take(struct owners *owners, struct partition *partition);
+
+/* Takes out a command of this node, wherever it stands, and drops the reference. */
+void queue_withdraw(struct owners *owners, struct partition *partition, struct command *command);
+
+/* As queue_take, for one that was to run without an owner. */
+void queue_take_unfenced(struct owners *owners, struct partition *partition,
+                         struct command *command);
+
+/* A peer reads `key` in order to compute on it without an owner. True if the answer has to wait:
+ * the replica gives it when this node has computed. */
+bool queue_defers_read(struct owners *owners, struct resp_slice key, const struct asker *asker);
+
+#endif

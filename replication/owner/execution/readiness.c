@@ -1,0 +1,409 @@
+/* Hashes and readings before a command. See readiness.h. */
+#include "replication/owner/execution/readiness.h"
+
+#include "replication/owner/execution/long_command.h"
+#include "replication/owner/sender.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replication/requests/read/op_read.h"
+#include "replication/values/object_elements.h"
+
+#define MOST_OPEN_READS 4096
+
+/* A SET or DEL with W=1 waits for its reading for this share of request-timeout.
+ * That only makes it surer, and it must succeed whoever is silent. */
+#define PUT_WAIT_SHARE 8
+
+static struct resp_slice key_of(const struct command *command) {
+    return (struct resp_slice){command->key->bytes, command->key->len};
+}
+
+/* From now on only what is asked later counts for the command. */
+static void restart(struct owners *owners, struct command *command) {
+    command->running.serial = ++owners->serial;
+    command->running.index = owners->partitions[command->partition]->log.last + 1;
+}
+
+void readiness_begin(struct owners *owners, const struct partition *partition,
+                     struct command *command) {
+    command->running.serial = ++owners->serial;
+    command->running.index = partition->log.last + 1;
+    command->running.wall_us = owners->core->now.wall_us;
+    command->running.queued_us = owners_now_us(owners);
+}
+
+void readiness_note_pages(struct owners *owners, struct command *command) {
+    command->running.serial = ++owners->serial;
+    command->running.rereads = 0;
+}
+
+/* ---- hashes ---------------------------------------------------------------------------------- */
+
+void readiness_compare(const struct owners *owners, struct term *term) {
+    const uint64_t hash = partition_hash(owners, term->homes.number);
+    for (uint8_t place = 0; hash != 0 && place < term->homes.count; place++) {
+        struct follower *follower = &term->followers[place];
+        if (follower->is_enrolled && follower->hash == hash)
+            follower->equal = follower->accepted;
+    }
+}
+
+/* What a command asks of the followers. */
+struct demand {
+    uint64_t index;  /* their hashes count from this entry on */
+    uint64_t stored; /* and if they have stored this one */
+    uint8_t count;   /* of replicas, with the owner */
+    bool is_fresh;   /* what was found before it came does not count */
+    bool wants_all;  /* that are enrolled */
+};
+
+static bool has_majority_answered(const struct owners *owners, const struct term *term) {
+    uint8_t count = 1;
+    for (uint8_t place = 0; place < term->homes.count; place++)
+        count += term->followers[place].is_enrolled &&
+                 peers_answers(owners->co->peers, term->homes.members[place]);
+    return count >= term->homes.majority;
+}
+
+static uint64_t last_change(const struct owners *owners, const struct term *term) {
+    return owners->partitions[term->homes.number]->log.last_change;
+}
+
+/* A command whose majority may be gone is not computed: it could not be taken back from the log,
+ * and might have been served without an owner. */
+static struct demand demand_of(const struct owners *owners, const struct term *term,
+                               const struct command *command) {
+    const struct running *running = &command->running;
+    const uint8_t majority = term->homes.majority;
+    const bool is_chore = !command_is_of_client(command);
+    const bool has_small_w = command_may_write(command) && command->w < majority;
+    struct demand demand = {
+        .count = (uint8_t)most(majority, least(command->r, term->homes.count)),
+        .stored = running->has_pages || is_chore ? last_change(owners, term) : 0,
+        .wants_all = running->has_pages || is_chore || has_small_w ||
+                     (owners->core->conf.w < majority && !term->homes.is_strict)};
+    demand.is_fresh = running->has_pages || is_chore || has_small_w || demand.count > majority ||
+                      !readiness_is_whole(owners->core, key_of(command)) ||
+                      !has_majority_answered(owners, term);
+    demand.index = demand.is_fresh ? most(running->index, term->trust_index) : term->trust_index;
+    if (!demand.is_fresh && RD_PLANTED(owners->core, OWNER_TRUSTS_ITS_COPY))
+        demand.index = 0;
+    return demand;
+}
+
+static bool is_needed(const struct owners *owners, const struct term *term, uint8_t place,
+                      const struct demand *demand) {
+    return demand->wants_all ||
+           (!term->homes.is_strict &&
+            liveness_is_just_back(&owners->liveness, term->homes.members[place]));
+}
+
+static bool is_verified(const struct owners *owners, const struct term *term,
+                        const struct demand *demand, struct key_standing *out) {
+    const struct oplog *log = &owners->partitions[term->homes.number]->log;
+    uint8_t count = 1;
+    *out = (struct key_standing){.is_agreed = log->stored >= last_change(owners, term)};
+    for (uint8_t place = 0; place < term->homes.count; place++) {
+        const struct follower *follower = &term->followers[place];
+        if (place == term->place)
+            continue;
+        if (follower->is_enrolled && follower->equal >= demand->index &&
+            follower->stored >= demand->stored) {
+            count++;
+            out->is_agreed &= follower->stored >= last_change(owners, term);
+        } else if (follower->is_enrolled && is_needed(owners, term, place, demand)) {
+            return false;
+        } else {
+            out->missing |= UINT32_C(1) << term->homes.members[place] % 32;
+            out->is_agreed = false;
+        }
+    }
+    return count >= demand->count && log->stored >= demand->stored;
+}
+
+/* True if the hashes have been compared with nothing on its way, so that they are not going to
+ * become equal by waiting. */
+static bool is_compared(const struct owners *owners, const struct term *term,
+                        const struct demand *demand) {
+    uint8_t count = 1, awaited = 0;
+    for (uint8_t place = 0; place < term->homes.count; place++) {
+        const struct follower *follower = &term->followers[place];
+        if (!follower->is_enrolled)
+            continue;
+        if (follower->accepted >= demand->index && follower->stored >= last_change(owners, term))
+            count++;
+        else if (is_needed(owners, term, place, demand))
+            return false;
+        else
+            awaited++;
+    }
+    return count >= term->homes.majority && (count >= demand->count || awaited == 0) &&
+           owners->partitions[term->homes.number]->log.stored >= last_change(owners, term);
+}
+
+/* ---- readings -------------------------------------------------------------------------------- */
+
+static bool has_reading(const struct working_key *key, const struct clearance *clearance) {
+    const struct key_reading *reading = key->reading;
+    if (reading == NULL || reading->serial < most(clearance->serial, reading->least_serial))
+        return false;
+    if (reading->discards != replica_count_discards(key->row))
+        return false; /* it has brought nothing that the row had then */
+    return reading->err == RD_OK ? reading->r >= clearance->r : reading->r <= clearance->r;
+}
+
+static bool needs_reading(const struct working_key *key, const struct clearance *clearance) {
+    return !clearance->is_verified || replica_is_damaged(key->row);
+}
+
+bool readiness_allows(const struct working_key *key, const struct clearance *clearance) {
+    return replica_pin_state(key->row) == PIN_LOADED && key->reserved_by == NULL &&
+           (!needs_reading(key, clearance) ||
+            (has_reading(key, clearance) && key->reading->err == RD_OK));
+}
+
+struct key_standing readiness_standing(const struct working_key *key,
+                                       const struct clearance *clearance, uint64_t digest,
+                                       uint8_t w) {
+    struct key_standing standing = {.missing = UINT32_MAX};
+    if (!needs_reading(key, clearance)) {
+        standing = clearance->standing;
+    } else if (has_reading(key, clearance) && key->reading->err == RD_OK) {
+        const struct read_report *report = &key->reading->report;
+        standing.missing = report->missing;
+        standing.is_agreed = report->is_agreed && report->digest == digest;
+        standing.is_scarce = report->copies < least(report->answers, w) || report->digest != digest;
+    }
+    standing.is_unstored = replica_has_unlogged_write(key->row);
+    standing.is_agreed &= !standing.is_unstored;
+    return standing;
+}
+
+static uint32_t promised_places(const struct term *term) {
+    uint32_t places = UINT32_C(1) << term->place;
+    for (uint8_t place = 0; place < term->homes.count; place++)
+        places |= (uint32_t)term->followers[place].has_promised << place;
+    return places;
+}
+
+static void begin_reading(struct owners *owners, const struct homes *homes, const struct term *term,
+                          struct working_key *key, uint8_t r) {
+    struct key_reading *reading = working_key_reading(key);
+    const struct requester from = part_requester(PART_READ, key);
+    struct request *request;
+    if (reading == NULL || reading->open_serial != 0 ||
+        coordinator_open_at(owners->co, REQUEST_READ, &from, key->name, key->slot, &request) !=
+            RD_OK)
+        return;
+    key->refs++;
+    owners->open_reads++;
+    reading->open_serial = ++owners->serial;
+    reading->open_r = r;
+    reading->open_discards = replica_count_discards(key->row);
+    reading->voters = term != NULL ? promised_places(term) : 0;
+    request->silent = liveness_silent_places(&owners->liveness, homes);
+    op_read_for_command(owners->co, request, r, term == NULL);
+}
+
+void readiness_read(struct owners *owners, const struct homes *homes, const struct term *term,
+                    const struct command *command, const struct clearance *clearance) {
+    const struct running *running = &command->running;
+    for (uint32_t i = 0; i < running->key_count && owners->open_reads < MOST_OPEN_READS; i++) {
+        struct working_key *key = running->keys[i];
+        if (needs_reading(key, clearance) && !has_reading(key, clearance))
+            begin_reading(owners, homes, term, key, clearance->r);
+    }
+}
+
+/* A fallback replica pulls nothing, so it can read only the nodes of its own hint. */
+static bool has_all_of(const struct working_key *key, const struct object *head) {
+    const struct collection *own =
+        replica_pin_state(key->row) == PIN_LOADED ? replica_held(key->row)->collection : NULL;
+    return !key->is_hint || head->collection->clock.count == 0 ||
+           (own != NULL && ormap_slices_cover(&own->clock, &head->collection->clock));
+}
+
+static enum rd_err take_object(struct key_reading *reading, const struct working_key *key,
+                               struct client_reply *reply) {
+    const bool has_row = replica_pin_state(key->row) == PIN_LOADED;
+    const uint64_t own = has_row ? replica_digest(key->row) : 0;
+    const uint64_t known = reading->serial != 0 ? reading->report.digest : own;
+    reading->has_news = reply->report.digest != known;
+    reading->report = reply->report;
+    if (object_has_nodes(&reply->object)) /* the row has it all now (op_read_for_command) */
+        return has_all_of(key, &reply->object) ? RD_OK : RD_ENOQUORUM;
+    return object_merge(&reading->seen, &reply->object, NULL);
+}
+
+void readiness_on_read(struct owners *owners, struct working_key *key, struct client_reply *reply) {
+    struct key_reading *reading = key->reading;
+    struct homes homes;
+    homes_find(owners->co, key->partition, &homes);
+    free(reading->text);
+    reading->text = reply != NULL && reply->err != RD_OK ? strdup(reply->text) : NULL;
+    reading->err = reply != NULL ? reply->err : RD_ENOMEM;
+    if (reading->err == RD_OK)
+        reading->err = take_object(reading, key, reply);
+    if (reading->err == RD_OK && reading->voters != 0 &&
+        __builtin_popcount(reading->report.places & reading->voters) < homes.majority)
+        reading->err = RD_ENOQUORUM;
+    reading->serial = reading->open_serial;
+    reading->r = reading->open_r;
+    reading->discards = reading->open_discards;
+    reading->open_serial = 0;
+    owners->open_reads--;
+    partition_make_due(owners, owners->partitions[key->partition]);
+    working_set_release(&owners->keys, key);
+}
+
+/* ---- hints ----------------------------------------------------------------------------------- */
+
+void readiness_search(struct owners *owners, struct command *command) {
+    const struct requester from = part_requester(PART_SEARCH, command);
+    struct request *request;
+    command->running.hints = HINTS_MAYBE;
+    if (coordinator_open_at(owners->co, REQUEST_SEARCH, &from, command->key, command->slot,
+                            &request) != RD_OK)
+        return;
+    command->refs++;
+    command->running.hints = HINTS_AWAITED;
+    hint_search_start(owners->co, request);
+}
+
+void readiness_on_search(struct owners *owners, struct command *command,
+                         const struct client_reply *reply) {
+    if (command->running.hints == HINTS_AWAITED) {
+        command->running.hints = reply != NULL && reply->err == RD_OK ? HINTS_NONE : HINTS_MAYBE;
+        restart(owners, command); /* a hint may have been delivered meanwhile */
+        partition_make_due(owners, owners->partitions[command->partition]);
+    }
+    command_unref(&owners->commands, command);
+}
+
+/* ---- the verdict ----------------------------------------------------------------------------- */
+
+static enum readiness judge_rows(struct command *command) {
+    struct running *running = &command->running;
+    if (long_command_holds_up(command))
+        return AWAITS_ANSWERS;
+    if (running->loading < running->key_count &&
+        replica_pin_state(running->keys[running->loading]->row) == PIN_LOADING)
+        return AWAITS_ANSWERS;
+    for (uint32_t i = running->key_count; i > 0; i--) { /* the disk brings the last one last */
+        const enum pin_state state = replica_pin_state(running->keys[i - 1]->row);
+        running->loading = i - 1;
+        if (state == PIN_LOADING)
+            return AWAITS_ANSWERS;
+        if (state == PIN_FAILED) {
+            command_fail(command, RD_EIO, "%s; nothing was written", rd_err_text(RD_EIO));
+            return FAILS;
+        }
+    }
+    return READY;
+}
+
+/* A SET or DEL needs no old value. So it also replaces one that is damaged everywhere, and with W=1
+ * it does not fail with its reading. */
+static bool can_do_without(const struct owners *owners, const struct term *term,
+                           const struct command *command, const struct clearance *clearance) {
+    const struct working_key *key = command->running.keys[0];
+    const bool is_damaged = replica_is_damaged(key->row);
+    if (command->task != TASK_PUT || (command->w > 1 && !is_damaged))
+        return false;
+    if (term != NULL && term->homes.is_strict) /* no good copy may be out of reach */
+        return is_damaged && has_reading(key, clearance) &&
+               term_count_enrolled(term) == term->homes.count;
+    if (has_reading(key, clearance))
+        return true;
+    const uint64_t waited_us = owners_now_us(owners) - command->running.queued_us;
+    return command->w == 1 && (term == NULL || is_damaged) &&
+           (waited_us >= owners_timeout_us(owners) / PUT_WAIT_SHARE ||
+            sender_is_late(owners, command));
+}
+
+/* A head and its pages must be of one moment, but each is read on its own. If reading all of them
+ * again brings nothing new, they are what the replicas together had when that began. */
+static bool must_reread(struct owners *owners, struct command *command) {
+    struct running *running = &command->running;
+    bool has_news = false;
+    if (!running->has_pages || running->rereads > READINESS_MOST_REREADS)
+        return false;
+    for (uint32_t i = 0; i < running->key_count; i++) {
+        struct key_reading *reading = running->keys[i]->reading;
+        if (reading != NULL && reading->has_news) {
+            has_news = true;
+            reading->has_news = false;
+        }
+    }
+    if (!has_news || running->rereads++ == READINESS_MOST_REREADS)
+        return false;
+    running->serial = ++owners->serial;
+    return true;
+}
+
+static enum readiness judge_readings(struct owners *owners, const struct term *term,
+                                     struct command *command, struct clearance *clearance) {
+    const struct running *running = &command->running;
+    if (command->task == TASK_PUT && replica_is_damaged(running->keys[0]->row))
+        clearance->r = 1; /* so the reading fails only if no replica in reach has a good copy */
+    if (can_do_without(owners, term, command, clearance))
+        return READY;
+    for (uint32_t i = running->key_count; i > 0; i--) {
+        const struct working_key *key = running->keys[i - 1];
+        if (!needs_reading(key, clearance))
+            continue;
+        if (!has_reading(key, clearance))
+            return NEEDS_READS;
+        const struct key_reading *reading = key->reading;
+        if (reading->err == RD_OK)
+            continue;
+        command_fail(command, reading->err, "%s; nothing was written",
+                     reading->text != NULL ? reading->text : rd_err_text(reading->err));
+        return FAILS;
+    }
+    if (clearance->is_verified || !must_reread(owners, command))
+        return READY;
+    clearance->serial = running->serial;
+    return NEEDS_READS;
+}
+
+static enum readiness judge_as_owner(struct owners *owners, struct term *term,
+                                     struct command *command, struct clearance *out) {
+    const struct demand demand = demand_of(owners, term, command);
+    out->serial = demand.is_fresh ? command->running.serial : term->trust_serial;
+    out->r = demand.count;
+    out->is_verified = is_verified(owners, term, &demand, &out->standing);
+    if (!out->is_verified && term->homes.count > 1) {
+        readiness_compare(owners, term);
+        out->is_verified = is_verified(owners, term, &demand, &out->standing);
+    }
+    out->standing.is_scarce = command->w > term->homes.majority && !out->standing.is_agreed;
+    if (!out->is_verified && term->homes.count == 1)
+        return AWAITS_ANSWERS;
+    const enum readiness readings = judge_readings(owners, term, command, out);
+    if (readings != NEEDS_READS || out->is_verified || is_compared(owners, term, &demand))
+        return readings;
+    return owners->partitions[command->partition]->log.last < demand.index ? NEEDS_ENTRY
+                                                                           : AWAITS_ANSWERS;
+}
+
+enum readiness readiness_judge(struct owners *owners, const struct homes *homes, struct term *term,
+                               struct command *command, struct clearance *out) {
+    const enum readiness rows = judge_rows(command);
+    if (rows == FAILS)
+        return FAILS;
+    *out = (struct clearance){.serial = command->running.serial, .r = command->r};
+    if (command->running.hints == HINTS_AWAITED)
+        return AWAITS_ANSWERS;
+    if (rows != READY) /* the followers can answer while the disk does */
+        return term != NULL && homes->count > 1 &&
+                       owners->partitions[command->partition]->log.last <
+                           demand_of(owners, term, command).index
+                   ? NEEDS_ENTRY
+                   : AWAITS_ANSWERS;
+    return term != NULL ? judge_as_owner(owners, term, command, out)
+                        : judge_readings(owners, NULL, command, out);
+}

@@ -1,0 +1,69 @@
+/* When a command may be computed: its rows are in memory, and its keys lack no acknowledged write.
+ *
+ * Plain writes go around the owner, and a new owner may have missed entries. So each
+ * acknowledgement carries a hash of the follower's rows. Where that equals the owner's, the owner
+ * has all that this follower has. A command needs that of a majority:
+ *
+ *   - once in the epoch, in a whole database, since all its writes go through the log;
+ *   - since the command came, in the spread database 0, and for pages.
+ *
+ * If the hashes differ when all entries are stored, and always without an owner, each key is read
+ * at the other replicas (op_read.h). That also repairs them. */
+#ifndef RD_REPLICATION_OWNER_EXECUTION_READINESS_H
+#define RD_REPLICATION_OWNER_EXECUTION_READINESS_H
+
+#include "replication/owner/execution/batch_state.h"
+#include "replication/values/ring/database.h"
+
+/* A head and its pages are read again so often at most, to have them as of one moment. */
+#define READINESS_MOST_REREADS 3
+
+enum readiness {
+    READY,
+    AWAITS_ANSWERS, /* of the disk or of peers */
+    NEEDS_ENTRY,    /* the followers are to be sent one, so that they answer */
+    NEEDS_READS,    /* readiness_read is to be called */
+    FAILS           /* it has been given its error */
+};
+
+/* True if all writes of the key go through the owner. */
+static inline bool readiness_is_whole(const struct core *core, struct resp_slice key) {
+    return core->conf.partitioner == PARTITIONER_DATABASE || database_of(key) != 0;
+}
+
+/* Notes that a command has been queued in `partition`. */
+void readiness_begin(struct owners *owners, const struct partition *partition,
+                     struct command *command);
+
+/* Notes that pages have been added to its keys. */
+void readiness_note_pages(struct owners *owners, struct command *command);
+
+/* `term`: NULL if it is to run without an owner. */
+enum readiness readiness_judge(struct owners *owners, const struct homes *homes, struct term *term,
+                               struct command *command, struct clearance *out);
+
+/* Begins the readings that it lacks, as many as there is room for. */
+void readiness_read(struct owners *owners, const struct homes *homes, const struct term *term,
+                    const struct command *command, const struct clearance *clearance);
+
+/* True if a key that a command has found may be used at once. */
+bool readiness_allows(const struct working_key *key, const struct clearance *clearance);
+
+/* What is known of a key that is ready, for a write that W replicas are to have. `digest`: of its
+ * view. */
+struct key_standing readiness_standing(const struct working_key *key,
+                                       const struct clearance *clearance, uint64_t digest,
+                                       uint8_t w);
+
+/* Compares the followers' hashes with this node's. */
+void readiness_compare(const struct owners *owners, struct term *term);
+
+/* Has all members asked whether they keep hints in the command's slot (hint_search.h). */
+void readiness_search(struct owners *owners, struct command *command);
+
+/* A PART_READ or PART_SEARCH has ended with `reply`, which is NULL without memory. */
+void readiness_on_read(struct owners *owners, struct working_key *key, struct client_reply *reply);
+void readiness_on_search(struct owners *owners, struct command *command,
+                         const struct client_reply *reply);
+
+#endif

@@ -1,0 +1,190 @@
+/* The follower's side of the log. See follower.h. */
+#include "replication/owner/log/follower.h"
+
+#include <utlist.h>
+
+#include "replication/owner/strict/vote.h"
+
+/* An owner that keeps to its own limits never comes near these. */
+#define MOST_BYTES (4 * LOG_MOST_BYTES + (UINT64_C(1) << 30))
+#define MOST_ENTRIES (4 * LOG_MOST_ENTRIES)
+
+void follower_drop_arrived(struct owners *owners, struct partition *partition) {
+    struct following *following = &partition->following;
+    struct entry *entry, *next;
+    DL_FOREACH_SAFE(following->arrived, entry, next) {
+        entry_free(&owners->keys, entry);
+    }
+    following->arrived = NULL;
+    following->arrived_bytes = 0;
+}
+
+void follower_promise(struct owners *owners, struct partition *partition, uint64_t epoch,
+                      uint16_t leader) {
+    follower_drop_arrived(owners, partition);
+    partition->following =
+        (struct following){.promised = epoch, .leader = leader, .heard_us = owners_now_us(owners)};
+    if (leader != MEMBER_NONE)
+        partition->following.leader_process = liveness_process(&owners->liveness, leader);
+}
+
+static bool has_log_of_epoch(const struct partition *partition) {
+    return partition->log.head.id != 0 &&
+           partition->log.head.epoch == partition->following.promised;
+}
+
+/* The index of the last entry that it has of the promised epoch, accepted or not; 0: none. */
+static uint64_t last_arrived(const struct partition *partition) {
+    if (partition->following.arrived != NULL)
+        return partition->following.arrived->prev->index;
+    return has_log_of_epoch(partition) ? partition->log.last : 0;
+}
+
+static enum rd_err take_entry(struct owners *owners, struct partition *partition,
+                              const struct owner_message *message) {
+    struct following *following = &partition->following;
+    const struct oplog *log = &partition->log;
+    const bool is_reset = message->kind == MESSAGE_RESET;
+    struct entry *entry;
+    if (is_reset && (message->round.log_id == 0 || message->round.homes < 2 ||
+                     message->round.homes > PREFLIST_MAX_N))
+        return RD_EPROTO;
+    if (!is_reset &&
+        (following->arrived_bytes + log->bytes > MOST_BYTES ||
+         message->round.index - log->last + log->count > MOST_ENTRIES) &&
+        has_log_of_epoch(partition))
+        return RD_OK;
+    const enum rd_err err =
+        entry_unpack(&owners->keys, partition->number, message->payload, &entry);
+    if (err != RD_OK)
+        return err == RD_EPROTO ? err : RD_OK;
+    entry->index = message->round.index;
+    if (is_reset) {
+        entry->resets =
+            (struct log_head){message->round.log_id, message->epoch, (uint8_t)message->round.homes};
+        follower_drop_arrived(owners, partition);
+    }
+    DL_APPEND(following->arrived, entry);
+    following->arrived_bytes += entry->bytes;
+    return RD_OK;
+}
+
+enum rd_err follower_on_round(struct owners *owners, struct partition *partition,
+                              const struct owner_message *message) {
+    struct following *following = &partition->following;
+    const uint64_t index = message->round.index, last = last_arrived(partition);
+    const bool follows = last != 0 && index == last + 1;
+    if (index == 0 || message->round.attempt == 0 ||
+        (message->kind == MESSAGE_POLL && !sessions_can_apply(message->payload)))
+        return RD_EPROTO;
+    following->heard_us = owners_now_us(owners);
+    following->attempt = most(following->attempt, message->round.attempt);
+    following->commit = most(following->commit, message->round.commit);
+    following->settled = most(following->settled, message->round.settled);
+    partition_make_due(owners, partition);
+    partition_make_untidy(owners, partition);
+    if (message->kind == MESSAGE_POLL && has_log_of_epoch(partition))
+        (void)sessions_apply(&partition->log.sessions, message->payload, owners_now_us(owners));
+    if (index > last &&
+        (message->kind == MESSAGE_RESET || (message->kind == MESSAGE_ENTRY && follows)))
+        return take_entry(owners, partition, message);
+    following->owes_ack = true;
+    if (index > last)
+        following->rejected = message->round.attempt;
+    return RD_OK;
+}
+
+void follower_fail(struct owners *owners, struct partition *partition) {
+    const struct following *following = &partition->following;
+    const struct owner_message refuse =
+        partition_message(partition, MESSAGE_REFUSE, following->promised);
+    follower_drop_arrived(owners, partition);
+    oplog_forget(&owners->keys, &partition->log);
+    if (following->leader != MEMBER_NONE)
+        outbox_send(&owners->outbox, following->leader, &refuse);
+}
+
+/* Accepts the first entry that has arrived. Errors: RD_EAGAIN: its rows are not here yet, or it is
+ * rejected; any other: the log is to be forgotten. */
+static enum rd_err accept_next(struct owners *owners, struct partition *partition) {
+    struct following *following = &partition->following;
+    struct oplog *log = &partition->log;
+    struct entry *entry = following->arrived;
+    const enum pin_state state = entry_pin_state(entry);
+    uint64_t whole;
+    if (state != PIN_LOADED)
+        return state == PIN_LOADING ? RD_EAGAIN : RD_EIO;
+    const enum rd_err resolved = entry_resolve(&owners->keys, entry, following->leader, &whole);
+    if (resolved == RD_ELOADING)
+        return RD_EAGAIN;
+    if (resolved != RD_OK) {
+        follower_drop_arrived(owners, partition);
+        following->rejected = following->attempt;
+        following->whole = whole;
+        following->owes_ack = true;
+        return RD_EAGAIN;
+    }
+    DL_DELETE(following->arrived, entry);
+    following->arrived_bytes -= entry->bytes;
+    if (entry->resets.id != 0)
+        oplog_reset(&owners->keys, log, entry);
+    else
+        oplog_append(log, entry, false);
+    const enum rd_err err =
+        sessions_apply(&log->sessions, resp_slice_of(&entry->sessions), owners_now_us(owners));
+    buf_free(&entry->sessions);
+    return err;
+}
+
+static enum rd_err apply_committed(struct owners *owners, struct partition *partition) {
+    struct oplog *log = &partition->log;
+    if (has_log_of_epoch(partition) && partition->following.leader != MEMBER_NONE) {
+        const bool decides = (log->head.homes <= 3 && partition->vote == NULL) ||
+                             RD_PLANTED(owners->core, APPLIED_WITHOUT_A_MAJORITY);
+        const uint64_t commit = least(log->last, partition->following.commit);
+        if (decides || (log->entries != NULL && commit >= log->entries->index))
+            log->commit = most(log->commit, decides ? log->last : commit);
+    }
+    return oplog_apply(&owners->keys, log);
+}
+
+/* What has been applied is mostly stored within the turn, and one acknowledgement does for both. If
+ * commits sync, the owner is told at once, so that both disks work at the same time. */
+static void acknowledge(struct owners *owners, struct partition *partition) {
+    struct following *following = &partition->following;
+    const struct oplog *log = &partition->log;
+    const uint64_t accepted = has_log_of_epoch(partition) ? vote_accepted(partition) : 0;
+    const uint64_t stored = has_log_of_epoch(partition) ? vote_stored(partition) : 0;
+    /* The owner takes a rejection to be about the entry behind `accepted`. */
+    const bool may_reject = !has_log_of_epoch(partition) || accepted == log->last;
+    if (following->leader == MEMBER_NONE || (following->rejected != 0 && !may_reject) ||
+        !(following->owes_ack || stored > following->acked_stored ||
+          (accepted > following->acked &&
+           (log->applied == log->stored || owners->core->conf.commits_sync ||
+            partition->vote != NULL))))
+        return;
+    struct owner_message ack = partition_message(partition, MESSAGE_ACK, following->promised);
+    ack.ack.accepted = following->acked = accepted;
+    ack.ack.stored = following->acked_stored = stored;
+    ack.ack.hash = partition_hash(owners, partition->number);
+    ack.ack.rejected = following->rejected;
+    ack.ack.whole = following->whole;
+    outbox_send(&owners->outbox, following->leader, &ack);
+    following->owes_ack = false;
+    following->rejected = following->whole = 0;
+}
+
+void follower_advance(struct owners *owners, struct partition *partition) {
+    enum rd_err err = apply_committed(owners, partition);
+    while (err == RD_OK && partition->following.arrived != NULL) {
+        err = accept_next(owners, partition);
+        err = err != RD_OK ? err : apply_committed(owners, partition);
+    }
+    if (err != RD_OK && err != RD_EAGAIN) {
+        follower_fail(owners, partition);
+        return;
+    }
+    if (has_log_of_epoch(partition))
+        oplog_settle(&owners->keys, &partition->log, partition->following.settled);
+    acknowledge(owners, partition);
+}

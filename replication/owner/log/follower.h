@@ -1,0 +1,30 @@
+/* A home replica as the follower of another node.
+ *
+ * It accepts the entries of the epoch that it has promised, in their order, once the rows of their
+ * keys are in memory. With up to three home replicas it and the owner are a majority, so it applies
+ * an entry at once; otherwise it waits until the owner says that it is committed. So it does in a
+ * strict database, where the owner's copy counts only once it is synced (vote.h). After a gap, or a
+ * change that does not fit its copy, it rejects the entry, and the owner sends it again. */
+#ifndef RD_REPLICATION_OWNER_LOG_FOLLOWER_H
+#define RD_REPLICATION_OWNER_LOG_FOLLOWER_H
+
+#include "replication/owner/state.h"
+
+/* From now on it accepts nothing of an earlier epoch. `leader`: as in struct following. */
+void follower_promise(struct owners *owners, struct partition *partition, uint64_t epoch,
+                      uint16_t leader);
+
+/* Takes a RESET, ENTRY or POLL of the promised epoch. Error: RD_EPROTO. */
+enum rd_err follower_on_round(struct owners *owners, struct partition *partition,
+                              const struct owner_message *message);
+
+/* Accepts, applies and acknowledges as far as it can. */
+void follower_advance(struct owners *owners, struct partition *partition);
+
+/* Its disk has failed: it forgets its log, and tells the owner. */
+void follower_fail(struct owners *owners, struct partition *partition);
+
+/* Drops the entries that wait for their rows. */
+void follower_drop_arrived(struct owners *owners, struct partition *partition);
+
+#endif

@@ -1,0 +1,618 @@
+/* The owner's side of the log. See term.h. */
+#include "replication/owner/log/term.h"
+
+#include <assert.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replication/owner/execution/fan_out.h"
+#include "replication/owner/execution/queue.h"
+#include "replication/owner/execution/readiness.h"
+#include "replication/owner/route.h"
+#include "replication/owner/sender.h"
+#include "replication/owner/strict/vote.h"
+
+/* Shares of request-timeout: how far a follower may lag behind a majority, and how long a term may
+ * drain. */
+#define LAG_SHARE 4
+#define DRAIN_SHARE 4
+
+#define REENROLL_US 1000000
+
+/* An earlier home replica gets its partition back when it has followed for so long and has all
+ * rows; else after the second time, in which it must not have been catching up, or busy. */
+#define HANDOVER_US 2000000
+#define HANDOVER_ANYWAY_US 10000000
+
+/* ---- sending --------------------------------------------------------------------------------- */
+
+static struct packer *open_round(struct owners *owners, const struct partition *partition,
+                                 uint8_t place, enum owner_message_kind kind, uint64_t index) {
+    const struct term *term = partition->term;
+    struct owner_message message = partition_message(partition, kind, term->epoch);
+    message.round.attempt = term->followers[place].attempt;
+    message.round.index = index;
+    message.round.commit = partition->log.commit;
+    message.round.settled = term->settled;
+    message.round.log_id = partition->log.head.id;
+    message.round.homes = term->homes.count;
+    liveness_note_asked(&owners->liveness, term->homes.members[place]);
+    return outbox_open(&owners->outbox, term->homes.members[place], &message);
+}
+
+static void send_entry(struct owners *owners, const struct partition *partition, uint8_t place,
+                       const struct entry *entry, uint64_t whole) {
+    entry_pack(open_round(owners, partition, place, MESSAGE_ENTRY, entry->index), entry, whole);
+    outbox_close(&owners->outbox);
+}
+
+static void send_log(struct owners *owners, const struct partition *partition, uint8_t place) {
+    const struct oplog *log = &partition->log;
+    oplog_pack(open_round(owners, partition, place, MESSAGE_RESET, log->last), log,
+               partition->term->followers[place].whole);
+    outbox_close(&owners->outbox);
+}
+
+static void send_poll(struct owners *owners, const struct partition *partition, uint8_t place) {
+    const struct oplog *log = &partition->log;
+    sessions_pack(open_round(owners, partition, place, MESSAGE_POLL, log->last), &log->sessions,
+                  false);
+    outbox_close(&owners->outbox);
+    partition->term->followers[place].polled_us = owners_now_us(owners);
+}
+
+static void poll_all(struct owners *owners, const struct partition *partition) {
+    struct term *term = partition->term;
+    for (uint8_t place = 0; place < term->homes.count; place++)
+        if (term->followers[place].is_enrolled)
+            send_poll(owners, partition, place);
+    term->told_commit = partition->log.commit;
+    term->told_settled = term->settled;
+}
+
+void term_append(struct owners *owners, struct partition *partition, struct entry *entry) {
+    struct term *term = partition->term;
+    struct oplog *log = &partition->log;
+    entry->index = log->last + 1;
+    entry->bytes += sizeof(*entry) + buf_len(&entry->sessions);
+    oplog_append(log, entry, true);
+    entry->depends = !term->homes.is_strict || entry->is_barrier ? log->last_change : 0;
+    term->unreleased = term->unreleased != NULL ? term->unreleased : entry;
+    term->unspread = term->unspread != NULL ? term->unspread : entry;
+    term->active_us = owners_now_us(owners);
+    if (term->homes.count == 1)
+        return;
+    for (uint8_t place = 0; place < term->homes.count; place++) {
+        struct follower *follower = &term->followers[place];
+        if (!follower->is_enrolled)
+            continue;
+        if (follower->accepted + 1 == entry->index)
+            follower->polled_us = owners_now_us(owners);
+        send_entry(owners, partition, place, entry, 0);
+    }
+    term->told_commit = log->commit;
+    term->told_settled = term->settled;
+    partition_make_untidy(owners, partition);
+}
+
+void term_tidy(struct owners *owners, struct partition *partition) {
+    struct term *term = partition->term;
+    const struct sessions *sessions = &partition->log.sessions;
+    uint64_t floors = 0;
+    for (uint32_t i = 0; i < sessions->count; i++)
+        floors += sessions->items[i].floor;
+    if (floors != term->told_floors || term->settled != term->told_settled)
+        poll_all(owners, partition);
+    term->told_floors = floors;
+}
+
+/* ---- followers ------------------------------------------------------------------------------- */
+
+bool term_is_as_planned(const struct term *term) {
+    return term->place == 0 && term_count_enrolled(term) == term->homes.count;
+}
+
+static void enroll(struct owners *owners, struct partition *partition, uint8_t place) {
+    struct follower *follower = &partition->term->followers[place];
+    follower->is_enrolled = true;
+    follower->equal = follower->hash = follower->whole = 0;
+    follower->attempt++;
+    follower->since_us = follower->polled_us = owners_now_us(owners);
+    send_log(owners, partition, place);
+}
+
+static void drop(struct owners *owners, struct partition *partition, uint8_t place) {
+    struct follower *follower = &partition->term->followers[place];
+    core_trace(owners->core, "partition %u drops follower %u", partition->number, place);
+    follower->is_enrolled = false;
+    partition_make_untidy(owners, partition);
+    follower->since_us = owners_now_us(owners);
+    if (partition->log.entries != NULL || partition->queue.first != NULL)
+        partition_make_due(owners, partition);
+}
+
+void term_on_lost(struct owners *owners, struct partition *partition, uint16_t member) {
+    struct term *term = partition->term;
+    const uint8_t place = homes_place(&term->homes, member);
+    if (place < term->homes.count && term->followers[place].is_enrolled)
+        drop(owners, partition, place);
+    if (term->reserved.sender == liveness_process(&owners->liveness, member))
+        term->reserved.until_us = 0;
+}
+
+/* It gets the entries behind those that it has, the first with the keys that it asks for whole. */
+static void send_again(struct owners *owners, struct partition *partition, uint8_t place,
+                       uint64_t accepted) {
+    struct follower *follower = &partition->term->followers[place];
+    const struct entry *entry = accepted != 0 ? oplog_find(&partition->log, accepted + 1) : NULL;
+    follower->attempt++;
+    owners->core->stats.entries_repeated++;
+    if (entry == NULL || entry->resets.id != 0) {
+        send_log(owners, partition, place);
+        return;
+    }
+    for (uint64_t whole = follower->whole; entry != NULL; entry = entry->next, whole = 0)
+        send_entry(owners, partition, place, entry, whole);
+}
+
+static void on_ack(struct owners *owners, struct partition *partition, uint8_t place,
+                   const struct owner_message *message) {
+    struct follower *follower = &partition->term->followers[place];
+    const uint64_t accepted = message->ack.accepted, stored = message->ack.stored;
+    if (accepted > partition->log.last || stored > accepted)
+        return;
+    follower->has_promised = true;
+    if (accepted > follower->accepted || stored > follower->stored)
+        follower->polled_us = owners_now_us(owners);
+    if (accepted > follower->accepted)
+        follower->whole = 0;
+    if (accepted >= follower->accepted && stored >= follower->stored)
+        follower->hash = message->ack.hash;
+    follower->accepted = most(follower->accepted, accepted);
+    follower->stored = most(follower->stored, stored);
+    if (follower->is_enrolled && message->ack.rejected == follower->attempt) {
+        follower->whole |= message->ack.whole;
+        send_again(owners, partition, place, accepted);
+    }
+    if (partition->term->unspread != NULL || partition->term->unreleased != NULL ||
+        partition->log.entries != NULL || partition->queue.first != NULL)
+        partition_make_due(owners, partition);
+}
+
+void term_on_answer(struct owners *owners, struct partition *partition, uint16_t member,
+                    const struct owner_message *message) {
+    struct term *term = partition->term;
+    const uint8_t place = homes_place(&term->homes, member);
+    if (place == term->homes.count || place == term->place ||
+        term->followers[place].process != liveness_process(&owners->liveness, member))
+        return;
+    if (message->kind == MESSAGE_ACK)
+        on_ack(owners, partition, place, message);
+    else if (message->refuse.promised != 0)
+        term_end(owners, partition);
+    else if (term->followers[place].is_enrolled)
+        drop(owners, partition, place);
+}
+
+/* ---- beginning and end ----------------------------------------------------------------------- */
+
+enum rd_err term_begin(struct owners *owners, struct partition *partition,
+                       const struct homes *homes, const uint64_t *processes) {
+    struct oplog *log = &partition->log;
+    struct entry *first = log->entries;
+    struct term *term = calloc(1, sizeof(*term) + homes->count * sizeof(*term->followers));
+    assert(partition->term == NULL && first != NULL && first->next == NULL);
+    if (term == NULL)
+        return RD_ENOMEM;
+    *term = (struct term){.epoch = log->head.epoch,
+                          .homes = *homes,
+                          .place = homes_place(homes, MEMBER_SELF),
+                          .successor = MEMBER_NONE,
+                          .unreleased = first,
+                          .unspread = first,
+                          .trust_index = first->index,
+                          .trust_serial = ++owners->serial,
+                          .active_us = owners_now_us(owners)};
+    first->depends = homes->is_strict ? 0 : log->last_change;
+    first->w = (uint8_t)owners->core->conf.w;
+    partition->term = term;
+    owners->core->stats.partitions_led++;
+    partition->owned_epoch = term->epoch;
+    for (uint32_t i = 0; i < log->sessions.count; i++) {
+        struct session *session = &log->sessions.items[i];
+        session->received = session->answered = 0;
+        session->is_present = false;
+    }
+    for (uint8_t place = 0; place < homes->count; place++) {
+        term->followers[place].process = processes[place];
+        if (place != term->place && processes[place] != 0 &&
+            liveness_counts(&owners->liveness, homes, homes->members[place]))
+            enroll(owners, partition, place);
+    }
+    partition_make_due(owners, partition);
+    partition_make_untidy(owners, partition);
+    return RD_OK;
+}
+
+static void say_ended(struct owners *owners, const struct partition *partition) {
+    const struct term *term = partition->term;
+    const struct sessions *sessions = &partition->log.sessions;
+    struct owner_message ended = partition_message(partition, MESSAGE_ENDED, term->epoch);
+    ended.ended.is_sure = 1;
+    for (uint8_t place = 0; place < term->homes.count; place++)
+        if (term->followers[place].is_enrolled)
+            outbox_send(&owners->outbox, term->homes.members[place], &ended);
+    const struct session *own = sessions_find(sessions, owners->core->process);
+    ended.ended.has_last = 1;
+    ended.ended.sender = owners->core->process;
+    ended.ended.last = own != NULL ? own->last : 0;
+    outbox_send(&owners->outbox, MEMBER_SELF, &ended);
+    for (uint32_t i = 0; i < sessions->count; i++) {
+        const struct session *at = &sessions->items[i];
+        ended.ended.sender = at->sender;
+        ended.ended.last = at->last;
+        if (at->is_present && at != own)
+            outbox_send(&owners->outbox, at->member, &ended);
+    }
+}
+
+void term_end(struct owners *owners, struct partition *partition) {
+    struct term *term = partition->term;
+    if (term == NULL)
+        return;
+    core_trace(owners->core, "partition %u: epoch %llu ends", partition->number,
+               (unsigned long long)term->epoch);
+    say_ended(owners, partition);
+    if (term->successor != MEMBER_NONE) {
+        const struct owner_message handover =
+            partition_message(partition, MESSAGE_HANDOVER, term->epoch);
+        outbox_send(&owners->outbox, term->successor, &handover);
+    }
+    while (partition->queue.first != NULL)
+        command_unref(&owners->commands, queue_take(owners, partition));
+    for (struct entry *entry = term->unreleased; entry != NULL; entry = entry->next) {
+        while (entry->commands != NULL) {
+            struct command *command = entry->commands;
+            entry->commands = command->running.next;
+            command_unref(&owners->commands, command);
+        }
+    }
+    free(term);
+    partition->term = NULL;
+    owners->core->stats.partitions_led--;
+    partition->following.heard_us = owners_now_us(owners);
+    partition_make_due(owners, partition);
+    partition_make_untidy(owners, partition);
+}
+
+/* ---- answering ------------------------------------------------------------------------------- */
+
+void term_send_result(struct owners *owners, const struct partition *partition,
+                      const struct session *session, uint64_t id, const struct result *result) {
+    struct owner_message message =
+        partition_message(partition, MESSAGE_RESULT, partition->term->epoch);
+    message.sender = session->sender;
+    result_pack(outbox_open(&owners->outbox, session->member, &message), id, result);
+    outbox_close(&owners->outbox);
+}
+
+void term_wake(struct owners *owners, const struct entry *entry) {
+    struct awaited *awaited = &owners->co->awaited;
+    for (uint32_t i = 0; awaited_any(awaited) && i < entry->count; i++) {
+        const struct key_change *change = &entry->changes[i];
+        const struct resp_slice name = {change->name->bytes, change->name->len};
+        if (change->wakes == WAKES_ONE)
+            awaited_wake(awaited, name);
+        else if (change->wakes == WAKES_ALL)
+            awaited_wake_all(awaited, name);
+    }
+}
+
+/* `err`, unless it is RD_OK: what those that were computed are told instead, with `text`. */
+static void release(struct owners *owners, struct partition *partition, enum rd_err err,
+                    const char *text) {
+    struct entry *entry = partition->term->unreleased;
+    partition->term->unreleased = entry->next;
+    while (entry->commands != NULL) {
+        struct command *command = entry->commands;
+        struct session *session = sessions_find(&partition->log.sessions, command->sender);
+        const bool is_own = command->sender == owners->core->process;
+        entry->commands = command->running.next;
+        if (!command->running.is_skipped && command->result.err == RD_OK && err != RD_OK &&
+            (err != RD_EUNKNOWN || command_may_write(command)))
+            command_fail(command, err, "%s", text);
+        command->result.fallbacks = (uint32_t)most(command->result.fallbacks, entry->fallbacks);
+        if (is_own && sender_awaits(command)) {
+            route_on_own_result(owners, partition, command);
+        } else if (!is_own && session != NULL && command->id > session->floor) {
+            session->answered = most(session->answered, command->id);
+            term_send_result(owners, partition, session, command->id, &command->result);
+        }
+        command_unref(&owners->commands, command);
+    }
+    if (err == RD_OK || err == RD_EUNKNOWN)
+        term_wake(owners, entry);
+}
+
+void term_fail(struct owners *owners, struct partition *partition, enum rd_err err) {
+    struct term *term = partition->term;
+    while (term != NULL && term->homes.count == 1 && !term->homes.is_strict &&
+           term->unreleased != NULL) {
+        const bool is_stored = term->unreleased->depends <= partition->log.stored;
+        release(owners, partition, is_stored ? RD_OK : err,
+                err == RD_EUNKNOWN ? "it was not stored in time: the write may have happened"
+                                   : rd_err_text(err));
+    }
+    term_end(owners, partition);
+    oplog_forget(&owners->keys, &partition->log);
+}
+
+/* ---- going on -------------------------------------------------------------------------------- */
+
+/* The highest index that `count` replicas have reached. `field`: the offset of that in a
+ * follower. */
+static uint64_t reached_by(const struct term *term, size_t field, uint64_t own, uint8_t count) {
+    uint64_t indexes[PREFLIST_MAX_N];
+    if (term->homes.count == 1)
+        return count == 1 ? own : 0;
+    for (uint8_t place = 0; place < term->homes.count; place++) {
+        uint64_t index = own;
+        uint8_t at = place;
+        if (place != term->place)
+            memcpy(&index, (const char *)&term->followers[place] + field, sizeof(index));
+        for (; at > 0 && indexes[at - 1] < index; at--)
+            indexes[at] = indexes[at - 1];
+        indexes[at] = index;
+    }
+    return count >= 1 && count <= term->homes.count ? indexes[count - 1] : 0;
+}
+
+static uint64_t stored_by(const struct partition *partition, uint8_t count) {
+    const uint64_t own = vote_stored(partition);
+    return least(own, reached_by(partition->term, offsetof(struct follower, stored), own, count));
+}
+
+/* A result is kept before it is known whether more replicas than a majority get the write. */
+void term_recall_result(const struct partition *partition, const struct session *session,
+                        struct command *command) {
+    const struct term *term = partition->term;
+    const uint8_t w = (uint8_t)least(command->w, term->homes.count);
+    const bool has_copies = command->only_reads || w <= term->homes.majority ||
+                            stored_by(partition, w) >= most(partition->log.last_change, 1);
+    struct resp_slice bytes;
+    command_decide(command, VERDICT_FORGOTTEN, RD_OK);
+    if (session == NULL || !session_find_result(session, command->id, &command->result, &bytes) ||
+        (command->result.verdict == VERDICT_DONE && command->result.err == RD_OK && !has_copies) ||
+        buf_append(&command->result.bytes, bytes.data, bytes.len) != RD_OK)
+        command_decide(command, VERDICT_FORGOTTEN, RD_OK);
+}
+
+/* True if each home replica has the entry, or a plain write has seen to it. */
+static bool spread(struct owners *owners, const struct partition *partition, struct entry *entry,
+                   const struct homes *homes) {
+    const struct term *term = partition->term;
+    uint32_t stored = 0;
+    if (entry->index > partition->log.stored)
+        return false;
+    for (uint8_t place = 0; entry->written == 0 && place < term->homes.count; place++) {
+        const struct follower *follower = &term->followers[place];
+        if (follower->is_enrolled && follower->stored < entry->index)
+            return false;
+    }
+    for (uint8_t place = 0; place < homes->count; place++) {
+        const uint8_t old = homes_place(&term->homes, homes->members[place]);
+        if (old == term->place ||
+            (old < term->homes.count && term->followers[old].stored >= entry->index))
+            stored |= UINT32_C(1) << place;
+    }
+    if (entry->written == 0 && __builtin_popcount(stored) == homes->count)
+        return true;
+    while (entry->unanswered == 0 && entry->written < entry->count)
+        fan_out_stored(owners, entry, homes, stored);
+    return fan_out_is_done(entry);
+}
+
+static bool release_next(struct owners *owners, struct partition *partition, uint64_t stored) {
+    const struct term *term = partition->term;
+    const struct core *core = owners->core;
+    struct entry *entry = term->unreleased;
+    const bool is_confirmed = entry->index <= partition->log.commit ||
+                              (entry->count == 0 && RD_PLANTED(core, READ_WITHOUT_A_ROUND));
+    if (!is_confirmed || entry->depends > most(stored, term->settled))
+        return false;
+    entry->stored_us = entry->stored_us != 0 ? entry->stored_us : owners_now_us(owners);
+    const uint8_t w = (uint8_t)least(entry->w, term->homes.count);
+    const bool has_copies =
+        entry->count == 0 || w <= term->homes.majority || entry->index <= stored_by(partition, w);
+    if (!has_copies && term->unspread != NULL && term->unspread->index <= entry->index)
+        return false;
+    if (entry->store_batch > core->stored) {
+        owners->awaits_store = true;
+        return false;
+    }
+    if (entry->store_batch != 0 && entry->count == 0 && core->store_err != RD_OK)
+        release(owners, partition, RD_ENOQUORUM, "the disk rejects writes; nothing was written");
+    else if (has_copies || entry->err == RD_OK)
+        release(owners, partition, RD_OK, NULL);
+    else
+        release(owners, partition, RD_EUNKNOWN,
+                "fewer than W replicas acknowledged: the write may have happened");
+    return true;
+}
+
+bool term_has_room(const struct partition *partition) {
+    const struct term *term = partition->term;
+    const struct oplog *log = &partition->log;
+    return !term->is_draining && log->bytes < LOG_MOST_BYTES && log->count < LOG_MOST_ENTRIES &&
+           term_count_enrolled(term) >= term->homes.majority &&
+           (term->unspread == NULL || term->unspread->unanswered == 0);
+}
+
+static void drain(struct owners *owners, struct partition *partition, uint16_t successor) {
+    struct term *term = partition->term;
+    if (!term->is_draining)
+        term->drain_us = owners_now_us(owners);
+    term->is_draining = true;
+    term->successor = successor;
+    partition_make_due(owners, partition);
+}
+
+static bool is_drained(const struct owners *owners, const struct term *term) {
+    const uint64_t limit_us =
+        owners_timeout_us(owners) / DRAIN_SHARE + core_delay_us(owners->core, term->drain_us);
+    return term->is_draining &&
+           (term->unreleased == NULL || term_count_enrolled(term) < term->homes.majority ||
+            (term->homes.count > 1 && owners_now_us(owners) - term->drain_us >= limit_us));
+}
+
+static bool has_moved(const struct term *term, const struct homes *homes) {
+    return homes->count != term->homes.count ||
+           memcmp(homes->members, term->homes.members, homes->count * sizeof(uint16_t)) != 0;
+}
+
+void term_advance(struct owners *owners, struct partition *partition, const struct homes *homes) {
+    struct term *term = partition->term;
+    struct oplog *log = &partition->log;
+    const uint8_t majority = term->homes.majority;
+    if (homes_place(homes, MEMBER_SELF) == homes->count) {
+        term_end(owners, partition); /* its rows may be erased at any time */
+        return;
+    }
+    if (!term->is_draining && (has_moved(term, homes) || term_count_enrolled(term) < majority))
+        term_review(owners, partition, homes);
+    const uint8_t voters =
+        RD_PLANTED(owners->core, OPEN_ROWS_SPREAD) ||
+                (log->commit == 0 && RD_PLANTED(owners->core, RECOVERED_IS_NOT_COMMITTED))
+            ? 1
+            : majority;
+    const uint64_t own = vote_accepted(partition);
+    log->commit =
+        most(log->commit,
+             least(own, reached_by(term, offsetof(struct follower, accepted), own, voters)));
+    const enum rd_err err = oplog_apply(&owners->keys, log);
+    if (err != RD_OK) {
+        term_fail(owners, partition, err);
+        return;
+    }
+    while (term->unspread != NULL && spread(owners, partition, term->unspread, homes))
+        term->unspread = term->unspread->next;
+    const uint64_t stored = stored_by(partition, majority);
+    while (term->unreleased != NULL && release_next(owners, partition, stored))
+        continue;
+    uint64_t settled =
+        term->unreleased != NULL ? least(stored, term->unreleased->index - 1) : stored;
+    settled = term->unspread != NULL ? least(settled, term->unspread->index - 1) : settled;
+    if (log->entries != NULL && log->entries->index <= settled) {
+        term->settled = settled;
+        oplog_settle(&owners->keys, log, settled);
+    }
+    if (term->told_commit < log->commit &&
+        (term->homes.is_strict ? term->told_commit < log->last_change : majority > 2))
+        poll_all(owners, partition); /* only now may they apply */
+    if (is_drained(owners, term))
+        term_end(owners, partition);
+}
+
+/* ---- time ------------------------------------------------------------------------------------ */
+
+static bool lags(const struct owners *owners, const struct term *term, uint8_t place) {
+    const struct follower *follower = &term->followers[place];
+    const struct entry *entry = term->unspread;
+    if (entry == NULL || entry->stored_us == 0 || follower->stored >= entry->index)
+        return false;
+    const uint64_t since_us =
+        most(most(entry->stored_us, follower->since_us), owners->liveness.late_us);
+    return term_count_enrolled(term) > term->homes.majority &&
+           owners_now_us(owners) - since_us >=
+               owners_timeout_us(owners) / LAG_SHARE +
+                   liveness_distance_us(&owners->liveness, term->homes.members[place]) +
+                   cargo_delay_us(&owners->core->cargo, since_us);
+}
+
+static void review_enrolled(struct owners *owners, struct partition *partition, uint8_t place) {
+    const struct term *term = partition->term;
+    const struct follower *follower = &term->followers[place];
+    const struct liveness *liveness = &owners->liveness;
+    const uint16_t member = term->homes.members[place];
+    const struct oplog *log = &partition->log;
+    if (liveness_is_lost(liveness, member) ||
+        follower->process != liveness_process(liveness, member) ||
+        !liveness_is_fit(liveness, partition->number, member) ||
+        (liveness_is_leaving(liveness, member) &&
+         term_count_enrolled(term) > term->homes.majority) ||
+        lags(owners, term, place))
+        drop(owners, partition, place);
+    else if ((follower->accepted < log->last || follower->stored < log->commit) &&
+             owners_now_us(owners) - follower->polled_us >= liveness_patience_us(liveness) / 3)
+        send_poll(owners, partition, place);
+}
+
+/* A replica that has restarted may have promised a higher epoch, and forgotten that. So it joins
+ * only one that is proposed from now on. */
+static void review_absent(struct owners *owners, struct partition *partition, uint8_t place) {
+    const struct term *term = partition->term;
+    const struct follower *follower = &term->followers[place];
+    const uint16_t member = term->homes.members[place];
+    if (term->is_draining || !liveness_counts(&owners->liveness, &term->homes, member))
+        return;
+    const bool is_needed = term_count_enrolled(term) < term->homes.majority;
+    if (!is_needed && (liveness_is_silent(&owners->liveness, member) ||
+                       owners_now_us(owners) - follower->since_us < REENROLL_US))
+        return;
+    if (follower->process == liveness_process(&owners->liveness, member))
+        enroll(owners, partition, place);
+    else
+        drain(owners, partition, MEMBER_SELF);
+}
+
+/* The first follower among the places before `end` that has followed for so long, or
+ * MEMBER_NONE. */
+static uint16_t find_successor(const struct owners *owners, const struct term *term, uint8_t end,
+                               uint64_t for_us) {
+    for (uint8_t place = 0; place < end; place++) {
+        const struct follower *follower = &term->followers[place];
+        const uint16_t member = term->homes.members[place];
+        if (follower->is_enrolled && follower->has_promised &&
+            owners_now_us(owners) - follower->since_us >= for_us &&
+            liveness_counts(&owners->liveness, &term->homes, member) &&
+            !liveness_is_silent(&owners->liveness, member))
+            return member;
+    }
+    return MEMBER_NONE;
+}
+
+static void review_ownership(struct owners *owners, struct partition *partition) {
+    struct term *term = partition->term;
+    const struct liveness *liveness = &owners->liveness;
+    if (!liveness_has_majority(liveness, &term->homes)) {
+        drain(owners, partition, MEMBER_NONE);
+    } else if (!liveness_counts(liveness, &term->homes, MEMBER_SELF) ||
+               mirror_is_closing(owners->co->mirror, term->homes.partition)) {
+        drain(owners, partition, find_successor(owners, term, term->homes.count, 0));
+    } else if (term->place > 0) {
+        const uint16_t earlier = find_successor(owners, term, term->place, HANDOVER_US);
+        if (earlier == MEMBER_NONE)
+            return;
+        const struct follower *follower = &term->followers[homes_place(&term->homes, earlier)];
+        readiness_compare(owners, term);
+        const uint64_t since_us =
+            most(follower->since_us, liveness_busy_until_us(liveness, earlier));
+        if (follower->equal != 0 || owners_now_us(owners) >= since_us + HANDOVER_ANYWAY_US)
+            drain(owners, partition, earlier);
+    }
+}
+
+void term_review(struct owners *owners, struct partition *partition, const struct homes *homes) {
+    struct term *term = partition->term;
+    if (has_moved(term, homes) && !term->is_draining)
+        drain(owners, partition, MEMBER_SELF);
+    for (uint8_t place = 0; place < term->homes.count; place++)
+        if (term->followers[place].is_enrolled)
+            review_enrolled(owners, partition, place);
+    for (uint8_t place = 0; place < term->homes.count; place++)
+        if (place != term->place && !term->followers[place].is_enrolled)
+            review_absent(owners, partition, place);
+    if (!term->is_draining)
+        review_ownership(owners, partition);
+}

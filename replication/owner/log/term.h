@@ -1,0 +1,65 @@
+/* A node as the owner of a partition, for one epoch.
+ *
+ *     term_begin --> SERVING --another should own, or a home replica has changed--> DRAINING
+ *                       |                                                              |
+ *                       +--a higher epoch, a failed commit--> term_end <--all answered-+
+ *
+ * Each entry goes to all enrolled followers at once, with any number in flight. It is committed
+ * when a majority has accepted it, and its commands are answered when a majority and W have stored
+ * it; in a strict database at once, since logs are on disk there. A follower that is lost or lags
+ * is dropped: it gets changes as plain writes (fan_out.h) until it is enrolled again, with the
+ * whole log. */
+#ifndef RD_REPLICATION_OWNER_LOG_TERM_H
+#define RD_REPLICATION_OWNER_LOG_TERM_H
+
+#include "replication/owner/state.h"
+
+/* Makes this node the owner. Its log has just been reset to one entry of the new epoch.
+ * `processes`: by place, as in struct follower. Error: RD_ENOMEM. */
+enum rd_err term_begin(struct owners *owners, struct partition *partition,
+                       const struct homes *homes, const uint64_t *processes);
+
+/* Ends the term, if there is one. The log stays, and senders send their open commands again. */
+void term_end(struct owners *owners, struct partition *partition);
+
+/* The same after an error of the own disk, by which the log is lost. */
+void term_fail(struct owners *owners, struct partition *partition, enum rd_err err);
+
+/* True if commands may be computed now. */
+bool term_has_room(const struct partition *partition);
+
+/* Takes over an entry with its commands, appends it to the log, and sends it. */
+void term_append(struct owners *owners, struct partition *partition, struct entry *entry);
+
+/* Commits, applies, answers and settles as far as it can. May end the term. `homes`: as they are
+ * now. */
+void term_advance(struct owners *owners, struct partition *partition, const struct homes *homes);
+
+/* Polls, drops and enrolls followers, and looks whether another node should own. */
+void term_review(struct owners *owners, struct partition *partition, const struct homes *homes);
+
+/* True if the first home replica is the owner, and all others follow it. */
+bool term_is_as_planned(const struct term *term);
+
+/* Tells the followers what they may drop. */
+void term_tidy(struct owners *owners, struct partition *partition);
+
+/* Takes an ACK or a REFUSE of this epoch. May end the term. */
+void term_on_answer(struct owners *owners, struct partition *partition, uint16_t member,
+                    const struct owner_message *message);
+
+/* A link to `member` has ended. */
+void term_on_lost(struct owners *owners, struct partition *partition, uint16_t member);
+
+/* Gives a command that has run the result that its session has kept. `session` may be NULL. */
+void term_recall_result(const struct partition *partition, const struct session *session,
+                        struct command *command);
+
+/* Sends a result to the sender of a session. */
+void term_send_result(struct owners *owners, const struct partition *partition,
+                      const struct session *session, uint64_t id, const struct result *result);
+
+/* Tells those who wait for its keys that an entry has left elements there. */
+void term_wake(struct owners *owners, const struct entry *entry);
+
+#endif

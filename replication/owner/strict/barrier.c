@@ -1,0 +1,166 @@
+/* Reads behind a barrier. See barrier.h. */
+#include "replication/owner/strict/barrier.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <utlist.h>
+
+#include "replication/owner/duties.h"
+#include "replication/owner/sender.h"
+#include "replication/requests/requests.h"
+
+enum barrier_step { AT_OWNER, SCANNING, DELETING };
+
+struct barrier {
+    struct barrier *prev, *next; /* in `barriers` or `passed_barriers` of struct owners */
+    enum barrier_step step;
+    uint64_t since_us;            /* when the client asked */
+    uint32_t open;                /* parts */
+    struct client_request client; /* its key is that of `key` */
+    struct blob *key;             /* a reference; or NULL */
+    struct client_reply outcome;  /* the first error, or else the page of a flush */
+};
+
+static void release(struct barrier *barrier) {
+    blob_unref(barrier->key);
+    client_reply_release(&barrier->outcome);
+    free(barrier);
+}
+
+static void note_error(struct barrier *barrier, enum rd_err err) {
+    if (barrier->outcome.err != RD_OK)
+        return;
+    barrier->outcome.err = err;
+    snprintf(barrier->outcome.text, sizeof(barrier->outcome.text), "%s", rd_err_text(err));
+}
+
+static void send_command(struct owners *owners, struct barrier *barrier, enum task task,
+                         struct resp_slice name) {
+    struct blob *key = NULL;
+    struct command *command =
+        blob_new(name.data, name.len, &key) == RD_OK ? duties_new_command(owners, key, task) : NULL;
+    blob_unref(key);
+    if (command == NULL) {
+        note_error(barrier, RD_ENOMEM);
+        return;
+    }
+    command->only_reads = task == TASK_BARRIER;
+    command->sending.from = part_requester(PART_BARRIER, barrier);
+    barrier->open++;
+    sender_submit(owners, command);
+}
+
+/* It has had one part more than were sent, so that none could end it meanwhile. */
+static void end_part(struct owners *owners, struct barrier *barrier) {
+    if (--barrier->open > 0)
+        return;
+    DL_DELETE(owners->barriers, barrier);
+    DL_APPEND(owners->passed_barriers, barrier);
+}
+
+void barrier_read(struct owners *owners, const struct client_request *client, uint32_t database) {
+    const bool has_key = !client_op_spans_keys(client->op) && client->op != CLIENT_STRICT;
+    uint8_t head[DATABASE_HEAD_BYTES];
+    const struct resp_slice any_key = {head,
+                                       database_write_key(database, resp_slice_text(""), head)};
+    struct barrier *barrier =
+        owners->open_count < owners->core->conf.max_requests ? calloc(1, sizeof(*barrier)) : NULL;
+    if (barrier == NULL ||
+        (client->key != NULL && blob_new(client->key, client->key_len, &barrier->key) != RD_OK)) {
+        const enum rd_err err = barrier == NULL ? RD_EOVERLOADED : RD_ENOMEM;
+        coordinator_turn_away(owners->co, &(struct requester){.tag = client->tag}, err,
+                              rd_err_text(err));
+        free(barrier);
+        return;
+    }
+    barrier->since_us = owners_now_us(owners);
+    barrier->client = *client;
+    barrier->client.key = barrier->key != NULL ? barrier->key->bytes : NULL;
+    barrier->client.r = (uint32_t)most(client->r, node_conf_majority(&owners->core->conf));
+    barrier->client.last_slot = (uint16_t)least(client->last_slot, strictness_slot(database));
+    barrier->client.cursor =
+        most(client->cursor, (uint64_t)strictness_slot(database) << CLIENT_CURSOR_SLOT_SHIFT);
+    barrier->open = 1;
+    DL_APPEND(owners->barriers, barrier);
+    if (!RD_PLANTED(owners->core, READ_WITHOUT_A_BARRIER))
+        send_command(owners, barrier, TASK_BARRIER,
+                     has_key ? (struct resp_slice){client->key, client->key_len} : any_key);
+    end_part(owners, barrier);
+}
+
+void barrier_on_part(struct owners *owners, struct barrier *barrier, struct client_reply *reply) {
+    if (reply == NULL) {
+        note_error(barrier, RD_ENOMEM);
+    } else if (barrier->outcome.err == RD_OK &&
+               (reply->err != RD_OK || barrier->step == SCANNING)) {
+        client_reply_release(&barrier->outcome);
+        barrier->outcome = *reply;
+        client_reply_init(reply);
+    }
+    end_part(owners, barrier);
+}
+
+static void scan_to_flush(struct owners *owners, struct barrier *barrier) {
+    const struct requester from = part_requester(PART_BARRIER, barrier);
+    struct client_request scan = barrier->client;
+    scan.op = CLIENT_SCAN;
+    scan.exact = true;
+    barrier->step = SCANNING;
+    barrier->open++;
+    requests_start_for(owners->co, &from, &scan, owners_now_us(owners));
+}
+
+static void delete_page(struct owners *owners, struct barrier *barrier) {
+    struct resp_slice key;
+    barrier->step = DELETING;
+    for (size_t at = 0; client_reply_next_key(&barrier->outcome.keys, &at, &key);)
+        send_command(owners, barrier, TASK_PUT, key);
+}
+
+static void answer(struct owners *owners, struct barrier *barrier) {
+    struct client_reply *reply = coordinator_reply_new(owners->co, RD_OK);
+    if (barrier->client.op == CLIENT_STRICT && barrier->outcome.err != RD_OK) {
+        barrier->outcome.err = RD_EUNKNOWN;
+        snprintf(barrier->outcome.text, sizeof(barrier->outcome.text),
+                 "the database is strict, but does not serve yet; send the command again");
+    }
+    if (reply != NULL) {
+        *reply = barrier->outcome;
+        client_reply_init(&barrier->outcome);
+    }
+    coordinator_answer(owners->co, &(struct requester){.tag = barrier->client.tag}, reply);
+}
+
+void barriers_advance(struct owners *owners) {
+    while (owners->passed_barriers != NULL) {
+        struct barrier *barrier = owners->passed_barriers;
+        DL_DELETE(owners->passed_barriers, barrier);
+        if (barrier->outcome.err != RD_OK || barrier->step == DELETING ||
+            barrier->client.op == CLIENT_STRICT) {
+            answer(owners, barrier);
+            release(barrier);
+        } else if (barrier->client.op != CLIENT_FLUSH) {
+            requests_start_for(owners->co, &(struct requester){.tag = barrier->client.tag},
+                               &barrier->client, barrier->since_us);
+            release(barrier);
+        } else {
+            DL_APPEND(owners->barriers, barrier);
+            barrier->open = 1;
+            if (barrier->step == AT_OWNER)
+                scan_to_flush(owners, barrier);
+            else
+                delete_page(owners, barrier);
+            end_part(owners, barrier);
+        }
+    }
+}
+
+void barriers_free(struct owners *owners) {
+    struct barrier *barrier, *next;
+    DL_CONCAT(owners->barriers, owners->passed_barriers);
+    DL_FOREACH_SAFE(owners->barriers, barrier, next) {
+        release(barrier);
+    }
+    owners->barriers = owners->passed_barriers = NULL;
+}

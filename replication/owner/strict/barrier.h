@@ -1,0 +1,26 @@
+/* Requests that read the rows of a strict database without its owner: scans, DYNGET, WATCH.
+ *
+ * A command is acknowledged when a majority has it in their logs, and gets into their rows a moment
+ * later. So such a request first sends a TASK_BARRIER, which the owner answers when a majority has
+ * stored all earlier entries. Then it reads a majority of the home replicas. It finds every write
+ * that anybody has seen, and rows have nothing that is not committed: so it is linearizable.
+ *
+ * A flush scans in that way, and has the owner delete each key. */
+#ifndef RD_REPLICATION_OWNER_STRICT_BARRIER_H
+#define RD_REPLICATION_OWNER_STRICT_BARRIER_H
+
+#include "replication/owner/state.h"
+
+/* A PART_BARRIER has ended with `reply`, which is NULL without memory, and may be emptied. */
+void barrier_on_part(struct owners *owners, struct barrier *barrier, struct client_reply *reply);
+
+/* Goes on with those whose parts have ended. */
+void barriers_advance(struct owners *owners);
+
+/* Frees all; nobody is answered. */
+void barriers_free(struct owners *owners);
+
+/* Does owners_read_strictly (owners.h). */
+void barrier_read(struct owners *owners, const struct client_request *client, uint32_t database);
+
+#endif

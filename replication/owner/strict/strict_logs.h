@@ -1,0 +1,32 @@
+/* What the partitions of strict databases do besides the others: they see to their votes
+ * (vote.h). */
+#ifndef RD_REPLICATION_OWNER_STRICT_STRICT_LOGS_H
+#define RD_REPLICATION_OWNER_STRICT_STRICT_LOGS_H
+
+#include "replication/owner/state.h"
+
+/* Gives up the votes in databases that have lost rows. To be called before any partition runs. */
+void strict_logs_note_losses(struct owners *owners);
+
+/* Before and after a strict partition runs. False: its vote is not loaded, and it must wait. */
+bool strict_log_prepare(struct owners *owners, struct partition *partition,
+                        const struct homes *homes);
+void strict_log_conclude(struct owners *owners, struct partition *partition);
+
+/* Opens the partitions of new strict databases, and tidies all. To be called about each
+ * PEERS_TICK_US. */
+void strict_logs_tick(struct owners *owners);
+
+/* A commit has ended with `err`. */
+void strict_logs_on_commit(struct owners *owners, enum rd_err err);
+
+/* Counts the keys of the stored logs as touched (watched.h). */
+void strict_logs_touch(const struct owners *owners);
+
+/* Does owners_give_votes (owners.h). */
+bool strict_logs_give_votes(struct owners *owners, const struct place_gift *gift);
+
+/* Does owners_use_database (owners.h). */
+bool strict_logs_use_database(const struct owners *owners, uint32_t database);
+
+#endif

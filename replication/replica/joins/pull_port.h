@@ -1,0 +1,30 @@
+/* How a replica has a collection pulled (pulls.h), of which it knows no more than this. */
+#ifndef RD_REPLICATION_REPLICA_JOINS_PULL_PORT_H
+#define RD_REPLICATION_REPLICA_JOINS_PULL_PORT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct replica_entry;
+
+/* Whom a pull asks, and for what. */
+struct pull_source {
+    uint16_t member;    /* may be this node, for its hint */
+    bool is_hint;       /* what that member keeps for others, and not its own copy */
+    bool wants_all;     /* also the leaves that the clock says are equal */
+    bool is_background; /* nobody waits, so it heeds handoff-rate */
+};
+
+struct pull_port {
+    /* Lists the other home replicas of a slot that can be asked, and returns how many there are. */
+    size_t (*list_homes)(const struct pull_port *port, uint16_t slot, uint16_t *out);
+    /* Begins a pull into a loaded entry of the node's own copies. It ends with replica_on_pulled,
+     * in a later step. False: it could not begin. */
+    bool (*begin)(struct pull_port *port, struct replica_entry *entry,
+                  const struct pull_source *source);
+    /* Somebody has come to wait for the pull into that entry. */
+    void (*hurry)(struct pull_port *port, const struct replica_entry *entry);
+};
+
+#endif

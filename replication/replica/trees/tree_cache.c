@@ -1,0 +1,361 @@
+/* Nodes of trees in memory. See tree_cache.h. */
+#include "replication/replica/trees/tree_cache.h"
+
+#include <utlist.h>
+
+#include "replication/version/bytes.h"
+
+#define FIRST_BUCKETS 256
+#define MOST_SPARE 64
+#define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+
+/* What is to become of a node's row in SPACE_DROPPED_NODES. */
+enum listing { LISTING_STAYS, LISTING_IS_ADDED, LISTING_IS_REMOVED };
+
+struct cached_node {
+    struct node_name name;
+    struct cached_node *next_in_bucket;
+    struct blob *row;         /* a reference; NULL: then `err` says why */
+    enum rd_err err;          /* RD_EAGAIN: only the store knows */
+    uint64_t token;           /* of its read; 0: none is under way */
+    struct tree_user *reader; /* that has it among its `fetched`; or NULL */
+    bool is_dirty;            /* it is among a user's `dirty`: */
+    bool has_new_row;
+    enum listing listing;
+    bool is_committing, is_idle;
+    struct cached_node *prev, *next; /* among the idle, the loading or the spare ones */
+    struct cached_node *next_fetched, *next_dirty, *next_committing;
+};
+
+/* ---- the table ------------------------------------------------------------------------------- */
+
+static struct cached_node **bucket_of(const struct tree_cache *cache,
+                                      const struct node_name *name) {
+    return &cache->buckets[(name->tree_id + name->number) & (cache->bucket_count - 1)];
+}
+
+static struct cached_node *find(const struct tree_cache *cache, const struct node_name *name) {
+    struct cached_node *node = cache->count > 0 ? *bucket_of(cache, name) : NULL;
+    while (node != NULL &&
+           (node->name.number != name->number || node->name.tree_id != name->tree_id))
+        node = node->next_in_bucket;
+    return node;
+}
+
+/* Without memory the table stays as it is, which is only slower. */
+static void grow(struct tree_cache *cache) {
+    const size_t before = cache->bucket_count, count = most(FIRST_BUCKETS, 2 * before);
+    struct cached_node **old = cache->buckets;
+    struct cached_node **buckets = calloc(count, sizeof(struct cached_node *));
+    if (buckets == NULL)
+        return;
+    cache->buckets = buckets;
+    cache->bucket_count = count;
+    for (size_t i = 0; i < before; i++) {
+        for (struct cached_node *node = old[i], *next; node != NULL; node = next) {
+            next = node->next_in_bucket;
+            LL_PREPEND2(*bucket_of(cache, &node->name), node, next_in_bucket);
+        }
+    }
+    free(old);
+}
+
+enum rd_err tree_cache_reserve(struct tree_cache *cache, size_t count) {
+    if (cache->bucket_count == 0)
+        grow(cache);
+    for (; cache->spare_count < count; cache->spare_count++) {
+        struct cached_node *node = malloc(sizeof *node);
+        if (node == NULL)
+            return RD_ENOMEM;
+        LL_PREPEND(cache->spare, node);
+    }
+    return cache->bucket_count > 0 ? RD_OK : RD_ENOMEM;
+}
+
+/* One has been reserved. */
+static struct cached_node *add(struct tree_cache *cache, const struct node_name *name) {
+    struct cached_node *node = cache->spare;
+    cache->spare = node->next;
+    cache->spare_count--;
+    if (cache->count >= cache->bucket_count)
+        grow(cache);
+    *node = (struct cached_node){.name = *name, .err = RD_EAGAIN};
+    LL_PREPEND2(*bucket_of(cache, name), node, next_in_bucket);
+    cache->count++;
+    return node;
+}
+
+static void set_row(struct tree_cache *cache, struct cached_node *node, struct blob *row,
+                    enum rd_err err) {
+    cache->bytes -= node->row != NULL ? node->row->len + sizeof *node : 0;
+    cache->bytes += row != NULL ? row->len + sizeof *node : 0;
+    (void)blob_ref(row);
+    blob_unref(node->row);
+    node->row = row;
+    node->err = row != NULL ? RD_OK : err;
+}
+
+static void leave_idle(struct tree_cache *cache, struct cached_node *node) {
+    if (node->is_idle)
+        DL_DELETE(cache->idle, node);
+    node->is_idle = false;
+}
+
+static void evict(struct tree_cache *cache, struct cached_node *node) {
+    leave_idle(cache, node);
+    set_row(cache, node, NULL, RD_EAGAIN);
+    LL_DELETE2(*bucket_of(cache, &node->name), node, next_in_bucket);
+    cache->count--;
+    LL_PREPEND(cache->spare, node);
+    cache->spare_count++;
+}
+
+/* If nothing holds the node it becomes the newest idle one, or goes if it has no row. */
+static void release(struct tree_cache *cache, struct cached_node *node) {
+    if (node->token != 0 || node->reader != NULL || node->is_dirty || node->is_committing)
+        return;
+    if (node->row == NULL) {
+        evict(cache, node);
+        return;
+    }
+    leave_idle(cache, node);
+    DL_APPEND(cache->idle, node);
+    node->is_idle = true;
+}
+
+static void release_fetched(struct tree_cache *cache, struct tree_user *user) {
+    if (user->fetched != NULL)
+        DL_DELETE(cache->users, user);
+    while (user->fetched != NULL) {
+        struct cached_node *node = user->fetched;
+        user->fetched = node->next_fetched;
+        node->reader = NULL;
+        release(cache, node);
+    }
+    user->loading = 0;
+}
+
+void tree_user_free(struct tree_cache *cache, struct tree_user *user) {
+    tree_cache_revert(cache, user);
+    release_fetched(cache, user);
+}
+
+void tree_cache_evict(struct tree_cache *cache) {
+    const uint64_t wanted = cache->core->conf.tree_cache_bytes;
+    while (cache->idle != NULL && cache->bytes > (wanted != 0 ? wanted : TREE_CACHE_DEFAULT_BYTES))
+        evict(cache, cache->idle);
+}
+
+void tree_cache_trim(struct tree_cache *cache) {
+    for (struct tree_user *user = cache->users, *next; user != NULL; user = next) {
+        next = user->next;
+        if (user->loading == 0 && user->held_until_us <= cache->core->now.mono_us)
+            release_fetched(cache, user);
+    }
+    tree_cache_evict(cache);
+    for (; cache->spare_count > MOST_SPARE; cache->spare_count--) {
+        struct cached_node *node = cache->spare;
+        cache->spare = node->next;
+        free(node);
+    }
+}
+
+void tree_cache_free(struct tree_cache *cache) {
+    for (size_t i = 0; i < cache->bucket_count; i++)
+        while (cache->buckets[i] != NULL)
+            evict(cache, cache->buckets[i]);
+    for (struct cached_node *node = cache->spare, *next; node != NULL; node = next) {
+        next = node->next;
+        free(node);
+    }
+    free(cache->buckets);
+    *cache = (struct tree_cache){0};
+}
+
+struct tree_access tree_cache_access(struct tree_cache *cache, struct tree_source *source,
+                                     bool is_hint) {
+    const uint32_t entries = cache->core->conf.tree_node_entries;
+    const uint64_t id = (cache->core->process + ++cache->last_id * ODD_FACTOR) & ~TREE_OF_HINT;
+    return (struct tree_access){
+        .source = source,
+        .shape = {COLLECTION_NODE_BYTES, entries != 0 ? entries : UINT32_MAX},
+        .unused_id = most(id, 1) | (is_hint ? TREE_OF_HINT : 0)};
+}
+
+/* ---- reading --------------------------------------------------------------------------------- */
+
+static void write_key(const struct node_name *name, uint8_t key[TREE_NODE_KEY_BYTES]) {
+    bytes_put_u64(key, name->tree_id);
+    bytes_put_u64(key + sizeof name->tree_id, name->number);
+}
+
+/* As with the queue of effects, the process ends if a few bytes for one are not to be had. */
+static struct row_key row_key_of(const struct node_name *name, uint8_t space) {
+    struct row_key at = {space, name->slot, NULL};
+    if (blob_alloc(TREE_NODE_KEY_BYTES, &at.key) != RD_OK)
+        abort();
+    write_key(name, at.key->bytes);
+    return at;
+}
+
+static void take_row(struct tree_cache *cache, struct cached_node *node, struct blob *row) {
+    const bool is_valid =
+        row != NULL && btree_node_is_valid((struct resp_slice){row->bytes, row->len});
+    set_row(cache, node, is_valid ? row : NULL, RD_ECORRUPT);
+}
+
+static void peek(struct tree_cache *cache, struct cached_node *node) {
+    const struct store_view *view = &cache->core->view;
+    uint8_t key[TREE_NODE_KEY_BYTES];
+    struct peeked_row peeked;
+    write_key(&node->name, key);
+    if (view->peek_node == NULL ||
+        !view->peek_node(view->arg, node->name.slot, (struct resp_slice){key, sizeof key}, &peeked))
+        return;
+    struct blob *row = peeked.bytes.data != NULL ? blob_ref(peeked.large) : NULL;
+    if (peeked.bytes.data != NULL && row == NULL &&
+        blob_new(peeked.bytes.data, peeked.bytes.len, &row) != RD_OK)
+        return;
+    take_row(cache, node, row);
+    blob_unref(row);
+}
+
+static void fetch(struct tree_cache *cache, struct tree_user *user, struct cached_node *node) {
+    struct effect *effect = effects_push(cache->core->effects, EFF_STORE_GET);
+    effect->store_get.token = node->token = ++cache->last_token | TREE_CACHE_TOKEN;
+    effect->store_get.at = row_key_of(&node->name, SPACE_TREE_NODES);
+    DL_APPEND(cache->loading, node);
+    if (user->fetched == NULL)
+        DL_APPEND(cache->users, user);
+    LL_PREPEND2(user->fetched, node, next_fetched);
+    node->reader = user;
+    user->loading++;
+}
+
+enum rd_err tree_cache_load(struct tree_cache *cache, struct tree_user *user,
+                            const struct node_name *name, struct blob **out) {
+    struct cached_node *node = find(cache, name);
+    if (node == NULL) {
+        if (tree_cache_reserve(cache, 1) != RD_OK)
+            return RD_ENOMEM;
+        node = add(cache, name);
+        peek(cache, node);
+        if (node->err == RD_EAGAIN && user != NULL)
+            fetch(cache, user, node);
+    }
+    const enum rd_err err = node->err;
+    *out = node->row;
+    release(cache, node);
+    return err;
+}
+
+void tree_cache_got(struct tree_cache *cache, uint64_t token, enum rd_err err, struct blob *value) {
+    struct cached_node *node = NULL; /* stores mostly answer in order */
+    DL_SEARCH_SCALAR(cache->loading, node, token, token);
+    if (node == NULL)
+        return;
+    DL_DELETE(cache->loading, node);
+    node->token = 0;
+    if (node->err != RD_EAGAIN || node->is_committing) {
+        /* it has been changed meanwhile */
+    } else if (err == RD_OK || err == RD_ENOTFOUND || err == RD_ECORRUPT) {
+        take_row(cache, node, err == RD_OK ? value : NULL);
+    } else {
+        cache->core->stats.store_errors++;
+        node->err = err == RD_ENOMEM ? err : RD_EIO;
+    }
+    struct tree_user *user = node->reader;
+    release(cache, node);
+    if (user != NULL && --user->loading == 0)
+        user->on_loaded(user);
+}
+
+/* ---- writing --------------------------------------------------------------------------------- */
+
+static struct cached_node *make_dirty(struct tree_cache *cache, struct tree_user *user,
+                                      const struct node_name *name) {
+    struct cached_node *node = find(cache, name);
+    if (node == NULL)
+        node = add(cache, name);
+    leave_idle(cache, node);
+    if (!node->is_dirty)
+        LL_PREPEND2(user->dirty, node, next_dirty);
+    node->is_dirty = true;
+    return node;
+}
+
+void tree_cache_change(struct tree_cache *cache, struct tree_user *user,
+                       const struct node_name *name, enum btree_fate fate, struct blob *row) {
+    struct cached_node *node = make_dirty(cache, user, name);
+    if (fate == BTREE_DROP) {
+        node->listing = LISTING_IS_ADDED;
+        return;
+    }
+    node->has_new_row = true;
+    set_row(cache, node, fate == BTREE_WRITE ? row : NULL, RD_ECORRUPT);
+}
+
+void tree_cache_erase_dropped(struct tree_cache *cache, struct tree_user *user,
+                              const struct node_name *name) {
+    tree_cache_change(cache, user, name, BTREE_ERASE, NULL);
+    find(cache, name)->listing = LISTING_IS_REMOVED;
+}
+
+/* Takes `value` over. */
+static void put(struct tree_cache *cache, const struct cached_node *node, uint8_t space,
+                struct blob *value) {
+    struct effect *effect = effects_push(cache->core->effects, EFF_STORE_PUT);
+    effect->store_put.at = row_key_of(&node->name, space);
+    effect->store_put.value = value;
+}
+
+static void put_listing(struct tree_cache *cache, const struct cached_node *node) {
+    struct blob *value = NULL;
+    if (node->listing == LISTING_IS_ADDED && blob_new("", 1, &value) != RD_OK)
+        abort(); /* see row_key_of */
+    put(cache, node, SPACE_DROPPED_NODES, value);
+    cache->has_dropped |= value != NULL;
+}
+
+uint64_t tree_cache_flush(struct tree_cache *cache, struct tree_user *user) {
+    uint64_t bytes = 0;
+    while (user->dirty != NULL) {
+        struct cached_node *node = user->dirty;
+        user->dirty = node->next_dirty;
+        if (node->has_new_row)
+            put(cache, node, SPACE_TREE_NODES, blob_ref(node->row));
+        if (node->listing != LISTING_STAYS)
+            put_listing(cache, node);
+        bytes +=
+            TREE_NODE_KEY_BYTES + (node->has_new_row && node->row != NULL ? node->row->len : 0);
+        node->is_dirty = node->has_new_row = false;
+        node->listing = LISTING_STAYS;
+        if (!node->is_committing)
+            LL_PREPEND2(cache->committing, node, next_committing);
+        node->is_committing = true;
+    }
+    return bytes;
+}
+
+void tree_cache_revert(struct tree_cache *cache, struct tree_user *user) {
+    while (user->dirty != NULL) {
+        struct cached_node *node = user->dirty;
+        user->dirty = node->next_dirty;
+        if (node->has_new_row)
+            set_row(cache, node, NULL, RD_EAGAIN);
+        node->is_dirty = node->has_new_row = false;
+        node->listing = LISTING_STAYS;
+        release(cache, node);
+    }
+}
+
+void tree_cache_stored(struct tree_cache *cache, enum rd_err err) {
+    while (cache->committing != NULL) {
+        struct cached_node *node = cache->committing;
+        cache->committing = node->next_committing;
+        node->is_committing = false;
+        if (err != RD_OK && !node->has_new_row)
+            set_row(cache, node, NULL, RD_EAGAIN);
+        release(cache, node);
+    }
+}

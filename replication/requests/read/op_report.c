@@ -1,0 +1,174 @@
+/* DYNREPLICAS. Replies when all have answered or the deadline has come, whichever is first. A home asks itself first: those that hold the same
+ * as it does need not send it (WAIT asks again and again). */
+#include "replication/requests/read/op_report.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "replication/requests/read/op_read.h"
+#include "replication/requests/read/tally.h"
+
+void op_report_release(struct request *request) {
+    client_reply_free(request->report.reply);
+    tally_free(&request->report.tally);
+}
+
+static void finish(struct coordinator *co, struct request *request) {
+    struct op_report *op = &request->report;
+    if (tally_cannot_compare(&op->tally)) {
+        coordinator_fail(co, request, RD_ETOOBIG, READ_DIGESTS_DIFFER);
+        return;
+    }
+    struct client_reply *reply = op->reply;
+    uint64_t digest = tally_digest(&op->tally);
+    size_t shown = 0, silent = 0;
+    for (size_t i = 0; i < reply->report_count; i++) {
+        struct replica_report report = reply->reports[i];
+        bool answered = report.state == REPLICA_OK || report.state == REPLICA_NOT_FOUND;
+        const struct holding holding = {report.digest, report.current};
+        report.current = answered && holding_is_current(&holding, digest);
+        silent += report.home && !answered;
+        if (report.home || report.state == REPLICA_OK)
+            reply->reports[shown++] = report;
+        else
+            buf_free(&report.clock);
+    }
+    reply->report_count = shown;
+    tally_give_goal(&op->tally, silent, reply);
+    request->report.reply = NULL;
+    coordinator_finish(co, request, reply);
+}
+
+bool op_report_ask(struct coordinator *co, struct request *request, uint16_t member, bool home,
+                   const struct tally *tally) {
+    if (member == MEMBER_SELF) {
+        struct asker asker = request_asker(request, 0);
+        return replica_read(home ? co->replica : co->hints, request->key, &asker) == RD_OK;
+    }
+    struct wire_msg msg = {.kind = WIRE_READ};
+    msg.read.id = request_id(request);
+    msg.read.digest = tally->own.digest;
+    msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
+    msg.read.fallback = !home;
+    if (tally->by_digest)
+        msg.read.brief = WIRE_BY_DIGEST;
+    return peers_say(co->peers, member, &msg);
+}
+
+static void ask_others(struct coordinator *co, struct request *request) {
+    struct op_report *op = &request->report;
+    op->all_asked = true;
+    for (uint8_t i = 0; i < op->count; i++)
+        if (op->members[i] != MEMBER_SELF || i >= op->home_count)
+            op->awaited +=
+                op_report_ask(co, request, op->members[i], i < op->home_count, &op->tally);
+}
+
+/* One of those that were waited for is not any more. */
+static void done_one(struct coordinator *co, struct request *request) {
+    struct op_report *op = &request->report;
+    assert(op->reply != NULL);
+    if (!op->all_asked)
+        ask_others(co, request);
+    assert(op->awaited > 0);
+    if (--op->awaited == 0 || tally_cannot_compare(&op->tally))
+        finish(co, request);
+}
+
+/* Lists the homes, and the healthy ones of the others in order of preference. */
+static void list_nodes(const struct coordinator *co, const struct request *request,
+                       struct op_report *op) {
+    uint16_t list[RING_MAX_MEMBERS];
+    op->home_count = op->count = (uint8_t)coordinator_homes(co, request, op->members);
+    size_t listed = placement_list(co->placement, request->partition, list, RING_MAX_MEMBERS);
+    for (size_t i = op->home_count; i < listed && op->count < REPORT_MAX_NODES; i++)
+        if (coordinator_healthy(co, list[i]))
+            op->members[op->count++] = list[i];
+}
+
+void op_report_start(struct coordinator *co, struct request *request,
+                     const struct client_request *client) {
+    struct op_report *op = &request->report;
+    tally_begin(&op->tally, co, client);
+    list_nodes(co, request, op);
+    op->reply = coordinator_reply_new(co, RD_OK);
+    if (op->reply != NULL)
+        op->reply->reports = calloc(op->count + 1u, sizeof(*op->reply->reports));
+    if (op->reply == NULL || op->reply->reports == NULL) {
+        coordinator_finish(co, request, NULL);
+        return;
+    }
+    op->reply->report_count = op->count;
+    op->awaited = 1; /* the node itself, or nobody */
+    for (uint8_t i = 0; i < op->count; i++) {
+        struct replica_report *report = &op->reply->reports[i];
+        const struct member *member = &co->members->items[op->members[i]];
+        report->node = member->id;
+        report->address = member->address;
+        report->home = i < op->home_count;
+        report->state = REPLICA_NO_ANSWER;
+    }
+    bool home = coordinator_is_home(co, request->partition);
+    if (!home || !op_report_ask(co, request, MEMBER_SELF, true, &op->tally))
+        done_one(co, request);
+}
+
+static void describe_clock(const struct version *version, struct buf *out) {
+    for (uint32_t i = 0; i < version->count; i++) {
+        const struct version_entry *entry = &version->entries[i];
+        if (buf_printf(out, "%s%016llx.%u:%llu", i == 0 ? "" : " ",
+                       (unsigned long long)entry->actor.incarnation, entry->actor.epoch,
+                       (unsigned long long)entry->counter) != RD_OK)
+            return; /* a shorter line is all there is memory for */
+    }
+}
+
+static void fill_line(struct op_report *op, const struct read_answer *answer, bool is_own,
+                      struct replica_report *report) {
+    struct holding holding;
+    if (!tally_count(&op->tally, answer, is_own, &holding)) {
+        report->state = REPLICA_FAILED;
+        return;
+    }
+    report->state = answer->err == RD_ENOTFOUND ? REPLICA_NOT_FOUND : REPLICA_OK;
+    report->digest = holding.digest;
+    report->current = holding.meets_goal;
+    if (answer->same && op->own != NULL) {
+        report->siblings = op->own->siblings;
+        (void)buf_append(&report->clock, buf_data(&op->own->clock), buf_len(&op->own->clock));
+    } else if (answer->object != NULL) {
+        report->siblings = answer->object->count;
+        describe_clock(&answer->object->version, &report->clock);
+    }
+    if (is_own)
+        op->own = report;
+}
+
+void op_report_answer(struct coordinator *co, struct request *request,
+                      const struct read_answer *answer) {
+    struct op_report *op = &request->report;
+    for (uint8_t i = 0; i < op->count; i++) {
+        struct replica_report *report = &op->reply->reports[i];
+        if (op->members[i] != answer->member || report->state != REPLICA_NO_ANSWER)
+            continue;
+        fill_line(op, answer, answer->member == MEMBER_SELF && report->home, report);
+        done_one(co, request);
+        return;
+    }
+}
+
+void op_report_lost(struct coordinator *co, struct request *request, uint16_t member) {
+    struct read_answer failed = {.member = member, .err = RD_ECLOSED};
+    op_report_answer(co, request, &failed);
+}
+
+void op_report_expired(struct coordinator *co, struct request *request) {
+    finish(co, request);
+}
+
+void op_report_check(const struct request *request) {
+    const struct op_report *op = &request->report;
+    assert(op->reply != NULL && op->reply->report_count == op->count);
+    assert(op->home_count <= op->count && op->count <= REPORT_MAX_NODES);
+    assert(op->awaited > 0 && (op->all_asked || op->awaited == 1));
+}

@@ -1,0 +1,172 @@
+/* WAITAOF; see op_sync.h. */
+#include "replication/requests/read/op_sync.h"
+
+#include <stdlib.h>
+
+#include "replication/requests/common/coordinator.h"
+#include "replication/requests/common/syncs.h"
+#include "replication/requests/read/op_read.h"
+#include "replication/requests/read/op_report.h"
+#include "replication/requests/read/tally.h"
+
+/* Each stage begins when the one before it has ended. Fallback replicas come first: a hint that
+ * they have handed off meanwhile is then found at its home. This node comes before the other homes,
+ * which need not send an object that it has too. */
+enum stage { STAGE_FALLBACKS, STAGE_OWN, STAGE_HOMES, STAGE_SYNC, STAGES };
+
+struct sync_member {
+    uint16_t member;
+    enum stage reads_in;
+    bool awaited;
+    bool read, synced;
+    struct holding holding;
+};
+
+struct op_sync {
+    struct tally tally;
+    uint64_t wrote_us; /* when the write began, monotonic */
+    uint64_t stage_us; /* when the stage began */
+    enum stage stage;
+    size_t count, awaited;
+    struct sync_member members[]; /* in order of preference */
+};
+
+void op_sync_release(struct request *request) {
+    if (request->sync != NULL) {
+        tally_free(&request->sync->tally);
+    }
+    free(request->sync);
+}
+
+/* True if the process of `member` that answers now was already running at `at_us`. */
+static bool runs_since(const struct coordinator *co, uint16_t member, uint64_t at_us) {
+    return member == MEMBER_SELF || co->peers->peers[member].met_us < at_us;
+}
+
+void op_sync_finish(struct coordinator *co, struct request *request) {
+    struct op_sync *op = request->sync;
+    uint64_t digest = tally_digest(&op->tally), copies = 0;
+    size_t in_doubt = 0;
+    for (size_t i = 0; i < op->count; i++) {
+        const struct sync_member *at = &op->members[i];
+        bool synced = at->synced && runs_since(co, at->member, request->started_us);
+        copies +=
+            synced && at->reads_in != STAGE_FALLBACKS && holding_is_current(&at->holding, digest);
+        in_doubt += !synced || !runs_since(co, at->member, op->wrote_us);
+    }
+    struct client_reply *reply = coordinator_reply_new(co, RD_OK);
+    if (reply != NULL) {
+        reply->number = in_doubt < op->tally.w ? copies : 0;
+        tally_give_goal(&op->tally, in_doubt, reply);
+    }
+    coordinator_finish(co, request, reply);
+}
+
+/* Asks `at` the question of this stage, if there is one for it. True if an answer may come. */
+static bool ask(struct coordinator *co, struct request *request, const struct sync_member *at) {
+    const struct op_sync *op = request->sync;
+    bool home = at->reads_in != STAGE_FALLBACKS;
+    if (op->stage == STAGE_SYNC)
+        return at->read && syncs_ask(co, at->member, request_id(request));
+    if (op->stage != at->reads_in || !coordinator_healthy(co, at->member))
+        return false;
+    return op_report_ask(co, request, at->member, home, &op->tally);
+}
+
+static void ask_all(struct coordinator *co, struct request *request) {
+    struct op_sync *op = request->sync;
+    op->stage_us = co->core->now.mono_us;
+    for (size_t i = 0; i < op->count; i++) {
+        op->members[i].awaited = ask(co, request, &op->members[i]);
+        op->awaited += op->members[i].awaited;
+    }
+}
+
+/* Goes through the stages until somebody is awaited, or ends the request. */
+static void advance(struct coordinator *co, struct request *request) {
+    struct op_sync *op = request->sync;
+    if (tally_cannot_compare(&op->tally)) {
+        coordinator_fail(co, request, RD_ETOOBIG, READ_DIGESTS_DIFFER);
+        return;
+    }
+    while (op->awaited == 0 && ++op->stage < STAGES)
+        ask_all(co, request);
+    if (op->awaited == 0)
+        op_sync_finish(co, request);
+}
+
+void op_sync_start(struct coordinator *co, struct request *request,
+                   const struct client_request *client) {
+    uint16_t list[RING_MAX_MEMBERS], homes[PREFLIST_MAX_N];
+    size_t home_count = coordinator_homes(co, request, homes);
+    size_t count = placement_list(co->placement, request->partition, list, RING_MAX_MEMBERS);
+    struct op_sync *op = calloc(1, sizeof *op + count * sizeof *op->members);
+    if (op == NULL) {
+        coordinator_finish(co, request, NULL);
+        return;
+    }
+    request->sync = op;
+    op->count = count;
+    tally_begin(&op->tally, co, client);
+    if (client->waits_us < request->started_us)
+        op->wrote_us = request->started_us - client->waits_us;
+    for (size_t i = 0; i < count; i++) {
+        op->members[i].member = list[i];
+        if (i < home_count)
+            op->members[i].reads_in = list[i] == MEMBER_SELF ? STAGE_OWN : STAGE_HOMES;
+    }
+    ask_all(co, request);
+    advance(co, request);
+}
+
+/* Stops waiting for `member`, and returns its entry; NULL if it was not awaited. */
+static struct sync_member *take(struct op_sync *op, uint16_t member) {
+    for (size_t i = 0; i < op->count; i++) {
+        struct sync_member *at = &op->members[i];
+        if (at->member == member && at->awaited) {
+            at->awaited = false;
+            op->awaited--;
+            return at;
+        }
+    }
+    return NULL;
+}
+
+void op_sync_read(struct coordinator *co, struct request *request,
+                  const struct read_answer *answer) {
+    struct op_sync *op = request->sync;
+    struct sync_member *at = op->stage == STAGE_SYNC ? NULL : take(op, answer->member);
+    if (at == NULL)
+        return;
+    at->read = tally_count(&op->tally, answer, op->stage == STAGE_OWN, &at->holding);
+    advance(co, request);
+}
+
+void op_sync_answer(struct coordinator *co, uint64_t id, uint16_t member, bool synced) {
+    struct request *request = coordinator_find(co, id);
+    if (request == NULL || request->kind != REQUEST_SYNC || request->sync->stage != STAGE_SYNC)
+        return;
+    struct sync_member *at = take(request->sync, member);
+    if (at != NULL)
+        at->synced = synced;
+    advance(co, request);
+}
+
+void op_sync_lost(struct coordinator *co, struct request *request, uint16_t member) {
+    (void)take(request->sync, member);
+    advance(co, request);
+}
+
+void op_sync_review(struct coordinator *co, struct request *request) {
+    struct op_sync *op = request->sync;
+    for (size_t i = 0; i < op->count; i++) {
+        uint16_t member = op->members[i].member;
+        if (!op->members[i].awaited)
+            continue;
+        /* A sync may take all the time that is left. */
+        if (op->stage == STAGE_SYNC ? !coordinator_may_answer(co, member)
+                                    : coordinator_holds_up(co, request, member, true, op->stage_us))
+            (void)take(op, member);
+    }
+    advance(co, request);
+}

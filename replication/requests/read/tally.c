@@ -1,0 +1,56 @@
+/* What the replicas of a key hold; see tally.h. */
+#include "replication/requests/read/tally.h"
+
+#include "replication/values/object_elements.h"
+
+void tally_begin(struct tally *tally, const struct coordinator *co,
+                 const struct client_request *client) {
+    tally->by_digest = client->by_digest;
+    tally->w = client->w != 0 ? client->w : co->core->conf.w;
+    if (client->goal != NULL) {
+        (void)object_copy(client->goal, &tally->goal);
+    }
+}
+
+bool tally_count(struct tally *tally, const struct read_answer *answer, bool is_own,
+                 struct holding *out) {
+    *out = (struct holding){0};
+    if (tally->by_digest && answer->withheld != 0) {
+        out->digest = tally->withheld = answer->withheld;
+    } else if (answer->err != RD_OK) {
+        return answer->err == RD_ENOTFOUND;
+    } else if (answer->same) {
+        *out = tally->own;
+    } else if (answer->object != NULL) {
+        if (object_merge(&tally->merged, answer->object, NULL) != RD_OK) {
+            return false;
+        }
+        out->digest = object_digest(answer->object);
+        out->meets_goal =
+            !object_is_empty(&tally->goal) && object_includes(answer->object, &tally->goal);
+    }
+    if (is_own) {
+        tally->own = *out;
+    }
+    if (tally->first == 0) {
+        tally->first = out->digest;
+    }
+    tally->is_mixed |= out->digest != 0 && out->digest != tally->first;
+    return true;
+}
+
+uint64_t tally_digest(const struct tally *tally) {
+    return tally->withheld != 0 ? tally->withheld : object_digest(&tally->merged);
+}
+
+void tally_give_goal(struct tally *tally, size_t silent, struct client_reply *reply) {
+    if (silent < tally->w && tally->withheld == 0) {
+        reply->object = tally->merged;
+        tally->merged = (struct object){0};
+    }
+}
+
+void tally_free(struct tally *tally) {
+    object_free(&tally->merged);
+    object_free(&tally->goal);
+}

@@ -1,0 +1,103 @@
+/* DBSIZE. Approximate while replicas differ or members are out of reach. */
+#include "replication/requests/scan/op_count.h"
+
+#include <assert.h>
+
+#include "replication/values/ring/database.h"
+
+static void finish(struct coordinator *co, struct request *request) {
+    struct client_reply *reply = coordinator_reply_new(co, RD_OK);
+    if (reply != NULL)
+        reply->number = request->count.sum;
+    coordinator_finish(co, request, reply);
+}
+
+/* True if this node answers for the partition. */
+static bool is_first(const struct coordinator *co, uint16_t partition) {
+    uint16_t homes[PREFLIST_MAX_N];
+    size_t count = placement_homes(co->placement, partition, homes);
+    size_t first = 0;
+    while (first < count && (!coordinator_healthy(co, homes[first]) ||
+                             member_is_filling(&co->members->items[homes[first]])))
+        first++;
+    return first < count && homes[first] == MEMBER_SELF;
+}
+
+static uint64_t above_count(const struct core *core, uint16_t first_slot, uint16_t last_slot) {
+    const struct store_view *view = &core->view;
+    return view->above_count == NULL ? 0 : view->above_count(view->arg, first_slot, last_slot);
+}
+
+/* All keys but those of other databases. */
+static uint64_t count_database_0(const struct coordinator *co) {
+    uint32_t partitions = co->core->conf.partitions;
+    uint64_t sum = 0;
+    for (uint32_t p = 0; p < partitions; p++) {
+        uint16_t first = slot_first((uint16_t)p, partitions);
+        uint16_t last = (uint16_t)(first + SLOT_COUNT / partitions - 1);
+        if (is_first(co, (uint16_t)p))
+            sum += core_live_keys(co->core, (uint16_t)p) - above_count(co->core, first, last);
+    }
+    return sum;
+}
+
+/* The live keys of a database in the partitions whose first healthy home this node is. */
+static uint64_t count_own(const struct coordinator *co, uint32_t database) {
+    if (database == 0 || database >= DATABASE_MOST)
+        return database == 0 ? count_database_0(co) : 0;
+    uint16_t slot = database_slot(database);
+    return is_first(co, slot_partition(slot, co->core->conf.partitions))
+               ? above_count(co->core, slot, slot)
+               : 0;
+}
+
+uint64_t op_count_for_peer(const struct coordinator *co, const struct wire_msg *question) {
+    const uint64_t database = question->count.database;
+    return count_own(co, database < DATABASE_MOST ? (uint32_t)database : DATABASE_MOST);
+}
+
+void op_count_start(struct coordinator *co, struct request *request,
+                    const struct client_request *client) {
+    struct op_count *op = &request->count;
+    struct wire_msg msg = {.kind = WIRE_COUNT};
+    msg.count.id = request_id(request);
+    msg.count.database = client->database;
+    op->sum = count_own(co, client->database);
+    for (uint16_t i = 1; i < co->members->count; i++) {
+        if (!coordinator_healthy(co, i) || !peers_say(co->peers, i, &msg))
+            continue; /* others count for it */
+        op->awaited[i / 8] |= (uint8_t)(1u << i % 8);
+        op->awaited_count++;
+    }
+    if (op->awaited_count == 0)
+        finish(co, request);
+}
+
+void op_count_answer(struct coordinator *co, struct request *request, uint16_t member,
+                     uint64_t number) {
+    struct op_count *op = &request->count;
+    uint8_t bit = (uint8_t)(1u << member % 8);
+    if ((op->awaited[member / 8] & bit) == 0)
+        return;
+    assert(op->awaited_count > 0);
+    op->awaited[member / 8] &= (uint8_t)~bit;
+    op->sum += number;
+    if (--op->awaited_count == 0)
+        finish(co, request);
+}
+
+void op_count_lost(struct coordinator *co, struct request *request, uint16_t member) {
+    op_count_answer(co, request, member, 0);
+}
+
+void op_count_expired(struct coordinator *co, struct request *request) {
+    finish(co, request);
+}
+
+void op_count_check(const struct request *request) {
+    const struct op_count *op = &request->count;
+    unsigned awaited = 0;
+    for (size_t i = 0; i < sizeof(op->awaited); i++)
+        awaited += (unsigned)__builtin_popcount(op->awaited[i]);
+    assert(awaited == op->awaited_count && awaited > 0);
+}

@@ -1,0 +1,28 @@
+/* DBSIZE: every healthy member counts the live keys of the partitions whose first healthy home it is, and the sum is the answer. All keys of a
+ * database above 0 lie in one of them, so all but one answer 0. */
+#ifndef RD_REPLICATION_REQUESTS_SCAN_OP_COUNT_H
+#define RD_REPLICATION_REQUESTS_SCAN_OP_COUNT_H
+
+#include "replication/requests/common/coordinator.h"
+
+/* Starts. May end the request at once. */
+void op_count_start(struct coordinator *co, struct request *request,
+                    const struct client_request *client);
+
+/* A member has counted. */
+void op_count_answer(struct coordinator *co, struct request *request, uint16_t member,
+                     uint64_t number);
+
+/* A member lost a link: its share is missing. */
+void op_count_lost(struct coordinator *co, struct request *request, uint16_t member);
+
+/* The deadline has passed: replies with what came. */
+void op_count_expired(struct coordinator *co, struct request *request);
+
+/* What this node answers to a COUNT frame. */
+uint64_t op_count_for_peer(const struct coordinator *co, const struct wire_msg *question);
+
+/* Asserts the invariants of one that has been started: somebody is awaited. */
+void op_count_check(const struct request *request);
+
+#endif

@@ -1,0 +1,47 @@
+/* The reply of a scan, and the keys of recent cursors. See op_scan_reply.h. */
+#include "replication/requests/scan/op_scan_reply.h"
+
+#include <assert.h>
+
+uint64_t scan_cursor_of(const struct scan_position *at) {
+    uint64_t place =
+        at->key == NULL ? 0 : scan_place((struct resp_slice){at->key->bytes, at->key->len});
+    return (uint64_t)at->slot << SCAN_PLACE_BITS | place;
+}
+
+static void remember(struct scan_memory *memory, uint64_t cursor, struct blob *key) {
+    if (key->len > SCAN_REMEMBERED_BYTES)
+        return;
+    uint32_t i = memory->next++ % SCAN_REMEMBERED;
+    blob_unref(memory->places[i].key);
+    memory->places[i].cursor = cursor;
+    memory->places[i].key = blob_ref(key);
+}
+
+struct blob *scan_recall(const struct scan_memory *memory, uint64_t cursor) {
+    for (uint32_t i = 0; i < SCAN_REMEMBERED; i++)
+        if (memory->places[i].key != NULL && memory->places[i].cursor == cursor)
+            return memory->places[i].key;
+    return NULL;
+}
+
+void op_scan_finish(struct coordinator *co, struct request *request) {
+    struct op_scan *op = &request->scan;
+    struct client_reply *reply = coordinator_reply_new(co, RD_OK);
+    if (reply != NULL) {
+        reply->cursor = scan_is_at_end(op) ? 0 : scan_cursor_of(&op->at);
+        assert(reply->cursor != 0 || scan_is_at_end(op));
+        reply->after_key = blob_ref(scan_is_at_end(op) ? NULL : op->at.key);
+        reply->keys = op->keys;
+        reply->kinds = op->kinds;
+        op->keys = op->kinds = (struct buf){0};
+        reply->stand_ins = op->stand_ins;
+        reply->number = op->flush ? op->deletion.deleted : op->key_count;
+        if (reply->after_key != NULL && !op->exact)
+            remember(&co->scan_memory, reply->cursor, reply->after_key);
+    }
+    if (op->flush && op->deletion.open > 0)
+        coordinator_reply(co, request, reply); /* op_flush closes it */
+    else
+        coordinator_finish(co, request, reply);
+}

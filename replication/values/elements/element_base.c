@@ -1,0 +1,214 @@
+/* Reading elements from a tree or an array. See element_base.h. */
+#include "replication/values/elements/element_base.h"
+
+#include <math.h>
+
+#include "base/bounds.h"
+
+#define SHORT_KEY_BYTES 256
+
+struct held_leaf {
+    struct blob *row; /* a reference */
+    struct held_leaf *next;
+};
+
+static int by_key(const void *a, const void *b) {
+    return ordered_element_compare(a, b);
+}
+
+void ordered_elements_sort(struct ordered_element *all, size_t count) {
+    if (count > 1)
+        qsort(all, count, sizeof *all, by_key);
+}
+
+void element_base_free(struct element_base *base) {
+    for (const struct held_leaf *held = base->held; held != NULL; held = held->next)
+        blob_unref(held->row);
+    buf_free(&base->long_key);
+    *base = (struct element_base){0};
+}
+
+/* ---- keys and values ------------------------------------------------------------------------- */
+
+struct resp_slice ordered_element_key(enum kind kind, const struct ordered_element *element,
+                                      uint8_t *at) {
+    const struct resp_slice name = element->element.name;
+    const size_t prefix_len = kind == KIND_STRING ? SCORE_BYTES : element_key_prefix_len(kind);
+    const uint64_t of_kind = (uint64_t)kind << 56 | element->order << 8;
+    bytes_put_u64(at, kind == KIND_STRING ? element->order : of_kind);
+    if (name.len > 0)
+        memcpy(at + prefix_len, name.data, name.len);
+    return (struct resp_slice){at, prefix_len + name.len};
+}
+
+static enum rd_err decode_value(const struct element_base *base, struct resp_slice siblings,
+                                struct element *out) {
+    static const uint8_t zero_score[SCORE_BYTES];
+    uint8_t room[AMOUNT_TEXT_BYTES];
+    struct resp_slice value = ormap_siblings_value(siblings, base->kind == KIND_ZSET, room);
+    if (base->kind == KIND_ZSET && (value.len != SCORE_BYTES || isnan(score_get(value.data))))
+        value = (struct resp_slice){zero_score, SCORE_BYTES}; /* as element_score has it */
+    if (value.data == room && (value.data = arena_copy(base->arena, room, value.len)) == NULL)
+        return RD_ENOMEM;
+    out->value = value.len > 0 ? value : resp_slice_text("");
+    out->expires_ms = base->kind == KIND_HASH ? ormap_siblings_own_expiry(siblings) : 0;
+    return RD_OK;
+}
+
+static enum rd_err decode(const struct element_base *base, struct btree_entry entry,
+                          struct ordered_element *out) {
+    const bool is_score = base->kind == KIND_STRING;
+    const size_t prefix_len = is_score ? SCORE_BYTES : element_key_prefix_len(base->kind);
+    if (entry.key.len < prefix_len)
+        return RD_ECORRUPT;
+    *out = (struct ordered_element){
+        .element.name = {entry.key.data + prefix_len, entry.key.len - prefix_len}};
+    for (size_t i = is_score ? 0 : 1; i < prefix_len; i++)
+        out->order = out->order << 8 | entry.key.data[i];
+    return is_score ? RD_OK : decode_value(base, entry.value, &out->element);
+}
+
+/* ---- leaves ---------------------------------------------------------------------------------- */
+
+static enum rd_err enter_leaf(struct element_base *base, const struct btree_cursor *leaf) {
+    struct blob *row = leaf->leaf.row;
+    if (row != NULL && (base->held == NULL || base->held->row != row)) {
+        struct held_leaf *held = arena_alloc(base->arena, sizeof *held);
+        if (held == NULL)
+            return RD_ENOMEM;
+        *held = (struct held_leaf){blob_ref(row), base->held};
+        base->held = held;
+    }
+    base->leaf = *leaf;
+    return RD_OK;
+}
+
+static bool leaf_spans(const struct btree_node *leaf, struct resp_slice key) {
+    return leaf->count > 0 && btree_is_below(key, leaf->high) &&
+           resp_slice_compare(btree_node_entry(leaf, 0).key, key) <= 0;
+}
+
+static enum rd_err seek_key(struct element_base *base, struct resp_slice key) {
+    struct btree_child child = btree_top(base->tree);
+    struct btree_cursor at = {0};
+    enum rd_err err;
+    while ((err = btree_open(base->tree, &child, &at.leaf)) == RD_OK && at.leaf.height > 0) {
+        const uint32_t index = btree_node_child_for(&at.leaf, key);
+        at.first_rank += btree_node_total(&at.leaf, 0, index);
+        child = btree_node_child(&at.leaf, index);
+    }
+    return err == RD_OK ? enter_leaf(base, &at) : err;
+}
+
+static enum rd_err seek_rank(struct element_base *base, uint64_t rank) {
+    struct btree_child child = btree_top(base->tree);
+    struct btree_cursor at = {0};
+    enum rd_err err;
+    if (rank - base->miss_first < base->miss_count)
+        return RD_EAGAIN;
+    while ((err = btree_open(base->tree, &child, &at.leaf)) == RD_OK && at.leaf.height > 0) {
+        uint32_t index = 0;
+        for (; index + 1 < at.leaf.count; index++) {
+            const uint64_t count = btree_node_total(&at.leaf, index, index + 1);
+            if (rank - at.first_rank < count)
+                break;
+            at.first_rank += count;
+        }
+        child = btree_node_child(&at.leaf, index);
+    }
+    if (err == RD_EAGAIN) {
+        base->miss_first = at.first_rank;
+        base->miss_count = child.count;
+    }
+    if (err == RD_OK && rank - at.first_rank >= at.leaf.count)
+        return RD_ECORRUPT;
+    return err == RD_OK ? enter_leaf(base, &at) : err;
+}
+
+/* ---- by key ---------------------------------------------------------------------------------- */
+
+static uint32_t locate_in_array(const struct element_base *base,
+                                const struct ordered_element *wanted, bool *is_there) {
+    uint32_t low = 0, high = base->count;
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (ordered_element_compare(&base->array[middle], wanted) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    *is_there = low < base->count && ordered_element_compare(&base->array[low], wanted) == 0;
+    return low;
+}
+
+enum rd_err element_base_locate(struct element_base *base, const struct ordered_element *wanted,
+                                uint32_t *rank, bool *is_there) {
+    const size_t most_len = SCORE_BYTES + wanted->element.name.len;
+    uint8_t short_key[SHORT_KEY_BYTES], *room = short_key;
+    if (base->count == 0 || base->array != NULL) {
+        *rank = locate_in_array(base, wanted, is_there);
+        return RD_OK;
+    }
+    enum rd_err err =
+        most_len > sizeof short_key ? buf_reserve(&base->long_key, most_len, &room) : RD_OK;
+    if (err != RD_OK)
+        return err;
+    const struct resp_slice key = ordered_element_key(base->kind, wanted, room);
+    const struct btree_node *leaf = &base->leaf.leaf;
+    if (!leaf_spans(leaf, key) && (err = seek_key(base, key)) != RD_OK)
+        return err;
+    const uint32_t index = btree_node_before(leaf, key);
+    const uint64_t own_rank = base->leaf.first_rank + index - base->first_rank;
+    *is_there = index < leaf->count && resp_slice_equal(btree_node_entry(leaf, index).key, key);
+    *rank = (uint32_t)own_rank;
+    return own_rank <= base->count - *is_there ? RD_OK : RD_ECORRUPT;
+}
+
+/* ---- by rank --------------------------------------------------------------------------------- */
+
+static void read_ahead(struct element_base *base, uint32_t rank) {
+    const bool goes_back = base->first_rank + rank < base->leaf.first_rank;
+    const uint32_t count = (uint32_t)least(base->reads, goes_back ? rank : base->count - rank);
+    if (!base->has_read_ahead)
+        (void)collection_load_ranks(base->tree, base->first_rank + rank - (goes_back ? count : 0),
+                                    count);
+    base->has_read_ahead = true;
+}
+
+enum rd_err element_base_entry(struct element_base *base, uint32_t rank, struct btree_entry *out) {
+    const uint64_t in_tree = base->first_rank + rank;
+    assert(rank < base->count && base->array == NULL);
+    const bool is_near = in_tree - base->leaf.first_rank < base->leaf.leaf.count;
+    const enum rd_err err = is_near ? RD_OK : seek_rank(base, in_tree);
+    if (err == RD_OK)
+        *out = btree_node_entry(&base->leaf.leaf, (uint32_t)(in_tree - base->leaf.first_rank));
+    return err;
+}
+
+enum rd_err element_base_at(struct element_base *base, uint32_t rank, struct ordered_element *out) {
+    struct btree_entry entry;
+    assert(rank < base->count);
+    if (base->array != NULL) {
+        *out = base->array[rank];
+        return RD_OK;
+    }
+    const enum rd_err err = element_base_entry(base, rank, &entry);
+    if (err == RD_EAGAIN)
+        read_ahead(base, rank);
+    base->reads++;
+    return err == RD_OK ? decode(base, entry, out) : err;
+}
+
+enum rd_err element_base_load(struct element_base *base, uint32_t first, uint32_t count) {
+    const uint64_t from = base->first_rank + first;
+    struct btree_entry entry;
+    if (count == 0 || base->array != NULL)
+        return RD_OK;
+    if (element_base_entry(base, first, &entry) == RD_OK &&
+        from + count <= base->leaf.first_rank + base->leaf.leaf.count)
+        return RD_OK;
+    const enum rd_err err = collection_load_ranks(base->tree, from, count);
+    if (err == RD_EAGAIN)
+        read_ahead(base, first);
+    return err;
+}

@@ -1,0 +1,105 @@
+/* Databases above 0; see database.h.
+ *
+ * A head is '{', 12 fixed bytes, the number as two times 7 bits, '}'. The two bytes of the number
+ * have their highest bit set, so that the head is a hash tag to whoever only knows of these. */
+#include "replication/values/ring/database.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define FIXED_BYTES 13
+#define NUMBER_BITS 7
+#define HIGH_BIT 0x80
+
+static const uint8_t fixed[FIXED_BYTES] = {'{', 0,   0xff, 'r', 'e',  'd', 'y',
+                                           'n', 'a', 'm',  'o', 0xff, 0};
+
+static const uint8_t escape[DATABASE_HEAD_BYTES] = {DATABASE_ESCAPE_FIRST_BYTE,
+                                                    0xd1,
+                                                    0xdc,
+                                                    0x9b,
+                                                    0xfe,
+                                                    0xf8,
+                                                    0xe1,
+                                                    0xb7,
+                                                    0x8f,
+                                                    0xc8,
+                                                    0xb0,
+                                                    0x98,
+                                                    0xb2,
+                                                    0xd9,
+                                                    0xc8,
+                                                    0xb9};
+
+static_assert(FIXED_BYTES + 3 == DATABASE_HEAD_BYTES, "two bytes and the end of the tag follow");
+static_assert(DATABASE_MOST == 1 << 2 * NUMBER_BITS, "two bytes name each database");
+
+void database_head(uint32_t number, uint8_t out[DATABASE_HEAD_BYTES]) {
+    assert(number > 0 && number < DATABASE_MOST);
+    memcpy(out, fixed, FIXED_BYTES);
+    out[FIXED_BYTES] = (uint8_t)(HIGH_BIT | number >> NUMBER_BITS);
+    out[FIXED_BYTES + 1] = (uint8_t)(HIGH_BIT | number);
+    out[FIXED_BYTES + 2] = '}';
+}
+
+uint32_t database_read(struct resp_slice key) {
+    if (key.len < DATABASE_HEAD_BYTES || memcmp(key.data, fixed, FIXED_BYTES) != 0) {
+        return 0;
+    }
+    const uint8_t *number = key.data + FIXED_BYTES;
+    bool whole = (number[0] & number[1] & HIGH_BIT) != 0 && number[2] == '}';
+    return whole ? (uint32_t)(number[0] & ~HIGH_BIT) << NUMBER_BITS | (number[1] & ~HIGH_BIT) : 0;
+}
+
+bool database_read_escapes(struct resp_slice name) {
+    while (name.len >= sizeof escape && memcmp(name.data, escape, sizeof escape) == 0) {
+        name = (struct resp_slice){name.data + sizeof escape, name.len - sizeof escape};
+    }
+    return database_of(name) != 0;
+}
+
+size_t database_write_key(uint32_t number, struct resp_slice name, uint8_t *out) {
+    size_t head = DATABASE_HEAD_BYTES;
+    if (number != 0) {
+        database_head(number, out);
+    } else if (database_needs_escape(name)) {
+        memcpy(out, escape, sizeof escape);
+    } else {
+        head = 0;
+    }
+    if (name.len > 0) {
+        memcpy(out + head, name.data, name.len);
+    }
+    return head + name.len;
+}
+
+enum rd_err database_append_key(struct buf *out, uint32_t number, struct resp_slice name) {
+    uint8_t *room = NULL;
+    const enum rd_err err = buf_reserve(out, DATABASE_HEAD_BYTES + name.len, &room);
+    if (err == RD_OK) {
+        buf_commit(out, database_write_key(number, name, room));
+    }
+    return err;
+}
+
+/* A stored key that would need an escape as a name begins with a head or with an escape. */
+struct resp_slice database_shown(struct resp_slice key) {
+    size_t head = database_needs_escape(key) ? DATABASE_HEAD_BYTES : 0;
+    return (struct resp_slice){key.data + head, key.len - head};
+}
+
+/* The bits of the number the other way round: 1 lies in the middle, 2 and 3 in the middle of the
+ * halves. */
+uint16_t database_slot(uint32_t number) {
+    uint16_t slot = 0;
+    assert(number > 0 && number < DATABASE_MOST);
+    for (unsigned i = 0; i < 2 * NUMBER_BITS; i++) {
+        slot = (uint16_t)(slot << 1 | (number >> i & 1));
+    }
+    return slot;
+}
+
+uint32_t database_in_slot(uint16_t slot) {
+    assert(slot < DATABASE_MOST);
+    return slot == 0 ? 0 : database_slot(slot);
+}

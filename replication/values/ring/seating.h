@@ -1,0 +1,37 @@
+/* Where partitions belong by one set of members: their ring and its preference lists, told in the
+ * numbers by which the caller knows the members. A pure function of the members, as these are.
+ */
+#ifndef RD_REPLICATION_VALUES_RING_SEATING_H
+#define RD_REPLICATION_VALUES_RING_SEATING_H
+
+#include "replication/values/ring/preflist.h"
+
+struct seating { /* zeroed: there is none */
+    struct ring *ring;
+    struct preflist *preflist;
+    uint16_t *names; /* owned: index in the ring -> the caller's number */
+    uint8_t *firsts; /* owned: by partition, as first_homes_choose gives them */
+};
+
+/* Seats `count` members (any order; copied), of which the caller knows members[i] as names[i].
+ * `partitions` and `n` are those of preflist_new. On error `*out` stays as it was. To be freed with
+ * seating_free. Errors: RD_ENOMEM, RD_ECONF. */
+enum rd_err seating_make(const struct ring_member *members, const uint16_t *names, size_t count,
+                         uint32_t partitions, uint32_t n, struct seating *out);
+
+/* Frees all; zeroed again. */
+void seating_free(struct seating *seating);
+
+/* Writes the homes of `partition`, the most preferred first, to `out` (room for PREFLIST_MAX_N) and
+ * returns how many. */
+size_t seating_homes(const struct seating *seating, uint16_t partition, uint16_t *out);
+
+/* The same, but with the home in front that first_homes.h has chosen. */
+size_t seating_balanced_homes(const struct seating *seating, uint16_t partition, uint16_t *out);
+
+/* Writes up to `max` fallbacks of `partition`, the most preferred first, to `out` and returns how
+ * many. */
+size_t seating_fallbacks(const struct seating *seating, uint16_t partition, uint16_t *out,
+                         size_t max);
+
+#endif

@@ -1,0 +1,64 @@
+/* Lanes: which of a connection's calls may run now.
+ *
+ * A lane has the calls that must take effect in their order, as claims. The first claim is granted,
+ * and so is one that can run beside the claim before it:
+ *
+ *     the claim before it      is granted if
+ *     CLAIM_READS              it only reads, too
+ *     CLAIM_CHAINED            it can follow: the node keeps its request behind that one's
+ *     CLAIM_HOLDS, CLAIM_WAITS never
+ *
+ * A call makes all its claims at once, so lanes cannot deadlock. Each operation takes constant time
+ * for each claim that it changes. */
+#ifndef RD_SERVER_CLIENTS_COMMON_LANES_H
+#define RD_SERVER_CLIENTS_COMMON_LANES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/err.h"
+
+enum claim_state { CLAIM_WAITS, CLAIM_HOLDS, CLAIM_READS, CLAIM_CHAINED };
+
+/* Its owner fills in the first four, and does not move it from lanes_enter to lanes_leave. */
+struct lane_claim {
+    uint64_t lane;
+    void *owner;
+    bool reads, can_follow;
+    uint8_t state;                      /* enum claim_state */
+    struct lane_claim *previous, *next; /* in its lane */
+    struct lane_claim *next_in_bucket;  /* of the last one of a lane */
+};
+
+struct lanes {
+    struct lane_claim **buckets; /* owned: the last claim of each lane */
+    unsigned bucket_bits;
+    size_t lane_count;
+};
+
+/* Is told of a claim that has been granted. It must not change the lanes. */
+typedef void lane_grant_fn(void *owner);
+
+/* Makes an empty table. Error: RD_ENOMEM. Free with lanes_free. */
+enum rd_err lanes_init(struct lanes *lanes);
+
+/* Frees the table; claims still in it are forgotten. */
+void lanes_free(struct lanes *lanes);
+
+/* Queues a claim. False: its owner has just claimed that lane, and nothing was done. */
+bool lanes_enter(struct lanes *lanes, struct lane_claim *claim);
+
+/* True if a granted claim has chained ones before it, so that its request must be chained too. */
+static inline bool lanes_follows(const struct lane_claim *claim) {
+    return claim->previous != NULL && claim->previous->state == CLAIM_CHAINED;
+}
+
+/* The node has the requests of a granted claim, and keeps their order: the next claim may follow.
+ * Nothing happens to one of several reads that run together. */
+void lanes_chain(struct lane_claim *claim, lane_grant_fn *on_grant);
+
+/* Takes a claim out. */
+void lanes_leave(struct lanes *lanes, struct lane_claim *claim, lane_grant_fn *on_grant);
+
+#endif

@@ -1,0 +1,36 @@
+/* Keyspace notifications: the node that a client talks to publishes the events of that client's
+ * commands, once, when they have succeeded. They are ordinary messages from there on (delivery.h).
+ *
+ * The events of a read-modify-write come with its reply (table/key_events.h). Those of a plain
+ * write follow from the reply that the client gets. `expired` comes from a home replica
+ * (replication/reap/expirations.h). */
+#ifndef RD_SERVER_CLIENTS_PUBSUB_KEYSPACE_H
+#define RD_SERVER_CLIENTS_PUBSUB_KEYSPACE_H
+
+#include "replication/core/client_op.h"
+
+struct call;
+struct clients;
+
+/* Publishes one event of `key`, a stored name, if notify-keyspace-events has its class. */
+void keyspace_publish(struct clients *clients, uint32_t event_class, struct resp_slice event,
+                      struct resp_slice key);
+
+/* The same for a command whose events follow neither from a computation nor from its reply. Does
+ * nothing unless call->observation.announces: only then are its arguments sure to be there. */
+void keyspace_announce(struct call *call, uint32_t event_class, const char *event,
+                       struct resp_slice key);
+
+/* call_submit for a CLIENT_RMW, whose events are published when it is answered. call->on_reply must
+ * be set, and the order must be the caller's alone: its first byte may be changed. */
+enum rd_err keyspace_submit(struct call *call, uint32_t part, struct client_request *request);
+
+/* A command that asks for each of its keys by itself has dealt with the answer for `key`. To be
+ * called only if call->observation.announces. */
+void keyspace_gathered(struct call *call, struct resp_slice key, const struct client_reply *reply);
+
+/* The hooks of observation.h. */
+void keyspace_begin(struct call *call);
+void keyspace_end(struct call *call);
+
+#endif

@@ -1,0 +1,88 @@
+/* The hooks of observation.h, and the node's notices. See observers.h. */
+#include "server/clients/pubsub/observers.h"
+
+#include "exec/table/event_classes.h"
+#include "server/clients/call.h"
+#include "server/clients/client.h"
+#include "server/clients/client_list.h"
+#include "server/clients/listening.h"
+#include "server/clients/pubsub/invalidation.h"
+#include "server/clients/pubsub/keyspace.h"
+#include "server/clients/pubsub/monitor.h"
+#include "server/clients/pubsub/tracking.h"
+#include "server/server.h"
+
+static void begin(struct call *call) {
+    call->observation.begun = true;
+    monitor_show(call);
+    tracking_begin(call);
+    keyspace_begin(call);
+}
+
+static void end(struct call *call) {
+    keyspace_end(call);
+    tracking_end(call);
+}
+
+static void leave(struct client *client, bool closes) {
+    if (closes) {
+        tracking_lose_target(client);
+    }
+    monitor_stop(client);
+    tracking_stop(client);
+    observers_update(client->clients);
+}
+
+void observers_update(struct clients *clients) {
+    static const struct observer_hooks hooks = {begin, end, invalidation_drop, leave};
+    clients->hooks = &hooks;
+    clients->observed = clients->server->config->notify_keyspace_events != 0 ||
+                        clients->tracking != NULL || clients->monitors != NULL;
+}
+
+/* The other nodes count all changes of subscriptions up to this one (listening.h). */
+static void release_listeners(struct clients *clients, uint64_t change) {
+    struct client *client;
+    while ((client = clients->listening.held) != NULL && client->awaited_change <= change) {
+        listening_release(client);
+        client_touch(client);
+    }
+}
+
+void observers_on_notice(void *arg, const struct notice *notice) {
+    struct clients *clients = arg;
+    struct resp_slice key;
+    switch (notice->kind) {
+    case NOTICE_CLASSES:
+        clients->server->config->notify_keyspace_events = (int64_t)(notice->classes & INT32_MAX);
+        observers_update(clients);
+        break;
+    case NOTICE_EXPIRED:
+        for (size_t at = 0; client_reply_next_key(&notice->keys, &at, &key);) {
+            keyspace_publish(clients, EVENTS_EXPIRED, resp_slice_text("expired"), key);
+        }
+        break;
+    case NOTICE_EVICTED:
+        for (size_t at = 0; client_reply_next_key(&notice->keys, &at, &key);) {
+            clients->server->counters.evicted_keys++;
+            keyspace_publish(clients, EVENTS_EVICTED, resp_slice_text("evicted"), key);
+        }
+        break;
+    case NOTICE_FIELDS_EXPIRED:
+        for (size_t at = 0; client_reply_next_key(&notice->keys, &at, &key);) {
+            keyspace_publish(clients, EVENTS_HASH, resp_slice_text("hexpired"), key);
+        }
+        break;
+    case NOTICE_SUBSCRIBERS_KNOWN:
+        release_listeners(clients, notice->change);
+        break;
+    case NOTICE_CHANGED:
+        tracking_changed(clients, &notice->keys);
+        break;
+    case NOTICE_ALL_CHANGED:
+        tracking_all_changed(clients);
+        break;
+    default:
+        break;
+    }
+}

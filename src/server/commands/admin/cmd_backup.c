@@ -1,0 +1,139 @@
+/* DYNCLUSTER BACKUP: gives this node's rows to `redynamo-tools backup`. The server writes no file.
+ *
+ *     START             node id (20 bytes), leaves
+ *     NEXT [leaf-set]   rows, microseconds to wait, percent done; in the last reply also leaves,
+ *                       level, engine, whether rows were lost, time (ms), tombstone-grace (s)
+ *     NODES names       asks for these nodes of collections, and replies as NEXT
+ *
+ * store/backup/feed.h says what these are. A backup belongs to its connection, and ends with it. */
+#include "replication/node.h"
+#include "server/clients/call.h"
+#include "server/clients/client.h"
+#include "server/commands/common/commands.h"
+#include "server/driver.h"
+#include "server/log.h"
+#include "server/server.h"
+#include "store/backup/feed.h"
+#include "store/directory/open.h"
+
+static void end_backup(struct client *client) {
+    store_feed_close(client->backup);
+    client->backup = NULL;
+}
+
+/* A new cluster takes writes a little before it is founded. */
+static bool has_its_keys(const struct server *server) {
+    const struct node *node = driver_node(server->driver);
+    struct node_status status;
+    struct member_view self;
+    node_status(node, driver_now(server->driver), &status);
+    node_member(node, 0, driver_now(server->driver), &self);
+    return (status.stats.born || status.stats.open) && self.status != MEMBER_JOINING;
+}
+
+static enum call_progress start(struct call *call) {
+    struct server *server = call_server(call);
+    struct client *client = call->client;
+    struct resp_slice leaves;
+    end_backup(client);
+    if (!has_its_keys(server)) {
+        return call_error(call, "ERR this node is still joining or being rebuilt, so it does not "
+                                "have all its keys yet; try again when it is a full member");
+    }
+    enum rd_err err = store_feed_open(server->store, &client->backup, &leaves);
+    if (err == RD_EEXIST) {
+        return call_error(call, "ERR another backup of this node is running; try again when it has "
+                                "ended");
+    }
+    if (err != RD_OK) {
+        return call_fail(call, err, NULL);
+    }
+    client->end_backup = end_backup;
+    log_line(server->log, LOG_NOTICE, "The client %s has begun a backup", client->address);
+    const struct node_id self = node_live(driver_node(server->driver))->self;
+    struct resp_writer *w = call_reply(call);
+    resp_write_array(w, 2);
+    resp_write_bulk(w, self.bytes, sizeof self.bytes);
+    resp_write_bulk(w, leaves.data, leaves.len);
+    return CALL_DONE;
+}
+
+static enum call_progress give_up(struct call *call, enum rd_err err) {
+    end_backup(call->client);
+    if (err == RD_ETOOBIG) {
+        return call_errorf(call,
+                           "ERR the backup fell %zu MB behind the writes; it needs a faster "
+                           "network or disk, or a quieter time",
+                           FEED_BACKLOG_BYTES >> 20);
+    }
+    if (err == RD_EAGAIN) {
+        log_line(
+            call_server(call)->log, LOG_NOTICE,
+            "The snapshot for a backup was given up, since the disk is too full or has errors. "
+            "The next backup does without one, which slows writes down more");
+        return call_error(call,
+                          "TRYAGAIN the node has given up its snapshot, since its disk is too "
+                          "full or has errors; the next backup does without one");
+    }
+    if (err == RD_ECLOSED) {
+        return call_errorf(call,
+                           "ERR this backup stood still for %d seconds, and another began; start "
+                           "it again when that one has ended",
+                           FEED_SILENCE_S);
+    }
+    return call_errorf(call,
+                       "ERR the node cannot read its data: %s; check its log and its disk, then "
+                       "start the backup again",
+                       rd_err_text(err));
+}
+
+static enum call_progress next(struct call *call, const uint8_t *leaf_set) {
+    struct server *server = call_server(call);
+    struct feed_portion portion;
+    if (call->client->backup == NULL) {
+        return call_error(call, "ERR no backup was started on this connection");
+    }
+    struct driver_stats peers;
+    driver_stats(server->driver, &peers);
+    uint64_t requests = server->counters.commands_processed + peers.frames_in;
+    enum rd_err err = store_feed_next(call->client->backup, leaf_set, requests, &portion);
+    if (err != RD_OK) {
+        return give_up(call, err);
+    }
+    struct resp_writer *w = call_reply(call);
+    resp_write_array(w, portion.last ? 9 : 3);
+    resp_write_bulk(w, portion.rows.data, portion.rows.len);
+    resp_write_int(w, (int64_t)portion.wait_us);
+    resp_write_int(w, portion.percent);
+    if (portion.last) {
+        resp_write_bulk(w, portion.leaves.data, portion.leaves.len);
+        resp_write_int(w, portion.level);
+        resp_write_int(w, store_engine_of(server->store));
+        resp_write_int(w, portion.damaged);
+        resp_write_int(w, (int64_t)((driver_now(server->driver).wall_us - portion.age_us) / 1000));
+        resp_write_int(w, server->config->tombstone_grace_s);
+        end_backup(call->client);
+    }
+    return CALL_DONE;
+}
+
+enum call_progress cmd_dyncluster_backup(struct call *call) {
+    if (call->client == NULL) {
+        return call_fail(call, RD_ECLOSED, NULL);
+    }
+    if (call->argc == 3 && call_arg_is(call, 2, "start")) {
+        return start(call);
+    }
+    bool has_set = call->argc == 4 && call->argv[3].len == BACKUP_LEAF_SET_BYTES;
+    if ((call->argc == 3 || has_set) && call_arg_is(call, 2, "next")) {
+        return next(call, has_set ? call->argv[3].data : NULL);
+    }
+    if (call->argc == 4 && call_arg_is(call, 2, "nodes") &&
+        call->argv[3].len % BACKUP_NODE_NAME_BYTES == 0) {
+        if (call->client->backup != NULL) {
+            store_feed_request(call->client->backup, call->argv[3]);
+        }
+        return next(call, NULL);
+    }
+    return call_error(call, "ERR syntax error");
+}

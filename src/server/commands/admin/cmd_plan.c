@@ -1,0 +1,190 @@
+/* DYNCLUSTER PLAN: what a change of members would move; see replication/rebalance/outlook.h. */
+#include <stdio.h>
+
+#include "replication/node.h"
+#include "server/clients/call.h"
+#include "server/commands/common/commands.h"
+#include "server/config/config.h"
+#include "server/describe.h"
+#include "server/driver.h"
+#include "server/server.h"
+#include "store/store.h"
+
+/* The number of an option, 1 to `most`. False: the error is written. */
+static bool read_number(struct call *call, size_t i, const char *name, int most, uint32_t *out) {
+    int64_t number;
+    if (!call_arg_i64(call, i, &number)) {
+        return false;
+    }
+    if (number < 1 || number > most) {
+        call_errorf(call, "ERR %s must be 1 to %d", name, most);
+        return false;
+    }
+    *out = (uint32_t)number;
+    return true;
+}
+
+/* What comes behind JOIN and the number of nodes. False: the error is written. */
+static bool read_options(struct call *call, struct outlook_change *change) {
+    for (size_t i = 4; i < call->argc; i += 2) {
+        if (i + 1 == call->argc) {
+            call_error(call, "ERR syntax error");
+            return false;
+        }
+        const struct resp_slice *value = &call->argv[i + 1];
+        if (call_arg_is(call, i, "vnodes")) {
+            if (!read_number(call, i + 1, "VNODES", RING_MAX_VNODES, &change->vnodes)) {
+                return false;
+            }
+        } else if (call_arg_is(call, i, "group")) {
+            if (call_server(call)->config->replica_group == 0) {
+                call_error(call, "ERR this cluster has no replica groups: leave out GROUP");
+                return false;
+            }
+            if (!read_number(call, i + 1, "GROUP", RING_MAX_GROUP, &change->group)) {
+                return false;
+            }
+        } else if (call_arg_is(call, i, "zone") && value->len < sizeof change->zone) {
+            snprintf(change->zone, sizeof change->zone, "%.*s", (int)value->len,
+                     (const char *)value->data);
+        } else {
+            call_error(call, "ERR syntax error");
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool read_change(struct call *call, struct outlook_change *change) {
+    static const char *const words[] = {[OUTLOOK_JOIN] = "join",
+                                        [OUTLOOK_LEAVE] = "leave",
+                                        [OUTLOOK_REMOVE] = "remove",
+                                        [OUTLOOK_REPLACE] = "replace"};
+    size_t kind = 0;
+    while (kind < sizeof words / sizeof words[0] && !call_arg_is(call, 2, words[kind])) {
+        kind++;
+    }
+    if (kind == sizeof words / sizeof words[0] || (kind != OUTLOOK_JOIN && call->argc != 4)) {
+        call_error(call, "ERR syntax error");
+        return false;
+    }
+    *change = (struct outlook_change){.kind = (enum outlook_kind)kind};
+    if (kind != OUTLOOK_JOIN) {
+        return true;
+    }
+    int64_t joining;
+    if (!call_arg_i64(call, 3, &joining)) {
+        return false;
+    }
+    if (joining < 1 || joining > RING_MAX_MEMBERS) {
+        call_errorf(call, "ERR 1 to %d nodes can join", RING_MAX_MEMBERS);
+        return false;
+    }
+    change->joining = (uint32_t)joining;
+    return read_options(call, change);
+}
+
+/* Nodes without an id are numbered. */
+static void write_node(struct resp_writer *w, const struct outlook *outlook, uint16_t index) {
+    char name[32];
+    size_t first = 0;
+    if (index == OUTLOOK_NOBODY) {
+        resp_write_null(w);
+        return;
+    }
+    if (!outlook->nodes[index].fresh) {
+        describe_id(&outlook->nodes[index].id, w);
+        return;
+    }
+    while (!outlook->nodes[first].fresh) {
+        first++;
+    }
+    snprintf(name, sizeof name, "new-%zu", index - first + 1);
+    resp_write_text(w, name);
+}
+
+static void write_number(struct resp_writer *w, const char *name, uint64_t number) {
+    resp_write_text(w, name);
+    resp_write_int(w, (int64_t)number);
+}
+
+static void write_moves(struct resp_writer *w, const struct outlook *outlook, double key_bytes) {
+    resp_write_text(w, "moves");
+    resp_write_array(w, outlook->move_count);
+    for (size_t i = 0; i < outlook->move_count; i++) {
+        const struct outlook_move *move = &outlook->moves[i];
+        resp_write_map(w, 5);
+        resp_write_text(w, "from");
+        write_node(w, outlook, move->from);
+        resp_write_text(w, "to");
+        write_node(w, outlook, move->to);
+        write_number(w, "partitions", move->partitions);
+        write_number(w, "keys", move->keys);
+        write_number(w, "bytes", (uint64_t)((double)move->keys * key_bytes));
+    }
+}
+
+static void write_balance(struct resp_writer *w, const struct outlook *outlook) {
+    resp_write_text(w, "balance");
+    resp_write_array(w, outlook->node_count);
+    for (uint16_t i = 0; i < outlook->node_count; i++) {
+        resp_write_map(w, 3);
+        resp_write_text(w, "id");
+        write_node(w, outlook, i);
+        write_number(w, "before", outlook->nodes[i].before);
+        write_number(w, "after", outlook->nodes[i].after);
+    }
+}
+
+/* The most keys that one node gives, or gets: the others are done before it. */
+static uint64_t busiest(const struct outlook *outlook) {
+    uint64_t most = 0;
+    for (uint16_t node = 0; node < outlook->node_count; node++) {
+        uint64_t gives = 0, gets = 0;
+        for (size_t i = 0; i < outlook->move_count; i++) {
+            gives += outlook->moves[i].from == node ? outlook->moves[i].keys : 0;
+            gets += outlook->moves[i].to == node ? outlook->moves[i].keys : 0;
+        }
+        most = gives > most ? gives : most;
+        most = gets > most ? gets : most;
+    }
+    return most;
+}
+
+static void write_plan(struct call *call, const struct outlook *outlook) {
+    const struct server *server = call_server(call);
+    struct resp_writer *w = call_reply(call);
+    struct store_stats stats = {0};
+    store_stats(driver_store(server->driver), &stats);
+    const uint64_t uncompressed = stats.row_bytes + stats.run_bytes - stats.run_stored_bytes;
+    double key_bytes = stats.live_keys == 0 ? 0 : (double)uncompressed / (double)stats.live_keys;
+    double rate = (double)server->config->handoff_rate;
+    resp_write_map(w, 6);
+    write_number(w, "partitions", outlook->partitions);
+    write_number(w, "keys", outlook->keys);
+    write_number(w, "bytes", (uint64_t)((double)outlook->keys * key_bytes));
+    write_number(w, "eta-s",
+                 rate == 0 ? 0 : (uint64_t)((double)busiest(outlook) * key_bytes / rate + 1));
+    write_moves(w, outlook, key_bytes);
+    write_balance(w, outlook);
+}
+
+enum call_progress cmd_dyncluster_plan(struct call *call) {
+    const struct node *node = driver_node(call_server(call)->driver);
+    struct outlook_change change;
+    struct outlook outlook;
+    char why[OUTLOOK_REASON_BYTES];
+    if (!read_change(call, &change)) {
+        return CALL_DONE;
+    }
+    enum rd_err err = node_plan(node, &change, call->argv[3], &outlook, why);
+    if (err == RD_OK) {
+        write_plan(call, &outlook);
+    } else if (err == RD_ECONF) {
+        call_errorf(call, "ERR a cluster has 1 to %d members", RING_MAX_MEMBERS);
+    } else {
+        call_fail(call, err, why);
+    }
+    outlook_free(&outlook);
+    return CALL_DONE;
+}

@@ -1,0 +1,641 @@
+/* Commands on all keys of the cluster: SCAN, KEYS, RANDOMKEY, FLUSHALL, FLUSHDB. Each asks the node for one page after the other; what a page
+ * is, and how it comes about, is the node's affair (replication/op_scan).
+ */
+#include "server/commands/common/cmd_scan.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/bounds.h"
+#include "base/hash.h"
+#include "base/text.h"
+#include "exec/types/value_kind.h"
+#include "replication/core/strictness.h"
+#include "server/clients/call.h"
+#include "server/clients/call_order.h"
+#include "server/clients/client_list.h"
+#include "server/commands/common/commands.h"
+#include "server/commands/common/master_view.h"
+#include "server/config/config.h"
+#include "server/driver.h"
+#include "server/server.h"
+#include "server/topology.h"
+
+#define PAGE_KEYS 1024
+#define SCAN_MOST_KEYS 16384       /* looked at for one SCAN, whatever its COUNT */
+#define SCAN_MOST_BYTES (1u << 20) /* of keys found: no further page then */
+#define LIST_LEAST_KEYS 500        /* that a SCAN in a script finds, unless it is the last */
+#define RANDOM_KEYS 64             /* among which RANDOMKEY chooses */
+
+/* How long matching the keys of one page may hold up everybody else: some milliseconds, and as much as patterns that people write may need for long keys. */
+#define MATCH_STEPS 2000000
+#define MATCH_STEPS_PER_BYTE 16
+#define LONG_PATTERN "the pattern is too long: to match keys with it would hold up other clients"
+
+/* Where a walk over the slots that this node is master of goes on when it is done with those up to
+ * `slot`; 0: nowhere up to `last`. */
+static uint64_t cursor_behind(const struct topology *topology, uint16_t slot, uint16_t last) {
+    uint16_t first, end;
+    return slot < last && topology_own_slots(topology, slot + 1, 0, &first, &end) && first <= last
+               ? (uint64_t)first << CLIENT_CURSOR_SLOT_SHIFT
+               : 0;
+}
+
+/* ---- walks: SCAN, KEYS, RANDOMKEY ------------------------------------------------------------------- */
+
+struct walk {
+    struct key_listing asked; /* its pattern borrows from arguments that are kept */
+    bool exact;               /* pages are followed up by this very command */
+    bool wrapped;             /* RANDOMKEY: it has gone on from the beginning */
+    bool one_slot;            /* it is about `only_slot` alone, */
+    uint16_t only_slot;       /* as above database 0: all its keys lie there */
+    bool hurries;             /* RANDOMKEY: out of a slot full of keys of other databases */
+    bool passed_all;          /* the last page has brought no key */
+    bool masters;             /* only keys of slots that this node is master of */
+    uint16_t last_slot;       /* masters: of the run that is being read */
+    uint64_t wanted, looked;  /* keys */
+    uint64_t cursor;
+    struct blob *after_key; /* owned; NULL: none */
+    struct buf found;       /* as in client_reply */
+    size_t found_count;
+    /* Says whether the walk has enough, once a page has come. */
+    bool (*is_enough)(struct walk *walk);
+    enum call_progress (*finish)(struct call *call, struct walk *walk);
+    scan_listed *listed; /* of scan_list, with the state that the call had before; else NULL */
+    void *outer;
+    void (*free_outer)(void *state);
+};
+
+static void walk_free(void *arg) {
+    struct walk *walk = arg;
+    blob_unref(walk->after_key);
+    buf_free(&walk->found);
+    if (walk->outer != NULL) {
+        walk->free_outer(walk->outer);
+    }
+    free(walk);
+}
+
+/* Ends a walk of scan_list. */
+static enum call_progress walk_hand_back(struct call *call, struct walk *walk, enum rd_err err,
+                                         const char *text) {
+    const struct scan_result result = {err, text, walk->cursor, resp_slice_of(&walk->found)};
+    call->state = walk->outer;
+    call->free_state = walk->free_outer;
+    walk->outer = NULL;
+    const enum call_progress progress = walk->listed(call, &result);
+    walk_free(walk);
+    return progress;
+}
+
+static enum call_progress walk_fail(struct call *call, struct walk *walk, enum rd_err err,
+                                    const char *text) {
+    return walk->listed != NULL ? walk_hand_back(call, walk, err, text)
+                                : call_fail(call, err, text);
+}
+
+/* 1: yes, 0: no, -1: that takes more than *steps. */
+static int walk_wants(const struct walk *walk, const struct resp_slice *key, uint8_t kind,
+                      size_t *steps) {
+    const struct resp_slice pattern = walk->asked.pattern;
+    if (walk->asked.typed && walk->asked.type != kind) {
+        return 0;
+    }
+    return pattern.data == NULL ? 1
+                                : text_glob_within((const char *)pattern.data, pattern.len,
+                                                   (const char *)key->data, key->len, 0, steps);
+}
+
+/* True if the key is none of those that the walk is about. */
+static bool is_foreign(const struct call *call, const struct walk *walk,
+                       const struct resp_slice *key) {
+    return walk->masters &&
+           !topology_owns(
+               call->clients->topology,
+               slot_of_key(node_live(driver_node(call_server(call)->driver))->conf->partitioner,
+                           key->data, key->len));
+}
+
+/* Goes to the next slot if a page in the middle of one has brought nothing. */
+static void walk_hurry(struct walk *walk) {
+    uint64_t slot = walk->cursor >> CLIENT_CURSOR_SLOT_SHIFT;
+    if (!walk->hurries || walk->wrapped || !walk->passed_all || walk->after_key == NULL) {
+        return;
+    }
+    blob_unref(walk->after_key);
+    walk->after_key = NULL;
+    walk->cursor = slot + 1 < SLOT_COUNT ? (slot + 1) << CLIENT_CURSOR_SLOT_SHIFT : 0;
+}
+
+/* Errors: RD_ENOMEM; RD_ETOOBIG: the pattern takes too long. */
+static enum rd_err walk_take(const struct call *call, struct walk *walk,
+                             struct client_reply *reply) {
+    struct resp_slice key;
+    size_t steps = MATCH_STEPS + MATCH_STEPS_PER_BYTE * buf_len(&reply->keys);
+    const uint8_t *kind = buf_data(&reply->kinds);
+    for (size_t at = 0; client_reply_next_key(&reply->keys, &at, &key); kind++) {
+        if (is_foreign(call, walk, &key)) {
+            continue;
+        }
+        key = database_shown(key);
+        int wanted = walk_wants(walk, &key, *kind, &steps);
+        walk->looked++;
+        if (wanted < 0) {
+            return RD_ETOOBIG;
+        }
+        if (wanted == 0) {
+            continue;
+        }
+        enum rd_err err = client_reply_add_key(&walk->found, key);
+        if (err != RD_OK) {
+            return err;
+        }
+        walk->found_count++;
+    }
+    blob_unref(walk->after_key);
+    walk->after_key = walk->exact ? blob_ref(reply->after_key) : NULL;
+    walk->cursor = reply->cursor;
+    walk->passed_all = buf_len(&reply->keys) == 0;
+    walk_hurry(walk);
+    if (walk->masters && walk->cursor == 0) {
+        walk->cursor = cursor_behind(call->clients->topology, walk->last_slot, SLOT_COUNT - 1);
+    }
+    return RD_OK;
+}
+
+/* Goes to the next slots that this node is master of. False: there are none behind the cursor. */
+static bool walk_find_slots(const struct call *call, struct walk *walk) {
+    uint16_t from = (uint16_t)(walk->cursor >> CLIENT_CURSOR_SLOT_SHIFT);
+    uint16_t first;
+    if (walk->cursor >> CLIENT_CURSOR_SLOT_SHIFT >= SLOT_COUNT ||
+        !topology_own_slots(call->clients->topology, from, master_view_slack(call), &first,
+                            &walk->last_slot)) {
+        return false;
+    }
+    if (first != from) {
+        walk->cursor = (uint64_t)first << CLIENT_CURSOR_SLOT_SHIFT;
+        blob_unref(walk->after_key);
+        walk->after_key = NULL;
+    }
+    return true;
+}
+
+static enum rd_err walk_ask(struct call *call, const struct walk *walk) {
+    uint64_t missing = walk->wanted - walk->looked;
+    uint64_t begin = (uint64_t)walk->only_slot << CLIENT_CURSOR_SLOT_SHIFT;
+    struct client_request request = {.op = CLIENT_SCAN,
+                                     .database = walk->asked.database,
+                                     .cursor = walk->cursor > begin ? walk->cursor : begin,
+                                     .last_slot = walk->one_slot  ? walk->only_slot
+                                                  : walk->masters ? walk->last_slot
+                                                                  : SLOT_COUNT - 1,
+                                     .count = missing < PAGE_KEYS ? (uint32_t)missing : PAGE_KEYS,
+                                     .exact = walk->exact};
+    if (walk->after_key != NULL) {
+        request.key = walk->after_key->bytes;
+        request.key_len = walk->after_key->len;
+    }
+    return call_submit(call, 0, &request);
+}
+
+static enum call_progress walk_go_on(struct call *call, struct walk *walk) {
+    while (walk->masters && !walk_find_slots(call, walk)) {
+        walk->cursor = 0;
+        if (walk->is_enough(walk)) {
+            return walk->finish(call, walk);
+        }
+    }
+    enum rd_err err = walk_ask(call, walk);
+    return err != RD_OK ? walk_fail(call, walk, err, NULL) : CALL_WAITS;
+}
+
+static enum call_progress on_page(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct walk *walk = call->state;
+    (void)part;
+    if (reply->err != RD_OK) {
+        return walk_fail(call, walk, reply->err, reply->text);
+    }
+    enum rd_err err = walk_take(call, walk, reply);
+    if (err != RD_OK) {
+        return walk_fail(call, walk, err, err == RD_ETOOBIG ? LONG_PATTERN : NULL);
+    }
+    return walk->is_enough(walk) ? walk->finish(call, walk) : walk_go_on(call, walk);
+}
+
+/* Makes the walk the call's state. */
+static enum call_progress walk_begin(struct call *call, struct walk *walk) {
+    call->state = walk;
+    call->free_state = walk_free;
+    call->on_reply = on_page;
+    if (walk->asked.database != 0) {
+        walk->one_slot = true;
+        walk->only_slot = database_slot(walk->asked.database);
+    }
+    walk->masters = !walk->one_slot && master_view(call) != NULL;
+    return walk_go_on(call, walk);
+}
+
+static enum call_progress walk_start(struct call *call, const struct walk *how) {
+    struct walk *walk = malloc(sizeof(*walk));
+    if (walk == NULL) {
+        blob_unref(how->after_key);
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
+    *walk = *how;
+    walk->asked.database = call->database;
+    return walk_begin(call, walk);
+}
+
+static void write_found(struct call *call, const struct walk *walk) {
+    struct resp_writer *w = call_reply(call);
+    struct resp_slice key;
+    resp_write_array(w, walk->found_count);
+    for (size_t at = 0, i = 0;
+         i < walk->found_count && client_reply_next_key(&walk->found, &at, &key); i++) {
+        resp_write_bulk(w, key.data, key.len);
+    }
+}
+
+/* ---- SCAN ------------------------------------------------------------------------------------------- */
+
+static bool scan_has_enough(struct walk *walk) {
+    return walk->cursor == 0 || walk->looked >= walk->wanted || walk->passed_all ||
+           buf_len(&walk->found) >= SCAN_MOST_BYTES;
+}
+
+static enum call_progress scan_finish(struct call *call, struct walk *walk) {
+    struct resp_writer *w = call_reply(call);
+    resp_write_array(w, 2);
+    resp_write_textf(w, "%llu", (unsigned long long)walk->cursor);
+    write_found(call, walk);
+    return CALL_DONE;
+}
+
+enum call_progress cmd_scan(struct call *call) {
+    struct walk walk = {.is_enough = scan_has_enough, .finish = scan_finish};
+    if (call_keep_args(call) != RD_OK) {
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
+    const char *error = key_listing_parse(call->row, call->argv, call->argc, &walk.asked);
+    if (error != NULL) {
+        return call_error(call, error);
+    }
+    walk.cursor = walk.asked.cursor;
+    walk.wanted = walk.asked.count < SCAN_MOST_KEYS ? walk.asked.count : SCAN_MOST_KEYS;
+    return walk_start(call, &walk);
+}
+
+/* ---- KEYS ------------------------------------------------------------------------------------------- */
+
+static bool keys_has_all(struct walk *walk) {
+    walk->looked = 0;
+    return walk->cursor == 0;
+}
+
+static enum call_progress keys_finish(struct call *call, struct walk *walk) {
+    write_found(call, walk);
+    return CALL_DONE;
+}
+
+enum call_progress cmd_keys(struct call *call) {
+    struct walk walk = {
+        .wanted = PAGE_KEYS, .exact = true, .is_enough = keys_has_all, .finish = keys_finish};
+    if (call_keep_args(call) != RD_OK) {
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
+    walk.asked.pattern = call->argv[1];
+    return walk_start(call, &walk);
+}
+
+/* ---- for scripts ----------------------------------------------------------------------------- */
+
+/* Each page makes the script run again, so COUNT is the number of keys that are found. */
+static bool list_has_enough(struct walk *walk) {
+    const struct key_listing *asked = &walk->asked;
+    walk->looked = 0;
+    return walk->cursor == 0 || buf_len(&walk->found) > SCAN_LIST_MOST_BYTES ||
+           (!asked->whole && (walk->found_count >= most(asked->count, LIST_LEAST_KEYS) ||
+                              buf_len(&walk->found) >= SCAN_MOST_BYTES));
+}
+
+static enum call_progress list_finish(struct call *call, struct walk *walk) {
+    return buf_len(&walk->found) > SCAN_LIST_MOST_BYTES
+               ? walk_fail(call, walk, RD_ETOOLARGE,
+                           "too many keys match for a transaction or script: use SCAN; nothing was "
+                           "written")
+               : walk_hand_back(call, walk, RD_OK, NULL);
+}
+
+enum call_progress scan_list(struct call *call, const struct key_listing *asked,
+                             scan_listed *listed) {
+    struct walk *walk = malloc(sizeof *walk);
+    if (walk == NULL) {
+        return listed(call, &(struct scan_result){.err = RD_ENOMEM});
+    }
+    *walk = (struct walk){.asked = *asked,
+                          .exact = asked->whole,
+                          .wanted = PAGE_KEYS,
+                          .cursor = asked->cursor,
+                          .is_enough = list_has_enough,
+                          .finish = list_finish,
+                          .listed = listed,
+                          .outer = call->state,
+                          .free_outer = call->free_state};
+    return walk_begin(call, walk);
+}
+
+/* ---- CLUSTER GETKEYSINSLOT ------------------------------------------------------------------- */
+
+static bool slot_has_enough(struct walk *walk) {
+    return walk->cursor == 0 || walk->looked >= walk->wanted;
+}
+
+static enum call_progress slot_finish(struct call *call, struct walk *walk) {
+    walk->found_count = walk->found_count < walk->wanted ? walk->found_count : walk->wanted;
+    return keys_finish(call, walk);
+}
+
+enum call_progress cmd_cluster_getkeysinslot(struct call *call) {
+    int64_t slot = 0, count = 0;
+    if (!call_arg_i64(call, 2, &slot) || !call_arg_i64(call, 3, &count)) {
+        return CALL_DONE;
+    }
+    if (slot < 0 || slot >= SLOT_COUNT || count < 0) {
+        return call_error(call, "ERR Invalid slot or number of keys");
+    }
+    if (count == 0 || (call->database != 0 && database_slot(call->database) != slot)) {
+        resp_write_array(call_reply(call), 0);
+        return CALL_DONE;
+    }
+    const struct walk walk = {.wanted = (uint64_t)count,
+                              .exact = true,
+                              .one_slot = true,
+                              .only_slot = (uint16_t)slot,
+                              .is_enough = slot_has_enough,
+                              .finish = slot_finish};
+    return walk_start(call, &walk);
+}
+
+/* ---- RANDOMKEY -------------------------------------------------------------------------------------- */
+
+/* From a slot at random on, and once more from the beginning if nothing lies behind it. */
+static bool random_has_enough(struct walk *walk) {
+    walk->looked = 0;
+    if (walk->found_count > 0 || (walk->cursor == 0 && walk->wrapped)) {
+        return true;
+    }
+    walk->wrapped = walk->wrapped || walk->cursor == 0;
+    return false;
+}
+
+static uint64_t random_below(uint64_t bound) {
+    uint64_t number;
+    hash_random_bytes(&number, sizeof(number));
+    return number % bound;
+}
+
+static enum call_progress random_finish(struct call *call, struct walk *walk) {
+    struct resp_slice key = {0};
+    size_t at = 0;
+    if (walk->found_count == 0) {
+        resp_write_null(call_reply(call));
+        return CALL_DONE;
+    }
+    for (uint64_t skip = 1 + random_below(walk->found_count); skip > 0; skip--) {
+        client_reply_next_key(&walk->found, &at, &key);
+    }
+    resp_write_bulk(call_reply(call), key.data, key.len);
+    return CALL_DONE;
+}
+
+/* Some name that a key of the connection's database could have: its place among them is any. */
+static enum rd_err make_up_key(const struct call *call, struct blob **out) {
+    uint8_t name[DATABASE_HEAD_BYTES + 16];
+    size_t head = call->database == 0 ? 0 : DATABASE_HEAD_BYTES;
+    if (head > 0) {
+        database_head(call->database, name);
+    }
+    hash_random_bytes(name + head, sizeof(name) - head);
+    return blob_new(name, sizeof(name), out);
+}
+
+enum call_progress cmd_randomkey(struct call *call) {
+    struct walk walk = {.wanted = RANDOM_KEYS,
+                        .exact = true,
+                        .is_enough = random_has_enough,
+                        .finish = random_finish};
+    if (call->database == 0 && call_server(call)->config->partitioner != PARTITIONER_DATABASE) {
+        walk.cursor = random_below(SLOT_COUNT) << CLIENT_CURSOR_SLOT_SHIFT;
+        walk.hurries = true;
+    } else if (make_up_key(call, &walk.after_key) != RD_OK) {
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
+    return walk_start(call, &walk);
+}
+
+/* ---- FLUSHALL, FLUSHDB ------------------------------------------------------------------------------ */
+
+/* Each lane deletes its share of the slots page by page, so that one page is read while another is written. */
+#define LANES 4
+#define LANE_SLOTS (SLOT_COUNT / LANES)
+#define LANE_KEYS 256
+#define LANE_TRIES 4 /* of one page */
+
+/* One more lane is for whole databases: that of FLUSHDB, or for FLUSHALL one strict one after the
+ * other, since the other lanes pass over these. */
+#define WHOLE_LANE LANES
+
+struct flush_lane {
+    uint32_t database;
+    uint64_t cursor;
+    uint16_t last_slot;     /* of the page at hand */
+    struct blob *after_key; /* owned */
+    unsigned failures;      /* of the page at hand */
+    bool done;
+};
+
+struct flush {
+    struct flush_lane lanes[LANES + 1];
+    bool masters;  /* only the slots that this node is master of */
+    bool all;      /* FLUSHALL: all databases */
+    unsigned open; /* pages on their way */
+    uint64_t deleted;
+    enum rd_err err; /* the first that was final */
+    char text[sizeof(((struct client_reply *)0)->text)];
+};
+
+static void flush_free(void *arg) {
+    struct flush *flush = arg;
+    for (unsigned i = 0; i <= WHOLE_LANE; i++) {
+        blob_unref(flush->lanes[i].after_key);
+    }
+    free(flush);
+}
+
+static void flush_fail(struct flush *flush, enum rd_err err, const char *text) {
+    if (flush->err == RD_OK) {
+        flush->err = err;
+        snprintf(flush->text, sizeof(flush->text), "%s", text);
+    }
+}
+
+static uint16_t last_of_lane(uint32_t i) {
+    return (uint16_t)((i + 1) * LANE_SLOTS - 1);
+}
+
+/* Goes to the next slots of the lane that this node is master of. False: there are none. */
+static bool flush_find_slots(const struct call *call, struct flush_lane *lane, uint32_t i) {
+    uint16_t from = (uint16_t)(lane->cursor >> CLIENT_CURSOR_SLOT_SHIFT);
+    uint16_t first, last;
+    if (!topology_own_slots(call->clients->topology, from, 0, &first, &last) ||
+        first > last_of_lane(i)) {
+        return false;
+    }
+    if (first != from) {
+        lane->cursor = (uint64_t)first << CLIENT_CURSOR_SLOT_SHIFT;
+        blob_unref(lane->after_key);
+        lane->after_key = NULL;
+    }
+    lane->last_slot = last < last_of_lane(i) ? last : last_of_lane(i);
+    return true;
+}
+
+static void flush_ask(struct call *call, struct flush *flush, uint32_t i) {
+    struct flush_lane *lane = &flush->lanes[i];
+    lane->last_slot = i == WHOLE_LANE ? strictness_slot(lane->database) : last_of_lane(i);
+    if (flush->masters && i != WHOLE_LANE && !flush_find_slots(call, lane, i)) {
+        lane->done = true;
+        return;
+    }
+    struct client_request request = {.op = CLIENT_FLUSH,
+                                     .database = lane->database,
+                                     .all_databases = flush->all && i != WHOLE_LANE,
+                                     .cursor = lane->cursor,
+                                     .last_slot = lane->last_slot,
+                                     .count = LANE_KEYS};
+    if (lane->after_key != NULL) {
+        request.key = lane->after_key->bytes;
+        request.key_len = lane->after_key->len;
+    }
+    enum rd_err err = call_submit(call, i, &request);
+    if (err != RD_OK) {
+        flush_fail(flush, err, rd_err_text(err));
+    } else {
+        flush->open++;
+    }
+}
+
+/* Writes the reply if no page is on its way any more. */
+static enum call_progress flush_conclude(struct call *call, const struct flush *flush) {
+    unsigned done = 0;
+    char text[sizeof(flush->text) + 120];
+    if (flush->open > 0) {
+        return CALL_WAITS;
+    }
+    driver_notice(call_server(call)->driver, &(struct notice){.kind = NOTICE_ALL_CHANGED});
+    if (flush->err == RD_OK) {
+        return call_ok(call);
+    }
+    for (unsigned i = 0; i < LANES; i++) { /* the last part includes the whole databases */
+        done += flush->lanes[i].done && (i + 1 < LANES || flush->lanes[WHOLE_LANE].done);
+    }
+    snprintf(
+        text, sizeof(text),
+        "%s; %llu keys were deleted so far (%u of %u parts of the cluster done): send it again",
+        flush->text, (unsigned long long)flush->deleted, done, LANES);
+    return call_fail(call, flush->err, text);
+}
+
+/* Has the lane begin with a whole database, or end if that is DATABASE_MOST. */
+static void flush_enter(struct flush_lane *lane, uint32_t database) {
+    blob_unref(lane->after_key);
+    *lane = (struct flush_lane){.database = database, .done = database == DATABASE_MOST};
+    if (!lane->done) {
+        lane->cursor = (uint64_t)strictness_slot(database) << CLIENT_CURSOR_SLOT_SHIFT;
+    }
+}
+
+/* The first strict database from `from` on that FLUSHALL is about; DATABASE_MOST: there is none. */
+static uint32_t flush_next_strict(const struct call *call, const struct flush *flush,
+                                  uint32_t from) {
+    const struct database_set *strict =
+        node_live(driver_node(call_server(call)->driver))->strict_databases;
+    uint32_t at = flush->all ? database_set_next(strict, from) : DATABASE_MOST;
+    while (at < DATABASE_MOST && flush->masters &&
+           !topology_owns(call->clients->topology, strictness_slot(at))) {
+        at = database_set_next(strict, at + 1);
+    }
+    return at;
+}
+
+static enum call_progress on_flushed(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct flush *flush = call->state;
+    struct flush_lane *lane = &flush->lanes[part];
+    flush->open--;
+    if (reply->err == RD_OK) {
+        flush->deleted += reply->number;
+        lane->cursor = reply->cursor;
+        if (flush->masters && part != WHOLE_LANE && lane->cursor == 0) {
+            lane->cursor =
+                cursor_behind(call->clients->topology, lane->last_slot, last_of_lane(part));
+        }
+        blob_unref(lane->after_key);
+        lane->after_key = blob_ref(reply->after_key);
+        lane->failures = 0;
+        lane->done = lane->cursor == 0;
+        if (lane->done && part == WHOLE_LANE) {
+            flush_enter(lane, flush_next_strict(call, flush, lane->database + 1));
+        }
+    } else if (++lane->failures == LANE_TRIES) {
+        flush_fail(flush, reply->err, reply->text);
+    }
+    if (flush->err == RD_OK && !lane->done) {
+        flush_ask(call, flush, part);
+    }
+    return flush_conclude(call, flush);
+}
+
+/* Where each lane begins. */
+static void flush_plan(const struct call *call, struct flush *flush) {
+    const bool one = !flush->all && call_is_of_whole_database(call);
+    for (uint32_t i = 0; i < LANES; i++) {
+        flush->lanes[i].cursor = (uint64_t)i * LANE_SLOTS << CLIENT_CURSOR_SLOT_SHIFT;
+        flush->lanes[i].done = one;
+    }
+    flush_enter(&flush->lanes[WHOLE_LANE],
+                one ? call->database : flush_next_strict(call, flush, 0));
+}
+
+static enum call_progress flush_start(struct call *call, bool all) {
+    struct flush *flush = calloc(1, sizeof(*flush));
+    if (flush == NULL) {
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
+    call->state = flush;
+    call->free_state = flush_free;
+    call->on_reply = on_flushed;
+    flush->masters = master_view(call) != NULL;
+    flush->all = all;
+    flush_plan(call, flush);
+    for (uint32_t i = 0; i <= WHOLE_LANE; i++) {
+        if (!flush->lanes[i].done) {
+            flush_ask(call, flush, i);
+        }
+    }
+    return flush_conclude(call, flush);
+}
+
+static enum call_progress flush_checked(struct call *call, bool all) {
+    bool known = call->argc < 2 || call_arg_is(call, 1, "async") || call_arg_is(call, 1, "sync");
+    return call->argc > 2 || !known ? call_error(call, "ERR syntax error") : flush_start(call, all);
+}
+
+enum call_progress cmd_flushall(struct call *call) {
+    return flush_checked(call, true);
+}
+
+enum call_progress cmd_flushdb(struct call *call) {
+    return flush_checked(call, false);
+}

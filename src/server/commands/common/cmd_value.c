@@ -1,0 +1,277 @@
+/* Commands whose row names a function on one value (value.h): those that read run it here, those that change send it to a home
+ * of the key. */
+#include "server/commands/common/cmd_value.h"
+
+#include <assert.h>
+
+#include "exec/table/command_table.h"
+#include "exec/table/key_events.h"
+#include "exec/table/requests.h"
+#include "exec/table/value_compute.h"
+#include "exec/types/values.h"
+#include "replication/node.h"
+#include "replication/values/object.h"
+#include "replication/version/hlc.h"
+#include "server/clients/call.h"
+#include "server/clients/client.h"
+#include "server/clients/client_list.h"
+#include "server/clients/pubsub/keyspace.h"
+#include "server/clients/pubsub/tracking.h"
+#include "server/commands/common/collection_read.h"
+#include "server/commands/common/commands.h"
+#include "server/commands/common/options.h"
+#include "server/commands/common/owner_read.h"
+#include "server/commands/common/reading.h"
+#include "server/config/config.h"
+#include "server/driver.h"
+#include "server/server.h"
+
+#define KEPT_REPLY_BYTES 16384
+
+static struct value_op make_op(const struct call *call) {
+    return (struct value_op){
+        .argv = call->argv,
+        .argc = call->argc,
+        .name = call->row->name,
+        .now_ms = call_time_ms(call),
+        .max_bytes = call_server(call)->config->proto_max_bulk_bytes,
+    };
+}
+
+/* Replies what is in clients->computed, or the error. */
+static enum call_progress write_computed(struct call *call, enum rd_err err) {
+    struct buf *reply = &call->clients->computed;
+    if (err == RD_OK) {
+        resp_write_raw(call_reply(call), buf_data(reply), buf_len(reply));
+    }
+    buf_reset(reply, KEPT_REPLY_BYTES);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
+}
+
+enum call_progress cmd_value_run(struct call *call, struct value_op *op) {
+    return write_computed(call, value_run(command_value(call->row, op->elements), op, call->proto,
+                                          &call->clients->computed));
+}
+
+bool cmd_value_check(struct call *call) {
+    struct buf reply = {0};
+    struct value_op op = make_op(call);
+    op.checking = true;
+    enum rd_err err = value_run(call->row->value, &op, call->proto, &reply);
+    if (err != RD_OK) {
+        call_fail(call, err, NULL);
+    } else if (buf_len(&reply) > 0) {
+        resp_write_raw(call_reply(call), buf_data(&reply), buf_len(&reply));
+    }
+    bool fine = err == RD_OK && buf_len(&reply) == 0;
+    buf_free(&reply);
+    return fine;
+}
+
+static enum call_progress change_reply(struct call *call, uint32_t part,
+                                       struct client_reply *reply) {
+    (void)part;
+    if (reply->err != RD_OK && !command_writes(call->row)) {
+        return reading_fail(call, reply);
+    }
+    if (reply->err != RD_OK) {
+        return call_fail(call, reply->err, reply->text);
+    }
+    resp_write_raw(call_reply(call), buf_data(&reply->reply), buf_len(&reply->reply));
+    return CALL_DONE;
+}
+
+/* Has a home replica compute the command. `w`: the write quorum; 0: the connection's. */
+static enum call_progress compute_at_home(struct call *call, uint32_t w, reply_fn *on_reply) {
+    struct client_request request = {.w = w};
+    enum rd_err err = request_for_command(call->row, call->argv, call->argc, call->proto, &request);
+    call->on_reply = on_reply;
+    err = err != RD_OK ? err : keyspace_submit(call, 0, &request);
+    blob_unref(request.value);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+}
+
+/* The same for a command that only reads, but needs more than the object has. */
+static enum call_progress read_at_home(struct call *call) {
+    return compute_at_home(call, 1, change_reply);
+}
+
+/* True if a client's cache may have to be told when the fields that it reads expire. */
+static bool is_tracked(const struct call *call) {
+    return call->observation.begun && call->clients->tracking != NULL;
+}
+
+static enum call_progress read_whole(struct call *call);
+static reply_fn read_reply;
+
+/* Lets a reply be put off like that of a read. Without memory it is not. */
+static const struct client_reply *with_key(const struct call *call, struct client_reply *reply) {
+    const struct resp_slice key = call->argv[call->row->first_key];
+    assert(reply->key == NULL);
+    (void)blob_new(key.data, key.len, &reply->key);
+    return reply;
+}
+
+/* That home replica may have failed, or be unable to
+ * compute now. Then the others are read after all. An order would only be waited for again. */
+static enum call_progress long_reply(struct call *call, uint32_t part, struct client_reply *reply) {
+    if (reply->err != RD_OK && reply->err != RD_ELOADING) {
+        return read_whole(call);
+    }
+    if (call_put_off_if_large(call, part, with_key(call, reply))) {
+        call->on_reply = read_reply;
+        return CALL_WAITS;
+    }
+    reading_count(call, true);
+    return change_reply(call, part, reply);
+}
+
+/* A range may be long, so a connection has one at a time computed by the owner. */
+static bool waits_to_be_first(struct call *call, uint32_t part, const struct client_reply *reply) {
+    return (call->row->flags & COMMAND_FAST) == 0 && call_put_off_until_first(call, part, reply);
+}
+
+/* The collection is too long to be sent here. */
+static enum call_progress read_long(struct call *call, uint32_t part, struct client_reply *reply) {
+    call_leave_order(call);
+    return waits_to_be_first(call, part, with_key(call, reply))
+               ? CALL_WAITS
+               : compute_at_home(call, 0, long_reply);
+}
+
+/* Leaves the reply in clients->computed. `trees`: as for request_open_object. */
+static enum rd_err compute_here(struct call *call, struct object *object,
+                                const struct tree_access *trees) {
+    const struct resp_slice key = call->argv[call->row->first_key];
+    struct node *node = driver_node(call_server(call)->driver);
+    struct value_op op = make_op(call);
+    struct elements elements;
+    op.seed = driver_now(call_server(call)->driver).mono_us ^
+              call_server(call)->counters.commands_processed << 40;
+    enum rd_err err = request_open_object(object, trees, &op, &elements);
+    if (err != RD_OK) {
+        return err;
+    }
+    if (call->row->value == value_object) {
+        (void)memory_limit_find_use(node_live(node)->limit, key, op.now_ms, &op.use);
+    }
+    if (is_tracked(call)) {
+        tracking_field_expires(
+            call->clients, key,
+            key_events_field_expiry(call->row, call->argv, call->argc, &elements));
+    }
+    err =
+        value_run(command_value(call->row, &elements), &op, call->proto, &call->clients->computed);
+    elements_free(&elements);
+    return err;
+}
+
+/* Computes on this node's own copy. False: it is left to the owner, which reads the nodes that are
+ * not in memory here, and holds a long reply back while the connection has no room for it. */
+static bool compute_on_nodes(struct call *call, struct object *object) {
+    const struct tree_access trees =
+        node_tree_access(driver_node(call_server(call)->driver), call->argv[call->row->first_key]);
+    struct buf *computed = &call->clients->computed;
+    if (compute_here(call, object, &trees) == RD_OK &&
+        (buf_len(computed) < CALL_LARGE_BYTES || call_is_first_with_room(call)))
+        return true;
+    buf_reset(computed, KEPT_REPLY_BYTES);
+    return false;
+}
+
+static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
+    reading_join(call, reply);
+    if (reply->err == RD_ETOOBIG && call->brief) {
+        return read_long(call, part, reply);
+    }
+    if (reply->err != RD_OK) {
+        return call_fail(call, reply->err, reply->text);
+    }
+    (void)reading_winner(call, reply);
+    if (collection_read_needs_owner(call, &reply->object)) { /* PFCOUNT needs only the type */
+        if (call->row->joint == VALUE_PLACES)
+            return call_error(call, VALUE_WRONG_TYPE);
+        if (reply->is_own_copy && compute_on_nodes(call, &reply->object))
+            return write_computed(call, RD_OK);
+        call_leave_order(call);
+        return waits_to_be_first(call, part, reply) ? CALL_WAITS : read_at_home(call);
+    }
+    return write_computed(call, compute_here(call, &reply->object, NULL));
+}
+
+static struct client_request begin_read(struct call *call, bool brief) {
+    const struct resp_slice key = call->argv[call->row->first_key];
+    call->brief = brief;
+    call->on_reply = read_reply;
+    return (struct client_request){.op = CLIENT_READ, .key = key.data, .key_len = key.len};
+}
+
+static enum call_progress submit(struct call *call, struct client_request *request) {
+    const enum rd_err err = call_submit(call, 0, request);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+}
+
+static enum call_progress read_whole(struct call *call) {
+    struct client_request request = begin_read(call, false);
+    return submit(call, &request);
+}
+
+/* Goes on with a collection that the node had at hand. */
+static enum call_progress read_opened(struct call *call, struct client_reply *reply) {
+    if (request_needs_replica(&reply->object, call_time_ms(call))) {
+        if (!compute_on_nodes(call, &reply->object))
+            return owner_read(call);
+        (void)reading_winner(call, reply);
+        return write_computed(call, RD_OK);
+    }
+    if (object_bytes(&reply->object) >= CALL_LARGE_BYTES) { /* it may have to wait */
+        if (call_follows(call)) {
+            return owner_read(call);
+        }
+        if (call_keep_args(call) != RD_OK) {
+            return call_fail(call, RD_ENOMEM, NULL);
+        }
+        if (call_put_off_if_large(call, 0, with_key(call, reply))) {
+            return CALL_WAITS;
+        }
+    }
+    return read_reply(call, 0, reply);
+}
+
+enum call_progress cmd_value_read(struct call *call) {
+    if (!cmd_value_check(call)) {
+        return CALL_DONE;
+    }
+    struct client_request request = begin_read(call, true);
+    struct client_reply reply;
+    client_reply_init(&reply);
+    if ((call->row->acl & COMMAND_ACL_COLLECTIONS) != 0 &&
+        call_open_collection(call, &request, &reply.object)) {
+        const enum call_progress progress = read_opened(call, &reply);
+        client_reply_release(&reply);
+        return progress;
+    }
+    if (owner_read_is_needed(call)) {
+        return owner_read(call);
+    }
+    return call_keep_args(call) != RD_OK ? call_fail(call, RD_ENOMEM, NULL)
+                                         : submit(call, &request);
+}
+
+/* Only the home replicas of a key know of its reads. */
+enum call_progress cmd_value_read_use(struct call *call) {
+    const struct node *node = driver_node(call_server(call)->driver);
+    struct key_use use = {0};
+    return node_live(node)->limit->cluster_state != 0 &&
+                   !memory_limit_find_use(node_live(node)->limit, call->argv[2], call_time_ms(call),
+                                          &use)
+               ? read_at_home(call)
+               : cmd_value_read(call);
+}
+
+enum call_progress cmd_value_change(struct call *call) {
+    if (call->argc > 2 && !cmd_value_check(call)) { /* a key alone is never wrong */
+        return CALL_DONE;
+    }
+    return compute_at_home(call, 0, change_reply) == CALL_WAITS ? call_chain(call) : CALL_DONE;
+}

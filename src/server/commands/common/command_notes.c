@@ -1,0 +1,380 @@
+/* Remarks on commands. Compared with Redis itself by redis-tests/compare_with_redis.py: each command of a redis-server must be in the table or here.
+ */
+#include "server/commands/common/command_notes.h"
+
+#include "base/text.h"
+#include "server/acl/user.h"
+#include "server/acl/words.h"
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+/* Said of each command that reads a value and writes another one. */
+#define ONE_HOME                                                                                   \
+    "Runs at the key's owner, in one order with its other commands. During a "                     \
+    "partition both "                                                                              \
+    "sides accept it, unless the database is [strict](../concepts/locks.md)."
+#define EACH_ON_ITS_OWN                                                                            \
+    "Each key is handled on its own: other clients may see some keys before the others."
+#define ONE_STEP                                                                                   \
+    "In a database above 0 it is one step, with up to 256 keys, or 100,000 in a strict one."
+#define ONE_SLOT                                                                                   \
+    "In database 0 all keys must be in one slot, as those with one hash tag `{...}` are; else "    \
+    "the answer is `-CROSSSLOT`."
+#define NO_COUNT "Redis 8.8's `AGGREGATE COUNT` is not built yet."
+#define BOTH_SIDES                                                                                 \
+    "During a partition both sides may hand out the same element, unless the database is strict."
+#define ANY_SLOT                                                                                   \
+    "The keys may be in different slots, except in a transaction: they are looked at one after "   \
+    "the "                                                                                         \
+    "other."
+#define WAITING                                                                                    \
+    "Elements may be added at any node. Who has waited longest is served first, with few "         \
+    "exceptions: see [Waiting](../concepts/types.md#waiting-for-elements)."
+#define LONG_PATTERN                                                                               \
+    "A pattern of many thousand characters that would hold up other clients is an error."
+
+#define ALL_SUBSCRIBERS                                                                            \
+    "Covers the subscribers at all nodes that are online. On `cluster-client-port`, and for "      \
+    "names above 64 KB, only those at the node that is asked."
+
+#define BY_MASTER                                                                                  \
+    "; on `cluster-client-port`, for clients that ask all masters, only the keys of which the "    \
+    "node "                                                                                        \
+    "is master."
+
+static const struct command_note notes[] = {
+    {"acl|deluser", "Deletes at all nodes; see [users](../operate/users.md)."},
+    {"acl|load", "Replaces the users of all nodes, and keeps the connections of those that stay."},
+    {"acl|setuser",
+     "The change is stored, and holds at all nodes; see [users](../operate/users.md)."},
+    {"append", ONE_HOME},
+    {"bitcount", "The whole value is read, whatever the range."},
+    {"bitfield", ONE_HOME},
+    {"bitop",
+     "In database 0 the keys may be in different slots: the sources are read one after the other, "
+     "and the result is written as by `SET`. In other databases it is one step, with up to 256 "
+     "keys. Redis 8's operations `DIFF`, `DIFF1`, `ANDOR` and `ONE` are not built yet."},
+    {"blmove", ONE_SLOT " " WAITING " " BOTH_SIDES},
+    {"blmpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
+    {"blpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
+    {"brpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
+    {"brpoplpush", ONE_SLOT " " WAITING " " BOTH_SIDES},
+    {"bzmpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
+    {"bzpopmax", ANY_SLOT " " WAITING " " BOTH_SIDES},
+    {"bzpopmin", ANY_SLOT " " WAITING " " BOTH_SIDES},
+    {"client|kill", "Closes connections of the node that is asked. Redis 7.4's filter `MAXAGE` is "
+                    "not built yet: `CLIENT LIST` shows each connection's `age`."},
+    {"client|list",
+     "Shows the connections of the node that is asked, and no fields about "
+     "subscriptions or memory that have no meaning here. With `ID` the reply has 64 MB at most."},
+    {"client|pause",
+     "The clients of other nodes go on, and so do commands that have begun. "
+     "`CLIENT PAUSE` and `CLIENT UNPAUSE` themselves never wait. `WRITE` holds up "
+     "every `EXEC` and `EVAL`, whatever they do. A command that waits runs afterwards, even if its "
+     "connection has been closed or its user has lost the right."},
+    {"client|tracking", "Covers writes at all nodes. A key may be invalidated more than once: see "
+                        "[Client-side caching](notifications.md#client-side-caching)."},
+    {"cluster|countkeysinslot", "Counts what the node that is asked holds as a replica" BY_MASTER},
+    {"cluster|nodes",
+     "Every node is a master: of the slots whose first healthy home replica it is. Epochs "
+     "only number the members."},
+    {"cluster|shards", "A range of slots is a shard, its home replicas are the shard's nodes."},
+    {"cluster|slots",
+     "A node is master of the slots whose first healthy home replica it is, and replica of "
+     "those it holds besides; all of them take writes. node-redis 6.4.0 with `useReplicas` expects "
+     "it to be one or the other, and does not "
+     "connect; 6.3.1 does."},
+    {"command|docs", "At most 2,048 names."},
+    {"command|info", "At most 2,048 names."},
+    {"config|get", "Redynamo's own directives; see redynamo.conf(5)."},
+    {"config|rewrite", "Changes only lines that say something else than what is in force. The file "
+                       "keeps its owner and rights, or stays as it is. A file from which no server "
+                       "would start (edited meanwhile) is not touched; the error names the line."},
+    {"config|set", "What is fixed at start, or when the cluster is founded, can only be set to the "
+                   "value in force. Redis's tuning parameters are accepted, and have no effect."},
+    {"copy",
+     "Reads the source and writes the destination: not one atomic step. A collection is copied "
+     "in one step, between keys of one slot. In a database above 0 all is one step, except with "
+     "`DB`."},
+    {"dbsize", "The sum of counters that the nodes keep" BY_MASTER
+               " Approximate while replicas differ. It lacks the keys of a node that has just "
+               "failed, and those without an online home replica. A key "
+               "that has expired counts for about a minute more."},
+    {"decr", ONE_HOME},
+    {"decrby", ONE_HOME},
+    {"del",
+     "A plain SET that overlaps with it in time may survive it. " EACH_ON_ITS_OWN " " ONE_STEP},
+    {"dump",
+     "In the format of Redis 7.0, which all later ones read too, and never compressed; a hash "
+     "whose fields expire in that of Redis 7.4. It does not say when a consumer of a stream was "
+     "last active. Redis 8.8 and Valkey 9.1 misread a stream in that format, and may crash, if a "
+     "field or value "
+     "has exactly 16,378 or 2,097,146 bytes. `redynamo-tools export` copies such a stream safely."},
+    {"exists", EACH_ON_ITS_OWN},
+    {"expire", ONE_HOME},
+    {"flushall",
+     "Empties the whole cluster" BY_MASTER
+     " Deletes what the replicas hold when it comes to each key: what is written while it "
+     "runs may survive. `ASYNC` and `SYNC` make no difference."},
+    {"flushdb", "As `FLUSHALL`, and leaves other databases alone."},
+    {"georadius", ONE_SLOT},
+    {"georadiusbymember", ONE_SLOT},
+    {"geosearch", "Without `ASC` or `DESC` the order is another one."},
+    {"geosearchstore", ONE_SLOT},
+    {"get",
+     "Of concurrent values (siblings) the newest by hybrid logical clock, the same on every node. "
+     "`DYNGET` shows all."},
+    {"getdel", ONE_HOME},
+    {"getex", ONE_HOME},
+    {"getset", ONE_HOME},
+    {"hgetdel", BOTH_SIDES},
+    {"incr", ONE_HOME},
+    {"incrby", ONE_HOME},
+    {"incrbyfloat", ONE_HOME},
+    {"info", "Redis's sections, and `# Dynamo`. `redis_version` is the level of compatibility, "
+             "`redynamo_version` its own."},
+    {"keys", "Lists the whole cluster, not the node alone" BY_MASTER
+             " In the order of slots. " LONG_PATTERN},
+    {"lmove", ONE_SLOT " " BOTH_SIDES},
+    {"lmpop", ONE_SLOT " " BOTH_SIDES},
+    {"lolwut", "There is no picture."},
+    {"lpop", BOTH_SIDES},
+    {"memory|usage", "An estimate of what the key takes in memory on each replica: other numbers. "
+                     "`SAMPLES` means nothing for strings."},
+    {"mget", EACH_ON_ITS_OWN " The values may have 512 MB together. In a strict database it is one "
+                             "step, with 128 MB at most."},
+    {"monitor",
+     "Shows the clients of the node that is asked, and not the commands that scripts call. "
+     "The commands of a transaction are shown also if a watched key makes it do nothing."},
+    {"move",
+     "Writes the key to the other database, then removes what was read of it here: not one "
+     "atomic step, and not part of transactions. It is never in neither. "
+     "What is written meanwhile stays here, and after an increment or `APPEND` that includes the "
+     "old value. A removal or a new expiry meanwhile does not reach the copy."},
+    {"mset", EACH_ON_ITS_OWN " " ONE_STEP},
+    {"msetnx", "Looks whether any key exists, then sets them one by one: two that run at the same "
+               "time may both succeed. " ONE_STEP},
+    {"multi",
+     "In database 0 all keys must be of one slot, as those with the same hash tag `{...}` are "
+     "(else "
+     "`EXEC` answers `-CROSSSLOT`); in others any keys will do. At most 100,000, and `EXEC`'s "
+     "reply "
+     "has 128 MB at most. What reads and writes "
+     "values can be part of it, and `PING`, "
+     "`ECHO`, `TIME`, and `KEYS` and `SCAN` [as in scripts](scripts.md#keys); in it commands on "
+     "several keys are one step, too. `SUBSCRIBE` and its "
+     "kin, "
+     "`PUBSUB`, `ACL`, `CLIENT` (but for `REPLY`), `COMMAND`, `CONFIG`, `FUNCTION`, `INFO`, "
+     "`SCRIPT`, `SLOWLOG`, `WAIT` and `WAITAOF` are no part of that step: they run just before it, "
+     "or just after it if they stand behind all other commands or keys are watched. `WAIT` and "
+     "`WAITAOF` ask the replicas once, whatever their timeout is. If the step fails after some of "
+     "these commands have run, its error is the reply of each remaining command. Refused are the "
+     "other commands about the server, the connection or all keys, `DYN...` and `MOVE`. "
+     "`COPY ... DB` is queued, but replies an error."},
+    {"object|encoding", "Follows from the bytes alone. Redis also remembers that a value was "
+                        "changed in place, and then says `raw`."},
+    {"object|freq", "Needs [`maxmemory`](../operate/cache.md) as well as an LFU policy."},
+    {"object|idletime",
+     "Reads count only with [`maxmemory`](../operate/cache.md). Works with LFU policies too."},
+    {"pfcount", ONE_SLOT " It never writes, so it does not cache the count in the value."},
+    {"pfmerge", ONE_SLOT},
+    {"psubscribe", "A pattern that needs a million steps or more for a name does not match it: "
+                   "others would wait meanwhile."},
+    {"publish", "The reply counts the subscriptions at all nodes that are online; of a name above "
+                "64 KB, only those at the node that is asked. In a transaction or script the "
+                "message leaves when that has taken effect."},
+    {"pubsub|channels", ALL_SUBSCRIBERS},
+    {"pubsub|numpat", ALL_SUBSCRIBERS},
+    {"pubsub|numsub", ALL_SUBSCRIBERS},
+    {"pubsub|shardchannels", ALL_SUBSCRIBERS},
+    {"pubsub|shardnumsub", ALL_SUBSCRIBERS},
+    {"randomkey", "Keys in crowded slots come less often."},
+    {"rename",
+     "One step if both keys are in one slot: they have the same hash tag, or are in a database "
+     "above 0. A collection needs that (`-CROSSSLOT`). A string can also go to another slot, in "
+     "two steps: the new key is written, then what was read of the old one is deleted. A string "
+     "longer than half of `max-object-size` always takes these two steps. A write between them "
+     "stays in the old key. After an `INCR` or `APPEND` both keys then hold the old value. Use a "
+     "hash tag to prevent that."},
+    {"renamenx", "As `RENAME`. The new key is set by one read-modify-write: two that run at the "
+                 "same time cannot "
+                 "both succeed, unless a partition keeps their nodes apart."},
+    {"restore", "Takes what `DUMP` of Redynamo has given, of Redis up to 8.8, or of Valkey up to "
+                "9.1; but no arrays, and no types of modules."},
+    {"rpop", BOTH_SIDES},
+    {"rpoplpush", ONE_SLOT " " BOTH_SIDES},
+    {"scan", "Lists the whole cluster, not the node alone" BY_MASTER
+             " Any node goes on from a cursor. A page may be "
+             "longer than `COUNT`, since it ends between two slots. " LONG_PATTERN},
+    {"script|flush", "Reaches all nodes, and takes a tenth of a second for that."},
+    {"sdiff", ONE_SLOT},
+    {"sdiffstore", ONE_SLOT},
+    {"select", "In a transaction it is allowed if all keys are of one database. Not on "
+               "`cluster-client-port`."},
+    {"set", "Replaces everything that was acknowledged before, whichever node took it; two that "
+            "overlap in "
+            "time both survive as siblings until the next write. Redis 8.4's options `IFEQ`, "
+            "`IFNE`, `IFDEQ` and `IFDNE` are not built yet: use `WATCH` or a script."},
+    {"setbit", ONE_HOME},
+    {"setnx", ONE_HOME},
+    {"setrange", ONE_HOME},
+    {"shutdown", "Nothing has to be saved: `SAVE` and `NOSAVE` make no difference."},
+    {"sinter", ONE_SLOT},
+    {"sintercard", ONE_SLOT},
+    {"sinterstore", ONE_SLOT},
+    {"slowlog|get", "The time is that from the command's arrival to its reply, in which it mostly "
+                    "waits for other nodes, for the disk, or for its turn at a key. Redis only "
+                    "counts the time that it is busy with it."},
+    {"smove", ONE_SLOT},
+    {"sort", "The keys that `BY` and `GET` name, and the destination, must be in the slot of the "
+             "key: see [SORT with patterns](../from-redis/databases.md#sort-with-patterns)."},
+    {"sort_ro", "As `SORT`."},
+    {"spop", BOTH_SIDES},
+    {"spublish", "Any node takes it, whatever the slot of the channel. The reply counts as that of "
+                 "`PUBLISH`."},
+    {"ssubscribe", "Any node takes it, whatever the slots of the channels."},
+    {"subscribe", "It is confirmed when the other nodes know of it: from then on it gets what is "
+                  "published anywhere, and is counted there. A node that does not respond delays "
+                  "that by a second or two, once."},
+    {"sunion", ONE_SLOT},
+    {"sunionstore", ONE_SLOT},
+    {"swapdb", "Always an error: the number of its database is part of each stored key."},
+    {"touch", "Reads count only with [`maxmemory`](../operate/cache.md)."},
+    {"unlink", "As `DEL`."},
+    {"wait", "Counts the replicas beyond the coordinator that hold this connection's last write, "
+             "or what came behind "
+             "it; a write has W - 1 of them when it is acknowledged. Of a command that writes "
+             "several keys the "
+             "last one counts, also if the command has failed."},
+    {"waitaof",
+     "Works with any `appendfsync`: it makes every reachable node sync all that it has stored, and "
+     "a node serves nobody during that sync. The count is of the home replicas that have the last "
+     "write, as with `WAIT`; the first one counts as local. Earlier writes are synced on the "
+     "reachable nodes that have them, but their copies are not counted. A restarted node counts "
+     "only if it still has the write. The reply is 0 and 0 "
+     "while W or more nodes of the cluster are offline, or have started since "
+     "the write: they may be the only ones that acknowledged it. So give a timeout, and write "
+     "again if it passes."},
+    {"watch",
+     "The keys must be of the transaction's slot. During a partition both sides accept what "
+     "they watch, unless the database is strict. A context (`DYNGET`, `DYNSET`) also tells of "
+     "values that "
+     "stand beside each other. A key that is not there, neither then nor at `EXEC`, counts as "
+     "unchanged if its deletion has been forgotten by then. If "
+     "`WATCH` itself fails, the next `EXEC` refuses, "
+     "unless `UNWATCH` comes before it."},
+    {"xadd", "The second part of an id that `*` makes begins anywhere, not at 0: so two sides of a "
+             "partition do not make the same id. `~` trims exactly, too. Redis 8's options `IDMP` "
+             "and `IDMPAUTO` are not built yet."},
+    {"xinfo|stream",
+     "With the option `PEEK`, which Redis does not have, it replies only `last-generated-id`."},
+    {"xread",
+     ONE_SLOT " What repair brings from the other side of a partition may have a lower id than "
+              "the last one read: see [Streams](../concepts/types.md#streams)."},
+    {"xreadgroup", ONE_SLOT
+     " During a partition both sides may deliver the same entry; afterwards the group "
+     "delivers what it has missed, also with lower ids: see [Consumer "
+     "groups](../concepts/types.md#consumer-groups). With the option `PEEK`, which Redis does not "
+     "have, it only names the streams that have entries to deliver. Redis 8's option "
+     "`CLAIM` is not built yet: use `XAUTOCLAIM`."},
+    {"xtrim", "`~` trims exactly, too."},
+    {"zdiff", ONE_SLOT},
+    {"zdiffstore", ONE_SLOT},
+    {"zinter", ONE_SLOT " " NO_COUNT},
+    {"zintercard", ONE_SLOT},
+    {"zinterstore", ONE_SLOT " " NO_COUNT},
+    {"zmpop", ONE_SLOT " " BOTH_SIDES},
+    {"zpopmax", BOTH_SIDES},
+    {"zpopmin", BOTH_SIDES},
+    {"zrangestore", ONE_SLOT},
+    {"zunion", ONE_SLOT " " NO_COUNT},
+    {"zunionstore", ONE_SLOT " " NO_COUNT},
+};
+
+static const struct command_absence absences[] = {
+    {"The debugger of scripts", "script|debug",
+     "A script runs at a home replica of its keys, and may run more than once. `redis.log` writes "
+     "to that node's log."},
+    {"Replication and failover", "failover replicaof slaveof",
+     "To move data here from Redis, run `redynamo-tools import --from "
+     "HOST:PORT --to HOST:PORT --follow` (doc/from-redis/import.md). Nodes have no primaries: each "
+     "partition "
+     "has N "
+     "home replicas, all of which take writes, and nothing fails over."},
+    {"RDB files and the replication stream", "psync replconf sync",
+     "A node sends no RDB file and no stream of changes. Use `redynamo-tools export` to copy the "
+     "data to Redis, or `redynamo-tools backup` to back it up."},
+    {"Snapshots and append-only files", "bgrewriteaof bgsave save",
+     "The store is on disk all the time; there is nothing to save. `appendfsync` says what an "
+     "acknowledgement is worth, and `redynamo-tools backup` makes a copy."},
+    {"Changing the cluster, Redis's way",
+     "cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|count-failure-reports "
+     "cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots cluster|forget "
+     "cluster|links cluster|meet cluster|myshardid cluster|replicas "
+     "cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot "
+     "cluster|slaves migrate restore-asking",
+     "Slots follow from the members, by consistent hashing; nobody assigns them. `DYNCLUSTER` "
+     "shows the cluster, and has nodes join, leave and replace dead ones."},
+    {"Modules and debugging",
+     "debug module module|help module|list module|load module|loadex module|unload",
+     "There are no modules, and `DEBUG` is about how Redis works inside. `DYNSIBLINGS` and "
+     "`DYNREPLICAS` show how a key is stored here."},
+    {"JSON", "json.*",
+     "There are no modules. Keep a document in a string, which a script can change with `cjson`, "
+     "or keep its fields in a hash."},
+    {"Probabilistic types", "bf.* cf.* cms.* tdigest.* topk.*",
+     "There are no modules. A set tells exactly what was added, and may be larger than memory; "
+     "`PFADD` estimates how many; a sorted set ranks."},
+    {"Search", "ft.*",
+     "There are no modules, and no indexes but the sets and sorted sets that you keep yourself."},
+    {"Time series", "ts.*",
+     "There are no modules. A stream, or a sorted set with times as scores, comes closest."},
+    {"Strings, new in Redis 8.4 to 8.8", "delex digest increx msetex",
+     "Not built yet. A transaction with `WATCH`, or a script, does the same."},
+    {"Streams, new in Redis 8.6 and 8.8", "xcfgset xidmprecord xnack",
+     "Not built yet. `XADD` does not recognise an entry that is sent twice, and a pending entry "
+     "goes to another consumer by `XCLAIM`."},
+    {"Arrays, new in Redis 8.8",
+     "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
+     "armset arnext arop arring arscan arseek arset",
+     "The type needs rules for merging concurrent changes, and has none yet. A hash with numbers "
+     "as fields comes closest."},
+    {"Vector sets, new in Redis 8.0",
+     "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
+     "Their index is a graph that Redis keeps in memory. Here values live on disk, and are merged "
+     "between replicas."},
+    {"Slots and hot keys, new in Redis 8.2 to 8.6",
+     "cluster|migration cluster|slot-stats cluster|syncslots hotkeys hotkeys|get hotkeys|help "
+     "hotkeys|reset hotkeys|start hotkeys|stop trimslots",
+     "Partitions move by themselves, as `DYNCLUSTER TRANSFERS` shows. Nothing is counted by slot "
+     "or by key; `MONITOR` shows which keys are used."},
+    {"Of Valkey 8 and 9 only",
+     "client|capa client|import-source cluster|cancelslotmigrations cluster|flushslot "
+     "cluster|getslotmigrations cluster|migrateslots clusterscan commandlog commandlog|get "
+     "commandlog|help commandlog|len commandlog|reset delifeq script|show",
+     "Not built. `SCAN` covers the whole cluster, `SLOWLOG` shows slow commands, and a script can "
+     "delete a key that has a given value."},
+};
+
+const struct command_note *command_notes(size_t *count) {
+    *count = COUNT(notes);
+    return notes;
+}
+
+const struct command_absence *command_absences(size_t *count) {
+    *count = COUNT(absences);
+    return absences;
+}
+
+const char *command_why_absent(struct resp_slice name) {
+    for (size_t i = 0; i < COUNT(absences); i++) {
+        struct resp_slice names = resp_slice_text(absences[i].names), word;
+        while (acl_next_word(&names, &word)) {
+            if (text_glob((const char *)word.data, word.len, (const char *)name.data, name.len,
+                          1)) {
+                return absences[i].why;
+            }
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,58 @@
+/* Commands on many keys: one request per key, a window of them on their way at a time, one reply when all have been answered.
+ *
+ * There is no atomicity: keys are read and written each on its own. The first error becomes the reply; requests that
+ * were not yet sent then stay unsent. If other keys were written, or may have been, the reply is -UNKNOWN, whatever the error was,
+ * and says how many.
+ *
+ * Values are kept until all are there, so they may have GATHER_MOST_BYTES together, or what the hard client-output-buffer-limit says if that is less:
+ * beyond it the command fails, with -TOOLARGE.
+ */
+#ifndef RD_SERVER_COMMANDS_COMMON_GATHER_H
+#define RD_SERVER_COMMANDS_COMMON_GATHER_H
+
+#include "server/clients/call.h"
+
+#define GATHER_WINDOW 256
+#define GATHER_MOST_BYTES                                                                          \
+    ((size_t)512 << 20) /* of values that are gathered: as much as the longest value */
+
+/* What differs from command to command. `index` counts keys from 0. */
+struct gather_plan {
+    /* Fills in op and what goes with it; key is set already. A blob put into request->value is released by the
+     * gatherer. Error: RD_ENOMEM. */
+    enum rd_err (*request)(struct call *call, size_t index, struct client_request *request);
+    /* Notes a good answer in `*number`, or in `values` (one per key, references owned by the gatherer). */
+    void (*answer)(struct call *call, size_t index, struct client_reply *reply, int64_t *number,
+                   struct blob **values);
+    /* Writes the reply of the whole. It may release values, and put NULL in their place. */
+    void (*finish)(struct call *call, int64_t number, struct blob **values, size_t count);
+    /* In place of `finish`, if it is set: goes on with what was gathered, and returns what on_reply returns. It may set call->on_reply
+     * and submit requests. */
+    enum call_progress (*then)(struct call *call, int64_t number, struct blob *const *values,
+                               size_t count);
+    enum {
+        GATHER_ALL,
+        GATHER_FIRST_OF_EACH,
+        GATHER_LAST_OF_EACH
+    } repeated; /* what of a key that is given twice */
+    /* True if `answer` does nothing with a collection but add 1 to `*number`. Then a home
+     * replica is asked for the type of a long one, which is fetched only if that fails. */
+    bool only_counts_collections;
+    /* True if its reads are monotonic, and `answer` can do with the digest of a long collection. */
+    bool by_digest;
+};
+
+/* Starts; returns what a command's function returns. `plan` is static. */
+enum call_progress gather(struct call *call, const struct gather_plan *plan);
+
+/* For plans that read: asks for the value of a key; and keeps it in `values`, NULL where there is none, counting in `*number` those that are there. */
+enum rd_err gather_request_read(struct call *call, size_t index, struct client_request *request);
+void gather_note_value(struct call *call, size_t index, struct client_reply *reply, int64_t *number,
+                       struct blob **values);
+
+/* The same for a command on strings only: `*number` is below 0 in the end if a key holds something
+ * else. */
+void gather_note_string(struct call *call, size_t index, struct client_reply *reply,
+                        int64_t *number, struct blob **values);
+
+#endif

@@ -1,0 +1,95 @@
+/* Reads at the owner. See owner_read.h. */
+#include "server/commands/common/owner_read.h"
+
+#include "exec/table/requests.h"
+#include "exec/table/transaction.h"
+#include "server/clients/call_order.h"
+#include "server/clients/client.h"
+#include "server/clients/pubsub/keyspace.h"
+#include "server/commands/common/exec_reply.h"
+#include "server/commands/common/reading.h"
+#include "server/commands/common/slot_submit.h"
+#include "server/driver.h"
+#include "server/server.h"
+
+bool owner_read_is_needed(const struct call *call) {
+    const struct node *node = driver_node(call_server(call)->driver);
+    if (call_follows(call) || call_is_of_strict_database(call)) {
+        return true;
+    }
+    if (!call_is_of_whole_database(call) || *node_live(node)->member_count == 1) {
+        return false;
+    }
+    return (call->r != 0 ? call->r : node_live(node)->conf->r) > 1;
+}
+
+/* For a command that can have several keys, though this one has not. */
+static enum rd_err submit_as_transaction(struct call *call, struct client_request *request) {
+    struct resp_slice key = call->argv[1];
+    const struct transaction_keys keys = {.items = &key, .count = 1};
+    struct transaction transaction = {0};
+    enum rd_err err = transaction_add(&transaction, call->argv, call->argc, UINT64_MAX);
+    err = err != RD_OK ? err : transaction_pack(&transaction, call->proto, &request->value);
+    err = err != RD_OK ? err : slot_submit(call, 0, &keys, request);
+    blob_unref(request->value);
+    transaction_free(&transaction);
+    return err;
+}
+
+/* One that `may_pause` asks for a brief reply. */
+static enum rd_err submit(struct call *call, struct client_request *request) {
+    if (call->row->joint != VALUE_ALONE) {
+        return submit_as_transaction(call, request);
+    }
+    enum rd_err err = request_for_command(call->row, call->argv, call->argc, call->proto, request);
+    if (err == RD_OK) {
+        request->value->bytes[0] |= request->may_pause ? TRANSACTION_BRIEFLY : 0;
+        err = keyspace_submit(call, 0, request);
+        blob_unref(request->value);
+    }
+    return err;
+}
+
+static enum rd_err resume(struct call *call) {
+    return submit(call, &(struct client_request){.resumes = true});
+}
+
+static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
+    (void)part;
+    const bool is_long = reply->is_paused && reply->err == RD_OK && buf_len(&reply->reply) == 0;
+    if (is_long && call_put_off_until_room(call, TRANSACTION_BRIEF_BYTES, resume)) {
+        return CALL_WAITS;
+    }
+    if (reply->is_paused) {
+        call_continue(call, call->connection, call->argv[call->row->first_key]);
+    }
+    if (reply->err != RD_OK || is_long) { /* nobody is left to read the latter */
+        return is_long ? call_fail(call, RD_ETOOLARGE, NULL) : reading_fail(call, reply);
+    }
+    const struct resp_slice all = resp_slice_of(&reply->reply);
+    const size_t at = call->row->joint == VALUE_ALONE ? 0 : exec_reply_first(all);
+    reading_count(call, reply->existed);
+    resp_write_raw(call_reply(call), all.data + at, all.len - at);
+    return CALL_DONE;
+}
+
+/* Few calls are in flight where long replies are expected, unless the peer reads none
+ * (client.h). */
+static bool must_be_brief(const struct call *call) {
+    const struct client *client = call->client;
+    if (call_is_first_with_room(call) || call->row->joint != VALUE_ALONE) {
+        return false;
+    }
+    const size_t ahead_bytes =
+        buf_len(&client->out) + (client->in_flight - 1) * client->expected_bytes;
+    return client->expected_bytes <= TRANSACTION_BRIEF_BYTES ||
+           ahead_bytes >= client_room_for_large(client);
+}
+
+enum call_progress owner_read(struct call *call) {
+    struct client_request request = {.may_pause = must_be_brief(call)};
+    enum rd_err err = request.may_pause ? call_keep_args(call) : RD_OK;
+    call->on_reply = on_reply;
+    err = err != RD_OK ? err : submit(call, &request);
+    return err != RD_OK ? call_fail(call, err, NULL) : call_chain(call);
+}

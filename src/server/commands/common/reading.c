@@ -1,0 +1,19 @@
+/* Hits, misses, and the value that plain commands see; see reading.h. */
+#include "server/commands/common/reading.h"
+
+#include "replication/values/object.h"
+#include "server/commands/common/options.h"
+#include "server/server.h"
+
+void reading_count(struct call *call, bool found) {
+    struct server_counters *counters = &call_server(call)->counters;
+    counters->keyspace_hits += found;
+    counters->keyspace_misses += !found;
+    call->observation.missed = !found;
+}
+
+const struct sibling *reading_winner(struct call *call, const struct client_reply *reply) {
+    const struct sibling *winner = object_winner(&reply->object, call_time_ms(call));
+    reading_count(call, winner != NULL);
+    return winner;
+}

@@ -1,0 +1,20 @@
+/* One request about several keys of a slot; see slot_submit.h. */
+#include "server/commands/common/slot_submit.h"
+
+#include "exec/table/requests.h"
+#include "exec/table/transaction.h"
+#include "replication/core/client_op.h"
+#include "server/clients/call.h"
+#include "server/clients/pubsub/keyspace.h"
+
+enum rd_err slot_submit(struct call *call, uint32_t part, const struct transaction_keys *keys,
+                        struct client_request *request) {
+    struct buf others = {0};
+    enum rd_err err = request_for_keys(keys, &others, request);
+    if (err == RD_OK) {
+        call->number = keys->writes;
+        err = keyspace_submit(call, part, request);
+    }
+    buf_free(&others);
+    return err;
+}

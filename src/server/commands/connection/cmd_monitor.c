@@ -1,0 +1,27 @@
+/* MONITOR (clients/pubsub/monitor.h), and LOLWUT. */
+#include "config.h"
+#include "server/clients/call.h"
+#include "server/clients/pubsub/monitor.h"
+#include "server/clients/pubsub/observers.h"
+#include "server/commands/common/commands.h"
+#include "server/commands/info/info_facts.h"
+
+enum call_progress cmd_monitor(struct call *call) {
+    if (call->client != NULL) {
+        monitor_start(call->client);
+        observers_update(call->clients);
+    }
+    return call_ok(call);
+}
+
+/* Redis draws a picture for some of its versions, and for all others only names the version. */
+enum call_progress cmd_lolwut(struct call *call) {
+    static const char text[] =
+        "Redynamo " PACKAGE_VERSION ", compatible with Redis ver. " INFO_REDIS_VERSION "\n";
+    int64_t version = 0;
+    if (call->argc >= 3 && call_arg_is(call, 1, "version") && !call_arg_i64(call, 2, &version)) {
+        return CALL_DONE;
+    }
+    resp_write_verbatim(call_reply(call), "txt", text, sizeof text - 1);
+    return CALL_DONE;
+}

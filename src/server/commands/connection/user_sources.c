@@ -1,0 +1,59 @@
+/* From the configuration to a roster of users; see user_sources.h. */
+#include "server/commands/connection/user_sources.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <strings.h>
+
+#include "server/acl/listing.h"
+#include "server/commands/common/command_notes.h"
+#include "server/config/config_users.h"
+
+static_assert(ACL_REASON_BYTES == CONFIG_REASON_BYTES, "one is passed as the other");
+
+static bool is_absent(struct resp_slice name) {
+    /* Of Redis 8 and the modules that come with it. The commands of modules have a dot. */
+    static const char *const categories[] = {"@array", "@bloom",    "@cms",     "@cuckoo",
+                                             "@json",  "@search",   "@tdigest", "@timeseries",
+                                             "@topk",  "@vectorset"};
+    for (size_t i = 0; i < sizeof categories / sizeof categories[0]; i++) {
+        if (name.len == strlen(categories[i]) &&
+            strncasecmp((const char *)name.data, categories[i], name.len) == 0) {
+            return true;
+        }
+    }
+    return command_why_absent(name) != NULL ||
+           (name.len > 0 && name.data[0] != '@' && memchr(name.data, '.', name.len) != NULL);
+}
+
+struct acl_syntax user_sources_syntax(const struct config *config,
+                                      const struct command_table *commands) {
+    return (struct acl_syntax){.commands = commands,
+                               .all_channels = config->acl_all_channels != 0,
+                               .tolerates = is_absent};
+}
+
+enum rd_err user_sources_read(const struct config *config, const struct command_table *commands,
+                              struct buf *out, char reason[CONFIG_REASON_BYTES]) {
+    const struct acl_syntax syntax = user_sources_syntax(config, commands);
+    struct acl_listing listing = {0};
+    struct buf text = {0};
+    enum rd_err err = RD_OK;
+    snprintf(reason, CONFIG_REASON_BYTES, "%s", rd_err_text(RD_ENOMEM));
+    for (const struct config_user *user = config->users; user != NULL && err == RD_OK;
+         user = user->next) {
+        err = acl_listing_add(&listing, &syntax, user->words, user->count, user->place, reason);
+    }
+    if (err == RD_OK && config->aclfile[0] != '\0') {
+        err = config_users_read(config, &text, reason);
+    }
+    if (err == RD_OK) {
+        err = acl_listing_read(&listing, &syntax, resp_slice_of(&text), config->aclfile, reason);
+    }
+    if (err == RD_OK) {
+        err = acl_listing_roster(&listing, out);
+    }
+    buf_free(&text);
+    acl_listing_free(&listing);
+    return err;
+}

@@ -1,0 +1,160 @@
+/* INFO: writes the fields of info_fields.c as "name:value" lines, and the lines of its lists. */
+#include "server/commands/info/info.h"
+
+#include <string.h>
+
+#include "base/text.h"
+#include "exec/table/command_table.h"
+#include "server/clients/client_list.h"
+#include "server/commands/info/info_facts.h"
+#include "server/commands/info/info_fields.h"
+
+#define ULL(x) ((unsigned long long)(x))
+
+static enum rd_err info_commandstats(struct server *server, struct buf *out) {
+    const struct command_table *commands = server->clients->commands;
+    enum rd_err err = RD_OK;
+    for (size_t i = 0, total = command_total(commands); i < total && err == RD_OK; i++) {
+        const struct command_stats *stats = &server->clients->command_stats[i];
+        if (stats->calls > 0 || stats->rejected > 0) {
+            err = buf_printf(out,
+                             "cmdstat_%s:calls=%llu,usec=%llu,usec_per_call=%.2f,rejected_calls=%"
+                             "llu,failed_calls=%llu\r\n",
+                             command_by_ordinal(commands, i)->name, ULL(stats->calls),
+                             ULL(stats->usec),
+                             stats->calls > 0 ? (double)stats->usec / (double)stats->calls : 0.0,
+                             ULL(stats->rejected), ULL(stats->failed));
+        }
+    }
+    return err;
+}
+
+static enum rd_err info_latencystats(struct server *server, struct buf *out) {
+    const struct vitals *vitals = server->vitals;
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < vitals->command_count && err == RD_OK; i++) {
+        const struct histogram *times = vitals->commands[i];
+        if (times != NULL) {
+            err = buf_printf(out, "latency_percentiles_usec_%s:p50=%.3f,p99=%.3f,p99.9=%.3f\r\n",
+                             command_by_ordinal(server->clients->commands, i)->name,
+                             histogram_percentile(times, 0.5), histogram_percentile(times, 0.99),
+                             histogram_percentile(times, 0.999));
+        }
+    }
+    return err;
+}
+
+static enum rd_err info_errorstats(struct server *server, struct buf *out) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < server->clients->error_count && err == RD_OK; i++) {
+        const struct error_stats *stats = &server->clients->errors[i];
+        err = buf_printf(out, "errorstat_%s:count=%llu\r\n", stats->code, ULL(stats->count));
+    }
+    return err;
+}
+
+static enum rd_err info_databases(struct server *server, const struct info_facts *facts,
+                                  uint64_t keys, struct buf *out) {
+    struct info_database db;
+    enum rd_err err = RD_OK;
+    for (uint32_t i = 0; err == RD_OK && info_next_database(server, facts, keys, i, &db);
+         i = db.number + 1) {
+        err = buf_printf(out, "db%u:keys=%llu,expires=%llu,avg_ttl=%llu\r\n", db.number,
+                         ULL(db.keys), ULL(db.expiring), ULL(db.ttl_ms));
+    }
+    return err;
+}
+
+static enum rd_err info_clocks(struct server *server, struct buf *out) {
+    const struct node *node = driver_node(server->driver);
+    struct instant now = driver_now(server->driver);
+    size_t wrong = 0;
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < *node_live(node)->member_count && err == RD_OK; i++) {
+        struct member_view member;
+        char id[NODE_ID_HEX + 1];
+        int64_t ahead_ms;
+        if (!info_clock_is_wrong(node, i, now, &ahead_ms)) {
+            continue;
+        }
+        node_member(node, i, now, &member);
+        text_hex(member.id.bytes, NODE_ID_BYTES, id);
+        err = buf_printf(out, "clock_wrong%zu:node=%s,address=%s:%u,ahead_ms=%lld\r\n", wrong++, id,
+                         member.address.host, (unsigned)member.address.port, (long long)ahead_ms);
+    }
+    return err;
+}
+
+static enum rd_err put_list(struct server *server, enum info_list list,
+                            const struct info_facts *facts, uint64_t keys, struct buf *out) {
+    switch (list) {
+    case INFO_COMMANDS:
+        return info_commandstats(server, out);
+    case INFO_ERRORS:
+        return info_errorstats(server, out);
+    case INFO_PERCENTILES:
+        return info_latencystats(server, out);
+    case INFO_DATABASES:
+        return info_databases(server, facts, keys, out);
+    case INFO_CLOCKS:
+        break;
+    }
+    return info_clocks(server, out);
+}
+
+static enum rd_err put_section(struct server *server, const struct info_section *section,
+                               const struct info_facts *facts, uint64_t keys, struct buf *out) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < section->count && err == RD_OK; i++) {
+        const struct info_field *field = &section->fields[i];
+        if (field->kind == INFO_LIST) {
+            err = put_list(server, field->list, facts, keys, out);
+        } else if (info_has_value(field, facts)) {
+            err = buf_printf(out, "%s:", field->name);
+            err = err != RD_OK ? err : info_put_value(field, facts, out);
+            err = err != RD_OK ? err : buf_append(out, "\r\n", 2);
+        }
+    }
+    return err;
+}
+
+static bool is_word(const struct resp_slice *name, const char *word) {
+    return name->len == strlen(word) && strncasecmp((const char *)name->data, word, name->len) == 0;
+}
+
+static bool is_wanted(const struct info_section *section, const struct resp_slice *names,
+                      size_t count) {
+    if (count == 0) {
+        return section->by_default;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (is_word(&names[i], section->name) || is_word(&names[i], "all") ||
+            is_word(&names[i], "everything") ||
+            (section->by_default && is_word(&names[i], "default"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum rd_err info_write(struct server *server, const struct resp_slice *names, size_t count,
+                       uint64_t keys, struct buf *out) {
+    size_t section_count;
+    const struct info_section *sections = info_sections(&section_count);
+    struct info_facts facts;
+    unsigned needs = 0;
+    for (size_t i = 0; i < section_count; i++) {
+        needs |= is_wanted(&sections[i], names, count) ? sections[i].needs : 0;
+    }
+    info_gather(server, needs, &facts);
+    enum rd_err err = RD_OK;
+    const char *gap = "";
+    for (size_t i = 0; i < section_count && err == RD_OK; i++) {
+        if (is_wanted(&sections[i], names, count)) {
+            err = buf_printf(out, "%s# %s\r\n", gap, sections[i].name);
+            err = err != RD_OK ? err : put_section(server, &sections[i], &facts, keys, out);
+            gap = "\r\n";
+        }
+    }
+    return err;
+}

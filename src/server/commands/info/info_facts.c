@@ -1,0 +1,304 @@
+/* Gathers the facts of INFO from the server's parts. */
+#include "server/commands/info/info_facts.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "config.h"
+
+#include "base/bounds.h"
+#include "base/text.h"
+#include "net/tls.h"
+#include "net/volley.h"
+#include "replication/core/strictness.h"
+#include "replication/node.h"
+#include "replication/values/ring/database.h"
+#include "replication/values/ring/preflist.h"
+#include "server/allocator.h"
+#include "server/clients/access.h"
+#include "server/clients/client.h"
+#include "server/clients/client_list.h"
+#include "server/clients/listening.h"
+#include "server/clients/pubsub/tracking.h"
+#include "server/clock.h"
+#include "server/config/config_table.h"
+#include "store/directory/open.h"
+
+#define CLOCK_WRONG_MS 1000 /* from so much on the log warns of a clock, too */
+#define DAY_SECONDS 86400
+
+static double ratio(uint64_t a, uint64_t b) {
+    return b == 0 ? 0 : (double)a / (double)b;
+}
+
+static void gather_system(const struct server *server, struct info_facts *facts) {
+    const struct config *config = server->config;
+    struct utsname os = {0};
+    struct instant now = clock_now();
+    bool named = uname(&os) == 0;
+    snprintf(facts->process.os, sizeof facts->process.os, "%s %s %s", named ? os.sysname : "?",
+             named ? os.release : "?", named ? os.machine : "?");
+    facts->process.version = PACKAGE_VERSION;
+    facts->process.commit = server->commit != NULL ? server->commit : "unknown";
+    facts->process.mode = facts->process.cluster_enabled ? "cluster" : "standalone";
+    facts->process.arch_bits = sizeof(void *) * 8;
+    facts->process.multiplexing =
+        volley_is_joint(server->volley) ? "libevent+io_uring" : "libevent";
+    facts->process.id = getpid();
+    facts->process.port = config->port != 0 ? config->port : config->tls_port;
+    facts->process.now_us = now.wall_us;
+    facts->process.uptime_s = (now.mono_us - server->started_mono_us) / 1000000;
+    facts->process.uptime_days = facts->process.uptime_s / DAY_SECONDS;
+    facts->process.lru_clock = now.wall_us / 1000000 & 0xffffff;
+    facts->process.executable = server->executable;
+    facts->process.config_file = config->file;
+    facts->process.certificate_days = INFO_NO_VALUE;
+    if (server->tls != NULL) {
+        int64_t left_s = tls_context_ends_s(server->tls) - (int64_t)(now.wall_us / 1000000);
+        facts->process.certificate_days = left_s >= 0 ? left_s / DAY_SECONDS : -1;
+    }
+}
+
+/* The change per second over the samples that are kept. */
+static void gather_rates(const struct clients *clients, struct info_facts *facts) {
+    size_t kept = least(clients->rate_count, RATE_SAMPLES);
+    if (kept < 2) {
+        return;
+    }
+    const struct rate_sample *newest = &clients->rates[(clients->rate_count - 1) % RATE_SAMPLES];
+    const struct rate_sample *oldest = &clients->rates[(clients->rate_count - kept) % RATE_SAMPLES];
+    uint64_t us = newest->mono_us - oldest->mono_us;
+    const double kb_per_s = 1e6 / 1024; /* of a byte per microsecond */
+    facts->clients.commands_per_s = ratio(newest->commands - oldest->commands, us) * 1e6;
+    facts->clients.input_kb_per_s = ratio(newest->input_bytes - oldest->input_bytes, us) * kb_per_s;
+    facts->clients.output_kb_per_s =
+        ratio(newest->output_bytes - oldest->output_bytes, us) * kb_per_s;
+}
+
+static void gather_load(const struct clients *clients, struct info_facts *facts) {
+    const struct channels *channels = &clients->listening.channels;
+    const struct tracking_counts tracked = tracking_count(clients);
+    facts->clients.count = clients->count;
+    facts->clients.most = clients->server->config->maxclients;
+    facts->clients.blocked = clients->blocked;
+    facts->clients.in_flight = clients->tickets.open;
+    facts->clients.window = clients->pace.window;
+    facts->clients.evicted = clients->evicted_count;
+    facts->clients.channels = channels_count(channels, CHANNEL_PLAIN);
+    facts->clients.patterns = channels_count(channels, CHANNEL_PATTERN);
+    facts->clients.shard_channels = channels_count(channels, CHANNEL_SHARD);
+    facts->clients.tracking = tracked.clients;
+    facts->clients.tracked_keys = tracked.keys;
+    facts->clients.tracked_items = tracked.items;
+    facts->clients.tracked_prefixes = tracked.prefixes;
+    memcpy(facts->clients.denied, clients->access->denials.totals, sizeof facts->clients.denied);
+    gather_rates(clients, facts);
+}
+
+static void gather_connections(const struct clients *clients, struct info_facts *facts) {
+    size_t input = 0, output = 0;
+    for (const struct client *client = clients->first; client != NULL; client = client->next) {
+        input = buf_len(&client->in) > input ? buf_len(&client->in) : input;
+        output = buf_len(&client->out) > output ? buf_len(&client->out) : output;
+    }
+    facts->clients.max_input_bytes = input;
+    facts->clients.max_output_bytes = output;
+    facts->clients.subscribed = listening_clients(clients);
+}
+
+static void gather_memory(struct server *server, struct info_facts *facts) {
+    const struct memory_figures *m = &facts->memory;
+    vitals_memory(server->vitals, server->clients->memory_bytes, &facts->memory);
+    uint64_t data = m->used > m->startup ? m->used - m->startup : 0;
+    facts->heap.allocator = allocator_name();
+    facts->heap.cache_bytes = server->config->cache_bytes;
+    facts->heap.peak_percent = 100 * ratio(m->used, m->peak);
+    facts->heap.dataset_percent = 100 * ratio(least(m->dataset, data), data);
+    facts->heap.frag_ratio = ratio(m->active, m->allocated);
+    facts->heap.frag_bytes = (int64_t)(m->active - m->allocated);
+    facts->heap.rss_ratio = ratio(m->mapped, m->active);
+    facts->heap.rss_bytes = (int64_t)(m->mapped - m->active);
+    facts->heap.overhead_ratio = ratio(m->resident, m->mapped);
+    facts->heap.overhead_bytes = (int64_t)(m->resident - m->mapped);
+    facts->heap.total_ratio = ratio(m->resident, m->used);
+    facts->heap.total_bytes = (int64_t)(m->resident - m->used);
+}
+
+/* Agents ask for Redis's snapshots and logs. There is one store, always up to date: its last commit
+ * is the last save, and its size is that of the log. */
+static void gather_disk(const struct server *server, struct info_facts *facts) {
+    static const char *const modes[] = {"always", "everysec", "no"};
+    struct store *store = driver_store(server->driver);
+    const struct store_stats *stats = &facts->store;
+    store_stats(store, &facts->store);
+    facts->disk.engine = store_engine_name(store_engine_of(store));
+    facts->disk.appendfsync = modes[server->config->appendfsync];
+    facts->disk.write_status = stats->writable ? "ok" : "err";
+    facts->disk.saved_s = facts->driver.saved_wall_us / 1000000;
+    facts->disk.row_bytes = least(stats->row_bytes, stats->bytes_on_disk);
+    facts->disk.hit_ratio = ratio(stats->cache_hits, stats->cache_hits + stats->cache_misses);
+}
+
+static struct info_cpu cpu_of(int who) {
+    struct rusage used = {0};
+    (void)getrusage(who, &used);
+    return (struct info_cpu){(double)used.ru_stime.tv_sec + (double)used.ru_stime.tv_usec / 1e6,
+                             (double)used.ru_utime.tv_sec + (double)used.ru_utime.tv_usec / 1e6};
+}
+
+const char *info_role(const struct server *server) {
+    return *node_live(driver_node(server->driver))->is_removed ? "removed" : "master";
+}
+
+static bool is_home_of(const struct node *node, uint32_t database) {
+    uint16_t list[PREFLIST_MAX_N];
+    size_t homes = 0;
+    const uint16_t partition =
+        slot_partition(strictness_slot(database), node_live(node)->conf->partitions);
+    const size_t count = node_preflist(node, partition, list, PREFLIST_MAX_N, &homes);
+    for (size_t i = 0; i < least(count, homes); i++) {
+        if (list[i] == 0) { /* this node */
+            return true;
+        }
+    }
+    return false;
+}
+
+static void show_databases(const struct database_set *set, struct info_databases *out) {
+    out->count = set->count;
+    database_set_show(set, ',', out->numbers, sizeof out->numbers);
+}
+
+/* Nobody votes before the cluster is founded. */
+static void gather_strict(const struct node *node, struct info_facts *facts) {
+    const struct database_set *strict = node_live(node)->strict_databases;
+    struct database_set voteless = {0};
+    for (uint32_t at = database_set_next(strict, 0); facts->node.born && at < DATABASE_MOST;
+         at = database_set_next(strict, at + 1)) {
+        if (is_home_of(node, at) && !node_database(node, at).has_vote) {
+            (void)database_set_add(&voteless, at);
+        }
+    }
+    show_databases(strict, &facts->strict);
+    show_databases(&voteless, &facts->voteless);
+}
+
+static void gather_cluster(const struct server *server, struct info_facts *facts) {
+    const struct node *node = driver_node(server->driver);
+    struct node_id self = node_live(node)->self;
+    const struct node_conf *conf = node_live(node)->conf;
+    struct node_status status;
+    node_status(node, clock_now(), &status);
+    facts->node = status.stats;
+    text_hex(self.bytes, sizeof self.bytes, facts->cluster.node_id);
+    facts->cluster.n = conf->n;
+    facts->cluster.r = conf->r;
+    facts->cluster.w = conf->w;
+    facts->process.role = info_role(server);
+    facts->cluster.name = server->config->cluster_name;
+    facts->cluster.protocol = NODE_PROTOCOL_NEWEST;
+    facts->cluster.level = *node_live(node)->level;
+    facts->cluster.level_possible = status.level_possible;
+    facts->cluster.clock_waits_ms = status.clock_waits_ms;
+    facts->cluster.partitions = conf->partitions;
+    facts->cluster.has_hints = facts->node.hints_pending > 0;
+    facts->cluster.max_hint_bytes = server->config->max_hint_bytes;
+    gather_strict(node, facts);
+}
+
+/* What the clock of an offline member shows is not known. */
+bool info_clock_is_wrong(const struct node *node, size_t index, struct instant now,
+                         int64_t *ahead_ms) {
+    struct member_view member;
+    node_member(node, index, now, &member);
+    *ahead_ms = member.clock_ahead_ms;
+    return member.state != MEMBER_DOWN && member.status != MEMBER_REMOVED && member.has_clock &&
+           (*ahead_ms >= CLOCK_WRONG_MS || *ahead_ms <= -CLOCK_WRONG_MS);
+}
+
+uint64_t info_hint_age_ms(const struct member_view *member, struct instant now) {
+    uint64_t since_ms = member->hint_oldest_ms, now_ms = now.wall_us / 1000;
+    return member->hints_pending > 0 && since_ms > 0 && since_ms < now_ms ? now_ms - since_ms : 0;
+}
+
+static void gather_members(const struct server *server, struct info_facts *facts) {
+    const struct node *node = driver_node(server->driver);
+    struct instant now = driver_now(server->driver);
+    for (size_t i = 0; i < *node_live(node)->member_count; i++) {
+        struct member_view member;
+        int64_t ahead_ms = 0;
+        node_member(node, i, now, &member);
+        facts->cluster.clocks_wrong += info_clock_is_wrong(node, i, now, &ahead_ms);
+        if (member.self) {
+            facts->cluster.clock_ahead_ms = ahead_ms;
+        }
+        if (info_hint_age_ms(&member, now) > facts->cluster.oldest_hint_ms) {
+            facts->cluster.oldest_hint_ms = info_hint_age_ms(&member, now);
+        }
+    }
+    struct node_health health;
+    node_health(node, now, &health);
+    facts->cluster.ready = health.readiness.err == RD_OK && !server->clients->access->loading;
+    facts->cluster.partitions_failing = health.readiness.partitions_failing;
+}
+
+static void gather_limit(const struct server *server, struct info_facts *facts) {
+    const struct memory_limit *limit = node_live(driver_node(server->driver))->limit;
+    facts->limit.bytes = limit->bytes;
+    facts->limit.used_bytes = limit->usage.bytes;
+    facts->limit.policy = config_choice_name("maxmemory-policy", (int)limit->policy);
+}
+
+void info_gather(struct server *server, unsigned needs, struct info_facts *out) {
+    *out = (struct info_facts){.counters = server->counters};
+    out->process.run_id = server->run_id;
+    out->process.cluster_enabled = config_shows_cluster(server->config);
+    driver_stats(server->driver, &out->driver);
+    gather_load(server->clients, out);
+    gather_disk(server, out);
+    gather_limit(server, out);
+    gather_cluster(server, out);
+    if ((needs & INFO_NEEDS_SYSTEM) != 0) {
+        gather_system(server, out);
+    }
+    if ((needs & INFO_NEEDS_CLIENTS) != 0) {
+        gather_connections(server->clients, out);
+    }
+    if ((needs & INFO_NEEDS_MEMORY) != 0) {
+        gather_memory(server, out);
+    }
+    if ((needs & INFO_NEEDS_CPU) != 0) {
+        out->process_cpu = cpu_of(RUSAGE_SELF);
+        out->children_cpu = cpu_of(RUSAGE_CHILDREN);
+        out->thread_cpu = cpu_of(RUSAGE_THREAD);
+    }
+    if ((needs & INFO_NEEDS_MEMBERS) != 0) {
+        gather_members(server, out);
+    }
+}
+
+/* Where database 0 shows only a part of the keys that the node holds (cluster-client-port), it
+ * shows the same part of those that expire. */
+bool info_next_database(struct server *server, const struct info_facts *facts, uint64_t first_keys,
+                        uint32_t from, struct info_database *out) {
+    struct store *store = driver_store(server->driver);
+    uint32_t end = facts->store.above_keys > 0 ? DATABASE_SCRIPTS : 1;
+    for (uint32_t i = from; i < end; i++) {
+        uint64_t keys = i == 0 ? first_keys : store_above_in_slot(store, database_slot(i));
+        if (keys > 0) {
+            uint64_t held = i == 0 ? facts->store.live_keys - facts->store.above_keys : keys;
+            const struct database_view view = node_database(driver_node(server->driver), i);
+            uint64_t ttl_ms = view.mean_ttl_ms, expiring = view.expiring;
+            if (keys < held) {
+                expiring = (uint64_t)((double)expiring * ratio(keys, held) + 0.5);
+            }
+            *out =
+                (struct info_database){i, keys, least(expiring, keys), expiring > 0 ? ttl_ms : 0};
+            return true;
+        }
+    }
+    return false;
+}

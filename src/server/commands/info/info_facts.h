@@ -1,0 +1,114 @@
+/* What a server knows of itself at one moment: the values of the fields of info_fields.h. */
+#ifndef RD_SERVER_COMMANDS_INFO_INFO_FACTS_H
+#define RD_SERVER_COMMANDS_INFO_INFO_FACTS_H
+
+#include "replication/node.h"
+#include "server/acl/check.h"
+#include "server/driver.h"
+#include "server/server.h"
+#include "server/vitals.h"
+#include "store/store.h"
+
+/* The compatibility level that INFO and HELLO show. */
+#define INFO_REDIS_VERSION "7.2.0"
+
+#define INFO_NO_VALUE INT64_MIN /* in a member of type int64_t: the field is left out */
+
+/* Facts that take a walk or system calls, and are gathered only for who asks. */
+enum info_costly {
+    INFO_NEEDS_CLIENTS = 1,
+    INFO_NEEDS_MEMORY = 2,
+    INFO_NEEDS_CPU = 4,
+    INFO_NEEDS_MEMBERS = 8,
+    INFO_NEEDS_SYSTEM = 16,
+    INFO_NEEDS_ALL = 31
+};
+
+struct info_cpu {
+    double system_s, user_s;
+};
+
+/* Some databases. A list that is too long ends with "...". */
+struct info_databases {
+    uint32_t count;
+    char numbers[256];
+};
+
+/* The table says what each member means. Texts are borrowed from the server until its next turn. */
+struct info_facts {
+    struct server_counters counters;
+    struct node_stats node;
+    struct driver_stats driver;
+    struct store_stats store;
+    struct memory_figures memory;
+    struct info_cpu process_cpu, children_cpu, thread_cpu;
+    struct {
+        const char *mode, *role, *multiplexing, *run_id, *executable, *config_file, *version,
+            *commit;
+        char os[200];
+        uint64_t arch_bits, now_us, uptime_s, uptime_days, lru_clock;
+        int64_t id, port, certificate_days;
+        bool cluster_enabled;
+    } process;
+    struct {
+        size_t count, max_input_bytes, max_output_bytes, blocked, tracking, subscribed, in_flight;
+        size_t channels, patterns, shard_channels, tracked_keys, tracked_items, tracked_prefixes;
+        int64_t most;
+        uint64_t window, evicted, denied[ACL_REASONS];
+        double commands_per_s, input_kb_per_s, output_kb_per_s;
+    } clients;
+    struct {
+        const char *allocator;
+        uint64_t cache_bytes;
+        double peak_percent, dataset_percent, frag_ratio, rss_ratio, overhead_ratio, total_ratio;
+        int64_t frag_bytes, rss_bytes, overhead_bytes, total_bytes;
+    } heap;
+    struct {
+        uint64_t bytes, used_bytes;
+        const char *policy;
+    } limit;
+    struct {
+        const char *engine, *appendfsync, *write_status;
+        uint64_t saved_s, row_bytes;
+        double hit_ratio;
+    } disk;
+    struct {
+        char node_id[NODE_ID_HEX + 1];
+        const char *name;
+        uint32_t protocol, level, level_possible, n, r, w, partitions;
+        bool has_hints;
+        uint64_t max_hint_bytes, oldest_hint_ms, clocks_wrong, clock_waits_ms;
+        int64_t clock_ahead_ms;
+        bool ready;
+        uint32_t partitions_failing;
+    } cluster;
+    struct info_databases strict, voteless;
+};
+
+/* Fills `out`; of the costly facts those in `needs`, the others are 0. Looks at no key. */
+void info_gather(struct server *server, unsigned needs, struct info_facts *out);
+
+/* One database that has keys on this node. */
+struct info_database {
+    uint32_t number;
+    uint64_t keys, expiring;
+    uint64_t ttl_ms; /* the average of those that expire; 0 if none does */
+};
+
+/* Finds the first such database from `from` on; false: there is none. `first_keys`: how many keys
+ * database 0 is to show. */
+bool info_next_database(struct server *server, const struct info_facts *facts, uint64_t first_keys,
+                        uint32_t from, struct info_database *out);
+
+/* True if the member with this index is online and its clock is a second or more off; then
+ * `ahead_ms` says by how much. */
+bool info_clock_is_wrong(const struct node *node, size_t index, struct instant now,
+                         int64_t *ahead_ms);
+
+/* How long the oldest hint for a member has waited; 0: there is none. */
+uint64_t info_hint_age_ms(const struct member_view *member, struct instant now);
+
+/* The role that INFO, ROLE and HELLO show: "master", or "removed". Static. */
+const char *info_role(const struct server *server);
+
+#endif

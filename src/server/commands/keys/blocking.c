@@ -1,0 +1,647 @@
+/* BLPOP BRPOP BLMOVE BRPOPLPUSH BLMPOP BZPOPMIN BZPOPMAX BZMPOP. See blocking.h.
+ *
+ * Invariant: a call has one request under way at most, and its waiter is busy exactly then. So
+ * nothing can be taken for it twice, and whatever ends it finds out what has become of the request
+ * first. */
+#include "server/commands/keys/blocking.h"
+
+#include <event2/event.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "exec/table/command_table.h"
+#include "exec/types/collection_values.h"
+#include "replication/node.h"
+#include "server/clients/call.h"
+#include "server/clients/call_order.h"
+#include "server/clients/client.h"
+#include "server/clients/client_list.h"
+#include "server/clients/common/wait_lines.h"
+#include "server/clients/pubsub/invalidation.h"
+#include "server/commands/common/cmd_value.h"
+#include "server/commands/common/commands.h"
+#include "server/commands/common/exec_reply.h"
+#include "server/commands/keys/cmd_xread.h"
+#include "server/commands/keys/give_back.h"
+#include "server/driver.h"
+#include "server/log.h"
+#include "server/server.h"
+
+#define GIVE_BACK_PAUSE_S 1
+
+enum part { PART_TAKE, PART_LOOK, PART_GIVE_BACK };
+
+struct blocking {
+    struct call *call;
+    struct wait_call *waiter; /* NULL: it waits for nothing any more */
+    struct event *timer;      /* owned; NULL: it has no timeout */
+    enum wait_end end;        /* why it is to end when the request under way has been answered */
+    size_t asked;             /* so many of its keys were asked for */
+    bool waits;               /* all were: errors that will pass are not the client's business */
+    size_t checked;           /* so many of its first keys were asked since it was last idle */
+    bool overdue;             /* its time was up before that: it ends instead of waiting */
+    bool is_move;             /* BLMOVE, BRPOPLPUSH */
+    bool asks_all;            /* each request is about all its keys */
+    bool wrong_type;          /* the last answer said so; of a move that may be about either key */
+    bool others;              /* stood in the line when it asked */
+    struct blob *key, *order; /* owned: what puts back what was taken in vain; NULL: nothing was */
+    struct give_back_tries tries;
+};
+
+static enum call_progress go_on(struct blocking *blocking);
+static void serve(struct clients *clients, struct wait_line *line);
+
+static void free_blocking(void *state) {
+    struct blocking *blocking = state;
+    if (blocking->waiter != NULL) { /* the server ends */
+        wait_lines_leave(&blocking->call->clients->waits, blocking->waiter, NULL, NULL);
+    }
+    if (blocking->timer != NULL) {
+        event_free(blocking->timer);
+    }
+    blob_unref(blocking->key);
+    blob_unref(blocking->order);
+    free(blocking);
+}
+
+/* ---- the end ------------------------------ */
+
+/* Nobody here looks after what the node was told. */
+static void pass(void *arg, const struct wait_line *line) {
+    struct server *server = arg;
+    driver_pass(server->driver, line->key, line->told_by);
+}
+
+/* Takes it out of its lines, and lets others look after what it was to look after. */
+static void leave(struct blocking *blocking) {
+    struct clients *clients = blocking->call->clients;
+    struct wait_call *waiter = blocking->waiter;
+    clients->blocked -= blocking->waits;
+    blocking->waiter = NULL;
+    blocking->call->end_wait = NULL;
+    wait_lines_leave(&clients->waits, waiter, pass, clients->server);
+    while (clients->waits.left != NULL) {
+        serve(clients, clients->waits.left);
+    }
+}
+
+/* Leaves the element that it was woken for to the next one, whom nobody else would tell. */
+static void hand_on(struct blocking *blocking) {
+    struct wait_call *waiter = blocking->waiter;
+    if (blocking->waits) {
+        wait_line_make_due(&blocking->call->clients->waits, waiter->line, waiter);
+    }
+}
+
+/* Ends the call as blocking->end says. */
+static enum call_progress end(struct blocking *blocking) {
+    struct call *call = blocking->call;
+    call->begun_us = call->clients->now_us; /* it was idle, not slow */
+    leave(blocking);
+    return call_wait_ended(call, blocking->end);
+}
+
+static void end_wait(struct call *call, enum wait_end why) {
+    struct blocking *blocking = call->state;
+    if (blocking->end != WAIT_ENDS_GONE) {
+        blocking->end = why;
+    }
+    if (!blocking->waiter->busy && end(blocking) == CALL_DONE) {
+        call_end(call);
+    }
+}
+
+static void on_timer(evutil_socket_t fd, short what, void *arg) {
+    struct blocking *blocking = arg;
+    (void)fd;
+    (void)what;
+    /* The timeout is for waiting: elements that were there all along are found, however short it
+     * is. */
+    blocking->overdue = true;
+    if (blocking->waiter != NULL && blocking->waits) {
+        end_wait(blocking->call, WAIT_ENDS_TIMEOUT);
+    }
+}
+
+/* ---- asking ------------------------------ */
+
+static uint64_t waited_us(const struct blocking *blocking, const struct wait_call *waiter) {
+    uint64_t now_us = driver_now(call_server(blocking->call)->driver).mono_us;
+    return 1 + (now_us > waiter->since_us ? now_us - waiter->since_us : 0);
+}
+
+/* From now on the waiter is busy with the line. */
+static void begin_request(struct blocking *blocking, struct wait_line *line) {
+    struct clients *clients = blocking->call->clients;
+    uint64_t now_us = driver_now(clients->server->driver).mono_us;
+    wait_line_take(&clients->waits, line);
+    wait_line_note_look(&clients->waits, line, now_us);
+    blocking->waiter->busy = true;
+    blocking->waiter->line = line;
+    blocking->others = false;
+    if (blocking->waits) {
+        clients->now_us = blocking->call->begun_us = now_us;
+    }
+}
+
+static enum call_progress fail(struct blocking *blocking, enum rd_err err, const char *text) {
+    leave(blocking);
+    return call_fail(blocking->call, err, text);
+}
+
+/* The command as it is about one of its keys. `argv` has room for all arguments. */
+static size_t narrow(const struct blocking *blocking, struct resp_slice *argv) {
+    static const struct resp_slice none = {(const uint8_t *)"0", 1};
+    static const struct resp_slice one = {(const uint8_t *)"1", 1};
+    const struct call *call = blocking->call;
+    const struct command_keys keys = command_keys(call->row, call->argv, call->argc);
+    const struct resp_slice key = blocking->waiter->line->key;
+    size_t rest = keys.first + keys.count, argc = 0;
+    if (blocking->is_move || blocking->asks_all) {
+        memcpy(argv, call->argv, call->argc * sizeof(*argv));
+        return call->argc;
+    }
+    argv[argc++] = call->argv[0];
+    if (call->row->count_at != 0) {
+        argv[argc++] = none; /* the timeout */
+        argv[argc++] = one;
+    }
+    argv[argc++] = key;
+    for (size_t i = rest; i < call->argc; i++) {
+        argv[argc++] = call->argv[i];
+    }
+    return argc;
+}
+
+/* As `awaited_at` of a client_request. */
+static uint8_t place_of_source(const struct blocking *blocking) {
+    const struct resp_slice *argv = blocking->call->argv;
+    if (blocking->asks_all) {
+        return AWAITED_ALL;
+    }
+    return !blocking->is_move ? 0 : resp_slice_compare(argv[1], argv[2]) <= 0 ? 1 : 2;
+}
+
+/* Asks the line's key for an element. */
+static enum call_progress take(struct blocking *blocking, struct wait_line *line) {
+    struct call *call = blocking->call;
+    struct resp_slice *argv = malloc(call->argc * sizeof(*argv));
+    begin_request(blocking, line);
+    const struct wait_call *behind = wait_line_behind(line);
+    /* Others that are asking may get nothing. So the home notes them too, but as the youngest. */
+    blocking->others = line->first->next != NULL;
+    struct client_request request = {
+        .waits_us = waited_us(blocking, line->first->waiter),
+        .behind_us = behind != NULL ? waited_us(blocking, behind) : blocking->others,
+        .awaited_at = place_of_source(blocking),
+    };
+    line->covered = false;
+    invalidation_note_taking(call, true);
+    enum rd_err err = argv == NULL ? RD_ENOMEM : RD_OK;
+    if (err == RD_OK) {
+        err = cmd_value_send(call, PART_TAKE, argv, narrow(blocking, argv), &request);
+    }
+    free(argv);
+    return err != RD_OK ? fail(blocking, err, NULL) : CALL_WAITS;
+}
+
+/* Sends a command on one key. */
+static enum rd_err ask_key(struct call *call, enum part part, struct resp_slice key,
+                           struct client_request *request) {
+    request->op = CLIENT_RMW;
+    request->key = key.data;
+    request->key_len = key.len;
+    return call_submit(call, part, request);
+}
+
+/* Asks how many elements the line's key has. Error: RD_ENOMEM. */
+static enum rd_err look(struct blocking *blocking, struct wait_line *line) {
+    const char *name = line->kind == KIND_LIST ? "llen" : "zcard";
+    const struct resp_slice argv[] = {{(const uint8_t *)name, strlen(name)}, line->key};
+    struct client_request request = {.waits_us = waited_us(blocking, line->first->waiter)};
+    begin_request(blocking, line);
+    enum rd_err err = value_pack(argv, 2, 2, &request.value);
+    if (err == RD_OK) {
+        err = ask_key(blocking->call, PART_LOOK, line->key, &request);
+        blob_unref(request.value);
+    }
+    blocking->waiter->busy = err == RD_OK;
+    return err;
+}
+
+/* Looks at lines for which it is time, as many as this tick has left. Those whose clients are all
+ * busy have their turn when these are not. */
+static void look_around(struct clients *clients) {
+    uint64_t now_us = driver_now(clients->server->driver).mono_us;
+    struct wait_line *next, *line = clients->waits.oldest;
+    for (size_t i = 0; i < BLOCKING_LOOKS && clients->looks > 0 && line != NULL; i++, line = next) {
+        next = line->next;
+        if (now_us - line->looked_us < BLOCKING_LOOK_US) {
+            return;
+        }
+        struct wait_call *waiter = wait_line_idle(line);
+        if (waiter != NULL) {
+            struct blocking *blocking = ((struct call *)waiter->owner)->state;
+            blocking->wrong_type = false;
+            clients->looks--;
+            (void)look(blocking, line); /* without memory the next one will do */
+        }
+    }
+}
+
+/* The next of its lines that may have an element, or NULL. */
+static struct wait_line *next_goal(struct blocking *blocking) {
+    const struct wait_call *waiter = blocking->waiter;
+    if (waiter->due != NULL) {
+        return waiter->due;
+    }
+    while (blocking->asked < waiter->count && waiter->places[blocking->asked].line->covered) {
+        blocking->asked++;
+    }
+    return blocking->asked < waiter->count ? waiter->places[blocking->asked].line : NULL;
+}
+
+/* The line to ask now: one that ranks before `goal` and may have an element too, or else that. */
+static struct wait_line *on_the_way_to(struct blocking *blocking, struct wait_line *goal) {
+    const struct wait_call *waiter = blocking->waiter;
+    for (size_t i = 0; i < waiter->count && i < BLOCKING_RANKED_KEYS; i++) {
+        struct wait_line *line = waiter->places[i].line;
+        if (i == blocking->checked) {
+            blocking->checked++;
+            return line;
+        }
+        if (line == goal || line->due_of == waiter) {
+            return line;
+        }
+    }
+    return goal;
+}
+
+/* It has no request under way, and nothing was taken: what is next? */
+static enum call_progress go_on(struct blocking *blocking) {
+    struct wait_call *waiter = blocking->waiter;
+    const struct client *client = blocking->call->client;
+    struct clients *clients = blocking->call->clients;
+    waiter->busy = false;
+    if (blocking->end != WAIT_GOES_ON) {
+        return end(blocking);
+    }
+    struct wait_line *goal = next_goal(blocking);
+    if (goal != NULL && blocking->asks_all) {
+        blocking->asked = waiter->count;
+        return take(blocking, goal);
+    }
+    if (goal != NULL) {
+        struct wait_line *line = on_the_way_to(blocking, goal);
+        blocking->asked +=
+            blocking->asked < waiter->count && waiter->places[blocking->asked].line == line;
+        return take(blocking, line);
+    }
+    blocking->checked = 0;
+    clients->blocked += !blocking->waits;
+    blocking->waits = true;
+    if (blocking->overdue) {
+        blocking->end = WAIT_ENDS_TIMEOUT;
+        return end(blocking);
+    }
+    if (client == NULL || client->ended) { /* nobody may be there to end it */
+        return end(blocking);
+    }
+    invalidation_note_taking(blocking->call, false);
+    return CALL_WAITS;
+}
+
+/* ---- answers ------------------------------ */
+
+/* True if the client is still there to take a reply, as far as one can know. */
+static bool is_there(const struct blocking *blocking) {
+    const struct client *client = blocking->call->client;
+    char byte;
+    return client != NULL && !client->doomed && blocking->end != WAIT_ENDS_GONE &&
+           (client->ended || recv(client->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) != 0);
+}
+
+/* Like all requests of a blocking command it has `waits_us`, so a full disk takes it. */
+static enum call_progress give_back(struct blocking *blocking) {
+    struct client_request request = {.value = blocking->order, .waits_us = 1};
+    const struct resp_slice key = {blocking->key->bytes, blocking->key->len};
+    enum rd_err err = ask_key(blocking->call, PART_GIVE_BACK, key, &request);
+    return err != RD_OK ? call_fail(blocking->call, err, NULL) : CALL_WAITS;
+}
+
+/* Keeps what is to be put back. */
+static enum rd_err note_vain(struct blocking *blocking, struct resp_slice reply) {
+    const struct call *call = blocking->call;
+    const struct wait_line *line = blocking->waiter->line;
+    const struct command_keys keys = command_keys(call->row, call->argv, call->argc);
+    bool front = call->row->count_at != 0 ? call_arg_is(call, keys.first + keys.count, "left")
+                                          : call->row->name[1] == 'l';
+    enum rd_err err = blob_new(line->key.data, line->key.len, &blocking->key);
+    return err != RD_OK
+               ? err
+               : give_back_make(line->key, reply, line->kind == KIND_ZSET, front, &blocking->order);
+}
+
+/* The line of the key that a reply with elements begins with. */
+static struct wait_line *line_of_reply(const struct wait_call *waiter, struct resp_slice reply) {
+    struct resp_slice bulk;
+    size_t at = exec_reply_first(reply);
+    if (!exec_reply_next(reply, &at, &bulk)) {
+        return waiter->line;
+    }
+    const size_t head = exec_reply_first(bulk);
+    const struct resp_slice name = {bulk.data + head, bulk.len - head - strlen("\r\n")};
+    for (size_t i = 0; i < waiter->count; i++) {
+        if (resp_slice_equal(database_shown(waiter->places[i].line->key), name)) {
+            return waiter->places[i].line;
+        }
+    }
+    return waiter->line;
+}
+
+/* `reply` has elements that the key does not have any more. */
+static enum call_progress deliver(struct blocking *blocking, struct resp_slice reply) {
+    struct call *call = blocking->call;
+    struct wait_line *line = blocking->waiter->line;
+    enum rd_err err = RD_OK;
+    struct wait_line *source = blocking->asks_all ? line_of_reply(blocking->waiter, reply) : line;
+    if (source == line) {
+        line->covered = blocking->others && !line->due;
+    } else {
+        hand_on(blocking);
+        blocking->waiter->line = source;
+    }
+    if (!blocking->is_move && !is_there(blocking)) { /* what was moved is where it was to be */
+        err = note_vain(blocking, reply);
+    }
+    leave(blocking);
+    if (blocking->order != NULL) {
+        return give_back(blocking);
+    }
+    if (err != RD_OK) {
+        return call_fail(call, err, NULL);
+    }
+    resp_write_raw(call_reply(call), reply.data, reply.len);
+    return CALL_DONE;
+}
+
+static enum call_progress on_taken(struct blocking *blocking, const struct client_reply *answer) {
+    struct wait_line *line = blocking->waiter->line;
+    struct resp_slice reply = cmd_value_reply(answer);
+    if (cmd_value_error_lasts(answer->err)) {
+        hand_on(blocking);
+        return fail(blocking, answer->err, answer->text);
+    }
+    if (answer->err == RD_EUNKNOWN && !blocking->is_move && !is_there(blocking)) {
+        log_line(call_server(blocking->call)->log, LOG_WARNING,
+                 "%s may have taken an element for a client that has disconnected: it may be lost "
+                 "(%s). BLMOVE would have left it in a list",
+                 blocking->call->row->name, answer->text);
+    }
+    if (answer->err == RD_EUNKNOWN || (answer->err != RD_OK && !blocking->waits)) {
+        return fail(blocking, answer->err, answer->text);
+    }
+    if (answer->err != RD_OK) {
+        return go_on(blocking); /* a look will find out when that has passed */
+    }
+    blocking->wrong_type = resp_slice_begins(reply, "-WRONGTYPE");
+    bool nothing = resp_slice_begins(reply, "*-1") || resp_slice_begins(reply, "$-1") ||
+                   resp_slice_begins(reply, "_");
+    if (!nothing && !(blocking->wrong_type && blocking->waits)) {
+        if (resp_slice_begins(reply, "-")) {
+            hand_on(blocking);
+            leave(blocking);
+            resp_write_raw(call_reply(blocking->call), reply.data, reply.len);
+            return CALL_DONE;
+        }
+        return deliver(blocking, reply);
+    }
+    if (blocking->is_move && blocking->wrong_type) { /* of which key? */
+        enum rd_err err = look(blocking, line);
+        return err != RD_OK ? fail(blocking, err, NULL) : CALL_WAITS;
+    }
+    if (blocking->asks_all && blocking->wrong_type) { /* that key hides those behind it */
+        blocking->asks_all = false;
+        blocking->asked = 0;
+        return take(blocking, line);
+    }
+    line->covered = !line->due;
+    return go_on(blocking);
+}
+
+static enum call_progress on_looked(struct blocking *blocking, const struct client_reply *answer) {
+    struct wait_line *line = blocking->waiter->line;
+    const struct resp_slice reply = resp_slice_of(&answer->reply);
+    if (answer->err == RD_EREMOVED) {
+        line->covered = false;
+        hand_on(blocking);
+        return fail(blocking, answer->err, answer->text);
+    }
+    if (answer->err != RD_OK || blocking->end != WAIT_GOES_ON) {
+        return go_on(blocking);
+    }
+    if (resp_slice_begins(reply, ":0") ||
+        resp_slice_begins(reply, "-")) { /* of another type: it may become the right one */
+        line->covered = !line->due;
+        return go_on(blocking);
+    }
+    if (blocking->wrong_type) { /* so it was the destination */
+        hand_on(blocking);
+        leave(blocking);
+        return call_error(blocking->call, VALUE_WRONG_TYPE);
+    }
+    wait_line_make_due(&blocking->call->clients->waits, line, blocking->waiter);
+    return go_on(blocking);
+}
+
+static void on_pause(evutil_socket_t fd, short what, void *arg) {
+    struct blocking *blocking = arg;
+    (void)fd;
+    (void)what;
+    if (give_back(blocking) == CALL_DONE) {
+        call_end(blocking->call);
+    }
+}
+
+static enum call_progress on_given_back(struct blocking *blocking,
+                                        const struct client_reply *answer) {
+    static const struct timeval pause = {.tv_sec = GIVE_BACK_PAUSE_S};
+    struct call *call = blocking->call;
+    if (answer->err == RD_OK && resp_slice_begins(cmd_value_reply(answer), "-")) {
+        log_line(call_server(call)->log, LOG_WARNING,
+                 "%s took an element for a client that had just disconnected, and could not put it "
+                 "back, since the key has another type now: the element is lost",
+                 call->row->name);
+    }
+    if (answer->err == RD_OK) {
+        return call_wait_ended(call, WAIT_ENDS_GONE);
+    }
+    const bool had_space = blocking->tries.without_space == 0;
+    if (give_back_try_again(&blocking->tries, answer->err) &&
+        event_base_once(call_server(call)->base, -1, EV_TIMEOUT, on_pause, blocking, &pause) == 0) {
+        if (had_space && blocking->tries.without_space > 0) {
+            log_line(call_server(call)->log, LOG_WARNING,
+                     "%s took an element for a client that had just disconnected, and there is no "
+                     "disk space to put it back. This node keeps trying. Make space before you "
+                     "stop it, or the element is lost",
+                     call->row->name);
+        }
+        return CALL_WAITS;
+    }
+    log_line(
+        call_server(call)->log, LOG_WARNING,
+        "%s took an element for a client that had just disconnected, and could not put it back: it "
+        "may be lost (%s). Look into the log for what kept the replicas from answering",
+        call->row->name, answer->text);
+    return call_fail(call, answer->err, answer->text);
+}
+
+static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct blocking *blocking = call->state;
+    if (part != PART_LOOK) {
+        return part == PART_TAKE ? on_taken(blocking, reply) : on_given_back(blocking, reply);
+    }
+    enum call_progress progress = on_looked(blocking, reply);
+    if (progress == CALL_WAITS) {
+        look_around(call->clients); /* it may be free for the next of its keys */
+    }
+    return progress;
+}
+
+/* ---- there may be something ------------------------------ */
+
+static struct blocking *blocking_of(const struct wait_call *waiter) {
+    return ((struct call *)waiter->owner)->state;
+}
+
+/* The line of a move's destination, if a move is the first there, and is idle. Otherwise NULL. */
+static struct wait_line *next_in_chain(const struct blocking *blocking) {
+    const struct call *call = blocking->call;
+    struct wait_line *line =
+        blocking->is_move ? wait_lines_find(&call->clients->waits, KIND_LIST, call->argv[2]) : NULL;
+    const struct wait_call *first = line != NULL ? line->first->waiter : NULL;
+    return first != NULL && !first->busy && blocking_of(first)->is_move ? line : NULL;
+}
+
+/* Has one of the line ask, the oldest that can. Moves that wait for what it moves ask right behind
+ * it, so the owner runs them all before a command that follows the push. */
+static void serve(struct clients *clients, struct wait_line *line) {
+    while (line != NULL) {
+        struct wait_call *idle = wait_line_idle(line);
+        line->covered = false;
+        wait_line_make_due(&clients->waits, line, idle != NULL ? idle : line->first->waiter);
+        if (idle == NULL) {
+            return;
+        }
+        struct blocking *blocking = blocking_of(idle);
+        if (go_on(blocking) == CALL_DONE) {
+            call_end(blocking->call);
+            return;
+        }
+        line = next_in_chain(blocking);
+    }
+}
+
+void blocking_on_filled(void *arg, struct resp_slice key, uint16_t member) {
+    static const enum kind kinds[] = {KIND_LIST, KIND_ZSET};
+    struct clients *clients = arg;
+    bool any = cmd_xread_on_filled(clients, key);
+    for (size_t i = 0; i < 2; i++) {
+        struct wait_line *line = wait_lines_find(&clients->waits, kinds[i], key);
+        any |= line != NULL;
+        if (line != NULL) {
+            line->told_by = member;
+            serve(clients, line);
+        }
+    }
+    if (!any) {
+        driver_pass(clients->server->driver, key, member);
+    }
+}
+
+static void on_tick(evutil_socket_t fd, short what, void *arg) {
+    struct clients *clients = arg;
+    (void)fd;
+    (void)what;
+    driver_read_clock(clients->server->driver);
+    clients->looks = BLOCKING_LOOKS;
+    look_around(clients);
+    if (clients->waits.oldest == NULL) {
+        event_del(clients->look);
+    }
+}
+
+/* ---- the command ------------------------------ */
+
+/* Sees to it that lines are looked at from time to time. */
+static bool begin_looking(struct clients *clients) {
+    static const struct timeval tick = {.tv_usec = BLOCKING_TICK_US};
+    if (clients->look == NULL) {
+        clients->look = event_new(clients->server->base, -1, EV_PERSIST, on_tick, clients);
+    }
+    return clients->look != NULL && (event_pending(clients->look, EV_TIMEOUT, NULL) != 0 ||
+                                     event_add(clients->look, &tick) == 0);
+}
+
+static bool begin_timeout(struct blocking *blocking) {
+    const struct call *call = blocking->call;
+    size_t at = call->row->count_at != 0 ? 1 : call->argc - 1;
+    int64_t ms = 0;
+    (void)value_timeout(call->argv[at], 0, &ms); /* it was looked at */
+    if (ms == 0) {
+        return true;
+    }
+    const struct timeval time = {(time_t)(ms / 1000), (suseconds_t)(ms % 1000 * 1000)};
+    blocking->timer = evtimer_new(call_server(call)->base, on_timer, blocking);
+    return blocking->timer != NULL && event_add(blocking->timer, &time) == 0;
+}
+
+/* Has it stand in the lines of its keys; of a move in that of its source. */
+static bool line_up(struct blocking *blocking) {
+    struct call *call = blocking->call;
+    struct clients *clients = call->clients;
+    const struct command_keys keys = command_keys(call->row, call->argv, call->argc);
+    enum kind kind = (call->row->acl & COMMAND_ACL_LIST) != 0 ? KIND_LIST : KIND_ZSET;
+    blocking->waiter = wait_lines_join(&clients->waits, kind, &call->argv[keys.first],
+                                       blocking->is_move ? 1 : keys.count, call,
+                                       driver_now(clients->server->driver).mono_us);
+    if (blocking->waiter == NULL) {
+        return false;
+    }
+    call_note_bytes(call, wait_lines_bytes(blocking->waiter));
+    return true;
+}
+
+enum call_progress cmd_blocking(struct call *call) {
+    bool is_move = call->row->rest_flags != NULL;
+    if (!cmd_value_check(call)) {
+        return CALL_DONE;
+    }
+    if (call->client == NULL) { /* it has gone before its turn came: nothing is taken for it */
+        resp_write_null_array(call_reply(call));
+        return CALL_DONE;
+    }
+    if (is_move && !cmd_value_one_slot(call, &call->argv[1], &call->argv[2])) {
+        return call_error(call, EXEC_ONE_SLOT);
+    }
+    if (call_server(call)->stopping) { /* it has waited behind another command */
+        return call_wait_ended(call, WAIT_ENDS_STOP);
+    }
+    struct blocking *blocking = calloc(1, sizeof(*blocking));
+    if (blocking == NULL) {
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
+    blocking->call = call;
+    blocking->is_move = is_move;
+    call->state = blocking;
+    call->free_state = free_blocking;
+    call->on_reply = on_reply;
+    if (call_keep_args(call) != RD_OK || !begin_looking(call->clients) ||
+        !begin_timeout(blocking) || !line_up(blocking)) {
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
+    blocking->asks_all = blocking->waiter->count > 1 && call_is_of_strict_database(call);
+    call->end_wait = end_wait;
+    return go_on(blocking);
+}

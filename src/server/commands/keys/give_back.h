@@ -1,0 +1,30 @@
+/* What was taken from a list or sorted set for a client that has gone: the command that puts it
+ * back where it was. */
+#ifndef RD_SERVER_COMMANDS_KEYS_GIVE_BACK_H
+#define RD_SERVER_COMMANDS_KEYS_GIVE_BACK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/blob.h"
+#include "base/err.h"
+#include "resp/slice.h"
+
+/* `reply`: of BLPOP, BLMPOP, BZPOPMIN... in either protocol: the key, and what was taken. Makes the
+ * order of a read-modify-write (value_pack) on `key`; *out: one reference. `front`: the elements
+ * were at the front of a list; `scored`: it is a sorted set. A member that somebody has added
+ * meanwhile keeps its new score. Errors: RD_ENOMEM, RD_ETOOBIG; RD_EPROTO: that is no such reply.
+ * */
+enum rd_err give_back_make(struct resp_slice key, struct resp_slice reply, bool scored, bool front,
+                           struct blob **out);
+
+/* How often the order has failed. Zeroed at first. */
+struct give_back_tries {
+    uint64_t without_space; /* there is no limit to these */
+    unsigned others;
+};
+
+/* Counts a try that has failed with `err`. True if the order is to be sent again. */
+bool give_back_try_again(struct give_back_tries *tries, enum rd_err err);
+
+#endif

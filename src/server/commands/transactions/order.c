@@ -1,0 +1,676 @@
+/* Transactions with scripts on their way; see order.h.
+ *
+ * Most are one request, which the owner of their keys computes. One that has to come back here, for
+ * a text, a fact or a snapshot, is paused at the owner, and the connection's later commands wait
+ * there. Invariant: such an order is resumed by its next request, or continued by `release`.
+ *
+ * An order that needs more than busy-reply-threshold is given up at the owner. It waits in the
+ * server's list of long ones, of which a node runs one at a time, and then goes through these
+ * stages, in which other connections' commands do not write in its partition:
+ *
+ *     STAGE_SNAPSHOT --> STAGE_BACKGROUND --> STAGE_APPLY --> reply
+ *           ^              | more keys          | a plain write has changed a key meanwhile
+ *           +--------------+--------------------+
+ *
+ * If the owner says that too much would have to be copied, at first or in place of a snapshot, the
+ * order is sent once more, and computed there by a background job (STAGE_JOB).
+ */
+#include "server/commands/transactions/order.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+
+#include "exec/table/command_table.h"
+#include "exec/table/key_events.h"
+#include "exec/table/pubsub_facts.h"
+#include "exec/table/questions.h"
+#include "exec/table/transaction_script.h"
+#include "exec/types/value.h"
+#include "replication/values/ring/database.h"
+#include "replication/values/ring/slot.h"
+#include "replication/version/bytes.h"
+#include "server/acl/describe.h"
+#include "server/clients/access.h"
+#include "server/clients/call.h"
+#include "server/clients/call_order.h"
+#include "server/clients/client.h"
+#include "server/clients/client_list.h"
+#include "server/clients/pubsub/monitor.h"
+#include "server/clients/pubsub/receivers.h"
+#include "server/commands/common/cmd_scan.h"
+#include "server/commands/common/exec_reply.h"
+#include "server/commands/common/options.h"
+#include "server/commands/common/reading.h"
+#include "server/commands/common/slot_submit.h"
+#include "server/commands/connection/cmd_pubsub.h"
+#include "server/commands/transactions/script_texts.h"
+#include "server/compute.h"
+#include "server/config/config.h"
+#include "server/driver.h"
+#include "server/server.h"
+#include "server/workers/background_worker.h"
+#include "server/workers/script_worker.h"
+
+/* A script is sent so often: each time it may have found the name of another key in the last. */
+#define MOST_TRIES 128
+
+/* A long one runs so often while others change its keys. */
+#define MOST_OVERTAKEN 5
+
+enum stage {
+    STAGE_AT_OWNER,   /* the owner computes it */
+    STAGE_SNAPSHOT,   /* the owner sends what its keys hold */
+    STAGE_BACKGROUND, /* a thread of this node computes it on that */
+    STAGE_APPLY,      /* the owner takes the changes */
+    STAGE_JOB         /* the owner computes it in the background */
+};
+
+/* What is kept while it is computed, since it may have to be sent again. */
+struct order {
+    struct transaction transaction; /* owned */
+    struct call *call;              /* whose state it is */
+    struct order *prev, *next;      /* of the long ones; `prev` is NULL if it is not among them */
+    uint64_t now_ms, seed;
+    unsigned tries, overtaken;
+    bool only;
+    bool goes_to_owner; /* of its database, if it has no keys */
+    bool is_keyless;    /* its last request did so */
+    bool gives_texts;   /* the owner has asked for them */
+    bool needs_job;     /* as the owner has said */
+    bool killed;
+    enum stage stage;
+
+    uint64_t connection; /* of its first request, */
+    struct buf key;      /* and the key of that */
+    bool is_paused;      /* there */
+
+    struct script_worker *worker;        /* owned: from STAGE_BACKGROUND on */
+    struct subscriber_counts *receivers; /* owned: the worker's */
+    struct buf questions;                /* of its last run (questions.h), */
+    size_t answered;                     /* the bytes of those that have been looked at, */
+    struct resp_slice question;          /* and the one whose keys are being listed, */
+    struct key_listing listing;          /* which borrows from it */
+    struct buf answer;                   /* the last one, while its messages wait */
+};
+
+static void free_worker(struct order *order) {
+    script_worker_free(&order->worker);
+    if (order->receivers != NULL) {
+        subscriber_counts_clear(order->receivers);
+        free(order->receivers);
+        order->receivers = NULL;
+    }
+}
+
+static void free_order(void *arg) {
+    struct order *order = arg;
+    if (order->prev != NULL) { /* the server ends */
+        DL_DELETE(call_server(order->call)->long_scripts, order);
+    }
+    free_worker(order);
+    transaction_free(&order->transaction);
+    buf_free(&order->key);
+    buf_free(&order->questions);
+    buf_free(&order->answer);
+    free(order);
+}
+
+static enum call_progress send(struct call *call);
+
+/* ---- the end --------------------------------------------------------------------------------- */
+
+#define NOT_UNDERSTOOD "another node has sent a reply that is not understood"
+
+/* It will not be sent again: lets the connection's later commands, and the next long one, go on. */
+static void release(struct call *call) {
+    struct order *order = call->state;
+    struct server *server = call_server(call);
+    if (order->is_paused) {
+        order->is_paused = false;
+        call_continue(call, order->connection, resp_slice_of(&order->key));
+    }
+    if (order->prev == NULL) {
+        return;
+    }
+    DL_DELETE(server->long_scripts, order);
+    order->prev = NULL;
+    if (server->long_scripts != NULL) {
+        call_go_on(server->long_scripts->call, send);
+    }
+}
+
+static enum call_progress fail(struct call *call, enum rd_err err, const char *text) {
+    release(call);
+    return call_fail(call, err, text);
+}
+
+/* The computation has failed at this node. */
+static enum call_progress fail_computing(struct call *call, enum rd_err err) {
+    return fail(call, err, err == RD_ETOOLARGE ? RMW_TOO_MUCH "; nothing was written" : NULL);
+}
+
+static enum call_progress give_up(struct call *call, const char *error) {
+    release(call);
+    return call_error(call, error);
+}
+
+/* ---- the answer ------------------------------------------------------------------------------ */
+
+static void note_denials(const struct call *call, struct resp_slice messages) {
+    struct transaction_denial denial;
+    for (size_t at = 0; call->account != NULL && transaction_next_denial(messages, &at, &denial);) {
+        if (denial.reason > ACL_ALLOWED && denial.reason < ACL_REASONS) {
+            access_note(call,
+                        &(struct acl_verdict){(enum acl_reason)denial.reason, denial.object, NULL},
+                        "lua");
+        }
+    }
+}
+
+/* WAIT asks for the connection's last write, and only the owner knows that of a keyless script. */
+static void note_changed_key(const struct call *call, struct resp_slice messages) {
+    const struct call *later = call->next;
+    struct resp_slice key;
+    if (call->client == NULL || !transaction_changed_key(messages, &key)) {
+        return;
+    }
+    while (later != NULL && (later->last_key_at == 0 || !command_writes(later->row))) {
+        later = later->next;
+    }
+    if (later == NULL) {
+        client_note_write(call->client, &key);
+    }
+}
+
+static enum call_progress conclude(struct call *call, const struct transaction_answer *answer) {
+    const struct order *order = call->state;
+    struct resp_slice own = answer->reply;
+    struct message message;
+    size_t at = 0;
+    if (answer->messages.len > 0) {
+        while (transaction_next_message(answer->messages, &at, &message)) {
+            driver_publish(call_server(call)->driver, &message);
+        }
+        note_denials(call, answer->messages);
+        note_changed_key(call, answer->messages);
+        monitor_show_script(call->clients, transaction_call_trace(answer->messages));
+    }
+    if (answer->outcome == TRANSACTION_DONE && !order->only) {
+        exec_reply_write(call, answer->reply);
+        return CALL_DONE;
+    }
+    if (answer->outcome == TRANSACTION_DONE) { /* an array of one */
+        at = exec_reply_first(answer->reply);
+        own = (struct resp_slice){own.data + at, own.len - at};
+    }
+    if (own.len == 0) {
+        return call_fail(call, RD_EREFUSED, NOT_UNDERSTOOD);
+    }
+    resp_write_raw(call_reply(call), own.data, own.len);
+    return CALL_DONE;
+}
+
+static enum call_progress conclude_kept(struct call *call) {
+    const struct order *order = call->state;
+    struct transaction_answer answer;
+    (void)transaction_read_answer(resp_slice_of(&order->answer), &answer); /* it has been read */
+    return conclude(call, &answer);
+}
+
+/* Messages leave in the order of their publisher's commands, which may end in another one. */
+static enum call_progress conclude_in_order(struct call *call, struct resp_slice bytes,
+                                            const struct transaction_answer *answer) {
+    struct order *order = call->state;
+    release(call);
+    if (answer->messages.len == 0 || buf_append(&order->answer, bytes.data, bytes.len) != RD_OK) {
+        return conclude(call, answer);
+    }
+    return call_when_first(call, conclude_kept);
+}
+
+#define NEVER_ENDS                                                                                 \
+    "ERR the script was given up: each time it ran it needed further keys, or another list of "    \
+    "keys. Nothing was written. Pass its keys to EVAL, or give SCAN a larger COUNT"
+
+static enum call_progress answer_questions(struct call *call);
+
+static enum rd_err tell(struct call *call, struct resp_slice question, const struct buf *facts) {
+    struct order *order = call->state;
+    return questions_tell(&order->transaction.told, question, resp_slice_of(facts),
+                          config_transaction_bytes(call_server(call)->config));
+}
+
+static enum call_progress on_listed(struct call *call, const struct scan_result *result) {
+    struct order *order = call->state;
+    struct buf facts = {0};
+    uint8_t cursor[sizeof result->cursor];
+    if (result->err != RD_OK) {
+        return fail(call, result->err, result->text);
+    }
+    order->now_ms = 0; /* the list may have taken seconds, which would shorten its TTLs */
+    bytes_put_u64(cursor, result->cursor);
+    enum rd_err err = buf_append(&facts, cursor, sizeof cursor);
+    err = err != RD_OK ? err : buf_append(&facts, result->names.data, result->names.len);
+    err = err != RD_OK ? err : tell(call, order->question, &facts);
+    buf_free(&facts);
+    return err != RD_OK ? fail_computing(call, err) : answer_questions(call);
+}
+
+/* Answers a question at once, or fills `*listing` and returns RD_EAGAIN. */
+static enum rd_err answer_one(struct call *call, struct resp_slice question,
+                              struct key_listing *listing) {
+    const struct command *parent;
+    struct resp_slice *argv;
+    struct buf facts = {0};
+    size_t argc, at = 0;
+    enum rd_err err = value_take_args(question, &at, &argv, &argc);
+    if (err != RD_OK) {
+        return err;
+    }
+    const struct command *row = command_resolve(call->clients->commands, argv, argc, &parent);
+    if (row != NULL && key_listing_is(row)) {
+        err = key_listing_read(row, argv, argc, listing) == RD_OK ? RD_EAGAIN : RD_EREFUSED;
+    } else if (row != NULL && pubsub_shape(row) != PUBSUB_NO_FACTS) {
+        err = cmd_pubsub_find_facts(call, row, argv, argc, &facts);
+        err = err != RD_OK ? err : tell(call, question, &facts);
+    } else {
+        err = RD_EREFUSED;
+    }
+    buf_free(&facts);
+    free(argv);
+    return err;
+}
+
+static enum call_progress list_keys(struct call *call) {
+    const struct order *order = call->state;
+    return scan_list(call, &order->listing, on_listed);
+}
+
+/* Answers those that are left, and sends the order again. A list is to show what the connection's
+ * earlier commands have written in other slots. */
+static enum call_progress answer_questions(struct call *call) {
+    struct order *order = call->state;
+    enum rd_err err = RD_OK;
+    while (err == RD_OK &&
+           client_reply_take_key(&order->questions, &order->answered, &order->question) == RD_OK) {
+        err = answer_one(call, order->question, &order->listing);
+    }
+    if (err == RD_EAGAIN) {
+        return call_when_first(call, list_keys);
+    }
+    return err != RD_OK ? fail(call, err, NULL) : send(call);
+}
+
+/* The scripts need more keys, or facts of this node: the order is sent again, with them. */
+static enum call_progress send_again(struct call *call, const struct transaction_answer *answer) {
+    struct order *order = call->state;
+    const bool for_keys = answer->outcome == TRANSACTION_ASKS;
+    if (++order->tries == MOST_TRIES) {
+        return give_up(call, NEVER_ENDS);
+    }
+    order->now_ms = answer->now_ms;
+    order->answered = 0;
+    buf_truncate(&order->questions, 0);
+    enum rd_err err = buf_append(for_keys ? &order->transaction.asked : &order->questions,
+                                 answer->keys.data, answer->keys.len);
+    return err != RD_OK ? fail(call, err, NULL) : answer_questions(call);
+}
+
+static enum call_progress send_with_texts(struct call *call) {
+    struct order *order = call->state;
+    if (!order->transaction.has_names) {
+        return fail(call, RD_EREFUSED, NOT_UNDERSTOOD);
+    }
+    order->gives_texts = true;
+    const enum rd_err err = script_texts_fill_in(call, &order->transaction);
+    return err != RD_OK ? fail(call, err, NULL) : send(call);
+}
+
+static enum call_progress run_in_background(struct call *call, struct resp_slice snapshot);
+
+/* The order has needed more time than an owner gives it. The connection's earlier calls have ended:
+ * it could not wait for them while it holds up other long ones. */
+static enum call_progress become_long(struct call *call) {
+    struct order *order = call->state;
+    struct server *server = call_server(call);
+    const enum rd_err err = script_texts_fill_in(call, &order->transaction);
+    if (err != RD_OK) {
+        return fail(call, err, NULL);
+    }
+    order->now_ms = 0;
+    order->stage = order->needs_job ? STAGE_JOB : STAGE_SNAPSHOT;
+    DL_APPEND(server->long_scripts, order);
+    return server->long_scripts == order ? send(call) : CALL_WAITS;
+}
+
+static bool may_become_long(const struct call *call) {
+    const struct order *order = call->state;
+    const struct server *server = call_server(call);
+    return order->stage == STAGE_AT_OWNER &&
+           server_script_hold_us(server) < (uint64_t)server->config->script_time_limit_ms * 1000;
+}
+
+#define OVERTAKEN                                                                                  \
+    "ERR the script was given up: it ran in the background, and each time other clients changed "  \
+    "its keys before it had ended. Nothing was written. Make it shorter, or raise "                \
+    "busy-reply-threshold"
+
+#define KILLED "ERR Script killed by user with SCRIPT KILL..."
+
+static enum call_progress go_on_as_job(struct call *call) {
+    struct order *order = call->state;
+    order->stage = STAGE_JOB;
+    return order->killed ? give_up(call, KILLED) : send(call);
+}
+
+/* The order goes on in the background, unless that is where its time has run out. */
+static enum call_progress take_late(struct call *call, struct resp_slice bytes,
+                                    const struct transaction_answer *answer) {
+    struct order *order = call->state;
+    if (may_become_long(call)) {
+        order->needs_job = answer->needs_job;
+        return call_when_first(call, become_long);
+    }
+    if (order->stage == STAGE_SNAPSHOT && answer->needs_job) {
+        return go_on_as_job(call);
+    }
+    return order->killed ? give_up(call, KILLED) : conclude_in_order(call, bytes, answer);
+}
+
+static enum call_progress take_answer(struct call *call, struct resp_slice bytes) {
+    struct order *order = call->state;
+    struct transaction_answer answer;
+    enum rd_err err = transaction_read_answer(bytes, &answer);
+    if (err == RD_OK && answer.outcome == TRANSACTION_DONE && order->stage == STAGE_APPLY) {
+        bytes = script_worker_result(order->worker).answer;
+        err = transaction_read_answer(bytes, &answer);
+    }
+    if (err != RD_OK) {
+        return fail(call, RD_EREFUSED, NOT_UNDERSTOOD);
+    }
+    const bool done = answer.outcome == TRANSACTION_DONE;
+    if (done && order->stage == STAGE_SNAPSHOT) {
+        return run_in_background(call,
+                                 (struct resp_slice){answer.reply.data + 1, answer.reply.len - 1});
+    }
+    if (done && order->stage == STAGE_BACKGROUND) {
+        order->stage = STAGE_APPLY;
+        return send(call);
+    }
+    if (answer.outcome == TRANSACTION_LATE) {
+        return take_late(call, bytes, &answer);
+    }
+    if (order->stage == STAGE_BACKGROUND || order->stage == STAGE_APPLY) {
+        order->stage = STAGE_SNAPSHOT; /* if it is sent again */
+    }
+    if (answer.outcome == TRANSACTION_ASKS || answer.outcome == TRANSACTION_ASKS_NODE) {
+        return send_again(call, &answer);
+    }
+    if (answer.outcome == TRANSACTION_OVERTAKEN) {
+        order->now_ms = 0;
+        const bool is_last = order->stage == STAGE_JOB || ++order->overtaken == MOST_OVERTAKEN;
+        return is_last ? give_up(call, OVERTAKEN) : send(call);
+    }
+    if (answer.outcome == TRANSACTION_ASKS_TEXTS) {
+        return send_with_texts(call);
+    }
+    return conclude_in_order(call, bytes, &answer);
+}
+
+static enum call_progress on_reply(struct call *call, uint32_t part_number,
+                                   struct client_reply *reply) {
+    struct order *order = call->state;
+    bool only_reads = call->number == 0; /* which the node that has forwarded it does not know */
+    (void)part_number;
+    order->is_paused |= reply->is_paused;
+    if (reply->err == RD_EUNKNOWN && only_reads) {
+        return fail(call, RD_ENOQUORUM, reading_failure(call));
+    }
+    return reply->err != RD_OK ? fail(call, reply->err, reply->text)
+                               : take_answer(call, resp_slice_of(&reply->reply));
+}
+
+/* ---- the question ---------------------------------------------------------------------------- */
+
+/* The name of the call's user and its rights as they are now; nothing if it may do everything. */
+static enum rd_err pack_rights(const struct call *call, struct buf *out) {
+    const struct acl_account *account = call->account;
+    if (account == NULL || acl_allows_all(&account->user)) {
+        return RD_OK;
+    }
+    enum rd_err err =
+        buf_printf(out, "%.*s ", (int)account->name.len, (const char *)account->name.data);
+    bool has_none = account->user.selector_count == 0; /* it has just been deleted */
+    return err != RD_OK || has_none ? err : acl_describe_rights(&account->user, out);
+}
+
+/* `key`: its first one, or NULL. */
+static enum rd_err pack(const struct call *call, const struct resp_slice *key, struct blob **out) {
+    const struct order *order = call->state;
+    const struct transaction *transaction = &order->transaction;
+    struct buf rights = {0};
+    struct transaction other = {0}; /* in place of its commands */
+    enum rd_err err = pack_rights(call, &rights);
+    const struct transaction_head head = {
+        .task = order->stage == STAGE_SNAPSHOT ? TRANSACTION_SNAPSHOT
+                : order->stage == STAGE_APPLY  ? TRANSACTION_APPLY
+                : order->stage == STAGE_JOB    ? TRANSACTION_JOB
+                                               : TRANSACTION_COMPUTE,
+        .key = key,
+        .now_ms = order->now_ms,
+        .seed = order->seed,
+        .database = order->only ? call->database : transaction->began_in,
+        .rights = resp_slice_of(&rights),
+        .traced = call->clients->monitors != NULL,
+        .is_by_name = transaction->has_names,
+        .gives_texts = order->gives_texts,
+        .is_keyless = order->is_keyless,
+        .knows_jobs = true,
+    };
+    if (err == RD_OK && order->stage == STAGE_APPLY) {
+        const struct script_result result = script_worker_result(order->worker);
+        const struct resp_slice parts[] = {result.changes, result.events};
+        err = transaction_add(&other, parts, 2, UINT64_MAX);
+    }
+    if (err == RD_OK) {
+        const bool runs = head.task == TRANSACTION_COMPUTE || head.task == TRANSACTION_JOB;
+        err = transaction_pack_scripted(runs ? transaction : &other, &head, call->proto, out);
+    }
+    transaction_free(&other);
+    buf_free(&rights);
+    return err;
+}
+
+/* Without keys, or an owner of the database, there is nothing that another node would know
+ * better. */
+static enum call_progress compute_here(struct call *call) {
+    struct rmw_input in = {.now_ms = call_time_ms(call)};
+    struct rmw_output out = {0};
+    struct blob *packed = NULL;
+    enum rd_err err = pack(call, NULL, &packed);
+    in.order = packed;
+    if (err == RD_OK) {
+        err = server_compute(call_server(call), call->clients->commands, &in, &out);
+    }
+    enum call_progress progress =
+        err != RD_OK ? fail_computing(call, err) : take_answer(call, resp_slice_of(&out.reply));
+    blob_unref(packed);
+    buf_free(&out.reply);
+    return progress;
+}
+
+/* For how long the partition is to be held. A script that only reads need not hold it, but the
+ * connection's later commands must wait for it too. */
+static uint32_t reserved_ms(const struct call *call, const struct transaction_keys *keys) {
+    const struct config *config = call_server(call)->config;
+    const int64_t ms = config->script_time_limit_ms + config->request_timeout_ms;
+    return !keys->writes ? 1 : ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
+}
+
+/* Gives the request its place among the connection's commands. A script that has found its keys in
+ * another database stays paused where it was, and has no place there. Error: RD_ENOMEM. */
+static enum rd_err place(struct call *call, struct resp_slice key, struct client_request *request) {
+    struct order *order = call->state;
+    const struct resp_slice paused_at = resp_slice_of(&order->key);
+    request->may_pause = true;
+    if (!order->is_paused) {
+        order->connection = call->connection;
+        buf_truncate(&order->key, 0);
+        return buf_append(&order->key, key.data, key.len);
+    }
+    const struct node *node = driver_node(call_server(call)->driver);
+    request->resumes =
+        slot_of_key(node_live(node)->conf->partitioner, key.data, key.len) ==
+        slot_of_key(node_live(node)->conf->partitioner, paused_at.data, paused_at.len);
+    call->connection = request->resumes ? order->connection : 0;
+    return RD_OK;
+}
+
+static enum call_progress submit(struct call *call, struct transaction_keys *keys) {
+    struct order *order = call->state;
+    struct client_request request = {0};
+    if (order->stage == STAGE_SNAPSHOT) {
+        request.reserves_ms = reserved_ms(call, keys);
+        keys->writes = false;
+    }
+    call->on_reply = on_reply;
+    enum rd_err err = place(call, keys->items[0], &request);
+    err = err != RD_OK ? err : pack(call, &keys->items[0], &request.value);
+    err = err != RD_OK ? err : slot_submit(call, 0, keys, &request);
+    blob_unref(request.value);
+    if (err != RD_OK) {
+        return fail(call, err, NULL);
+    }
+    order->is_paused &= !request.resumes;
+    if (keys->writes && !order->is_keyless && call->last_key_at == 0 && call->client != NULL) {
+        client_note_write(call->client, &keys->last_written);
+    }
+    return call_chain(call);
+}
+
+/* The key with the empty name stands for the database. */
+static enum call_progress submit_keyless(struct call *call, struct transaction_keys keys) {
+    uint8_t head[DATABASE_HEAD_BYTES];
+    struct resp_slice key = {head, database_write_key(call->database, resp_slice_text(""), head)};
+    keys.items = &key;
+    keys.count = 1;
+    return submit(call, &keys);
+}
+
+static enum call_progress send_keys(struct call *call, struct transaction_keys *keys) {
+    struct order *order = call->state;
+    order->is_keyless = keys->count == 0 && order->goes_to_owner;
+    if (!keys->one_slot) {
+        return give_up(call, EXEC_ONE_SLOT);
+    }
+    if (keys->count > TRANSACTION_MOST_KEYS) {
+        release(call);
+        return call_errorf(
+            call, "ERR the script was stopped: it is about more than %zu keys. Nothing was written",
+            (size_t)TRANSACTION_MOST_KEYS);
+    }
+    if (keys->count > 0) {
+        return submit(call, keys);
+    }
+    return order->is_keyless ? submit_keyless(call, *keys) : compute_here(call);
+}
+
+static enum call_progress send(struct call *call) {
+    const struct order *order = call->state;
+    struct transaction_keys keys = {0};
+    const enum rd_err err =
+        transaction_keys(&order->transaction, call->clients->commands,
+                         (enum partitioner)call_server(call)->config->partitioner, &keys);
+    enum call_progress progress = err != RD_OK ? fail(call, err, NULL) : send_keys(call, &keys);
+    free(keys.items);
+    return progress;
+}
+
+/* ---- in the background ----------------------------------------------------------------------- */
+
+static void on_worker_end(void *arg) {
+    struct call *call = arg;
+    const struct order *order = call->state;
+    const struct script_result result = script_worker_result(order->worker);
+    call->clients->now_us = driver_read_clock(call_server(call)->driver).mono_us;
+    enum call_progress progress =
+        call_server(call)->stopping
+            ? give_up(call, "ERR the script was stopped: this node is shutting down. Nothing was "
+                            "written")
+        : order->killed       ? give_up(call, KILLED)
+        : result.err != RD_OK ? fail_computing(call, result.err)
+                              : take_answer(call, result.answer);
+    if (progress == CALL_DONE) {
+        call_end(call);
+    }
+}
+
+static enum call_progress run_in_background(struct call *call, struct resp_slice snapshot) {
+    struct order *order = call->state;
+    struct server *server = call_server(call);
+    free_worker(order);
+    order->stage = STAGE_BACKGROUND;
+    order->receivers = calloc(1, sizeof *order->receivers);
+    struct script_work work = {.snapshot = snapshot,
+                               .now_ms = call_time_ms(call),
+                               .receivers = receivers_count_in,
+                               .receivers_arg = order->receivers,
+                               .on_end = on_worker_end,
+                               .arg = call};
+    enum rd_err err =
+        order->receivers == NULL ? RD_ENOMEM : receivers_copy(server, order->receivers);
+    err = err != RD_OK ? err : pack(call, NULL, &work.order);
+    if (err == RD_OK && call->clients->observed) {
+        work.order->bytes[0] |= KEY_EVENTS_WANTED;
+    }
+    if (err == RD_OK) {
+        err = script_worker_start(server, call->clients->commands, &work, &order->worker);
+    }
+    if (err != RD_OK) {
+        return fail(call, err, NULL);
+    }
+    if (order->killed || server->stopping) {
+        script_worker_cancel(order->worker);
+    }
+    call->on_reply = on_reply;
+    return CALL_WAITS;
+}
+
+bool order_kill_long(struct server *server) {
+    struct order *order = server->long_scripts;
+    if (order == NULL || order->stage == STAGE_APPLY || order->stage == STAGE_JOB) {
+        const bool has_run = background_worker_cancel_script(server->background);
+        if (has_run && order != NULL && order->stage == STAGE_JOB) {
+            order->killed = true; /* only for the text of its error: the job may be another's */
+        }
+        return has_run;
+    }
+    order->killed = true;
+    if (order->worker != NULL) {
+        script_worker_cancel(order->worker);
+    }
+    return true;
+}
+
+enum call_progress order_run(struct call *call, struct transaction *transaction, bool only) {
+    struct order *order = calloc(1, sizeof *order);
+    if (order == NULL) {
+        transaction_free(transaction);
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
+    order->transaction = *transaction;
+    order->call = call;
+    order->only = only;
+    order->goes_to_owner = only && call_is_of_whole_database(call);
+    order->seed = driver_now(call_server(call)->driver).mono_us ^
+                  call_server(call)->counters.commands_processed << 40;
+    *transaction = (struct transaction){0};
+    if (call->state != NULL && call->free_state != NULL) {
+        call->free_state(call->state); /* where `transaction` was */
+    }
+    call->state = order;
+    call->free_state = free_order;
+    call->on_reply = on_reply;
+    return send(call);
+}

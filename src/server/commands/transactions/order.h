@@ -1,0 +1,22 @@
+/* Transactions with scripts: one goes to the owner of its keys, which computes it (transaction.h).
+ * An EVALSHA goes as its name, and the text follows if the owner asks for it. */
+#ifndef RD_SERVER_COMMANDS_TRANSACTIONS_ORDER_H
+#define RD_SERVER_COMMANDS_TRANSACTIONS_ORDER_H
+
+#include <stdbool.h>
+
+#include "exec/table/command.h"
+
+struct call;
+struct server;
+struct transaction;
+
+/* Takes over what `transaction` has, which is empty afterwards, and replies as EXEC does, or,
+ * `only`, what its one command does. Returns what the command's function is to return. */
+enum call_progress order_run(struct call *call, struct transaction *transaction, bool only);
+
+/* Ends the script that runs in the background at this node, of which nothing takes effect then.
+ * False: there is none. */
+bool order_kill_long(struct server *server);
+
+#endif

@@ -1,0 +1,130 @@
+/* Counters: two strings, three fields of a hash, and a score. Every second one is also read and
+ * reset in one step. Each increment counts once, until a reset has seen it.
+ *
+ * Each increment of a counter adds another power of 4. So the digits of a value to the base 4 say
+ * which increments are in it, and how often. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "sim/apps/ledger.h"
+#include "sim/world/reply.h"
+
+enum verb { INCREMENT, RESET, GET, EXPIRE };
+
+#define DIGITS 24 /* a score has 53 bits */
+#define NEVER_MS UINT64_C(9000000000000000)
+
+static const struct counter {
+    const char *key, *get;
+    const char *before, *behind; /* the amount of an increment */
+    const char *resets[2];       /* they reply the value first; NULL: it is never reset */
+} counters[] = {
+    {"total", "GET @total", "INCRBY @total", "", {NULL}},
+    {"today", "GET @today", "INCRBY @today", "", {"GETDEL @today", "GETSET @today 0"}},
+    {"pages", "HGET @pages a", "HINCRBY @pages a", "", {NULL}},
+    {"pages",
+     "HGET @pages b",
+     "HINCRBY @pages b",
+     "",
+     {"HGETDEL @pages FIELDS 1 b", "HGET @pages b\nHSET @pages b 0"}},
+    {"pages", "HGET @pages c", "HINCRBY @pages c", "", {NULL}},
+    {"scores",
+     "ZSCORE @scores ann",
+     "ZINCRBY @scores",
+     "ann",
+     {"ZSCORE @scores ann\nZREM @scores ann", "ZSCORE @scores ann\nZADD @scores 0 ann"}},
+};
+#define COUNTERS (sizeof counters / sizeof *counters)
+
+static unsigned increments_of(const struct app *app, size_t which) {
+    unsigned count = 0;
+    for (size_t i = 0; i < app->count; i++) {
+        count += app->calls[i]->verb == INCREMENT && app->calls[i]->number == (int64_t)which;
+    }
+    return count;
+}
+
+static void begin(struct step *step) {
+    const size_t which = prng_below(step->prng, COUNTERS);
+    const struct counter *counter = &counters[which];
+    const unsigned digit = increments_of(step->app, which);
+    const uint64_t drawn = prng_below(step->prng, 30);
+    const enum verb verb = drawn < 2 && counter->resets[0] != NULL ? RESET
+                           : drawn == 2                            ? EXPIRE
+                           : drawn < 5 || digit == DIGITS          ? GET
+                                                                   : INCREMENT;
+    struct app_call *call = step_call(step, verb);
+    call->number = (int64_t)which;
+    if (verb == RESET) {
+        step_say(step, "%s", counter->resets[drawn]);
+    } else if (verb == EXPIRE) {
+        step_say(step, "PEXPIREAT @%s %" PRIu64, counter->key, NEVER_MS + call->id);
+    } else if (verb == GET) {
+        step_say(step, "%s", counter->get);
+    } else {
+        snprintf(call->name, sizeof call->name, "4^%u", digit);
+        step_say(step, "%s %" PRIu64 " %s", counter->before, UINT64_C(1) << 2 * digit,
+                 counter->behind);
+    }
+}
+
+/* Adds an entry for each increment in `value`, as often as it counts. */
+static void add_digits(struct ledger *ledger, enum entry_kind kind, const struct app_call *call,
+                       struct resp_slice value) {
+    uint64_t rest = (uint64_t)reply_number(value);
+    for (unsigned digit = 0; rest != 0; digit++, rest /= 4) {
+        char name[8];
+        snprintf(name, sizeof name, "4^%u", digit);
+        for (uint64_t times = rest % 4; times > 0; times--) {
+            ledger_add(ledger, kind, call, resp_slice_text(name), 1);
+        }
+    }
+}
+
+static void note(void *arg, const struct app_call *call, const struct resp_words *reply) {
+    struct ledger *ledger = (struct ledger *)arg + call->number;
+    if (call->verb == INCREMENT) {
+        ledger_add(ledger, ENTRY_PUT, call, resp_slice_text(call->name), 1);
+    } else if (call->verb == RESET) {
+        add_digits(ledger, ENTRY_REMOVED, call, reply->items[0]);
+    }
+}
+
+/* A reset or an increment that only fallback replicas know of is not part of the sum that the home
+ * replicas make of a counter's parts meanwhile. */
+static enum excuse resets_may_be_wrong(const struct audit *audit, size_t which) {
+    bool is_reset = false, used_fallbacks = false;
+    for (size_t i = 0; i < audit->app->count; i++) {
+        const struct app_call *call = audit->app->calls[i];
+        if (call->number == (int64_t)which && call_may_have_written(call)) {
+            is_reset |= call->verb == RESET;
+            used_fallbacks |= audit_may_rest_on_fallbacks(audit, call->op);
+        }
+    }
+    return is_reset && used_fallbacks && audit->app->has_joined_counter ? EXCUSE_COUNTER_JOINED
+                                                                        : EXCUSE_NONE;
+}
+
+static void check(struct audit *audit) {
+    struct ledger ledgers[COUNTERS];
+    struct resp_words words = {0};
+    for (size_t i = 0; i < COUNTERS; i++) {
+        ledgers[i] = (struct ledger){.key = counters[i].key,
+                                     .what = "increment",
+                                     .fact = FACT_COUNTER,
+                                     .removal = resets_may_be_wrong(audit, i)};
+    }
+    app_outcomes(audit->app, note, ledgers);
+    for (size_t i = 0; i < COUNTERS; i++) {
+        const struct op *op = audit_ask(audit, counters[i].key, "%s", counters[i].get);
+        if (op != NULL) {
+            reply_words(op->result, &words);
+            add_digits(&ledgers[i], ENTRY_FOUND, NULL, words.items[0]);
+        }
+        ledger_check(&ledgers[i], audit, op != NULL);
+    }
+    resp_words_free(&words);
+}
+
+const struct app_type app_counters = {
+    {"total", "today", "pages", "scores"}, 120, begin, NULL, check};

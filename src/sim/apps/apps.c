@@ -1,0 +1,343 @@
+/* sim/apps: see apps.h. */
+#include "sim/apps/apps.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replication/values/counter.h"
+#include "sim/apps/app.h"
+#include "sim/world/mem.h"
+#include "sim/world/reply.h"
+#include "store/common/types.h"
+
+#define GO_ON_US 2000 /* a client thinks about a reply so long at most */
+
+/* What a client has sent in one step. */
+struct pipeline {
+    struct app_call *calls[APP_MOST_PIPELINED]; /* borrowed */
+    size_t count;
+    uint32_t client, node;
+    bool ended;
+};
+
+struct app_client {
+    uint32_t node;
+    bool sticky;
+    uint64_t awaits;             /* the number of its pipeline; 0: none */
+    const struct app_call *last; /* whose reply it goes on from; NULL: it begins something */
+};
+
+struct apps {
+    struct world *world;
+    const struct plan *plan;
+    struct prng prng;
+    struct app_client *clients; /* owned */
+    struct app **instances;     /* owned, each too */
+    size_t count, cap;
+    struct app *current[APP_KINDS];
+    struct app *current_strict[APP_KINDS + 1]; /* the last one has registers */
+    struct prng strict_prng;                   /* of the way that their reads take */
+    struct pipeline *pipelines;                /* owned; by number, from 1 */
+    size_t pipeline_count, pipeline_cap;
+    uint64_t ids;
+    uint32_t weight_sum;
+    bool running;
+    uint64_t starts;
+};
+
+struct apps *apps_new(struct world *world, const struct plan *plan) {
+    struct apps *apps = mem_zero(sizeof *apps);
+    *apps = (struct apps){.world = world, .plan = plan};
+    prng_seed(&apps->prng, plan->seed ^ UINT64_C(0x61707073));
+    prng_seed(&apps->strict_prng, plan->seed ^ UINT64_C(0x7374726170707300));
+    apps->clients = mem_zero((plan->app_clients + 1) * sizeof *apps->clients);
+    for (uint32_t i = 0; i < plan->app_clients; i++) {
+        apps->clients[i].node = (uint32_t)prng_below(&apps->prng, world_nodes(world));
+        apps->clients[i].sticky = prng_below(&apps->prng, 100) < plan->sticky_percent;
+    }
+    for (int kind = 0; kind < APP_KINDS; kind++) {
+        apps->weight_sum += plan->app_weights[kind];
+    }
+    return apps;
+}
+
+void apps_free(struct apps **handle) {
+    struct apps *apps = *handle;
+    if (apps == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < apps->count; i++) {
+        app_free(apps->instances[i]);
+    }
+    free(apps->instances);
+    free(apps->pipelines);
+    free(apps->clients);
+    free(apps);
+    *handle = NULL;
+}
+
+struct app *const *apps_instances(const struct apps *apps, size_t *count) {
+    *count = apps->count;
+    return apps->instances;
+}
+
+/* ---- when clients act ------------------------------------------------------------------------ */
+
+/* The client goes on from `last` soon, or without one begins something in the next rush. */
+static void schedule(struct apps *apps, uint32_t i, const struct app_call *last) {
+    const uint64_t now_us = world_now_us(apps->world), period_us = apps->plan->rush_period_us;
+    const uint64_t at_us = last != NULL ? now_us + prng_below(&apps->prng, GO_ON_US)
+                                        : (now_us / period_us + 1) * period_us +
+                                              prng_below(&apps->prng, apps->plan->rush_us + 1);
+    apps->clients[i].awaits = 0;
+    apps->clients[i].last = last;
+    if (apps->running) {
+        world_at(apps->world, at_us, APPS_STEP, i, apps->starts);
+    }
+}
+
+void apps_start(struct apps *apps) {
+    apps->running = apps->weight_sum > 0;
+    apps->starts++;
+    for (uint32_t i = 0; i < apps->plan->app_clients; i++) {
+        schedule(apps, i, NULL);
+    }
+}
+
+void apps_stop(struct apps *apps) {
+    apps->running = false;
+}
+
+/* ---- pipelines ------------------------------------------------------------------------------- */
+
+static bool has_ended(const struct app_call *call) {
+    return call->op != NULL && call->op->answered;
+}
+
+/* As in a server. All keys of an instance are of one slot. */
+static bool may_begin(const struct apps *apps, const struct pipeline *pipeline, size_t at,
+                      bool *is_chained) {
+    for (size_t i = 0; i < at; i++) {
+        const struct app_call *earlier = pipeline->calls[i];
+        if (has_ended(earlier)) {
+            continue;
+        }
+        if (earlier->op == NULL || !world_keeps_order(apps->world, earlier->op)) {
+            return false;
+        }
+        *is_chained = true;
+    }
+    return true;
+}
+
+static void end_pipeline(struct apps *apps, uint64_t number) {
+    struct pipeline *pipeline = &apps->pipelines[number - 1];
+    const struct app_call *last = pipeline->calls[pipeline->count - 1];
+    pipeline->ended = true;
+    for (size_t i = 0; i < pipeline->count; i++) {
+        last->app->open--;
+        last->app->open_plain -= pipeline->calls[i]->is_plain_write;
+    }
+    if (apps->clients[pipeline->client].awaits == number) {
+        const bool goes_on = call_has_reply(last) && last->app->type->go_on != NULL;
+        schedule(apps, pipeline->client, goes_on ? last : NULL);
+    }
+}
+
+/* Some GETs of a strict database that are not part of a pipeline do not go through its owner. */
+static bool reads_replicas(struct apps *apps, const struct pipeline *pipeline) {
+    const struct app_call *call = pipeline->calls[0];
+    return pipeline->count == 1 && call->app->is_strict &&
+           resp_slice_begins((struct resp_slice){call->command->bytes, call->command->len},
+                             "GET ") &&
+           prng_chance(&apps->strict_prng, 1, 3);
+}
+
+/* Begins the calls that need not wait any more. Those of a node that has died never begin. */
+static void advance(struct apps *apps, uint64_t number) {
+    struct pipeline *pipeline = &apps->pipelines[number - 1];
+    const bool node_runs = world_state(apps->world, pipeline->node) != NODE_OFF;
+    bool all_ended = true;
+    for (size_t i = 0; i < pipeline->count && node_runs; i++) {
+        struct app_call *call = pipeline->calls[i];
+        bool is_chained = false;
+        if (call->op == NULL && may_begin(apps, pipeline, i, &is_chained)) {
+            const struct op request = {.node = pipeline->node,
+                                       .client = UINT32_MAX,
+                                       .connection = number,
+                                       .is_chained = is_chained,
+                                       .reads_replicas = reads_replicas(apps, pipeline),
+                                       .pipeline = number,
+                                       .command = call->command,
+                                       .database = call->app->database};
+            call->op = world_ask(apps->world, &request);
+        }
+        all_ended &= has_ended(call);
+    }
+    if (all_ended && !pipeline->ended) {
+        end_pipeline(apps, number);
+    }
+}
+
+static void send_step(struct apps *apps, uint32_t i, const struct step *step) {
+    struct app_client *client = &apps->clients[i];
+    struct app *app = step->app;
+    if (!client->sticky || world_state(apps->world, client->node) == NODE_OFF) {
+        client->node = (uint32_t)prng_below(&apps->prng, world_nodes(apps->world));
+    }
+    apps->pipelines = mem_grow(apps->pipelines, &apps->pipeline_cap, apps->pipeline_count + 1,
+                               sizeof *apps->pipelines);
+    struct pipeline *pipeline = &apps->pipelines[apps->pipeline_count++];
+    *pipeline = (struct pipeline){.count = step->count, .client = i, .node = client->node};
+    app->calls =
+        mem_grow(app->calls, &app->cap, app->count + step->count, sizeof(struct app_call *));
+    for (size_t k = 0; k < step->count; k++) {
+        struct app_call *call = step->calls[k];
+        call->pipeline = apps->pipeline_count;
+        app->calls[app->count++] = pipeline->calls[k] = call;
+        app->open++;
+        app->open_plain += call->is_plain_write;
+    }
+    client->awaits = apps->pipeline_count;
+    if (apps->plan->patience_us > 0) {
+        world_at(apps->world, world_now_us(apps->world) + apps->plan->patience_us, APPS_PATIENCE, i,
+                 client->awaits);
+    }
+    advance(apps, client->awaits);
+}
+
+void apps_answer(struct apps *apps, const struct op *op) {
+    if (op->pipeline != 0) {
+        advance(apps, op->pipeline);
+    }
+}
+
+/* ---- what clients do ------------------------------------------------------------------------- */
+
+/* `kind`: an enum plan_app, or APP_KINDS for registers. */
+static struct app *new_instance(struct apps *apps, int kind, bool is_strict) {
+#define APP_TYPE(name, lower, text) &app_##lower,
+#define APP_NAME(name, lower, text) #lower,
+    static const struct app_type *const types[] = {PLAN_APPS(APP_TYPE) & app_registers};
+    static const char *const names[] = {PLAN_APPS(APP_NAME) "registers"};
+    struct app *app = mem_zero(sizeof *app);
+    *app = (struct app){.type = types[kind],
+                        .database = is_strict ? PLAN_STRICT_DATABASE : apps->plan->app_database,
+                        .is_strict = is_strict};
+    snprintf(app->tag, sizeof app->tag, "{%s%zu}", names[kind], apps->count);
+    apps->instances = mem_grow(apps->instances, &apps->cap, apps->count + 1, sizeof(struct app *));
+    apps->instances[apps->count++] = app;
+    return app;
+}
+
+/* Two of three clients in a rush use the same application. */
+static struct app *draw_instance(struct apps *apps) {
+    struct prng of_rush;
+    prng_seed(&of_rush, apps->plan->seed + world_now_us(apps->world) / apps->plan->rush_period_us);
+    struct prng *prng = prng_chance(&apps->prng, 2, 3) ? &of_rush : &apps->prng;
+    uint64_t drawn = prng_below(prng, apps->weight_sum);
+    int kind = 0;
+    while (drawn >= apps->plan->app_weights[kind]) {
+        drawn -= apps->plan->app_weights[kind++];
+    }
+    const bool is_strict = world_is_strict(apps->world, PLAN_STRICT_DATABASE) &&
+                           prng_below(prng, 100) < apps->plan->strict_percent;
+    kind = is_strict && prng_chance(prng, 1, 3) ? APP_KINDS : kind;
+    struct app **app = is_strict ? &apps->current_strict[kind] : &apps->current[kind];
+    if (*app == NULL || (*app)->count >= (*app)->type->calls) {
+        *app = new_instance(apps, kind, is_strict);
+    }
+    return *app;
+}
+
+/* A plain write has no place in the order of what is computed beside it (doc/concepts/types.md).
+ * Where each reply is compared with that of one node, it is sent only while its instance is
+ * idle. */
+static bool may_send(const struct apps *apps, const struct step *step) {
+    bool is_plain = false;
+    for (size_t i = 0; i < step->count; i++) {
+        is_plain |= step->calls[i]->is_plain_write;
+    }
+    return step->count > 0 && (!apps->plan->serial || step->app->is_strict ||
+                               (step->app->open_plain == 0 && (!is_plain || step->app->open == 0)));
+}
+
+static void take_step(struct apps *apps, uint32_t i) {
+    const struct app_call *last = apps->clients[i].last;
+    struct step step = {.app = last != NULL ? last->app : draw_instance(apps),
+                        .prng = &apps->prng,
+                        .world = apps->world,
+                        .ids = &apps->ids};
+    if (last == NULL) {
+        step.app->type->begin(&step);
+    } else if (last->op->result->bytes[0] != '-') {
+        struct resp_words reply = {0};
+        reply_words(last->op->result, &reply);
+        step.app->type->go_on(&step, last, &reply);
+        resp_words_free(&reply);
+    }
+    if (may_send(apps, &step)) {
+        send_step(apps, i, &step);
+        return;
+    }
+    for (size_t k = 0; k < step.count; k++) {
+        blob_unref(step.calls[k]->command);
+        free(step.calls[k]);
+    }
+    schedule(apps, i, NULL);
+}
+
+void apps_event(struct apps *apps, const struct sim_event *event) {
+    const uint32_t i = (uint32_t)event->a;
+    if (event->kind == APPS_PATIENCE && apps->clients[i].awaits == event->b) {
+        apps->clients[i].node = (uint32_t)prng_below(&apps->prng, world_nodes(apps->world));
+        schedule(apps, i, NULL);
+    } else if (event->kind == APPS_STEP && apps->running && event->b == apps->starts &&
+               apps->ids < apps->plan->app_calls) {
+        take_step(apps, i);
+    }
+}
+
+/* ---- what nodes store ------------------------------------------------------------------------ */
+
+/* The instance whose tag a stored key begins with; NULL: none. */
+static struct app *instance_of(const struct apps *apps, struct resp_slice stored) {
+    const struct resp_slice key = database_shown(stored);
+    size_t number = 0;
+    for (size_t i = 0; i < key.len && key.data[0] == '{' && key.data[i] != '}'; i++) {
+        const bool is_digit = key.data[i] >= '0' && key.data[i] <= '9';
+        number = is_digit ? number * 10 + (size_t)(key.data[i] - '0') : 0;
+    }
+    return number < apps->count && resp_slice_begins(key, apps->instances[number]->tag)
+               ? apps->instances[number]
+               : NULL;
+}
+
+/* The application sets its counters only to 0, so any other base is a sum of parts. */
+static bool has_joined_parts(const struct blob *row) {
+    struct object object;
+    struct term term;
+    bool joined = false;
+    if (object_decode(row->bytes, row->len, &object) != RD_OK) {
+        return false;
+    }
+    const struct lifetimes lifetimes = lifetimes_of(&object);
+    for (uint32_t i = 0; i < object.count && !joined; i++) {
+        joined = term_at(&object, &lifetimes, i, 0, &term) && !term.sibling->part &&
+                 term.value.len > 0 && term.value.data[0] != '0';
+    }
+    object_free(&object);
+    return joined;
+}
+
+void apps_see(struct apps *apps, const struct effect *put) {
+    struct resp_slice key = {put->store_put.at.key->bytes, put->store_put.at.key->len};
+    struct app *app = instance_of(apps, key);
+    if (app == NULL || put->store_put.value == NULL) {
+        return;
+    }
+    if (app->type == &app_counters && put->store_put.at.space == STORE_OBJECTS) {
+        app->has_joined_counter |= has_joined_parts(put->store_put.value);
+    }
+}

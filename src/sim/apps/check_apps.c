@@ -1,0 +1,101 @@
+/* sim/check_apps: see check_apps.h. */
+#include "sim/apps/check_apps.h"
+
+#include "sim/checks/check_strict.h"
+#include "sim/checks/check_trees.h"
+#include "sim/checks/judge.h"
+#include "sim/world/reply.h"
+#include "sim/world/stored.h"
+
+#define REPAIR_US 2000000 /* by then the repairs of a read have been stored */
+
+static uint64_t elements_digest(const struct object *object) {
+    return object->collection != NULL ? object->collection->summary.digest : 0;
+}
+
+/* Vectors may differ for a moment, since the reaper prunes them at one replica after the other. */
+static bool have_same_siblings(const struct object *a, const struct object *b) {
+    bool same = a->count == b->count && elements_digest(a) == elements_digest(b);
+    for (uint32_t i = 0; same && i < a->count; i++) {
+        same = object_has_dot(b, &a->siblings[i].dot);
+    }
+    return same;
+}
+
+bool check_copies(struct world *world, const struct blob *key) {
+    struct stored_copy copies[JUDGE_MAX_N];
+    const size_t count = stored_copies(world, key, copies, JUDGE_MAX_N);
+    bool same = true;
+    for (size_t i = 1; i < count; i++) {
+        same &= have_same_siblings(&copies[0].object, &copies[i].object);
+    }
+    for (size_t i = 0; i < count; i++) {
+        object_free(&copies[i].object);
+    }
+    return same;
+}
+
+static void compare_copies(struct audit *audit, const char *name) {
+    struct blob *key = app_key(audit->app, name);
+    if (!check_copies(audit->world, key)) {
+        audit_violated(audit, NULL, "different: the replicas of @%s do not hold the same", name);
+    }
+    blob_unref(key);
+}
+
+/* STRLEN reads the whole object, whatever its type. */
+static void repair_copies(struct audit *audit, const char *name) {
+    (void)audit_ask(audit, name, "STRLEN @%s", name);
+}
+
+static void for_each_key(struct audit *audit, const struct apps *apps,
+                         void (*visit)(struct audit *audit, const char *name)) {
+    size_t count;
+    struct app *const *instances = apps_instances(apps, &count);
+    for (size_t i = 0; i < count && buf_len(audit->violation) == 0; i++) {
+        audit->app = instances[i];
+        for (size_t k = 0; k < APP_MOST_KEYS && audit->app->type->keys[k] != NULL; k++) {
+            visit(audit, audit->app->type->keys[k]);
+        }
+    }
+}
+
+/* Sends transactions, which go through the owner. */
+static void read_whole_key(struct audit *audit, const char *name) {
+    static const struct {
+        const char *type, *command, *range;
+    } reads[] = {{"string", "GET", ""},      {"hash", "HGETALL", ""},
+                 {"set", "SMEMBERS", ""},    {"zset", "ZRANGE", "0 -1 WITHSCORES"},
+                 {"list", "LRANGE", "0 -1"}, {"stream", "XRANGE", "- +"}};
+    const struct op *type =
+        audit->app->is_strict ? audit_ask(audit, name, "TYPE @%s\n", name) : NULL;
+    for (size_t i = 0; type != NULL && i < sizeof reads / sizeof *reads; i++) {
+        if (reply_is(type->result, reads[i].type)) {
+            (void)audit_ask(audit, name, "%s @%s %s\n", reads[i].command, name, reads[i].range);
+        }
+    }
+}
+
+void check_strict_apps(struct audit *audit, const struct apps *apps) {
+    static const struct app probe = {
+        .database = PLAN_STRICT_DATABASE, .is_strict = true, .tag = "{probe}"};
+    audit->app = &probe;
+    (void)audit_ask(audit, NULL, "INCR @alive");
+    for_each_key(audit, apps, read_whole_key);
+    check_strict(world_history(audit->world), audit->facts, audit->violation);
+}
+
+void check_apps(struct audit *audit, const struct apps *apps) {
+    size_t count;
+    struct app *const *instances = apps_instances(apps, &count);
+    for (size_t i = 0; i < count && buf_len(audit->violation) == 0; i++) {
+        audit->app = instances[i];
+        if (audit->app->type->check != NULL) {
+            audit->app->type->check(audit);
+        }
+    }
+    for_each_key(audit, apps, repair_copies);
+    world_elapse(audit->world, count > 0 ? REPAIR_US : 0);
+    for_each_key(audit, apps, compare_copies);
+    check_trees_in_the_end(audit->world, audit->violation);
+}

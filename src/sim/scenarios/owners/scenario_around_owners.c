@@ -1,0 +1,108 @@
+/* Scenarios: plain SETs in the spread database 0, which go around the owner. The nodes are called
+ * as in stage.h. */
+#include "sim/scenarios/scenario.h"
+#include "sim/scenarios/stage.h"
+
+#define MOMENTS 8 /* of a command, a millisecond apart */
+
+static struct stage begin(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, false);
+    return stage_begin(&conf);
+}
+
+/* While A is suspended, a SET and a GET wait for nobody. */
+void scenario_set_behind_the_owners_back(struct cluster *model) {
+    struct stage s = begin(model);
+    stage_freeze(&s);
+    const struct op *set = cluster_set(s.cluster, s.b, "{k}x", "new");
+    cluster_expect_true(s.cluster, set->answered_us - set->asked_us < 10000, "it does not wait");
+    cluster_lose(s.cluster, s.b, s.a, WIRE_WRITE, UINT32_MAX);
+    cluster_silence(s.cluster, s.b, s.a);
+    cluster_heal(s.cluster, s.a, s.c);
+    stage_thaw(&s);
+    stage_ask(&s, s.a, "APPEND {k}x +", "4");
+    stage_end(&s, "new+ 0", NULL);
+}
+
+/* From some moment of an APPEND on the frames of A's log are held up. */
+static struct op *hold_append(struct stage *s, uint64_t after_ms) {
+    struct op *append = stage_send(s, s->a, "APPEND {k}x +");
+    cluster_elapse_ms(s->cluster, after_ms);
+    cluster_keep(s->cluster, s->a, s->b, WIRE_OWNERS, UINT32_MAX);
+    cluster_keep(s->cluster, s->a, s->c, WIRE_OWNERS, UINT32_MAX);
+    cluster_elapse_ms(s->cluster, 5);
+    return append;
+}
+
+/* A itself coordinates a SET of the key, and applies the APPEND afterwards. */
+void scenario_set_misses_the_overlay(struct cluster *model) {
+    for (uint64_t ms = 0; ms < MOMENTS; ms++) {
+        struct stage s = begin(model);
+        struct op *append = hold_append(&s, ms);
+        cluster_set(s.cluster, s.a, "{k}x", "new");
+        (void)cluster_release(s.cluster);
+        cluster_expect_outcome(s.cluster, append, RD_OK);
+        stage_end(&s, "new 0", "new+ 0");
+    }
+}
+
+/* The same with a key that A has written both ways before: the SET must not get the entry's dot. */
+void scenario_owner_shares_its_actor(struct cluster *model) {
+    for (uint64_t ms = 0; ms < MOMENTS; ms++) {
+        struct stage s = begin(model);
+        cluster_set(s.cluster, s.a, "{k}x", "old");
+        stage_ask(&s, s.a, "APPEND {k}x +", "4");
+        cluster_elapse_ms(s.cluster, 5);
+        struct op *append = hold_append(&s, ms);
+        cluster_dynset(s.cluster, s.a, "{k}x", "new", NULL);
+        (void)cluster_release(s.cluster);
+        cluster_expect_outcome(s.cluster, append, RD_OK);
+        stage_end(&s, "new 0", "new+ 0");
+    }
+}
+
+/* B and C acknowledge a SET, and the APPEND that A had begun before is adopted later. */
+void scenario_set_before_the_first_round(struct cluster *model) {
+    for (uint64_t ms = 0; ms < MOMENTS; ms++) {
+        struct stage s = begin(model);
+        struct op *append = hold_append(&s, ms);
+        cluster_lose(s.cluster, s.c, s.a, WIRE_WRITE, 1);
+        cluster_set(s.cluster, s.c, "{k}x", "new");
+        cluster_crash(s.cluster, s.b);
+        (void)cluster_release(s.cluster);
+        (void)cluster_await(s.cluster, append);
+        stage_end(&s, "new 0", "new+ 0");
+    }
+}
+
+/* B takes over, and misses a SET that A and C acknowledge at some moment of that. */
+void scenario_read_before_the_promise(struct cluster *model) {
+    for (uint64_t ms = 0; ms < MOMENTS; ms++) {
+        struct stage s = begin(model);
+        cluster_elapse_ms(s.cluster, 1000);
+        cluster_cut(s.cluster, s.a, s.b);
+        struct op *first = stage_send(&s, s.b, "APPEND {k}y a");
+        cluster_elapse_ms(s.cluster, ms);
+        for (unsigned node = 1; node <= 5; node++) {
+            cluster_lose(s.cluster, node, s.b, WIRE_WRITE, UINT32_MAX);
+        }
+        cluster_set(s.cluster, s.c, "{k}x", "new");
+        cluster_expect_reply(s.cluster, first, "2");
+        stage_ask(&s, s.b, "APPEND {k}x +", "4");
+        stage_end(&s, "new+ 0a", NULL);
+    }
+}
+
+/* A changes a little of a long string that only it has, and dies. */
+void scenario_base_dies_with_its_owner(struct cluster *model) {
+    struct stage s = begin(model);
+    cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE, UINT32_MAX);
+    cluster_lose(s.cluster, s.a, s.c, WIRE_WRITE, UINT32_MAX);
+    struct op *set = stage_send(&s, s.a, "SET {k}long %020000d", 1);
+    set->w = 1;
+    cluster_expect_reply(s.cluster, set, "OK");
+    stage_ask(&s, s.d, "APPEND {k}long +", "20001");
+    cluster_crash(s.cluster, s.a);
+    stage_ask(&s, s.d, "APPEND {k}long +", "20002");
+    stage_end(&s, "0 0", NULL);
+}

@@ -1,0 +1,48 @@
+/* Finding a scenario, and running it. See scenario.h. */
+#include "sim/scenarios/scenario.h"
+
+#include <assert.h>
+#include <string.h>
+
+static const struct scenario *(*const lists[])(size_t *count) = {
+    scenario_list_core,           scenario_list_owners,       scenario_list_types,
+    scenario_list_trees,          scenario_list_cache,        scenario_list_conversion,
+    scenario_list_jobs,           scenario_list_strict,       scenario_list_strict_logs,
+    scenario_list_strict_members, scenario_list_strict_switch};
+
+size_t scenario_count(void) {
+    size_t sum = 0, count;
+    for (size_t k = 0; k < sizeof lists / sizeof *lists; k++) {
+        lists[k](&count);
+        sum += count;
+    }
+    return sum;
+}
+
+const struct scenario *scenario_at(size_t i) {
+    assert(i < scenario_count());
+    for (size_t k = 0, count;; k++, i -= count) {
+        const struct scenario *list = lists[k](&count);
+        if (i < count)
+            return &list[i];
+    }
+}
+
+const struct scenario *scenario_find(const char *name) {
+    for (size_t i = 0; i < scenario_count(); i++) {
+        if (strcmp(scenario_at(i)->name, name) == 0) {
+            return scenario_at(i);
+        }
+    }
+    return NULL;
+}
+
+void scenario_tell(const struct scenario *scenario,
+                   void (*then)(struct cluster *c, const char *name)) {
+    struct cluster *c = scenario->nodes > 0 ? cluster_start(scenario->nodes) : NULL;
+    scenario->tell(c);
+    if (c != NULL && then != NULL) {
+        then(c, scenario->name);
+    }
+    cluster_stop(&c);
+}

@@ -1,0 +1,71 @@
+/* The faults of a fuzz run: they come at random as the plan says, most of them end by themselves,
+ * and faults_heal ends them all. */
+#ifndef RD_SIM_WORKLOAD_FAULTS_H
+#define RD_SIM_WORKLOAD_FAULTS_H
+
+#include "sim/workload/fault_times.h"
+#include "sim/workload/losses.h"
+#include "sim/workload/plan.h"
+#include "sim/world/world.h"
+
+/* b: the phase; END: a is the fault's number; START: the machine. OPERATOR: somebody looks after machine a, whatever the phase */
+enum {
+    FAULTS_NEXT = WORLD_USER_KIND + 10,
+    FAULTS_END,
+    FAULTS_START,
+    FAULTS_OPERATOR,
+    FAULTS_MEMBERS
+};
+
+struct faults;
+
+/* Faults for a world (borrowed, as is the plan) with machines running. Free with faults_free. */
+struct faults *faults_new(struct world *world, const struct plan *plan);
+
+/* Frees and nulls. */
+void faults_free(struct faults **faults);
+
+/* From now on they come. */
+void faults_start(struct faults *faults);
+
+/* The same for a cluster that is being born: all machines are off, and are started within two
+ * seconds, in any order. Faults are short, so that everybody meets everybody before the patience of
+ * a fresh node ends, and they destroy nothing. */
+void faults_start_birth(struct faults *faults);
+
+/* For the world's hooks: an event of the kinds above. */
+void faults_event(struct faults *faults, const struct sim_event *event);
+
+/* No more faults; all is well again: machines run, the network is whole and calm, disks work.
+ * Clocks stay as wrong as they are. */
+void faults_heal(struct faults *faults);
+
+/* Calm for hours, as the plan says, with one machine away: off, standing still or cut off, which begins here. */
+void faults_night(struct faults *faults);
+
+/* The machine that was away is back, and faults come again. */
+void faults_morning(struct faults *faults);
+
+/* Has machines that have left come back, with empty disks and so as others, to join again. True if there is none that has left or is leaving. */
+bool faults_rejoin(struct faults *faults);
+
+/* How many machines have joined later, and were told to leave. */
+uint64_t faults_joins(const struct faults *faults);
+uint64_t faults_leaves(const struct faults *faults);
+
+/* How many came, by kind. */
+const uint64_t *faults_counts(const struct faults *faults);
+
+/* True if the node knows its cluster, nobody in it is being filled, and no place is to move. */
+bool faults_is_filled(const struct node *node, struct instant now);
+
+/* True while the machine runs with an empty disk instead of its own, which comes back. */
+bool faults_is_unmounted(const struct faults *faults, uint32_t node);
+
+/* When they have lasted. Borrowed. */
+const struct fault_times *faults_times(const struct faults *faults);
+
+/* What they have destroyed. Borrowed. */
+const struct losses *faults_losses(const struct faults *faults);
+
+#endif

@@ -1,0 +1,147 @@
+/* sim/faults: machines that join the cluster later, and leave it, and come back as others. They
+ * are drawn by a generator of their own. */
+#include "sim/workload/faults_internal.h"
+
+/* True if the node is running and describes itself so. */
+static bool is_now(const struct faults *faults, uint32_t node, enum member_status status) {
+    struct member_view view;
+    if (world_state(faults->world, node) != NODE_RUNNING) {
+        return false;
+    }
+    node_member(world_node(faults->world, node), 0, world_instant(faults->world, node), &view);
+    return view.status == status;
+}
+
+/* A fresh machine all of whose seeds have left the cluster, or moved, would wait for ever: its
+ * operator names others. */
+static void correct_seeds(struct faults *faults) {
+    for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
+        struct node_conf *conf = world_node_conf(faults->world, i);
+        uint32_t seeds = (UINT32_C(1) << conf->seed_count) - 1;
+        const uint32_t moved = faults->moved_seeds[i];
+        const uint32_t gone = faults->leaving | (moved != 0 ? moved | UINT32_C(1) << i : 0);
+        if (faults_is_unborn(faults, i) && (seeds & ~gone) == 0) {
+            faults->moved_seeds[i] = 0;
+            world_crash(faults->world, i, CRASH_PROCESS);
+            conf->seed_count = world_nodes(faults->world);
+            faults_start_if_off(faults, i);
+        }
+    }
+}
+
+void faults_update_seeds(struct faults *faults) {
+    uint32_t moved = world_update_seeds(faults->world);
+    for (uint32_t i = 0; moved != 0 && i < world_nodes(faults->world); i++) {
+        uint32_t seeds = (UINT32_C(1) << world_node_conf(faults->world, i)->seed_count) - 1;
+        faults->moved_seeds[i] |= moved;
+        if ((seeds & ~moved & ~(UINT32_C(1) << i)) == 0 && faults_is_unborn(faults, i)) {
+            world_crash(faults->world, i, CRASH_PROCESS);
+            faults_start_if_off(faults, i);
+        }
+    }
+}
+
+static bool has_run(const struct faults *faults, uint32_t node) {
+    return world_node(faults->world, node) != NULL ||
+           node < world_nodes(faults->world) - faults->plan->late ||
+           (faults->joined >> node & 1) != 0;
+}
+
+/* Counts the members but `leaver`. A fresh machine that waits to be let in is none. */
+static uint32_t count_staying(struct faults *faults, uint32_t leaver) {
+    uint32_t staying = 0;
+    for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
+        staying += i != leaver && has_run(faults, i) && !faults_is_unborn(faults, i);
+    }
+    return staying;
+}
+
+/* Notes, once, if the copies of `leaver` end with it, since fewer than N members stay. */
+static void note_shrinking(struct faults *faults, uint32_t leaver) {
+    if (!faults->shrinks && count_staying(faults, leaver) < faults->plan->world.node.n) {
+        faults->shrinks = true;
+        losses_begin_shrinking(&faults->losses, leaver, faults->leaving_us);
+    }
+}
+
+/* It has left. If another has joined meanwhile, it may have its copies from those that stay. */
+static void note_left(struct faults *faults, uint32_t leaver) {
+    note_shrinking(faults, leaver);
+    if (faults->shrinks) {
+        losses_end_shrinking(&faults->losses, world_now_us(faults->world));
+    }
+    faults->shrinks = false;
+}
+
+bool faults_rejoin(struct faults *faults) {
+    bool all = true;
+    for (uint32_t i = 0; faults->plan->members_us > 0 && i < world_nodes(faults->world); i++) {
+        if (world_state(faults->world, i) == NODE_RUNNING &&
+            node_is_outdated(world_node(faults->world, i))) {
+            faults->leaving |= UINT32_C(1) << i; /* it was given up, and is to begin anew */
+        }
+    }
+    for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
+        if ((faults->leaving >> i & 1) == 0) {
+            continue;
+        }
+        bool anew =
+            is_now(faults, i, MEMBER_REMOVED) || (world_state(faults->world, i) == NODE_RUNNING &&
+                                                  node_is_outdated(world_node(faults->world, i)));
+        if (anew && faults_any_unborn(faults)) { /* its turn comes */
+            if (!faults->running) {
+                correct_seeds(faults);
+            }
+        } else if (anew) {
+            world_crash(faults->world, i, CRASH_PROCESS);
+            note_left(faults, i);
+            faults_empty(faults, i);
+            faults->fresh |= UINT32_C(1) << i;
+            world_node_conf(faults->world, i)->seed_count = world_nodes(faults->world);
+            faults_start_if_off(faults, i);
+            faults->leaving &= ~(UINT32_C(1) << i);
+        } else if (world_state(faults->world, i) == NODE_RUNNING &&
+                   !is_now(faults, i, MEMBER_LEAVING)) {
+            (void)node_start_leaving(world_node(
+                faults->world, i)); /* it may have died before it had written that down */
+        }
+        all = false;
+    }
+    return all;
+}
+
+void faults_change_members(struct faults *faults) {
+    uint32_t nodes = world_nodes(faults->world);
+    uint32_t node = (uint32_t)prng_below(&faults->members, nodes);
+    (void)faults_rejoin(faults);
+    for (uint32_t i = 0; i < nodes; i++) {
+        if (!has_run(faults, i)) {
+            node = i;
+            break;
+        }
+    }
+    if (!has_run(faults, node) && (faults->emptied == 0 || !faults_any_unborn(faults))) {
+        faults->joined |= UINT32_C(1) << node;
+        faults->fresh |= UINT32_C(1) << node;
+        faults->joins++;
+        faults_start_if_off(faults, node);
+    } else if (world_state(faults->world, node) == NODE_RUNNING && faults->leaving == 0 &&
+               node_start_leaving(world_node(faults->world, node)) == RD_OK) {
+        faults->leaving |= UINT32_C(1) << node;
+        faults->leaving_us = world_now_us(faults->world);
+        note_shrinking(faults, node);
+        faults->leaves++;
+    }
+    world_at(faults->world,
+             world_now_us(faults->world) + 1 +
+                 prng_below(&faults->members, 2 * faults->plan->members_us),
+             FAULTS_MEMBERS, 0, faults->phase);
+}
+
+uint64_t faults_joins(const struct faults *faults) {
+    return faults->joins;
+}
+
+uint64_t faults_leaves(const struct faults *faults) {
+    return faults->leaves;
+}

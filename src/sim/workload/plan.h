@@ -1,0 +1,171 @@
+/* The plan of a fuzz run: everything that is derived from its seed before it begins.
+ *
+ * Swarm style: per seed some kinds of faults and of requests are off and others wild, so that a
+ * thousand seeds differ more than a thousand runs of one average. A plan can be printed; the seed
+ * alone gives it back. */
+#ifndef RD_SIM_WORKLOAD_PLAN_H
+#define RD_SIM_WORKLOAD_PLAN_H
+
+#include "sim/world/world_conf.h"
+
+/* What clients do; weights, relative to each other. X(name, text) */
+#define PLAN_REQUESTS(X)                                                                           \
+    X(GET, "plain read")                                                                           \
+    X(GET_MIXED, "read with an R of its own")                                                      \
+    X(GET_MONOTONIC, "monotonic read")                                                             \
+    X(SET, "plain write")                                                                          \
+    X(DEL, "plain deletion")                                                                       \
+    X(DEL_SET, "deletion, and at once a write")                                                    \
+    X(PUT_FRESH, "write with the context of a read just made")                                     \
+    X(PUT_STALE, "write with an old context")                                                      \
+    X(PUT_BLIND, "write with no context, beside what is there")                                    \
+    X(REMOVE_FRESH, "deletion with the context of a read just made")                               \
+    X(REMOVE_STALE, "deletion with an old context")                                                \
+    X(SET_EXPIRING, "write that expires soon")                                                     \
+    X(SET_EMPTY, "write of an empty value")                                                        \
+    X(RETRY, "the last write of unknown outcome, again")                                           \
+    X(REPLICAS, "question what the replicas hold")                                                 \
+    X(COUNT, "question how many keys there are")                                                   \
+    X(SCAN, "list of all keys, page by page")                                                      \
+    X(FLUSH, "deletion of all keys, page by page")
+
+/* The applications (app.h); weights likewise. Those from APP_FIRST_OF_COLLECTIONS on need the newer
+ * release. X(name, the same in lower case, text) */
+#define PLAN_APPS(X)                                                                               \
+    X(BANK, bank, "transfers between accounts")                                                    \
+    X(LOCK, lock, "lock")                                                                          \
+    X(LOG, log, "logs that are appended to")                                                       \
+    X(STATUS, status, "status line that is set and appended to")                                   \
+    X(QUEUE, queue, "job queue")                                                                   \
+    X(STREAM, stream, "stream with a consumer group")                                              \
+    X(RANKING, ranking, "ranking")                                                                 \
+    X(CART, cart, "shopping cart")                                                                 \
+    X(TAGS, tags, "set of tags")                                                                   \
+    X(COUNTERS, counters, "counters")                                                              \
+    X(NEWS, news, "pipeline that writes and then announces")
+#define APP_FIRST_OF_COLLECTIONS APP_QUEUE
+
+/* What goes wrong. X(name, text) */
+#define PLAN_FAULTS(X)                                                                             \
+    X(KILL, "process killed, restarted soon")                                                      \
+    X(POWER, "power lost, restarted later")                                                        \
+    X(KILL_INSIDE, "process killed between two effects")                                           \
+    X(POWER_INSIDE, "power lost between two effects")                                              \
+    X(CRASH_LOOP, "a few starts that end at once")                                                 \
+    X(PAUSE, "process stands still")                                                               \
+    X(PAUSE_INSIDE, "process suspended between two steps")                                         \
+    X(SLOW, "slow network of a machine")                                                           \
+    X(SLOW_DISK, "slow disk of a machine")                                                         \
+    X(CUT, "two nodes cut off from each other, connections broken")                                \
+    X(ONE_WAY, "one direction silent, connections kept")                                           \
+    X(HELD, "one direction held, its frames arrive late")                                          \
+    X(STALL, "connections stand still, for up to minutes, while others are made")                  \
+    X(ISOLATE, "one node cut off from all")                                                        \
+    X(HALVES, "two sides")                                                                         \
+    X(BRIDGE, "two sides, and one node that sees both")                                            \
+    X(FLAP, "connections broken, again and again")                                                 \
+    X(SWIZZLE, "nodes cut off one by one, back in another order")                                  \
+    X(DISK_FULL, "commits refused for a while")                                                    \
+    X(DISK_ERROR, "reads and commits fail a few times")                                            \
+    X(CLOCK_JUMP, "wall clock jumps ahead")                                                        \
+    X(CLOCK_BACK, "wall clock jumps back")                                                         \
+    X(CLOCK_DRIFT, "clocks run fast or slow")                                                      \
+    X(UNMOUNT, "machine runs elsewhere with an empty disk, until its own comes back")              \
+    X(ROW_LOST, "a row vanishes")                                                                  \
+    X(ROW_DAMAGED, "a row is damaged")                                                             \
+    X(WIPE, "disk emptied of all but the node's name")                                             \
+    X(WIPE_BESIDE_CUT, "the same, while another node is cut off")                                  \
+    X(RESTORE, "an old copy of a disk comes back")                                                 \
+    X(EMPTIED, "disk emptied, the node comes back under another name, each second one elsewhere")  \
+    X(WIPE_ALL, "beyond the promise: all disks emptied")                                           \
+    X(RESTORE_ALL, "beyond the promise: old copies of all disks come back")                        \
+    X(DAMAGE_ALL, "beyond the promise: all copies of some keys damaged")
+
+#define PLAN_ENUM(name, text) REQUEST_##name,
+enum plan_request { PLAN_REQUESTS(PLAN_ENUM) REQUEST_KINDS };
+#undef PLAN_ENUM
+#define PLAN_ENUM(name, lower, text) APP_##name,
+enum plan_app { PLAN_APPS(PLAN_ENUM) APP_KINDS };
+#undef PLAN_ENUM
+#define PLAN_ENUM(name, text) FAULT_##name,
+enum plan_fault { PLAN_FAULTS(PLAN_ENUM) FAULT_KINDS };
+#undef PLAN_ENUM
+
+/* Kinds from here on destroy data; from PLAN_BEYOND_FAULTS on, more than any promise allows. */
+#define PLAN_DESTROYING_FAULTS FAULT_ROW_LOST
+#define PLAN_BEYOND_FAULTS FAULT_WIPE_ALL
+
+enum plan_mode {
+    PLAN_AS_DRAWN, /* the seed says which */
+    PLAN_BEYOND,   /* faults beyond the promise, whatever the seed says */
+    PLAN_TIGHT,    /* sloppy quorums, and hardly any room for hints, whatever the seed says */
+    PLAN_TOGETHER, /* nodes die and come back beside read-modify-writes, and nothing else goes wrong, whatever the seed says */
+    PLAN_REAPING, /* much is deleted, and forgotten at once, while frames are late, whatever the seed says */
+    PLAN_MEMBERS,     /* nodes join and leave, whatever the seed says */
+    PLAN_COUNTING,    /* counters are changed while nodes are parted, whatever the seed says */
+    PLAN_CONDITIONAL, /* rows are in memory and quorums usual, whatever the seed says */
+    PLAN_CHURN,       /* machines lose their disks for good while others join and leave */
+    PLAN_UNSYNCED,   /* one of the others without `appendfsync always`, and the power fails often */
+    PLAN_SUSPENDING, /* nodes are suspended in the middle of requests, and nothing else */
+    PLAN_STRICT, /* most applications use a strict database, whose owners and disks fail often */
+    PLAN_SERIAL  /* nothing goes wrong, and each reply is compared with that of one node */
+};
+
+/* What is away for hours in the middle of the attack, while hardly anybody asks. X(name, text) */
+#define PLAN_NIGHTS(X)                                                                             \
+    X(NONE, "nothing")                                                                             \
+    X(OFF, "a machine that was killed")                                                            \
+    X(POWER, "a machine without power")                                                            \
+    X(STILL, "a machine that stands still")                                                        \
+    X(CUT, "a machine cut off from all")                                                           \
+    X(SILENT, "a machine cut off from all, whose connections nobody ends")
+
+#define PLAN_ENUM(name, text) NIGHT_##name,
+enum plan_night { PLAN_NIGHTS(PLAN_ENUM) NIGHT_KINDS };
+#undef PLAN_ENUM
+
+/* Applications that are not in it use database 0 or 1. */
+#define PLAN_STRICT_DATABASE 2
+
+struct plan {
+    uint64_t seed;
+    bool beyond; /* faults beyond the promise come too: what is acknowledged may be lost, but no
+                    node dies or hangs, nothing is invented, and replicas converge */
+    bool
+        stormy; /* faults overlap, and may be there all the time; else the cluster is mostly healthy */
+    bool serial;       /* as PLAN_SERIAL */
+    uint64_t birth_us; /* so long the cluster is attacked while it forms; 0: it forms in peace */
+    struct world_conf world;
+    uint32_t clients, keys;
+    uint32_t hot_percent; /* so many requests go to the first key */
+    uint32_t ops;         /* requests of all clients together */
+    uint64_t attack_us;   /* how long faults come */
+    uint64_t think_us;    /* a client's mean pause */
+    uint64_t patience_us; /* so long it waits for an answer; 0: for ever */
+    uint32_t request_weights[REQUEST_KINDS];
+    uint32_t app_weights[APP_KINDS];
+    uint32_t app_clients, app_calls; /* of all applications together */
+    uint32_t app_database;
+    uint32_t strict_percent;  /* of their steps go to PLAN_STRICT_DATABASE; 0: there is none */
+    uint64_t strict_after_us; /* it is made strict so far into the attack; 0: at the founding */
+    uint64_t rush_period_us;  /* their clients begin something so often, */
+    uint64_t rush_us;         /* all within so long */
+    uint32_t fault_weights[FAULT_KINDS]; /* 0: off */
+    uint64_t fault_mean_us;              /* between two faults; 0: none at all */
+    uint64_t fault_length_us;            /* mean, of those that last */
+    uint32_t stop_percent;               /* so many of FAULT_KILL are clean stops */
+    enum plan_night night;
+    uint64_t night_us;       /* so long; 0: there is none */
+    uint32_t late;           /* so many machines, the last ones, join later */
+    uint64_t members_us;     /* mean time between two that join or leave; 0: none does */
+    int64_t skew_us;         /* wall clocks are wrong by up to this */
+    uint32_t sticky_percent; /* so many clients stay with one node while it answers */
+};
+
+/* Draws the plan of `seed`. */
+void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode);
+
+/* Appends the plan as readable lines. */
+void plan_text(const struct plan *plan, struct buf *out);
+
+#endif

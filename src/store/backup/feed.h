@@ -1,0 +1,70 @@
+/* A feed: all rows of a store that is in use, a portion at a time, for a backup.
+ *
+ * Of the versions of a row that it gives, the last one counts. Together they are the store as it
+ * was at one moment between two commits. Until that moment it collects the rows that commits
+ * change, unless its scan will come to them.
+ *
+ * If the engine makes a snapshot (table_snapshot.h), the moment is that of the snapshot, which is
+ * then scanned: later writes cost the feed nothing. Otherwise the store itself is scanned, and the
+ * moment is the end of the scan.
+ *
+ * For an incremental backup the scan is limited to a set of leaves: those that differed from the
+ * last backup when the feed was opened. Changes in all other leaves are collected.
+ *
+ * The nodes of collections are not scanned. The caller asks for those that it lacks, going down
+ * from the heads, and gets all that are written meanwhile. Erased ones are not given: it can tell
+ * which nodes no head leads to.
+ *
+ * The scan goes in slices of a millisecond, and rests after each for a time that grows with the
+ * requests that the node has served since the slice before, and with the bytes that it has read. So
+ * it runs at full speed on an idle node, and takes at most 3 % of the loop's time on a busy one,
+ * however often portions are asked for. */
+#ifndef RD_STORE_BACKUP_FEED_H
+#define RD_STORE_BACKUP_FEED_H
+
+#include "store/backup/backup_row.h"
+#include "store/store.h"
+
+/* A feed fails when so many bytes of changed rows wait to be fetched. */
+#define FEED_BACKLOG_BYTES ((size_t)256 << 20)
+
+/* A feed that nobody has asked for so long gives way to a new one. */
+#define FEED_SILENCE_S 60
+
+struct store_feed; /* opaque */
+
+/* Its slices are borrowed until the feed is asked again. */
+struct feed_portion {
+    struct resp_slice rows; /* backup_row.h; may be empty */
+    uint64_t wait_us;       /* it is no use to ask again sooner */
+    unsigned percent;       /* of the scan that is done */
+    bool last;
+    /* Of the last portion: the store at the moment that the feed shows. */
+    struct resp_slice leaves; /* BACKUP_LEAVES_BYTES */
+    uint64_t age_us;          /* of that moment */
+    unsigned level;
+    bool damaged; /* the store has lost rows since it was opened: some may still be missing */
+};
+
+/* Opens a feed, which is to be closed before the store. `*leaves`: those of the store now, borrowed
+ * until the feed is asked. Errors: RD_EEXIST (the store has a feed), RD_ENOMEM. */
+enum rd_err store_feed_open(struct store *store, struct store_feed **out,
+                            struct resp_slice *leaves);
+
+/* Gives the next portion. `leaf_set`: what is to be scanned, BACKUP_LEAF_SET_BYTES, or NULL for
+ * everything; only that of the first call counts. `requests`: how many the node has served so far,
+ * with one for each of these calls. Errors, after which the feed is of no more use:
+ * RD_ETOOBIG (FEED_BACKLOG_BYTES), RD_ECLOSED (FEED_SILENCE_S), RD_EAGAIN (the snapshot was lost;
+ * the next feed does without one), RD_ENOMEM, those of a scan. */
+enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, uint64_t requests,
+                            struct feed_portion *out);
+
+/* Asks for nodes, by names of BACKUP_NODE_NAME_BYTES, which are copied. Those that exist come in
+ * later portions. The scan ends only in a call of store_feed_next that this has not preceded.
+ * Errors show there. */
+void store_feed_request(struct store_feed *feed, struct resp_slice names);
+
+/* Closes and frees. NULL is fine. */
+void store_feed_close(struct store_feed *feed);
+
+#endif

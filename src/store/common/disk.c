@@ -1,0 +1,119 @@
+/* Files that the store writes itself; see disk.h. */
+#include "store/common/disk.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "config.h"
+
+#ifndef RWF_NOWAIT
+#define RWF_NOWAIT 8 /* linux/fs.h */
+#endif
+
+enum rd_err disk_errno(int number) {
+    switch (number) {
+    case ENOSPC:
+    case EDQUOT:
+    case EFBIG: /* RLIMIT_FSIZE: as good as full */
+        return RD_EFULL;
+    case ENOMEM:
+        return RD_ENOMEM;
+    default:
+        return RD_EIO;
+    }
+}
+
+/* C libraries have this call later than the kernels that they run on. */
+ssize_t disk_read_at_once(int fd, void *to, size_t len, uint64_t at) {
+    const struct iovec into = {to, len};
+#ifdef HAVE_PREADV2
+    return preadv2(fd, &into, 1, (off_t)at, RWF_NOWAIT);
+#else
+    return syscall(SYS_preadv2, fd, &into, 1L, (long)at, (long)(at >> 32), (long)RWF_NOWAIT);
+#endif
+}
+
+enum rd_err disk_write(int fd, const void *bytes, size_t len, uint64_t at) {
+    const uint8_t *from = bytes;
+    while (len > 0) {
+        ssize_t written = pwrite(fd, from, len, (off_t)at);
+        if (written < 0 && errno == EINTR) {
+            continue;
+        }
+        if (written <= 0) {
+            return written == 0 ? RD_EIO : disk_errno(errno);
+        }
+        from += written;
+        at += (uint64_t)written;
+        len -= (size_t)written;
+    }
+    return RD_OK;
+}
+
+uint64_t disk_write_zeros(int fd, uint64_t from, uint64_t to) {
+    static const uint8_t zeros[64 << 10];
+    while (from < to && disk_write(fd, zeros, sizeof zeros, from) == RD_OK) {
+        from += sizeof zeros;
+    }
+    return from;
+}
+
+enum rd_err disk_write_again(int fd, uint64_t from, uint64_t to) {
+    uint8_t bytes[64 << 10];
+    enum rd_err err = RD_OK;
+    while (from < to && err == RD_OK) {
+        size_t len = to - from < sizeof bytes ? (size_t)(to - from) : sizeof bytes;
+        ssize_t got = pread(fd, bytes, len, (off_t)from);
+        if (got == 0) {
+            break;
+        }
+        if (got < 0 && errno != EINTR) {
+            return disk_errno(errno);
+        }
+        err = got > 0 ? disk_write(fd, bytes, (size_t)got, from) : RD_OK;
+        from += got > 0 ? (uint64_t)got : 0;
+    }
+    return err;
+}
+
+enum rd_err disk_sync_dir(const char *dir) {
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        return disk_errno(errno);
+    }
+    enum rd_err err = fsync(fd) == 0 ? RD_OK : disk_errno(errno);
+    close(fd);
+    return err;
+}
+
+const char *disk_path(char out[PATH_MAX], const char *dir, const char *name) {
+    if (snprintf(out, PATH_MAX, "%s/%s", dir, name) >= PATH_MAX) {
+        out[0] = 0; /* no file has this name; another one might have the shortened one */
+    }
+    return out;
+}
+
+uint64_t disk_file_bytes(const char *dir, const char *name) {
+    char path[PATH_MAX];
+    struct stat st;
+    return stat(disk_path(path, dir, name), &st) == 0 ? (uint64_t)st.st_size : 0;
+}
+
+void disk_remove(const char *dir, const char *name) {
+    char path[PATH_MAX];
+    (void)unlink(disk_path(path, dir, name));
+}
+
+enum rd_err disk_say(enum rd_err err, char reason[STORE_REASON_BYTES], const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    vsnprintf(reason, STORE_REASON_BYTES, format, args);
+    va_end(args);
+    return err;
+}

@@ -1,0 +1,13 @@
+/* How much memory there is for what the system keeps of files. */
+#ifndef RD_STORE_COMMON_SPARE_MEMORY_H
+#define RD_STORE_COMMON_SPARE_MEMORY_H
+
+#include <stdint.h>
+
+/* So many bytes are free, or would be if somebody needed them, within what this process's control group may have; 0: it cannot be told. Some 50 us. */
+uint64_t spare_memory(void);
+
+/* So many bytes the machine has, or this process's control group may have; 0: it cannot be told. */
+uint64_t spare_memory_total(void);
+
+#endif

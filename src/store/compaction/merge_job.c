@@ -1,0 +1,91 @@
+/* What both kinds of merge share; see merge_job.h. */
+#include "store/compaction/merge_job.h"
+
+#include <stdlib.h>
+
+#include "base/prefetch.h"
+#include "store/common/timing.h"
+#include "store/recovery/table_salvage.h"
+
+#define FETCH_AHEAD 8
+#define PATIENCE_US 20000000
+
+/* Begins to bring 128 bytes closer. */
+static void fetch(const void *bytes) {
+    if (bytes != NULL) {
+        prefetch_to_read(bytes);
+        prefetch_to_read((const uint8_t *)bytes + 64);
+    }
+}
+
+struct block_row merge_job_row(const struct merge_job *job, const struct mem_sorted *sorted) {
+    const struct mem_row *row = sorted->row;
+    struct block_row out = {.at = mem_row_key(row), .place = sorted->place};
+    if (job->end - sorted > FETCH_AHEAD) { /* neighbours in order are far apart in memory */
+        fetch(sorted[FETCH_AHEAD].row);
+        fetch(sorted[FETCH_AHEAD / 2].row->value);
+    }
+    out.erased = row->value == NULL;
+    if (!out.erased) {
+        out.digest = row->digest;
+        out.due_ms = row->due_ms;
+        out.value = row->value->bytes;
+        out.value_len = row->value->len;
+        out.live = row->live;
+    }
+    return out;
+}
+
+static enum rd_err note_due(struct merge_notes *notes, struct due_change change) {
+    if (change.due_ms == 0) {
+        return RD_OK;
+    }
+    if (notes->due_count == notes->due_cap) {
+        size_t cap = notes->due_cap == 0 ? 64 : 2 * notes->due_cap;
+        struct due_change *due = realloc(notes->due, cap * sizeof *due);
+        if (due == NULL) {
+            return RD_ENOMEM;
+        }
+        notes->due = due;
+        notes->due_cap = cap;
+    }
+    notes->due[notes->due_count++] = change;
+    return RD_OK;
+}
+
+enum rd_err merge_job_replace(const struct merge_job *job, const struct mem_row *row,
+                              uint64_t was_due_ms) {
+    const uint64_t due_ms = row->value == NULL ? 0 : row->due_ms;
+    if (job->space != STORE_OBJECTS || was_due_ms == due_ms) {
+        return RD_OK;
+    }
+    enum rd_err err = note_due(job->notes, (struct due_change){row, was_due_ms, false});
+    return err == RD_OK ? note_due(job->notes, (struct due_change){row, due_ms, true}) : err;
+}
+
+void merge_job_lose(const struct merge_job *job, uint16_t first, uint16_t last) {
+    if (job->space != STORE_OBJECTS) {
+        return;
+    }
+    for (unsigned slot = first; slot <= last; slot++) {
+        job->notes->lost[slot / 8] |= (uint8_t)(1U << (slot % 8));
+    }
+    job->notes->lost_any = true;
+}
+
+bool merge_job_gives_up(const struct merge_job *job, const struct block_ref *ref) {
+    struct merge_notes *notes = job->notes;
+    const uint64_t now = timing_now_us();
+    if (notes->unread_since_us == 0) {
+        notes->unread_since_us = now;
+    }
+    return now - notes->unread_since_us >= PATIENCE_US && table_count_unread(&notes->unread, ref);
+}
+
+void merge_job_report(const struct merge_job *job, size_t rows) {
+    struct merge_progress *progress = job->progress;
+    atomic_store_explicit(&progress->done, job->rows_before + rows, memory_order_relaxed);
+    if (progress->rest != NULL) {
+        progress->rest(progress->arg);
+    }
+}

@@ -1,0 +1,352 @@
+/* The steps of a merge; see table_merge.h.
+ *
+ * Units of the file are free if no block of the reader's table or of a snapshot lies there: so the
+ * last merge must have been adopted when a new one begins.
+ */
+#include "store/compaction/table_merge.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "base/bounds.h"
+#include "store/common/spare_memory.h"
+#include "store/common/timing.h"
+#include "store/compaction/flat_merge.h"
+#include "store/compaction/runs_merge.h"
+#include "store/recovery/table_salvage.h"
+#include "store/table/catalogue_runs.h"
+
+#define MUCH_BYTES ((uint64_t)16 << 20)
+#define FULL_US 10000000
+#define PACK_AGAIN_US 600000000
+#define ROOM_BYTES ((uint64_t)1 << 20)
+
+/* ---- the first step -------------------------------------------------------------------------------- */
+
+static void forget(struct table_writer *writer) {
+    for (int i = 0; i < STORE_SPACES; i++) {
+        block_map_drop(&writer->next[i]);
+    }
+    sections_drop(&writer->next_sections);
+    writer->notes.due_count = 0;
+    writer->notes.unread = 0;
+    writer->notes.lost_any = false;
+    memset(writer->notes.lost, 0, sizeof writer->notes.lost);
+}
+
+static enum rd_err keep(struct block_writer *blocks, const struct table *table) {
+    struct table_extent extent;
+    enum rd_err err = table_extent(table, &extent);
+    for (size_t i = 0; i < extent.count && err == RD_OK; i++) {
+        err = block_writer_keep(blocks, &extent.maps[i]);
+    }
+    table_extent_free(&extent);
+    return err;
+}
+
+/* Expanding a block slows a read from the system's cache, but is nothing beside one from the disk.
+ * That cache cannot have all memory, and what was written before stays as it is: hence half. */
+uint64_t table_compresses_from(enum store_compression compression) {
+    if (compression == STORE_COMPRESSION_LZ4) {
+        return 0;
+    }
+    const uint64_t memory = compression == STORE_COMPRESSION_AUTO ? spare_memory_total() : 0;
+    return memory == 0 ? UINT64_MAX : memory / 2;
+}
+
+/* A table that shrinks stays compressed, or deleting keys could fill the disk. */
+static bool compresses(const struct table_writer *writer) {
+    const uint64_t runs = sections_bytes(&writer->last->sections);
+    const uint64_t flat = block_map_bytes(&writer->last->maps[STORE_OBJECTS], UINT32_MAX);
+    return writer->compresses_from != UINT64_MAX &&
+           (runs + flat >= writer->compresses_from ||
+            sections_stored_bytes(&writer->last->sections) < runs);
+}
+
+static enum rd_err begin(struct table_writer *writer) {
+    writer->blocks.compresses = compresses(writer);
+    forget(writer);
+    block_writer_reset(&writer->blocks);
+    enum rd_err err = keep(&writer->blocks, writer->last);
+    return err == RD_OK && writer->snapshot.state == SNAPSHOT_READY
+               ? keep(&writer->blocks, &writer->snapshot.table)
+               : err;
+}
+
+/* A merge that failed may have filled the disk, also by filling holes. The file took
+ * `taken_bytes` before it. */
+static void take_back(struct table_writer *writer, uint64_t taken_bytes) {
+    struct table_extent extent;
+    forget(writer);
+    if (table_extent(writer->last, &extent) == RD_OK) {
+        block_writer_cut(&writer->blocks, extent.maps, extent.count);
+        block_writer_limit(&writer->blocks, extent.maps, extent.count, taken_bytes);
+    }
+    table_extent_free(&extent);
+}
+
+/* A flat merge may rewrite all short blocks. Runs pay once these are more than it brings, or than
+ * the disk has room for. Longer blocks count if runs could compress them. */
+static bool takes_runs(const struct table_writer *writer) {
+    const struct block_map *flat = &writer->last->maps[STORE_OBJECTS];
+    const uint32_t longest = writer->blocks.compresses ? BLOCK_COMPRESS_MOST : BLOCK_LONG_BYTES;
+    const uint64_t limit = writer->was_full ? ROOM_BYTES : writer->spare_bytes;
+    return writer->last->sections.count > 0 ||
+           (writer->may_begin_runs && block_map_bytes(flat, longest) > limit);
+}
+
+static enum rd_err merge_runs(struct table_writer *writer, const struct merge_job *job) {
+    const struct block_map *flat = &writer->last->maps[STORE_OBJECTS];
+    const uint64_t bytes =
+        runs_section_bytes(block_map_bytes(flat, UINT32_MAX), writer->policy.memtable_bytes);
+    struct sections old = {0};
+    enum rd_err err = flat->count > 0 ? sections_cut(&old, flat, bytes)
+                                      : sections_copy(&old, &writer->last->sections);
+    struct runs_policy policy = writer->policy;
+    policy.packs = job->progress->packs;
+    policy.merge_bytes = writer->spare_bytes;
+    err = err == RD_OK ? runs_merge(job, &policy, &old, &writer->next_sections) : err;
+    if (err == RD_OK) { /* else a block that the disk refuses would never be given up */
+        writer->policy.turn = policy.turn;
+    }
+    if (runs_are_loose(&writer->next_sections)) { /* only the last such merge packs other spaces */
+        job->progress->packs = false;
+    }
+    sections_drop(&old);
+    return err;
+}
+
+/* In the order in which the catalogue has them, so that none of its pages is visited twice. */
+static int due_order(const void *a, const void *b) {
+    const struct due_change *left = a;
+    const struct due_change *right = b;
+    if (left->due_ms != right->due_ms) {
+        return left->due_ms < right->due_ms ? -1 : 1;
+    }
+    return mem_rows_compare(left->row, right->row);
+}
+
+/* After a merge that has written much before the disk was full: is there no more room than then? It would write all of that again, several times a second. Now and then it does: the
+ * room may be somebody's quota. */
+static bool is_still_full(struct table_writer *writer) {
+    struct statvfs disk;
+    if (writer->full_since_us == 0 || timing_now_us() - writer->full_since_us >= FULL_US ||
+        fstatvfs(writer->blocks.fd, &disk) != 0) {
+        return false;
+    }
+    uint64_t free = (uint64_t)disk.f_bfree * disk.f_frsize;
+    writer->full_free = free < writer->full_free ? free : writer->full_free;
+    return free - writer->full_free < ROOM_BYTES;
+}
+
+static void note_full(struct table_writer *writer, enum rd_err err) {
+    bool full = err == RD_EFULL && writer->blocks.wrote >= MUCH_BYTES;
+    writer->was_full = err == RD_EFULL;
+    const bool can_write_less =
+        err == RD_EFULL && writer->policy.room != RUNS_ROOM_FOR_NONE && takes_runs(writer);
+    if (can_write_less) {
+        writer->policy.room++;
+    } else if (err == RD_OK && writer->policy.room != RUNS_ROOM_FOR_MANY) {
+        writer->policy.room--;
+    }
+    writer->full_since_us = full && !can_write_less ? timing_now_us() : 0;
+    writer->full_free = UINT64_MAX;
+}
+
+enum rd_err table_merge_rows(struct table_writer *writer, const struct mem_sorted *rows,
+                             size_t count, struct merge_progress *progress) {
+    if (writer->written) {
+        return RD_OK;
+    }
+    if (is_still_full(writer)) {
+        return RD_EFULL;
+    }
+    const bool packs = atomic_load(&progress->packs);
+    const uint64_t taken_bytes = block_writer_taken(&writer->blocks);
+    enum rd_err err = begin(writer);
+    size_t next = 0;
+    for (int i = 0; i < STORE_SPACES && err == RD_OK; i++) {
+        size_t end = next;
+        while (end < count && rows[end].space == i) {
+            end++;
+        }
+        const struct merge_job job = {.space = (enum store_space)i,
+                                      .rows = rows + next,
+                                      .end = rows + end,
+                                      .rows_before = next,
+                                      .blocks = &writer->blocks,
+                                      .notes = &writer->notes,
+                                      .progress = progress};
+        err = i == STORE_OBJECTS && takes_runs(writer)
+                  ? merge_runs(writer, &job)
+                  : flat_merge(&job, &writer->last->maps[i], &writer->next[i]);
+        next = end;
+    }
+    if (err == RD_OK) {
+        err = block_writer_sync(&writer->blocks);
+    }
+    if (err == RD_OK && writer->notes.lost_any) { /* the counts of the slots are as of before */
+        err = table_mark_damaged(writer->dir, true);
+    }
+    if (err != RD_EIO) {
+        writer->notes.unread_since_us = 0;
+    }
+    note_full(writer, err);
+    if (err != RD_OK || writer->notes.lost_any) {
+        table_snapshot_lose(&writer->snapshot);
+    }
+    if (err != RD_OK) {
+        writer->packs_from_us = packs ? timing_now_us() + PACK_AGAIN_US : writer->packs_from_us;
+        /* Free room in small pieces is of no use to a long block, but the disk can join it. */
+        take_back(writer, err == RD_EFULL && writer->policy.reclaims ? 0 : taken_bytes);
+        return err;
+    }
+    if (writer->notes.due_count > 0) {
+        qsort(writer->notes.due, writer->notes.due_count, sizeof *writer->notes.due, due_order);
+    }
+    table_snapshot_take(&writer->snapshot, writer->next, &writer->next_sections, writer->blocks.fd,
+                        writer->spare_bytes);
+    writer->unpacked_bytes = packs ? 0 : writer->unpacked_bytes + writer->blocks.wrote;
+    writer->written = true;
+    return RD_OK;
+}
+
+/* ---- the second step ------------------------------------------------------------------------------- */
+
+static enum rd_err save_map(struct table_writer *writer, int space) {
+    const struct block_map *old = &writer->last->maps[space];
+    const struct block_map *new = &writer->next[space];
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < old->count && err == RD_OK; i++) {
+        err = old->lists[i]->shared ? RD_OK
+                                    : catalogue_drop_list(&writer->catalogue, old->lists[i]->id);
+    }
+    for (size_t i = 0; i < new->count &&err == RD_OK; i++) {
+        struct block_list *list = new->lists[i];
+        if (!list->shared) {
+            list->id = list->id == 0 ? ++writer->last_id : list->id;
+            err = catalogue_put_list(&writer->catalogue, (enum store_space)space, list);
+        }
+    }
+    return err;
+}
+
+enum rd_err table_merge_save(struct table_writer *writer) {
+    assert(writer->written);
+    enum rd_err err = catalogue_put_runs(&writer->catalogue, &writer->next_sections);
+    for (int i = 0; i < STORE_SPACES && err == RD_OK; i++) {
+        err = save_map(writer, i);
+    }
+    for (size_t i = 0; i < writer->notes.due_count && err == RD_OK; i++) {
+        const struct due_change *change = &writer->notes.due[i];
+        const struct mem_row *row = change->row;
+        const struct store_due due = {change->due_ms, mem_row_key(row)};
+        err = (change->put ? catalogue_put_due : catalogue_drop_due)(&writer->catalogue, &due,
+                                                                     row->node.hash);
+    }
+    return err;
+}
+
+/* ---- the rest -------------------------------------------------------------------------------------- */
+
+void table_adopt(struct table *reader, struct table_writer *writer) {
+    assert(writer->written && writer->last == reader);
+    const struct sections old_sections = reader->sections;
+    reader->sections = writer->next_sections;
+    writer->next_sections = old_sections;
+    for (int i = 0; i < STORE_SPACES; i++) {
+        struct block_map old = reader->maps[i];
+        reader->maps[i] = writer->next[i];
+        writer->next[i] = old;
+    }
+    writer->written = false;
+    block_batch_forget(reader->batch);
+}
+
+/* Flat blocks may be half empty. */
+static void measure(struct table_writer *writer) {
+    const struct table *table = writer->last;
+    struct table_space *space = &writer->space;
+    block_writer_reset(&writer->blocks);
+    if (keep(&writer->blocks, table) == RD_OK) {
+        space->used_bytes = block_writer_kept(&writer->blocks);
+    }
+    space->section_bytes = runs_largest_compaction(&table->sections);
+    for (int i = 0; i < STORE_SPACES; i++) {
+        space->flat_bytes[i] =
+            least(2 * block_map_bytes(&table->maps[i], BLOCK_LONG_BYTES), space->used_bytes);
+    }
+}
+
+void table_merge_end(struct table_writer *writer) {
+    struct table_extent extent = {0};
+    assert(!writer->written);
+    forget(writer);
+    measure(writer);
+    writer->shrinking = (struct block_shrinking){0};
+    if (writer->snapshot.state != SNAPSHOT_READY && table_extent(writer->last, &extent) == RD_OK) {
+        block_writer_give_back(&writer->blocks, extent.maps, extent.count, writer->spare_bytes);
+        if (writer->policy.is_limited) {
+            block_writer_limit(&writer->blocks, extent.maps, extent.count,
+                               writer->space.used_bytes + 4 * writer->spare_bytes);
+        }
+    }
+    table_extent_free(&extent);
+}
+
+void table_writer_shrink(struct table_writer *writer) {
+    struct table_extent extent;
+    if (table_extent(writer->last, &extent) == RD_OK) {
+        block_writer_shrink(&writer->blocks, extent.maps, extent.count, &writer->shrinking);
+    }
+    table_extent_free(&extent);
+}
+
+enum rd_err table_writer_open(const char *dir, const char *vfs, struct table_writer *writer,
+                              char reason[STORE_REASON_BYTES]) {
+    bool complete;
+    *writer = (struct table_writer){.blocks.fd = -1};
+    enum rd_err err =
+        catalogue_open(dir, CATALOGUE_FILE, vfs, SQLITE_FILE_SERVE, &writer->catalogue, reason);
+    if (err != RD_OK) {
+        return err;
+    }
+    /* A process that was killed may have left a merge that only the system knows of, and whoever starts now empties journals, and writes over blocks, since
+     * it is there. This syncs the log before it copies it, so a full disk is no trouble. */
+    err = catalogue_checkpoint(&writer->catalogue, SQLITE_CHECKPOINT_PASSIVE, &complete);
+    if (err != RD_OK && err != RD_EFULL) {
+        snprintf(reason, STORE_REASON_BYTES, "cannot sync %s/" CATALOGUE_FILE ": %s", dir,
+                 rd_err_text(err));
+        table_writer_close(writer);
+        return err;
+    }
+    return RD_OK;
+}
+
+enum rd_err table_writer_serve(struct table_writer *writer, const char *dir,
+                               const struct table *reader, uint64_t spare) {
+    writer->dir = dir;
+    writer->spare_bytes = spare;
+    writer->policy.memtable_bytes = spare;
+    writer->last = reader;
+    writer->last_id = reader->last_id;
+    const enum rd_err err = block_writer_init(&writer->blocks, reader->fd);
+    if (err == RD_OK) {
+        measure(writer);
+    }
+    return err;
+}
+
+void table_writer_close(struct table_writer *writer) {
+    if (writer->last != NULL) {
+        forget(writer);
+    }
+    table_snapshot_free(&writer->snapshot);
+    block_writer_free(&writer->blocks);
+    free(writer->notes.due);
+    catalogue_close(&writer->catalogue);
+    *writer = (struct table_writer){.blocks.fd = -1};
+}

@@ -1,0 +1,176 @@
+/* Patches of rows; see row_patch.h.
+ *
+ * Encoding, integers as varints unless said otherwise:
+ *   the last 8 bytes of the old value, which are its checksum
+ *   steps, up to the end: a number of bytes times 4, plus the kind of step
+ *     KEEP   so many bytes of the old value stay
+ *     DROP   so many go
+ *     ADD    so many new ones follow
+ *     SHIFT  so many stay, as numbers of 4 bytes, little-endian; each grows by the number that
+ *            follows, modulo 2^32. That is what a new element does to the index of a node
+ * The steps go through all of the old value, from its beginning. */
+#include "store/journal/row_patch.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/bounds.h"
+#include "replication/values/object.h"
+#include "replication/version/bytes.h"
+#include "store/journal/patch_steps.h"
+
+#define GRAIN 32 /* new bytes of a string are found in such pieces */
+#define SAMPLES 16
+#define USUAL_BYTES ((size_t)4096) /* nearly all patches are shorter */
+
+/* ---- making one ------------------------------------------------------------------------------ */
+
+/* How many of the next `len` bytes come before the next piece that is the same in both. */
+static size_t differing_len(const struct walk *walk, size_t len) {
+    size_t at = 0;
+    while (len - at >= GRAIN && memcmp(walk->old + at, walk->now + at, GRAIN) != 0) {
+        at += GRAIN;
+    }
+    return len - at >= GRAIN ? at : len;
+}
+
+/* Tells a changed string from a new one without reading all of it. */
+static bool looks_alike(const uint8_t *old, const uint8_t *now, size_t len) {
+    const size_t apart = len / SAMPLES;
+    size_t same = 0;
+    for (size_t i = 0; i < SAMPLES; i++) {
+        same += memcmp(old + i * apart, now + i * apart, least(apart, GRAIN)) == 0;
+    }
+    return same > SAMPLES / 2;
+}
+
+/* Bytes of a string keep their places. Stops where the shorter string ends. */
+static void walk_strings(struct walk *walk, const struct blob *old, const struct blob *now) {
+    struct object_glance before, after;
+    if (object_glance(old->bytes, old->len, 0, &before) != RD_OK || !before.found ||
+        object_glance(now->bytes, now->len, 0, &after) != RD_OK || !after.found ||
+        !looks_alike(before.value.data, after.value.data,
+                     least(before.value.len, after.value.len))) {
+        walk->failed = true;
+        return;
+    }
+    replace(walk, (size_t)(before.value.data - walk->old), (size_t)(after.value.data - walk->now));
+    const uint8_t *end = walk->now + least(before.value.len, after.value.len);
+    while (walk->now < end && !walk->failed) {
+        keep(walk, bytes_common_len(walk->old, walk->now, (size_t)(end - walk->now)));
+        size_t len = differing_len(walk, (size_t)(end - walk->now));
+        replace(walk, len, len);
+    }
+}
+
+/* A patch of at most `most` bytes, which `room` has; or NULL. */
+static struct blob *make_in(uint8_t *room, size_t most, const struct blob *old,
+                            const struct blob *now) {
+    struct walk walk = walk_begin(old, now, room, most);
+    walk_strings(&walk, old, now);
+    return walk_end(&walk, old, now, room);
+}
+
+struct blob *row_patch_make(const struct blob *old, const struct blob *now) {
+    uint8_t usual[USUAL_BYTES];
+    const size_t most = now->len / 2;
+    if (!row_patch_pays(old) || !row_patch_pays(now)) {
+        return NULL;
+    }
+    struct blob *patch = make_in(usual, least(most, USUAL_BYTES), old, now);
+    if (patch != NULL || most <= USUAL_BYTES) {
+        return patch;
+    }
+    uint8_t *room = malloc(most);
+    patch = room == NULL ? NULL : make_in(room, most, old, now);
+    free(room);
+    return patch;
+}
+
+/* ---- applying it ----------------------------------------------------------------------------- */
+
+struct step {
+    enum kind_of_step kind;
+    size_t len;
+    const uint8_t *added; /* of ADD */
+    uint64_t more;        /* of SHIFT */
+};
+
+/* Reads the step at *at, and moves *at behind it. False: there is no whole step. */
+static bool read_step(struct resp_slice patch, size_t *at, struct step *out) {
+    uint64_t number;
+    if (varint_get(patch.data, patch.len, at, &number) != RD_OK ||
+        number / KINDS_OF_STEPS > BLOB_MAX_BYTES) {
+        return false;
+    }
+    *out = (struct step){.kind = (enum kind_of_step)(number % KINDS_OF_STEPS),
+                         .len = (size_t)(number / KINDS_OF_STEPS),
+                         .added = patch.data + *at};
+    if (out->kind == SHIFT) {
+        return out->len % PATCH_NUMBER_BYTES == 0 &&
+               varint_get(patch.data, patch.len, at, &out->more) == RD_OK;
+    }
+    if (out->kind == ADD && out->len > patch.len - *at) {
+        return false;
+    }
+    *at += out->kind == ADD ? out->len : 0;
+    return true;
+}
+
+/* Adds up how long the new value is. False: the steps are not those of a patch of `old`. */
+static bool measure(const struct blob *old, struct resp_slice patch, size_t *new_len) {
+    size_t at = PATCH_CHECKSUM_BYTES, passed = 0;
+    struct step step;
+    if (patch.len < PATCH_CHECKSUM_BYTES || old->len < PATCH_CHECKSUM_BYTES ||
+        memcmp(patch.data, old->bytes + old->len - PATCH_CHECKSUM_BYTES, PATCH_CHECKSUM_BYTES) !=
+            0) {
+        return false;
+    }
+    for (*new_len = 0; at < patch.len && passed <= old->len;) {
+        if (!read_step(patch, &at, &step)) {
+            return false;
+        }
+        passed += step.kind == ADD ? 0 : step.len;
+        *new_len += step.kind == DROP ? 0 : step.len;
+    }
+    return passed == old->len && *new_len <= BLOB_MAX_BYTES;
+}
+
+static void write_shifted(uint8_t *to, const uint8_t *from, const struct step *step) {
+    for (size_t at = 0; at < step->len; at += PATCH_NUMBER_BYTES) {
+        bytes_put_le32(to + at, bytes_get_le32(from + at) + (uint32_t)step->more);
+    }
+}
+
+/* Makes room for the new value. Journals of release 0.2.0 append to a row many times, so such a
+ * value grows where the old one is. */
+static enum rd_err begin_value(const struct blob *old, struct resp_slice patch, struct blob **out) {
+    size_t len, at = PATCH_CHECKSUM_BYTES;
+    struct step first;
+    if (!measure(old, patch, &len)) {
+        return RD_ECORRUPT;
+    }
+    const bool grows = read_step(patch, &at, &first) && first.kind == KEEP && first.len == old->len;
+    return grows ? blob_grow(old, len - old->len, out) : blob_alloc(len, out);
+}
+
+enum rd_err row_patch_apply(const struct blob *old, struct resp_slice patch, struct blob **out) {
+    struct step step;
+    enum rd_err err = begin_value(old, patch, out);
+    if (err != RD_OK) {
+        return err;
+    }
+    const uint8_t *from = old->bytes;
+    uint8_t *to = (*out)->bytes;
+    for (size_t at = PATCH_CHECKSUM_BYTES; at < patch.len && read_step(patch, &at, &step);) {
+        if (step.kind == SHIFT) {
+            write_shifted(to, from, &step);
+        } else if (step.kind == ADD || (step.kind == KEEP && to != from)) {
+            memcpy(to, step.kind == ADD ? step.added : from, step.len);
+        }
+        from += step.kind == ADD ? 0 : step.len;
+        to += step.kind == DROP ? 0 : step.len;
+    }
+    return RD_OK;
+}

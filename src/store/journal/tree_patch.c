@@ -1,0 +1,189 @@
+/* Patches of heads and nodes; see tree_patch.h.
+ *
+ * This knows where nodes lie in a row, and entries in a node. Should that be wrong, patches get
+ * longer or are not found: only bytes that were compared are kept. */
+#include "store/journal/tree_patch.h"
+
+#include "base/bounds.h"
+#include "replication/collection/ormap_bytes.h"
+#include "replication/values/hint.h"
+#include "store/journal/patch_steps.h"
+
+#define NODE_HEADER_BYTES 5
+#define ROOM_BYTES (COLLECTION_NODE_BYTES * 2)
+#define HEAD_ROOTS 2 /* scores, elements */
+
+/* A node in a row, and the next entry to be compared. */
+struct node_cursor {
+    const uint8_t *index, *entries; /* index NULL: there is no node */
+    uint32_t count, next;
+    uint32_t offset; /* where that entry begins */
+    uint32_t bytes;  /* of all entries */
+};
+
+/* ---- where nodes lie ------------------------------------------------------------------------- */
+
+static uint32_t end_of(const struct node_cursor *node, uint32_t entry) {
+    return bytes_get_le32(node->index + (size_t)entry * PATCH_NUMBER_BYTES);
+}
+
+/* Checks that the index ascends, and stays within the row. */
+static struct node_cursor open_node(struct resp_slice row) {
+    struct resp_slice header, index;
+    if (!take_bytes(&row, NODE_HEADER_BYTES, &header)) {
+        return (struct node_cursor){0};
+    }
+    struct node_cursor node = {.index = row.data, .count = bytes_get_le32(header.data + 1)};
+    if (!take_bytes(&row, (uint64_t)node.count * PATCH_NUMBER_BYTES, &index) || node.count == 0) {
+        return (struct node_cursor){0};
+    }
+    unsigned descends = 0;
+    for (uint32_t i = 1; i < node.count; i++) {
+        descends |= end_of(&node, i) < end_of(&node, i - 1);
+    }
+    node.entries = row.data;
+    node.bytes = end_of(&node, node.count - 1);
+    return descends == 0 && node.bytes <= row.len ? node : (struct node_cursor){0};
+}
+
+static struct node_cursor open_root(struct resp_slice root) {
+    struct resp_slice part;
+    return take_bytes(&root, PATCH_NUMBER_BYTES, &part) &&
+                   take_bytes(&root, bytes_get_le32(part.data), &part)
+               ? open_node(root)
+               : (struct node_cursor){0};
+}
+
+/* Passes what an object has in front of its collection. False also if that includes a string. */
+static bool pass_object(struct resp_slice *rest) {
+    struct resp_slice format;
+    struct dot dot;
+    uint64_t count = 0, deleted_stamp;
+    bool is_sound = take_bytes(rest, 1, &format) && take_number(rest, &count);
+    for (; is_sound && count > 0; count--) {
+        is_sound = take_dot(rest, &dot);
+    }
+    return is_sound && take_number(rest, &deleted_stamp) && take_number(rest, &count) && count == 0;
+}
+
+/* Fills in those of the zeroed `nodes` that it finds. */
+static void open_head(struct resp_slice rest, struct node_cursor nodes[HEAD_ROOTS]) {
+    struct resp_slice passed, scores;
+    uint64_t last_number, tree_id;
+    if (pass_object(&rest) && take_bytes(&rest, 1, &passed) && take_string(&rest, &passed) &&
+        take_number(&rest, &last_number) && (last_number == 0 || take_word(&rest, &tree_id)) &&
+        take_string(&rest, &scores) && take_string(&rest, &passed)) {
+        nodes[0] = open_root(scores);
+        nodes[1] = open_root(rest);
+    }
+}
+
+/* The object in a row; empty if there is none. */
+static struct resp_slice object_in(enum store_space space, const struct blob *row) {
+    struct resp_slice object = {row->bytes, row->len};
+    const bool is_found = space == STORE_OBJECTS ||
+                          (space == STORE_HINTS && hint_object_bytes(row, &object) == RD_OK);
+    return is_found ? object : (struct resp_slice){0};
+}
+
+bool tree_patch_applies(enum store_space space, const struct blob *row) {
+    return space == STORE_NODES || object_row_has_collection(object_in(space, row));
+}
+
+static void open_row(enum store_space space, const struct blob *row,
+                     struct node_cursor nodes[HEAD_ROOTS]) {
+    if (space == STORE_NODES) {
+        nodes[0] = open_node((struct resp_slice){row->bytes, row->len});
+    } else {
+        open_head(object_in(space, row), nodes);
+    }
+}
+
+/* ---- comparing ------------------------------------------------------------------------------- */
+
+/* Passes the next entry, and returns its length. */
+static uint32_t pass_entry(struct node_cursor *node) {
+    const uint32_t offset = node->offset;
+    node->offset = end_of(node, node->next++);
+    return node->offset - offset;
+}
+
+static struct resp_slice next_key(const struct node_cursor *node) {
+    struct resp_slice entry = {node->entries + node->offset,
+                               end_of(node, node->next) - node->offset};
+    struct resp_slice key = {0};
+    (void)take_string(&entry, &key);
+    return key;
+}
+
+/* Keeps the entries up to the next one that differs. */
+static void keep_equal(struct walk *index, struct walk *entries, struct node_cursor *old,
+                       struct node_cursor *now) {
+    const size_t common = bytes_common_len(
+        entries->old, entries->now, least(old->bytes - old->offset, now->bytes - now->offset));
+    const uint32_t most = (uint32_t)least(old->count - old->next, now->count - now->next);
+    uint32_t count = 0, len = 0;
+    for (; count < most; count++) {
+        const uint32_t end = end_of(old, old->next + count) - old->offset;
+        if (end > common || end != end_of(now, now->next + count) - now->offset) {
+            break;
+        }
+        len = end;
+    }
+    if (count > 0) {
+        shift(index, count);
+        keep(entries, len);
+    }
+    old->next += count;
+    now->next += count;
+    old->offset += len;
+    now->offset += len;
+}
+
+/* Drops, adds or replaces one entry. */
+static void change_entry(struct walk *index, struct walk *entries, struct node_cursor *old,
+                         struct node_cursor *now) {
+    const int order = old->next == old->count   ? 1
+                      : now->next == now->count ? -1
+                                                : resp_slice_compare(next_key(old), next_key(now));
+    const size_t old_len = order <= 0 ? pass_entry(old) : 0;
+    const size_t new_len = order >= 0 ? pass_entry(now) : 0;
+    const size_t common = bytes_common_len(entries->old, entries->now, least(old_len, new_len));
+    replace(index, order <= 0 ? PATCH_NUMBER_BYTES : 0, order >= 0 ? PATCH_NUMBER_BYTES : 0);
+    keep(entries, common);
+    replace(entries, old_len - common, new_len - common);
+}
+
+/* Goes on to the end of the entries of both. The steps of these wait behind those of the index. */
+static void walk_nodes(struct walk *walk, struct node_cursor old, struct node_cursor now) {
+    uint8_t steps[ROOM_BYTES];
+    struct walk entries = {old.entries, now.entries, steps, steps + sizeof steps, false};
+    replace(walk, (size_t)(old.index - walk->old), (size_t)(now.index - walk->now));
+    keep_equal(walk, &entries, &old, &now);
+    while (!walk->failed && !entries.failed && (old.next < old.count || now.next < now.count)) {
+        change_entry(walk, &entries, &old, &now);
+        keep_equal(walk, &entries, &old, &now);
+    }
+    walk->failed |= entries.failed;
+    note_bytes(walk, steps, (size_t)(entries.to - steps));
+    walk->old = entries.old;
+    walk->now = entries.now;
+}
+
+struct blob *tree_patch_make(enum store_space space, const struct blob *old,
+                             const struct blob *now) {
+    uint8_t steps[ROOM_BYTES];
+    struct node_cursor before[HEAD_ROOTS] = {0}, after[HEAD_ROOTS] = {0};
+    if (old->len < PATCH_CHECKSUM_BYTES) {
+        return NULL;
+    }
+    struct walk walk = walk_begin(old, now, steps, least(now->len / 2, sizeof steps));
+    open_row(space, old, before);
+    open_row(space, now, after);
+    for (size_t i = 0; i < HEAD_ROOTS && !walk.failed; i++) {
+        if (before[i].index != NULL && after[i].index != NULL) {
+            walk_nodes(&walk, before[i], after[i]);
+        }
+    }
+    return walk_end(&walk, old, now, steps);
+}

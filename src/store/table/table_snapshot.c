@@ -1,0 +1,138 @@
+/* A snapshot of the blocks engine; see table_snapshot.h.
+ *
+ * 1. The merger writes the maps while it is MERGING, and both threads read them once it is READY.
+ * 2. It may be lost during a scan. A block that was written over then has a wrong checksum. */
+#include "store/table/table_snapshot.h"
+
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#define COPIES 3 /* of the table: the snapshot's, the reader's, and that of the merge under way */
+
+static void drop_maps(struct table_snapshot *snapshot) {
+    for (int i = 0; i < STORE_SPACES; i++) {
+        block_map_drop(&snapshot->table.maps[i]);
+    }
+    sections_drop(&snapshot->table.sections);
+    run_scan_free(&snapshot->table.scanned);
+    block_room_free(&snapshot->table.got);
+}
+
+bool table_snapshot_want(struct table_snapshot *snapshot, void (*on_moment)(void *arg), void *arg) {
+    if (snapshot->was_lost) {
+        snapshot->was_lost = false;
+        return false;
+    }
+    snapshot->on_moment = on_moment;
+    snapshot->arg = arg;
+    snapshot->state = SNAPSHOT_WANTED;
+    return true;
+}
+
+void table_snapshot_freeze(struct table_snapshot *snapshot) {
+    drop_maps(snapshot); /* the one before may not have been freed yet */
+    snapshot->state = SNAPSHOT_MERGING;
+    snapshot->on_moment(snapshot->arg);
+}
+
+/* Adds the size of its blocks to `*bytes`. */
+static enum rd_err copy_map(struct block_map *to, const struct block_map *from, uint64_t *bytes) {
+    enum rd_err err = RD_OK;
+    for (struct block_position at = {0, 0}; at.list < from->count && err == RD_OK;
+         at = block_map_next(from, at)) {
+        const struct block_ref *ref = block_map_at(from, at);
+        *bytes += (ref->bytes + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
+        err = block_map_add(to, ref);
+    }
+    return err;
+}
+
+static bool may_grow_to(int fd, uint64_t bytes) {
+    struct stat file;
+    struct statvfs disk;
+    return fstat(fd, &file) == 0 && fstatvfs(fd, &disk) == 0 &&
+           (uint64_t)file.st_blocks * 512 + (uint64_t)disk.f_bavail * disk.f_frsize >= bytes;
+}
+
+void table_snapshot_take(struct table_snapshot *snapshot, const struct block_map *maps,
+                         const struct sections *sections, int fd, uint64_t spare) {
+    enum table_snapshot_state merging = SNAPSHOT_MERGING;
+    if (snapshot->state != SNAPSHOT_MERGING) {
+        return;
+    }
+    enum rd_err err = sections_copy(&snapshot->table.sections, sections);
+    uint64_t bytes = sections_stored_bytes(sections);
+    snapshot->table.fd = fd;
+    for (int i = 0; i < STORE_SPACES && err == RD_OK; i++) {
+        err = copy_map(&snapshot->table.maps[i], &maps[i], &bytes);
+    }
+    bool fits = err == RD_OK && may_grow_to(fd, COPIES * bytes + spare);
+    atomic_compare_exchange_strong(&snapshot->state, &merging,
+                                   fits ? SNAPSHOT_READY : SNAPSHOT_LOST);
+}
+
+void table_snapshot_lose(struct table_snapshot *snapshot) {
+    enum table_snapshot_state state = snapshot->state;
+    while ((state == SNAPSHOT_WANTED || state == SNAPSHOT_MERGING || state == SNAPSHOT_READY) &&
+           !atomic_compare_exchange_weak(&snapshot->state, &state, SNAPSHOT_LOST)) {
+    }
+}
+
+static enum rd_err add_row(struct page *page, const struct block_row *from) {
+    struct store_row row = {.slot = from->at.slot,
+                            .key = from->at.key,
+                            .key_len = from->at.key_len,
+                            .sub = from->at.sub,
+                            .sub_len = from->at.sub_len,
+                            .is_live = from->live,
+                            .due_ms = from->due_ms};
+    if (from->erased) { /* it only says how far the scan has come */
+        row.err = RD_ENOTFOUND;
+        return page_add(page, &row);
+    }
+    enum rd_err err = blob_new(from->value, from->value_len, &row.value);
+    return err == RD_OK ? page_add(page, &row) : err;
+}
+
+enum rd_err table_snapshot_scan(struct table_snapshot *snapshot, const struct store_range *range,
+                                const struct store_key *behind, size_t max_rows, size_t max_bytes,
+                                struct page *page) {
+    struct table_scan scan;
+    enum rd_err err = table_scan_begin(&snapshot->table, range, behind, false, &scan);
+    scan.shows_erased = range->places;
+    while (err == RD_OK && page->count < max_rows && page->bytes < max_bytes) {
+        struct block_row row;
+        uint16_t last_slot;
+        err = table_scan_next(&scan, &row, &last_slot);
+        err = err == RD_OK ? add_row(page, &row) : err;
+    }
+    page->end = err == RD_ENOTFOUND;
+    if (err == RD_ECORRUPT || err == RD_EIO) {
+        table_snapshot_lose(snapshot);
+        return RD_EAGAIN;
+    }
+    return page->end ? RD_OK : err;
+}
+
+enum rd_err table_snapshot_get(struct table_snapshot *snapshot, const struct store_key *at,
+                               struct blob **out) {
+    struct table *table = &snapshot->table;
+    const uint64_t place = row_place(at);
+    struct block_sources sources;
+    struct block_row row;
+    table_where(table, at->space, place, &sources);
+    const enum rd_err err = block_lookup(table->fd, &sources, at, place, true, &table->got, &row);
+    if (err == RD_OK && !row.erased) {
+        return blob_new(row.value, row.value_len, out);
+    }
+    return err == RD_ENOMEM ? err : snapshot->state == SNAPSHOT_LOST ? RD_EAGAIN : RD_ENOTFOUND;
+}
+
+void table_snapshot_release(struct table_snapshot *snapshot) {
+    snapshot->was_lost = atomic_exchange(&snapshot->state, SNAPSHOT_RELEASED) == SNAPSHOT_LOST;
+}
+
+void table_snapshot_free(struct table_snapshot *snapshot) {
+    drop_maps(snapshot);
+    snapshot->state = SNAPSHOT_NONE;
+}

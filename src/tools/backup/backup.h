@@ -1,0 +1,101 @@
+/* Backups on disk. A folder has those of one node, in numbered files that never change:
+ *
+ *     000001.full   all rows of the node
+ *     000002.incr   the rows that differ from backup 1, and the names of those that are gone
+ *
+ * A backup is a file together with those before it, back to a full one. A file is a header and one
+ * run of rows (row_run.h). The header is a line that names the format, the numbers of struct
+ * backup_facts, the length of the file, and a checksum; each has 8 bytes, big-endian. */
+#ifndef RD_TOOLS_BACKUP_BACKUP_H
+#define RD_TOOLS_BACKUP_BACKUP_H
+
+#include <limits.h>
+#include <stdio.h>
+
+#include "replication/cluster/member.h"
+#include "replication/values/ring/database_set.h"
+#include "tools/backup/backup_nodes.h"
+
+#define BACKUP_HEADER_BYTES 98
+#define BACKUP_MOST_FILES 100 /* of one backup */
+
+struct backup_facts {
+    uint64_t id;          /* random, not 0; the seed of the run */
+    uint64_t parent;      /* the id of the file before; 0: this is a full one */
+    uint64_t time_ms;     /* of the moment that it shows, by the node's clock */
+    uint64_t grace_s;     /* the node's tombstone-grace */
+    uint64_t level;       /* as store_set_level */
+    uint64_t engine;      /* enum store_engine */
+    uint64_t damaged;     /* not 0: the node had lost rows, and may not have had them back */
+    uint64_t leaves_hash; /* backup_leaves_hash of the node's leaves */
+};
+
+/* A zeroed one has no files and no rows. */
+struct backup {
+    struct run runs[BACKUP_MOST_FILES]; /* the oldest first; descriptors and names are owned */
+    size_t count;
+    struct backup_facts facts; /* of the newest file */
+
+    /* What backup_check has found. */
+    uint8_t *leaves; /* owned; BACKUP_LEAVES_BYTES */
+    struct node_index nodes;
+    uint64_t keys;         /* that are not deleted */
+    struct blob *identity; /* the node's row (identity.h), a reference */
+    struct node_id node;
+    struct node_id cluster;     /* zeros if it was not founded yet; then the rest is empty */
+    struct members members;     /* all that the node knew of, */
+    struct buf holders;         /* and the ids of those that were members */
+    struct database_set strict; /* its strict databases */
+    unsigned replicas;          /* replication-factor */
+};
+
+/* The path of the newest file of a backup that has files; borrowed from it. */
+static inline const char *backup_name(const struct backup *backup) {
+    return backup->runs[backup->count - 1].name;
+}
+
+/* Writes the path of a backup file to `out`, and returns that. */
+const char *backup_path(char out[PATH_MAX], const char *folder, unsigned number, bool full);
+
+/* The highest number of a backup file in `folder`; 0 if there is none. */
+unsigned backup_newest(const char *folder);
+
+/* Opens the backup that `path` names, a file or the newest in a folder, into the zeroed `backup`,
+ * and checks it. To be closed also after an error. Errors, with a sentence in `reason`:
+ * RD_ENOTFOUND (a file is missing), RD_ECONF (one is no backup, is of a newer release, or does not
+ * belong to the others), and as backup_check. */
+enum rd_err backup_open(struct backup *backup, const char *path, char reason[STORE_REASON_BYTES]);
+
+/* Opens the file at `path` as the next one of `backup`; a full one replaces those that it has.
+ * Errors: as backup_open. */
+enum rd_err backup_add_file(struct backup *backup, const char *path,
+                            char reason[STORE_REASON_BYTES]);
+
+/* Reads all rows, decodes each object and hint, follows their trees, and compares the Merkle leaves
+ * with those that the node had. Errors, with a sentence in `reason`: RD_ECORRUPT, RD_EIO,
+ * RD_ENOMEM. */
+enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES]);
+
+/* Closes and frees all; it is zeroed again. */
+void backup_close(struct backup *backup);
+
+/* Writes the header of a file whose run has ended. Errors: as disk_write. */
+enum rd_err backup_write_header(const struct run *run, const struct backup_facts *facts);
+
+/* What a header keeps of BACKUP_LEAVES_BYTES of leaves. */
+uint64_t backup_leaves_hash(const uint8_t *leaves);
+
+/* The digest of a row of objects. Errors: as object_decode. */
+enum rd_err backup_digest(const struct block_row *row, uint64_t *out);
+
+/* Decodes the object of a row of objects or hints. Errors: as object_decode. */
+struct object;
+enum rd_err backup_object(const struct block_row *row, struct object *out);
+
+/* True if it is the row that says who the node is. */
+bool backup_is_identity(const struct block_row *row);
+
+/* Prints a line about a checked backup, whose newest file is called `name`. */
+void backup_describe(const struct backup *backup, const char *name, FILE *to);
+
+#endif

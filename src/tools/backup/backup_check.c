@@ -1,0 +1,203 @@
+/* Reading a backup through: whether it is sound, and whose it is; see backup.h. */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/hash.h"
+#include "base/text.h"
+#include "compat/old_row.h"
+#include "replication/cluster/bootstrap/birth.h"
+#include "replication/values/hint.h"
+#include "replication/version/bytes.h"
+#include "store/common/disk.h"
+#include "store/common/row.h"
+#include "store/store.h"
+#include "tools/backup/backup.h"
+
+uint64_t backup_leaves_hash(const uint8_t *leaves) {
+    return hash_xxh64(leaves, BACKUP_LEAVES_BYTES, 0);
+}
+
+enum rd_err backup_digest(const struct block_row *row, uint64_t *out) {
+    const struct resp_slice bytes = {row->value, row->value_len};
+    struct object object;
+    if (old_row_has_elements(bytes)) {
+        return old_row_digest(bytes, out);
+    }
+    enum rd_err err = object_decode_bare(row->value, row->value_len, &object);
+    if (err == RD_OK) {
+        *out = object_digest(&object);
+        object_free(&object);
+    }
+    return err;
+}
+
+enum rd_err backup_object(const struct block_row *row, struct object *out) {
+    struct hint_owed owed;
+    return row->at.space == STORE_HINTS ? hint_decode(row->value, row->value_len, &owed, out)
+                                        : object_decode(row->value, row->value_len, out);
+}
+
+static bool is_meta(const struct block_row *row, const char *name) {
+    return row->at.space == STORE_META && row->at.key_len == strlen(name) &&
+           memcmp(row->at.key, name, row->at.key_len) == 0;
+}
+
+bool backup_is_identity(const struct block_row *row) {
+    return is_meta(row, "identity");
+}
+
+/* ---- the node and its cluster ---------------------------------------------------------------- */
+
+static enum rd_err note_identity(struct backup *backup, const struct block_row *row) {
+    if (row->value_len < NODE_ID_BYTES) {
+        return RD_ECORRUPT;
+    }
+    memcpy(backup->node.bytes, row->value, NODE_ID_BYTES);
+    return blob_new(row->value, row->value_len, &backup->identity);
+}
+
+static bool accept_any(void *arg, const struct node_id *id) {
+    (void)arg, (void)id;
+    return true;
+}
+
+static enum rd_err note_members(struct backup *backup, const struct certificate *certificate,
+                                struct resp_slice entries) {
+    const struct node_id nobody = {{0}}; /* as MEMBER_SELF, whose entry a merge would not take */
+    struct members *members = &backup->members;
+    uint16_t index = 0;
+    uint32_t changed = 0;
+    enum rd_err err = members_add(members, &nobody, &index);
+    for (uint16_t i = 0; i < certificate->members.count && err == RD_OK; i++) {
+        err = members_add(members, &certificate->members.items[i].id, &index);
+    }
+    err = err == RD_OK ? members_merge(members, entries, accept_any, NULL, &changed) : err;
+    for (uint16_t i = 1; i < members->count && err == RD_OK; i++) {
+        const struct node_id *id = &members->items[i].id;
+        if (certificate_has_holder(certificate, id) && !node_id_is_estate(id)) {
+            err = buf_append(&backup->holders, id, sizeof *id);
+        }
+    }
+    return err;
+}
+
+static enum rd_err note_birth(struct backup *backup, const struct block_row *row) {
+    char unused[STORE_REASON_BYTES];
+    struct node_conf conf = {0};
+    struct certificate certificate = {0};
+    struct resp_slice entries = {0};
+    struct blob *birth = NULL;
+    bool synced = false;
+    enum rd_err err = blob_new(row->value, row->value_len, &birth);
+    if (err == RD_OK && birth_row_settings(birth, &conf)) {
+        err = birth_read_born(&conf, birth, &certificate, &synced, &entries, unused);
+        err = err == RD_OK ? note_members(backup, &certificate, entries) : err;
+        backup->cluster = certificate.cluster;
+        backup->replicas = conf.n;
+        backup->strict = certificate.strictness.strict;
+        certificate_free(&certificate);
+    }
+    blob_unref(birth);
+    return err;
+}
+
+/* ---- rows ------------------------------------------------------------------------------------ */
+
+static enum rd_err check_object(struct backup *backup, const struct block_row *row) {
+    uint64_t digest = 0;
+    enum rd_err err = backup_digest(row, &digest);
+    uint8_t *leaf = backup->leaves + 8 * backup_leaf_of(row->place);
+    bytes_put_u64(leaf, bytes_get_u64(leaf) ^ store_leaf_share(&row->at, digest));
+    backup->keys += row->live && database_of((struct resp_slice){row->at.key, row->at.key_len}) !=
+                                     DATABASE_SCRIPTS;
+    return err;
+}
+
+static enum rd_err check_hint(const struct block_row *row) {
+    struct object object;
+    enum rd_err err = backup_object(row, &object);
+    if (err == RD_OK) {
+        object_free(&object);
+    }
+    return err;
+}
+
+static enum rd_err check_row(struct backup *backup, const struct block_row *row) {
+    if (row->place != row_place(&row->at)) {
+        return RD_ECORRUPT;
+    }
+    if (row->at.space == STORE_NODES) {
+        return RD_OK; /* its parent checks it */
+    }
+    if (row->at.space != STORE_META) {
+        return row->at.space == STORE_OBJECTS ? check_object(backup, row) : check_hint(row);
+    }
+    if (row->at.slot != 0 || row->at.sub_len != 0) {
+        return RD_ECORRUPT;
+    }
+    if (backup_is_identity(row)) {
+        return note_identity(backup, row);
+    }
+    return is_meta(row, "birth") ? note_birth(backup, row) : RD_OK;
+}
+
+/* Forgets what an earlier check has found. */
+static enum rd_err begin_check(struct backup *backup) {
+    node_index_free(&backup->nodes);
+    free(backup->leaves);
+    blob_unref(backup->identity);
+    members_free(&backup->members);
+    buf_free(&backup->holders);
+    backup->identity = NULL;
+    backup->keys = 0;
+    backup->leaves = calloc(1, BACKUP_LEAVES_BYTES);
+    return backup->leaves == NULL ? RD_ENOMEM : RD_OK;
+}
+
+enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES]) {
+    const char *name = backup_name(backup);
+    struct run_merge rows;
+    enum rd_err err = begin_check(backup);
+    run_merge_begin(&rows, backup->runs, backup->count, false);
+    while (err == RD_OK && rows.row != NULL) {
+        err = check_row(backup, rows.row);
+        err = err == RD_OK ? node_index_add(&backup->nodes, &rows) : err;
+        run_merge_next(&rows);
+    }
+    err = err == RD_OK ? node_index_finish(&backup->nodes) : err;
+    if (err == RD_ENOMEM || err == RD_EIO) {
+        (void)disk_say(err, reason, "cannot read %s: %s", name, rd_err_text(err));
+    } else if (err != RD_OK) {
+        err = disk_say(RD_ECORRUPT, reason, "%s has a row that cannot be decoded", name);
+    }
+    err = run_merge_free(&rows, err, reason);
+    if (err == RD_OK && backup_leaves_hash(backup->leaves) != backup->facts.leaves_hash) {
+        return disk_say(RD_ECORRUPT, reason, "the keys in %s differ from the node's Merkle tree",
+                        name);
+    }
+    if (err == RD_OK && backup->nodes.missing > 0 && backup->facts.damaged == 0) {
+        return disk_say(RD_ECORRUPT, reason, "%s lacks parts of a collection", name);
+    }
+    if (err == RD_OK && backup->identity == NULL) {
+        return disk_say(RD_ECORRUPT, reason, "%s does not say whose data it has", name);
+    }
+    return err;
+}
+
+void backup_describe(const struct backup *backup, const char *name, FILE *to) {
+    const time_t second = (time_t)(backup->facts.time_ms / 1000);
+    char when[32] = "";
+    char node[NODE_ID_HEX + 1];
+    struct tm parts;
+    if (gmtime_r(&second, &parts) != NULL) {
+        (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S UTC", &parts);
+    }
+    text_hex(backup->node.bytes, NODE_ID_BYTES, node);
+    fprintf(to, "%s: node %.8s as of %s, keys: %llu, checked\n", name, node, when,
+            (unsigned long long)backup->keys);
+    if (backup->facts.damaged != 0) {
+        fprintf(to, "Warning: that node had found damaged rows on its disk. Those that the other "
+                    "replicas had not repaired yet are missing from this backup.\n");
+    }
+}

@@ -1,0 +1,207 @@
+/* The files of a backup: their names, their headers, and which belong together; see backup.h. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/hash.h"
+#include "replication/version/bytes.h"
+#include "store/common/conf.h"
+#include "store/common/disk.h"
+#include "tools/backup/backup.h"
+
+#define KIND "Redynamo backup "
+#define FORMAT KIND "1\n"
+#define FACTS_AT (sizeof FORMAT - 1)
+#define FACT_COUNT (sizeof(struct backup_facts) / 8)
+#define LENGTH_AT (FACTS_AT + 8 * FACT_COUNT)
+#define CHECKSUM_AT (LENGTH_AT + 8)
+#define MOST_DIGITS 9
+
+static_assert(CHECKSUM_AT + 8 == BACKUP_HEADER_BYTES, "the header has all facts");
+
+/* ---- names ----------------------------------------------------------------------------------- */
+
+const char *backup_path(char out[PATH_MAX], const char *folder, unsigned number, bool full) {
+    char name[32];
+    snprintf(name, sizeof name, "%06u.%s", number, full ? "full" : "incr");
+    return disk_path(out, folder, name);
+}
+
+/* 0: it is not the name of a backup file. */
+static unsigned number_of(const char *name) {
+    size_t digits = strspn(name, "0123456789");
+    bool fits = strcmp(name + digits, ".full") == 0 || strcmp(name + digits, ".incr") == 0;
+    return fits && digits <= MOST_DIGITS ? (unsigned)strtoul(name, NULL, 10) : 0;
+}
+
+unsigned backup_newest(const char *folder) {
+    unsigned newest = 0;
+    DIR *list = opendir(folder);
+    if (list == NULL) {
+        return 0;
+    }
+    for (const struct dirent *entry = readdir(list); entry != NULL; entry = readdir(list)) {
+        unsigned number = number_of(entry->d_name);
+        newest = number > newest ? number : newest;
+    }
+    closedir(list);
+    return newest;
+}
+
+/* ---- headers --------------------------------------------------------------------------------- */
+
+enum rd_err backup_write_header(const struct run *run, const struct backup_facts *facts) {
+    uint8_t header[BACKUP_HEADER_BYTES] = FORMAT;
+    uint64_t numbers[FACT_COUNT];
+    memcpy(numbers, facts, sizeof numbers);
+    for (size_t i = 0; i < FACT_COUNT; i++) {
+        bytes_put_u64(header + FACTS_AT + 8 * i, numbers[i]);
+    }
+    bytes_put_u64(header + LENGTH_AT, run->to);
+    bytes_put_u64(header + CHECKSUM_AT, hash_xxh64(header, CHECKSUM_AT, 0));
+    return disk_write(run->fd, header, sizeof header, 0);
+}
+
+static enum rd_err read_header(struct run *run, struct backup_facts *facts, char *reason) {
+    uint8_t header[BACKUP_HEADER_BYTES] = {0};
+    uint64_t numbers[FACT_COUNT];
+    struct stat file;
+    if (fstat(run->fd, &file) != 0 || pread(run->fd, header, sizeof header, 0) < 0) {
+        return disk_say(RD_EIO, reason, "cannot read %s: %s", run->name, strerror(errno));
+    }
+    if (memcmp(header, KIND, strlen(KIND)) != 0) {
+        return disk_say(RD_ECONF, reason, "%s is not a backup of Redynamo", run->name);
+    }
+    for (size_t i = 0; i < FACT_COUNT; i++) {
+        numbers[i] = bytes_get_u64(header + FACTS_AT + 8 * i);
+    }
+    memcpy(facts, numbers, sizeof numbers);
+    bool is_known = memcmp(header, FORMAT, FACTS_AT) == 0;
+    if (is_known && hash_xxh64(header, CHECKSUM_AT, 0) != bytes_get_u64(header + CHECKSUM_AT)) {
+        return disk_say(RD_ECORRUPT, reason, "%s is damaged, in its header", run->name);
+    }
+    if (!is_known || facts->level >= LEVELS || facts->engine >= STORE_ENGINES) {
+        return disk_say(RD_ECONF, reason, "%s was made by a newer release, or is damaged",
+                        run->name);
+    }
+    run->from = sizeof header;
+    run->to = bytes_get_u64(header + LENGTH_AT);
+    run->seed = facts->id;
+    if (run->to != (uint64_t)file.st_size) {
+        return disk_say(RD_ECORRUPT, reason, "%s is damaged: it has %llu bytes instead of %llu",
+                        run->name, (unsigned long long)file.st_size, (unsigned long long)run->to);
+    }
+    return RD_OK;
+}
+
+/* ---- files ----------------------------------------------------------------------------------- */
+
+static void close_file(const struct run *run) {
+    close(run->fd);
+    free((void *)run->name);
+}
+
+static void close_files(struct backup *backup) {
+    while (backup->count > 0) {
+        close_file(&backup->runs[--backup->count]);
+    }
+}
+
+static enum rd_err join(struct backup *backup, const struct run *run,
+                        const struct backup_facts *facts, char *reason) {
+    if (facts->parent == 0) {
+        close_files(backup);
+    } else if (backup->count == 0) {
+        return disk_say(RD_ENOTFOUND, reason, "%s is incremental, and needs the files before it",
+                        run->name);
+    } else if (facts->parent != backup->facts.id || backup->count == BACKUP_MOST_FILES) {
+        return disk_say(RD_ECONF, reason, "%s does not continue %s: they are of different backups",
+                        run->name, backup_name(backup));
+    }
+    backup->runs[backup->count++] = *run;
+    backup->facts = *facts;
+    return RD_OK;
+}
+
+enum rd_err backup_add_file(struct backup *backup, const char *path,
+                            char reason[STORE_REASON_BYTES]) {
+    struct backup_facts facts = {0};
+    struct run run = {.fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
+    if (run.fd < 0) {
+        return disk_say(RD_ENOTFOUND, reason, "cannot open %s: %s", path, strerror(errno));
+    }
+    run.name = strdup(path);
+    enum rd_err err = run.name == NULL ? disk_say(RD_ENOMEM, reason, "out of memory")
+                                       : read_header(&run, &facts, reason);
+    err = err == RD_OK ? join(backup, &run, &facts, reason) : err;
+    if (err != RD_OK) {
+        close_file(&run);
+    }
+    return err;
+}
+
+static bool has_file(const char *folder, unsigned number, bool full) {
+    char path[PATH_MAX];
+    return access(backup_path(path, folder, number, full), F_OK) == 0;
+}
+
+/* Opens the file with this number, and before it those that it builds on. */
+static enum rd_err open_files(struct backup *backup, const char *folder, unsigned number,
+                              char *reason) {
+    char path[PATH_MAX];
+    unsigned first = number;
+    while (!has_file(folder, first, true)) {
+        if (first == 0 || !has_file(folder, first, false)) {
+            return disk_say(RD_ENOTFOUND, reason,
+                            "backup %u in %s is incomplete: the file with the number %u is missing",
+                            number, folder, first);
+        }
+        first--;
+    }
+    enum rd_err err = RD_OK;
+    for (unsigned i = first; i <= number && err == RD_OK; i++) {
+        err = backup_add_file(backup, backup_path(path, folder, i, i == first), reason);
+    }
+    return err;
+}
+
+static enum rd_err open_named(struct backup *backup, const char *path, char *reason) {
+    char folder[PATH_MAX];
+    const char *slash = strrchr(path, '/');
+    const char *name = slash == NULL ? path : slash + 1;
+    if (number_of(name) == 0 || strstr(name, ".incr") == NULL || access(path, F_OK) != 0) {
+        return backup_add_file(backup, path, reason);
+    }
+    snprintf(folder, sizeof folder, "%.*s", slash == NULL ? 1 : (int)(slash - path),
+             slash == NULL ? "." : path);
+    return open_files(backup, folder, number_of(name), reason);
+}
+
+enum rd_err backup_open(struct backup *backup, const char *path, char reason[STORE_REASON_BYTES]) {
+    struct stat about;
+    enum rd_err err = RD_OK;
+    if (stat(path, &about) != 0 || !S_ISDIR(about.st_mode)) {
+        err = open_named(backup, path, reason);
+    } else if (access(path, R_OK | X_OK) != 0) {
+        err = disk_say(RD_EIO, reason, "cannot read %s: %s", path, strerror(errno));
+    } else if (backup_newest(path) == 0) {
+        err = disk_say(RD_ENOTFOUND, reason, "there is no backup in %s", path);
+    } else {
+        err = open_files(backup, path, backup_newest(path), reason);
+    }
+    return err == RD_OK ? backup_check(backup, reason) : err;
+}
+
+void backup_close(struct backup *backup) {
+    close_files(backup);
+    node_index_free(&backup->nodes);
+    free(backup->leaves);
+    blob_unref(backup->identity);
+    members_free(&backup->members);
+    buf_free(&backup->holders);
+    *backup = (struct backup){0};
+}

@@ -1,0 +1,209 @@
+/* The keys of several backups, merged; see restore_walk.h. */
+#include "tools/backup/restore_walk.h"
+
+#include <stdlib.h>
+
+#include "replication/values/ring/database.h"
+
+#define KEPT_BYTES 4096
+
+/* A row of the key at hand whose collection has nodes. */
+struct head {
+    struct object object; /* owned */
+    struct backup *backup;
+    bool is_hint;
+};
+
+struct walk {
+    struct backup *backups;
+    struct head *heads; /* room for an object and a hint of each backup */
+    size_t head_count;
+    struct run_merge *rows; /* of each backup */
+    size_t count;
+    struct buf key;     /* at hand */
+    uint64_t place;     /* of it */
+    struct buf escaped; /* its stored name today, if release 0.1.0 had another; else empty */
+};
+
+/* NULL: all backups have ended, or one cannot be read any more. */
+static const struct block_row *first_row(const struct walk *walk) {
+    const struct block_row *first = NULL;
+    for (size_t i = 0; i < walk->count; i++) {
+        const struct block_row *row = walk->rows[i].row;
+        if (walk->rows[i].err != RD_OK) {
+            return NULL;
+        }
+        if (row != NULL && (first == NULL || backup_row_compare(row, first) < 0)) {
+            first = row;
+        }
+    }
+    return first;
+}
+
+static bool is_at_hand(const struct walk *walk, const struct block_row *row) {
+    return row != NULL && row->place == walk->place &&
+           resp_slice_compare((struct resp_slice){row->at.key, row->at.key_len},
+                              resp_slice_of(&walk->key)) == 0;
+}
+
+static enum rd_err merge_row(struct walk *walk, struct backup *backup, struct object *into,
+                             const struct block_row *row) {
+    struct object object;
+    enum rd_err err = backup_object(row, &object);
+    if (err == RD_OK && object_has_nodes(&object) && row->at.sub_len == 0) {
+        walk->heads[walk->head_count++] =
+            (struct head){object, backup, row->at.space == STORE_HINTS};
+    } else if (err == RD_OK) {
+        err = object_merge(into, &object, NULL);
+        object_free(&object);
+    }
+    return err;
+}
+
+/* Goes past all rows of the key at hand, and merges them into `object` if there is one. Those
+ * with nodes are kept apart. */
+static enum rd_err gather(struct walk *walk, struct object *object) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < walk->count; i++) {
+        struct run_merge *rows = &walk->rows[i];
+        for (; is_at_hand(walk, rows->row); run_merge_next(rows)) {
+            if (err == RD_OK && object != NULL && rows->row->at.space <= STORE_HINTS) {
+                err = merge_row(walk, &walk->backups[i], object, rows->row);
+            }
+        }
+        err = err == RD_OK ? rows->err : err;
+    }
+    return err;
+}
+
+static struct tree_reader reader_of(const struct walk *walk, struct backup *backup) {
+    return (struct tree_reader){
+        .fetch = node_index_fetch, .arg = &backup->nodes, .slot = key_place_slot(walk->place)};
+}
+
+/* The head that the others are joined into, or NULL. A join must be able to read all its nodes. */
+static struct head *choose_base(const struct walk *walk) {
+    for (struct head *head = walk->heads; head < walk->heads + walk->head_count; head++) {
+        if (!head->is_hint && (head->backup->nodes.missing == 0 || walk->head_count == 1)) {
+            return head;
+        }
+    }
+    return NULL;
+}
+
+static enum rd_err join(struct object *into, const struct object *from,
+                        struct tree_reader *reader) {
+    const struct tree_access access = tree_reader_access(reader);
+    const enum rd_err err = object_join(into, from, &access, GAP_IS_TAKEN, NULL);
+    tree_reader_release(reader);
+    return err;
+}
+
+/* Joins what `head` has beyond `into`. Adds its damaged nodes to `*damaged`. */
+static enum rd_err join_head(const struct walk *walk, const struct head *head, struct object *into,
+                             struct tree_reader *into_reader, uint64_t *damaged) {
+    struct collection *before = NULL;
+    struct object piece;
+    enum rd_err err = object_collection(into, &before);
+    if (err != RD_OK) {
+        return err;
+    }
+    struct tree_reader reader = reader_of(walk, head->backup);
+    struct tree_pieces pieces = {
+        .reader = &reader, .object = &head->object, .clock = before->encoded_clock};
+    while (err == RD_OK && (err = tree_pieces_next(&pieces, &piece)) == RD_OK) {
+        err = join(into, &piece, into_reader);
+        object_free(&piece);
+    }
+    *damaged += pieces.damaged;
+    tree_pieces_free(&pieces);
+    collection_unref(before);
+    return err == RD_ENOTFOUND ? RD_OK : err;
+}
+
+/* Joins all heads into `object`, and makes `*reader` the one that has its nodes. `*has_lost`: a
+ * damaged node was passed over, and no other backup had its elements. */
+static enum rd_err join_heads(struct walk *walk, struct object *object, struct tree_reader *reader,
+                              bool *has_lost) {
+    struct head *base = choose_base(walk);
+    uint64_t damaged = 0;
+    enum rd_err err = RD_OK;
+    if (base != NULL) {
+        struct object whole = *object;
+        *reader = reader_of(walk, base->backup);
+        *object = base->object;
+        base->object = (struct object){0};
+        err = object_is_empty(&whole) ? RD_OK : join(object, &whole, reader);
+        object_free(&whole);
+    }
+    for (size_t i = 0; i < walk->head_count && err == RD_OK; i++) {
+        err = &walk->heads[i] == base ? RD_OK
+                                      : join_head(walk, &walk->heads[i], object, reader, &damaged);
+    }
+    *has_lost = damaged > 0 && object_has_gaps(object);
+    return err;
+}
+
+static void give_key(struct walk *walk, struct transfer *transfer, const struct key_taker *taker) {
+    const struct resp_slice key =
+        resp_slice_of(buf_len(&walk->escaped) > 0 ? &walk->escaped : &walk->key);
+    const bool is_key = first_row(walk)->at.space <= STORE_HINTS;
+    struct object object = {0};
+    struct tree_reader reader = reader_of(walk, walk->backups);
+    bool has_lost = false;
+    enum rd_err err = gather(walk, is_key && taker->wants(transfer, key) ? &object : NULL);
+    if (err == RD_OK && walk->head_count > 0) {
+        err = join_heads(walk, &object, &reader, &has_lost);
+    }
+    if (err == RD_OK && !object_is_empty(&object)) {
+        err = taker->take(transfer, key, &object, &reader);
+    }
+    err = err == RD_OK && has_lost ? RD_ECORRUPT : err;
+    if (err != RD_OK) {
+        transfer_leave_key(transfer, database_of(key), database_shown(key),
+                           err == RD_ECORRUPT ? "parts of it are damaged in the backups"
+                                              : rd_err_text(err));
+    }
+    while (walk->head_count > 0) {
+        object_free(&walk->heads[--walk->head_count].object);
+    }
+    tree_reader_release(&reader);
+    object_free(&object);
+}
+
+void restore_walk(const struct restore *restore, struct transfer *transfer,
+                  const struct key_taker *taker) {
+    char reason[STORE_REASON_BYTES] = "out of memory";
+    struct walk walk = {.backups = restore->backups,
+                        .heads = calloc(2 * restore->count, sizeof *walk.heads),
+                        .rows = calloc(restore->count, sizeof *walk.rows)};
+    enum rd_err err = walk.rows == NULL || walk.heads == NULL ? RD_ENOMEM : RD_OK;
+    for (; err == RD_OK && walk.count < restore->count; walk.count++) {
+        const struct backup *backup = &restore->backups[walk.count];
+        run_merge_begin(&walk.rows[walk.count], backup->runs, backup->count, false);
+    }
+    for (const struct block_row *row = first_row(&walk);
+         row != NULL && err == RD_OK && transfer_goes_on(transfer); row = first_row(&walk)) {
+        transfer_show(transfer, (double)row->at.slot / SLOT_COUNT);
+        walk.place = row->place;
+        buf_reset(&walk.key, KEPT_BYTES);
+        err = buf_append(&walk.key, row->at.key, row->at.key_len);
+        buf_reset(&walk.escaped, 0);
+        if (err == RD_OK && slot_is_of_old_key(row->at.slot, resp_slice_of(&walk.key))) {
+            err = database_append_key(&walk.escaped, 0, resp_slice_of(&walk.key));
+        }
+        if (err == RD_OK) {
+            give_key(&walk, transfer, taker);
+        }
+    }
+    for (size_t i = 0; i < walk.count; i++) {
+        err = run_merge_free(&walk.rows[i], err, reason);
+    }
+    if (err != RD_OK) {
+        transfer_fail(transfer, "%s", reason);
+    }
+    buf_free(&walk.key);
+    buf_free(&walk.escaped);
+    free(walk.rows);
+    free(walk.heads);
+}

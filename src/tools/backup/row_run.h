@@ -1,0 +1,66 @@
+/* Runs: rows in the order of backup_row_compare, each at most once, in a stretch of a file. A
+ * backup file has one; rows that are being sorted make several.
+ *
+ * A run is a sequence of chunks: length (8 bytes), checksum (8 bytes), rows. The checksum also
+ * covers where the chunk lies and which run it belongs to, so misplaced bytes count as damage. */
+#ifndef RD_TOOLS_BACKUP_ROW_RUN_H
+#define RD_TOOLS_BACKUP_ROW_RUN_H
+
+#include "store/backup/backup_row.h"
+
+struct run {
+    int fd;            /* borrowed */
+    uint64_t from, to; /* offsets in the file */
+    uint64_t seed;     /* of its checksums */
+    const char *name;  /* borrowed; for errors */
+};
+
+/* Begins zeroed but for `run`, whose `from` and `to` are equal; `to` grows. */
+struct run_writer {
+    struct run run;
+    struct buf chunk;
+};
+
+/* Appends a row. Errors: RD_ENOMEM, RD_EFULL, RD_EIO. */
+enum rd_err run_write(struct run_writer *writer, const struct block_row *row);
+
+/* Frees the writer's memory and, if `err` is RD_OK, writes what is left. Returns `err`, or an error
+ * as run_write. */
+enum rd_err run_end(struct run_writer *writer, enum rd_err err);
+
+struct run_reader;
+
+/* Several runs, read as one: of each row the version in the last run that has it. */
+struct run_merge {
+    const struct block_row *row; /* the current one; NULL at the end, and after an error */
+    enum rd_err err;             /* RD_ECORRUPT, RD_EIO, RD_ENOMEM */
+    char reason[STORE_REASON_BYTES];
+
+    /* The rest is private. */
+    struct run_reader *readers;
+    struct run_reader **heap; /* those that have a row; the first has the current one */
+    size_t count, heap_count;
+    bool shows_erased;
+    struct buf name; /* key and sub of the row that is being passed */
+};
+
+/* Stands on the first row of `count` runs, which are borrowed. Erased rows are passed over, unless
+ * `shows_erased`. To be ended with run_merge_free, also after an error. */
+void run_merge_begin(struct run_merge *merge, const struct run *runs, size_t count,
+                     bool shows_erased);
+
+/* Goes on to the next row; what `row` pointed to is gone. Asserts that there was one. */
+void run_merge_next(struct run_merge *merge);
+
+/* Where the value of the current row lies: returns its offset in the file `*fd`. */
+uint64_t run_merge_locate(const struct run_merge *merge, int *fd);
+
+/* Reads `len` bytes from there. Errors: RD_ECORRUPT (the file is shorter), RD_EIO. */
+enum rd_err run_read_at(int fd, uint8_t *to, size_t len, uint64_t at);
+
+/* Frees its memory. Returns `err` unless that is RD_OK; then the merge's own error, and copies the
+ * sentence for it to `reason`. */
+enum rd_err run_merge_free(struct run_merge *merge, enum rd_err err,
+                           char reason[STORE_REASON_BYTES]);
+
+#endif

@@ -1,0 +1,450 @@
+/* redynamo-tools import --follow: the cluster becomes a replica of Redis or Valkey.
+ *
+ * After the snapshot it works in *rounds*. Each asks the source for its offset, together with some
+ * stale keys or keys to be compared; replays the stream up to exactly that offset; and then writes
+ * or compares those keys. So the time since the last complete round began is the lag. */
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "store/common/timing.h"
+#include "tools/import/aof_reader.h"
+#include "tools/import/comparison.h"
+#include "tools/import/import_modes.h"
+#include "tools/import/replica_link.h"
+#include "tools/transfer/transfer_sources.h"
+
+#define READ_BYTES ((size_t)256 << 10)
+#define WAIT_MS 2         /* for bytes of the stream */
+#define IDLE_MS 20        /* between rounds that have nothing to do */
+#define RETRY_MS 1000     /* after a connection has failed */
+#define IN_SYNC_MS 1000   /* of lag */
+#define QUIET_MS 1000     /* without a write, before it is safe to switch */
+#define STOP_WAIT_MS 3000 /* for a source that is out of reach, after a signal */
+#define COMPARE_SIGNAL SIGUSR1
+#define STOP_SIGNAL SIGUSR2 /* into which the first SIGINT or SIGTERM is turned */
+
+enum phase { LOADING, CATCHING_UP, IN_SYNC, SAFE };
+
+struct follower {
+    struct replay replay; /* first */
+    struct transfer *transfer;
+    const struct import_options *options;
+    struct key_source source;
+    struct replica_link *link;
+    struct replica_state seen;   /* what the user has been told of the link */
+    uint64_t generation;         /* that is being replayed */
+    char id[PSYNC_ID_BYTES + 1]; /* of its stream */
+    uint64_t read_offset;        /* the stream has been read up to here */
+    struct buf stream;           /* its last bytes, which are not a whole command yet */
+    struct aof_reader reader;
+    enum phase phase;
+    uint64_t synced_ms;  /* the cluster has what the source had at this time (monotonic) */
+    uint64_t written_ms; /* the source has taken no write since */
+    uint64_t writes;     /* of the replay, at that time */
+    uint64_t stop_ms;    /* when the user has asked it to stop; 0: not yet */
+    bool was_safe;       /* to switch, and no write has come since */
+    bool wants_comparison, is_comparing;
+    struct comparison comparison;
+    /* The replay's own. */
+    void (*take_key)(struct transfer *transfer, const struct transfer_key *key);
+};
+
+static uint64_t now_ms(void) {
+    return timing_now_us() / 1000;
+}
+
+static const char *source_address(const struct follower *follower) {
+    return follower->options->from.address;
+}
+
+/* ---- the user -------------------------------------------------------------------------------- */
+
+/* The signals that stay blocked until take_signal asks for them. */
+static sigset_t polled_signals(void) {
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, COMPARE_SIGNAL);
+    sigaddset(&set, STOP_SIGNAL);
+    return set;
+}
+
+/* A second signal must end the process even while it waits for a server that does not answer. */
+static void request_stop(int number) {
+    (void)number;
+    (void)signal(SIGINT, SIG_DFL);
+    (void)signal(SIGTERM, SIG_DFL);
+    (void)kill(getpid(), STOP_SIGNAL);
+}
+
+/* Before the link's thread starts, which inherits the mask. */
+static void catch_signals(void) {
+    const sigset_t set = polled_signals();
+    const struct sigaction action = {.sa_handler = request_stop, .sa_flags = SA_RESTART};
+    pthread_sigmask(SIG_BLOCK, &set, NULL);
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+}
+
+/* Sleeps for so long, or until a signal comes. */
+static void take_signal(struct follower *follower, long wait_ms) {
+    const sigset_t set = polled_signals();
+    const struct timespec wait = {wait_ms / 1000, wait_ms % 1000 * 1000000};
+    int number = sigtimedwait(&set, NULL, &wait);
+    follower->wants_comparison |= number == COMPARE_SIGNAL;
+    if (number != STOP_SIGNAL) {
+        return;
+    }
+    follower->stop_ms = now_ms();
+    if (follower->phase == LOADING) {
+        transfer_fail(follower->transfer, "interrupted before the snapshot of %s was loaded",
+                      source_address(follower));
+    } else if (transfer_goes_on(follower->transfer)) {
+        transfer_say(follower->transfer,
+                     "Stopping after the last writes. A second signal stops at once.");
+    }
+}
+
+static void show_status(struct follower *follower, const struct replica_state *state) {
+    char text[256];
+    uint64_t applied_offset = follower->read_offset - buf_len(&follower->stream);
+    int len = 0;
+    if (state->arriving_bytes > 0 || follower->phase == LOADING) {
+        len = snprintf(text, sizeof text, "Receiving a snapshot: %" PRIu64 " bytes",
+                       state->arriving_bytes);
+    } else {
+        len = snprintf(
+            text, sizeof text,
+            "Lag: %.1f s, %" PRIu64 " bytes, %zu keys to copy. Commands: %" PRIu64,
+            (double)(now_ms() - follower->synced_ms) / 1000,
+            state->generation == follower->generation ? state->received_offset - applied_offset : 0,
+            follower->replay.keys.stale_count, follower->transfer->commands);
+    }
+    if (follower->is_comparing) {
+        snprintf(text + len, sizeof text - (size_t)len, ". Compared: %" PRIu64,
+                 follower->comparison.keys);
+    }
+    transfer_status(follower->transfer, text);
+}
+
+/* Waits, tells the user what has become of the link, and returns its state. */
+static struct replica_state look(struct follower *follower, long wait_ms) {
+    take_signal(follower, wait_ms);
+    const struct replica_state state = replica_link_state(follower->link);
+    if (state.has_ended) {
+        transfer_fail(follower->transfer, "%s", state.error);
+    } else if (state.error[0] != 0 && strcmp(state.error, follower->seen.error) != 0) {
+        transfer_say(follower->transfer, "The link is down: %s. Trying again.", state.error);
+    }
+    if (state.resumes > follower->seen.resumes) {
+        transfer_say(follower->transfer, "The link is up again, and resumes where it broke.");
+    }
+    follower->seen = state;
+    show_status(follower, &state);
+    return state;
+}
+
+/* ---- the snapshot ---------------------------------------------------------------------------- */
+
+static void take_snapshot_key(struct transfer *transfer, const struct transfer_key *key) {
+    struct follower *follower = (struct follower *)transfer;
+    take_signal(follower, 0);
+    follower->take_key(transfer, key);
+}
+
+static void load_snapshot(struct follower *follower) {
+    struct replica_state state;
+    struct resp_slice bytes;
+    struct rdb_file file;
+    if (!replica_link_begin(follower->link, &state, &bytes, &follower->read_offset)) {
+        transfer_fail(follower->transfer, "cannot read the snapshot of %s: %s",
+                      source_address(follower), strerror(errno));
+        return;
+    }
+    transfer_say(
+        follower->transfer,
+        follower->generation == 0
+            ? "Loading a snapshot of %zu bytes."
+            : "The stream cannot be continued. Replacing all keys by a new snapshot of %zu bytes.",
+        bytes.len);
+    follower->phase = LOADING;
+    follower->was_safe = false;
+    memcpy(follower->id, state.id, sizeof follower->id);
+    follower->generation = state.generation;
+    follower->synced_ms = state.snapshot_ms;
+    follower->wants_comparison |= follower->is_comparing;
+    follower->is_comparing = false;
+    buf_truncate(&follower->stream, 0);
+    aof_reader_free(&follower->reader);
+    aof_reader_init(&follower->reader);
+    if (rdb_file_open(bytes, &file) == RD_OK) {
+        follower->replay.source_db = file.stream_db;
+        replay_begin(&follower->replay, "the snapshot", &file);
+    } else {
+        transfer_fail(follower->transfer, "the snapshot of %s %s", source_address(follower),
+                      file.error);
+    }
+    transfer_unmap(bytes);
+    if (transfer_goes_on(follower->transfer)) {
+        transfer_say(follower->transfer, "Loaded %" PRIu64 " keys. Following the writes of %s.",
+                     follower->transfer->keys, source_address(follower));
+        follower->phase = CATCHING_UP;
+        follower->written_ms = now_ms();
+    }
+}
+
+/* ---- the stream ------------------------------------------------------------------------------ */
+
+static void replay_buffered(struct follower *follower) {
+    struct replay *replay = &follower->replay;
+    struct resp_slice rest = resp_slice_of(&follower->stream);
+    enum rd_err err = RD_OK;
+    replay->is_late = now_ms() - follower->synced_ms > IN_SYNC_MS;
+    while (transfer_goes_on(follower->transfer) && !replay->needs_snapshot &&
+           (err = aof_reader_next(&follower->reader, &rest)) == RD_OK) {
+        replay_command(replay, follower->reader.argv, follower->reader.argc);
+    }
+    buf_consume(&follower->stream, buf_len(&follower->stream) - rest.len);
+    if (err != RD_OK && err != RD_EINCOMPLETE) {
+        transfer_fail(follower->transfer, "cannot read the replication stream of %s: %s",
+                      source_address(follower), rd_err_text(err));
+    }
+}
+
+/* Replays up to an offset of the stream with that id. False: it has not got there. */
+static bool replay_until(struct follower *follower, const char *id, uint64_t offset) {
+    struct replay *replay = &follower->replay;
+    replay_buffered(follower);
+    for (long wait_ms = 0; follower->read_offset < offset;) {
+        const struct replica_state state = look(follower, wait_ms);
+        uint64_t len = (offset < state.received_offset ? offset : state.received_offset) -
+                       follower->read_offset;
+        if (!transfer_goes_on(follower->transfer) || replay->needs_snapshot ||
+            state.generation != follower->generation || strcmp(state.id, id) != 0 ||
+            (len == 0 && !state.is_streaming)) {
+            break;
+        }
+        len = len < READ_BYTES ? len : READ_BYTES;
+        wait_ms = len == 0 ? WAIT_MS : 0;
+        if (len > 0 && !replica_link_read(follower->link, len, &follower->stream)) {
+            transfer_fail(follower->transfer, "cannot read a temporary file: %s", strerror(errno));
+        }
+        follower->read_offset += len;
+        replay_buffered(follower);
+    }
+    if (!replay->in_transaction) {
+        replay_flush(replay);
+    }
+    return transfer_goes_on(follower->transfer) && !replay->needs_snapshot &&
+           !replay->in_transaction && follower->read_offset == offset &&
+           buf_len(&follower->stream) == 0;
+}
+
+/* ---- rounds ---------------------------------------------------------------------------------- */
+
+/* Chooses the keys that the round reads. True: they are to be compared. */
+static bool choose_keys(struct follower *follower, struct key_values *values) {
+    const struct key_table *table = &follower->replay.keys;
+    if (follower->wants_comparison && !follower->is_comparing && follower->phase >= IN_SYNC) {
+        follower->comparison = (struct comparison){.source = &follower->source,
+                                                   .cluster = &follower->replay.importer,
+                                                   .replay = &follower->replay};
+        follower->wants_comparison = false;
+        follower->is_comparing = true;
+    }
+    /* A few stale keys wait for the end of a comparison, or they could starve it. */
+    if (follower->is_comparing && table->stale_count < KEY_VALUES_USUAL) {
+        if (comparison_add_keys(&follower->comparison, values)) {
+            return true;
+        }
+        if (transfer_goes_on(follower->transfer) && transfer_goes_on(&follower->source.transfer)) {
+            comparison_end(&follower->comparison);
+            follower->is_comparing = false;
+        }
+    }
+    for (const struct key_entry *entry = table->stale;
+         entry != NULL && values->count < KEY_VALUES_USUAL; entry = entry->next) {
+        key_values_add(values, follower->transfer, entry->key);
+    }
+    return false;
+}
+
+static void leave_safe(struct follower *follower, const char *why) {
+    if (follower->phase == SAFE) {
+        transfer_say(follower->transfer, "Not safe to switch: %s %s.", source_address(follower),
+                     why);
+        follower->phase = IN_SYNC;
+    }
+}
+
+static void note_writes(struct follower *follower, uint64_t began_ms) {
+    if (follower->replay.writes == follower->writes) {
+        return;
+    }
+    leave_safe(follower, "has taken writes again");
+    follower->was_safe = false;
+    if (follower->stop_ms != 0 && follower->synced_ms > follower->stop_ms) {
+        transfer_fail(follower->transfer, "%s still takes writes, which the cluster does not get",
+                      source_address(follower));
+    }
+    follower->writes = follower->replay.writes;
+    follower->written_ms = began_ms;
+}
+
+/* After a complete round. */
+static void advance(struct follower *follower, uint64_t began_ms) {
+    const size_t stale_count = follower->replay.keys.stale_count;
+    follower->synced_ms = began_ms;
+    if (stale_count == 0) {
+        replica_link_acknowledge(follower->link, follower->read_offset);
+    }
+    if (follower->phase == CATCHING_UP && now_ms() - began_ms < IN_SYNC_MS &&
+        stale_count < KEY_VALUES_USUAL) {
+        transfer_say(follower->transfer,
+                     "In sync: the lag is below a second. To switch, stop the writes to %s.",
+                     source_address(follower));
+        follower->phase = IN_SYNC;
+    }
+    if (follower->phase == IN_SYNC && stale_count == 0 && !follower->is_comparing &&
+        !follower->wants_comparison && began_ms >= follower->written_ms + QUIET_MS) {
+        transfer_say(
+            follower->transfer,
+            "Safe to switch: the cluster has all writes of %s, which has taken none for a second. "
+            "End this import (Ctrl-C) before the application writes to the cluster.",
+            source_address(follower));
+        follower->phase = SAFE;
+        follower->was_safe = true;
+    }
+}
+
+static void reconnect_source(struct follower *follower) {
+    char before[sizeof follower->source.transfer.error];
+    memcpy(before, follower->source.transfer.error, sizeof before);
+    if (!key_source_open(&follower->source, &follower->options->from) &&
+        follower->seen.is_streaming && strcmp(before, follower->source.transfer.error) != 0) {
+        transfer_say(follower->transfer, "The lag cannot be measured: %s. Trying again.",
+                     follower->source.transfer.error);
+    }
+}
+
+/* False: the source cannot be asked, or the link does not bring its stream. */
+static bool run_round(struct follower *follower, const struct replica_state *state) {
+    struct key_values values = {0};
+    const uint64_t began_ms = now_ms();
+    if (!transfer_goes_on(&follower->source.transfer)) {
+        reconnect_source(follower);
+    }
+    bool is_asked = transfer_goes_on(&follower->source.transfer) && state->is_streaming;
+    bool compares = is_asked && choose_keys(follower, &values);
+    is_asked = is_asked && key_values_read_source(&values, &follower->source) &&
+               strcmp(values.id, state->id) == 0;
+    bool is_reached =
+        replay_until(follower, state->id, is_asked ? values.offset : state->received_offset);
+    note_writes(follower, began_ms);
+    if (is_asked && is_reached && compares) {
+        comparison_check(&follower->comparison, &values);
+    } else if (is_asked && is_reached) {
+        replay_refresh(&follower->replay, values.keys, values.count);
+    }
+    if (is_asked && is_reached && transfer_goes_on(follower->transfer)) {
+        advance(follower, began_ms);
+    }
+    if (!is_asked) {
+        leave_safe(follower, "is out of reach");
+    }
+    key_values_free(&values);
+    return is_asked;
+}
+
+/* ---- the whole ------------------------------------------------------------------------------- */
+
+/* The pause also lets the node finish the commands of the old connection. */
+static void reconnect_cluster(struct follower *follower) {
+    if (follower->stop_ms != 0 || !replay_has_lost_cluster(&follower->replay)) {
+        return;
+    }
+    transfer_say(follower->transfer, "Waiting for the cluster: %s. Trying again.",
+                 follower->transfer->error);
+    follower->phase = follower->phase == LOADING ? LOADING : CATCHING_UP;
+    do {
+        look(follower, RETRY_MS);
+    } while (follower->stop_ms == 0 && !replay_reconnect(&follower->replay));
+}
+
+/* True: it was asked to stop, and the cluster has all that the source has. */
+static bool step(struct follower *follower, long *wait_ms) {
+    const struct replica_state state = look(follower, *wait_ms);
+    const bool is_stopping = follower->stop_ms != 0;
+    bool is_asked = false;
+    *wait_ms = IDLE_MS;
+    if (!transfer_goes_on(follower->transfer)) {
+        return false;
+    }
+    if (state.generation > follower->generation && follower->was_safe &&
+        strcmp(state.id, follower->id) != 0) {
+        /* The application may have switched, and its old server may have been started empty. */
+        transfer_fail(follower->transfer,
+                      "%s has been restarted or replaced since it was safe to switch. The cluster "
+                      "keeps its keys. To replace them, import again with --flush",
+                      source_address(follower));
+    } else if (state.generation > follower->generation) {
+        load_snapshot(follower);
+        return false;
+    } else if (follower->replay.needs_snapshot) {
+        leave_safe(follower, "has to send a new snapshot");
+        follower->phase = LOADING;
+        replica_link_restart(follower->link);
+    } else if (follower->generation > 0) {
+        follower->is_comparing &= !is_stopping;
+        follower->wants_comparison &= !is_stopping;
+        memcpy(follower->id, state.id, sizeof follower->id);
+        is_asked = run_round(follower, &state);
+        bool is_busy =
+            follower->is_comparing || follower->replay.keys.stale_count >= KEY_VALUES_USUAL;
+        *wait_ms = !is_asked ? RETRY_MS / 4 : is_busy ? 0 : IDLE_MS;
+    }
+    if (is_stopping && !is_asked && now_ms() > follower->stop_ms + STOP_WAIT_MS) {
+        transfer_fail(follower->transfer,
+                      "%s is out of reach, and may have writes that the cluster lacks",
+                      source_address(follower));
+    }
+    return is_stopping && follower->phase == SAFE && follower->replay.keys.stale_count == 0 &&
+           follower->synced_ms >= follower->stop_ms;
+}
+
+static void follow(struct follower *follower) {
+    catch_signals();
+    follower->link = replica_link_open(&follower->options->from);
+    if (follower->link == NULL) {
+        transfer_fail(follower->transfer, "%s", rd_err_text(RD_ENOMEM));
+        return;
+    }
+    for (long wait_ms = 0; transfer_goes_on(follower->transfer) && !step(follower, &wait_ms);) {
+        reconnect_cluster(follower);
+    }
+    replica_link_close(&follower->link);
+}
+
+enum tool_status import_follow(const struct import_options *options) {
+    struct follower follower = {.transfer = &follower.replay.importer.sender.transfer,
+                                .options = options,
+                                .wants_comparison = options->compares};
+    aof_reader_init(&follower.reader);
+    if (replay_open(&follower.replay, &options->to) &&
+        key_source_open(&follower.source, &options->from)) {
+        follower.replay.source = &follower.source;
+        follower.replay.flushes = options->flushes;
+        follower.take_key = follower.transfer->take_key;
+        follower.transfer->take_key = take_snapshot_key;
+        follower.transfer->shown_us = timing_now_us();
+        follow(&follower);
+    } else {
+        transfer_fail(follower.transfer, "%s", follower.source.transfer.error);
+    }
+    connection_close(&follower.source.connection);
+    replay_close(&follower.replay);
+    aof_reader_free(&follower.reader);
+    buf_free(&follower.stream);
+    return transfer_end(follower.transfer, "Imported");
+}

@@ -1,0 +1,132 @@
+/* Whole keys and libraries on their way to a cluster; see importer.h. */
+#include "tools/import/importer.h"
+
+#include "exec/types/rdb/rdb_collection.h"
+#include "exec/types/rdb/rdb_string.h"
+#include "exec/types/rdb/rdb_types.h"
+#include "tools/transfer/sender_pieces.h"
+
+static void note_reply(struct sender *sender, const struct sender_command *command,
+                       const struct reply *reply) {
+    const struct importer *importer = (struct importer *)sender;
+    struct transfer *transfer = &sender->transfer;
+    const char *error = (const char *)reply->text.data;
+    if (reply->type != REPLY_ERROR) {
+        transfer->libraries += command->kind == RESTORES_OTHER;
+        transfer->keys += command->kind == RESTORES_KEY;
+    } else if (command->kind == RESTORES_OTHER) {
+        transfer_leave_library(transfer, command->words[command->count - 1], error);
+    } else if (!resp_slice_begins(reply->text, "BUSYKEY ")) {
+        transfer_leave_key(transfer, importer->db, command->words[1], error);
+    } else if (command->may_be_done && importer->in_pieces) {
+        transfer_leave_key(transfer, importer->db, command->words[1],
+                           "it has probably arrived only in part: the first try timed out; import "
+                           "it again with --replace");
+    } else {
+        transfer_leave_key(transfer, importer->db, command->words[1],
+                           command->may_be_done
+                               ? "it has probably arrived: the first try timed out, and now the "
+                                 "key exists"
+                               : "the key exists already; --replace overwrites it");
+    }
+}
+
+/* ---- keys and libraries ---------------------------------------------------------------------- */
+
+void importer_select(struct importer *importer, uint64_t db) {
+    char number[TRANSFER_NUMBER_BYTES];
+    if (db == importer->db) {
+        return;
+    }
+    sender_flush(&importer->sender);
+    transfer_number(number, db);
+    const struct reply *reply =
+        connection_call(importer->sender.connection, "SELECT", number, NULL);
+    importer->db = db;
+    importer->no_db[0] = 0;
+    if (reply != NULL && reply->type == REPLY_ERROR) {
+        snprintf(importer->no_db, sizeof importer->no_db, "its database cannot be selected: %s",
+                 (const char *)reply->text.data);
+    }
+}
+
+/* The id of a module's type has nine characters of six bits each, and ten bits of version. */
+static void explain_module(struct resp_slice payload, char reason[SENDER_REASON_BYTES]) {
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    struct rdb_reader reader = {payload.data + 1, payload.len - 1};
+    char name[10] = "";
+    uint64_t id = 0;
+    (void)rdb_read_count(&reader, &id);
+    for (unsigned i = 0; i < 9; i++) {
+        name[i] = digits[id >> (58 - 6 * i) & 63];
+    }
+    snprintf(reason, SENDER_REASON_BYTES, "its type %s belongs to a module, and Redynamo has none",
+             name);
+}
+
+static void take_pieces(struct importer *importer, const struct transfer_key *key) {
+    struct elements elements;
+    struct pieces pieces = {
+        .name = key->name, .expires_ms = key->expires_ms, .elements = &elements};
+    enum pieces_state state = PIECES_UNSENT;
+    elements_init(&elements, KIND_STRING, 0);
+    enum rd_err err = rdb_restore_elements(key->payload, TRANSFER_MOST_STRING_BYTES, &elements);
+    sender_flush(&importer->sender);
+    importer->in_pieces = true;
+    err = err == RD_OK ? sender_add_pieces(&importer->sender, &pieces, &state) : err;
+    importer->in_pieces = false;
+    if (err != RD_OK) {
+        transfer_leave_key(&importer->sender.transfer, key->db, key->name,
+                           err == RD_ETOOLARGE
+                               ? "a part of it is larger than the server's proto-max-bulk-len"
+                               : rd_err_text(err));
+    }
+    pieces_free(&pieces);
+    elements_free(&elements);
+}
+
+void importer_take_key(struct transfer *transfer, const struct transfer_key *key) {
+    struct importer *importer = (struct importer *)transfer;
+    char reason[SENDER_REASON_BYTES] = "";
+    importer_select(importer, key->db);
+    if (importer->no_db[0] != 0) {
+        snprintf(reason, sizeof reason, "%s", importer->no_db);
+    } else if (key->payload.data[0] == RDB_MODULE) {
+        explain_module(key->payload, reason);
+    } else if (key->payload.data[0] == RDB_ARRAY) {
+        snprintf(reason, sizeof reason, "it is an array, a type that Redynamo does not have");
+    } else if (pieces_are_due(key->payload) &&
+               sender_fits(&importer->sender, key->name.len, reason)) {
+        take_pieces(importer, key);
+        return;
+    } else if (sender_fits(&importer->sender, key->name.len, reason) &&
+               sender_fits(&importer->sender, key->longest_bytes, reason) &&
+               sender_fits(&importer->sender, key->payload.len, reason)) {
+        char time[TRANSFER_NUMBER_BYTES];
+        struct sender_command command = {.kind = RESTORES_KEY};
+        command.count = transfer_restore_words(transfer, key, time, command.words);
+        sender_add(&importer->sender, command);
+        return;
+    }
+    transfer_leave_key(transfer, key->db, key->name, reason);
+}
+
+void importer_take_library(struct transfer *transfer, struct resp_slice code) {
+    struct importer *importer = (struct importer *)transfer;
+    struct sender_command command = {.kind = RESTORES_OTHER};
+    char reason[SENDER_REASON_BYTES];
+    if (sender_fits(&importer->sender, code.len, reason)) {
+        command.count = transfer_load_words(transfer, code, command.words);
+        sender_add(&importer->sender, command);
+    } else {
+        transfer_leave_library(transfer, code, reason);
+    }
+}
+
+void importer_init(struct importer *importer, bool replace) {
+    *importer = (struct importer){.sender = {.transfer = {.take_key = importer_take_key,
+                                                          .take_library = importer_take_library,
+                                                          .list = stdout,
+                                                          .replace = replace},
+                                             .note_reply = note_reply}};
+}

@@ -1,0 +1,25 @@
+/* The destination (transfer.h) of an import: a cluster that gets whole keys and libraries. Keys are
+ * sent as RESTORE, large collections in pieces. Those that the cluster refuses are listed. */
+#ifndef RD_TOOLS_IMPORT_IMPORTER_H
+#define RD_TOOLS_IMPORT_IMPORTER_H
+
+#include "tools/transfer/sender.h"
+
+struct importer {
+    struct sender sender;            /* first; its user opens and closes it */
+    uint64_t db;                     /* that was selected last */
+    char no_db[SENDER_REASON_BYTES]; /* why that has failed, or empty */
+    bool in_pieces;                  /* such a key is being sent */
+};
+
+/* Makes one that is not connected yet. `replace`: it overwrites keys and libraries that exist. */
+void importer_init(struct importer *importer, bool replace);
+
+/* Sends what is waiting and selects a database, unless it is selected. `no_db` has the result. */
+void importer_select(struct importer *importer, uint64_t db);
+
+/* Its transfer's take_key and take_library, for a user that puts its own in front of them. */
+void importer_take_key(struct transfer *transfer, const struct transfer_key *key);
+void importer_take_library(struct transfer *transfer, struct resp_slice code);
+
+#endif

@@ -1,0 +1,198 @@
+/* The values and expiries of some keys; see key_values.h. */
+#include "tools/import/key_values.h"
+
+#include <stdlib.h>
+
+#include "tools/transfer/rdb_file.h"
+#include "tools/transfer/scan_key.h"
+
+void key_values_add(struct key_values *values, struct transfer *transfer, struct source_key key) {
+    const struct transfer_key copy = {
+        .db = key.db,
+        .name = {arena_copy(&values->arena, key.name.data, key.name.len), key.name.len}};
+    if (copy.name.data == NULL || buf_append(&values->array, &copy, sizeof copy) != RD_OK) {
+        transfer_fail(transfer, "%s", rd_err_text(RD_ENOMEM));
+        return;
+    }
+    values->keys = (void *)values->array.base;
+    values->count++;
+}
+
+void key_values_free(struct key_values *values) {
+    buf_free(&values->array);
+    arena_free(&values->arena);
+    *values = (struct key_values){0};
+}
+
+static uint64_t number_at(const void *text) {
+    return strtoull(text, NULL, 10);
+}
+
+uint64_t key_values_time_ms(const struct reply *reply) {
+    if (reply == NULL || reply->count != 2) {
+        return 0;
+    }
+    return number_at(reply->items[0].text.data) * 1000 +
+           number_at(reply->items[1].text.data) / 1000;
+}
+
+static void queue(struct connection *connection, const char *command, struct resp_slice argument) {
+    const struct resp_slice words[] = {resp_slice_text(command), argument};
+    connection_send(connection, argument.data == NULL ? 1 : 2, words);
+}
+
+static void keep_payload(struct key_values *values, struct transfer *transfer,
+                         struct transfer_key *key, struct resp_slice payload) {
+    const uint8_t *copy = arena_copy(&values->arena, payload.data, payload.len);
+    if (copy == NULL) {
+        transfer_fail(transfer, "%s", rd_err_text(RD_ENOMEM));
+        return;
+    }
+    key->payload = (struct resp_slice){copy, payload.len};
+    key->longest_bytes = rdb_file_longest_string(key->payload);
+}
+
+/* ---- Redis ----------------------------------------------------------------------------------- */
+
+enum { INFO_REPLY, TIME_REPLY, FIRST_KEY_REPLY };
+enum { SELECT_REPLY, EXPIRY_REPLY, DUMP_REPLY, KEY_REPLIES };
+
+static const char *info_field(const struct reply *info, const char *name) {
+    const char *found = strstr((const char *)info->text.data, name);
+    return found == NULL ? "" : found + strlen(name);
+}
+
+/* Returns the reply to EXEC, with `count` items and no error; NULL: the transfer has stopped. */
+static const struct reply *receive_transaction(struct key_source *source, size_t count) {
+    const struct reply *reply = NULL;
+    for (size_t i = 0; i <= count + 1; i++) {
+        reply = connection_receive(source->connection);
+        if (!transfer_demand(&source->transfer, source->connection, reply,
+                             i <= count ? REPLY_STATUS : REPLY_ARRAY, "a read")) {
+            return NULL;
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (reply->count != count || reply->items[i].type == REPLY_ERROR) {
+            transfer_demand(&source->transfer, source->connection,
+                            reply->count != count ? reply : &reply->items[i], REPLY_STRING,
+                            "a read");
+            return NULL;
+        }
+    }
+    return reply;
+}
+
+bool key_values_read_source(struct key_values *values, struct key_source *source) {
+    const struct resp_slice none = {0};
+    char db[TRANSFER_NUMBER_BYTES];
+    queue(source->connection, "MULTI", none);
+    queue(source->connection, "INFO", resp_slice_text("replication"));
+    queue(source->connection, "TIME", none);
+    for (size_t i = 0; i < values->count; i++) {
+        queue(source->connection, "SELECT", transfer_number(db, values->keys[i].db));
+        queue(source->connection, source->has_times ? "PEXPIRETIME" : "PTTL", values->keys[i].name);
+        queue(source->connection, "DUMP", values->keys[i].name);
+    }
+    queue(source->connection, "EXEC", none);
+    const struct reply *reply =
+        receive_transaction(source, FIRST_KEY_REPLY + KEY_REPLIES * values->count);
+    if (reply == NULL) {
+        return false;
+    }
+    snprintf(values->id, sizeof values->id, "%s",
+             info_field(&reply->items[INFO_REPLY], "master_replid:"));
+    values->offset = number_at(info_field(&reply->items[INFO_REPLY], "\nmaster_repl_offset:"));
+    values->now_ms = key_values_time_ms(&reply->items[TIME_REPLY]);
+    for (size_t i = 0; i < values->count; i++) {
+        const struct reply *replies = &reply->items[FIRST_KEY_REPLY + KEY_REPLIES * i];
+        if (replies[EXPIRY_REPLY].integer >= 0) {
+            uint64_t ms =
+                (uint64_t)replies[EXPIRY_REPLY].integer + (source->has_times ? 0 : values->now_ms);
+            values->keys[i].expires_ms = ms < INT64_MAX ? ms : INT64_MAX;
+        }
+        keep_payload(values, &source->transfer, &values->keys[i], replies[DUMP_REPLY].text);
+    }
+    return transfer_goes_on(&source->transfer);
+}
+
+bool key_source_open(struct key_source *source, const struct connection_options *options) {
+    struct key_values trial = {0};
+    connection_close(&source->connection);
+    *source = (struct key_source){.connection = connection_open(options)};
+    if (!transfer_is_connected(&source->transfer, source->connection)) {
+        return false;
+    }
+    if (transfer_is_redis_cluster(connection_call(source->connection, "INFO", NULL))) {
+        transfer_fail(&source->transfer,
+                      "%s is a node of a Redis Cluster, which cannot be followed or compared. Stop "
+                      "its writes, and import each primary without --follow",
+                      options->address);
+        return false;
+    }
+    source->has_times = !connection_error_has(
+        connection_call(source->connection, "PEXPIRETIME", "", NULL), "unknown command");
+    key_values_add(&trial, &source->transfer, (struct source_key){0, resp_slice_text("")});
+    key_values_read_source(&trial, source);
+    key_values_free(&trial);
+    return transfer_goes_on(&source->transfer);
+}
+
+/* ---- the cluster ----------------------------------------------------------------------------- */
+
+static bool is_answer(const struct reply *reply) {
+    return reply != NULL && reply->type != REPLY_ERROR;
+}
+
+/* For a key that the pipeline has not brought: the cluster was busy, or it is too large to DUMP. */
+static void read_alone(struct key_values *values, struct sender *sender, struct transfer_key *key) {
+    char reason[SCAN_KEY_REASON_BYTES];
+    struct buf payload = {0};
+    const struct reply *reply = sender_ask(sender, "PEXPIRETIME", key->name);
+    if (reply == NULL || !transfer_demand(&sender->transfer, sender->connection, reply,
+                                          REPLY_INTEGER, "PEXPIRETIME")) {
+        return;
+    }
+    key->expires_ms = reply->integer > 0 ? (uint64_t)reply->integer : 0;
+    reply = sender_ask(sender, "DUMP", key->name);
+    if (is_answer(reply)) {
+        keep_payload(values, &sender->transfer, key, reply->text);
+    } else if (reply != NULL) {
+        snprintf(reason, sizeof reason, "%s", (const char *)reply->text.data);
+        if (scan_key(sender->connection, key->name, &payload, reason)) {
+            keep_payload(values, &sender->transfer, key, resp_slice_of(&payload));
+        } else {
+            transfer_stop_at_key(&sender->transfer, key->db, key->name, reason);
+        }
+    }
+    buf_free(&payload);
+}
+
+bool key_values_read_cluster(struct key_values *values, struct importer *importer) {
+    struct sender *sender = &importer->sender;
+    if (values->count > 0) {
+        sender_flush(sender);
+        importer_select(importer, values->keys[0].db);
+    }
+    size_t count = importer->no_db[0] == 0 ? values->count : 0;
+    for (size_t i = 0; i < count; i++) {
+        queue(sender->connection, "PEXPIRETIME", values->keys[i].name);
+        queue(sender->connection, "DUMP", values->keys[i].name);
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct reply *reply = connection_receive(sender->connection);
+        bool has_time = is_answer(reply);
+        values->keys[i].expires_ms = has_time && reply->integer > 0 ? (uint64_t)reply->integer : 0;
+        reply = connection_receive(sender->connection);
+        if (has_time && is_answer(reply)) {
+            keep_payload(values, &sender->transfer, &values->keys[i], reply->text);
+        }
+    }
+    for (size_t i = 0; i < count && transfer_goes_on(&sender->transfer); i++) {
+        if (values->keys[i].payload.data == NULL) {
+            read_alone(values, sender, &values->keys[i]);
+        }
+    }
+    values->now_ms = key_values_time_ms(connection_call(sender->connection, "TIME", NULL));
+    return transfer_is_connected(&sender->transfer, sender->connection);
+}

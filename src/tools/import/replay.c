@@ -1,0 +1,192 @@
+/* The part of a replay (replay.h) that decides what becomes of each command. */
+#include "store/common/timing.h"
+#include "tools/import/replay_private.h"
+
+#define BATCH_COMMANDS 256 /* a batch ends here, unless a transaction is open */
+#define BATCH_BYTES ((size_t)128 << 10)
+#define MOST_BATCH_BYTES ((size_t)4 << 20)
+
+/* The first argument of nearly every command is its key. */
+static void stop_at(struct replay *replay, const struct source_command *command, const char *why) {
+    char reason[2 * SENDER_REASON_BYTES];
+    const struct resp_slice name = command->argv[0];
+    snprintf(reason, sizeof reason, "%.*s %s", (int)(name.len < 64 ? name.len : 64),
+             (const char *)name.data, why);
+    if (command->argc > 1 && (command->kind == SOURCE_UNKNOWN || command->kind == SOURCE_WRITE)) {
+        transfer_stop_at_key(replay_transfer(replay), command->db, command->argv[1], reason);
+    } else {
+        transfer_fail(replay_transfer(replay), "%s", reason);
+    }
+}
+
+/* ---- writes ---------------------------------------------------------------------------------- */
+
+/* Sends the batch before a command that cannot be part of it. False: the transfer has stopped. */
+static bool flush_before(struct replay *replay) {
+    replay_flush(replay);
+    return transfer_goes_on(replay_transfer(replay));
+}
+
+static bool fits(const struct replay *replay, const struct source_command *command,
+                 char reason[SENDER_REASON_BYTES]) {
+    for (size_t i = 0; i < command->argc; i++) {
+        if (!sender_fits(&replay->importer.sender, command->argv[i].len, reason)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void take_write(struct replay *replay, struct source_command *command) {
+    char reason[SENDER_REASON_BYTES];
+    const struct source_key last = command->keys[command->key_count - 1];
+    if (!replay_claim(replay, command->db) || !replay_claim(replay, last.db)) {
+        return;
+    }
+    if (!fits(replay, command, reason)) {
+        transfer_stop_at_key(replay_transfer(replay), command->db, command->keys[0].name, reason);
+    } else if (last.db != command->db) {
+        /* The cluster orders commands only by their keys in the selected database. */
+        if (flush_before(replay)) {
+            replay_queue(replay, command);
+            replay_flush(replay);
+        }
+    } else if (replay->source == NULL && replay_reads_keys(command) &&
+               !replay_is_in_one_slot(replay, command)) {
+        /* Other writes need no common slot, since they treat each key on its own. */
+        if (flush_before(replay)) {
+            replay_across_slots(replay, command);
+        }
+    } else if (replay->count < REPLAY_MOST_COMMANDS || flush_before(replay)) {
+        replay_queue(replay, command);
+    }
+}
+
+/* It may have to go in pieces, or be of a module's type. */
+static void take_restore(struct replay *replay, const struct source_command *command) {
+    const struct transfer_key key = {.db = command->db,
+                                     .name = command->argv[1],
+                                     .expires_ms = command->expires_ms,
+                                     .payload = command->argv[3],
+                                     .longest_bytes = rdb_file_longest_string(command->argv[3])};
+    replay_refresh(replay, &key, 1);
+    if (command->is_relative && replay->is_late) {
+        key_table_mark_stale(&replay->keys, command->keys[0]);
+    }
+}
+
+/* ---- other commands -------------------------------------------------------------------------- */
+
+/* A newer command on ordinary types can be followed by copying its keys, which the source names. */
+static void take_unknown(struct replay *replay, const struct source_command *command) {
+    const struct resp_slice name = command->argv[0];
+    if (memchr(name.data, '.', name.len) != NULL) {
+        stop_at(replay, command, "is a command of a module, and Redynamo has none");
+        return;
+    }
+    struct resp_slice *words = arena_calloc(&replay->arena, command->argc + 2, sizeof *words);
+    const struct reply *keys = NULL;
+    if (replay->source != NULL && words != NULL && transfer_goes_on(&replay->source->transfer)) {
+        words[0] = resp_slice_text("COMMAND");
+        words[1] = resp_slice_text("GETKEYS");
+        memcpy(&words[2], command->argv, command->argc * sizeof *words);
+        connection_send(replay->source->connection, command->argc + 2, words);
+        keys = connection_receive(replay->source->connection);
+    }
+    replay->needs_snapshot |= replay->source != NULL && keys == NULL;
+    for (size_t i = 0; keys != NULL && i < keys->count; i++) {
+        key_table_mark_stale(&replay->keys, (struct source_key){command->db, keys->items[i].text});
+    }
+    if (!replay->needs_snapshot && (keys == NULL || keys->count == 0)) {
+        stop_at(replay, command, "is not a command that Redynamo has, with these arguments");
+    }
+}
+
+/* An error after a try that timed out may only mean that this try has worked. */
+static void take_function(struct replay *replay, const struct source_command *command) {
+    struct sender *sender = &replay->importer.sender;
+    const struct reply *reply = replay_claim_libraries(replay)
+                                    ? sender_request(sender, command->argc, command->argv)
+                                    : NULL;
+    if (reply != NULL && reply->type == REPLY_ERROR &&
+        !connection_error_has(reply, "already exists") &&
+        !connection_error_has(reply, "Library not found")) {
+        transfer_demand(&sender->transfer, sender->connection, reply, REPLY_STATUS, "FUNCTION");
+    }
+}
+
+static void take_other(struct replay *replay, const struct source_command *command) {
+    replay->writes++;
+    replay_transfer(replay)->commands++;
+    if (command->kind == SOURCE_RESTORE) {
+        take_restore(replay, command);
+    } else if (command->kind == SOURCE_FLUSHDB) {
+        replay_empty(replay, command->db);
+    } else if (command->kind == SOURCE_FLUSHALL) {
+        for (uint64_t db = 0; db < SLOT_COUNT; db++) {
+            replay_empty(replay, db);
+        }
+    } else if (command->kind == SOURCE_FUNCTION) {
+        take_function(replay, command);
+    } else if (command->kind == SOURCE_SWAPDB && replay->source != NULL) {
+        replay->needs_snapshot = true;
+    } else if (command->kind == SOURCE_SWAPDB) {
+        stop_at(replay, command, "cannot be replayed. Have Redis run BGREWRITEAOF first");
+    } else if (command->kind == SOURCE_SCRIPT) {
+        stop_at(replay, command,
+                "cannot be replayed. Set lua-replicate-commands yes in Redis, so that it passes on "
+                "the effects of scripts");
+    } else {
+        take_unknown(replay, command);
+    }
+}
+
+static void take(struct replay *replay, struct source_command *command) {
+    if (command->kind == SOURCE_SELECT) {
+        replay->source_db = command->db;
+    } else if (command->kind == SOURCE_MULTI || command->kind == SOURCE_EXEC) {
+        replay->in_transaction = command->kind == SOURCE_MULTI;
+    } else if (command->kind == SOURCE_WRITE) {
+        take_write(replay, command);
+    } else if (command->kind != SOURCE_IGNORED && flush_before(replay)) {
+        take_other(replay, command);
+    }
+}
+
+/* After a failure of the cluster. A command that names its keys is made up for by copying them. */
+static void give_up(struct replay *replay, const struct source_command *command) {
+    for (size_t i = 0; i < command->key_count; i++) {
+        key_table_mark_stale(&replay->keys, command->keys[i]);
+    }
+    replay->needs_snapshot |= command->key_count == 0 && command->kind != SOURCE_IGNORED;
+}
+
+void replay_command(struct replay *replay, const struct resp_slice *argv, size_t argc) {
+    struct transfer *transfer = replay_transfer(replay);
+    if (replay->count == 0) {
+        arena_reset(&replay->arena);
+    }
+    const struct source_context context = {.db = replay->source_db,
+                                           .now_ms = timing_wall_ms(),
+                                           .postpones = replay->source == NULL,
+                                           .arena = &replay->arena};
+    struct source_command *command = source_command_parse(&context, argv, argc);
+    if (command == NULL) {
+        transfer_fail(transfer, "%s", rd_err_text(RD_ENOMEM));
+    }
+    for (; command != NULL; command = command->next) {
+        if (transfer_goes_on(transfer)) {
+            take(replay, command);
+        }
+        if (!transfer_goes_on(transfer)) {
+            give_up(replay, command);
+        }
+    }
+    for (size_t i = 0; i < argc && replay->count > 0; i++) {
+        replay->bytes += argv[i].len;
+    }
+    if (replay->bytes >= (replay->in_transaction ? MOST_BATCH_BYTES : BATCH_BYTES) ||
+        (replay->count >= BATCH_COMMANDS && !replay->in_transaction)) {
+        replay_flush(replay);
+    }
+}

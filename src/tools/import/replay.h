@@ -1,0 +1,82 @@
+/* Makes a cluster go through what a Redis has gone through: a snapshot, then commands in their
+ * order. They come from a replication stream or from append-only files.
+ *
+ * A replica of Redis lets nothing expire by itself, but the cluster does. So a command that is
+ * replayed late may miss its key. Nor can a command be repeated that may have taken effect.
+ *
+ *   - With a source that runs, such keys become stale (key_table.h). The caller reads them from the
+ *     source, replays up to the offset of that read, and hands them to replay_refresh.
+ *   - With files, all expiries are postponed until replay_restore_expiries, and a command that
+ *     fails stops the replay.
+ *
+ * It writes only to databases that were empty when it first needed them; libraries of functions
+ * count as one more database. It never empties the others. */
+#ifndef RD_TOOLS_IMPORT_REPLAY_H
+#define RD_TOOLS_IMPORT_REPLAY_H
+
+#include "replication/values/ring/slot.h"
+#include "tools/import/key_table.h"
+#include "tools/import/key_values.h"
+#include "tools/transfer/rdb_file.h"
+
+#define REPLAY_MOST_COMMANDS 1024  /* of a batch */
+#define REPLAY_CLOCK_ERROR_MS 1000 /* the clocks of nodes differ by less */
+
+struct replay_step {
+    struct source_command *command;
+    bool in_transaction; /* at the source */
+    bool has_failed;
+    const char *error; /* with which the cluster has refused it for good; or NULL */
+};
+
+/* Made by replay_open. The caller then sets the fields that say so. */
+struct replay {
+    struct importer importer;  /* first */
+    struct key_source *source; /* borrowed; set by the caller. NULL: it replays files */
+    bool flushes;              /* set by the caller: the first snapshot empties the whole cluster */
+    uint64_t source_db;        /* of the next command; may be set by the caller */
+    bool is_late;              /* set by the caller: the next commands are more than a second old */
+    bool needs_snapshot;       /* a command could not be followed: it has to begin again */
+    uint64_t writes; /* commands so far, without the source's removal of what has expired */
+    struct key_table keys;
+    /* The rest is private. */
+    const struct connection_options *to;
+    bool owns[SLOT_COUNT], owns_libraries; /* there are fewer databases than slots */
+    bool is_sharded;                       /* database 0 is */
+    bool in_transaction;
+    struct replay_step batch[REPLAY_MOST_COMMANDS];
+    size_t count, bytes; /* of the batch */
+    struct arena arena;  /* of the batch */
+    uint64_t warned;     /* a bit for each kind of refusal that has been reported */
+};
+
+/* Connects; `to` is borrowed. False: the transfer has stopped. To be closed in either case. */
+bool replay_open(struct replay *replay, const struct connection_options *to);
+
+/* Closes and frees. Commands that have not been flushed are dropped. */
+void replay_close(struct replay *replay);
+
+/* True if the transfer has stopped only because the cluster is out of reach or takes no writes. */
+bool replay_has_lost_cluster(const struct replay *replay);
+
+/* After that: connects again, and lets the transfer go on. False: it is still out of reach. */
+bool replay_reconnect(struct replay *replay);
+
+/* Begins, or begins again: removes what it has written, and loads a snapshot, if there is one. The
+ * transfer stops if a key is left out. `name` is for errors. */
+void replay_begin(struct replay *replay, const char *name, const struct rdb_file *snapshot);
+
+/* Takes the next command, and sends it now or with later ones. */
+void replay_command(struct replay *replay, const struct resp_slice *argv, size_t argc);
+
+/* Returns when all commands have been answered. If the connection breaks meanwhile, the transfer
+ * stops, and the keys of those commands are stale. */
+void replay_flush(struct replay *replay);
+
+/* After replay_flush: overwrites or deletes these keys, which are then no longer stale. */
+void replay_refresh(struct replay *replay, const struct transfer_key *keys, size_t count);
+
+/* After the last file: gives keys and fields their true expiries. */
+void replay_restore_expiries(struct replay *replay);
+
+#endif

@@ -1,0 +1,316 @@
+/* The part of a replay (replay.h) that writes whole keys and databases: the connection, snapshots,
+ * stale keys, and postponed expiries. */
+#include <inttypes.h>
+
+#include "exec/types/rdb/rdb_collection.h"
+#include "exec/types/rdb/rdb_types.h"
+#include "tools/import/replay_private.h"
+#include "tools/transfer/sender_pieces.h"
+#include "tools/transfer/transfer_sources.h"
+
+/* ---- databases ------------------------------------------------------------------------------- */
+
+static const struct reply *ask(struct replay *replay, const char *command, const char *argument) {
+    struct sender *sender = &replay->importer.sender;
+    const struct resp_slice words[] = {resp_slice_text(command),
+                                       resp_slice_text(argument == NULL ? "" : argument)};
+    const struct reply *reply = sender_request(sender, argument == NULL ? 1 : 2, words);
+    if (reply != NULL && reply->type == REPLY_ERROR) {
+        transfer_demand(&sender->transfer, sender->connection, reply, REPLY_STATUS, command);
+        return NULL;
+    }
+    return reply;
+}
+
+bool replay_claim(struct replay *replay, uint64_t db) {
+    struct transfer *transfer = replay_transfer(replay);
+    const char *address = replay->to->address;
+    if (db < SLOT_COUNT && replay->owns[db]) {
+        return true;
+    }
+    importer_select(&replay->importer, db);
+    if (replay->importer.no_db[0] != 0 || db >= SLOT_COUNT) {
+        transfer_fail(transfer,
+                      "the source uses database %" PRIu64
+                      ", which cannot be selected at %s. Raise the setting databases",
+                      db, address);
+        return false;
+    }
+    const struct reply *reply = ask(replay, "RANDOMKEY", NULL);
+    if (reply != NULL && reply->type != REPLY_NIL) {
+        transfer_fail(transfer,
+                      "database %" PRIu64
+                      " of %s has keys, so it would not become a copy of the source. Empty it with "
+                      "FLUSHDB, or have --flush empty the whole cluster",
+                      db, address);
+    }
+    replay->owns[db] = transfer_goes_on(transfer);
+    return replay->owns[db];
+}
+
+bool replay_claim_libraries(struct replay *replay) {
+    const struct reply *reply = replay->owns_libraries ? NULL : ask(replay, "FUNCTION", "LIST");
+    if (reply != NULL && reply->count > 0) {
+        transfer_fail(replay_transfer(replay),
+                      "%s has libraries of functions, so it would not become a copy of the source. "
+                      "Remove them with FUNCTION FLUSH, or have --flush empty the whole cluster",
+                      replay->to->address);
+    }
+    replay->owns_libraries |= transfer_goes_on(replay_transfer(replay));
+    return replay->owns_libraries;
+}
+
+void replay_empty(struct replay *replay, uint64_t db) {
+    if (db < SLOT_COUNT && replay->owns[db] && transfer_goes_on(replay_transfer(replay))) {
+        importer_select(&replay->importer, db);
+        ask(replay, "FLUSHDB", NULL);
+        key_table_clear(&replay->keys, db);
+    }
+}
+
+/* ---- keys ------------------------------------------------------------------------------------ */
+
+static bool has_timed_fields(struct resp_slice payload) {
+    return payload.len > 0 &&
+           (payload.data[0] == RDB_HASH_TIMED || payload.data[0] == RDB_HASH_TIMED_LISTPACK ||
+            payload.data[0] == RDB_HASH_TIMED_VALKEY);
+}
+
+/* Finds the first expiry of a field. With `postponed`, appends the hash with postponed expiries. */
+static enum rd_err read_timed_fields(struct resp_slice payload, uint64_t *first_ms,
+                                     struct buf *postponed) {
+    struct elements fields;
+    struct elements later;
+    elements_init(&fields, KIND_STRING, 0);
+    elements_init(&later, KIND_HASH, 0);
+    enum rd_err err = rdb_restore_elements(payload, TRANSFER_MOST_STRING_BYTES, &fields);
+    for (uint32_t i = 0; err == RD_OK && i < elements_count(&fields); i++) {
+        const struct element *field = elements_at(&fields, i);
+        *first_ms = key_table_earlier(*first_ms, field->expires_ms);
+        if (postponed != NULL) {
+            err = elements_put(&later, field->name, field->value,
+                               source_command_postponed(field->expires_ms));
+        }
+    }
+    err = err == RD_OK && postponed != NULL ? rdb_dump_elements(&later, postponed) : err;
+    elements_free(&later);
+    elements_free(&fields);
+    return err;
+}
+
+void replay_write_key(struct replay *replay, const struct transfer_key *key) {
+    struct importer *importer = &replay->importer;
+    if (key->payload.len > 0) {
+        importer_take_key(replay_transfer(replay), key);
+        return;
+    }
+    importer_select(importer, key->db);
+    sender_add(&importer->sender,
+               (struct sender_command){.kind = RESTORES_ELEMENT,
+                                       .count = 2,
+                                       .words = {resp_slice_text("DEL"), key->name}});
+}
+
+/* True if a key in pieces was given up because one timed out, and can be copied again. */
+static bool write_or_time_out(struct replay *replay, const struct transfer_key *key) {
+    struct sender *sender = &replay->importer.sender;
+    bool may_retry = replay->source != NULL && pieces_are_due(key->payload);
+    if (may_retry) {
+        sender_flush(sender);
+    }
+    const uint64_t left_out = sender->transfer.left_out;
+    const uint64_t unknowns = sender->unknowns;
+    replay_write_key(replay, key);
+    if (!may_retry || sender->transfer.left_out == left_out ||
+        (sender->unknowns == unknowns && !replay_has_lost_cluster(replay))) {
+        return false;
+    }
+    sender->transfer.left_out = left_out;
+    transfer_say(&sender->transfer, "That key will be copied again.");
+    return true;
+}
+
+/* Notes the key's expiries, and writes it. */
+static void take_key(struct transfer *transfer, const struct transfer_key *original) {
+    struct replay *replay = (struct replay *)transfer;
+    struct transfer_key key = *original;
+    struct key_facts facts = {.key_ms = key.expires_ms};
+    struct buf postponed = {0};
+    bool postpones = replay->source == NULL;
+    if (!replay_claim(replay, key.db)) {
+        return;
+    }
+    enum rd_err err =
+        has_timed_fields(key.payload)
+            ? read_timed_fields(key.payload, &facts.field_ms, postpones ? &postponed : NULL)
+            : RD_OK;
+    key.payload = buf_len(&postponed) > 0 ? resp_slice_of(&postponed) : key.payload;
+    key.expires_ms = postpones ? source_command_postponed(key.expires_ms) : key.expires_ms;
+    if (err == RD_OK) {
+        facts.is_stale = write_or_time_out(replay, &key);
+        key_table_set(&replay->keys, (struct source_key){key.db, key.name}, facts);
+    } else {
+        transfer_leave_key(transfer, key.db, key.name, rd_err_text(err));
+    }
+    buf_free(&postponed);
+}
+
+/* Waits for the keys that were written, and stops if one of them is missing. */
+static void finish_keys(struct replay *replay) {
+    struct transfer *transfer = replay_transfer(replay);
+    sender_flush(&replay->importer.sender);
+    if (transfer->left_out > 0) {
+        transfer_fail(transfer, "the cluster cannot become a copy of the source without what is "
+                                "listed on the standard output");
+    } else if (replay->keys.lacks_memory) {
+        transfer_fail(transfer, "%s", rd_err_text(RD_ENOMEM));
+    }
+}
+
+void replay_refresh(struct replay *replay, const struct transfer_key *keys, size_t count) {
+    struct transfer *transfer = replay_transfer(replay);
+    const uint64_t imported = transfer->keys;
+    for (size_t i = 0; i < count && transfer_goes_on(transfer); i++) {
+        take_key(transfer, &keys[i]);
+    }
+    finish_keys(replay);
+    transfer->keys = imported;
+    for (size_t i = 0; i < count && !transfer_goes_on(transfer); i++) {
+        key_table_mark_stale(&replay->keys, (struct source_key){keys[i].db, keys[i].name});
+    }
+}
+
+/* ---- snapshots ------------------------------------------------------------------------------- */
+
+/* Before anything is written, so that a refusal leaves the cluster as it was. */
+static void claim_all(struct replay *replay, struct rdb_file snapshot) {
+    struct rdb_entry entry;
+    while (transfer_goes_on(replay_transfer(replay)) && rdb_file_next(&snapshot, &entry) == RD_OK) {
+        if (entry.is_library) {
+            replay_claim_libraries(replay);
+        } else {
+            replay_claim(replay, entry.db);
+        }
+    }
+}
+
+void replay_begin(struct replay *replay, const char *name, const struct rdb_file *snapshot) {
+    struct transfer *transfer = replay_transfer(replay);
+    replay->count = replay->bytes = 0;
+    replay->in_transaction = false;
+    transfer->keys = transfer->libraries = 0;
+    if (replay->flushes) {
+        ask(replay, "FLUSHALL", NULL);
+    }
+    if (replay->flushes || replay->owns_libraries) {
+        ask(replay, "FUNCTION", "FLUSH");
+    }
+    replay->flushes &= !transfer_goes_on(transfer);
+    for (uint64_t db = 0; db < SLOT_COUNT; db++) {
+        replay_empty(replay, db);
+    }
+    if (snapshot != NULL) {
+        claim_all(replay, *snapshot);
+        transfer_from_rdb(transfer, name, *snapshot);
+        finish_keys(replay);
+    }
+    replay->needs_snapshot = !transfer_goes_on(transfer);
+}
+
+/* ---- postponed expiries ---------------------------------------------------------------------- */
+
+/* `field`: NULL for the key itself. */
+static void restore_expiry(struct replay *replay, struct resp_slice name,
+                           const struct resp_slice *field, uint64_t postponed_ms) {
+    char time[TRANSFER_NUMBER_BYTES];
+    const struct sender_command command = {
+        .kind = RESTORES_ELEMENT,
+        .count = field == NULL ? 3 : 6,
+        .words = {resp_slice_text(field == NULL ? "PEXPIREAT" : "HPEXPIREAT"), name,
+                  transfer_number(time, source_command_original(postponed_ms)),
+                  resp_slice_text("FIELDS"), resp_slice_text("1"), field == NULL ? name : *field}};
+    if (postponed_ms != 0) {
+        sender_add(&replay->importer.sender, command);
+    }
+}
+
+static void restore_expiries_of(struct replay *replay, struct key_values *values) {
+    bool is_read = key_values_read_cluster(values, &replay->importer);
+    for (size_t i = 0; is_read && i < values->count; i++) {
+        const struct transfer_key *key = &values->keys[i];
+        struct elements fields;
+        elements_init(&fields, KIND_STRING, 0);
+        enum rd_err err =
+            has_timed_fields(key->payload)
+                ? rdb_restore_elements(key->payload, TRANSFER_MOST_STRING_BYTES, &fields)
+                : RD_OK;
+        for (uint32_t k = 0; err == RD_OK && k < elements_count(&fields); k++) {
+            const struct element *field = elements_at(&fields, k);
+            restore_expiry(replay, key->name, &field->name, field->expires_ms);
+        }
+        restore_expiry(replay, key->name, NULL, key->expires_ms);
+        elements_free(&fields);
+        if (err != RD_OK) {
+            transfer_stop_at_key(replay_transfer(replay), key->db, key->name, rd_err_text(err));
+        }
+    }
+    key_values_free(values);
+}
+
+void replay_restore_expiries(struct replay *replay) {
+    struct transfer *transfer = replay_transfer(replay);
+    for (uint64_t db = 0; db < SLOT_COUNT; db++) {
+        struct key_values values = {0};
+        for (const struct key_entry *entry = replay->owns[db] ? replay->keys.all : NULL;
+             entry != NULL && transfer_goes_on(transfer); entry = entry->hh.next) {
+            if (entry->key.db == db) {
+                key_values_add(&values, transfer, entry->key);
+            }
+            if (values.count == KEY_VALUES_USUAL || entry->hh.next == NULL) {
+                restore_expiries_of(replay, &values);
+            }
+        }
+        key_values_free(&values);
+    }
+    finish_keys(replay);
+}
+
+/* ---- the connection -------------------------------------------------------------------------- */
+
+static bool open_connection(struct replay *replay) {
+    struct sender *sender = &replay->importer.sender;
+    replay->importer.db = 0;
+    replay->importer.no_db[0] = 0;
+    if (sender_open(sender, replay->to)) {
+        const struct reply *reply =
+            connection_call(sender->connection, "SINTERCARD", "2", "{a}", "{b}", NULL);
+        replay->is_sharded = connection_error_has(reply, "CROSSSLOT");
+    }
+    return transfer_is_connected(&sender->transfer, sender->connection);
+}
+
+bool replay_open(struct replay *replay, const struct connection_options *to) {
+    *replay = (struct replay){.to = to};
+    importer_init(&replay->importer, true);
+    replay_transfer(replay)->take_key = take_key;
+    replay_transfer(replay)->takes_expired = true;
+    return open_connection(replay);
+}
+
+bool replay_has_lost_cluster(const struct replay *replay) {
+    const struct sender *sender = &replay->importer.sender;
+    return !transfer_goes_on(&sender->transfer) &&
+           (sender->has_given_up || connection_error(sender->connection) != NULL);
+}
+
+bool replay_reconnect(struct replay *replay) {
+    sender_close(&replay->importer.sender);
+    replay_transfer(replay)->error[0] = 0;
+    return open_connection(replay);
+}
+
+void replay_close(struct replay *replay) {
+    sender_close(&replay->importer.sender);
+    key_table_free(&replay->keys);
+    arena_free(&replay->arena);
+}

@@ -1,0 +1,106 @@
+/* redynamo-tools import: the keys and functions of Redis or Valkey go to a cluster, from an RDB
+ * file, append-only files, or a running server. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "store/common/timing.h"
+#include "tools/import/comparison.h"
+#include "tools/import/import_modes.h"
+#include "tools/transfer/transfer_sources.h"
+
+static enum tool_status copy(const struct import_options *options) {
+    struct importer importer;
+    struct transfer *transfer = &importer.sender.transfer;
+    importer_init(&importer, options->replaces);
+    if (sender_open(&importer.sender, &options->to)) {
+        if (options->path != NULL) {
+            transfer_from_file(transfer, options->path);
+        } else {
+            transfer_from_server(transfer, &options->from);
+        }
+    }
+    sender_close(&importer.sender);
+    return transfer_end(transfer, "Imported");
+}
+
+static enum tool_status compare(const struct import_options *options) {
+    struct importer importer;
+    struct transfer *transfer = &importer.sender.transfer;
+    struct key_source source = {0};
+    struct comparison comparison = {.source = &source, .cluster = &importer};
+    struct key_values values = {0};
+    char status[64];
+    importer_init(&importer, false);
+    transfer->shown_us = timing_now_us();
+    if (sender_open(&importer.sender, &options->to) && key_source_open(&source, &options->from)) {
+        while (comparison_add_keys(&comparison, &values) &&
+               key_values_read_source(&values, &source)) {
+            comparison_check(&comparison, &values);
+            key_values_free(&values);
+            snprintf(status, sizeof status, "Compared: %" PRIu64, comparison.keys);
+            transfer_status(transfer, status);
+        }
+    }
+    const char *error = transfer_goes_on(transfer) ? source.transfer.error : transfer->error;
+    if (error[0] == 0) {
+        comparison_end(&comparison);
+    } else {
+        transfer_say(transfer, "redynamo-tools: %s.", error);
+    }
+    enum tool_status result = error[0] != 0                ? TOOL_FAILED
+                              : comparison.differences > 0 ? TOOL_PARTLY
+                                                           : TOOL_DONE;
+    key_values_free(&values);
+    connection_close(&source.connection);
+    sender_close(&importer.sender);
+    return result;
+}
+
+/* False: the arguments are wrong. */
+static bool read_options(int count, char **args, struct import_options *options) {
+    for (int at = 0; at < count;) {
+        if (connection_take_option(&options->to, "--", count, args, &at) ||
+            connection_take_option(&options->from, "--from-", count, args, &at)) {
+            continue;
+        }
+        const char *arg = args[at++];
+        if (strcmp(arg, "--replace") == 0) {
+            options->replaces = true;
+        } else if (strcmp(arg, "--follow") == 0) {
+            options->follows = true;
+        } else if (strcmp(arg, "--compare") == 0) {
+            options->compares = true;
+        } else if (strcmp(arg, "--flush") == 0) {
+            options->flushes = true;
+        } else if (strcmp(arg, "--to") == 0 && at < count) {
+            options->to.address = args[at++];
+        } else if (strcmp(arg, "--from") == 0 && at < count) {
+            options->from.address = args[at++];
+        } else if (arg[0] != '-' && strstr(arg, "://") == NULL && options->path == NULL) {
+            options->path = arg;
+        } else {
+            return false;
+        }
+    }
+    return options->to.address != NULL &&
+           (options->path == NULL) != (options->from.address == NULL) &&
+           (options->path == NULL || (!options->follows && !options->compares));
+}
+
+enum tool_status tool_import(int count, char **args) {
+    struct import_options options = {.to = {.password = getenv("REDISCLI_AUTH")},
+                                     .from = {.password = getenv("REDYNAMO_FROM_AUTH")}};
+    if (!read_options(count, args, &options)) {
+        return TOOL_USAGE;
+    }
+    if (options.follows) {
+        return import_follow(&options);
+    }
+    if (options.path != NULL && import_is_append_only(options.path)) {
+        return import_append_only(&options);
+    }
+    if (options.flushes) {
+        return TOOL_USAGE;
+    }
+    return options.compares ? compare(&options) : copy(&options);
+}

@@ -1,0 +1,240 @@
+/* Asks the members of a cluster for their state. It judges nothing: see cluster_report_advice.c. */
+#include "tools/status/cluster_report.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/show.h"
+#include "base/text.h"
+
+#define MOST_FIGURE ((int64_t)1 << 60) /* larger ones count as not known, so that sums fit */
+
+const char *cluster_report_figure_name(enum report_figure figure) {
+    static const char *const names[FIGURE_COUNT] = {
+        [FIGURE_CLUSTER_OPEN] = "cluster_open",
+        [FIGURE_PARTITIONS] = "partitions",
+        [FIGURE_PARTITIONS_WITHOUT_QUORUM] = "partitions_without_quorum",
+        [FIGURE_MEMBERS_UP] = "members_up",
+        [FIGURE_DISK_TOTAL_BYTES] = "disk_total_bytes",
+        [FIGURE_DISK_FREE_BYTES] = "disk_free_bytes",
+        [FIGURE_DISK_RESERVE_BYTES] = "disk_reserve_bytes",
+        [FIGURE_DISK_FULL] = "disk_full",
+        [FIGURE_STORE_WRITABLE] = "store_writable",
+        [FIGURE_STORE_ERRORS] = "store_errors",
+        [FIGURE_CORRUPT_ROWS] = "corrupt_rows",
+        [FIGURE_CLOCKS_WRONG] = "clocks_wrong",
+        [FIGURE_HINTS_PENDING] = "hints_pending",
+        [FIGURE_TRANSFERS_IN] = "transfers_in",
+        [FIGURE_TRANSFERS_OUT] = "transfers_out",
+        [FIGURE_TRANSFER_KEYS] = "transfer_keys",
+        [FIGURE_TRANSFER_KEYS_DONE] = "transfer_keys_done",
+        [FIGURE_TRANSFER_BYTES_PER_S] = "transfer_bytes_per_s",
+        [FIGURE_TRANSFER_ETA_S] = "transfer_eta_s"};
+    return names[figure];
+}
+
+/* ---- replies --------------------------------------------------------------------------------- */
+
+/* The value of a field in an array of names and values; nil if there is none. */
+static struct reply field(const struct reply *map, const char *name) {
+    for (size_t i = 0; i + 1 < map->count; i += 2) {
+        const struct reply *key = &map->items[i];
+        if (key->type == REPLY_STRING && strcmp((const char *)key->text.data, name) == 0) {
+            return map->items[i + 1];
+        }
+    }
+    return (struct reply){.type = REPLY_NIL};
+}
+
+static int64_t checked(int64_t number) {
+    return number >= 0 && number <= MOST_FIGURE ? number : -1;
+}
+
+static int64_t number_field(const struct reply *map, const char *name) {
+    const struct reply value = field(map, name);
+    return value.type == REPLY_INTEGER ? checked(value.integer) : -1;
+}
+
+static void text_field(const struct reply *map, const char *name, char *out, size_t room) {
+    const struct reply value = field(map, name);
+    show_plainly(out, room, value.text.data, value.text.len);
+}
+
+/* Without data if there is no such field. */
+static struct resp_slice info_value(const char *info, const char *name) {
+    char start[64];
+    const int len = snprintf(start, sizeof start, "\n%s:", name);
+    const char *at = strstr(info, start);
+    return at == NULL ? (struct resp_slice){0}
+                      : (struct resp_slice){(const uint8_t *)at + len, strcspn(at + len, "\r\n")};
+}
+
+static int64_t info_number(const char *info, const char *name) {
+    const struct resp_slice value = info_value(info, name);
+    int64_t number = -1;
+    if (value.data == NULL || text_i64((const char *)value.data, value.len, &number) != RD_OK) {
+        return -1;
+    }
+    return checked(number);
+}
+
+/* Leaves `out` as it is if there is no such field. */
+static void info_text(const char *info, const char *name, char *out, size_t room) {
+    const struct resp_slice value = info_value(info, name);
+    if (value.data != NULL) {
+        show_plainly(out, room, value.data, value.len);
+    }
+}
+
+/* Sends a command of two words. NULL: there is no reply of that type, and `error` says why. */
+static const struct reply *ask(struct connection *connection, const char *command, const char *word,
+                               enum reply_type type, char error[REPORT_ERROR_BYTES]) {
+    const struct reply *reply = connection_error(connection) == NULL
+                                    ? connection_call(connection, command, word, NULL)
+                                    : NULL;
+    if (reply == NULL) {
+        snprintf(error, REPORT_ERROR_BYTES, "%s", connection_error(connection));
+        return NULL;
+    }
+    if (reply->type != type) {
+        char shown[256] = "something unexpected";
+        if (reply->type == REPLY_ERROR) {
+            show_plainly(shown, sizeof shown, reply->text.data, reply->text.len);
+        }
+        snprintf(error, REPORT_ERROR_BYTES, "%s %s was answered with: %s", command, word, shown);
+        return NULL;
+    }
+    return reply;
+}
+
+/* ---- one member ------------------------------------------------------------------------------ */
+
+static void add(int64_t *sum, int64_t number) {
+    if (number > 0 && *sum <= MOST_FIGURE) {
+        *sum += number;
+    }
+}
+
+static void sum_transfers(const struct reply *transfers, struct report_member *member) {
+    int64_t *figures = member->figures;
+    for (int i = FIGURE_TRANSFERS_IN; i <= FIGURE_TRANSFER_KEYS_DONE; i++) {
+        figures[i] = 0;
+    }
+    for (size_t i = 0; i < transfers->count; i++) {
+        const struct reply *transfer = &transfers->items[i];
+        char to[sizeof member->id];
+        text_field(transfer, "to", to, sizeof to);
+        figures[strcmp(to, member->id) == 0 ? FIGURE_TRANSFERS_IN : FIGURE_TRANSFERS_OUT]++;
+        add(&figures[FIGURE_TRANSFER_KEYS], number_field(transfer, "keys"));
+        add(&figures[FIGURE_TRANSFER_KEYS_DONE], number_field(transfer, "keys-done"));
+        figures[FIGURE_TRANSFER_BYTES_PER_S] = number_field(transfer, "bytes-per-s"); /* of all */
+        figures[FIGURE_TRANSFER_ETA_S] = number_field(transfer, "eta-s");
+    }
+}
+
+/* The sections are asked for one by one: a plain INFO would count the keys of the whole cluster. */
+static void ask_member(struct connection *connection, struct report_member *member) {
+    static const char *const sections[] = {"dynamo", "persistence"};
+    for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
+        const struct reply *info =
+            ask(connection, "INFO", sections[i], REPLY_STRING, member->error);
+        if (info == NULL) {
+            return;
+        }
+        const char *text = (const char *)info->text.data;
+        info_text(text, "strict_databases", member->strict, sizeof member->strict);
+        info_text(text, "strict_without_vote", member->without_vote, sizeof member->without_vote);
+        for (enum report_figure figure = 0; figure < FIGURE_TRANSFERS_IN; figure++) {
+            if (member->figures[figure] < 0) {
+                member->figures[figure] = info_number(text, cluster_report_figure_name(figure));
+            }
+        }
+    }
+    const struct reply *transfers =
+        ask(connection, "DYNCLUSTER", "TRANSFERS", REPLY_ARRAY, member->error);
+    if (transfers != NULL) {
+        sum_transfers(transfers, member);
+        member->answered = true;
+    }
+}
+
+static void visit_member(struct connection_options options, struct report_member *member) {
+    char address[sizeof member->address + 32];
+    const char *colon = strrchr(member->address, ':');
+    if (colon == NULL) {
+        snprintf(member->error, sizeof member->error, "its address is not known");
+        return;
+    }
+    const int host_len = (int)(colon - member->address);
+    const bool is_ipv6 = strchr(member->address, ':') != colon;
+    const long long port =
+        options.tls && member->tls_port > 0 ? member->tls_port : strtoll(colon + 1, NULL, 10);
+    snprintf(address, sizeof address, "%s%.*s%s:%lld", is_ipv6 ? "[" : "", host_len,
+             member->address, is_ipv6 ? "]" : "", port);
+    options.address = address;
+    struct connection *connection = connection_open(&options);
+    ask_member(connection, member);
+    connection_close(&connection);
+}
+
+/* ---- all members ----------------------------------------------------------------------------- */
+
+static void read_member(const struct reply *map, struct report_member *out) {
+    *out = (struct report_member){.partitions = number_field(map, "partitions"),
+                                  .heard_ms = number_field(map, "last-heard-ms"),
+                                  .tls_port = number_field(map, "tls-port")};
+    text_field(map, "id", out->id, sizeof out->id);
+    text_field(map, "address", out->address, sizeof out->address);
+    text_field(map, "zone", out->zone, sizeof out->zone);
+    text_field(map, "state", out->state, sizeof out->state);
+    text_field(map, "status", out->status, sizeof out->status);
+    for (int i = 0; i < FIGURE_COUNT; i++) {
+        out->figures[i] = -1;
+    }
+}
+
+static bool list_members(struct connection *connection, struct cluster_report *report,
+                         char error[REPORT_ERROR_BYTES]) {
+    const struct reply *nodes = ask(connection, "DYNCLUSTER", "NODES", REPLY_ARRAY, error);
+    if (nodes == NULL) {
+        return false;
+    }
+    report->members = nodes->count > 0 ? calloc(nodes->count, sizeof *report->members) : NULL;
+    if (report->members == NULL) {
+        snprintf(error, REPORT_ERROR_BYTES, "%s",
+                 nodes->count > 0 ? rd_err_text(RD_ENOMEM) : "the node lists no members");
+        return false;
+    }
+    for (size_t i = 0; i < nodes->count; i++) {
+        struct report_member *member = &report->members[report->count];
+        read_member(&nodes->items[i], member);
+        /* A removed member that still has partitions is shown until they are taken over. */
+        report->count += i == 0 || strcmp(member->status, "removed") != 0 || member->partitions > 0;
+    }
+    return true;
+}
+
+bool cluster_report_gather(const struct connection_options *from, struct cluster_report *out,
+                           char error[REPORT_ERROR_BYTES]) {
+    *out = (struct cluster_report){0};
+    struct connection *connection = connection_open(from);
+    const bool listed = list_members(connection, out, error);
+    if (listed) {
+        ask_member(connection, &out->members[0]);
+    }
+    connection_close(&connection);
+    for (size_t i = 1; i < out->count; i++) {
+        struct report_member *member = &out->members[i];
+        if (strcmp(member->state, "up") == 0 && strcmp(member->status, "removed") != 0) {
+            visit_member(*from, member);
+        }
+    }
+    return listed;
+}
+
+void cluster_report_free(struct cluster_report *report) {
+    free(report->members);
+    buf_free(&report->problems);
+    *report = (struct cluster_report){0};
+}

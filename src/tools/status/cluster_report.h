@@ -1,0 +1,67 @@
+/* What `redynamo-tools status` finds out: the members as one node sees them, what each of them says
+ * of itself, and what needs attention. */
+#ifndef RD_TOOLS_STATUS_CLUSTER_REPORT_H
+#define RD_TOOLS_STATUS_CLUSTER_REPORT_H
+
+#include "base/buf.h"
+#include "tools/connection.h"
+
+#define REPORT_ERROR_BYTES 512
+
+/* Figures that a member tells of itself. Most are the fields of INFO with the same names. */
+enum report_figure {
+    FIGURE_CLUSTER_OPEN,
+    FIGURE_PARTITIONS,
+    FIGURE_PARTITIONS_WITHOUT_QUORUM,
+    FIGURE_MEMBERS_UP,
+    FIGURE_DISK_TOTAL_BYTES,
+    FIGURE_DISK_FREE_BYTES,
+    FIGURE_DISK_RESERVE_BYTES,
+    FIGURE_DISK_FULL,
+    FIGURE_STORE_WRITABLE,
+    FIGURE_STORE_ERRORS,
+    FIGURE_CORRUPT_ROWS,
+    FIGURE_CLOCKS_WRONG,
+    FIGURE_HINTS_PENDING,
+    FIGURE_TRANSFERS_IN, /* from here on: sums over DYNCLUSTER TRANSFERS */
+    FIGURE_TRANSFERS_OUT,
+    FIGURE_TRANSFER_KEYS, /* of the partitions still to move, as far as they have been counted */
+    FIGURE_TRANSFER_KEYS_DONE,
+    FIGURE_TRANSFER_BYTES_PER_S,
+    FIGURE_TRANSFER_ETA_S,
+    FIGURE_COUNT
+};
+
+/* Texts are safe to print (base/show.h). */
+struct report_member {
+    char id[48], address[272], zone[272], state[16], status[16];
+    int64_t partitions, heard_ms, tls_port;
+    bool answered;
+    char error[REPORT_ERROR_BYTES];      /* why it has not; empty if it was not asked */
+    int64_t figures[FIGURE_COUNT];       /* -1: not known */
+    char strict[256], without_vote[256]; /* numbers of databases, with commas */
+};
+
+struct cluster_report {
+    struct report_member *members; /* owned; the first is the node that was asked for the list */
+    size_t count;
+    struct buf problems; /* sentences with advice, each ended by a zero; empty: all is well */
+};
+
+/* Asks the node at from->address for the members, and then each one that is up, with the same
+ * options. Members that were removed and hold nothing are left out, except that node itself.
+ * False: there is no list, and
+ * `error` says why. Free `out` with cluster_report_free either way. */
+bool cluster_report_gather(const struct connection_options *from, struct cluster_report *out,
+                           char error[REPORT_ERROR_BYTES]);
+
+/* Fills report->problems from the members. Error: RD_ENOMEM. */
+enum rd_err cluster_report_advise(struct cluster_report *report);
+
+/* The name of a figure, such as "hints_pending". Static. */
+const char *cluster_report_figure_name(enum report_figure figure);
+
+/* Frees what it owns. */
+void cluster_report_free(struct cluster_report *report);
+
+#endif

@@ -1,0 +1,120 @@
+/* What is wrong in a cluster, and what to do about it: the table of doc/operate/health.md as a
+ * program. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/status/cluster_report.h"
+
+#define LOW_RESERVES 3 /* with less free space than so many reserves the node's log warns, too */
+
+/* The sentences about one member. */
+struct advice {
+    const struct report_member *member;
+    struct buf *problems;
+    enum rd_err err; /* the first */
+};
+
+__attribute__((format(printf, 2, 3))) static void say(struct advice *advice, const char *format,
+                                                      ...) {
+    char text[2 * REPORT_ERROR_BYTES];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    if (advice->err == RD_OK) {
+        advice->err = buf_printf(advice->problems, "%s %s%c", advice->member->address, text, 0);
+    }
+}
+
+static void advise_on_membership(struct advice *advice) {
+    const struct report_member *member = advice->member;
+    if (strcmp(member->status, "removed") == 0) {
+        say(advice, "was removed, and the others are taking over its partitions. Wait.");
+    } else if (strcmp(member->state, "down") == 0) {
+        say(advice,
+            "is down. Start it. If it is lost, start an empty node and send that DYNCLUSTER "
+            "REPLACE %.8s (doc/operate/replace-node.md).",
+            member->id);
+    } else if (strcmp(member->state, "up") != 0) {
+        say(advice, "is not responding. Check its process, its load and the network.");
+    } else if (!member->answered) {
+        say(advice, "is up, but could not be asked: %s. Check its port and users.", member->error);
+    } else if (strcmp(member->status, "member") != 0) {
+        say(advice, "is %s. Keep all nodes running until that has ended.", member->status);
+    } else if (member->figures[FIGURE_TRANSFERS_IN] + member->figures[FIGURE_TRANSFERS_OUT] > 0) {
+        say(advice, "has partitions to move. Keep all nodes running until they have moved.");
+    }
+}
+
+static void advise_on_service(struct advice *advice, int64_t members_up) {
+    const int64_t *figures = advice->member->figures;
+    if (figures[FIGURE_CLUSTER_OPEN] == 0) {
+        say(advice, "serves no requests. Its log says why, and so does its answer to a GET.");
+    } else if (figures[FIGURE_PARTITIONS_WITHOUT_QUORUM] > 0) {
+        say(advice,
+            "has no quorum in %" PRId64 " partitions, whose requests fail. Bring members back.",
+            figures[FIGURE_PARTITIONS_WITHOUT_QUORUM]);
+    }
+    if (figures[FIGURE_MEMBERS_UP] < members_up) {
+        say(advice,
+            "reaches only %" PRId64 " of the %" PRId64 " members that are up. Check the network "
+            "between the nodes.",
+            figures[FIGURE_MEMBERS_UP], members_up);
+    }
+    if (advice->member->without_vote[0] != 0) {
+        say(advice,
+            "has no vote yet in strict database %s. It gets one when all other home replicas are "
+            "online.",
+            advice->member->without_vote);
+    }
+    if (figures[FIGURE_HINTS_PENDING] > 0) {
+        say(advice,
+            "keeps %" PRId64 " hints. It delivers them when their members are up; DYNCLUSTER HINTS "
+            "names these.",
+            figures[FIGURE_HINTS_PENDING]);
+    }
+    if (figures[FIGURE_CLOCKS_WRONG] > 0) {
+        say(advice, "sees a clock that is a second or more off. Its log names the machine: check "
+                    "NTP there.");
+    }
+}
+
+static void advise_on_disk(struct advice *advice) {
+    const int64_t *figures = advice->member->figures;
+    if (figures[FIGURE_DISK_FULL] > 0) {
+        say(advice, "has a full disk. Make space, or add a node (doc/operate/sizing.md).");
+    } else if (figures[FIGURE_STORE_WRITABLE] == 0) {
+        say(advice, "has a disk that rejects writes. Its log says why.");
+    } else if (figures[FIGURE_DISK_FREE_BYTES] >= 0 &&
+               figures[FIGURE_DISK_FREE_BYTES] <
+                   LOW_RESERVES * figures[FIGURE_DISK_RESERVE_BYTES]) {
+        say(advice, "is low on disk space. Make space, or add a node (doc/operate/sizing.md).");
+    }
+    if (figures[FIGURE_STORE_ERRORS] > 0) {
+        say(advice,
+            "has had %" PRId64 " disk errors since its start. See its log and that of its machine.",
+            figures[FIGURE_STORE_ERRORS]);
+    }
+    if (figures[FIGURE_CORRUPT_ROWS] > 0) {
+        say(advice, "has read damaged rows. The other replicas repair them; replace its disk.");
+    }
+}
+
+enum rd_err cluster_report_advise(struct cluster_report *report) {
+    struct advice advice = {.member = &report->members[0], .problems = &report->problems};
+    if (strcmp(advice.member->status, "removed") == 0) {
+        say(&advice, "was removed or replaced, so its view is outdated. Ask another node.");
+        return advice.err;
+    }
+    for (size_t i = 0; i < report->count; i++) {
+        advice.member = &report->members[i];
+        advise_on_membership(&advice);
+        if (advice.member->answered) {
+            advise_on_service(&advice, report->members[0].figures[FIGURE_MEMBERS_UP]);
+            advise_on_disk(&advice);
+        }
+    }
+    return advice.err;
+}

@@ -1,0 +1,191 @@
+/* redynamo-tools status: prints a cluster_report as a table, or as JSON. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "tools/status/cluster_report.h"
+#include "tools/tool.h"
+
+#define ANSWER_S 5 /* a node that is silent for so long is reported */
+#define CELL_BYTES 48
+#define ROW "%-*s  %-8.8s  %-7s  %-7s  %5s  %9s  %9s  %7s  %s\n"
+
+/* The problem behind `previous`, or with NULL the first; NULL: there is no more. */
+static const char *next_problem(const struct cluster_report *report, const char *previous) {
+    const char *first = (const char *)buf_data(&report->problems);
+    const size_t at = previous == NULL ? 0 : (size_t)(previous - first) + strlen(previous) + 1;
+    return at < buf_len(&report->problems) ? first + at : NULL;
+}
+
+/* ---- for people ------------------------------------------------------------------------------ */
+
+/* These write a cell of the table and return it, or return "-" for a figure that is not known. */
+static const char *count_cell(int64_t count, char out[CELL_BYTES]) {
+    snprintf(out, CELL_BYTES, "%" PRId64, count);
+    return count < 0 ? "-" : out;
+}
+
+static const char *percent_cell(int64_t part, int64_t whole, char out[CELL_BYTES]) {
+    if (part < 0 || whole <= 0) {
+        return "-";
+    }
+    snprintf(out, CELL_BYTES, "%.0f%%", 100 * (double)part / (double)whole);
+    return out;
+}
+
+static const char *bytes_cell(int64_t bytes, char out[CELL_BYTES]) {
+    static const char *const units[] = {"KB", "MB", "GB", "TB"};
+    double size = (double)bytes / 1024;
+    size_t unit = 0;
+    for (; size >= 1024 && unit + 1 < sizeof units / sizeof units[0]; unit++) {
+        size /= 1024;
+    }
+    snprintf(out, CELL_BYTES, "%.1f %s", size, units[unit]);
+    return bytes < 0 ? "-" : out;
+}
+
+static void print_row(const struct report_member *member, int width, int64_t partitions) {
+    const int64_t *figures = member->figures;
+    const int64_t free_bytes = figures[FIGURE_DISK_FREE_BYTES];
+    const int64_t total_bytes = figures[FIGURE_DISK_TOTAL_BYTES];
+    char cells[4][CELL_BYTES];
+    printf(ROW, width, member->address, member->id, member->state, member->status,
+           percent_cell(member->partitions, partitions, cells[0]),
+           percent_cell(total_bytes - free_bytes, total_bytes, cells[1]),
+           bytes_cell(free_bytes, cells[2]), count_cell(figures[FIGURE_HINTS_PENDING], cells[3]),
+           member->zone[0] != 0 ? member->zone : "-");
+}
+
+static void print_transfers(const struct report_member *member) {
+    const int64_t *figures = member->figures;
+    char rate[CELL_BYTES];
+    printf("%s has %" PRId64 " partitions to receive and %" PRId64 " to give: %" PRId64
+           " of %" PRId64 " keys moved, %s/s",
+           member->address, figures[FIGURE_TRANSFERS_IN], figures[FIGURE_TRANSFERS_OUT],
+           figures[FIGURE_TRANSFER_KEYS_DONE], figures[FIGURE_TRANSFER_KEYS],
+           bytes_cell(figures[FIGURE_TRANSFER_BYTES_PER_S], rate));
+    if (figures[FIGURE_TRANSFER_ETA_S] >= 0) {
+        printf(", about %" PRId64 " s left", figures[FIGURE_TRANSFER_ETA_S]);
+    }
+    printf(".\n");
+}
+
+static void print_screen(const struct cluster_report *report) {
+    int width = (int)strlen("ADDRESS");
+    for (size_t i = 0; i < report->count; i++) {
+        const int len = (int)strlen(report->members[i].address);
+        width = len > width ? len : width;
+    }
+    printf(ROW, width, "ADDRESS", "ID", "STATE", "STATUS", "SHARE", "DISK USED", "DISK FREE",
+           "HINTS", "ZONE");
+    for (size_t i = 0; i < report->count; i++) {
+        print_row(&report->members[i], width, report->members[0].figures[FIGURE_PARTITIONS]);
+    }
+    if (report->members[0].strict[0] != 0) {
+        printf("\nStrict databases: %s\n", report->members[0].strict);
+    }
+    const char *gap = "\n";
+    for (size_t i = 0; i < report->count; i++) {
+        const int64_t *figures = report->members[i].figures;
+        if (figures[FIGURE_TRANSFERS_IN] + figures[FIGURE_TRANSFERS_OUT] > 0) {
+            printf("%s", gap);
+            print_transfers(&report->members[i]);
+            gap = "";
+        }
+    }
+    printf("\n%s\n", buf_len(&report->problems) == 0 ? "All is well." : "Needs attention:");
+    for (const char *at = next_problem(report, NULL); at != NULL; at = next_problem(report, at)) {
+        printf("- %s\n", at);
+    }
+}
+
+/* ---- for programs ---------------------------------------------------------------------------- */
+
+/* The texts of a report have no control characters. */
+static void print_string(const char *before, const char *text) {
+    printf("%s\"", before);
+    for (; *text != 0; text++) {
+        printf("%s%c", *text == '"' || *text == '\\' ? "\\" : "", *text);
+    }
+    printf("\"");
+}
+
+static void print_number(const char *name, int64_t number) {
+    char cell[CELL_BYTES];
+    printf(", \"%s\": %s", name, number < 0 ? "null" : count_cell(number, cell));
+}
+
+static void print_object(const struct report_member *member) {
+    print_string("{\"id\": ", member->id);
+    print_string(", \"address\": ", member->address);
+    print_string(", \"zone\": ", member->zone);
+    print_string(", \"state\": ", member->state);
+    print_string(", \"status\": ", member->status);
+    printf(", \"answered\": %s", member->answered ? "true" : "false");
+    print_number("partitions_owned", member->partitions);
+    print_number("last_heard_ms", member->heard_ms);
+    for (enum report_figure figure = 0; figure < FIGURE_COUNT; figure++) {
+        print_number(cluster_report_figure_name(figure), member->figures[figure]);
+    }
+    print_string(", \"strict_databases\": ", member->strict);
+    print_string(", \"strict_without_vote\": ", member->without_vote);
+    printf("}");
+}
+
+static void print_json(const struct cluster_report *report) {
+    const char *first = next_problem(report, NULL);
+    printf("{\"ok\": %s,\n \"problems\": [", first == NULL ? "true" : "false");
+    for (const char *at = first; at != NULL; at = next_problem(report, at)) {
+        print_string(at == first ? "\n  " : ",\n  ", at);
+    }
+    printf("],\n \"members\": [");
+    for (size_t i = 0; i < report->count; i++) {
+        printf(i == 0 ? "\n  " : ",\n  ");
+        print_object(&report->members[i]);
+    }
+    printf("]}\n");
+}
+
+/* ---- the subcommand -------------------------------------------------------------------------- */
+
+static enum tool_status fail(const char *why) {
+    fprintf(stderr, "redynamo-tools: %s\n", why);
+    return TOOL_FAILED;
+}
+
+static enum tool_status print_report(struct cluster_report *report, bool json) {
+    const enum rd_err err = cluster_report_advise(report);
+    if (err != RD_OK) {
+        return fail(rd_err_text(err));
+    }
+    (json ? print_json : print_screen)(report);
+    if (fflush(stdout) != 0 || ferror(stdout)) {
+        return fail("cannot write to the standard output");
+    }
+    return buf_len(&report->problems) == 0 ? TOOL_DONE : TOOL_PARTLY;
+}
+
+enum tool_status tool_report(int count, char **args) {
+    struct connection_options from = {.password = getenv("REDISCLI_AUTH"), .silence_s = ANSWER_S};
+    bool json = false;
+    for (int at = 0; at < count;) {
+        if (strcmp(args[at], "--from") == 0 && at + 1 < count) {
+            from.address = args[at + 1];
+            at += 2;
+        } else if (strcmp(args[at], "--json") == 0) {
+            json = true;
+            at++;
+        } else if (!connection_take_option(&from, "--", count, args, &at)) {
+            return TOOL_USAGE;
+        }
+    }
+    if (from.address == NULL) {
+        return TOOL_USAGE;
+    }
+    struct cluster_report report;
+    char error[REPORT_ERROR_BYTES];
+    const enum tool_status status =
+        cluster_report_gather(&from, &report, error) ? print_report(&report, json) : fail(error);
+    cluster_report_free(&report);
+    return status;
+}

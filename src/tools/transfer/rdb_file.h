@@ -1,0 +1,56 @@
+/* An RDB file of Redis or Valkey, one key after the other.
+ *
+ * This only finds where each value ends. A value has the same bytes as in a DUMP payload, so
+ * RESTORE decodes it (exec/types/rdb/rdb_collection.h). Nothing is allocated for a count or a
+ * length that the file claims. */
+#ifndef RD_TOOLS_TRANSFER_RDB_FILE_H
+#define RD_TOOLS_TRANSFER_RDB_FILE_H
+
+#include "exec/types/rdb/rdb_string.h"
+#include "resp/slice.h"
+
+/* What to do about append-only files. */
+#define RDB_FILE_AOF_ADVICE                                                                        \
+    "Name the folder that has the manifest, or the single file of Redis 6, which ends in .aof"
+
+struct rdb_file {
+    unsigned version;
+    bool is_aof_base;   /* it says that it is the first of several append-only files */
+    uint64_t stream_db; /* the database in which the replication stream behind it begins */
+    char error[384];    /* after RD_ECORRUPT: what is wrong, to be put behind the file's name */
+    /* The rest is private. */
+    const uint8_t *start;
+    struct rdb_reader r;
+    uint64_t db, longest_bytes;
+    bool has_checksum, is_preamble, failed;
+};
+
+/* A key, or a library of functions. The bytes are borrowed from the file. */
+struct rdb_entry {
+    bool is_library;        /* then only `name` is set, and is its code */
+    struct rdb_reader name; /* for rdb_read_string */
+    uint64_t db;
+    int64_t expires_ms; /* since 1970; -1: never */
+    uint8_t type;       /* enum rdb_type */
+    struct resp_slice value;
+    uint64_t longest_bytes; /* of the strings in `value`, once they are decompressed */
+};
+
+/* Checks the version, the checksum and the structure of the whole file, whose `bytes` must stay,
+ * and goes to its beginning. Error: RD_ECORRUPT. */
+enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out);
+
+/* The length of the RDB file with which an append-only file begins, for rdb_file_open; 0: it begins
+ * with none. If its end cannot be found, all bytes count. */
+size_t rdb_file_preamble_bytes(struct resp_slice bytes);
+
+/* The next entry. Errors: RD_ENOTFOUND (the end); RD_ECORRUPT (the bytes have changed). */
+enum rd_err rdb_file_next(struct rdb_file *file, struct rdb_entry *out);
+
+/* The length of the longest string in a payload of DUMP, once it is decompressed; 0: not known. */
+uint64_t rdb_file_longest_string(struct resp_slice payload);
+
+/* How much of the file has been read, from 0 to 1. */
+double rdb_file_share(const struct rdb_file *file);
+
+#endif

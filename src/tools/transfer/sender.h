@@ -1,0 +1,67 @@
+/* A destination (transfer.h) that is a running cluster. Commands are sent a batch at a time. Those
+ * that the cluster cannot take at the moment are sent again after a pause, so each must be safe to
+ * repeat; if that goes on for 20 seconds, the transfer stops. */
+#ifndef RD_TOOLS_TRANSFER_SENDER_H
+#define RD_TOOLS_TRANSFER_SENDER_H
+
+#include "base/arena.h"
+#include "tools/transfer/transfer.h"
+
+#define SENDER_BATCH_COMMANDS 256
+#define SENDER_REASON_BYTES 256
+
+struct sender_command {
+    int kind;         /* for the caller, who sees it again with the reply */
+    bool may_be_done; /* set by the sender: an earlier try got -UNKNOWN */
+    size_t count;
+    struct resp_slice words[TRANSFER_MOST_WORDS];
+    const struct resp_slice *many; /* set by sender_call: sent in place of `words` */
+};
+
+/* The first member of its user's own struct. Begins zeroed, but for the first two fields. */
+struct sender {
+    struct transfer transfer; /* first */
+    /* Is given the last reply to each command. */
+    void (*note_reply)(struct sender *sender, const struct sender_command *command,
+                       const struct reply *reply);
+    struct connection *connection; /* owned; may be used for other commands after sender_flush */
+    const char *address;
+    uint64_t bulk_bytes; /* the server closes a connection that sends a longer word */
+    uint64_t unknowns;   /* so many tries have got -UNKNOWN */
+    bool has_given_up;   /* the transfer has stopped because the errors did not pass */
+    struct sender_command batch[SENDER_BATCH_COMMANDS];
+    size_t count, bytes; /* of the batch */
+    struct arena words;  /* of the batch */
+};
+
+/* Connects. False: that has failed, and the transfer has stopped. To be closed in either case. */
+bool sender_open(struct sender *sender, const struct connection_options *to);
+
+/* False, with the reason: it is of no use to send a word of that length. */
+bool sender_fits(const struct sender *sender, uint64_t bytes, char reason[SENDER_REASON_BYTES]);
+
+/* Copies a command, and sends it now or with later ones. */
+void sender_add(struct sender *sender, struct sender_command command);
+
+/* Sends a command of any number of words, and flushes. `noted` is what note_reply is given. */
+void sender_call(struct sender *sender, struct sender_command noted, size_t count,
+                 const struct resp_slice *words);
+
+/* After sender_flush: sends a command that reads `key`, again and again as the others. The reply is
+ * borrowed until the next command. NULL: the transfer has stopped. */
+const struct reply *sender_ask(struct sender *sender, const char *command, struct resp_slice key);
+
+/* The same for any command that is safe to repeat. */
+const struct reply *sender_request(struct sender *sender, size_t count,
+                                   const struct resp_slice *words);
+
+/* True for errors that say nothing against the command itself. */
+bool sender_is_passing(struct resp_slice error);
+
+/* Returns when all commands have been answered, or the transfer has stopped. */
+void sender_flush(struct sender *sender);
+
+/* Sends what is left, and closes. */
+void sender_close(struct sender *sender);
+
+#endif

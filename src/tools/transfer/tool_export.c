@@ -1,0 +1,219 @@
+/* redynamo-tools export: writes the keys and functions of a cluster as commands for
+ * redis-cli --pipe.
+ *
+ * Redis and Valkey do not read each other's payloads of hashes whose fields expire. Such a hash is
+ * written as a plain one, followed by HPEXPIREAT, which both have. Nor do all of them read the same
+ * listpacks: a stream that has none which all read is written as XADDs. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "exec/types/rdb/rdb_collection.h"
+#include "exec/types/rdb/rdb_packed.h"
+#include "exec/types/rdb/rdb_stream.h"
+#include "exec/types/rdb/rdb_types.h"
+#include "replication/values/stream/stream.h"
+#include "tools/transfer/pieces.h"
+#include "tools/transfer/transfer_sources.h"
+
+#define WRITE_BYTES 65536
+#define BULK_BYTES ((uint64_t)16 << 20) /* any Redynamo, and Redis, take that by default */
+#define REDIS_DATABASES 16              /* by default */
+
+struct export {
+    struct transfer transfer; /* first */
+    uint64_t db;              /* that the commands so far have selected */
+    struct buf out;
+    uint64_t keys, libraries; /* that are counted when `out` has been written */
+};
+
+static void flush(struct export *export) {
+    while (buf_len(&export->out) > 0 && transfer_goes_on(&export->transfer)) {
+        ssize_t written = write(STDOUT_FILENO, buf_data(&export->out), buf_len(&export->out));
+        if (written < 0) {
+            transfer_fail(&export->transfer, "cannot write the output: %s", strerror(errno));
+        } else {
+            buf_consume(&export->out, (size_t)written);
+        }
+    }
+    if (transfer_goes_on(&export->transfer)) {
+        export->transfer.keys += export->keys;
+        export->transfer.libraries += export->libraries;
+    }
+    export->keys = export->libraries = 0;
+}
+
+static void put_command(struct export *export, size_t count, const struct resp_slice *words) {
+    if (connection_encode(&export->out, count, words) != RD_OK) {
+        transfer_fail(&export->transfer, "%s", rd_err_text(RD_ENOMEM));
+    }
+    if (buf_len(&export->out) >= WRITE_BYTES) {
+        flush(export);
+    }
+}
+
+static void put_restore(struct export *export, const struct transfer_key *key) {
+    char number[TRANSFER_NUMBER_BYTES];
+    struct resp_slice words[TRANSFER_MOST_WORDS] = {resp_slice_text("SELECT")};
+    if (key->db != export->db) {
+        if (key->db >= REDIS_DATABASES) {
+            fprintf(stderr,
+                    "Database %" PRIu64 " has keys. Give Redis more databases than that before you "
+                    "load them: else they overwrite keys of another database.\n",
+                    key->db);
+        }
+        export->db = key->db;
+        words[1] = transfer_number(number, key->db);
+        put_command(export, 2, words);
+    }
+    put_command(export, transfer_restore_words(&export->transfer, key, number, words), words);
+}
+
+static void put_field_time(struct export *export, struct resp_slice key,
+                           const struct element *field) {
+    char time[TRANSFER_NUMBER_BYTES];
+    const struct resp_slice words[] = {resp_slice_text("HPEXPIREAT"),
+                                       key,
+                                       transfer_number(time, field->expires_ms),
+                                       resp_slice_text("FIELDS"),
+                                       resp_slice_text("1"),
+                                       field->name};
+    put_command(export, sizeof words / sizeof words[0], words);
+}
+
+static enum rd_err put_timed_hash(struct export *export, struct transfer_key key) {
+    struct elements timed;
+    struct elements plain;
+    struct buf payload = {0};
+    elements_init(&timed, KIND_STRING, 0);
+    elements_init(&plain, KIND_HASH, 0);
+    enum rd_err err = rdb_restore_elements(key.payload, TRANSFER_MOST_STRING_BYTES, &timed);
+    for (uint32_t i = 0; err == RD_OK && i < elements_count(&timed); i++) {
+        const struct element *field = elements_at(&timed, i);
+        err = elements_put(&plain, field->name, field->value, 0);
+    }
+    err = err == RD_OK ? rdb_dump_elements(&plain, &payload) : err;
+    if (err == RD_OK) {
+        key.payload = resp_slice_of(&payload);
+        put_restore(export, &key);
+    }
+    for (uint32_t i = 0; err == RD_OK && i < elements_count(&timed); i++) {
+        if (elements_at(&timed, i)->expires_ms != 0) {
+            put_field_time(export, key.name, elements_at(&timed, i));
+        }
+    }
+    buf_free(&payload);
+    elements_free(&plain);
+    elements_free(&timed);
+    return err;
+}
+
+/* ---- streams --------------------------------------------------------------------------------- */
+
+static bool is_portable(const struct elements *stream) {
+    for (uint32_t i = stream_first(stream); i < elements_count(stream); i++) {
+        struct stream_strings strings;
+        struct resp_slice string;
+        bool is_open = stream_strings_open(elements_at(stream, i)->value, &strings);
+        while (is_open && stream_strings_next(&strings, &string)) {
+            if (!rdb_listpack_is_portable(string.len)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+/* Also true if it cannot be read: that is reported when it is to go in pieces. */
+static bool is_unportable_stream(struct resp_slice payload) {
+    struct elements stream;
+    if (payload.len == 0 || payload.data[0] != RDB_STREAM_7_0) { /* as Redynamo dumps it */
+        return false;
+    }
+    elements_init(&stream, KIND_STRING, 0);
+    const bool is_read =
+        rdb_restore_elements(payload, TRANSFER_MOST_STRING_BYTES, &stream) == RD_OK;
+    const bool is_unportable = !is_read || !is_portable(&stream);
+    elements_free(&stream);
+    return is_unportable;
+}
+
+/* ---- keys and libraries ---------------------------------------------------------------------- */
+
+static enum rd_err put_whole(struct export *export, const struct transfer_key *key) {
+    if (key->payload.len > 0 && key->payload.data[0] == RDB_HASH_TIMED) {
+        return put_timed_hash(export, *key);
+    }
+    put_restore(export, key);
+    return RD_OK;
+}
+
+static enum rd_err put_pieces(struct export *export, struct transfer_key key) {
+    struct elements elements;
+    struct pieces pieces = {.name = key.name,
+                            .expires_ms = key.expires_ms,
+                            .elements = &elements,
+                            .has_no_scripts = true};
+    struct buf first = {0};
+    elements_init(&elements, KIND_STRING, 0);
+    enum rd_err err = rdb_restore_elements(key.payload, TRANSFER_MOST_STRING_BYTES, &elements);
+    err = err == RD_OK ? pieces_first(&pieces, BULK_BYTES, &first) : err;
+    key.payload = resp_slice_of(&first);
+    err = err == RD_OK ? put_whole(export, &key) : err;
+    for (size_t count; err == RD_OK && (count = pieces_next(&pieces)) > 0;) {
+        put_command(export, count, pieces.words);
+    }
+    err = err == RD_OK ? pieces.err : err;
+    buf_free(&first);
+    pieces_free(&pieces);
+    elements_free(&elements);
+    return err;
+}
+
+static void take_key(struct transfer *transfer, const struct transfer_key *key) {
+    struct export *export = (struct export *)transfer;
+    enum rd_err err = pieces_are_due(key->payload) || is_unportable_stream(key->payload)
+                          ? put_pieces(export, *key)
+                          : put_whole(export, key);
+    if (err == RD_OK) {
+        export->keys++;
+    } else {
+        transfer_leave_key(transfer, key->db, key->name, rd_err_text(err));
+    }
+}
+
+static void take_library(struct transfer *transfer, struct resp_slice code) {
+    struct resp_slice words[TRANSFER_MOST_WORDS];
+    struct export *export = (struct export *)transfer;
+    put_command(export, transfer_load_words(transfer, code, words), words);
+    export->libraries++;
+}
+
+enum tool_status tool_export(int count, char **args) {
+    struct export export = {
+        .transfer = {
+            .take_key = take_key, .take_library = take_library, .list = stderr, .replace = true}};
+    struct connection_options from = {.password = getenv("REDISCLI_AUTH")};
+    for (int at = 0; at < count;) {
+        if (strcmp(args[at], "--from") == 0 && at + 1 < count) {
+            from.address = args[at + 1];
+            at += 2;
+        } else if (!connection_take_option(&from, "--", count, args, &at)) {
+            return TOOL_USAGE;
+        }
+    }
+    if (from.address == NULL) {
+        return TOOL_USAGE;
+    }
+    if (isatty(STDOUT_FILENO)) {
+        fprintf(stderr, "redynamo-tools: the output is binary; send it to a file, or to "
+                        "redis-cli --pipe\n");
+        return TOOL_USAGE;
+    }
+    transfer_from_server(&export.transfer, &from);
+    flush(&export);
+    buf_free(&export.out);
+    return transfer_end(&export.transfer, "Exported");
+}

@@ -1,0 +1,170 @@
+/* A running server as the source of a transfer; see transfer.h. It is only read, with SCAN and
+ * DUMP, so it may be Redis, Valkey or Redynamo, and needs no right to replicate. */
+#include "base/arena.h"
+#include "store/common/timing.h"
+#include "tools/transfer/rdb_file.h"
+#include "tools/transfer/scan_key.h"
+#include "tools/transfer/transfer_sources.h"
+
+struct source {
+    struct transfer *transfer;
+    struct connection *connection;
+    bool has_times;    /* it knows PEXPIRETIME, as Redis does from 7.0 on; else PTTL is asked */
+    uint64_t asked_ms; /* the wall-clock time at which the keys at hand were asked for */
+    uint64_t db;
+    uint64_t seen, expected; /* keys */
+};
+
+static bool select_db(struct source *source, uint64_t db) {
+    source->db = db;
+    return transfer_select(source->transfer, source->connection, db);
+}
+
+/* ---- libraries ------------------------------------------------------------------------------- */
+
+void transfer_libraries_from(struct transfer *transfer, struct connection *connection) {
+    const struct reply *reply = connection_call(connection, "FUNCTION", "LIST", "WITHCODE", NULL);
+    if (connection_error_has(reply, "unknown command") ||
+        !transfer_demand(transfer, connection, reply, REPLY_ARRAY, "FUNCTION LIST")) {
+        return;
+    }
+    for (size_t i = 0; i < reply->count && transfer_goes_on(transfer); i++) {
+        const struct reply *fields = reply->items[i].items;
+        for (size_t k = 0; k + 1 < reply->items[i].count; k += 2) {
+            if (strcmp((const char *)fields[k].text.data, "library_code") == 0) {
+                transfer->take_library(transfer, fields[k + 1].text);
+            }
+        }
+    }
+}
+
+/* ---- keys ------------------------------------------------------------------------------------ */
+
+/* A key that SCAN has found. */
+struct found_key {
+    struct transfer_key key;
+    const char *dump_error; /* in the arena of its batch; NULL: DUMP has not failed */
+};
+
+/* The expiry that a reply to PEXPIRETIME or PTTL means. PTTL counts from when it was asked: its
+ * reply may be read much later, if the cluster has kept us waiting for the keys before it. */
+static uint64_t expiry_of(const struct source *source, uint64_t reply_ms) {
+    uint64_t ms = reply_ms + (source->has_times ? 0 : source->asked_ms);
+    return ms < INT64_MAX ? ms : INT64_MAX;
+}
+
+/* Receives the two replies about a key. One that has gone meanwhile is passed over. */
+static void hand_key(struct source *source, struct found_key *found, struct arena *arena) {
+    enum { NO_KEY = -2 };
+    struct transfer *transfer = source->transfer;
+    struct transfer_key key = found->key;
+    const struct reply *reply = connection_receive(source->connection);
+    bool is_wanted = reply != NULL && reply->type == REPLY_INTEGER && reply->integer != NO_KEY;
+    if (is_wanted && reply->integer >= 0) {
+        key.expires_ms = expiry_of(source, (uint64_t)reply->integer);
+    } else if (reply != NULL && reply->type == REPLY_ERROR) {
+        transfer_leave_key(transfer, key.db, key.name, (const char *)reply->text.data);
+    }
+    reply = connection_receive(source->connection);
+    if (!transfer_is_connected(transfer, source->connection) || !is_wanted) {
+        return;
+    }
+    if (reply->type == REPLY_ERROR) {
+        *found = (struct found_key){key, arena_copy(arena, reply->text.data, reply->text.len + 1)};
+        if (found->dump_error == NULL) {
+            transfer_fail(transfer, "%s", rd_err_text(RD_ENOMEM));
+        }
+    } else if (reply->text.len > 0) {
+        key.payload = reply->text;
+        key.longest_bytes = rdb_file_longest_string(key.payload);
+        transfer->take_key(transfer, &key);
+    }
+}
+
+/* Redynamo refuses to DUMP a very large collection, or takes too long for it. */
+static void hand_undumped(struct source *source, struct found_key found) {
+    char reason[SCAN_KEY_REASON_BYTES];
+    struct buf payload = {0};
+    snprintf(reason, sizeof reason, "%s", found.dump_error);
+    if (!scan_key(source->connection, found.key.name, &payload, reason)) {
+        transfer_leave_key(source->transfer, found.key.db, found.key.name, reason);
+    } else if (buf_len(&payload) > 0) {
+        found.key.payload = resp_slice_of(&payload);
+        source->transfer->take_key(source->transfer, &found.key);
+    }
+    buf_free(&payload);
+}
+
+static void hand_keys(struct source *source, const struct reply *found) {
+    struct arena arena = {0}; /* `found` lasts only until the next reply */
+    size_t count = found->count;
+    struct found_key *keys = arena_calloc(&arena, count, sizeof *keys);
+    bool is_copied = keys != NULL;
+    source->asked_ms = timing_wall_ms();
+    for (size_t i = 0; i < count && is_copied; i++) {
+        const struct resp_slice name = found->items[i].text;
+        const struct resp_slice time[] = {
+            resp_slice_text(source->has_times ? "PEXPIRETIME" : "PTTL"), name};
+        const struct resp_slice dump[] = {resp_slice_text("DUMP"), name};
+        connection_send(source->connection, 2, time);
+        connection_send(source->connection, 2, dump);
+        keys[i].key = (struct transfer_key){
+            .db = source->db, .name = {arena_copy(&arena, name.data, name.len), name.len}};
+        is_copied = keys[i].key.name.data != NULL;
+    }
+    if (!is_copied) {
+        transfer_fail(source->transfer, "%s", rd_err_text(RD_ENOMEM));
+    }
+    for (size_t i = 0; is_copied && i < count && transfer_goes_on(source->transfer); i++) {
+        hand_key(source, &keys[i], &arena);
+        source->seen++;
+        transfer_show(source->transfer, (double)source->seen / (double)(source->expected + 1));
+    }
+    for (size_t i = 0; is_copied && i < count && transfer_goes_on(source->transfer); i++) {
+        if (keys[i].dump_error != NULL) {
+            hand_undumped(source, keys[i]);
+        }
+    }
+    arena_free(&arena);
+}
+
+static void hand_database(struct source *source) {
+    struct transfer_scan scan = {0};
+    for (const struct reply *names;
+         (names = transfer_scan(source->transfer, source->connection, &scan)) != NULL;) {
+        hand_keys(source, names);
+    }
+}
+
+/* Finds out what the server can do and how many keys it has; returns how many databases. */
+static uint64_t survey(struct source *source) {
+    const struct reply *reply = connection_call(source->connection, "PEXPIRETIME", "", NULL);
+    source->has_times = !connection_error_has(reply, "unknown command");
+    reply = connection_call(source->connection, "INFO", NULL);
+    if (transfer_is_redis_cluster(reply)) {
+        fprintf(stderr,
+                "%s is a node of a cluster, and only its own keys are read. Do the same "
+                "for each other primary.\n",
+                connection_address(source->connection));
+    }
+    uint64_t count = 0;
+    for (; count < TRANSFER_MOST_DATABASES && (count == 0 || select_db(source, count)); count++) {
+        reply = connection_call(source->connection, "DBSIZE", NULL);
+        source->expected += reply != NULL && reply->integer > 0 ? (uint64_t)reply->integer : 0;
+    }
+    return count;
+}
+
+void transfer_from_server(struct transfer *transfer, const struct connection_options *options) {
+    struct source source = {.transfer = transfer, .connection = connection_open(options)};
+    if (transfer_is_connected(transfer, source.connection)) {
+        uint64_t databases = survey(&source);
+        transfer_libraries_from(transfer, source.connection);
+        for (uint64_t db = 0; db < databases && transfer_goes_on(transfer); db++) {
+            if (databases == 1 || select_db(&source, db)) {
+                hand_database(&source);
+            }
+        }
+    }
+    connection_close(&source.connection);
+}

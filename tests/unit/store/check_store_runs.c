@@ -1,0 +1,205 @@
+/* The blocks engine with a table far larger than its memtable: what merges write, and the room that
+ * garbage takes. */
+#include <unistd.h>
+
+#include "store/blocks_engine/blocks_engine.h"
+#include "store/common/spare_memory.h"
+#include "store/directory/open.h"
+#include "tests/lib/run.h"
+#include "tests/lib/store_rig.h"
+#include "tests/unit/must.h"
+
+enum { VALUE = 176, ROW = 200, BATCH = 500, MEMTABLE = 2 * BATCH * ROW };
+
+static struct rig rig;
+static char reason[STORE_REASON_BYTES];
+
+static void setup(void) {
+    rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = MEMTABLE, .cache_bytes = 1};
+    rig.uncompressed = true; /* these values would shrink to nothing */
+    rig_make_dir(&rig);
+    ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
+}
+
+static void teardown(void) {
+    store_close(&rig.store);
+    ck_assert_uint_eq(store_check(rig.dir, stdout), 0);
+    rig_close(&rig);
+}
+
+static struct store_blocks *engine(void) {
+    return (struct store_blocks *)rig.store;
+}
+
+static struct store_stats stats(void) {
+    struct store_stats out;
+    store_stats(rig.store, &out);
+    return out;
+}
+
+static uint64_t table_bytes(void) {
+    return sections_bytes(&engine()->reader.sections);
+}
+
+/* Writes or erases the keys of one batch, and merges them. Returns the bytes that this wrote. */
+static uint64_t merge_batch(uint16_t slot, unsigned batch, bool erase) {
+    static const char value[VALUE];
+    const uint64_t before = stats().merge_bytes;
+    for (unsigned key = batch * BATCH; key < (batch + 1) * BATCH; key++) {
+        const struct store_key at = rig_key(STORE_OBJECTS, slot, &key, sizeof key, NULL, 0);
+        MUST(rig_put(&rig, at, erase ? NULL : value, VALUE) == RD_OK);
+    }
+    MUST(rig_commit(&rig) == RD_OK && rig_merge(&rig) == RD_OK);
+    return stats().merge_bytes - before;
+}
+
+static void fill(uint16_t slot, unsigned batches) {
+    for (unsigned batch = 0; batch < batches; batch++) {
+        (void)merge_batch(slot, batch, false);
+    }
+}
+
+/* A flat table writes 20 times its size here. With such tiny runs most is padding and indexes. */
+START_TEST(a_growing_table_is_seldom_rewritten) {
+    enum { BATCHES = 60 };
+    for (unsigned batch = 0; batch < BATCHES; batch++) {
+        ck_assert_uint_lt(merge_batch(1, batch, false), (RUNS_BUDGET_MEMTABLES + 3UL) * MEMTABLE);
+    }
+    ck_assert_uint_eq(table_bytes(), (uint64_t)BATCHES * BATCH * ROW);
+    ck_assert_uint_lt(stats().merge_bytes, 5 * table_bytes());
+    ck_assert_uint_gt(stats().runs, engine()->reader.sections.count);
+}
+END_TEST
+
+static void idle(void) {
+    for (unsigned waited = 0, rested = 0; rested < 20; waited++) {
+        MUST(waited < 30000);
+        engine()->last_commit_us = 1; /* long ago */
+        store_tidy(rig.store);
+        rested += merger_state(engine()->merger) == MERGE_IDLE && engine()->writer.shrinking.done;
+        usleep(1000);
+    }
+}
+
+START_TEST(garbage_is_bounded_and_goes_when_nobody_writes) {
+    enum { BATCHES = 20, LIVE = BATCHES * BATCH * ROW };
+    fill(1, BATCHES);
+    for (unsigned round = 0; round < 35; round++) {
+        (void)merge_batch(1, round * 7 % BATCHES, false);
+        ck_assert_uint_le(table_bytes(), LIVE * 8 / 5);
+    }
+    rig_reopen(&rig);
+    ck_assert_uint_gt(table_bytes(), LIVE * 11 / 10);
+    idle();
+    ck_assert_uint_le(table_bytes(), LIVE * 16 / 15);
+    const uint64_t merges = stats().merges;
+    idle();
+    ck_assert_uint_eq(stats().merges, merges);
+}
+END_TEST
+
+/* As when a database above 0 is filled and flushed. */
+START_TEST(sections_follow_the_rows) {
+    const struct sections *sections = &engine()->reader.sections;
+    fill(1, 4);
+    const size_t before = sections->count;
+    fill(2, 30);
+    ck_assert_uint_gt(sections->count, 3 * before);
+    for (size_t i = 0; i < sections->count; i++) {
+        ck_assert_uint_le(section_run_bytes(&sections->all[i], 0), table_bytes() / 10);
+    }
+    for (unsigned batch = 1; batch < 30; batch++) {
+        (void)merge_batch(2, batch, true);
+    }
+    idle();
+    (void)merge_batch(1, 0, false);
+    ck_assert_uint_le(sections->count, 2 * before);
+}
+END_TEST
+
+/* Its first merge must not have to rewrite all of it. */
+START_TEST(a_large_flat_table_gets_its_filters_bit_by_bit) {
+    enum { BATCHES = 24 };
+    engine()->stays_flat = true;
+    fill(1, BATCHES);
+    ck_assert_uint_eq(stats().runs, 0);
+    for (unsigned merges = 1; merges <= 4; merges++) {
+        rig_reopen(&rig);
+        ck_assert_uint_lt(merge_batch(1, 0, false), BATCHES * BATCH * ROW * 3 / 4);
+        const struct sections *sections = &engine()->reader.sections;
+        size_t without = 0;
+        for (size_t i = 0; i < sections->count; i++) {
+            without += sections->all[i].filters[0].count == 0;
+        }
+        ck_assert(merges != 1 || without > sections->count / 2);
+        ck_assert(merges != 4 || without == 0);
+        struct rig_rows all = rig_scan(&rig, STORE_OBJECTS, 1, 1, NULL, SIZE_MAX, SIZE_MAX);
+        ck_assert_uint_eq(all.count, (size_t)BATCHES * BATCH);
+        rig_rows_free(&all);
+    }
+}
+END_TEST
+
+START_TEST(compression_begins_at_its_threshold) {
+    const uint64_t threshold = (uint64_t)10 * BATCH * ROW;
+    ck_assert_uint_eq(table_compresses_from(STORE_COMPRESSION_NONE), UINT64_MAX);
+    ck_assert_uint_eq(table_compresses_from(STORE_COMPRESSION_AUTO), spare_memory_total() / 2);
+    engine()->writer.compresses_from = threshold;
+    fill(1, 10);
+    ck_assert_uint_eq(stats().run_stored_bytes, threshold);
+    (void)merge_batch(1, 10, false);
+    ck_assert_uint_gt(stats().run_bytes - stats().run_stored_bytes, BATCH * ROW / 2);
+    for (unsigned batch = 0; batch < 8; batch++) { /* it does not end there */
+        (void)merge_batch(1, batch, true);
+    }
+    idle();
+    ck_assert_uint_lt(stats().run_stored_bytes, stats().run_bytes / 2);
+}
+END_TEST
+
+/* With _i 0 nothing is compressed, and runs would only keep garbage. */
+START_TEST(long_rows_get_runs_to_be_compressed) {
+    static const char value[MEMTABLE / 10];
+    engine()->writer.compresses_from = _i == 0 ? UINT64_MAX : 0;
+    for (unsigned key = 0; key < 30; key++) {
+        const struct store_key at = rig_key(STORE_OBJECTS, 1, &key, sizeof key, NULL, 0);
+        MUST(rig_put(&rig, at, value, sizeof value) == RD_OK);
+        MUST(rig_commit(&rig) == RD_OK && rig_merge(&rig) == RD_OK);
+        rig_expect(&rig, at, value, sizeof value);
+    }
+    ck_assert_int_eq(stats().runs > 0, _i == 1);
+    ck_assert_uint_lt(stats().run_stored_bytes, sizeof value); /* those of the flat table too */
+}
+END_TEST
+
+/* Else the loop would pass over millions of them at a stretch. */
+START_TEST(a_page_ends_among_many_erasures) {
+    const struct store_range range = {STORE_OBJECTS, 1, 1, true};
+    struct page page = {0};
+    fill(1, 10);
+    (void)merge_batch(1, 3, true);
+    ck_assert_int_eq(engine_scan(rig.store, &range, NULL, SIZE_MAX, SIZE_MAX, &page), RD_OK);
+    ck_assert(!page.end && page.rows[page.count - 1].err == RD_ENOTFOUND);
+    const size_t rows = page.count - 1; /* these fill the next page: the place has no room there */
+    page_free(&page);
+    ck_assert_int_eq(engine_scan(rig.store, &range, NULL, rows, SIZE_MAX, &page), RD_OK);
+    ck_assert(!page.end && page.count == rows);
+    page_free(&page);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("store_runs");
+    TCase *tcase = tcase_create("store_runs");
+    tcase_set_timeout(tcase, 120);
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_test(tcase, a_growing_table_is_seldom_rewritten);
+    tcase_add_test(tcase, garbage_is_bounded_and_goes_when_nobody_writes);
+    tcase_add_test(tcase, sections_follow_the_rows);
+    tcase_add_test(tcase, a_large_flat_table_gets_its_filters_bit_by_bit);
+    tcase_add_test(tcase, compression_begins_at_its_threshold);
+    tcase_add_loop_test(tcase, long_rows_get_runs_to_be_compressed, 0, 2);
+    tcase_add_test(tcase, a_page_ends_among_many_erasures);
+    suite_add_tcase(suite, tcase);
+    return test_run(suite);
+}

@@ -1,0 +1,341 @@
+/* The way of rows into a backup: out of a store that is being written to (store/backup/feed.h),
+ * through the sorter, into runs that are read as one. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/prng.h"
+#include "replication/version/bytes.h"
+#include "store/backup/feed.h"
+#include "store/blocks_engine/blocks_engine.h"
+#include "store/common/row.h"
+#include "tests/lib/run.h"
+#include "tests/lib/store_rig.h"
+#include "tests/unit/must.h"
+#include "tools/backup/row_sorter.h"
+
+#define ROWS 20000
+#define SLOTS 500
+#define EARLY_ROW 71 /* in one of the last slots */
+
+/* Row i has the key i, and its value is a number; 0: there is no such row. */
+struct model {
+    uint64_t values[ROWS];
+};
+
+static struct store_key address(size_t i, uint8_t key[8]) {
+    bytes_put_u64(key, i);
+    enum store_space space = i % 50 == 0 ? STORE_HINTS : STORE_OBJECTS;
+    return rig_key(space, (uint16_t)(i * 7 % SLOTS * (SLOT_COUNT / SLOTS)), key, 8, NULL, 0);
+}
+
+static void put(struct rig *rig, struct model *model, size_t i, uint64_t value) {
+    uint8_t key[8];
+    uint8_t bytes[8];
+    bytes_put_u64(bytes, value);
+    rig->old_digest = model->values[i];
+    rig->new_digest = value;
+    MUST(rig_put(rig, address(i, key), value == 0 ? NULL : bytes, 8) == RD_OK);
+    model->values[i] = value;
+}
+
+static void commit_some(struct rig *rig, struct model *model, struct prng *prng) {
+    for (int n = 0; n < 20; n++) {
+        uint64_t value = prng_below(prng, 4) == 0 ? 0 : 1 + prng_below(prng, 1000000);
+        put(rig, model, prng_below(prng, ROWS), value);
+    }
+    MUST(rig_commit(rig) == RD_OK);
+}
+
+static void lay_over(struct model *copy, const struct row_sorter *sorter) {
+    char reason[STORE_REASON_BYTES];
+    struct run_merge rows;
+    for (run_merge_begin(&rows, sorter->runs, sorter->run_count, true); rows.row != NULL;
+         run_merge_next(&rows)) {
+        const uint8_t *value = rows.row->value;
+        copy->values[bytes_get_u64(rows.row->at.key)] = value == NULL ? 0 : bytes_get_u64(value);
+    }
+    ck_assert_int_eq(run_merge_free(&rows, RD_OK, reason), RD_OK);
+}
+
+static void expect_leaves(const struct model *model, struct resp_slice leaves) {
+    uint8_t *counted = calloc(1, BACKUP_LEAVES_BYTES);
+    for (size_t i = 0; i < ROWS; i++) {
+        uint8_t key[8];
+        const struct store_key at = address(i, key);
+        uint8_t *leaf = counted + 8 * backup_leaf_of(row_place(&at));
+        uint64_t share = at.space == STORE_OBJECTS ? store_leaf_share(&at, model->values[i]) : 0;
+        bytes_put_u64(leaf, bytes_get_u64(leaf) ^ share);
+    }
+    ck_assert_int_eq(memcmp(counted, leaves.data, BACKUP_LEAVES_BYTES), 0);
+    free(counted);
+}
+
+/* Brings `copy` up to date by a feed, with a commit before each portion. Returns how many there
+ * were. The feed's moment lies just before one of them, or just after it. */
+static unsigned feed_into(struct model *copy, struct rig *rig, struct model *model,
+                          const uint8_t *leaf_set, struct prng *prng) {
+    struct model *moments = calloc(2, sizeof *moments);
+    struct model *committed = calloc(1, sizeof *committed);
+    FILE *file = tmpfile();
+    struct row_sorter sorter = {.fd = fileno(file), .run_bytes = 5000};
+    struct store_feed *feed = NULL;
+    struct feed_portion portion = {0};
+    struct resp_slice leaves;
+    unsigned commits = 0;
+    ck_assert_int_eq(store_feed_open(rig->store, &feed, &leaves), RD_OK);
+    expect_leaves(model, leaves);
+    put(rig, model, EARLY_ROW, 1); /* before the scan begins, and erased before it gets there */
+    while (!portion.last) {
+        bool has_moment = portion.leaves.len > 0;
+        if (!has_moment) {
+            moments[0] = *committed;
+        }
+        commit_some(rig, model, prng);
+        *committed = *model;
+        if (!has_moment) {
+            moments[1] = *committed;
+        }
+        MUST(store_feed_next(feed, leaf_set, 2 * ++commits, &portion) == RD_OK);
+        MUST(row_sorter_add(&sorter, portion.rows) == RD_OK);
+        put(rig, model, EARLY_ROW, 0);
+        usleep((useconds_t)portion.wait_us / 2);
+    }
+    ck_assert_int_eq(row_sorter_flush(&sorter), RD_OK);
+    lay_over(copy, &sorter);
+    const struct model *moment = &moments[memcmp(copy, &moments[0], sizeof *copy) != 0];
+    ck_assert_int_eq(memcmp(copy, moment, sizeof *copy), 0);
+    expect_leaves(moment, portion.leaves);
+    store_feed_close(feed);
+    MUST(rig_commit(rig) == RD_OK);
+    row_sorter_free(&sorter);
+    fclose(file);
+    free(moments);
+    free(committed);
+    return commits;
+}
+
+/* First all rows; then half of the leaves, while the copy keeps what it has of the others. */
+START_TEST(a_feed_shows_one_moment) {
+    static const enum rig_engine engines[] = {RIG_BLOCKS, RIG_SMALL, RIG_SQLITE};
+    struct model *model = calloc(1, sizeof *model);
+    struct model *copy = calloc(1, sizeof *copy);
+    uint8_t leaf_set[BACKUP_LEAF_SET_BYTES];
+    struct rig rig;
+    struct prng prng;
+    prng_seed(&prng, (uint64_t)_i + 1);
+    rig_open(&rig, engines[_i]);
+    for (size_t i = 0; i < ROWS; i++) {
+        put(&rig, model, i, i % 10);
+        MUST(i % 2000 != 1999 || rig_commit(&rig) == RD_OK);
+    }
+    ck_assert_uint_gt(feed_into(copy, &rig, model, NULL, &prng), 1);
+
+    prng_fill(&prng, leaf_set, sizeof leaf_set);
+    memset(leaf_set + 1000, 0, 9000); /* whole slots, too */
+    for (size_t i = 0; i < ROWS; i++) {
+        uint8_t key[8];
+        const struct store_key at = address(i, key);
+        copy->values[i] = backup_reads(leaf_set, at.space, row_place(&at)) ? 0 : model->values[i];
+    }
+    (void)feed_into(copy, &rig, model, leaf_set, &prng);
+    rig_close(&rig);
+    free(model);
+    free(copy);
+}
+END_TEST
+
+static void rewrite_all(struct rig *rig, struct model *model, uint64_t value) {
+    for (size_t i = 0; i < ROWS; i++) {
+        put(rig, model, i, value);
+    }
+    MUST(rig_commit(rig) == RD_OK && rig_merge(rig) == RD_OK);
+}
+
+/* Opens a feed, and asks it until its moment has come. */
+static struct store_feed *open_until_moment(struct rig *rig, struct feed_portion *portion) {
+    struct store_feed *feed = NULL;
+    struct resp_slice leaves;
+    ck_assert_int_eq(store_feed_open(rig->store, &feed, &leaves), RD_OK);
+    do {
+        MUST(store_feed_next(feed, NULL, 0, portion) == RD_OK);
+        usleep((useconds_t)portion->wait_us);
+    } while (portion->leaves.len == 0);
+    return feed;
+}
+
+/* As if nobody had written for a long time. */
+static void tidy_when_idle(struct rig *rig) {
+    struct store_blocks *engine = (struct store_blocks *)rig->store;
+    engine->last_commit_us = 1;
+    store_tidy(rig->store);
+    merger_wait(engine->merger, 10000000);
+}
+
+/* Each merge would write over the blocks of the one before the last, and an idle store would give
+ * their room back. */
+START_TEST(a_snapshot_gives_each_row_once_whatever_is_written) {
+    struct model *model = calloc(1, sizeof *model);
+    struct feed_portion portion;
+    struct rig rig;
+    size_t rows = 0;
+    rig_open(&rig, RIG_BLOCKS);
+    rewrite_all(&rig, model, 1);
+    struct store_feed *feed = open_until_moment(&rig, &portion);
+    for (uint64_t value = 2; !portion.last; value++) {
+        struct block_row row;
+        if (value < 6) {
+            rewrite_all(&rig, model, value);
+            tidy_when_idle(&rig);
+        }
+        MUST(store_feed_next(feed, NULL, 0, &portion) == RD_OK);
+        for (; backup_row_take(&portion.rows, &row) == RD_OK; rows++) {
+            MUST(bytes_get_u64(row.value) == 1);
+        }
+        usleep((useconds_t)portion.wait_us);
+    }
+    ck_assert_uint_eq(rows, ROWS);
+    store_feed_close(feed);
+    rig_close(&rig);
+    free(model);
+}
+END_TEST
+
+/* _i 0: the feed's own calls are all that the node serves; 1: it serves many others. */
+START_TEST(the_scan_rests_only_on_a_busy_node) {
+    struct model *model = calloc(1, sizeof *model);
+    struct rig rig;
+    struct store_feed *feed = NULL;
+    struct feed_portion portion = {0};
+    struct resp_slice leaves;
+    unsigned rests = 0;
+    rig_open(&rig, RIG_SQLITE);
+    for (size_t i = 0; i < ROWS; i++) {
+        put(&rig, model, i, 1);
+    }
+    MUST(rig_commit(&rig) == RD_OK);
+    ck_assert_int_eq(store_feed_open(rig.store, &feed, &leaves), RD_OK);
+    for (uint64_t calls = 1; !portion.last; calls++) {
+        MUST(store_feed_next(feed, NULL, _i == 0 ? calls : calls * 1000000, &portion) == RD_OK);
+        rests += portion.wait_us > 0;
+        usleep((useconds_t)portion.wait_us);
+    }
+    ck_assert_int_eq(rests > 0, _i);
+    store_feed_close(feed);
+    rig_close(&rig);
+    free(model);
+}
+END_TEST
+
+/* _i 0: one large row is written again and again, which takes no room; 1: many are written. */
+START_TEST(changes_that_nobody_fetches_take_bounded_memory) {
+    struct rig rig;
+    struct store_feed *feed = NULL;
+    struct store_feed *second = NULL;
+    struct feed_portion portion;
+    struct resp_slice leaves;
+    struct store_put row = {0};
+    rig_open(&rig, RIG_MEM);
+    ck_assert_int_eq(store_feed_open(rig.store, &feed, &leaves), RD_OK);
+    ck_assert_int_eq(store_feed_open(rig.store, &second, &leaves), RD_EEXIST);
+    ck_assert_int_eq(blob_alloc(FEED_BACKLOG_BYTES / 256, &row.value), RD_OK);
+    memset(row.value->bytes, 0, row.value->len);
+    for (size_t i = 0; i < 300; i++) {
+        uint8_t key[8];
+        row.at = address(i * (size_t)_i, key);
+        MUST(store_put(rig.store, &row) == RD_OK && rig_commit(&rig) == RD_OK);
+    }
+    if (_i == 1) { /* it has let go of the store and of the rows */
+        ck_assert_int_eq(store_feed_open(rig.store, &second, &leaves), RD_OK);
+    }
+    ck_assert_int_eq(store_feed_next(feed, NULL, 0, &portion), _i == 0 ? RD_OK : RD_ETOOBIG);
+    store_feed_close(feed);
+    store_feed_close(second);
+    blob_unref(row.value);
+    rig_close(&rig);
+}
+END_TEST
+
+static struct buf some_rows(void) {
+    struct buf rows = {0};
+    for (size_t i = 0; i < 6; i++) {
+        uint8_t key[8];
+        struct block_row row = {.at = address(i * 25, key), .due_ms = i % 2};
+        row.place = row_place(&row.at);
+        row.value = i % 3 == 0 ? NULL : key;
+        row.value_len = i % 3 == 0 ? 0 : i;
+        MUST(backup_row_append(&rows, &row) == RD_OK);
+    }
+    return rows;
+}
+
+static enum rd_err read_through(const struct run *run) {
+    char reason[STORE_REASON_BYTES];
+    struct run_merge rows;
+    run_merge_begin(&rows, run, 1, true);
+    while (rows.row != NULL) {
+        run_merge_next(&rows);
+    }
+    return run_merge_free(&rows, RD_OK, reason);
+}
+
+START_TEST(each_damaged_byte_of_a_run_is_noticed) {
+    FILE *file = tmpfile();
+    struct row_sorter sorter = {.fd = fileno(file), .run_bytes = 1};
+    struct buf rows = some_rows();
+    ck_assert_int_eq(row_sorter_add(&sorter, resp_slice_of(&rows)), RD_OK);
+    ck_assert_int_eq(read_through(sorter.runs), RD_OK);
+    for (off_t at = 0; at < (off_t)sorter.runs->to; at++) {
+        uint8_t byte = 0;
+        MUST(pread(sorter.fd, &byte, 1, at) == 1);
+        const uint8_t wrong = byte ^ (uint8_t)(1U << at % 8);
+        MUST(pwrite(sorter.fd, &wrong, 1, at) == 1 && read_through(sorter.runs) == RD_ECORRUPT);
+        MUST(pwrite(sorter.fd, &byte, 1, at) == 1);
+    }
+    row_sorter_free(&sorter);
+    buf_free(&rows);
+    fclose(file);
+}
+END_TEST
+
+/* What a server sends has no checksum. Whatever is taken for a row lies within the bytes. */
+START_TEST(random_bytes_are_rows_or_are_refused) {
+    struct buf rows = some_rows();
+    struct prng prng;
+    unsigned refused = 0;
+    prng_seed(&prng, 1);
+    for (int round = 0; round < 20000; round++) {
+        size_t len = 1 + prng_below(&prng, buf_len(&rows));
+        uint8_t *bytes = malloc(len);
+        memcpy(bytes, buf_data(&rows), len);
+        prng_fill(&prng, bytes + prng_below(&prng, len), 1);
+        struct resp_slice rest = {bytes, len};
+        struct block_row row;
+        enum rd_err err = RD_OK;
+        while ((err = backup_row_take(&rest, &row)) == RD_OK) {
+            const uint8_t *key = row.at.key;
+            MUST(key + row.at.key_len + row.at.sub_len + row.value_len == rest.data);
+            MUST(rest.data + rest.len == bytes + len && backup_leaf_of(row.place) < BACKUP_LEAVES);
+        }
+        refused += err == RD_ECORRUPT;
+        free(bytes);
+    }
+    ck_assert(refused > 0 && refused < 20000);
+    buf_free(&rows);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("backup_rows");
+    TCase *cases = tcase_create("backup_rows");
+    tcase_set_timeout(cases, 120);
+    tcase_add_loop_test(cases, a_feed_shows_one_moment, 0, 3);
+    tcase_add_test(cases, a_snapshot_gives_each_row_once_whatever_is_written);
+    tcase_add_loop_test(cases, the_scan_rests_only_on_a_busy_node, 0, 2);
+    tcase_add_loop_test(cases, changes_that_nobody_fetches_take_bounded_memory, 0, 2);
+    tcase_add_test(cases, each_damaged_byte_of_a_run_is_noticed);
+    tcase_add_test(cases, random_bytes_are_rows_or_are_refused);
+    suite_add_tcase(suite, cases);
+    return test_run(suite);
+}
