@@ -105,6 +105,8 @@ enum rd_err long_join_take(struct long_join *join, const struct join_operands *o
     err = object_finish_join(&out->object, operands->sent, tree_job_bring_back(input, join->result),
                              &out->result);
     out->result.lack = join->lack;
+    if (err == RD_OK && !replica_can_read(join->entry, &out->object))
+        err = RD_EAGAIN; /* it was taken before, and the row has been read again since */
     if (err != RD_OK)
         object_free(&out->object);
     return err;

@@ -360,6 +360,23 @@ static void tell_join_on_a_join(struct cluster *model) {
         change_row_between_joins(model, runs * RUN_MS + RUN_MS / 2);
 }
 
+/* n3 cannot store the result of its job, and is sent the same delta again. */
+static void tell_commit_fails_after_join(struct cluster *model) {
+    struct tree_stage s = begin(model, RUN_MS);
+    struct store *store = world_disk(cluster_world(s.c), 2)->store;
+    struct op *op = shown_send(s.c, 4, s.key, "HSET $k " TREE_PAIRS("1") " x %0*d", LONG_VALUE, 1);
+    await_a_run(&s, 3);
+    for (unsigned ms = 0; ms < 10 * RUN_MS; ms++) {
+        store_mem_fail(store, STORE_MEM_COMMIT, RD_EFULL, 1);
+        cluster_elapse_ms(s.c, 1);
+    }
+    store_mem_fail(store, STORE_MEM_COMMIT, RD_EFULL, 0);
+    cluster_expect_reply(s.c, op, "1");
+    cluster_elapse_ms(s.c, 5000);
+    shown_ask(s.c, 4, s.key, "HSET $k x 2", "0");
+    tree_end(&s, TREE_SHOWN("1") " x=2");
+}
+
 static const struct scenario scenarios[] = {
     {"others_are_served_during_a_job", "only commands on its keys wait for a long command", 0,
      tell_others_are_served},
@@ -394,6 +411,8 @@ static const struct scenario scenarios[] = {
      tell_two_long_joins},
     {"join_on_a_join", "two long joins of one key do not replace each other without end", 0,
      tell_join_on_a_join},
+    {"commit_fails_after_a_join", "the result of a job is not stored on a row that was read again",
+     0, tell_commit_fails_after_join},
 };
 
 const struct scenario *scenario_list_jobs(size_t *count) {
