@@ -26,10 +26,11 @@ static bool is_own_increment(const struct counter *counter, const struct ormap_s
 
 static bool is_stable(const struct counter *counter, const struct dot *dot) {
     const struct ormap_write *write = counter->write;
-    return write->is_agreed
-               ? dot_compare(dot, &write->dot) != 0
-               : write->stable_counter > 0 && (actor_compare(&dot->actor, &write->dot.actor) != 0 ||
-                                               dot->counter <= write->stable_counter);
+    if (dot_compare(dot, &write->dot) == 0)
+        return false; /* no other replica has this write yet, whatever `stable_counter` is */
+    return write->is_agreed ||
+           (write->stable_counter > 0 && (actor_compare(&dot->actor, &write->dot.actor) != 0 ||
+                                          dot->counter <= write->stable_counter));
 }
 
 static bool may_fold(const struct counter *counter, const struct ormap_sibling *a,

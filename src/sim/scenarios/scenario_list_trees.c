@@ -34,6 +34,7 @@ static const struct scenario scenarios[] = {
      scenario_context_takes_later_additions},
     {"fold_before_all_have_it", "increments stay apart while a replica lacks one", 0,
      scenario_fold_before_all_have_it},
+    {"fold_of_the_newest", "also the one that is being written", 0, scenario_fold_of_the_newest},
     {"fold_misses_a_removal", "and while a replica has a removal that the owner lacks", 0,
      scenario_fold_misses_a_removal},
     {"fold_across_an_expire", "and if they expire at different times", 0,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "sim/scenarios/scenario_trees.h"
+#include "sim/scenarios/stage.h"
 #include "sim/world/mem.h"
 #include "sim/world/reply.h"
 
@@ -277,6 +278,27 @@ void scenario_fold_before_all_have_it(struct cluster *model) {
     increment_thrice(&s);
     tree_run(&s, 3, "HDEL $k n");
     tree_end(&s, "n=30");
+}
+
+/* C has all of the hash, and lacks only a write of another key, when A increments again. */
+void scenario_fold_of_the_newest(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, true);
+    struct stage s = stage_begin(&conf);
+    struct cluster *c = s.cluster;
+    stage_ask(&s, s.a, "HINCRBY {k}h n 5", "5");
+    cluster_elapse_ms(c, 100);
+    cluster_silence(c, s.a, s.c);
+    stage_ask(&s, s.a, "INCR {k}x", "1");
+    stage_ask(&s, s.a, "HINCRBY {k}h n 10", "15");
+    cluster_isolate(c, s.c);
+    cluster_elapse_ms(c, 3000);
+    struct op *removal = stage_send(&s, s.c, "HDEL {k}h n");
+    removal->r = removal->w = 1;
+    cluster_expect_reply(c, removal, "1");
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 30000);
+    stage_ask(&s, s.a, "HGET {k}h n", "10");
+    stage_end(&s, "1 0", NULL);
 }
 
 /* n3 is back and takes the increments, but nothing brings its removal to n1. */
