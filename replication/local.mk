@@ -11,6 +11,7 @@ replication_libreplication_a_SOURCES = \
 	replication/node_frames.c \
 	replication/node_glance.c \
 	replication/node_gossip.c \
+	replication/node_health.c \
 	replication/node_notices.c \
 	replication/node_layout.c \
 	replication/node_places.c \

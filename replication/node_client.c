@@ -11,39 +11,6 @@
 /* The links of a node that starts come up within this time of each other. */
 #define MEETING_US 300000
 
-/* True of a node that takes no more requests since it leaves, and may still have the only copy of
- * a write. */
-static bool leaves_with_hints(const struct node *node) {
-    const struct hint_ledger *ledger = &node->hints.ledger;
-    return node_has_left(node) && !node->birth.gone && (!ledger->counted || ledger->bytes > 0);
-}
-
-const char *node_closed_reason(const struct node *node, const char *unmet) {
-    if (leaves_with_hints(node))
-        return "this node is leaving the cluster, and still has writes for members that are "
-               "offline; keep it running, and ask another one";
-    if (node_has_left(node) && !node->birth.gone)
-        return "this node has handed over all its data, and leaves the cluster as soon as the "
-               "other members know; keep it running until its log says so, and ask another one";
-    if (node_has_left(node))
-        return NODE_REMOVED_REASON;
-    if (node->peers.outdated)
-        return "the data of this node is an outdated copy, which it now sets aside";
-    if (identity_waits(node->core.generation))
-        return "this node was restored from a backup, and another member may have newer data; "
-               "its log says what to do";
-    if (node->peers.copied)
-        return "another process uses the id of this node (is a copied data directory in use "
-               "twice?)";
-    if (node->peers.outcast)
-        return "the cluster has not accepted this node yet: its log says why, and what DYNCLUSTER "
-               "JOIN or DYNCLUSTER REPLACE can do";
-    if (node_is_stuck(node))
-        return "this node was started on a disk that rejects writes, and joins the others when it "
-               "accepts them";
-    return unmet;
-}
-
 /* Where two homes are to be heard, most reads only ask the other one whether it has the same. */
 static void start_read(struct node *node, const struct client_request *client) {
     struct client_request read = *client;

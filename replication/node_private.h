@@ -223,7 +223,7 @@ void node_notice_rows(struct node *node, size_t first);
 void node_on_notice(struct node *node, const struct notice *notice);
 
 /* Why a node that is not open serves nothing: a static sentence, or `unmet` if it only waits for
- * its seeds (node_client.c). */
+ * its seeds (node_ready.c). */
 const char *node_closed_reason(const struct node *node, const char *unmet);
 
 /* True if this node serves the request; else the client has been told why not (node_client.c). */

@@ -1,9 +1,5 @@
-/* Whether the node serves clients: after its start, and for each partition. */
-#include <stdio.h>
-
-#include "base/bounds.h"
+/* Whether the node serves clients, and why not. */
 #include "replication/node_private.h"
-#include "replication/requests/write/disk_space.h"
 
 #define CLOCK_TOLD_US 500000 /* after a link came up: a peer tells its clock with its next tick */
 
@@ -51,61 +47,35 @@ bool node_awaits_users(const struct node *node) {
     return false;
 }
 
-/* Fallback replicas and home replicas that are being rebuilt count in a sloppy quorum. But one
- * complete home replica is always needed: no other knows that a key does not exist. */
-static bool has_quorum(const struct coordinator *co, uint16_t partition) {
-    const struct node_conf *conf = &co->core->conf;
-    uint16_t members[PREFLIST_MAX_N];
-    const size_t homes = placement_homes(co->placement, partition, members);
-    const size_t needed = least(most(conf->r, conf->w), homes);
-    size_t healthy = 0;
-    size_t complete = 0;
-    for (size_t i = 0; i < homes; i++) {
-        if (coordinator_healthy(co, members[i])) {
-            healthy++;
-            complete += !member_is_filling(&co->members->items[members[i]]);
-        }
-    }
-    size_t counted = conf->sloppy_quorum ? healthy : complete;
-    if (counted < needed) {
-        counted += coordinator_fallbacks(co, partition, members, needed - counted);
-    }
-    return complete > 0 && counted >= needed;
+/* True of a node that takes no more requests since it leaves, and may still have the only copy of
+ * a write. */
+static bool leaves_with_hints(const struct node *node) {
+    const struct hint_ledger *ledger = &node->hints.ledger;
+    return node_has_left(node) && !node->birth.gone && (!ledger->counted || ledger->bytes > 0);
 }
 
-static void check_readiness(const struct node *node, struct readiness *out) {
-    const struct core *core = &node->core;
-    const uint32_t partitions = core->conf.partitions;
-    uint32_t full = 0;
-    *out = (struct readiness){0};
-    if (!node_is_open(node)) {
-        out->err = node->birth.gone ? RD_EREMOVED : RD_ECLUSTERDOWN;
-        out->partitions_failing = partitions;
-        snprintf(out->reason, sizeof out->reason, "%s",
-                 node_closed_reason(node, "this node has not reached its seeds yet"));
-        return;
-    }
-    for (uint32_t i = 0; i < partitions && placement_is_known(&node->placement); i++) {
-        out->partitions_failing += !has_quorum(&node->co, (uint16_t)i);
-        full += disk_space_is_short(&node->co) && !disk_space_has_quorum(&node->co, (uint16_t)i, 0);
-    }
-    if (out->partitions_failing > 0) {
-        out->err = RD_ENOQUORUM;
-        snprintf(out->reason, sizeof out->reason,
-                 "this node reaches too few replicas for R=%u and W=%u in %u of %u partitions",
-                 core->conf.r, core->conf.w, out->partitions_failing, partitions);
-    } else if (full > 0) {
-        out->err = RD_EFULL;
-        snprintf(out->reason, sizeof out->reason,
-                 "too few replicas have disk space in %u of %u partitions", full, partitions);
-    } else if (core->store_err != RD_OK) {
-        out->err = core->store_err;
-        snprintf(out->reason, sizeof out->reason, "the disk of this node rejects writes (%s)",
-                 rd_err_text(core->store_err));
-    }
-}
-
-void node_health(const struct node *node, struct instant now, struct node_health *out) {
-    check_readiness(node, &out->readiness);
-    node_transfer_pace(node, now, &out->pace);
+const char *node_closed_reason(const struct node *node, const char *unmet) {
+    if (leaves_with_hints(node))
+        return "this node is leaving the cluster, and still has writes for members that are "
+               "offline; keep it running, and ask another one";
+    if (node_has_left(node) && !node->birth.gone)
+        return "this node has handed over all its data, and leaves the cluster as soon as the "
+               "other members know; keep it running until its log says so, and ask another one";
+    if (node_has_left(node))
+        return NODE_REMOVED_REASON;
+    if (node->peers.outdated)
+        return "the data of this node is an outdated copy, which it now sets aside";
+    if (identity_waits(node->core.generation))
+        return "this node was restored from a backup, and another member may have newer data; "
+               "its log says what to do";
+    if (node->peers.copied)
+        return "another process uses the id of this node (is a copied data directory in use "
+               "twice?)";
+    if (node->peers.outcast)
+        return "the cluster has not accepted this node yet: its log says why, and what DYNCLUSTER "
+               "JOIN or DYNCLUSTER REPLACE can do";
+    if (node_is_stuck(node))
+        return "this node was started on a disk that rejects writes, and joins the others when it "
+               "accepts them";
+    return unmet;
 }

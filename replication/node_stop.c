@@ -40,6 +40,10 @@ void node_tick_stop(struct node *node) {
             (void)peers_say(&node->peers, member, &msg);
 }
 
+uint64_t node_in_flight(const struct node *node) {
+    return node->co.in_flight + node->compares.reads + owners_in_flight(node->owners);
+}
+
 bool node_has_drained(const struct node *node) {
     bool awaits = false;
     assert(node->stops);

@@ -13,10 +13,6 @@ const struct node_live *node_live(const struct node *node) {
     return &node->live;
 }
 
-uint64_t node_in_flight(const struct node *node) {
-    return node->co.in_flight + node->compares.reads + owners_in_flight(node->owners);
-}
-
 static enum member_state state_of(const struct node *node, uint16_t index, struct instant now,
                                   uint64_t *heard_ms) {
     *heard_ms = 0;

@@ -1,0 +1,65 @@
+/* Whether the node can serve each partition, for monitoring. */
+#include <stdio.h>
+
+#include "base/bounds.h"
+#include "replication/node_private.h"
+#include "replication/requests/write/disk_space.h"
+
+/* Fallback replicas and home replicas that are being rebuilt count in a sloppy quorum. But one
+ * complete home replica is always needed: no other knows that a key does not exist. */
+static bool has_quorum(const struct coordinator *co, uint16_t partition) {
+    const struct node_conf *conf = &co->core->conf;
+    uint16_t members[PREFLIST_MAX_N];
+    const size_t homes = placement_homes(co->placement, partition, members);
+    const size_t needed = least(most(conf->r, conf->w), homes);
+    size_t healthy = 0;
+    size_t complete = 0;
+    for (size_t i = 0; i < homes; i++) {
+        if (coordinator_healthy(co, members[i])) {
+            healthy++;
+            complete += !member_is_filling(&co->members->items[members[i]]);
+        }
+    }
+    size_t counted = conf->sloppy_quorum ? healthy : complete;
+    if (counted < needed) {
+        counted += coordinator_fallbacks(co, partition, members, needed - counted);
+    }
+    return complete > 0 && counted >= needed;
+}
+
+static void check_readiness(const struct node *node, struct readiness *out) {
+    const struct core *core = &node->core;
+    const uint32_t partitions = core->conf.partitions;
+    uint32_t full = 0;
+    *out = (struct readiness){0};
+    if (!node_is_open(node)) {
+        out->err = node->birth.gone ? RD_EREMOVED : RD_ECLUSTERDOWN;
+        out->partitions_failing = partitions;
+        snprintf(out->reason, sizeof out->reason, "%s",
+                 node_closed_reason(node, "this node has not reached its seeds yet"));
+        return;
+    }
+    for (uint32_t i = 0; i < partitions && placement_is_known(&node->placement); i++) {
+        out->partitions_failing += !has_quorum(&node->co, (uint16_t)i);
+        full += disk_space_is_short(&node->co) && !disk_space_has_quorum(&node->co, (uint16_t)i, 0);
+    }
+    if (out->partitions_failing > 0) {
+        out->err = RD_ENOQUORUM;
+        snprintf(out->reason, sizeof out->reason,
+                 "this node reaches too few replicas for R=%u and W=%u in %u of %u partitions",
+                 core->conf.r, core->conf.w, out->partitions_failing, partitions);
+    } else if (full > 0) {
+        out->err = RD_EFULL;
+        snprintf(out->reason, sizeof out->reason,
+                 "too few replicas have disk space in %u of %u partitions", full, partitions);
+    } else if (core->store_err != RD_OK) {
+        out->err = core->store_err;
+        snprintf(out->reason, sizeof out->reason, "the disk of this node rejects writes (%s)",
+                 rd_err_text(core->store_err));
+    }
+}
+
+void node_health(const struct node *node, struct instant now, struct node_health *out) {
+    check_readiness(node, &out->readiness);
+    node_transfer_pace(node, now, &out->pace);
+}
