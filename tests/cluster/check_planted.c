@@ -18,7 +18,6 @@ enum { MOST_SEEDS = 100 };
 static const uint64_t tried_first[PLANTED_COUNT] = {
     [PLANTED_REUSED_DOT_AFTER_RESTART] = 11,
     [PLANTED_DOTS_NOT_BURNT] = 95,
-    [PLANTED_FLOORS_FORGOTTEN] = 49,
     [PLANTED_REAP_UNCHECKED] = 14,
 };
 
@@ -36,7 +35,6 @@ static enum plan_mode mode_for(int bug) {
     case PLANTED_EARLY_REAP:
     case PLANTED_REAP_UNCHECKED:
         return PLAN_REAPING;
-    case PLANTED_FLOORS_FORGOTTEN:
     case PLANTED_OTHER_PARTS_DROPPED:
         return PLAN_COUNTING;
     default:

@@ -32,6 +32,8 @@ static const struct scenario scenarios[] = {
      scenario_subtree_dropped_unseen},
     {"context_takes_later_additions", "DYNDEL leaves all that was added after its DYNGET", 0,
      scenario_context_takes_later_additions},
+    {"floors_forgotten", "a DEL takes from a counter what it has seen, and no more", 0,
+     scenario_floors_forgotten},
     {"fold_before_all_have_it", "increments stay apart while a replica lacks one", 0,
      scenario_fold_before_all_have_it},
     {"fold_of_the_newest", "also the one that is being written", 0, scenario_fold_of_the_newest},

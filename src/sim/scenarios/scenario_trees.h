@@ -81,6 +81,7 @@ void scenario_fold_by_a_foreign_expire(struct cluster *model);
 void scenario_subtree_dropped_unseen(struct cluster *model);
 void scenario_context_takes_later_additions(struct cluster *model);
 void scenario_fold_before_all_have_it(struct cluster *model);
+void scenario_floors_forgotten(struct cluster *model);
 void scenario_fold_of_the_newest(struct cluster *model);
 void scenario_fold_misses_a_removal(struct cluster *model);
 void scenario_fold_across_an_expire(struct cluster *model);

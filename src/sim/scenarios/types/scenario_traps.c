@@ -280,6 +280,17 @@ void scenario_fold_before_all_have_it(struct cluster *model) {
     tree_end(&s, "n=30");
 }
 
+/* The 5 and the 10 are one part of the string. */
+void scenario_floors_forgotten(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, "INCRBY $k 5");
+    tree_isolate(&s, 3);
+    tree_run(&s, 1, "INCRBY $k 10");
+    tree_run(&s, 3, "DEL $k");
+    tree_heal(&s);
+    cluster_expect_reply(s.c, shown_send(s.c, 2, s.key, "INCRBY $k 0"), "10");
+    cluster_stop(&s.c);
+}
+
 /* C has all of the hash, and lacks only a write of another key, when A increments again. */
 void scenario_fold_of_the_newest(struct cluster *model) {
     const struct world_conf conf = stage_conf(model, true);
