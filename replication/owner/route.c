@@ -25,6 +25,10 @@ static void give_up(struct owners *owners, struct partition *partition) {
     partition_make_due(owners, partition);
 }
 
+static bool is_own_term(const struct partition *partition, uint64_t epoch) {
+    return partition->term != NULL && partition->term->epoch == epoch;
+}
+
 /* ---- sending --------------------------------------------------------------------------------- */
 
 static struct packer *open_message(struct owners *owners, struct partition *partition,
@@ -41,7 +45,7 @@ static struct packer *open_message(struct owners *owners, struct partition *part
 /* A node's own commands share their structs with its executor. */
 static void queue_own(struct owners *owners, struct partition *partition, struct command *first) {
     struct route *route = &partition->route;
-    if (partition->term == NULL || partition->term->epoch != route->epoch)
+    if (!is_own_term(partition, route->epoch))
         return; /* its ENDED is on its way */
     struct session *session =
         sessions_open(&partition->log.sessions, owners->core->process, owners_now_us(owners));
@@ -394,6 +398,8 @@ void route_tick(struct owners *owners, struct partition *partition) {
     const struct liveness *liveness = &owners->liveness;
     const uint64_t now_us = owners_now_us(owners), patience_us = liveness_patience_us(liveness);
     withdraw_impatient(owners, partition);
+    if (route->is_valid && route->via == MEMBER_SELF && !is_own_term(partition, route->epoch))
+        give_up(owners, partition); /* there was no memory for its ENDED */
     if (!route->is_valid || route->via == MEMBER_SELF || route->sent == NULL)
         return;
     const uint64_t since_us = most(route->heard_us, liveness->late_us);
@@ -471,8 +477,7 @@ static void on_owner(struct owners *owners, struct partition *partition, uint16_
     const uint16_t owner = liveness_find_process(&owners->liveness, message->owner.process);
     const bool is_new = message->epoch > route->epoch;
     if (message->epoch < most(route->least_epoch, route->epoch) || (route->is_valid && !is_new) ||
-        (owner == MEMBER_SELF) != (member == MEMBER_SELF && partition->term != NULL &&
-                                   partition->term->epoch == message->epoch))
+        (owner == MEMBER_SELF) != (member == MEMBER_SELF && is_own_term(partition, message->epoch)))
         return;
     const bool is_direct = owner != MEMBER_NONE && !liveness_is_silent(&owners->liveness, owner);
     if (!is_direct && member == MEMBER_SELF)

@@ -20,6 +20,19 @@ struct hashing {
     uint64_t *leaves; /* one for each of these slots */
 };
 
+static unsigned leaf_of(void *arg, uint16_t slot, struct resp_slice key) {
+    (void)arg;
+    (void)slot;
+    (void)key;
+    return 0;
+}
+
+static uint64_t leaf_share(void *arg, uint16_t slot, struct resp_slice key, uint64_t digest) {
+    (void)arg;
+    (void)slot;
+    return hash_xxh64(key.data, key.len, digest);
+}
+
 static void hash_row(void *arg, const char *key, const struct blob *value) {
     const struct hashing *hashing = arg;
     const struct store_view *view = &hashing->rig->node->core.view;
@@ -28,7 +41,15 @@ static void hash_row(void *arg, const char *key, const struct blob *value) {
     (void)value;
     if (slot >= hashing->first_slot && slot <= hashing->last_slot &&
         view->peek(view->arg, slot, rig_slice(key), &row))
-        hashing->leaves[slot - hashing->first_slot] ^= hash_xxh64(key, strlen(key), row.digest);
+        hashing->leaves[slot - hashing->first_slot] ^=
+            leaf_share(NULL, slot, rig_slice(key), row.digest);
+}
+
+/* Any slot may have rows. */
+static uint16_t next_leafy(void *arg, uint16_t first_slot, uint16_t last_slot) {
+    (void)arg;
+    (void)last_slot;
+    return first_slot;
 }
 
 static void read_leaves(void *arg, uint16_t first_slot, uint16_t last_slot, uint64_t *out) {
@@ -195,6 +216,9 @@ void rig_cluster_restart(struct rig_cluster *cluster, unsigned node) {
     if (!cluster->has_cold_stores) {
         rig_show_rows(rig);
         rig->node->core.view.leaves = read_leaves;
+        rig->node->core.view.next_leafy = next_leafy;
+        rig->node->core.view.leaf_of = leaf_of;
+        rig->node->core.view.leaf_share = leaf_share;
         rig->node->core.view.leaves_per_slot = 1;
     }
     rig_settle(rig);
