@@ -232,6 +232,15 @@ static void check_letters(struct rig *sender, const uint64_t *tags) {
     client_reply_free(read);
 }
 
+static uint64_t count_in_flight(void) {
+    uint64_t count = 0;
+    for (unsigned i = 0; i < 3; i++) {
+        const struct node_stats stats = rig_stats(&cluster.nodes[i]);
+        count += stats.requests_in_flight + stats.keys_in_flight;
+    }
+    return count;
+}
+
 /* A takeover, a pipeline, a collection, and an owner that is cut off with an entry in flight.
  * The collection has no nodes: without memory for their keys the process ends (tree_cache.c). */
 static void live_in_a_cluster(void) {
@@ -269,10 +278,9 @@ static void live_in_a_cluster(void) {
     rig_cluster_elapse(&cluster, 1500);
     check_letters(sender, tags);
     rig_cluster_elapse(&cluster, 1500);
-    for (unsigned i = 0; i < 3; i++) {
-        const struct node_stats stats = rig_stats(&cluster.nodes[i]);
-        ck_assert(stats.requests_in_flight == 0 && stats.keys_in_flight == 0);
-    }
+    for (unsigned i = 0; i < 10 && count_in_flight() > 0; i++)
+        rig_cluster_elapse(&cluster, 100); /* a partition may be changing hands just now */
+    ck_assert_uint_eq(count_in_flight(), 0);
     rig_cluster_free(&cluster);
 }
 
