@@ -11,8 +11,8 @@
 #include <utlist.h>
 
 #include "base/text.h"
+#include "compat/owner/conversions.h"
 #include "replication/node_private.h"
-#include "replication/owner/conversions.h"
 #include "replication/requests/common/syncs.h"
 #include "replication/requests/read/op_sync.h"
 #include "replication/requests/requests.h"

@@ -1,8 +1,8 @@
 /* What the driver tells the node: its setup at the start, and the settings that can change. */
 #include <stdio.h>
 
+#include "compat/owner/conversions.h"
 #include "replication/node_private.h"
-#include "replication/owner/conversions.h"
 
 static void init_live(struct node *node) {
     node->live = (struct node_live){.self = node->core.self,

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "compat/owner/conversions.h"
 #include "replication/node_private.h"
-#include "replication/owner/conversions.h"
 
 static_assert(OUTLOOK_REASON_BYTES == REPLACE_REASON_BYTES, "what others say fits");
 

@@ -2,8 +2,10 @@
 
 noinst_LIBRARIES += replication/owner/libowner.a
 replication_owner_libowner_a_SOURCES = \
+	compat/owner/conversion_step.c compat/owner/conversion_step.h \
+	compat/owner/conversions.c compat/owner/conversions.h \
+	compat/owner/conversions_state.h \
 	replication/owner/command.c replication/owner/command.h \
-	replication/owner/conversions.c replication/owner/conversions.h \
 	replication/owner/duties.c replication/owner/duties.h \
 	replication/owner/intake.c replication/owner/intake.h \
 	replication/owner/message.c replication/owner/message.h \
@@ -19,7 +21,6 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/execution/batch.c replication/owner/execution/batch.h \
 	replication/owner/execution/batch_state.h \
 	replication/owner/execution/chores.c replication/owner/execution/chores.h \
-	replication/owner/execution/conversion_step.c replication/owner/execution/conversion_step.h \
 	replication/owner/execution/draft.c replication/owner/execution/draft.h \
 	replication/owner/execution/executor.c replication/owner/execution/executor.h \
 	replication/owner/execution/fan_out.c replication/owner/execution/fan_out.h \

@@ -6,7 +6,7 @@
 
 #include <utlist.h>
 
-#include "replication/owner/conversions.h"
+#include "compat/owner/conversions.h"
 #include "replication/owner/duties.h"
 #include "replication/owner/execution/batch_state.h"
 #include "replication/owner/execution/executor.h"

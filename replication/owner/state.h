@@ -4,6 +4,7 @@
 #define RD_REPLICATION_OWNER_STATE_H
 
 #include "base/prefetch.h"
+#include "compat/owner/conversions_state.h"
 #include "replication/owner/command.h"
 #include "replication/owner/log/liveness.h"
 #include "replication/owner/log/oplog.h"
@@ -14,7 +15,6 @@
 
 struct barrier;
 struct candidacy;
-struct conversion_job;
 struct refresh;
 
 #define OWNERS_TICK_US 12500   /* while something is awaited */
@@ -127,26 +127,6 @@ struct partition {
     uint64_t owned_epoch;           /* the last one that it had */
     struct command_queue unfenced;  /* commands to run without an owner */
     struct entry *unfenced_entries; /* list, owned: what these have written, until W have it */
-};
-
-/* See conversions.h. Zeroed: nothing is known. */
-struct conversions {
-    struct conversion_job *jobs, *urgent; /* owned: hash tables, in the order of arrival */
-    size_t job_bytes;
-    bool has_open_job;          /* the first of `jobs` has a step under way */
-    uint64_t resume_us;         /* monotonic, like the others: no job is begun before */
-    uint64_t adopting_until_us; /* until then an old disk may bring further pages */
-    struct conversion_survey {
-        bool is_wanted;    /* even if `is_clean` */
-        bool is_clean;     /* the last one has found nothing */
-        bool has_row;      /* the store has been told that, or is going to be */
-        bool is_unstored;  /* the store is still to be told */
-        bool is_under_way; /* it has come to `slot` and `after`, */
-        bool has_found;    /* and has found something so far */
-        uint16_t slot;
-        struct blob *after; /* a reference, or NULL */
-        uint64_t token, ask_us;
-    } survey;
 };
 
 struct owners {

@@ -13,7 +13,7 @@ SERVER_LIBS = \
 # A server's life: its parts are put together, run and taken apart.
 noinst_LIBRARIES += src/server/run/librun.a
 src_server_run_librun_a_SOURCES = \
-	src/server/run/old_keys.c src/server/run/old_keys.h \
+	compat/server/old_keys.c compat/server/old_keys.h \
 	src/server/run/user_setup.c src/server/run/user_setup.h \
 	src/server/run/server_run.c src/server/run/server_run.h \
 	src/server/run/settings.c src/server/run/settings.h

@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "compat/page_key.h"
+#include "compat/ring/old_slot.h"
 #include "replication/cluster/bootstrap/birth.h"
 #include "replication/cluster/identity.h"
 #include "replication/values/ring/slot.h"

@@ -42,7 +42,7 @@ src_redynamo_tools_SOURCES += $(BACKUP_RUNS) \
 	src/tools/backup/restore.h src/tools/backup/restore_cluster.c src/tools/backup/restore_dir.c \
 	src/tools/backup/restore_checks.c src/tools/backup/restore_checks.h \
 	src/tools/backup/restore_elements.c src/tools/backup/restore_elements.h \
-	src/tools/backup/restore_pages.c src/tools/backup/restore_pages.h \
+	compat/tools/restore_pages.c compat/tools/restore_pages.h \
 	src/tools/backup/restore_walk.c src/tools/backup/restore_walk.h \
 	src/tools/backup/tool_backup.c src/tools/backup/tool_restore.c
 

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "compat/owner/conversion_step.h"
+#include "compat/owner/conversions.h"
 #include "compat/page.h"
-#include "replication/owner/conversions.h"
 #include "replication/owner/execution/chores.h"
-#include "replication/owner/execution/conversion_step.h"
 #include "replication/owner/execution/long_command.h"
 #include "replication/owner/execution/readiness.h"
 #include "replication/owner/strict/context_put.h"

@@ -5,7 +5,7 @@
 
 #include <utlist.h>
 
-#include "replication/owner/conversions.h"
+#include "compat/owner/conversions.h"
 #include "replication/owner/execution/batch.h"
 #include "replication/owner/execution/fan_out.h"
 #include "replication/owner/execution/queue.h"

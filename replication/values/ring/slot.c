@@ -63,20 +63,6 @@ uint16_t slot_of_tag(enum partitioner partitioner, const void *key, size_t len) 
     return (uint16_t)((digest[0] << 8 | digest[1]) >> (16 - SLOT_BITS));
 }
 
-bool slot_is_of_old_key(uint16_t slot, struct resp_slice key) {
-    bool is_tagged = false;
-    if (database_of(key) == 0) {
-        return false;
-    }
-    for (enum partitioner p = PARTITIONER_CRC16; p <= PARTITIONER_DATABASE; p++) {
-        if (slot_of_key(p, key.data, key.len) == slot) {
-            return false;
-        }
-        is_tagged |= p != PARTITIONER_DATABASE && slot_of_tag(p, key.data, key.len) == slot;
-    }
-    return is_tagged;
-}
-
 /* A power of two in 1..16384, so that each partition has the same number of slots. */
 static void check_partitions(uint32_t partitions) {
     assert(partitions >= 1 && partitions <= SLOT_COUNT);

@@ -27,10 +27,6 @@ uint16_t slot_of_key(enum partitioner partitioner, const void *key, size_t len);
 /* The slot of the key of database 0 that has this name, whatever it begins with. */
 uint16_t slot_of_tag(enum partitioner partitioner, const void *key, size_t len);
 
-/* True of a row that release 0.1.0 has stored under a name that needs an escape (database.h): it
- * begins like a key of another database, but lies in the slot of its hash tag. */
-bool slot_is_of_old_key(uint16_t slot, struct resp_slice key);
-
 /* The partition of `slot` among `partitions` (a power of two, 1..16384, asserted). */
 uint16_t slot_partition(uint16_t slot, uint32_t partitions);
 

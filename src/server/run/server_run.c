@@ -14,6 +14,7 @@
 
 #include "base/hash.h"
 #include "base/text.h"
+#include "compat/server/old_keys.h"
 #include "exec/table/command_table.h"
 #include "exec/table/transaction_run.h"
 #include "exec/table/value_compute.h"
@@ -42,7 +43,6 @@
 #include "server/expiry.h"
 #include "server/heap.h"
 #include "server/log.h"
-#include "server/run/old_keys.h"
 #include "server/run/settings.h"
 #include "server/run/user_setup.h"
 #include "server/script_clock.h"

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/hash.h"
+#include "compat/ring/old_slot.h"
 #include "replication/values/ring/slot.h"
 #include "store/blocks_engine/blocks_engine.h"
 #include "store/blocks_engine/store_blocks.h"
@@ -39,18 +40,12 @@ static void failed(struct check *check, sqlite3 *db, const char *where, int rc) 
     problem(check, where, rc == SQLITE_NOMEM ? "out of memory" : sqlite3_errmsg(db));
 }
 
-/* Release 0.1.0 has put names that begin like keys of a database into the slot of their hash
- * tag. */
-static bool may_be_old_key(const struct store_key *at) {
-    return store_is_above(at) &&
-           (slot_of_tag(PARTITIONER_CRC16, at->key, at->key_len) == at->slot ||
-            slot_of_tag(PARTITIONER_MD5, at->key, at->key_len) == at->slot);
-}
-
 static void count_row(struct check *check, const struct store_key *at, bool live, uint64_t digest) {
     if (at->space == STORE_OBJECTS) {
         store_counts_change(check->recount, at, row_hash(at), false, live, 0, digest);
-        check->has_old_key[at->slot] |= may_be_old_key(at);
+        check->has_old_key[at->slot] |=
+
+            slot_may_be_of_old_key(at->slot, (struct resp_slice){at->key, at->key_len});
     }
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "compat/page.h"
+#include "compat/tools/restore_pages.h"
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/rdb/rdb_string.h"
 #include "replication/values/adoption.h"
@@ -16,7 +17,6 @@
 #include "store/common/disk.h"
 #include "store/common/timing.h"
 #include "tools/backup/restore_checks.h"
-#include "tools/backup/restore_pages.h"
 #include "tools/backup/restore_walk.h"
 #include "tools/transfer/sender_pieces.h"
 

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "compat/ring/old_slot.h"
 #include "replication/values/ring/database.h"
 
 #define KEPT_BYTES 4096

@@ -2,6 +2,7 @@
 #include "replication/values/ring/database.h"
 
 #include "base/prng.h"
+#include "compat/ring/old_slot.h"
 #include "replication/values/ring/slot.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"

@@ -1,8 +1,8 @@
 /* From drafts to a plan, and back. See conversion_step.h. */
-#include "replication/owner/execution/conversion_step.h"
+#include "compat/owner/conversion_step.h"
 
 #include "compat/conversion.h"
-#include "replication/owner/conversions.h"
+#include "compat/owner/conversions.h"
 #include "replication/owner/execution/readiness.h"
 
 #define NEEDS_MAJORITY                                                                             \

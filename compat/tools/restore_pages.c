@@ -1,5 +1,5 @@
 /* Collections with pages in old backups; see restore_pages.h. */
-#include "tools/backup/restore_pages.h"
+#include "compat/tools/restore_pages.h"
 
 #include <stdlib.h>
 

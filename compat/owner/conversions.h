@@ -10,8 +10,8 @@
  *
  * The survey runs in a cluster that has had an older release. Once it has
  * found nothing, the row STORE_META "converted" says so to later starts. */
-#ifndef RD_REPLICATION_OWNER_CONVERSIONS_H
-#define RD_REPLICATION_OWNER_CONVERSIONS_H
+#ifndef RD_COMPAT_OWNER_CONVERSIONS_H
+#define RD_COMPAT_OWNER_CONVERSIONS_H
 
 #include "replication/owner/state.h"
 

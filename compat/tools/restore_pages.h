@@ -2,8 +2,8 @@
  *
  * The head of such a key and its pages lie in one slot, in no useful order. So they are kept in
  * memory until the walk has left that slot. */
-#ifndef RD_TOOLS_BACKUP_RESTORE_PAGES_H
-#define RD_TOOLS_BACKUP_RESTORE_PAGES_H
+#ifndef RD_COMPAT_TOOLS_RESTORE_PAGES_H
+#define RD_COMPAT_TOOLS_RESTORE_PAGES_H
 
 #include "tools/backup/restore_elements.h"
 

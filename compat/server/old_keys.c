@@ -1,11 +1,12 @@
 /* The pass that renames keys of release 0.1.0. See old_keys.h. */
-#include "server/run/old_keys.h"
+#include "compat/server/old_keys.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include <utlist.h>
 
+#include "compat/ring/old_slot.h"
 #include "replication/cluster/bootstrap/birth.h"
 #include "replication/replica/shrink.h"
 #include "replication/values/hint.h"

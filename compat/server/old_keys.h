@@ -4,8 +4,8 @@
  * (replication/values/ring/database.h), so the rows are renamed before the node starts. Finding
  * them takes a pass over all rows. The meta row "keys-checked" saves that pass when the last
  * process that ran on the store was of a release that makes it. Older releases ignore that row. */
-#ifndef RD_SERVER_RUN_OLD_KEYS_H
-#define RD_SERVER_RUN_OLD_KEYS_H
+#ifndef RD_COMPAT_SERVER_OLD_KEYS_H
+#define RD_COMPAT_SERVER_OLD_KEYS_H
 
 #include "replication/core/node_conf.h"
 #include "store/directory/open.h"

@@ -1,6 +1,6 @@
 /* The survey and the jobs. See conversions.h. */
 #define HASH_NONFATAL_OOM 1 /* without memory a job is left to the next survey */
-#include "replication/owner/conversions.h"
+#include "compat/owner/conversions.h"
 
 #include <uthash.h>
 

@@ -2,8 +2,8 @@
  *
  * Its key is a head or a page. It adds the head and the pages that it needs to its keys, and is
  * computed again until it has them all. Only an owner computes it. */
-#ifndef RD_REPLICATION_OWNER_EXECUTION_CONVERSION_STEP_H
-#define RD_REPLICATION_OWNER_EXECUTION_CONVERSION_STEP_H
+#ifndef RD_COMPAT_OWNER_CONVERSION_STEP_H
+#define RD_COMPAT_OWNER_CONVERSION_STEP_H
 
 #include "replication/owner/execution/batch_state.h"
 

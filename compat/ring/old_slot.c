@@ -1,0 +1,22 @@
+/* Tries each partitioner, since the callers do not know the cluster's. See old_slot.h. */
+#include "compat/ring/old_slot.h"
+
+#include "replication/values/ring/database.h"
+#include "replication/values/ring/slot.h"
+
+bool slot_may_be_of_old_key(uint16_t slot, struct resp_slice key) {
+    return database_of(key) != 0 && (slot_of_tag(PARTITIONER_CRC16, key.data, key.len) == slot ||
+                                     slot_of_tag(PARTITIONER_MD5, key.data, key.len) == slot);
+}
+
+bool slot_is_of_old_key(uint16_t slot, struct resp_slice key) {
+    if (!slot_may_be_of_old_key(slot, key)) {
+        return false;
+    }
+    for (enum partitioner p = PARTITIONER_CRC16; p <= PARTITIONER_DATABASE; p++) {
+        if (slot_of_key(p, key.data, key.len) == slot) {
+            return false;
+        }
+    }
+    return true;
+}
