@@ -1,7 +1,9 @@
 # compat: reads what release 0.2.0 has stored of collections, and converts it.
+# Its subfolders are in the libraries of the floors that they belong to (scripts/tidy).
 
 noinst_LIBRARIES += compat/libcompat.a
 compat_libcompat_a_SOURCES = \
+	compat/compat.c compat/compat.h \
 	compat/conversion.c compat/conversion.h \
 	compat/conversion_write.c \
 	compat/hidden.h \

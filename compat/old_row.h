@@ -1,4 +1,4 @@
-/* Rows of release 0.2.0 that hold a collection. Begin here.
+/* Rows of release 0.2.0 that hold a collection.
  *
  * In that layout each element is a sibling of its object, with a dot of its own, and a large
  * collection has further objects, its pages (page.h). Nothing writes such rows any more, but they

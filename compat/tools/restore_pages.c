@@ -5,6 +5,27 @@
 
 #include "compat/page.h"
 
+/* A head or a page. */
+struct paged_object {
+    struct blob *key;        /* a reference: as it is stored */
+    struct resp_slice owner; /* in that: the key of its collection */
+    bool is_head;
+    struct collection *collection; /* a reference */
+    struct tree_reader reader;
+};
+
+unsigned restore_pages_walk_of(struct resp_slice key) {
+    struct page_id id;
+    if (!page_parse(key, &key, &id)) {
+        return 0;
+    }
+    return id.depth > 0 ? 1 : 2;
+}
+
+bool paged_slot_is_other(const struct paged_slot *slot, uint16_t number) {
+    return slot->count > 0 && slot->items->reader.slot != number;
+}
+
 enum rd_err paged_slot_add(struct paged_slot *slot, struct resp_slice key,
                            struct collection *collection, const struct tree_reader *reader) {
     struct paged_object item = {.reader = *reader};
@@ -27,16 +48,11 @@ enum rd_err paged_slot_add(struct paged_slot *slot, struct resp_slice key,
     return RD_OK;
 }
 
+/* Puts each head in front of its pages. */
 static int compare_objects(const void *left, const void *right) {
     const struct paged_object *a = left, *b = right;
     const int order = resp_slice_compare(a->owner, b->owner);
     return order != 0 ? order : (int)b->is_head - (int)a->is_head;
-}
-
-void paged_slot_sort(struct paged_slot *slot) {
-    if (slot->count > 0) {
-        qsort(slot->items, slot->count, sizeof *slot->items, compare_objects);
-    }
 }
 
 static int compare_entries(const void *left, const void *right) {
@@ -56,8 +72,9 @@ static enum rd_err add_living(struct arena *arena, struct paged_object *object,
     return err;
 }
 
-enum rd_err paged_slot_open(struct paged_slot *slot, size_t index, uint64_t now_ms,
-                            struct element_parts *out) {
+/* As element_parts_open, of the head with that index and the pages behind it. */
+static enum rd_err open_head(struct paged_slot *slot, size_t index, uint64_t now_ms,
+                             struct element_parts *out) {
     struct paged_object *head = &slot->items[index];
     const struct tree_access access = tree_reader_access(&head->reader);
     struct page_anchors anchors = {.kind = (enum kind)head->collection->summary.newest_kind,
@@ -80,7 +97,19 @@ enum rd_err paged_slot_open(struct paged_slot *slot, size_t index, uint64_t now_
     return err;
 }
 
-void paged_slot_free(struct paged_slot *slot) {
+void paged_slot_drain(struct paged_slot *slot, uint64_t now_ms, paged_key_fn *take, void *arg) {
+    bool goes_on = true;
+    if (slot->count > 0) {
+        qsort(slot->items, slot->count, sizeof *slot->items, compare_objects);
+    }
+    for (size_t i = 0; i < slot->count && goes_on; i++) {
+        if (slot->items[i].is_head) {
+            struct element_parts parts;
+            const enum rd_err err = open_head(slot, i, now_ms, &parts);
+            goes_on = take(arg, slot->items[i].owner, err, &parts);
+            element_parts_free(&parts);
+        }
+    }
     for (struct paged_object *at = slot->items; slot->count > 0; slot->count--, at++) {
         blob_unref(at->key);
         collection_unref(at->collection);

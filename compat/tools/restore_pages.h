@@ -1,22 +1,18 @@
 /* Collections with pages (compat/page.h) in the backups of release 0.2.0.
  *
- * The head of such a key and its pages lie in one slot, in no useful order. So they are kept in
- * memory until the walk has left that slot. */
+ * The head of such a key and its pages lie in one slot, in no useful order. So a restore of named keys
+ * keeps them in memory until the walk has left that slot. */
 #ifndef RD_COMPAT_TOOLS_RESTORE_PAGES_H
 #define RD_COMPAT_TOOLS_RESTORE_PAGES_H
 
 #include "tools/backup/restore_elements.h"
 
-/* A head or a page. */
-struct paged_object {
-    struct blob *key;        /* a reference: as it is stored */
-    struct resp_slice owner; /* in that: the key of its collection */
-    bool is_head;
-    struct collection *collection; /* a reference */
-    struct tree_reader reader;
-};
+/* In which walk over all keys of the backups an object goes to a cluster, from 0. Pages follow
+ * their heads, and their roots come last. A cluster finds pages by their root, and takes them for
+ * dead without their head, or for empty if they are not there yet. */
+unsigned restore_pages_walk_of(struct resp_slice key);
 
-/* Those of one slot. Begins zeroed. */
+/* The heads and pages of one slot. Begins zeroed; its fields are private. */
 struct paged_slot {
     struct paged_object *items; /* owned */
     size_t count, cap;
@@ -27,15 +23,15 @@ struct paged_slot {
 enum rd_err paged_slot_add(struct paged_slot *slot, struct resp_slice key,
                            struct collection *collection, const struct tree_reader *reader);
 
-/* Puts each head in front of its pages. */
-void paged_slot_sort(struct paged_slot *slot);
+/* True if it has objects, and these are not of the slot with that number. */
+bool paged_slot_is_other(const struct paged_slot *slot, uint16_t number);
 
-/* After that: as element_parts_open, of the head with that index together with its pages. `*out`
- * borrows from `slot`. */
-enum rd_err paged_slot_open(struct paged_slot *slot, size_t index, uint64_t now_ms,
-                            struct element_parts *out);
+/* Takes the elements of a head and its pages, or the error of element_parts_open. All is borrowed.
+ * False: no more are wanted. */
+typedef bool paged_key_fn(void *arg, struct resp_slice key, enum rd_err err,
+                          struct element_parts *parts);
 
-/* Frees all; it is zeroed again. */
-void paged_slot_free(struct paged_slot *slot);
+/* Calls `take` for each head, with what is alive at `now_ms`. Then frees all; `slot` is zeroed. */
+void paged_slot_drain(struct paged_slot *slot, uint64_t now_ms, paged_key_fn *take, void *arg);
 
 #endif

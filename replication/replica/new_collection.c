@@ -2,7 +2,7 @@
 #include "replication/replica/new_collection.h"
 
 #include "base/bounds.h"
-#include "compat/conversion.h"
+#include "compat/compat.h"
 
 bool new_collection_may_continue(const struct object *object, const struct dot *next) {
     const struct ormap_slices none = {0};
@@ -51,13 +51,14 @@ enum rd_err new_collection_convert(struct object *object, const struct collectio
     struct collection *copy = NULL, *written = NULL;
     enum rd_err err = object_collection(object, &copy);
     if (err == RD_OK)
-        err = conversion_write(copy, change->conversion, &change->access, stamp, dot, &written);
+        err = compat_write_conversion(copy, change->conversion, &change->access, stamp, dot,
+                                      &written);
     collection_unref(copy);
     if (err == RD_OK && (err = version_advance(&object->version, dot)) != RD_OK)
         collection_unref(written);
     if (err != RD_OK)
         return err;
-    if (change->conversion->replaces_all)
+    if (compat_replaces_all(change->conversion))
         object->deleted_stamp = most(object->deleted_stamp, stamp);
     object_set_collection(object, written);
     return RD_OK;

@@ -11,8 +11,7 @@
 #include <utlist.h>
 
 #include "base/bounds.h"
-#include "compat/old_row.h"
-#include "compat/page_key.h"
+#include "compat/compat.h"
 #include "replication/core/question.h"
 #include "replication/replica/replica_private.h"
 #include "replication/values/counter.h"
@@ -126,17 +125,17 @@ void replica_loaded(struct replica *replica, struct replica_entry *entry, enum r
     entry->load_err = err;
     hlc_seen(&replica->core->hlc, object_newest_stamp(&entry->held));
     entry->digest = entry->stored_digest = digest != 0 ? digest : object_digest(&entry->held);
-    entry->stored_live = object_has_value(&entry->held) && !page_is_key(replica_name(entry).key);
+    entry->stored_live = object_has_value(&entry->held) && !compat_is_page(replica_name(entry).key);
     entry->stored_due_ms = replica_due_ms(replica, &entry->held);
 }
 
 /* The store has such a row under another digest than its translation has. It is written anew with
  * its next merge, so that the Merkle trees of two replicas become equal again. */
 void replica_note_old_row(struct replica_entry *entry, struct resp_slice row) {
-    if (entry->hint != NULL || !old_row_has_elements(row))
+    if (entry->hint != NULL || !compat_is_old_row(row))
         return;
     entry->digest = object_digest(&entry->held);
-    entry->is_old = old_row_digest(row, &entry->stored_digest) == RD_OK;
+    entry->is_old = compat_digest_row(row, &entry->stored_digest) == RD_OK;
 }
 
 bool replica_is_old(const struct replica_entry *entry) {

@@ -5,7 +5,7 @@
 
 #include <utlist.h>
 
-#include "compat/page_key.h"
+#include "compat/compat.h"
 #include "replication/core/due_count.h"
 #include "replication/replica/replica_private.h"
 
@@ -181,7 +181,7 @@ static void describe_row(struct replica *replica, struct replica_entry *entry, u
     effect->store_put.due_ms = due;
     effect->store_put.was_live = entry->stored_live;
     effect->store_put.is_live = entry->packed || object_has_value(&entry->held);
-    if (!object_is_plain(&entry->held) && page_is_key(replica_name(entry).key))
+    if (!object_is_plain(&entry->held) && compat_is_page(replica_name(entry).key))
         effect->store_put.is_live = false; /* it counts as no key */
     else
         replica_note_lifetimes(replica, replica_name(entry).key, &entry->held);

@@ -25,7 +25,7 @@
 #include <sys/uio.h>
 
 #include "base/hash.h"
-#include "compat/translate.h"
+#include "compat/compat.h"
 #include "replication/values/floors.h"
 #include "replication/version/bytes.h"
 #include "replication/version/hlc.h"
@@ -370,8 +370,8 @@ static enum rd_err read_siblings(const uint8_t *bytes, size_t len, size_t at, st
 /* An old row is verified when it is translated. */
 static bool is_whole(const uint8_t *bytes, size_t len) {
     return len >= MIN_OBJECT_BYTES &&
-           (bytes[0] == OLD_FORMAT_BUNDLE || bytes_get_u64(bytes + len - CHECKSUM_BYTES) ==
-                                                 hash_xxh64(bytes, len - CHECKSUM_BYTES, 0));
+           (compat_is_bundle(bytes[0]) || bytes_get_u64(bytes + len - CHECKSUM_BYTES) ==
+                                              hash_xxh64(bytes, len - CHECKSUM_BYTES, 0));
 }
 
 bool object_row_has_collection(struct resp_slice row) {
@@ -403,7 +403,7 @@ static enum rd_err decode_current(const void *bytes, size_t len, struct manner m
 
 static bool is_old(const uint8_t *bytes, size_t len) {
     return len > 0 && bytes[0] >= FORMAT_KINDS &&
-           old_row_has_elements((struct resp_slice){bytes, len});
+           compat_is_old_row((struct resp_slice){bytes, len});
 }
 
 static enum rd_err decode(const void *bytes, size_t len, struct manner manner, struct object *out) {
@@ -411,7 +411,7 @@ static enum rd_err decode(const void *bytes, size_t len, struct manner manner, s
     if (!is_old(bytes, len)) {
         return decode_current(bytes, len, manner, out);
     }
-    enum rd_err err = old_row_translate((struct resp_slice){bytes, len}, &row);
+    enum rd_err err = compat_translate_row((struct resp_slice){bytes, len}, &row);
     if (err == RD_OK) {
         manner = (struct manner){.bare = manner.bare, .is_trusted = true, .whole = row};
         err = decode_current(row->bytes, row->len, manner, out);
@@ -456,7 +456,7 @@ enum rd_err object_digest_of_row(const void *bytes, size_t len, uint64_t *digest
         return RD_ECORRUPT;
     }
     if (is_old(bytes, len)) {
-        return old_row_digest((struct resp_slice){bytes, len}, digest);
+        return compat_digest_row((struct resp_slice){bytes, len}, digest);
     }
     const struct manner manner = {.bare = true, .whole = &row};
     const enum rd_err err = decode_current(bytes, len, manner, &object);

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/text.h"
-#include "compat/page_key.h"
+#include "compat/compat.h"
 #include "compat/ring/old_slot.h"
 #include "replication/cluster/bootstrap/birth.h"
 #include "replication/cluster/identity.h"
@@ -32,9 +32,7 @@ struct old_disk {
 };
 
 static bool is_wanted(const struct old_disk *disk, struct resp_slice key) {
-    struct page_id id;
-    (void)page_parse(key, &key, &id); /* a page goes with its collection */
-    struct resp_slice name = database_shown(key);
+    struct resp_slice name = database_shown(compat_collection_key(key));
     for (int i = 0; i < disk->key_count; i++) {
         if (strlen(disk->keys[i]) == name.len && memcmp(disk->keys[i], name.data, name.len) == 0) {
             return true;

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "compat/compat.h"
 #include "compat/owner/conversion_step.h"
 #include "compat/owner/conversions.h"
-#include "compat/page.h"
 #include "replication/owner/execution/chores.h"
 #include "replication/owner/execution/long_command.h"
 #include "replication/owner/execution/readiness.h"
@@ -167,7 +167,7 @@ static enum rd_err find_place(void *arg, struct resp_slice name, struct rmw_plac
         if (err != RD_OK)
             return err;
     }
-    if (is_ready && collection_has_anchors(key->draft->basis.collection))
+    if (is_ready && compat_has_pages(key->draft->basis.collection))
         is_ready = conversion_step_admit(batch, key->draft) == RD_OK; /* the next attempt waits */
     if (is_new && !is_ready)
         draft_open_absent(key->draft, unique_number(batch));

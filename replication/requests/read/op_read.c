@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-#include "compat/old_row.h"
+#include "compat/compat.h"
 #include "replication/requests/read/read_repair.h"
 #include "replication/values/counter.h"
 #include "replication/values/object_elements.h"
@@ -19,7 +19,7 @@
 bool op_read_is_long(struct resp_slice row) {
     if (object_row_has_collection(row))
         return row.len >= LONG_BYTES || object_row_has_nodes(row);
-    return row.len >= LONG_BYTES && old_row_has_elements(row);
+    return row.len >= LONG_BYTES && compat_is_old_row(row);
 }
 
 uint64_t op_read_living_digest(struct resp_slice row, uint64_t wall_ms) {

@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "compat/old_row.h"
+#include "compat/compat.h"
 #include "replication/core/lent.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/common/coordinator.h"
@@ -217,8 +217,8 @@ enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice ke
     assert(queue->arrived_count < WRITE_QUEUE_MAX);
     enum rd_err err = blob_new(key.data, key.len, &write->key);
     if (err == RD_OK) {
-        err = old_row_has_elements(row) || delta_is(row) ? object_encode_blob(sent, &write->row)
-                                                         : lent_keep(core->lent, row, &write->row);
+        err = compat_is_old_row(row) || delta_is(row) ? object_encode_blob(sent, &write->row)
+                                                      : lent_keep(core->lent, row, &write->row);
         if (err != RD_OK)
             blob_unref(write->key);
     }

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "compat/page_key.h"
+#include "compat/compat.h"
 #include "replication/values/ring/database.h"
 
 #define SLOT_BITS 14
@@ -34,10 +34,9 @@ _Static_assert(DATABASE_MOST == SLOT_COUNT, "each database has a slot of its own
 /* The slot of a key that begins with the head of a database. A page lies with its collection. */
 static uint16_t slot_of_named(enum partitioner partitioner, struct resp_slice key,
                               uint32_t database) {
-    struct resp_slice owner;
-    struct page_id id;
-    return page_parse(key, &owner, &id) ? slot_of_key(partitioner, owner.data, owner.len)
-                                        : database_slot(database);
+    const struct resp_slice owner = compat_collection_key(key);
+    return owner.len != key.len ? slot_of_key(partitioner, owner.data, owner.len)
+                                : database_slot(database);
 }
 
 uint16_t slot_of_key(enum partitioner partitioner, const void *key, size_t len) {

@@ -1,7 +1,7 @@
 /* From commands to requests of a node. See requests.h. */
 #include "exec/table/requests.h"
 
-#include "compat/page.h"
+#include "compat/compat.h"
 #include "exec/table/command_table.h"
 #include "exec/table/transaction.h"
 #include "exec/types/values.h"
@@ -33,7 +33,7 @@ enum rd_err request_for_keys(const struct transaction_keys *keys, struct buf *ot
 }
 
 bool request_needs_replica(const struct object *object, uint64_t now_ms) {
-    const bool is_partial = object_has_nodes(object) || collection_has_anchors(object->collection);
+    const bool is_partial = object_has_nodes(object) || compat_has_pages(object->collection);
     const struct sibling *winner = is_partial ? object_winner(object, now_ms) : NULL;
     return winner != NULL && winner->kind != KIND_STRING;
 }
@@ -45,7 +45,7 @@ static uint64_t collection_expiry(const struct elements *elements) {
 
 enum rd_err request_open_object(const struct object *object, const struct tree_access *trees,
                                 struct value_op *op, struct elements *elements) {
-    if ((trees == NULL || collection_has_anchors(object->collection)) &&
+    if ((trees == NULL || compat_has_pages(object->collection)) &&
         request_needs_replica(object, op->now_ms)) {
         return RD_EAGAIN;
     }

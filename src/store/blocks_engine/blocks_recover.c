@@ -12,7 +12,7 @@
  */
 #include <string.h>
 
-#include "compat/old_patch.h"
+#include "compat/compat.h"
 #include "store/blocks_engine/blocks_engine.h"
 #include "store/journal/record.h"
 #include "store/journal/row_patch.h"
@@ -69,7 +69,7 @@ static enum rd_err make_whole(const struct memtable *mem, struct mem_put *put, b
         return RD_ECORRUPT;
     }
     const struct resp_slice patch = {put->value, put->value_len};
-    enum rd_err err = is_delta ? old_patch_apply(old->value, patch, &put->whole)
+    enum rd_err err = is_delta ? compat_apply_patch(old->value, patch, &put->whole)
                                : row_patch_apply(old->value, patch, &put->whole);
     return err == RD_OK || err == RD_ENOMEM ? err : RD_ECORRUPT;
 }

@@ -8,7 +8,7 @@
 #define RD_STORE_COMMON_SHARED_VALUES_H
 
 #include "base/blob.h"
-#include "compat/old_row.h"
+#include "compat/compat.h"
 #include "replication/values/object.h"
 #include "store/common/types.h"
 
@@ -24,7 +24,7 @@ struct shared_values {
 
 /* True of a collection or a node. `len` is not 0. */
 static inline bool row_has_elements(enum store_space space, const uint8_t *bytes, size_t len) {
-    return space == STORE_NODES || bytes[0] == OLD_FORMAT_BUNDLE ||
+    return space == STORE_NODES || compat_is_bundle(bytes[0]) ||
            object_row_has_collection((struct resp_slice){bytes, len});
 }
 

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "base/hash.h"
-#include "compat/page.h"
+#include "compat/compat.h"
 #include "replication/core/store_port.h"
 #include "replication/values/stream/stream.h"
 #include "replication/version/bytes.h"
@@ -201,7 +201,7 @@ static enum rd_err mark_anchors(struct shown_tables *tables) {
 
 enum rd_err shown_write_node(struct shown_tables *tables, const struct shown *shown) {
     enum rd_err err = write_elements(tables, shown);
-    if (err == RD_OK && shown->node.count > 0 && collection_has_anchors(shown->object.collection)) {
+    if (err == RD_OK && shown->node.count > 0 && compat_has_pages(shown->object.collection)) {
         err = mark_anchors(tables);
     }
     err = err == RD_OK ? write_siblings(tables, shown) : err;

@@ -5,7 +5,7 @@
 
 #include "base/hash.h"
 #include "base/text.h"
-#include "compat/old_row.h"
+#include "compat/compat.h"
 #include "replication/cluster/bootstrap/birth.h"
 #include "replication/values/hint.h"
 #include "replication/version/bytes.h"
@@ -21,8 +21,8 @@ uint64_t backup_leaves_hash(const uint8_t *leaves) {
 enum rd_err backup_digest(const struct block_row *row, uint64_t *out) {
     const struct resp_slice bytes = {row->value, row->value_len};
     struct object object;
-    if (old_row_has_elements(bytes)) {
-        return old_row_digest(bytes, out);
+    if (compat_is_old_row(bytes)) {
+        return compat_digest_row(bytes, out);
     }
     enum rd_err err = object_decode_bare(row->value, row->value_len, &object);
     if (err == RD_OK) {

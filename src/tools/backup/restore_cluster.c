@@ -7,7 +7,7 @@
  *     Their old dots would count as deleted or overwritten in their own cluster. */
 #include <string.h>
 
-#include "compat/page.h"
+#include "compat/compat.h"
 #include "compat/tools/restore_pages.h"
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/rdb/rdb_string.h"
@@ -30,7 +30,7 @@
 struct job {
     struct sender sender; /* first */
     const struct restore *restore;
-    bool has_pages;             /* the first walk over all keys has passed some */
+    unsigned walk, last_walk;   /* over all keys: this one, and the last that one needs */
     struct paged_slot paged;    /* of keys that were named */
     struct elements incomplete; /* of all keys: those of which an object was left out */
     uint64_t databases;         /* so many the cluster has */
@@ -41,9 +41,7 @@ struct job {
 };
 
 static void note_incomplete(struct job *job, struct resp_slice key) {
-    struct resp_slice owner;
-    struct page_id id;
-    owner = page_is_key(key) && page_parse(key, &owner, &id) ? owner : key;
+    const struct resp_slice owner = compat_collection_key(key);
     if (elements_find(&job->incomplete, owner) == NULL &&
         elements_put(&job->incomplete, elements_keep(&job->incomplete, owner.data, owner.len),
                      (struct resp_slice){0}, 0) != RD_OK) {
@@ -113,30 +111,14 @@ static void send_command(struct job *job, const struct sender_command *command) 
 
 /* ---- all keys -------------------------------------------------------------------------------- */
 
-/* Pages follow in a second walk, and their roots in a third. A cluster finds pages by their root,
- * and takes them for dead without their head, or for empty if they are not there yet. */
-static bool is_no_page(struct transfer *transfer, struct resp_slice key) {
+/* Once a key is incomplete no later walk sends more of it: the cluster would remove that for good,
+ * and a later --merge could not bring it back. */
+static bool is_in_walk(struct transfer *transfer, struct resp_slice key) {
     struct job *job = (struct job *)transfer;
-    job->has_pages = job->has_pages || page_is_key(key);
-    return !page_is_key(key);
-}
-
-/* The depth of a page that is to be sent; else -1. Once a key is incomplete no more of it is sent:
- * the cluster would remove those pages for good, and a later --merge could not bring them back. */
-static int depth_of(const struct job *job, struct resp_slice key) {
-    struct resp_slice owner;
-    struct page_id id;
-    const bool is_due = page_is_key(key) && page_parse(key, &owner, &id) &&
-                        elements_find(&job->incomplete, owner) == NULL;
-    return is_due ? (int)id.depth : -1;
-}
-
-static bool is_root(struct transfer *transfer, struct resp_slice key) {
-    return depth_of((const struct job *)transfer, key) == 0;
-}
-
-static bool is_page(struct transfer *transfer, struct resp_slice key) {
-    return depth_of((const struct job *)transfer, key) > 0;
+    const unsigned walk = restore_pages_walk_of(key);
+    job->last_walk = walk > job->last_walk ? walk : job->last_walk;
+    return walk == job->walk &&
+           (walk == 0 || elements_find(&job->incomplete, compat_collection_key(key)) == NULL);
 }
 
 static enum rd_err adopt_piece(struct job *job, struct resp_slice key, const struct object *piece,
@@ -224,8 +206,7 @@ static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struc
 
 static bool is_named(struct transfer *transfer, struct resp_slice key) {
     const struct restore *restore = ((const struct job *)transfer)->restore;
-    struct page_id id;
-    (void)page_parse(key, &key, &id); /* a page goes with its collection */
+    key = compat_collection_key(key);
     struct resp_slice name = database_shown(key);
     return database_of(key) == restore->database && resp_slice_begins(name, restore->name) &&
            (restore->is_prefix || name.len == strlen(restore->name));
@@ -297,25 +278,20 @@ static enum rd_err write_collection(struct job *job, struct element_parts *parts
     return err;
 }
 
-/* Writes the keys with pages that have been kept, and forgets them. */
-static void write_paged(struct job *job) {
+/* A paged_key_fn. */
+static bool write_paged(void *arg, struct resp_slice key, enum rd_err err,
+                        struct element_parts *parts) {
+    struct job *job = arg;
     struct transfer *transfer = &job->sender.transfer;
-    paged_slot_sort(&job->paged);
-    for (size_t i = 0; i < job->paged.count && transfer_goes_on(transfer); i++) {
-        const struct resp_slice key = job->paged.items[i].owner;
-        struct element_parts parts;
-        if (!job->paged.items[i].is_head) {
-            continue;
-        }
-        enum rd_err err = paged_slot_open(&job->paged, i, timing_wall_ms(), &parts);
-        err = err == RD_OK ? name_anew(job, key) : err;
-        err = err == RD_OK ? write_collection(job, &parts) : err;
-        element_parts_free(&parts);
-        if (err != RD_OK) {
-            transfer_leave_key(transfer, database_of(key), database_shown(key), rd_err_text(err));
-        }
+    if (!transfer_goes_on(transfer)) {
+        return false;
     }
-    paged_slot_free(&job->paged);
+    err = err == RD_OK ? name_anew(job, key) : err;
+    err = err == RD_OK ? write_collection(job, parts) : err;
+    if (err != RD_OK) {
+        transfer_leave_key(transfer, database_of(key), database_shown(key), rd_err_text(err));
+    }
+    return true;
 }
 
 static enum rd_err write_string(struct job *job, const struct sibling *winner) {
@@ -332,10 +308,10 @@ static enum rd_err write_anew(struct transfer *transfer, struct resp_slice key,
     struct job *job = (struct job *)transfer;
     const uint64_t now_ms = timing_wall_ms();
     struct element_parts parts;
-    if (job->paged.count > 0 && job->paged.items->reader.slot != reader->slot) {
-        write_paged(job);
+    if (paged_slot_is_other(&job->paged, reader->slot)) {
+        paged_slot_drain(&job->paged, now_ms, write_paged, job);
     }
-    if (page_is_key(key)) {
+    if (compat_is_page(key)) {
         return object->collection == NULL
                    ? RD_OK
                    : paged_slot_add(&job->paged, key, object->collection, reader);
@@ -350,7 +326,7 @@ static enum rd_err write_anew(struct transfer *transfer, struct resp_slice key,
     if (winner->kind == KIND_STRING) {
         return write_string(job, winner);
     }
-    if (collection_has_anchors(object->collection)) {
+    if (compat_has_pages(object->collection)) {
         return paged_slot_add(&job->paged, key, object->collection, reader);
     }
     err = element_parts_open(object->collection, reader, now_ms, &parts);
@@ -384,15 +360,14 @@ static void send_keys(struct job *job) {
     struct transfer *transfer = &job->sender.transfer;
     if (job->restore->name != NULL) {
         restore_walk(job->restore, transfer, &(struct key_taker){is_named, write_anew});
-        write_paged(job);
+        paged_slot_drain(&job->paged, timing_wall_ms(), write_paged, job);
         return;
     }
-    restore_walk(job->restore, transfer, &(struct key_taker){is_no_page, adopt});
-    if (job->has_pages) {
-        sender_flush(&job->sender);
-        restore_walk(job->restore, transfer, &(struct key_taker){is_page, adopt});
-        sender_flush(&job->sender);
-        restore_walk(job->restore, transfer, &(struct key_taker){is_root, adopt});
+    for (; job->walk <= job->last_walk; job->walk++) {
+        if (job->walk > 0) {
+            sender_flush(&job->sender);
+        }
+        restore_walk(job->restore, transfer, &(struct key_taker){is_in_walk, adopt});
     }
 }
 

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/show.h"
-#include "compat/page_key.h"
+#include "compat/compat.h"
 #include "replication/values/adoption.h"
 #include "replication/values/ring/database.h"
 #include "server/clients/call.h"
@@ -12,10 +12,8 @@
 
 /* Names the key as its user knows it: a page by its collection. */
 static enum call_progress refuse_key(struct call *call, const char *why) {
-    struct resp_slice key = call->argv[2];
-    struct page_id page;
+    const struct resp_slice key = compat_collection_key(call->argv[2]);
     char shown[SHOWN_BYTES], where[32] = "";
-    (void)page_parse(key, &key, &page);
     const struct resp_slice name = database_shown(key);
     (void)show_plainly(shown, sizeof shown, name.data, name.len);
     if (database_of(key) != 0) {

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "compat/page.h"
+#include "compat/compat.h"
 #include "exec/table/value_compute.h"
 #include "replication/values/object_elements.h"
 #include "server/commands/common/collection_read.h"
@@ -101,7 +101,7 @@ enum call_progress sibling_list(struct call *call, struct client_reply *reply,
     struct buf listed = {0};
     if (collection == NULL || !request->has_elements)
         return finish(call, request, &reply->object, (struct resp_slice){0});
-    if (object_has_nodes(&reply->object) || collection_has_anchors(collection))
+    if (object_has_nodes(&reply->object) || compat_has_pages(collection))
         return ask_owner(call, reply, request);
     collection_read(collection, &TREE_ACCESS_ONE_LEAF, &reader);
     const enum rd_err err = element_siblings_list(
