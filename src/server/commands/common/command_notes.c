@@ -28,7 +28,7 @@
     "the "                                                                                         \
     "other."
 #define WAITING                                                                                    \
-    "Elements may be added at any node. Who has waited longest is served first, with few "         \
+    "Elements may be added at any node. The longest-waiting client is served first, with few "     \
     "exceptions: see [Waiting](../concepts/types.md#waiting-for-elements)."
 #define LONG_PATTERN                                                                               \
     "A pattern of many thousand characters that would hold up other clients is an error."
@@ -110,7 +110,7 @@ static const struct command_note notes[] = {
      "last active. Redis 8.8 and Valkey 9.1 misread a stream in that format, and may crash, if a "
      "field or value "
      "has exactly 16,378 or 2,097,146 bytes. `redynamo-tools export` copies such a stream safely."},
-    {"exists", EACH_ON_ITS_OWN},
+    {"exists", EACH_ON_ITS_OWN " In a strict database it is one step."},
     {"expire", ONE_HOME},
     {"flushall",
      "Empties the whole cluster" BY_MASTER
