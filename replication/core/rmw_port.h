@@ -4,7 +4,7 @@
  * request (owner/execution/batch.h), and perhaps on another node than the one that the client asked. So the order must say everything, and the function
  * must look at nothing but its input and the limits of its node.
  *
- * A transaction is an order about several keys, its places: it is computed on all of them at once, and changes them where they stand.
+ * The keys of an order are its places. It is computed on all of them at once, and changes them where they stand.
  *
  * A key holds a string, `value`, or a collection, `elements` (elements.h), or nothing: then `value` is NULL and there are no elements.
  * Elements are changed where they stand, and RMW_ELEMENTS says so. */
@@ -49,15 +49,10 @@ struct rmw_place {
 struct rmw_input {
     const struct blob *order; /* the client's; opaque to the core */
     uint64_t now_ms;          /* wall time */
-    struct blob *value;       /* what a reader would see; NULL: there is no such string. Borrowed */
-    struct elements *elements; /* the same of a collection, as of a place */
-    uint64_t expires_ms;       /* of that key; 0: never */
-    struct key_use use;
-    struct rmw_place
-        *places; /* of the keys that the order names, sorted; NULL: one key, as above */
+    struct rmw_place *places; /* of the keys that the order names, sorted */
     size_t place_count;
     bool is_unfenced; /* there is no owner, so another node may compute on the same keys */
-    /* With `places`: finds that of any other key of their slot, which lasts as long as they do.
+    /* Finds the place of any other key of their slot, which lasts as long as they do.
      * NULL: there is no way to. Errors: RD_ENOMEM; RD_EFULL: there are RMW_MOST_KEYS already. */
     enum rd_err (*find)(void *arg, struct resp_slice key, struct rmw_place **out);
     void *find_arg;
@@ -66,31 +61,28 @@ struct rmw_input {
 /* RMW_SET and RMW_DELETE replace whatever is there; RMW_ELEMENTS: a collection has other elements, or its key another expiry. */
 enum rmw_change { RMW_KEEP, RMW_SET, RMW_DELETE, RMW_ELEMENTS };
 
-/* Zeroed before the call. Of a transaction only the reply and what follows it count. */
-struct rmw_output {
+/* What a command makes of one key. */
+struct rmw_update {
     enum rmw_change change;
-    struct blob *value;         /* RMW_SET: one reference, which the caller takes over */
+    struct blob *value;         /* RMW_SET: one reference */
     uint64_t expires_ms;        /* RMW_SET, RMW_ELEMENTS: of the key; 0: never */
     struct increment increment; /* RMW_SET: if it adds, `value` is a counter's (counter.h) */
-    struct buf reply;           /* for the client; opaque to the core; taken over */
-    uint64_t busy_us;           /* about how long it has taken, also on an error; 0: not long */
-    bool has_script;            /* set before it looks at a key: it gets no job unless it asks */
-    bool wants_job;             /* it is void, and to be computed by a background job if possible */
-    bool only_reads;            /* it has run no command that might have changed something */
-    bool is_void;               /* what it has done to the places is to be thrown away */
-    bool is_partial;            /* and its client will send it again, before its later commands */
 };
 
-/* True if the expiry in `out` deletes the place's key. With the one that it has, a key lives
- * through that millisecond. */
-static inline bool rmw_place_expires_by(const struct rmw_place *place, const struct rmw_output *out,
-                                        uint64_t now_ms) {
-    return out->expires_ms != 0 &&
-           (out->expires_ms < now_ms || (out->expires_ms == now_ms && place->expires_ms != now_ms));
-}
+/* Zeroed before the call. */
+struct rmw_output {
+    struct buf reply; /* for the client; opaque to the core; taken over */
+    uint64_t busy_us; /* about how long it has taken, also on an error; 0: not long */
+    bool has_script;  /* set before it looks at a key: it gets no job unless it asks */
+    bool wants_job;   /* it is void, and to be computed by a background job if possible */
+    bool only_reads;  /* it has run no command that might have changed something */
+    bool is_void;     /* what it has done to the places is to be thrown away */
+    bool is_partial;  /* and its client will send it again, before its later commands */
+};
 
-/* Makes of a place what a computation of it has said, which was not RMW_KEEP: so that the next one on the same key finds it. Takes over `out->value`. */
-void rmw_place_change(struct rmw_place *place, const struct rmw_output *out, uint64_t now_ms);
+/* Applies an update that is not RMW_KEEP, so that the next command on the key finds it. Takes over
+ * `update->value`. */
+void rmw_place_change(struct rmw_place *place, const struct rmw_update *update, uint64_t now_ms);
 
 /* Notes that the place's value is about to be replaced by `value` (NULL: removed), and not by an
  * increment. */

@@ -36,7 +36,6 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/key_event_rules.c src/exec/table/key_event_rules.h \
 	src/exec/table/key_events.c src/exec/table/key_events.h \
 	src/exec/table/key_names.c src/exec/table/key_names.h \
-	src/exec/table/single_events.c src/exec/table/single_events.h \
 	src/exec/table/transaction.c src/exec/table/transaction.h \
 	src/exec/table/transaction_run.c src/exec/table/transaction_run.h \
 	src/exec/table/transaction_private.h \

@@ -48,37 +48,49 @@ void server_script_log_flush(struct server *server, struct buf *kept) {
     buf_free(kept);
 }
 
-/* The user whose scripts an order has. The order brings the rights with it, since this node may
- * not have the same users as the client's yet. */
-struct author {
-    const struct command_table *commands;
-    bool read; /* its rights have been */
+/* The user who runs a script. The transaction carries the rights, since this node may not have the
+ * same users as the client's yet. */
+struct script_user {
     struct resp_slice name;
-    struct acl_user user;
-    char *why; /* room for ACL_REASON_BYTES */
+    struct acl_user rights;
+    char why[ACL_REASON_BYTES];
 };
 
 /* `rights`: the user's name, and acl_describe_rights of it. Rights that cannot be read are none. */
-static const char *permits(void *arg, struct resp_slice rights, const struct command *row,
-                           const struct resp_slice *argv, size_t argc,
-                           struct transaction_denial *out) {
-    struct author *author = arg;
-    if (!author->read && (!acl_next_word(&rights, &author->name) ||
-                          acl_user_unpack(&author->user, author->commands, rights) != RD_OK)) {
-        acl_user_free(&author->user);
+static enum rd_err open_user(const struct command_table *commands, struct resp_slice rights,
+                             struct script_user **out) {
+    struct script_user *user = calloc(1, sizeof *user);
+    if (user == NULL) {
+        return RD_ENOMEM;
     }
-    author->read = true;
+    if (!acl_next_word(&rights, &user->name) ||
+        acl_user_unpack(&user->rights, commands, rights) != RD_OK) {
+        acl_user_free(&user->rights);
+    }
+    *out = user;
+    return RD_OK;
+}
+
+static const char *check_call(struct script_user *user, const struct command *row,
+                              const struct resp_slice *argv, size_t argc,
+                              struct transaction_denial *out) {
     const struct acl_call asked = {.row = row, .argv = argv, .argc = argc};
-    const struct acl_verdict verdict = acl_check(&author->user, &asked);
+    const struct acl_verdict verdict = acl_check(&user->rights, &asked);
     if (verdict.reason == ACL_ALLOWED) {
         return NULL;
     }
     *out = (struct transaction_denial){(uint8_t)verdict.reason, verdict.object};
-    acl_explain(&verdict, author->name, false, author->why);
-    return author->why;
+    acl_explain(&verdict, user->name, false, user->why);
+    return user->why;
+}
+
+static void close_user(struct script_user *user) {
+    acl_user_free(&user->rights);
+    free(user);
 }
 
 struct transaction_tools server_tools(struct server *server, const struct command_table *commands) {
+    static const struct transaction_acl acl = {open_user, check_call, close_user};
     return (struct transaction_tools){
         .commands = commands,
         .max_bytes = server->config->proto_max_bulk_bytes,
@@ -87,6 +99,7 @@ struct transaction_tools server_tools(struct server *server, const struct comman
         .most_script_us = server_script_hold_us(server),
         .log = server_script_log,
         .log_arg = server,
+        .acl = &acl,
         .texts = &server->sent_texts,
         .receivers = server->receivers,
         .receivers_arg = server,
@@ -94,23 +107,8 @@ struct transaction_tools server_tools(struct server *server, const struct comman
     };
 }
 
-enum rd_err compute_with_rights(struct transaction_tools *tools, const struct rmw_input *in,
-                                struct rmw_output *out) {
-    char why[ACL_REASON_BYTES];
-    struct author author = {.commands = tools->commands, .why = why};
-    tools->permits = permits;
-    tools->permits_arg = &author;
-    enum rd_err err = transaction_run(tools, in, out);
-    tools->permits = NULL;
-    tools->permits_arg = NULL;
-    if (author.read) {
-        acl_user_free(&author.user);
-    }
-    return err;
-}
-
-enum rd_err server_compute(struct server *server, const struct command_table *commands,
-                           const struct rmw_input *in, struct rmw_output *out) {
-    struct transaction_tools tools = server_tools(server, commands);
-    return compute_with_rights(&tools, in, out);
+enum rd_err server_compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
+    struct server *server = arg;
+    const struct transaction_tools tools = server_tools(server, &server->commands.table);
+    return transaction_run(&tools, in, out);
 }

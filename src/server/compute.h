@@ -12,17 +12,11 @@
 struct command_table;
 struct server;
 
-/* As transaction_run (table/transaction.h). */
-enum rd_err server_compute(struct server *server, const struct command_table *commands,
-                           const struct rmw_input *in, struct rmw_output *out);
-
-/* What server_compute computes with, but for `permits`. */
+/* What transaction_run needs of this server. The result borrows both arguments. */
 struct transaction_tools server_tools(struct server *server, const struct command_table *commands);
 
-/* As transaction_run, with `permits` filled in meanwhile: scripts have the rights that the order
- * names. Any thread may call it. */
-enum rd_err compute_with_rights(struct transaction_tools *tools, const struct rmw_input *in,
-                                struct rmw_output *out);
+/* The node's rmw_fn (rmw_port.h): transaction_run with these tools. `arg` is the server. */
+enum rd_err server_compute(void *arg, const struct rmw_input *in, struct rmw_output *out);
 
 /* The processor time for which a script may hold up the server's loop, in microseconds. */
 uint64_t server_script_hold_us(const struct server *server);

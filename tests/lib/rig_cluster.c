@@ -262,7 +262,7 @@ unsigned rig_cluster_home(const struct rig_cluster *cluster, const char *key, un
 
 static enum rd_err append(const struct rmw_input *in, struct rmw_place *place) {
     const size_t old = place->value != NULL ? place->value->len : 0;
-    struct rmw_output change = {.change = RMW_SET};
+    struct rmw_update change = {.change = RMW_SET};
     const enum rd_err err = blob_alloc(old + in->order->len, &change.value);
     if (err != RD_OK)
         return err;
@@ -280,7 +280,7 @@ static enum rd_err add_member(const struct rmw_input *in, struct rmw_place *plac
         return RD_EREFUSED;
     elements->kind = KIND_SET;
     (void)elements_put(elements, member, (struct resp_slice){0}, 0);
-    rmw_place_change(place, &(struct rmw_output){.change = RMW_ELEMENTS}, in->now_ms);
+    rmw_place_change(place, &(struct rmw_update){.change = RMW_ELEMENTS}, in->now_ms);
     return elements_error(elements);
 }
 

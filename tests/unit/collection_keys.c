@@ -184,7 +184,8 @@ static enum rd_err run_alone(struct collection_keys *keys, const struct command 
     if (err == RD_OK && !key->string) {
         store(keys, key, &elements);
     }
-    MUST(op->change == RMW_KEEP && (!key->string || elements_change_count(&elements) == 0));
+    MUST(op->change == (elements_have_changed(&elements) ? RMW_ELEMENTS : RMW_KEEP));
+    MUST(!key->string || elements_change_count(&elements) == 0);
     blob_unref(string);
     elements_free(&elements);
     return err;

@@ -239,11 +239,11 @@ static enum rd_err compute_or_defer(struct batch *batch, struct command *command
 }
 
 static void compute_put(const struct batch *batch, struct command *command, struct draft *draft) {
-    const struct rmw_output out = {.change = command->order != NULL ? RMW_SET : RMW_DELETE,
-                                   .value = blob_ref(command->order),
-                                   .expires_ms = command->expires_ms};
+    const struct rmw_update update = {.change = command->order != NULL ? RMW_SET : RMW_DELETE,
+                                      .value = blob_ref(command->order),
+                                      .expires_ms = command->expires_ms};
     command->result.existed = draft_exists(draft);
-    rmw_place_change(&draft->place, &out, core_of(batch)->now.wall_us / 1000);
+    rmw_place_change(&draft->place, &update, core_of(batch)->now.wall_us / 1000);
 }
 
 static bool is_outdated_eviction(const struct command *command, const struct draft *draft) {

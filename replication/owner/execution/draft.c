@@ -126,7 +126,7 @@ static void remove_expired(struct draft *draft) {
         draft->is_purged = stored != NULL && elements_count(&draft->elements) > 0 &&
                            collection_has_expired_part(stored, now_ms);
     } else if (has_expired_value(&draft->basis, now_ms)) {
-        rmw_place_change(&draft->place, &(struct rmw_output){.change = RMW_DELETE}, now_ms);
+        rmw_place_change(&draft->place, &(struct rmw_update){.change = RMW_DELETE}, now_ms);
         draft->place.changed = false;
         draft->has_changed = true;
     }

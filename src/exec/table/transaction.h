@@ -131,7 +131,7 @@ struct transaction_head {
     uint64_t now_ms;              /* 0: the time at the node that computes it */
     uint64_t seed;                /* of what is left to chance */
     uint32_t database;            /* in which its scripts are */
-    struct resp_slice rights;     /* of their user, for transaction_tools.permits; empty: all */
+    struct resp_slice rights;     /* of their user, for transaction_acl; empty: all */
     bool traced; /* the answer is to tell what they have called: transaction_call_trace */
 
     bool is_by_name;  /* its EVALSHAs name texts of transaction_tools.texts */
@@ -172,6 +172,21 @@ struct transaction_denial {
     struct resp_slice object; /* the command, key or channel; borrowed */
 };
 
+struct script_user;
+
+/* Checks the calls of scripts against the rights that their transaction carries. */
+struct transaction_acl {
+    /* Returns a user for `close`, which borrows both arguments. Error: RD_ENOMEM. */
+    enum rd_err (*open)(const struct command_table *commands, struct resp_slice rights,
+                        struct script_user **out);
+    /* NULL if the user may make this call. Else the sentence that says why not, which lasts until
+     * the next call, and *out is filled. */
+    const char *(*check)(struct script_user *user, const struct command *row,
+                         const struct resp_slice *argv, size_t argc,
+                         struct transaction_denial *out);
+    void (*close)(struct script_user *user);
+};
+
 /* ---- computing ------------------------------------------------------------------------------- */
 
 /* What a node computes with. */
@@ -185,15 +200,8 @@ struct transaction_tools {
     const atomic_bool *cancelled;                              /* as of struct script_order */
     void (*log)(void *arg, int level, struct resp_slice text); /* redis.log (script.h) */
     void *log_arg;
-
-    /* NULL if a user with `rights`, which are the same for all calls of an order, may make this
-     * call. Else the sentence that says why not, which lasts until the next call, and *out is
-     * filled. The function is NULL where orders with rights are refused. */
-    const char *(*permits)(void *arg, struct resp_slice rights, const struct command *row,
-                           const struct resp_slice *argv, size_t argc,
-                           struct transaction_denial *out);
-    void *permits_arg;
-    uint32_t databases; /* that scripts can select */
+    const struct transaction_acl *acl; /* NULL: scripts with rights are refused */
+    uint32_t databases;                /* that scripts can select */
 
     struct shelf *texts; /* of the scripts that orders have given; NULL: none are kept */
 

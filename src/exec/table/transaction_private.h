@@ -35,7 +35,7 @@ struct scripted {
     enum transaction_task task;
     uint64_t seed;
     uint32_t database;          /* of the client */
-    struct resp_slice rights;   /* of its user; empty: all */
+    struct script_user *user;   /* owned: of transaction_acl; NULL: it may do everything */
     unsigned denials;           /* that are among the messages */
     uint64_t cpu_us;            /* what its scripts have taken */
     struct found_places found;  /* of keys that the order does not name */

@@ -6,7 +6,6 @@
 #include "base/bounds.h"
 #include "exec/table/command_table.h"
 #include "exec/table/key_events.h"
-#include "exec/table/single_events.h"
 #include "exec/table/transaction_script.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/collection_values.h"
@@ -81,7 +80,7 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
     op.seed = next_seed(run, op.elements);
     /* MGET: a key that holds something else than a string counts as absent. */
     value_fn *fn = row->joint == VALUE_LISTED ? row->value : command_value(row, op.elements);
-    enum rd_err err = value_run_on_key(fn, &op, run->proto, &run->one);
+    enum rd_err err = value_run(fn, &op, run->proto, &run->one);
     if (err != RD_OK) {
         run->lacks_nodes = lacks_nodes(op.elements);
         return err;
@@ -95,12 +94,8 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
     } else if (!run->in_script) {
         run->work += op.looks * LOOK_BYTES;
     }
-    if (op.change != RMW_KEEP && place != NULL) {
-        const struct rmw_output out = {.change = op.change,
-                                       .value = op.next,
-                                       .expires_ms = op.next_expires_ms,
-                                       .increment = op.increment};
-        rmw_place_change(place, &out, run->now_ms);
+    if (place != NULL) {
+        value_apply(&op, place);
     }
     return transaction_check_limits(run);
 }
@@ -334,6 +329,15 @@ static enum rd_err run_task(struct run *run, struct rmw_output *out) {
     return scripted_exchange(run);
 }
 
+static enum rd_err open_user(struct run *run, struct resp_slice rights) {
+    const struct transaction_acl *acl = run->tools->acl;
+    if (rights.len == 0) {
+        return RD_OK;
+    }
+    return acl == NULL ? RD_EREFUSED
+                       : acl->open(run->tools->commands, rights, &run->scripted->user);
+}
+
 /* Reads what stands in front of such an order: time, chance, facts, database, and rights.
  * Only nodes with peer protocol 15 or an older one need the first key behind them. */
 static enum rd_err read_head(struct run *run, const struct rmw_input *in) {
@@ -355,10 +359,10 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in) {
         run->scripted->gives_texts = (flags & TRANSACTION_GIVES_TEXTS) != 0;
         run->scripted->is_keyless = (flags & TRANSACTION_KEYLESS) != 0 && run->count == 1;
         run->scripted->knows_jobs = (flags & TRANSACTION_KNOWS_JOBS) != 0;
-        run->scripted->rights = (struct resp_slice){parts[2].data + 8, parts[2].len - 8};
-        right = run->scripted->database < DATABASE_MOST &&
-                (parts[2].len == 8 || run->tools->permits != NULL);
-        err = buf_append(&run->scripted->told, parts[1].data + 8, parts[1].len - 8);
+        right = run->scripted->database < DATABASE_MOST;
+        err = open_user(run, (struct resp_slice){parts[2].data + 8, parts[2].len - 8});
+        err = err != RD_OK ? err
+                           : buf_append(&run->scripted->told, parts[1].data + 8, parts[1].len - 8);
     }
     free(parts);
     return right ? err : RD_EREFUSED;
@@ -384,40 +388,15 @@ static enum rd_err run_scripts(struct run *run, enum transaction_task task,
         err = scripted_answer(run, &out->reply);
     }
     out->busy_us = scripted.cpu_us;
+    if (scripted.user != NULL) {
+        run->tools->acl->close(scripted.user);
+    }
     scripted_free(&scripted);
     run->scripted = NULL;
     return err;
 }
 
 /* ---- orders ---------------------------------------------------------------------------------- */
-
-static enum rd_err run_single(const struct transaction_tools *tools, const struct rmw_input *in,
-                              struct rmw_output *out, struct buf *events) {
-    return events != NULL
-               ? single_events_compute(tools->commands, tools->max_bytes, in, out, events)
-               : value_compute(tools->commands, tools->max_bytes, in, out);
-}
-
-static enum rd_err run_single_on_place(const struct transaction_tools *tools,
-                                       const struct rmw_input *in, struct rmw_output *out,
-                                       struct buf *events) {
-    struct rmw_place *place = in->places;
-    const struct rmw_input one = {.order = in->order,
-                                  .now_ms = in->now_ms,
-                                  .value = place->value,
-                                  .elements = place->elements,
-                                  .expires_ms = place->expires_ms,
-                                  .use = place->use};
-    const enum rd_err err =
-        in->place_count == 1 ? run_single(tools, &one, out, events) : RD_EREFUSED;
-    if (err == RD_OK && out->change != RMW_KEEP) {
-        rmw_place_change(place, out, in->now_ms);
-    } else {
-        blob_unref(out->value);
-    }
-    out->value = NULL;
-    return err;
-}
 
 static unsigned first_byte(const struct blob *order) {
     return order->len == 0 ? 0 : order->bytes[0] & ~(KEY_EVENTS_WANTED | TRANSACTION_BRIEFLY);
@@ -428,23 +407,19 @@ bool transaction_is_for_job(const struct blob *order) {
            (first_byte(order) & ~3u) == TRANSACTION_SCRIPTED_MARK + TRANSACTION_JOB;
 }
 
-static enum rd_err run_order(const struct transaction_tools *tools, const struct rmw_input *in,
-                             struct rmw_output *out, struct buf *events) {
+static bool has_scripts(unsigned first) {
+    return (first & ~3u) - TRANSACTION_SCRIPTED_MARK <= TRANSACTION_JOB;
+}
+
+static bool is_transaction(unsigned first) {
+    return (first & 3u) >= 2 && ((first & ~3u) == TRANSACTION_MARK || has_scripts(first));
+}
+
+static enum rd_err run_transaction(const struct transaction_tools *tools,
+                                   const struct rmw_input *in, struct rmw_output *out,
+                                   struct buf *events) {
     const struct blob *order = in->order;
-    unsigned first = first_byte(order);
-    unsigned mark = first & ~3u, proto = first & 3u;
-    unsigned task = mark - TRANSACTION_SCRIPTED_MARK;
-    bool scripted = task <= TRANSACTION_JOB;
-    if (proto < 2 || (mark != TRANSACTION_MARK && !scripted)) {
-        const enum rd_err err =
-            (in->places != NULL ? run_single_on_place : run_single)(tools, in, out, events);
-        if (err == RD_OK && buf_len(&out->reply) > TRANSACTION_BRIEF_BYTES && out->only_reads &&
-            (order->bytes[0] & TRANSACTION_BRIEFLY) != 0) {
-            buf_free(&out->reply);
-            out->is_void = out->is_partial = true;
-        }
-        return err;
-    }
+    const unsigned first = first_byte(order), task = (first & ~3u) - TRANSACTION_SCRIPTED_MARK;
     struct run run = {.tools = tools,
                       .in = in,
                       .events = events,
@@ -453,13 +428,13 @@ static enum rd_err run_order(const struct transaction_tools *tools, const struct
                       .count = in->place_count,
                       .order = {order->bytes, order->len},
                       .at = 1,
-                      .proto = (int)proto,
+                      .proto = (int)(first & 3u),
                       .reply = &out->reply};
     for (size_t i = 0; i < in->place_count; i++) {
         (void)take_effort(&run, in->places[i].elements, 0); /* that of earlier commands */
     }
-    enum rd_err err =
-        scripted ? run_scripts(&run, (enum transaction_task)task, in, out) : run_all(&run);
+    enum rd_err err = has_scripts(first) ? run_scripts(&run, (enum transaction_task)task, in, out)
+                                         : run_all(&run);
     if (run.misses > 0) {
         err = RD_EAGAIN;
         out->is_void = out->is_partial = false;
@@ -472,15 +447,16 @@ static enum rd_err run_order(const struct transaction_tools *tools, const struct
 
 enum rd_err transaction_run(const struct transaction_tools *tools, const struct rmw_input *in,
                             struct rmw_output *out) {
-    if (in->order->len == 0 || (in->order->bytes[0] & KEY_EVENTS_WANTED) == 0) {
-        return run_order(tools, in, out, NULL);
+    const bool wants_events = in->order->len > 0 && (in->order->bytes[0] & KEY_EVENTS_WANTED) != 0;
+    struct buf found = {0};
+    struct buf *events = wants_events ? &found : NULL;
+    enum rd_err err = is_transaction(first_byte(in->order))
+                          ? run_transaction(tools, in, out, events)
+                          : value_compute(tools, in, out, events);
+    if (wants_events) {
+        err = err != RD_OK ? err : key_events_attach(&out->reply, events);
+        buf_free(events);
     }
-    struct buf events = {0};
-    enum rd_err err = run_order(tools, in, out, &events);
-    if (err == RD_OK) {
-        err = key_events_attach(&out->reply, &events);
-    }
-    buf_free(&events);
     return err;
 }
 

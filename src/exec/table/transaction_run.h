@@ -8,8 +8,7 @@
 bool transaction_is_for_job(const struct blob *order);
 
 /* The computation of read-modify-writes: of an order of value_pack, transaction_pack or
- * transaction_pack_scripted. Errors as for value_compute; also RD_ETOOLARGE: the transaction is too
- * much work. */
+ * transaction_pack_scripted. Errors: as of rmw_fn. */
 enum rd_err transaction_run(const struct transaction_tools *tools, const struct rmw_input *in,
                             struct rmw_output *out);
 

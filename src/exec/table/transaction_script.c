@@ -247,10 +247,8 @@ static enum rd_err run_apart(struct run *run, const struct resp_slice *argv, siz
 static const char *denial(const struct run *run, const struct command *row,
                           const struct resp_slice *argv, size_t argc,
                           struct transaction_denial *out) {
-    const struct resp_slice rights = run->scripted->rights;
-    return rights.len == 0
-               ? NULL
-               : run->tools->permits(run->tools->permits_arg, rights, row, argv, argc, out);
+    struct script_user *user = run->scripted->user;
+    return user == NULL ? NULL : run->tools->acl->check(user, row, argv, argc, out);
 }
 
 /* Replies the error, and keeps the denial for the client's node: as a message of two parts. */

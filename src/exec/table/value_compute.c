@@ -1,11 +1,10 @@
-/* The computation of read-modify-writes: takes the command out of its order and runs it. */
+/* Unpacks a single command, and runs it on its key. See value_compute.h. */
 #include "exec/table/value_compute.h"
 
 #include <stdlib.h>
 
 #include "exec/table/command_table.h"
 #include "exec/table/key_events.h"
-#include "exec/table/transaction.h"
 #include "exec/types/keys/element_siblings.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/values.h"
@@ -53,32 +52,52 @@ static inline enum rd_err unpack(const struct command_table *commands, const str
     return RD_OK;
 }
 
-enum rd_err value_compute(const struct command_table *commands, uint64_t max_bytes,
-                          const struct rmw_input *in, struct rmw_output *out) {
+static const struct rmw_place *only_key(void *place, const struct resp_slice *key) {
+    (void)key;
+    return place;
+}
+
+enum rd_err value_compute(const struct transaction_tools *tools, const struct rmw_input *in,
+                          struct rmw_output *out, struct buf *events) {
     struct unpacked command;
-    enum rd_err err = unpack(commands, in->order, &command);
+    enum rd_err err =
+        in->place_count == 1 ? unpack(tools->commands, in->order, &command) : RD_EREFUSED;
     if (err != RD_OK) {
         return err;
     }
     const struct command *row = command.row;
+    struct rmw_place *place = in->places;
+    struct key_watch watch = {.commands = tools->commands,
+                              .row = row,
+                              .argv = command.argv,
+                              .argc = command.argc,
+                              .find = only_key,
+                              .arg = place};
+    if (events != NULL && row != &element_siblings_row) {
+        key_watch_begin(&watch);
+    }
     struct value_op op = {.argv = command.argv,
                           .argc = command.argc,
                           .name = row->name,
                           .now_ms = in->now_ms,
-                          .max_bytes = max_bytes,
-                          .value = in->value,
-                          .elements = in->elements,
-                          .seed = in->elements != NULL ? elements_next_seed(in->elements) : 0,
-                          .expires_ms = in->expires_ms,
-                          .use = in->use};
-    err = value_run_on_key(command_value(row, in->elements), &op, command.proto, &out->reply);
-    value_free_args(command.argv, command.room);
+                          .max_bytes = tools->max_bytes,
+                          .value = place->value,
+                          .elements = place->elements,
+                          .seed = place->elements != NULL ? elements_next_seed(place->elements) : 0,
+                          .expires_ms = place->expires_ms,
+                          .use = place->use};
+    err = value_run(command_value(row, place->elements), &op, command.proto, &out->reply);
     if (err == RD_OK) {
-        out->change = op.change;
-        out->value = op.next;
-        out->expires_ms = op.next_expires_ms;
-        out->increment = op.increment;
+        value_apply(&op, place);
         out->only_reads = !command_writes(row);
+    }
+    key_watch_end(&watch, err == RD_OK ? resp_slice_of(&out->reply) : (struct resp_slice){0},
+                  events);
+    value_free_args(command.argv, command.room);
+    if (out->only_reads && buf_len(&out->reply) > TRANSACTION_BRIEF_BYTES &&
+        (in->order->bytes[0] & TRANSACTION_BRIEFLY) != 0) {
+        buf_free(&out->reply);
+        out->is_void = out->is_partial = true;
     }
     return err;
 }

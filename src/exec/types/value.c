@@ -159,6 +159,8 @@ static enum rd_err first_error(const struct value_op *op) {
 }
 
 enum rd_err value_run(value_fn *fn, struct value_op *op, int proto, struct buf *out) {
+    /* Removing what an earlier command of the batch has added leaves no change, but is one. */
+    const bool had_changes = elements_have_changed(op->elements);
     resp_writer_init(&op->w, out, proto);
     fn(op);
     if (op->checking && !op->replied && op->err == RD_OK) {
@@ -175,7 +177,23 @@ enum rd_err value_run(value_fn *fn, struct value_op *op, int proto, struct buf *
         op->next = NULL;
         op->change = RMW_KEEP;
     }
+    /* Beside a string they tell of what an earlier command has removed. */
+    if (op->change == RMW_KEEP && op->value == NULL &&
+        (had_changes || elements_have_changed(op->elements))) {
+        op->change = RMW_ELEMENTS;
+        op->next_expires_ms = op->expires_ms;
+    }
     return op->err;
+}
+
+void value_apply(const struct value_op *op, struct rmw_place *place) {
+    if (op->change != RMW_KEEP) {
+        const struct rmw_update update = {.change = op->change,
+                                          .value = op->next,
+                                          .expires_ms = op->next_expires_ms,
+                                          .increment = op->increment};
+        rmw_place_change(place, &update, op->now_ms);
+    }
 }
 
 static uint8_t *put_u32(uint8_t *at, uint32_t number) {

@@ -109,8 +109,11 @@ const char *value_encoding(const void *bytes, size_t len);
 /* ---- running --------------------------------------------------------------------------------------- */
 
 /* Runs `fn` and ends the reply, in `out`, which must be empty. `op` has all inputs filled in. Returns RD_OK, or RD_ENOMEM: nothing is in `out`, and
- * nothing is to be changed. */
+ * nothing is to be changed. op->change becomes RMW_ELEMENTS if the elements may have changed, and `fn` has set nothing else. */
 enum rd_err value_run(value_fn *fn, struct value_op *op, int proto, struct buf *out);
+
+/* After a value_run without an error: applies its change, if any, to the key. Takes over op->next. */
+void value_apply(const struct value_op *op, struct rmw_place *place);
 
 /* Packs a command as the order of a read-modify-write. Errors: RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err value_pack(const struct resp_slice *argv, size_t argc, int proto, struct blob **out);

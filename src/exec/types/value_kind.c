@@ -83,19 +83,6 @@ void value_wrong_type(struct value_op *op) {
         value_error(op, VALUE_WRONG_TYPE);
 }
 
-enum rd_err value_run_on_key(value_fn *fn, struct value_op *op, int proto, struct buf *reply) {
-    /* Removing what an earlier command of the turn has added leaves no change, but is one. */
-    const bool had_changes = elements_have_changed(op->elements);
-    const enum rd_err err = value_run(fn, op, proto, reply);
-    /* Beside a string they tell of what an earlier command has removed. */
-    if (op->change == RMW_KEEP && op->value == NULL &&
-        (had_changes || elements_have_changed(op->elements))) {
-        op->change = RMW_ELEMENTS;
-        op->next_expires_ms = op->expires_ms;
-    }
-    return err;
-}
-
 enum rd_err value_copy_elements(const struct elements *from, struct elements *to) {
     enum rd_err err = elements_have_all(from) ? RD_OK : elements_error(from);
     to->kind = from->kind;

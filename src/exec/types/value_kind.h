@@ -27,10 +27,6 @@ const char *value_collection_encoding(const struct elements *elements);
 /* Replies WRONGTYPE. */
 value_fn value_wrong_type;
 
-/* As value_run. Then notes in `op` that the elements have changed, if they may have and the
- * function has not said anything else. */
-enum rd_err value_run_on_key(value_fn *fn, struct value_op *op, int proto, struct buf *reply);
-
 /* Puts copies of all elements into `to`, which must be empty, and gets the kind. Error:
  * RD_ENOMEM. */
 enum rd_err value_copy_elements(const struct elements *from, struct elements *to);

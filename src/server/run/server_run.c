@@ -17,7 +17,6 @@
 #include "compat/server/old_keys.h"
 #include "exec/table/command_table.h"
 #include "exec/table/transaction_run.h"
-#include "exec/table/value_compute.h"
 #include "net/listener.h"
 #include "net/socket.h"
 #include "net/tls.h"
@@ -278,11 +277,6 @@ static void log_warnings(struct server *server, const struct config *config) {
     }
 }
 
-static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
-    struct server *server = arg;
-    return server_compute(server, &server->commands.table, in, out);
-}
-
 /* The log hears how far a store is that takes long to open or to close. */
 static bool on_store_work(void *arg, const char *what, double share) {
     struct server *server = arg;
@@ -354,7 +348,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
             .backlog = (int)config->tcp_backlog,
             .refuse_remote_peers = peer_secrets_keep_remote_out(config),
             .tls = config->tls_cluster ? server->tls : NULL,
-            .rmw = compute,
+            .rmw = server_compute,
             .rmw_arg = server,
             .on_reply = clients_on_reply,
             .on_glance = clients_on_glance,

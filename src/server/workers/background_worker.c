@@ -30,7 +30,7 @@ static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_out
     enum rd_err err = transaction_is_for_job(in->order)
                           ? script_engine_new(script_clock_read_us, &tools->engine)
                           : RD_OK;
-    err = err != RD_OK ? err : compute_with_rights(tools, in, out);
+    err = err != RD_OK ? err : transaction_run(tools, in, out);
     script_engine_free(tools->engine);
     tools->engine = NULL;
     if (err == RD_EAGAIN) /* it will run again */

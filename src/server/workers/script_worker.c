@@ -14,6 +14,7 @@
 #include "exec/table/key_events.h"
 #include "exec/table/snapshot.h"
 #include "exec/table/transaction.h"
+#include "exec/table/transaction_run.h"
 #include "server/compute.h"
 #include "server/script_clock.h"
 #include "server/server.h"
@@ -44,8 +45,7 @@ static enum rd_err compute(struct script_worker *worker, struct snapshot *snapsh
                                  .now_ms = worker->work.now_ms,
                                  .places = snapshot->places,
                                  .place_count = snapshot->count};
-    enum rd_err err = compute_with_rights(&worker->tools, &in, &out);
-    blob_unref(out.value);
+    enum rd_err err = transaction_run(&worker->tools, &in, &out);
     worker->reply = out.reply;
     result->answer = resp_slice_of(&worker->reply);
     if (err == RD_OK && (in.order->bytes[0] & KEY_EVENTS_WANTED) != 0 &&

@@ -222,9 +222,6 @@ static uint64_t digest_key(uint64_t digest, const struct blob *value,
 }
 
 uint64_t commands_input_digest(const struct rmw_input *in) {
-    if (in->places == NULL) {
-        return digest_key(0, in->value, in->elements);
-    }
     uint64_t digest = 0;
     for (size_t i = 0; i < in->place_count; i++) {
         digest = digest_key(digest, in->places[i].value, in->places[i].elements);

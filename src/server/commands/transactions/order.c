@@ -25,6 +25,7 @@
 #include "exec/table/key_events.h"
 #include "exec/table/pubsub_facts.h"
 #include "exec/table/questions.h"
+#include "exec/table/transaction_run.h"
 #include "exec/table/transaction_script.h"
 #include "exec/types/value.h"
 #include "replication/values/ring/database.h"
@@ -491,7 +492,9 @@ static enum call_progress compute_here(struct call *call) {
     enum rd_err err = pack(call, NULL, &packed);
     in.order = packed;
     if (err == RD_OK) {
-        err = server_compute(call_server(call), call->clients->commands, &in, &out);
+        const struct transaction_tools tools =
+            server_tools(call_server(call), call->clients->commands);
+        err = transaction_run(&tools, &in, &out);
     }
     enum call_progress progress =
         err != RD_OK ? fail_computing(call, err) : take_answer(call, resp_slice_of(&out.reply));

@@ -225,7 +225,6 @@ START_TEST(orders_that_lie) {
                                      .places = round % 2 == 0 ? places : NULL,
                                      .place_count = round % 2 == 0 ? 2 : 0};
         (void)transaction_compute(command_rows(), MAX_BYTES, &in, &out);
-        blob_unref(out.value);
         buf_free(&out.reply);
         blob_unref(wrong);
         places_free(places, 2);

@@ -322,7 +322,6 @@ START_TEST(orders_that_lie) {
             while (transaction_next_message(answer.messages, &at, &message)) {
             }
         }
-        blob_unref(out.value);
         buf_free(&out.reply);
         blob_unref(wrong);
     }

@@ -28,53 +28,63 @@ struct value_case {
     uint64_t now_expires_ms;
 };
 
-/* Runs the command as at its home. Returns what value_compute does. */
+struct outcome {
+    struct rmw_place key;
+    struct rmw_output out;
+};
+
+static enum rd_err compute(const struct blob *order, struct outcome *outcome) {
+    const struct transaction_tools tools = {.commands = command_rows(), .max_bytes = MAX_BYTES};
+    const struct rmw_input in = {
+        .order = order, .now_ms = NOW_MS, .places = &outcome->key, .place_count = 1};
+    return value_compute(&tools, &in, &outcome->out, NULL);
+}
+
+/* Runs the command as its owner does. Returns what value_compute does. */
 static enum rd_err run(const char *command, const char *old, uint64_t expires_ms,
-                       struct rmw_output *out) {
+                       struct outcome *outcome) {
     struct resp_words words = {0};
-    struct blob *order = NULL, *value = NULL;
+    struct blob *order = NULL;
+    *outcome = (struct outcome){.key = {.expires_ms = expires_ms}};
     enum rd_err err = resp_words_split(&words, (const uint8_t *)command, strlen(command), 32);
     if (err == RD_OK) {
         err = value_pack(words.items, words.count, 2, &order);
     }
     if (err == RD_OK && old != NULL) {
-        err = blob_new(old, strlen(old), &value);
+        err = blob_new(old, strlen(old), &outcome->key.value);
     }
-    *out = (struct rmw_output){0};
     if (err == RD_OK) {
-        const struct rmw_input in = {
-            .order = order, .now_ms = NOW_MS, .value = value, .expires_ms = expires_ms};
-        err = value_compute(command_rows(), MAX_BYTES, &in, out);
+        err = compute(order, outcome);
     }
     blob_unref(order);
-    blob_unref(value);
     resp_words_free(&words);
     return err;
 }
 
-static void release(struct rmw_output *out) {
-    blob_unref(out->value);
-    buf_free(&out->reply);
+static void release(struct outcome *outcome) {
+    blob_unref(outcome->key.value);
+    buf_free(&outcome->out.reply);
 }
 
 static void check(const struct value_case *at) {
-    struct rmw_output out;
-    ck_assert_msg(run(at->command, at->old, at->expires_ms, &out) == RD_OK, "%s", at->command);
-    ck_assert_msg(buf_len(&out.reply) == strlen(at->reply) &&
-                      memcmp(buf_data(&out.reply), at->reply, buf_len(&out.reply)) == 0,
-                  "%s: %.*s", at->command, (int)buf_len(&out.reply),
-                  (const char *)buf_data(&out.reply));
+    struct outcome outcome;
+    const struct rmw_place *key = &outcome.key;
+    const struct buf *reply = &outcome.out.reply;
+    ck_assert_msg(run(at->command, at->old, at->expires_ms, &outcome) == RD_OK, "%s", at->command);
+    ck_assert_msg(buf_len(reply) == strlen(at->reply) &&
+                      memcmp(buf_data(reply), at->reply, buf_len(reply)) == 0,
+                  "%s: %.*s", at->command, (int)buf_len(reply), (const char *)buf_data(reply));
     if (strcmp(at->now, "=") == 0) {
-        ck_assert_msg(out.change == RMW_KEEP, "%s changes something", at->command);
+        ck_assert_msg(!key->changed, "%s changes something", at->command);
     } else if (strcmp(at->now, "-") == 0) {
-        ck_assert_msg(out.change == RMW_DELETE, "%s does not delete", at->command);
+        ck_assert_msg(key->changed && key->value == NULL, "%s does not delete", at->command);
     } else {
-        ck_assert_msg(out.change == RMW_SET && out.value->len == strlen(at->now) &&
-                          memcmp(out.value->bytes, at->now, out.value->len) == 0 &&
-                          out.expires_ms == at->now_expires_ms,
+        ck_assert_msg(key->changed && key->value != NULL && key->value->len == strlen(at->now) &&
+                          memcmp(key->value->bytes, at->now, key->value->len) == 0 &&
+                          key->expires_ms == at->now_expires_ms,
                       "%s: something else is set", at->command);
     }
-    release(&out);
+    release(&outcome);
 }
 
 static const struct value_case cases[] = {
@@ -154,10 +164,10 @@ START_TEST(cases_are_as_in_redis) {
             check(&cases[i]);
         }
     }
-    struct rmw_output out;
+    struct outcome out;
     ck_assert_int_eq(run("setrange k 2 xy", "a", 0, &out), RD_OK);
-    ck_assert_uint_eq(out.value->len, 4);
-    ck_assert_mem_eq(out.value->bytes, "a\0xy", 4);
+    ck_assert_uint_eq(out.key.value->len, 4);
+    ck_assert_mem_eq(out.key.value->bytes, "a\0xy", 4);
     release(&out);
 }
 END_TEST
@@ -173,11 +183,9 @@ START_TEST(orders_that_are_none_are_refused) {
             bytes[k] = prng_chance(&prng, 1, 2) ? (uint8_t)(bytes[k] & 3) : bytes[k];
         }
         struct blob *order;
-        struct rmw_output out = {0};
+        struct outcome outcome = {0};
         ck_assert_int_eq(blob_new(bytes, len, &order), RD_OK);
-        const struct rmw_input in = {.order = order, .now_ms = NOW_MS};
-        enum rd_err err = value_compute(command_rows(), MAX_BYTES, &in, &out);
-        if (err != RD_EREFUSED) {
+        if (compute(order, &outcome) != RD_EREFUSED) {
             ck_abort_msg("random bytes are taken for an order");
         }
         blob_unref(order);
@@ -188,11 +196,11 @@ END_TEST
 START_TEST(memory_runs_out_cleanly) {
     for (size_t i = 0; i < COUNT(cases); i++) {
         for (unsigned n = 1;; n++) {
-            struct rmw_output out;
+            struct outcome out;
             oom_fail_at(n);
             enum rd_err err = run(cases[i].command, cases[i].old, cases[i].expires_ms, &out);
             bool failed = oom_stop() != 0;
-            bool kept = out.change == RMW_KEEP && out.value == NULL;
+            bool kept = !out.key.changed;
             release(&out);
             if (!failed) {
                 ck_assert_int_eq(err, RD_OK);

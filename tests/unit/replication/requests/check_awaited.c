@@ -18,7 +18,7 @@ static char key[32]; /* whose only home is the rig's node */
 static enum rd_err push_or_pop(void *arg, const struct rmw_input *in, struct rmw_output *out) {
     struct rmw_place *last = &in->places[in->place_count - 1];
     struct elements *elements = last->elements;
-    const struct rmw_output change = {.change = RMW_ELEMENTS};
+    const struct rmw_update change = {.change = RMW_ELEMENTS};
     (void)arg, (void)out;
     if (in->order->bytes[0] == '+') {
         uint8_t number[] = {(uint8_t)(1 + elements_count(elements))};
