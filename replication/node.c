@@ -562,7 +562,7 @@ static bool must_store_birth(const struct node *node) {
 
 /* Emits the batch of this turn, if there is anything in it. No write may be stored before the birth
  * that it rests on: without memory for that row the whole batch waits. */
-static void on_turn_end(struct node *node) {
+static void emit_batch(struct node *node) {
     struct core *core = &node->core;
     assert(core->flushed <= node->next_batch);
     struct open_batch batch = {.token = node->next_batch + 1, .begun_us = core->now.mono_us};
@@ -654,30 +654,29 @@ static void on_link_up(struct node *node, const struct event *event) {
 
 /* The turn ends: whatever has waited for others to share a frame with is asked. What time has
  * brought about since the last step belongs to this batch, too. */
-static void ask_and_settle(struct node *node) {
+static void on_turn_end(struct node *node) {
+    write_queue_run(&node->writes);
     do {
         op_compare_ask(&node->compares);
         settle(node, true);
     } while (node->compares.open > 0);
+    send_synced_answers(node);
+    if (node->subscribers.has_work)
+        subscribers_flush(&node->subscribers);
+    emit_batch(node);
 }
 
-/* All events but those that may bring a write. The writes that wait come first. */
+/* All events that node_step does not name. The writes that wait come first. */
 static void on_other_event(struct node *node, const struct event *event) {
     write_queue_run(&node->writes);
     switch (event->kind) {
     case EV_CLIENT:
     case EV_FRAME:
+    case EV_TURN_END:
         assert(false);
         break;
     case EV_TIMER:
         on_timer(node);
-        break;
-    case EV_TURN_END:
-        ask_and_settle(node);
-        send_synced_answers(node);
-        if (node->subscribers.has_work)
-            subscribers_flush(&node->subscribers);
-        on_turn_end(node);
         break;
     case EV_LINK_UP:
         on_link_up(node, event);
@@ -737,12 +736,14 @@ void node_step(struct node *node, struct instant now, const struct event *event,
     /* time has passed, or a peer has said that this node was away */
     if (node->peers.failure.step_us != node->core.now.mono_us)
         note_time(node);
-    if (event->kind == EV_FRAME)
-        on_frame(node, event);
-    else if (event->kind != EV_CLIENT)
-        on_other_event(node, event);
-    else
+    if (event->kind == EV_CLIENT)
         node_on_client(node, event->client);
+    else if (event->kind == EV_FRAME)
+        on_frame(node, event);
+    else if (event->kind == EV_TURN_END)
+        on_turn_end(node);
+    else
+        on_other_event(node, event);
     /* The commands that clients and peers send in one turn share batches and frames. */
     const bool is_inflow = event->kind == EV_CLIENT || event->kind == EV_FRAME;
     settle(node, !is_inflow || owners_has_many(node->owners));

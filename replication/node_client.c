@@ -80,16 +80,6 @@ static bool take_strict(struct node *node, const struct client_request *client) 
     return true;
 }
 
-static void start_write(struct node *node, const struct client_request *client) {
-    if (!owners_takes(node->owners, client)) {
-        write_queue_add(&node->writes, client); /* on its way to the replicas */
-        return;
-    }
-    if (node->writes.waiting_count > 0)
-        write_queue_run_clients(&node->writes);
-    owners_submit(node->owners, &(struct requester){.tag = client->tag}, client);
-}
-
 void node_on_client(struct node *node, const struct client_request *client) {
     if (client->op == CLIENT_CONTINUE || (client->resumes && !node_is_open(node)))
         owners_continue(node->owners, client);
@@ -101,11 +91,17 @@ void node_on_client(struct node *node, const struct client_request *client) {
     }
     if (node->core.strictness.marked.count > 0 && take_strict(node, client))
         return;
-    if (client_op_writes(client->op)) {
-        start_write(node, client);
+    const bool writes = client_op_writes(client->op);
+    if (writes && !owners_takes(node->owners, client)) {
+        write_queue_add(&node->writes, client); /* on its way to the replicas */
         return;
     }
-    write_queue_run_clients(&node->writes); /* what came first is found by what comes now */
+    if (node->writes.waiting_count > 0) /* what came first is found by what comes now */
+        write_queue_run_clients(&node->writes);
+    if (writes) {
+        owners_submit(node->owners, &(struct requester){.tag = client->tag}, client);
+        return;
+    }
     if (node->members.count == 1)
         (void)owners_run(node->owners);
     if (client->op == CLIENT_READ)

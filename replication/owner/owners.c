@@ -92,8 +92,8 @@ static enum rd_err describe(const struct owners *owners, const struct client_req
     return buf_append(&out->others, client->others.data, client->others.len);
 }
 
-static enum rd_err submit(struct owners *owners, const struct requester *from,
-                          const struct client_request *client) {
+static enum rd_err make_command(struct owners *owners, const struct client_request *client,
+                                struct command **out) {
     if (owners->open_count >= owners->core->conf.max_requests)
         return RD_EOVERLOADED;
     struct command *command = command_new(&owners->commands);
@@ -106,22 +106,25 @@ static enum rd_err submit(struct owners *owners, const struct requester *from,
         command_unref(&owners->commands, command);
         return err;
     }
-    command->sending.from = *from;
-    command->sending.is_chosen = from->kind == FROM_PEER;
-    if (client->value != NULL)
-        coordinator_carries(owners->co, from->member, client->value->len);
-    sender_submit(owners, command);
+    *out = command;
     return RD_OK;
 }
 
 void owners_submit(struct owners *owners, const struct requester *from,
                    const struct client_request *client) {
-    const enum rd_err err = submit(owners, from, client);
-    if (err == RD_OK)
+    struct command *command;
+    const enum rd_err err = make_command(owners, client, &command);
+    if (err != RD_OK) {
+        if (client->resumes)
+            owners_continue(owners, client);
+        coordinator_turn_away(owners->co, from, err, rd_err_text(err));
         return;
-    if (client->resumes)
-        owners_continue(owners, client);
-    coordinator_turn_away(owners->co, from, err, rd_err_text(err));
+    }
+    command->sending.from = *from;
+    command->sending.is_chosen = from->kind == FROM_PEER;
+    if (client->value != NULL)
+        coordinator_carries(owners->co, from->member, client->value->len);
+    sender_submit(owners, command);
 }
 
 /* A reservation ends with the next command of its connection, so one is sent that does nothing. */

@@ -177,32 +177,6 @@ static enum rd_err find_place(void *arg, struct resp_slice name, struct rmw_plac
     return RD_OK;
 }
 
-static enum rd_err compute_order(struct batch *batch, struct command *command,
-                                 struct rmw_output *out) {
-    const struct core *core = core_of(batch);
-    struct working_key *const *keys = command->running.keys;
-    const uint32_t count = command->running.named_count;
-    struct rmw_place room[FEW_KEYS];
-    struct rmw_place *places = count <= FEW_KEYS ? room : malloc(count * sizeof(*places));
-    if (places == NULL)
-        return RD_ENOMEM;
-    for (uint32_t i = 0; i < count; i++)
-        places[i] = keys[i]->draft->place;
-    const struct rmw_input in = {.order = command->order,
-                                 .now_ms = core->now.wall_us / 1000,
-                                 .places = places,
-                                 .place_count = count,
-                                 .is_unfenced = batch->term == NULL,
-                                 .find = find_place,
-                                 .find_arg = batch};
-    const enum rd_err err = core->rmw != NULL ? core->rmw(core->rmw_arg, &in, out) : RD_EREFUSED;
-    for (uint32_t i = 0; i < count; i++)
-        command->running.keys[i]->draft->place = places[i];
-    if (places != room)
-        free(places);
-    return err;
-}
-
 static uint64_t count_changes(const struct command *command) {
     uint64_t count = 0;
     for (uint32_t i = 0; i < command->running.key_count; i++)
@@ -210,31 +184,56 @@ static uint64_t count_changes(const struct command *command) {
     return count;
 }
 
-/* Computes an order, unless it turns out to be long, or has been computed by its job. */
-static enum rd_err compute_or_defer(struct batch *batch, struct command *command,
-                                    struct rmw_output *out) {
+/* A long command is computed again, alone, by a background job. */
+static void note_long(struct batch *batch, struct running *running, bool is_long) {
+    batch->has_long = running->is_long = is_long;
+    running->is_alone |= is_long;
+}
+
+/* Calls the driver's function (rmw_port.h), and gives up if the command turns out to be long. */
+static enum rd_err compute_order(struct batch *batch, struct command *command,
+                                 struct rmw_output *out) {
+    const struct core *core = core_of(batch);
     struct running *running = &command->running;
-    enum rd_err err = RD_OK;
-    if (running->job != NULL) {
-        const struct draft_making making = describe_making(batch);
-        batch->has_long = !long_command_take(batch, &making, out, &err);
-        return err;
-    }
     const uint64_t limit = long_command_limit(batch, command);
-    if (limit == 0)
-        return compute_order(batch, command, out);
-    batch->has_long = command->order->len >= limit * BACKGROUND_BYTES_PER_NODE;
-    if (!batch->has_long) {
-        const uint64_t before = count_changes(command);
-        node_meter_start(&batch->meter, (uint32_t)limit, &out->has_script);
-        err = compute_order(batch, command, out);
-        batch->has_long = batch->meter.is_over || out->wants_job ||
-                          (err == RD_OK && !out->has_script &&
-                           count_changes(command) >= before + limit * BACKGROUND_CHANGES_PER_NODE);
-        node_meter_start(&batch->meter, 0, NULL);
+    if (limit != 0 && command->order->len >= limit * BACKGROUND_BYTES_PER_NODE) {
+        note_long(batch, running, true);
+        return RD_OK;
     }
-    running->is_long = batch->has_long;
-    running->is_alone |= batch->has_long;
+    const uint32_t count = running->named_count;
+    struct rmw_place room[FEW_KEYS];
+    struct rmw_place *places = count <= FEW_KEYS ? room : malloc(count * sizeof(*places));
+    if (places == NULL)
+        return RD_ENOMEM;
+    for (uint32_t i = 0; i < count; i++)
+        places[i] = running->keys[i]->draft->place;
+    const struct rmw_input in = {.order = command->order,
+                                 .now_ms = core->now.wall_us / 1000,
+                                 .places = places,
+                                 .place_count = count,
+                                 .is_unfenced = batch->term == NULL,
+                                 .find = find_place,
+                                 .find_arg = batch};
+    const uint64_t many_changes = count_changes(command) + limit * BACKGROUND_CHANGES_PER_NODE;
+    node_meter_start(&batch->meter, (uint32_t)limit, &out->has_script);
+    const enum rd_err err = core->rmw != NULL ? core->rmw(core->rmw_arg, &in, out) : RD_EREFUSED;
+    if (limit != 0)
+        note_long(batch, running,
+                  batch->meter.is_over || out->wants_job ||
+                      (err == RD_OK && !out->has_script && count_changes(command) >= many_changes));
+    node_meter_start(&batch->meter, 0, NULL);
+    for (uint32_t i = 0; i < count; i++)
+        running->keys[i]->draft->place = places[i];
+    if (places != room)
+        free(places);
+    return err;
+}
+
+/* Takes over what the command's job has computed, if that is still of use. */
+static enum rd_err take_job(struct batch *batch, struct rmw_output *out) {
+    const struct draft_making making = describe_making(batch);
+    enum rd_err err = RD_OK;
+    batch->has_long = !long_command_take(batch, &making, out, &err);
     return err;
 }
 
@@ -251,12 +250,11 @@ static bool is_outdated_eviction(const struct command *command, const struct dra
            (draft->has_changed || draft->digest != command->if_digest);
 }
 
-static enum rd_err compute(struct batch *batch, struct command *command, struct rmw_output *out) {
+/* The tasks that the node computes without the driver. */
+static enum rd_err compute_task(struct batch *batch, struct command *command,
+                                struct rmw_output *out) {
     struct draft *first = command->running.keys[0]->draft;
     switch (command->task) {
-    case TASK_ORDER:
-        command->result.existed = command->only_reads && draft_exists(first);
-        return compute_or_defer(batch, command, out);
     case TASK_PUT:
         if (is_outdated_eviction(command, first))
             return RD_EEXIST;
@@ -326,32 +324,36 @@ static enum rd_err note_changes(const struct batch *batch, struct command *comma
     return err;
 }
 
-/* Runs the current command. False: its changes are to be thrown away. */
-static bool run_command(struct batch *batch) {
-    struct command *command = batch->commands[batch->current];
-    struct rmw_output out = {0};
+static void begin_command(const struct batch *batch, struct command *command) {
+    const struct running *running = &command->running;
     command_decide(command, VERDICT_DONE, RD_OK);
-    for (uint32_t i = 0; i < command->running.key_count; i++)
-        command->running.keys[i]->draft->user = batch->current + 1;
-    enum rd_err err = compute(batch, command, &out);
+    if (command->task == TASK_ORDER)
+        command->result.existed = command->only_reads && draft_exists(running->keys[0]->draft);
+    for (uint32_t i = 0; i < running->key_count; i++)
+        running->keys[i]->draft->user = batch->current + 1;
+}
+
+/* Gives the command its result, and takes `out->reply`. False: its changes are to be thrown away. */
+static bool end_command(struct batch *batch, struct command *command, enum rd_err err,
+                        struct rmw_output *out) {
     const bool is_too_much = err == RD_ETOOLARGE;
-    const bool is_paused = out.is_partial || command->reserves_ms != 0;
-    batch->busy_us += out.busy_us;
+    const bool is_paused = out->is_partial || command->reserves_ms != 0;
+    batch->busy_us += out->busy_us;
     if (batch->has_long) {
-        buf_free(&out.reply);
+        buf_free(&out->reply);
         return false;
     }
     if (command->task == TASK_ORDER)
-        command->result.bytes = out.reply;
+        command->result.bytes = out->reply;
     command->result.verdict = is_paused && command->connection != 0 ? VERDICT_PAUSED : VERDICT_DONE;
     for (uint32_t i = 0; i < command->running.key_count; i++)
         batch->lacks_nodes |= command->running.keys[i]->draft != NULL &&
                               draft_lacks_nodes(command->running.keys[i]->draft);
-    if (err == RD_OK && !out.is_void && !batch->lacks_keys && !batch->lacks_nodes)
+    if (err == RD_OK && !out->is_void && !batch->lacks_keys && !batch->lacks_nodes)
         note_waiters(batch, command);
     const bool is_client = command_is_of_client(command);
     const enum rd_err noted =
-        note_changes(batch, command, is_client && (!out.only_reads || command->monotonic));
+        note_changes(batch, command, is_client && (!out->only_reads || command->monotonic));
     err = err != RD_OK ? err : noted;
     if (err != RD_OK) {
         command_fail(command, err, "%s; nothing was written",
@@ -359,7 +361,7 @@ static bool run_command(struct batch *batch) {
                      : err == RD_ETOOMANYSIBLINGS ? CONTEXT_PUT_REFUSED
                                                   : rd_err_text(err));
     }
-    return err == RD_OK && !out.is_void && !batch->lacks_keys;
+    return err == RD_OK && !out->is_void && !batch->lacks_keys;
 }
 
 /* Leaves the commands behind the current one to a later batch. */
@@ -372,14 +374,25 @@ static void cut_short(struct batch *batch) {
 /* Where nodes are missing all commands run in any case, so that one attempt asks for those of all. */
 static void run_commands(struct batch *batch) {
     for (batch->current = 0; batch->current < batch->count; batch->current++) {
-        if (batch->commands[batch->current]->running.is_skipped || run_command(batch)) {
-            if (batch->busy_us >= BATCH_MOST_BUSY_US && batch->spoiled == batch->count)
-                cut_short(batch);
+        struct command *command = batch->commands[batch->current];
+        if (command->running.is_skipped)
             continue;
+        struct rmw_output out = {0};
+        enum rd_err err;
+        begin_command(batch, command);
+        if (command->task != TASK_ORDER)
+            err = compute_task(batch, command, &out);
+        else if (command->running.job != NULL)
+            err = take_job(batch, &out);
+        else
+            err = compute_order(batch, command, &out);
+        if (!end_command(batch, command, err, &out)) {
+            batch->spoiled = (uint32_t)least(batch->spoiled, batch->current);
+            if (!batch->lacks_nodes || batch->lacks_keys || batch->has_long)
+                break;
+        } else if (batch->busy_us >= BATCH_MOST_BUSY_US && batch->spoiled == batch->count) {
+            cut_short(batch);
         }
-        batch->spoiled = (uint32_t)least(batch->spoiled, batch->current);
-        if (!batch->lacks_nodes || batch->lacks_keys || batch->has_long)
-            break;
     }
     for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
         draft->place.changed = draft->has_changed;
@@ -533,14 +546,10 @@ static enum rd_err start_job(struct batch *batch) {
     return batch->lacks_nodes ? RD_OK : long_command_start(batch, &making);
 }
 
-/* Error: that of the batch as a whole. Without one, `*out` is NULL if it is to be chosen again. */
-static enum rd_err attempt(struct batch *batch, struct entry **out) {
-    enum rd_err err = open_drafts(batch);
-    if (err != RD_OK)
-        return err;
-    if (wants_job(batch))
-        return start_job(batch);
-    run_commands(batch);
+/* The commands have run. Error: that of the batch as a whole. Without one, `*out` stays NULL if it
+ * is to be chosen again. */
+static enum rd_err conclude(struct batch *batch, struct entry **out) {
+    enum rd_err err = RD_OK;
     if (batch->lacks_nodes || batch->has_long)
         return RD_OK;
     if (command_converts(batch_leader(batch)))
@@ -569,14 +578,37 @@ static enum rd_err await_nodes(const struct batch *batch) {
     return err;
 }
 
-struct entry *batch_compute(struct batch *batch, bool *is_stuck) {
+/* Makes the next batch shorter, or fails the only command. Returns as batch_compute. */
+static struct entry *fail_batch(struct batch *batch, enum rd_err err) {
+    if (batch->computed_count > 1) {
+        struct command *leader = batch_leader(batch);
+        command_drop_keys(&batch->owners->commands, leader, leader->running.named_count);
+        batch->partition->batch_limit = batch->computed_count / 2;
+        return NULL;
+    }
+    if (batch->computed_count == 1)
+        fail_leader(batch, err);
+    struct entry *entry = entry_new(batch->partition->number, 0);
+    batch->is_stuck = entry == NULL;
+    return entry;
+}
+
+struct entry *batch_compute(struct batch *batch) {
     struct partition *partition = batch->partition;
     struct entry *entry = NULL;
+    const bool had_job = batch_leader(batch)->running.job != NULL;
     memset(&batch->drafts, 0, sizeof(*batch) - offsetof(struct batch, drafts));
     batch->spoiled = batch->count;
+    batch->extended_us = core_of(batch)->cargo.until_us;
     node_meter_start(&batch->meter, 0, NULL);
-    const bool had_job = batch_leader(batch)->running.job != NULL;
-    enum rd_err err = attempt(batch, &entry);
+
+    enum rd_err err = open_drafts(batch);
+    if (err == RD_OK && wants_job(batch)) {
+        err = start_job(batch);
+    } else if (err == RD_OK) {
+        run_commands(batch);
+        err = conclude(batch, &entry);
+    }
     if (batch->lacks_nodes)
         err = await_nodes(batch);
     for (struct draft *draft = batch->drafts; draft != NULL && entry != NULL; draft = draft->next)
@@ -584,22 +616,12 @@ struct entry *batch_compute(struct batch *batch, bool *is_stuck) {
     close_drafts(batch);
     if (had_job)
         long_command_end(batch_leader(batch));
-    *is_stuck = false;
-    if (err != RD_OK && batch->computed_count > 1) {
-        struct command *leader = batch_leader(batch);
-        command_drop_keys(&batch->owners->commands, leader, leader->running.named_count);
-        partition->batch_limit = batch->computed_count / 2;
-        return NULL;
-    }
-    if (err != RD_OK) {
-        if (batch->computed_count == 1)
-            fail_leader(batch, err);
-        entry = entry_new(partition->number, 0);
-        *is_stuck = entry == NULL;
-    } else if (entry != NULL && partition->batch_limit != 0) {
+
+    if (err != RD_OK)
+        entry = fail_batch(batch, err);
+    else if (entry != NULL && partition->batch_limit != 0)
         partition->batch_limit =
             partition->batch_limit < BATCH_MOST ? partition->batch_limit + 1 : 0;
-    }
     if (entry != NULL)
         entry->w = (uint8_t)most(batch->w, 1);
     return entry;

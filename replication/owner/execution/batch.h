@@ -11,7 +11,7 @@
 
 /* Makes one attempt at commands that are ready, or skipped. Returns the entry with their changes,
  * and each of them has its result. NULL: nothing has come of it, and the commands are to be chosen
- * again; `*is_stuck`: for lack of memory, so not at once. */
-struct entry *batch_compute(struct batch *batch, bool *is_stuck);
+ * again. */
+struct entry *batch_compute(struct batch *batch);
 
 #endif

@@ -36,15 +36,17 @@ struct batch {
     /* Of one attempt: */
     struct draft *drafts, *last_draft; /* list */
     uint32_t draft_count;
-    uint32_t current;   /* the command that runs */
-    uint32_t spoiled;   /* the first one whose changes are to be thrown away; `count`: none */
-    bool lacks_keys;    /* the one that runs has looked at a key that is not ready */
-    bool lacks_nodes;   /* a draft does: all is computed again when they have come */
-    bool has_long;      /* a command has turned out to be: they are to be chosen again */
-    bool must_repeat;   /* it has to be computed again, with more keys */
-    uint64_t busy_us;   /* about how long it has taken; 0: not long */
-    struct arena arena; /* of the edits of a conversion */
-    const char *why;    /* what an error means; NULL: nothing special */
+    uint32_t current;     /* the command that runs */
+    uint32_t spoiled;     /* the first one whose changes are to be thrown away; `count`: none */
+    bool lacks_keys;      /* the one that runs has looked at a key that is not ready */
+    bool lacks_nodes;     /* a draft does: all is computed again when they have come */
+    bool has_long;        /* a command has turned out to be: they are to be chosen again */
+    bool must_repeat;     /* it has to be computed again, with more keys */
+    bool is_stuck;        /* for lack of memory, so it is not tried again at once */
+    uint64_t extended_us; /* how far deadlines were extended before it (cargo.h) */
+    uint64_t busy_us;     /* about how long it has taken; 0: not long */
+    struct arena arena;   /* of the edits of a conversion */
+    const char *why;      /* what an error means; NULL: nothing special */
 };
 
 /* The first command that is computed. */

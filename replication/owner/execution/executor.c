@@ -93,20 +93,17 @@ void executor_allow_for_jobs(struct owners *owners) {
         executor_allow_for(owners, partition, needed_us + job.effort_us / 2 - now_us);
 }
 
-/* Returns the batch's entry, or NULL. `*goes_on`: whether the next batch may be tried at once. */
-static struct entry *compute(struct batch *batch, bool *goes_on) {
+/* Counts the time of a computed batch, whose `entry` may be NULL, and extends the deadlines by it.
+ * True if the next batch may be tried at once. */
+static bool account_for(const struct batch *batch, const struct entry *entry) {
     struct owners *owners = batch->owners;
     struct cargo *cargo = &owners->core->cargo;
-    bool is_stuck;
-    const uint64_t before_us = cargo->until_us;
-    struct entry *entry = batch_compute(batch, &is_stuck);
     owners->busy_us += batch->busy_us;
     if (batch->busy_us >= LONG_ATTEMPT_US && entry == NULL)
         cargo_lasts(cargo, owners_now_us(owners), 3 * batch->busy_us);
-    if (cargo->until_us > before_us)
+    if (cargo->until_us > batch->extended_us)
         (void)announce(owners, batch->partition, batch->homes);
-    *goes_on = !is_stuck && owners->busy_us < BATCH_MOST_BUSY_US;
-    return entry;
+    return !batch->is_stuck && owners->busy_us < BATCH_MOST_BUSY_US;
 }
 
 /* ---- choosing -------------------------------------------------------------------------------- */
@@ -331,9 +328,8 @@ bool executor_run(struct owners *owners, struct partition *partition, const stru
         if (batch.count == 0 && !wants_entry)
             break;
         struct entry *entry =
-            batch.computed_count > 0 ? compute(&batch, &goes_on) : entry_new(partition->number, 0);
-        if (entry == NULL && batch.computed_count == 0)
-            break;
+            batch.computed_count > 0 ? batch_compute(&batch) : entry_new(partition->number, 0);
+        goes_on = batch.computed_count > 0 ? account_for(&batch, entry) : entry != NULL;
         if (entry != NULL)
             append(&batch, entry);
         has_appended |= entry != NULL;
@@ -483,7 +479,8 @@ void executor_run_unfenced(struct owners *owners, struct partition *partition,
         if (partition->term == NULL && partition->log.own_dots > partition->log.applied)
             oplog_forget(&owners->keys, &partition->log);
         oplog_burn_dots(owners->core, &partition->log);
-        entry = compute(&batch, &goes_on);
+        entry = batch_compute(&batch);
+        goes_on = account_for(&batch, entry);
         if (entry != NULL)
             write_unfenced(&batch, entry);
     }
