@@ -2,7 +2,7 @@
  *
  * Invariants: a call of a live connection is in the connection's queue until it is done and all before it are; a call without one is in
  * clients->orphans. `writing` is true only while the command's function, or its on_reply, runs. Only the head of the queue writes to the connection's
- * output directly, so that replies leave in order. Calls become ready in run_ready only, one after the other, so the stack
+ * output directly, so that replies leave in order. Calls become ready in call_run_ready only, one after the other, so the stack
  * does not grow with the length of a lane.
  *
  * A connection's held_bytes are the sum of its calls'. Where they, and what is unsent, have reached CLIENT_MAX_UNSENT_BYTES, a large value that a
@@ -485,12 +485,14 @@ static bool pauses_or_begins(struct call *call) {
     return pauses;
 }
 
-enum call_progress call_carry_out(struct call *call) {
-    if (call->client == NULL && (call->row->flags & COMMAND_AT_ONCE) != 0) {
-        resp_write_error(call_reply(call), "ERR the connection has gone");
-        return CALL_DONE;
-    }
-    return command_function(call->clients->commands, call->row)(call);
+static enum call_progress reply_gone(struct call *call) {
+    resp_write_error(call_reply(call), "ERR the connection has gone");
+    return CALL_DONE;
+}
+
+command_fn *call_function(const struct call *call) {
+    const bool is_gone = call->client == NULL && (call->row->flags & COMMAND_AT_ONCE) != 0;
+    return is_gone ? reply_gone : command_function(call->clients->commands, call->row);
 }
 
 static void note_write(const struct call *call) {
@@ -503,13 +505,14 @@ static void note_write(const struct call *call) {
     }
 }
 
-static void start(struct call *call) {
+void call_start(struct call *call) {
     note_write(call);
     if (pauses_or_begins(call) || must_settle(call)) {
         return;
     }
     call->parked = false;
-    if (call_carry_out(call) == CALL_DONE) {
+    command_fn *run = call_function(call);
+    if (run(call) == CALL_DONE) {
         finish(call);
         return;
     }
@@ -525,7 +528,7 @@ static void start(struct call *call) {
     }
 }
 
-static void run_ready(struct clients *clients) {
+void call_run_ready(struct clients *clients) {
     if (clients->running_ready) {
         return;
     }
@@ -539,18 +542,12 @@ static void run_ready(struct clients *clients) {
         command_fn *next = call->on_first;
         call->on_first = NULL;
         if (next == NULL) {
-            start(call);
+            call_start(call);
         } else if (next(call) == CALL_DONE) {
             finish(call);
         }
     }
     clients->running_ready = false;
-}
-
-void call_run(struct call *call) {
-    struct clients *clients = call->clients;
-    start(call);
-    run_ready(clients);
 }
 
 enum call_progress call_chain(struct call *call) {
@@ -601,14 +598,14 @@ void call_run_settled(struct clients *clients) {
         next = call->next_ready;
         make_ready(call);
     }
-    run_ready(clients);
+    call_run_ready(clients);
 }
 
 void call_run_orphans(struct clients *clients, struct call *barrier) {
     if (barrier != NULL) {
         on_grant(barrier);
     }
-    run_ready(clients);
+    call_run_ready(clients);
 }
 
 void call_refused(struct call *call) {
@@ -618,13 +615,13 @@ void call_refused(struct call *call) {
         call->client->caching_said = false; /* it was meant for this command */
     }
     finish(call);
-    run_ready(clients);
+    call_run_ready(clients);
 }
 
 void call_end(struct call *call) {
     struct clients *clients = call->clients;
     finish(call);
-    run_ready(clients);
+    call_run_ready(clients);
 }
 
 /* ---- answers ------------------------------------------------------------------------------------ */
@@ -724,7 +721,7 @@ static void go_on(struct call *call, enum call_progress progress) {
     if (progress == CALL_DONE) {
         finish(call);
     }
-    run_ready(clients);
+    call_run_ready(clients);
 }
 
 void call_answer(struct clients *clients, uint64_t tag, struct client_reply *reply) {

@@ -136,12 +136,15 @@ void call_continue(const struct call *call, uint64_t connection, struct resp_sli
 /* A new call at the end of the connection's queue, not yet run; borrows the arguments. NULL: out of memory. */
 struct call *call_new(struct client *client, const struct resp_slice *argv, size_t argc);
 
-/* Runs the call, and what becomes runnable by that. */
-void call_run(struct call *call);
+/* Runs the call's command, unless it has to wait. call_run_ready must follow. */
+void call_start(struct call *call);
 
-/* Calls the command's function, unless the command is about a connection that has gone: then it
- * writes an error. */
-enum call_progress call_carry_out(struct call *call);
+/* Runs the calls that have become runnable. */
+void call_run_ready(struct clients *clients);
+
+/* The command's function; if the command is about a connection that has gone, one that writes an
+ * error. */
+command_fn *call_function(const struct call *call);
 
 /* Ends a call whose error has been written and that is not to run, and runs what becomes runnable by that. */
 void call_refused(struct call *call);

@@ -246,7 +246,9 @@ void dispatch(struct client *client, const struct resp_slice *argv, size_t argc)
     }
     call->last_key_at = keys.count > 0 ? command_key(&keys, keys.count - 1) : 0;
     if (call->waiting == 0) {
-        call_run(call);
+        struct clients *clients = client->clients;
+        call_start(call);
+        call_run_ready(clients);
         return;
     }
     call->parked = true;

@@ -91,12 +91,13 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     return call->observation.on_reply(call, part & ~PART_WITH_EVENTS, reply);
 }
 
-enum rd_err keyspace_submit(struct call *call, uint32_t part, struct client_request *request) {
+uint32_t keyspace_ask_events(struct call *call, uint32_t part,
+                             const struct client_request *request) {
     struct clients *clients = call->clients;
     struct observation *observation = &call->observation;
     if ((classes_of(clients) == 0 && clients->tracking == NULL) || observation->by_hand ||
         database_of((struct resp_slice){request->key, request->key_len}) >= DATABASE_SCRIPTS) {
-        return call_submit(call, part, request);
+        return part;
     }
     assert(call->on_reply != NULL && (part & PART_WITH_EVENTS) == 0);
     if (call->on_reply != on_reply) {
@@ -104,7 +105,7 @@ enum rd_err keyspace_submit(struct call *call, uint32_t part, struct client_requ
         call->on_reply = on_reply;
     }
     request->value->bytes[0] |= KEY_EVENTS_WANTED;
-    return call_submit(call, part | PART_WITH_EVENTS, request);
+    return part | PART_WITH_EVENTS;
 }
 
 /* ---- plain reads and writes ------------------------------ */

@@ -21,9 +21,11 @@ void keyspace_publish(struct clients *clients, uint32_t event_class, struct resp
 void keyspace_announce(struct call *call, uint32_t event_class, const char *event,
                        struct resp_slice key);
 
-/* call_submit for a CLIENT_RMW, whose events are published when it is answered. call->on_reply must
- * be set, and the order must be the caller's alone: its first byte may be changed. */
-enum rd_err keyspace_submit(struct call *call, uint32_t part, struct client_request *request);
+/* Before a CLIENT_RMW is submitted: has its events published when it is answered. Returns the part
+ * for call_submit, in place of `part`. call->on_reply must be set, and the order must be the
+ * caller's alone: its first byte may be changed. */
+uint32_t keyspace_ask_events(struct call *call, uint32_t part,
+                             const struct client_request *request);
 
 /* A command that asks for each of its keys by itself has dealt with the answer for `key`. To be
  * called only if call->observation.announces. */

@@ -86,7 +86,7 @@ static enum call_progress compute_at_home(struct call *call, uint32_t w, reply_f
     struct client_request request = {.w = w};
     enum rd_err err = request_for_command(call->row, call->argv, call->argc, call->proto, &request);
     call->on_reply = on_reply;
-    err = err != RD_OK ? err : keyspace_submit(call, 0, &request);
+    err = err != RD_OK ? err : call_submit(call, keyspace_ask_events(call, 0, &request), &request);
     blob_unref(request.value);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }

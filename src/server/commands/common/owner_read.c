@@ -44,7 +44,7 @@ static enum rd_err submit(struct call *call, struct client_request *request) {
     enum rd_err err = request_for_command(call->row, call->argv, call->argc, call->proto, request);
     if (err == RD_OK) {
         request->value->bytes[0] |= request->may_pause ? TRANSACTION_BRIEFLY : 0;
-        err = keyspace_submit(call, 0, request);
+        err = call_submit(call, keyspace_ask_events(call, 0, request), request);
         blob_unref(request->value);
     }
     return err;

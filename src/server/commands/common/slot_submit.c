@@ -13,7 +13,7 @@ enum rd_err slot_submit(struct call *call, uint32_t part, const struct transacti
     enum rd_err err = request_for_keys(keys, &others, request);
     if (err == RD_OK) {
         call->number = keys->writes;
-        err = keyspace_submit(call, part, request);
+        err = call_submit(call, keyspace_ask_events(call, part, request), request);
     }
     buf_free(&others);
     return err;

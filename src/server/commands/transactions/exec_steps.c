@@ -115,7 +115,7 @@ static enum call_progress run_local(struct call *call, struct exec_steps *exec,
     exec->awaited = &local->reply;
     exec->local_ran = true;
     call_become(call, local->row, local->argv, local->argc);
-    return cmd_acl_refuses_step(call) ? CALL_DONE : call_carry_out(call);
+    return cmd_acl_refuses_step(call) ? CALL_DONE : call_function(call)(call);
 }
 
 static enum call_progress run_on_keys(struct call *call, struct exec_steps *exec) {
