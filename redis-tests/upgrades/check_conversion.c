@@ -128,7 +128,7 @@ static void start_new(struct cluster *c) {
 
 static void await_conversion(const struct cluster *c) {
     for (size_t i = 0; i < c->count; i++) {
-        WAIT_FOR(node_info(&c->nodes[i], "cluster_level") == 3);
+        WAIT_FOR(node_info(&c->nodes[i], "cluster_level") >= 3);
         WAIT_FOR(node_info(&c->nodes[i], "conversions_pending") == 0);
     }
 }

@@ -301,7 +301,7 @@ static const struct config_directive directives[] = {
      "the write and count for W. no: only the key's own replicas count."},
     {"hinted-handoff", CONFIG_BOOL, CONFIG_MUTABLE, AT(hinted_handoff), "yes", 0, 0, NULL, NULL,
      "Whether what a replica misses is kept for it and delivered when it is back; no also\n"
-     "means strict quorums."},
+     "means sloppy-quorum no."},
     {"max-hints", CONFIG_BYTES, CONFIG_MUTABLE, AT(max_hint_bytes), "1gb", 0, 1024 * GB, NULL, NULL,
      "What may be kept for others. Past it only what no acknowledgement rested on is\n"
      "dropped; writes that would rest on it are refused."},
