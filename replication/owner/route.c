@@ -422,17 +422,6 @@ void route_on_lost(struct partition *partition, uint16_t member) {
 
 /* ---- what comes back ------------------------------------------------------------------------- */
 
-static void take_results(struct owners *owners, struct route *route) {
-    while (route->sent != NULL && route->sent->sending.has_result)
-        sender_finish(owners, route->sent);
-}
-
-void route_on_own_result(struct owners *owners, struct partition *partition,
-                         struct command *command) {
-    command->sending.has_result = true;
-    take_results(owners, &partition->route);
-}
-
 static enum rd_err on_result(struct owners *owners, struct route *route,
                              struct resp_slice payload) {
     struct unpacker unpacker = {.bytes = payload};
@@ -450,7 +439,7 @@ static enum rd_err on_result(struct owners *owners, struct route *route,
     buf_free(&command->result.bytes);
     command->result = result;
     command->sending.has_result = true;
-    take_results(owners, route);
+    sender_take_results(owners, route);
     return RD_OK;
 }
 
@@ -466,7 +455,7 @@ static void send_again(struct owners *owners, struct partition *partition) {
         else
             command->sending.has_result = false;
     }
-    take_results(owners, route);
+    sender_take_results(owners, route);
     owners->core->stats.commands_repeated += route->sent != NULL;
     transmit(owners, partition, route->sent);
 }

@@ -23,10 +23,6 @@ void route_confirm(struct owners *owners, struct partition *partition);
 enum rd_err route_on_message(struct owners *owners, struct partition *partition, uint16_t member,
                              const struct owner_message *message);
 
-/* This node has computed its own command as the owner, and releases its result. */
-void route_on_own_result(struct owners *owners, struct partition *partition,
-                         struct command *command);
-
 /* A link to `member` has ended. */
 void route_on_lost(struct partition *partition, uint16_t member);
 

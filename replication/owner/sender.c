@@ -360,6 +360,11 @@ void sender_finish(struct owners *owners, struct command *command) {
         answer(owners, command);
 }
 
+void sender_take_results(struct owners *owners, struct route *route) {
+    while (route->sent != NULL && route->sent->sending.has_result)
+        sender_finish(owners, route->sent);
+}
+
 /* ---- time ------------------------------------------------------------------------------------ */
 
 /* A node that has stood still gives its clients' commands their time again: the log has their

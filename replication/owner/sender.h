@@ -41,6 +41,9 @@ void sender_move(struct owners *owners, struct command *command, enum command_st
 /* Ends a command with its result, or has it sent again if that says so. */
 void sender_finish(struct owners *owners, struct command *command);
 
+/* Finishes the route's sent commands in their order, as far as they have their results. */
+void sender_take_results(struct owners *owners, struct route *route);
+
 /* Those behind it in its partition wait for it again. The owner returns those that are on their
  * way. */
 void sender_hold_successors(struct owners *owners, const struct command *command);

@@ -9,7 +9,6 @@
 #include "replication/owner/execution/fan_out.h"
 #include "replication/owner/execution/queue.h"
 #include "replication/owner/execution/readiness.h"
-#include "replication/owner/route.h"
 #include "replication/owner/sender.h"
 #include "replication/owner/strict/vote.h"
 
@@ -324,7 +323,8 @@ static void release(struct owners *owners, struct partition *partition, enum rd_
             command_fail(command, err, "%s", text);
         command->result.fallbacks = (uint32_t)most(command->result.fallbacks, entry->fallbacks);
         if (is_own && sender_awaits(command)) {
-            route_on_own_result(owners, partition, command);
+            command->sending.has_result = true;
+            sender_take_results(owners, &partition->route);
         } else if (!is_own && session != NULL && command->id > session->floor) {
             session->answered = most(session->answered, command->id);
             term_send_result(owners, partition, session, command->id, &command->result);
