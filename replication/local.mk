@@ -195,7 +195,7 @@ FUZZED_DECODERS = \
 	replication/cluster/certificate.c replication/cluster/layout.c replication/cluster/member.c \
 	replication/core/scan_page.c replication/core/wire.c \
 	replication/collection/ormap_slice_codec.c \
-	replication/owner/command.c replication/owner/log/entry.c replication/owner/message.c replication/owner/log/sessions.c \
+	replication/owner/common/command.c replication/owner/common/entry.c replication/owner/common/message.c replication/owner/common/sessions.c \
 	replication/reap/reap_pack.c \
 	replication/collection/btree_node.c replication/values/context.c replication/values/hint.c replication/values/object_codec.c
 

@@ -7,8 +7,8 @@
 #include "base/hash.h"
 #include "compat/conversion.h"
 #include "compat/old_row.h"
-#include "replication/owner/duties.h"
-#include "replication/owner/sender.h"
+#include "replication/owner/common/duties.h"
+#include "replication/owner/common/sender.h"
 
 #define MOST_JOB_BYTES ((size_t)8 << 20) /* some 60,000 short keys */
 #define MOST_JOBS_PASSED 256             /* in one go, of those that cannot be begun */

@@ -13,7 +13,7 @@
 #ifndef RD_COMPAT_OWNER_CONVERSIONS_H
 #define RD_COMPAT_OWNER_CONVERSIONS_H
 
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 
 /* The reply of a step, as one byte. */
 enum conversion_progress { CONVERSION_ENDED, CONVERSION_GOES_ON, CONVERSION_WAITS };

@@ -72,7 +72,7 @@ struct client_request {
     bool only_reads; /* RMW: it cannot change anything: it can be repeated, and needs no disk */
 
     /* WRITE, RMW: the commands of one connection take effect in their order, in each partition
-     * (owner/sender.h). 0: it has no order. */
+     * (owner/common/sender.h). 0: it has no order. */
     uint64_t connection;
 
     /* RMW: a reply may say that the command `is_paused`. The connection's later commands then wait

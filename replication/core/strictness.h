@@ -1,4 +1,4 @@
-/* Which databases are strict, and in which of them this node has a vote (owner/strict/vote.h).
+/* Which databases are strict, and in which of them this node has a vote (owner/log/vote.h).
  *
  * A database of a running cluster is first *marked*: nobody begins a request there any more. It is
  * strict when nothing of its earlier requests is left (strict_switch.h). Both sets only grow, and

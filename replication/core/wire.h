@@ -102,7 +102,7 @@ enum wire_kind {
     WIRE_SUBSCRIBERS_ACK,
     /* the sender's disk is full, or slow (node_disk.c) */
     WIRE_DISK,
-    /* owners of partitions, their followers and senders (owner/message.h) */
+    /* owners of partitions, their followers and senders (owner/common/message.h) */
     WIRE_OWNERS,
     /* maxmemory, and keys that were read (eviction/reports.h) */
     WIRE_USAGE,

@@ -5,7 +5,7 @@
 #ifndef RD_REPLICATION_OWNER_INTAKE_H
 #define RD_REPLICATION_OWNER_INTAKE_H
 
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 
 /* Takes a COMMANDS. Error: RD_EPROTO. */
 enum rd_err intake_on_commands(struct owners *owners, struct partition *partition, uint16_t member,

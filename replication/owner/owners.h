@@ -25,7 +25,7 @@
 #ifndef RD_REPLICATION_OWNER_OWNERS_H
 #define RD_REPLICATION_OWNER_OWNERS_H
 
-#include "replication/owner/owner_ports.h"
+#include "replication/owner/common/owner_ports.h"
 #include "replication/requests/common/coordinator.h"
 
 struct owners; /* opaque */

@@ -6,8 +6,8 @@
 
 #include <utlist.h>
 
+#include "replication/owner/common/sender.h"
 #include "replication/owner/execution/readiness.h"
-#include "replication/owner/sender.h"
 
 struct refresh {
     struct refresh *prev, *next;

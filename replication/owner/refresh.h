@@ -6,7 +6,7 @@
 #ifndef RD_REPLICATION_OWNER_REFRESH_H
 #define RD_REPLICATION_OWNER_REFRESH_H
 
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 
 /* A client's request has succeeded. True if it has changed a whole database: then `reply` is taken
  * over, and given to the client later. */

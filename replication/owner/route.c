@@ -4,8 +4,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "replication/owner/common/sender.h"
 #include "replication/owner/execution/queue.h"
-#include "replication/owner/sender.h"
 #include "replication/requests/write/op_forward.h"
 
 #define DECLINED_US 100000  /* for so long a home replica that has declined is not asked again */

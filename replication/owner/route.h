@@ -8,7 +8,7 @@
 #ifndef RD_REPLICATION_OWNER_ROUTE_H
 #define RD_REPLICATION_OWNER_ROUTE_H
 
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 
 /* Sends the commands that are ready, or looks for an owner. */
 void route_advance(struct owners *owners, struct partition *partition, const struct homes *homes);

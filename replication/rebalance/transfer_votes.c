@@ -1,4 +1,4 @@
-/* What transfers and exchanges do for the votes in strict databases (owner/strict/vote.h). */
+/* What transfers and exchanges do for the votes in strict databases (owner/log/vote.h). */
 #include "replication/rebalance/transfer.h"
 
 static bool is_taking(void *arg, uint16_t partition, uint16_t member, uint64_t attempt) {

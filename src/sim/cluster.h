@@ -15,7 +15,7 @@
 #define RD_SIM_CLUSTER_H
 
 #include "replication/core/wire.h"
-#include "replication/owner/message.h"
+#include "replication/owner/common/message.h"
 #include "sim/world/world.h"
 
 struct cluster; /* opaque */

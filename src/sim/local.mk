@@ -228,11 +228,11 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/cluster/peers/probe.c replication/reap/reap.c replication/reap/reap_part.c replication/reap/reap_round.c \
 	replication/replica/new_object.c replication/replica/replica.c replication/replica/replica_put.c \
 	replication/replica/replica_waiter.c replication/replica/replica_store.c \
-	replication/owner/execution/batch.c replication/owner/execution/executor.c replication/owner/log/follower.c \
-	replication/owner/log/oplog.c replication/owner/execution/readiness.c replication/owner/route.c \
-	replication/owner/sender.c replication/owner/log/takeover.c replication/owner/log/term.c \
-	replication/owner/strict/barrier.c replication/owner/execution/draft.c replication/owner/log/entry.c \
-	replication/owner/log/liveness.c replication/owner/strict/strict_logs.c replication/owner/strict/vote.c \
+	replication/owner/execution/batch.c replication/owner/executor.c replication/owner/log/follower.c \
+	replication/owner/common/oplog.c replication/owner/execution/readiness.c replication/owner/route.c \
+	replication/owner/common/sender.c replication/owner/log/takeover.c replication/owner/log/term.c \
+	replication/owner/strict/barrier.c replication/owner/execution/draft.c replication/owner/common/entry.c \
+	replication/owner/common/liveness.c replication/owner/strict/strict_logs.c replication/owner/log/vote.c \
 	replication/owner/strict/vote_recovery.c replication/owner/strict/vote_transfer.c replication/strict_switch.c \
 	replication/replica/replica_pin.c replication/replica/joins/replica_trees.c replication/replica/joins/replica_join.c \
 	replication/replica/joins/replica_resume.c replication/replica/replica_table.c

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/owner/message.h"
-#include "replication/owner/partition_number.h"
+#include "replication/owner/common/message.h"
+#include "replication/owner/common/partition_number.h"
 #include "tests/lib/rig_cluster.h"
 
 #define NODES 3

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Random schedules for the votes in a strict database (replication/owner/strict/vote.h).
+"""Random schedules for the votes in a strict database (replication/owner/log/vote.h).
 
 Frames are lost and delayed, power fails before syncs, disks are lost, and places change hands.
 Every owner must find each committed entry, in the log that it adopts or in a majority's rows.

@@ -2,8 +2,8 @@
 #ifndef RD_REPLICATION_OWNER_EXECUTION_BATCH_STATE_H
 #define RD_REPLICATION_OWNER_EXECUTION_BATCH_STATE_H
 
+#include "replication/owner/common/state.h"
 #include "replication/owner/execution/draft.h"
-#include "replication/owner/state.h"
 
 #define BATCH_MOST 256 /* commands */
 

@@ -1,7 +1,7 @@
 /* From a view to a place, and from a place to a new object. See draft.h. */
 #include "replication/owner/execution/draft.h"
 
-#include "replication/owner/log/oplog.h"
+#include "replication/owner/common/oplog.h"
 #include "replication/replica/new_object.h"
 #include "replication/values/counter.h"
 #include "replication/values/delta.h"

@@ -7,7 +7,7 @@
 #ifndef RD_REPLICATION_OWNER_EXECUTION_DRAFT_H
 #define RD_REPLICATION_OWNER_EXECUTION_DRAFT_H
 
-#include "replication/owner/log/entry.h"
+#include "replication/owner/common/entry.h"
 #include "replication/replica/trees/node_meter.h"
 #include "replication/values/elements/elements.h"
 

@@ -6,7 +6,7 @@
 #ifndef RD_REPLICATION_OWNER_EXECUTION_FAN_OUT_H
 #define RD_REPLICATION_OWNER_EXECUTION_FAN_OUT_H
 
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 
 /* Sends the next changes of an entry that is stored here. `stored`: a bit for each place that has
  * it already. To be called again until fan_out_is_done. */

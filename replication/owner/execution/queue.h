@@ -7,7 +7,7 @@
 #ifndef RD_REPLICATION_OWNER_EXECUTION_QUEUE_H
 #define RD_REPLICATION_OWNER_EXECUTION_QUEUE_H
 
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 
 /* Takes a reference of the command, acquires its keys, and adds it to the term's queue, or to the
  * commands that run without an owner. `member`: as in struct running. If its keys are wrong, or

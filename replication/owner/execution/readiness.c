@@ -1,8 +1,8 @@
 /* Hashes and readings before a command. See readiness.h. */
 #include "replication/owner/execution/readiness.h"
 
+#include "replication/owner/common/sender.h"
 #include "replication/owner/execution/long_command.h"
-#include "replication/owner/sender.h"
 
 #include <assert.h>
 #include <stdlib.h>

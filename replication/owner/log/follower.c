@@ -3,7 +3,7 @@
 
 #include <utlist.h>
 
-#include "replication/owner/strict/vote.h"
+#include "replication/owner/log/vote.h"
 
 /* An owner that keeps to its own limits never comes near these. */
 #define MOST_BYTES (4 * LOG_MOST_BYTES + (UINT64_C(1) << 30))

@@ -8,7 +8,7 @@
 #ifndef RD_REPLICATION_OWNER_LOG_FOLLOWER_H
 #define RD_REPLICATION_OWNER_LOG_FOLLOWER_H
 
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 
 /* From now on it accepts nothing of an earlier epoch. `leader`: as in struct following. */
 void follower_promise(struct owners *owners, struct partition *partition, uint64_t epoch,

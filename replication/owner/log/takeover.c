@@ -7,7 +7,7 @@
 
 #include "replication/owner/log/follower.h"
 #include "replication/owner/log/term.h"
-#include "replication/owner/strict/vote.h"
+#include "replication/owner/log/vote.h"
 
 #define MOST_ASKERS 8 /* further ones ask again */
 

@@ -19,7 +19,7 @@
 #ifndef RD_REPLICATION_OWNER_LOG_TAKEOVER_H
 #define RD_REPLICATION_OWNER_LOG_TAKEOVER_H
 
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 
 /* Takes a WANT, PREPARE, PROMISE or HANDOVER, or an OWNER or REFUSE for what they say of other
  * epochs. Error: RD_EPROTO. */

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/owner/common/sender.h"
 #include "replication/owner/execution/fan_out.h"
 #include "replication/owner/execution/queue.h"
 #include "replication/owner/execution/readiness.h"
-#include "replication/owner/sender.h"
-#include "replication/owner/strict/vote.h"
+#include "replication/owner/log/vote.h"
 
 /* Shares of request-timeout: how far a follower may lag behind a majority, and how long a term may
  * drain. */

@@ -12,7 +12,7 @@
 #ifndef RD_REPLICATION_OWNER_LOG_TERM_H
 #define RD_REPLICATION_OWNER_LOG_TERM_H
 
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 
 /* Makes this node the owner. Its log has just been reset to one entry of the new epoch.
  * `processes`: by place, as in struct follower. Error: RD_ENOMEM. */

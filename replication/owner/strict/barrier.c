@@ -6,8 +6,8 @@
 
 #include <utlist.h>
 
-#include "replication/owner/duties.h"
-#include "replication/owner/sender.h"
+#include "replication/owner/common/duties.h"
+#include "replication/owner/common/sender.h"
 #include "replication/requests/requests.h"
 
 enum barrier_step { AT_OWNER, SCANNING, DELETING };

@@ -9,7 +9,7 @@
 #ifndef RD_REPLICATION_OWNER_STRICT_BARRIER_H
 #define RD_REPLICATION_OWNER_STRICT_BARRIER_H
 
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 
 /* A PART_BARRIER has ended with `reply`, which is NULL without memory, and may be emptied. */
 void barrier_on_part(struct owners *owners, struct barrier *barrier, struct client_reply *reply);

@@ -3,7 +3,7 @@
 #ifndef RD_REPLICATION_OWNER_STRICT_STRICT_LOGS_H
 #define RD_REPLICATION_OWNER_STRICT_STRICT_LOGS_H
 
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 
 /* Gives up the votes in databases that have lost rows. To be called before any partition runs. */
 void strict_logs_note_losses(struct owners *owners);

@@ -13,7 +13,7 @@
 #ifndef RD_REPLICATION_OWNER_STRICT_VOTE_RECOVERY_H
 #define RD_REPLICATION_OWNER_STRICT_VOTE_RECOVERY_H
 
-#include "replication/owner/strict/vote.h"
+#include "replication/owner/log/vote.h"
 
 /* Asks, compares or concludes, if this node is a home replica without a vote. */
 void vote_recovery_advance(struct owners *owners, struct partition *partition,

@@ -9,7 +9,7 @@
 #ifndef RD_REPLICATION_OWNER_STRICT_VOTE_TRANSFER_H
 #define RD_REPLICATION_OWNER_STRICT_VOTE_TRANSFER_H
 
-#include "replication/owner/strict/vote.h"
+#include "replication/owner/log/vote.h"
 
 /* The place is about to change hands. True if the taker has the vote; else sees to that. */
 bool vote_transfer_give(struct owners *owners, struct partition *partition,

@@ -7,7 +7,7 @@
 #define TEXT_OF(number) #number
 #define VOTE_NAME(database) "vote." TEXT_OF(database)
 
-/* See replication/owner/strict/vote.h. */
+/* See replication/owner/log/vote.h. */
 static const struct store_key vote_row = {.space = STORE_META,
                                           .key = VOTE_NAME(PLAN_STRICT_DATABASE),
                                           .key_len = sizeof VOTE_NAME(PLAN_STRICT_DATABASE) - 1};

@@ -9,7 +9,7 @@
 #include "base/hash.h"
 #include "replication/cluster/peers/acks.h"
 #include "replication/core/wire.h"
-#include "replication/owner/message.h"
+#include "replication/owner/common/message.h"
 #include "replication/values/delta.h"
 #include "replication/values/ring/slot.h"
 #include "sim/world/mem.h"

@@ -12,7 +12,7 @@
 
 #include "base/buf.h"
 #include "replication/core/wire.h"
-#include "replication/owner/message.h"
+#include "replication/owner/common/message.h"
 #include "replication/values/object.h"
 #include "resp/slice.h"
 

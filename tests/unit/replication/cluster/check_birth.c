@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"
 

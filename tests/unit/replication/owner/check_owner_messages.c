@@ -1,11 +1,11 @@
 /* replication/owner: the bytes of OWNERS frames. What is packed comes back; what is malformed ends
  * the link that it came over, and no value is lost or changed by it. Frames that are well formed
  * and make no sense are the job of fuzz_owners.c. */
-#include "replication/owner/log/entry.h"
+#include "replication/owner/common/entry.h"
 
 #include <string.h>
 
-#include "replication/owner/log/sessions.h"
+#include "replication/owner/common/sessions.h"
 #include "tests/lib/rig_cluster.h"
 #include "tests/lib/run.h"
 #include "tests/unit/object_text.h"

@@ -1,6 +1,6 @@
 /* replication/owner: strict databases on whole nodes, and the encodings that they bring. Faults
  * between nodes are the simulator's job, and lack of memory is in check_node_oom.c. */
-#include "replication/owner/strict/vote.h"
+#include "replication/owner/log/vote.h"
 
 #include <string.h>
 

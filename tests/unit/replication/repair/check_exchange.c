@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 #include "replication/node_private.h"
-#include "replication/owner/state.h"
+#include "replication/owner/common/state.h"
 #include "replication/reap/reap_pack.h"
 #include "replication/repair/exchange_private.h"
 #include "replication/version/bytes.h"

@@ -1,0 +1,218 @@
+/* The life and the encoding of commands. See command.h. */
+#include "replication/owner/common/command.h"
+
+#include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <utlist.h>
+
+/* Flags of a packed command. */
+#define HAS_ORDER 1U
+#define ONLY_READS 2U
+#define MONOTONIC 4U
+#define KEEPS_REPLY 8U
+#define RESUMES 16U
+#define HAS_OPTIONS 32U /* numbers follow that are mostly 0 */
+#define ALL_FLAGS 63U
+
+/* ---- life ------------------------------------------------------------------------------------ */
+
+struct command *command_new(struct command_set *commands) {
+    struct command *command = pool_take(&commands->spare, sizeof(*command));
+    if (command == NULL)
+        return NULL;
+    memset(command, 0, sizeof(*command));
+    command->refs = 1;
+    DL_APPEND2(commands->oldest, command, older, newer);
+    return command;
+}
+
+static void free_command(struct command_set *commands, struct command *command) {
+    command_drop_keys(commands, command, 0);
+    if (command->sending.expected != NULL)
+        working_set_release(commands->keys, command->sending.expected);
+    DL_DELETE2(commands->oldest, command, older, newer);
+    blob_unref(command->key);
+    blob_unref(command->order);
+    buf_free(&command->others);
+    buf_free(&command->result.bytes);
+    pool_give(&commands->spare, command);
+}
+
+void command_unref(struct command_set *commands, struct command *command) {
+    assert(command->refs > 0);
+    if (--command->refs == 0)
+        free_command(commands, command);
+}
+
+void command_set_free(struct command_set *commands) {
+    while (commands->oldest != NULL)
+        free_command(commands, commands->oldest);
+    pool_free(&commands->spare);
+}
+
+static bool make_room_for_key(struct running *running) {
+    const bool is_inline = running->keys == running->first_keys;
+    if (running->keys == NULL) {
+        running->keys = running->first_keys;
+        running->key_room = sizeof(running->first_keys) / sizeof(*running->first_keys);
+    }
+    if (running->key_count < running->key_room)
+        return true;
+    const uint32_t room = 8 * running->key_room;
+    struct working_key **keys = realloc(is_inline ? NULL : running->keys, room * sizeof(*keys));
+    if (keys == NULL)
+        return false;
+    if (is_inline)
+        memcpy(keys, running->first_keys, sizeof(running->first_keys));
+    running->keys = keys;
+    running->key_room = room;
+    return true;
+}
+
+struct working_key *command_add_key(struct command_set *commands, struct command *command,
+                                    struct resp_slice name, bool is_hint) {
+    struct running *running = &command->running;
+    struct blob *shared = running->key_count == 0 ? command->key : NULL;
+    struct working_key *key =
+        make_room_for_key(running)
+            ? working_set_acquire(commands->keys, name, shared, command->slot, is_hint)
+            : NULL;
+    if (key != NULL)
+        running->keys[running->key_count++] = key;
+    return key;
+}
+
+void command_drop_keys(struct command_set *commands, struct command *command, uint32_t count) {
+    struct running *running = &command->running;
+    if (running->job != NULL)
+        commands->end_job(command);
+    while (running->key_count > count)
+        working_set_release(commands->keys, running->keys[--running->key_count]);
+    if (count > 0)
+        return;
+    if (running->keys != running->first_keys)
+        free(running->keys);
+    running->keys = NULL;
+}
+
+/* ---- encoding -------------------------------------------------------------------------------- */
+
+void command_pack(struct packer *packer, const struct command *command) {
+    const struct blob *order = command->order;
+    const bool has_options = (command->expires_ms | command->waits_us | command->behind_us |
+                              command->reserves_ms | command->awaited_at | command->if_digest) != 0;
+    pack_number(packer, (order != NULL ? HAS_ORDER : 0) | (command->only_reads ? ONLY_READS : 0) |
+                            (command->monotonic ? MONOTONIC : 0) |
+                            (command->keeps_reply ? KEEPS_REPLY : 0) |
+                            (command->resumes ? RESUMES : 0) | (has_options ? HAS_OPTIONS : 0));
+    pack_number(packer, command->task);
+    pack_number(packer, command->id);
+    pack_number(packer, command->after == 0 ? 0 : command->id - command->after);
+    pack_number(packer, command->connection);
+    pack_number(packer, command->r);
+    pack_number(packer, command->w);
+    pack_bytes(packer, (struct resp_slice){command->key->bytes, command->key->len});
+    pack_bytes(packer, resp_slice_of(&command->others));
+    if (order != NULL)
+        pack_bytes(packer, (struct resp_slice){order->bytes, order->len});
+    if (!has_options)
+        return;
+    pack_number(packer, command->expires_ms);
+    pack_number(packer, command->waits_us);
+    pack_number(packer, command->behind_us);
+    pack_number(packer, command->reserves_ms);
+    pack_number(packer, command->awaited_at);
+    pack_number(packer, 0); /* of TASK_RETIRED */
+    pack_number(packer, command->if_digest);
+}
+
+static void unpack_options(struct unpacker *unpacker, struct command *out) {
+    out->expires_ms = unpack_number(unpacker, INT64_MAX);
+    out->waits_us = unpack_number(unpacker, UINT64_MAX);
+    out->behind_us = unpack_number(unpacker, UINT64_MAX);
+    out->reserves_ms = (uint32_t)unpack_number(unpacker, UINT32_MAX);
+    out->awaited_at = (uint8_t)unpack_number(unpacker, UINT8_MAX);
+    (void)unpack_number(unpacker, 0);
+    out->if_digest = unpack_number(unpacker, UINT64_MAX);
+}
+
+static bool is_well_formed(const struct command *command, bool has_order) {
+    const bool needs_order = command->task == TASK_ORDER || command->task == TASK_ADOPT;
+    return command->id != 0 && command->r != 0 && command->w != 0 && (has_order || !needs_order) &&
+           (command->task == TASK_ORDER ||
+            (command->only_reads == (command->task == TASK_BARRIER) &&
+             (buf_len(&command->others) == 0 || command->task == TASK_CONTEXT_PUT))) &&
+           (command->if_digest == 0 || (command->task == TASK_PUT && !has_order)) &&
+           command->task != TASK_RETIRED;
+}
+
+enum rd_err command_unpack(struct unpacker *unpacker, const struct core *core,
+                           struct command *out) {
+    const uint64_t flags = unpack_number(unpacker, ALL_FLAGS);
+    out->only_reads = (flags & ONLY_READS) != 0;
+    out->monotonic = (flags & MONOTONIC) != 0;
+    out->keeps_reply = (flags & KEEPS_REPLY) != 0;
+    out->resumes = (flags & RESUMES) != 0;
+    out->task = (enum task)unpack_number(unpacker, TASKS - 1);
+    out->id = unpack_number(unpacker, INT64_MAX);
+    const uint64_t distance = unpack_number(unpacker, out->id);
+    out->after = distance == 0 ? 0 : out->id - distance;
+    out->connection = unpack_number(unpacker, UINT64_MAX);
+    out->r = (uint8_t)unpack_number(unpacker, PREFLIST_MAX_N);
+    out->w = (uint8_t)unpack_number(unpacker, PREFLIST_MAX_N);
+    const struct resp_slice key = unpack_bytes(unpacker);
+    const struct resp_slice others = unpack_bytes(unpacker);
+    const bool has_order = (flags & HAS_ORDER) != 0;
+    const struct resp_slice order = has_order ? unpack_bytes(unpacker) : (struct resp_slice){0};
+    if ((flags & HAS_OPTIONS) != 0)
+        unpack_options(unpacker, out);
+    if (unpacker->has_failed)
+        return RD_EPROTO;
+    out->slot = slot_of_key(core->conf.partitioner, key.data, key.len);
+    out->partition = partition_of_key(core, key, out->slot);
+    if (blob_new(key.data, key.len, &out->key) != RD_OK ||
+        buf_append(&out->others, others.data, others.len) != RD_OK ||
+        (has_order && blob_new(order.data, order.len, &out->order) != RD_OK))
+        return RD_ENOMEM;
+    return is_well_formed(out, has_order) ? RD_OK : RD_EPROTO;
+}
+
+/* ---- results --------------------------------------------------------------------------------- */
+
+void command_decide(struct command *command, enum verdict verdict, enum rd_err err) {
+    buf_free(&command->result.bytes);
+    command->result = (struct result){.verdict = verdict, .err = err};
+}
+
+void command_fail(struct command *command, enum rd_err err, const char *format, ...) {
+    char text[sizeof(((struct client_reply *)NULL)->text)];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    command_decide(command, VERDICT_DONE, err);
+    (void)buf_append(&command->result.bytes, text, strlen(text)); /* else `err` alone says it */
+}
+
+void result_pack(struct packer *packer, uint64_t id, const struct result *result) {
+    pack_number(packer, id);
+    pack_number(packer, result->verdict);
+    pack_number(packer, result->err);
+    pack_number(packer, 2 * result->fallbacks + result->existed);
+    pack_bytes(packer, resp_slice_of(&result->bytes));
+}
+
+uint64_t result_unpack(struct unpacker *unpacker, struct result *out, struct resp_slice *bytes) {
+    const uint64_t id = unpack_number(unpacker, INT64_MAX);
+    *out = (struct result){.verdict = (enum verdict)unpack_number(unpacker, VERDICTS - 1)};
+    out->err = (enum rd_err)unpack_number(unpacker, RD_ERR_COUNT - 1);
+    const uint64_t rest = unpack_number(unpacker, 2 * PREFLIST_MAX_N + 1);
+    out->fallbacks = (uint32_t)(rest / 2);
+    out->existed = rest % 2 != 0;
+    *bytes = unpack_bytes(unpacker);
+    return id;
+}

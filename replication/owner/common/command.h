@@ -1,0 +1,193 @@
+/* A command: whatever is computed in order on the keys of one slot, and its result.
+ *
+ * The node that a client asks is its sender (sender.h). The node that computes it has it in a queue
+ * (executor.h). If the two are one node they share the struct, and each has a reference. */
+#ifndef RD_REPLICATION_OWNER_COMMON_COMMAND_H
+#define RD_REPLICATION_OWNER_COMMON_COMMAND_H
+
+#include "replication/owner/common/message.h"
+#include "replication/owner/common/working_set.h"
+#include "replication/requests/common/hint_search.h"
+
+/* The numbers of both enums stand in frames. */
+enum task {
+    TASK_ORDER,       /* the driver computes `order` (rmw_port.h) */
+    TASK_PUT,         /* `order` replaces the value; NULL: the key is deleted */
+    TASK_ADOPT,       /* `order` is an adoption_order */
+    TASK_RENEW,       /* writes an expiry again, or joins the siblings of a HyperLogLog */
+    TASK_RETIRED,     /* was sent below LEVEL_TREES only */
+    TASK_REFRESH,     /* the owner compares its rows with the others' before it trusts them again */
+    TASK_CONVERT,     /* a step of a conversion (conversion_step.h), in the background */
+    TASK_CONVERT_NOW, /* the same, for which commands wait */
+    TASK_BARRIER,     /* strict: reads nothing, and waits for the rows of a majority (barrier.h) */
+    TASK_CONTEXT_PUT, /* strict: as TASK_PUT, if the context in `others` allows (context_put.h) */
+    TASKS
+};
+
+enum verdict {
+    VERDICT_DONE,
+    VERDICT_PAUSED,    /* its client has more to do for it, and its successors must wait */
+    VERDICT_RETURNED,  /* it has not run, and is to be sent again; after a rest if `err` is set */
+    VERDICT_FORGOTTEN, /* it has run, and its reply was not kept */
+    VERDICTS
+};
+
+struct result {
+    enum verdict verdict;
+    enum rd_err err;
+    bool existed;       /* TASK_PUT, a command that only reads: the key did */
+    uint32_t fallbacks; /* so many counted for a quorum */
+    struct buf bytes;   /* the reply, or the sentence of an error */
+};
+
+enum command_state {
+    COMMAND_FOREIGN,   /* another node is its sender, or it has been answered */
+    COMMAND_HELD,      /* it waits for its predecessor on its connection */
+    COMMAND_READY,     /* it waits for its partition to have an owner */
+    COMMAND_SENT,      /* to an owner, which may be this node */
+    COMMAND_FORWARDED, /* no owner is in reach, and op_forward.h has it */
+    COMMAND_UNFENCED,  /* no owner is in reach, and this node computes it */
+    COMMAND_RESTING,   /* it was returned, and waits for the next tick */
+    COMMAND_PAUSED     /* it has been answered, and holds its successors back */
+};
+
+/* What its sender knows. */
+struct sending {
+    enum command_state state;
+    struct requester from;
+    struct command *prev, *next;             /* in the list of its state */
+    struct command *predecessor, *successor; /* open commands of its connection, in their order */
+    struct command *next_in_bucket;          /* of the last one of a connection */
+    struct working_key *expected; /* a reference, so that its row is read while it is held */
+    uint32_t scope;               /* the partition in which that order holds, or ALL_PARTITIONS */
+    uint64_t created_us;          /* monotonic, like the next one */
+    uint64_t started_us;          /* from when request-timeout counts */
+    uint64_t log_id;              /* of the log that may have it; 0: none may */
+    uint64_t epoch;               /* for which it was first sent */
+    bool has_result;              /* which waits for those of earlier commands */
+    bool is_stale;    /* a predecessor was returned or has paused, so it must be sent again */
+    bool is_chosen;   /* a peer has chosen this node to compute it if there is no owner */
+    bool is_counted;  /* its failure is in the statistics already */
+    bool may_pause;   /* as in struct client_request */
+    uint32_t more_ms; /* the delay that a peer which has forwarded it has been told */
+    uint32_t passed;  /* places whose home replicas would not take it */
+};
+
+/* What the node knows that computes it. */
+struct running {
+    struct command *next;      /* in the queue, and then in its entry */
+    struct working_key **keys; /* references: those that it names, then those that it has found */
+    struct working_key *first_keys[2]; /* `keys` while there are no more */
+    uint32_t key_count, key_room, named_count;
+    uint32_t loading;         /* the key whose row was last found not to be here yet */
+    uint32_t announced_keys;  /* peers know that it has so many */
+    uint64_t serial;          /* reads of its keys count if they began at this one or later, */
+    uint64_t index;           /* and so do acknowledgements of this entry */
+    uint64_t wall_us;         /* when it was queued, by the node's time */
+    uint64_t queued_us;       /* and monotonic */
+    uint16_t member;          /* its sender, or the relay of that */
+    uint8_t attempts;         /* that lacked keys */
+    uint32_t node_attempts;   /* so often it has lacked nodes of a collection */
+    struct long_command *job; /* owned (long_command.h); or NULL */
+    uint8_t lost_jobs;        /* whose keys changed meanwhile */
+    bool is_long;             /* it is to get a job, */
+    bool stays_inline;        /* or none any more */
+    uint8_t rereads;          /* since pages were last added */
+    enum hints_found hints;
+    enum rd_err err; /* of acquiring its keys: then it has none */
+    bool is_alone;   /* it shares no batch */
+    bool is_computed;
+    bool is_skipped; /* it has its result without being computed */
+    bool is_repeat;  /* that is the result of an earlier run */
+    bool has_pages;  /* it converts a key that has (conversion_step.h) */
+};
+
+struct command {
+    struct command *older, *newer; /* of all */
+    uint32_t refs;
+    enum task task;
+    uint16_t slot, partition;
+    struct blob *key;   /* a reference */
+    struct blob *order; /* a reference, or NULL */
+    struct buf others;  /* this and the next ones as in struct client_request */
+    uint64_t expires_ms;
+    uint64_t if_digest; /* not 0: an eviction, a TASK_PUT that deletes only this very object */
+    uint64_t waits_us, behind_us;
+    uint64_t connection;
+    uint32_t reserves_ms;
+    uint8_t r, w; /* never 0 */
+    uint8_t awaited_at;
+    bool only_reads, monotonic, resumes;
+
+    uint64_t sender;  /* the process number of that node */
+    uint64_t id;      /* rises with each command that this node sends */
+    uint64_t after;   /* the id of its predecessor, if that was open; else 0 */
+    bool keeps_reply; /* its result goes into the log */
+    struct result result;
+    struct sending sending;
+    struct running running;
+};
+
+#define ALL_PARTITIONS UINT32_MAX
+
+/* All commands of a node. Zeroed but for the first two: there are none. */
+struct command_set {
+    struct working_set *keys;                 /* borrowed */
+    void (*end_job)(struct command *command); /* for one that has a job, before it loses keys */
+    struct command *oldest;                   /* list */
+    struct pool spare;
+};
+
+/* Returns a zeroed command with one reference, or NULL without memory. */
+struct command *command_new(struct command_set *commands);
+
+/* Drops a reference. */
+void command_unref(struct command_set *commands, struct command *command);
+
+/* Frees all, whoever refers to them. */
+void command_set_free(struct command_set *commands);
+
+/* Acquires a key for the command, and returns it; NULL without memory. */
+struct working_key *command_add_key(struct command_set *commands, struct command *command,
+                                    struct resp_slice name, bool is_hint);
+
+/* Releases all its keys but the first `count`. */
+void command_drop_keys(struct command_set *commands, struct command *command, uint32_t count);
+
+/* True if it may change a key, or must make sure that W replicas have what it has read. */
+static inline bool command_may_write(const struct command *command) {
+    return !command->only_reads || command->monotonic;
+}
+
+/* False of the chores that nodes do by themselves, and of adoptions. */
+static inline bool command_is_of_client(const struct command *command) {
+    return command->task == TASK_ORDER || command->task == TASK_PUT ||
+           command->task == TASK_BARRIER || command->task == TASK_CONTEXT_PUT;
+}
+
+/* True if it is a step of a conversion. */
+static inline bool command_converts(const struct command *command) {
+    return command->task == TASK_CONVERT || command->task == TASK_CONVERT_NOW;
+}
+
+/* Appends what the node needs that computes it. */
+void command_pack(struct packer *packer, const struct command *command);
+
+/* Reads that into a new command. Errors, after which it is still to be freed: RD_EPROTO,
+ * RD_ENOMEM. */
+enum rd_err command_unpack(struct unpacker *unpacker, const struct core *core, struct command *out);
+
+/* Gives the command an error and its sentence. */
+void command_fail(struct command *command, enum rd_err err, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Gives it a result without a reply. */
+void command_decide(struct command *command, enum verdict verdict, enum rd_err err);
+
+/* Appends a result, with the id of its command. */
+void result_pack(struct packer *packer, uint64_t id, const struct result *result);
+
+/* Reads one, and returns that id. `out->bytes` is left empty, and `*bytes` borrows them. */
+uint64_t result_unpack(struct unpacker *unpacker, struct result *out, struct resp_slice *bytes);
+
+#endif

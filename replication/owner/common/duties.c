@@ -1,0 +1,96 @@
+/* Renewals and evictions, until they become commands. See duties.h. */
+#include "replication/owner/common/duties.h"
+
+#include "replication/owner/common/sender.h"
+
+/* In one tick. Most keys that are looked at are the duty of another home. */
+#define MOST_RENEWALS_PASSED 1024
+#define MOST_RENEWALS_BEGUN 128
+
+enum duty { DUTY_NONE, DUTY_LATER, DUTY_NOW };
+
+/* An owner notes work that no other replica knows of. */
+static enum duty duty_of(const struct owners *owners, uint16_t number) {
+    const struct coordinator *co = owners->co;
+    const struct partition *state = owners->partitions[number];
+    const bool has_owned = state != NULL && state->owned_epoch != 0;
+    struct homes homes;
+    homes_find(co, number, &homes);
+    const uint8_t place = homes_place(&homes, MEMBER_SELF);
+    if (place == homes.count || (place > 0 && !has_owned))
+        return DUTY_NONE;
+    for (uint8_t i = 0; i < homes.count; i++)
+        if (!coordinator_healthy(co, homes.members[i]) ||
+            member_is_filling(&co->members->items[homes.members[i]]))
+            return DUTY_LATER;
+    const bool can = coordinator_is_home(co, homes.partition) && co->core->store_err == RD_OK &&
+                     !mirror_is_closing(co->mirror, homes.partition);
+    return can ? DUTY_NOW : DUTY_LATER;
+}
+
+struct command *duties_new_command(struct owners *owners, struct blob *key, enum task task) {
+    const struct node_conf *conf = &owners->core->conf;
+    const uint16_t slot = slot_of_key(conf->partitioner, key->bytes, key->len);
+    const uint16_t partition =
+        partition_of_key(owners->core, (struct resp_slice){key->bytes, key->len}, slot);
+    struct command *command =
+        partition_open(owners, partition) != NULL ? command_new(&owners->commands) : NULL;
+    if (command == NULL)
+        return NULL;
+    command->task = task;
+    command->key = blob_ref(key);
+    command->slot = slot;
+    command->partition = partition;
+    command->r = (uint8_t)conf->r;
+    command->w = (uint8_t)conf->w;
+    command->sending.from.kind = FROM_NOBODY;
+    return command;
+}
+
+/* Submits the command if that is this node's duty now. */
+static enum duty begin_renewal(struct owners *owners, struct blob *key) {
+    const struct resp_slice name = {key->bytes, key->len};
+    const enum duty duty = duty_of(owners, partition_of_name(owners->core, name));
+    if (duty != DUTY_NOW)
+        return duty;
+    struct command *command = duties_new_command(owners, key, TASK_RENEW);
+    if (command == NULL)
+        return DUTY_LATER;
+    sender_submit(owners, command);
+    return DUTY_NOW;
+}
+
+void duties_evict(struct owners *owners, struct resp_slice key, uint64_t digest) {
+    struct blob *name = NULL;
+    struct command *command = blob_new(key.data, key.len, &name) == RD_OK
+                                  ? duties_new_command(owners, name, TASK_PUT)
+                                  : NULL;
+    blob_unref(name);
+    if (command == NULL) {
+        owners->evicted(owners->evicted_arg, key, digest, EVICTION_FAILED);
+        return;
+    }
+    command->if_digest = digest;
+    command->r = command->w; /* as a DEL */
+    sender_submit(owners, command);
+}
+
+static void tick_renewals(struct owners *owners) {
+    struct renewals *renewals = &owners->core->renewals;
+    unsigned begun = 0;
+    for (size_t left = least(renewals->count, MOST_RENEWALS_PASSED);
+         left > 0 && begun < MOST_RENEWALS_BEGUN; left--) {
+        struct blob *key = renewals_take(renewals);
+        if (key == NULL)
+            return;
+        const enum duty duty = begin_renewal(owners, key);
+        begun += duty == DUTY_NOW;
+        if (duty == DUTY_LATER)
+            renewals_add(renewals, (struct resp_slice){key->bytes, key->len});
+        blob_unref(key);
+    }
+}
+
+void duties_tick(struct owners *owners) {
+    tick_renewals(owners);
+}

@@ -1,0 +1,19 @@
+/* Commands that a node gives itself, as the first home replica of a key, while all are online:
+ * renewals (core/renewals.h). Evictions
+ * (owners_evict) are begun here too, by any home replica. */
+#ifndef RD_REPLICATION_OWNER_COMMON_DUTIES_H
+#define RD_REPLICATION_OWNER_COMMON_DUTIES_H
+
+#include "replication/owner/common/state.h"
+
+/* Begins some of those that are listed. To be called about each
+ * PEERS_TICK_US. */
+void duties_tick(struct owners *owners);
+
+/* Returns a command on `key` that nobody waits for, still to be submitted; NULL without memory. */
+struct command *duties_new_command(struct owners *owners, struct blob *key, enum task task);
+
+/* Does owners_evict (owners.h). */
+void duties_evict(struct owners *owners, struct resp_slice key, uint64_t digest);
+
+#endif

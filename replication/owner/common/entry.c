@@ -1,0 +1,282 @@
+/* Entries and their encoding. See entry.h. */
+#include "replication/owner/common/entry.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/hash.h"
+#include "replication/owner/common/sessions.h"
+#include "replication/values/delta.h"
+#include "replication/values/object_elements.h"
+
+static struct resp_slice bytes_of(const struct blob *blob) {
+    return (struct resp_slice){blob->bytes, blob->len};
+}
+
+struct entry *entry_new(uint16_t partition, size_t room) {
+    struct entry *entry = calloc(1, sizeof(*entry) + room * sizeof(*entry->changes));
+    if (entry != NULL)
+        entry->partition = partition;
+    return entry;
+}
+
+void key_change_let_go(struct working_set *keys, struct key_change *change) {
+    object_free(&change->object);
+    object_free(&change->sent);
+    if (change->key == NULL)
+        return;
+    if (change->key->overlay == &change->object)
+        working_key_overlay(change->key, NULL, 0, false);
+    working_set_release(keys, change->key);
+    change->key = NULL;
+}
+
+void entry_free(struct working_set *keys, struct entry *entry) {
+    if (entry == NULL)
+        return;
+    for (uint32_t i = 0; i < entry->count; i++) {
+        struct key_change *change = &entry->changes[i];
+        key_change_let_go(keys, change);
+        blob_unref(change->name);
+        blob_unref(change->row);
+        blob_unref(change->delta);
+    }
+    buf_free(&entry->sessions);
+    free(entry->text);
+    free(entry);
+}
+
+/* ---- packing --------------------------------------------------------------------------------- */
+
+enum rd_err key_change_describe(struct key_change *change) {
+    blob_unref(change->row);
+    change->row = NULL;
+    change->digest = object_digest(&change->object);
+    change->has_nodes = object_has_nodes(&change->object);
+    return object_encode_blob(&change->object, &change->row);
+}
+
+enum rd_err key_change_export(const struct key_change *change, const struct collection *since,
+                              struct blob **out) {
+    struct object delta;
+    enum rd_err err = object_export(&change->object, since, &delta);
+    if (err != RD_OK)
+        return err;
+    err = object_encode_blob(&delta, out);
+    object_free(&delta);
+    return err;
+}
+
+/* All of a collection with nodes is what this node's row has, which the receiver can pull, and the
+ * changes that are not in that yet. */
+static void pack_whole(struct packer *packer, const struct key_change *change) {
+    struct blob *changes = NULL;
+    if (object_has_nodes(&change->object) && key_change_export(change, NULL, &changes) != RD_OK)
+        packer->has_failed = true;
+    pack_bytes(packer, bytes_of(changes != NULL ? changes : change->row));
+    blob_unref(changes);
+}
+
+uint64_t key_change_bit(const struct key_change *change) {
+    return UINT64_C(1) << hash_xxh64(change->name->bytes, change->name->len, 0) % 64;
+}
+
+void key_change_pack(struct packer *packer, const struct key_change *change, enum change_form form,
+                     uint64_t whole) {
+    if (whole != 0 && (whole & key_change_bit(change)) != 0)
+        form = FORM_WHOLE;
+    pack_number(packer, form);
+    pack_bytes(packer, bytes_of(change->name));
+    pack_number(packer, form == FORM_DIGEST ? change->digest : change->base_digest);
+    if (form == FORM_DELTA)
+        pack_bytes(packer, bytes_of(change->delta));
+    else if (form == FORM_WHOLE)
+        pack_whole(packer, change);
+}
+
+void entry_pack(struct packer *packer, const struct entry *entry, uint64_t whole) {
+    pack_bytes(packer, resp_slice_of(&entry->sessions));
+    pack_number(packer, entry->count);
+    for (uint32_t i = 0; i < entry->count; i++)
+        key_change_pack(packer, &entry->changes[i], entry->changes[i].form, whole);
+}
+
+/* ---- unpacking ------------------------------------------------------------------------------- */
+
+static enum rd_err unpack_object(struct key_change *change, struct resp_slice bytes) {
+    if (change->form == FORM_DELTA && !object_row_has_collection(bytes))
+        return delta_is(bytes) ? blob_new(bytes.data, bytes.len, &change->delta) : RD_EPROTO;
+    enum rd_err err = blob_new(bytes.data, bytes.len, &change->row);
+    if (err == RD_OK)
+        err = object_decode_blob(change->row, false, &change->object);
+    if (err != RD_OK)
+        return err == RD_ENOMEM ? err : RD_EPROTO;
+    change->digest = object_digest(&change->object);
+    if (!object_is_delta(&change->object) && !object_has_nodes(&change->object))
+        return change->form == FORM_WHOLE ? RD_OK : RD_EPROTO;
+    change->join.is_all_it_has = change->form == FORM_WHOLE;
+    change->sent = change->object;
+    change->object = (struct object){0};
+    change->delta = blob_ref(change->row);
+    change->form = FORM_DELTA;
+    return RD_OK;
+}
+
+struct packed_change {
+    enum change_form form;
+    uint64_t digest;
+    struct resp_slice name, bytes;
+};
+
+static struct packed_change take_change(struct unpacker *unpacker) {
+    struct packed_change change = {.form = (enum change_form)unpack_number(unpacker, FORMS - 1)};
+    change.name = unpack_bytes(unpacker);
+    change.digest = unpack_number(unpacker, UINT64_MAX);
+    if (change.form != FORM_DIGEST)
+        change.bytes = unpack_bytes(unpacker);
+    return change;
+}
+
+bool entry_list_keys(struct resp_slice payload, void (*take)(void *arg, struct resp_slice key),
+                     void *arg) {
+    struct unpacker unpacker = {.bytes = payload};
+    const struct resp_slice update = unpack_bytes(&unpacker);
+    for (uint64_t left = unpack_number(&unpacker, payload.len); left > 0; left--) {
+        const struct packed_change change = take_change(&unpacker);
+        if (unpacker.has_failed)
+            return false;
+        if (take != NULL)
+            take(arg, change.name);
+    }
+    return !unpacker.has_failed && !unpack_has_more(&unpacker) && sessions_can_apply(update);
+}
+
+static enum rd_err unpack_change(struct working_set *keys, struct unpacker *unpacker,
+                                 struct entry *entry) {
+    const struct core *core = keys->co->core;
+    struct key_change *change = &entry->changes[entry->count];
+    const struct packed_change packed = take_change(unpacker);
+    const struct resp_slice name = packed.name, bytes = packed.bytes;
+    if (unpacker->has_failed)
+        return RD_EPROTO;
+    const uint16_t slot = slot_of_key(core->conf.partitioner, name.data, name.len);
+    if (partition_of_key(core, name, slot) != entry->partition)
+        return RD_EPROTO;
+    change->form = packed.form;
+    change->base_digest = packed.digest;
+    change->key = working_set_acquire(keys, name, NULL, slot, false);
+    if (change->key == NULL)
+        return RD_ENOMEM;
+    change->name = blob_ref(change->key->name);
+    entry->count++;
+    entry->bytes += sizeof(*change) + name.len + bytes.len;
+    return change->form == FORM_DIGEST ? RD_OK : unpack_object(change, bytes);
+}
+
+enum rd_err entry_unpack(struct working_set *keys, uint16_t partition, struct resp_slice payload,
+                         struct entry **out) {
+    struct unpacker unpacker = {.bytes = payload};
+    const struct resp_slice update = unpack_bytes(&unpacker);
+    const uint64_t count = unpack_number(&unpacker, payload.len / 3); /* the shortest change */
+    if (unpacker.has_failed || !sessions_can_apply(update))
+        return RD_EPROTO;
+    struct entry *entry = entry_new(partition, count);
+    if (entry == NULL)
+        return RD_ENOMEM;
+    entry->bytes = sizeof(*entry) + update.len;
+    enum rd_err err = buf_append(&entry->sessions, update.data, update.len);
+    while (err == RD_OK && entry->count < count)
+        err = unpack_change(keys, &unpacker, entry);
+    if (err == RD_OK && unpack_has_more(&unpacker))
+        err = RD_EPROTO;
+    if (err != RD_OK) {
+        entry_free(keys, entry);
+        return err;
+    }
+    *out = entry;
+    return RD_OK;
+}
+
+enum pin_state entry_pin_state(const struct entry *entry) {
+    for (uint32_t i = entry->count; i > 0; i--) { /* the disk brings the last one last */
+        const enum pin_state state = replica_pin_state(entry->changes[i - 1].key->row);
+        if (state != PIN_LOADED)
+            return state;
+    }
+    return PIN_LOADED;
+}
+
+/* Makes the change's object of `view`, and of the delta or head of a collection. */
+static enum rd_err join_sent(const struct working_set *keys, struct key_change *change,
+                             const struct object *view) {
+    struct replica_joined joined;
+    const enum rd_err err = replica_join(keys->co->replica, change->key->row, view, &change->sent,
+                                         &change->join, &joined);
+    if (err == RD_OK)
+        change->object = joined.object;
+    return err == RD_ELOADING ? RD_EREFUSED : err;
+}
+
+static enum rd_err patch(struct key_change *change, const struct object *view) {
+    const enum rd_err err = delta_patch(view, bytes_of(change->delta), &change->object);
+    return err == RD_OK || err == RD_ENOMEM ? err : RD_EREFUSED;
+}
+
+/* Errors: RD_ENOMEM; replica_lacks_nodes; any other: it does not fit. */
+static enum rd_err resolve_change(const struct working_set *keys, bool resets,
+                                  struct key_change *change) {
+    struct object view;
+    uint64_t digest;
+    /* What only the log has that is being replaced must not get into a collection. */
+    const bool with_overlay = !resets || change->sent.collection == NULL;
+    enum rd_err err = working_set_view(keys, change->key, with_overlay, &view, &digest);
+    if (err != RD_OK)
+        return err;
+    /* Of an earlier attempt. Two long joins that were both done again would never be ready at
+     * once. */
+    if (change->sent.collection != NULL && !object_is_empty(&change->object) &&
+        change->base_digest == digest && replica_can_read(change->key->row, &change->object)) {
+        object_free(&view);
+        return RD_OK;
+    }
+    object_free(&change->object);
+    if (change->form == FORM_DIGEST) {
+        change->object = view;
+        err =
+            (digest == change->base_digest || RD_PLANTED(keys->co->core, DELTA_WITHOUT_ITS_BASE)) &&
+                    digest != 0
+                ? RD_OK
+                : RD_EREFUSED;
+    } else {
+        const bool is_collection = change->sent.collection != NULL;
+        err = is_collection ? join_sent(keys, change, &view) : patch(change, &view);
+        change->base_digest = is_collection ? digest : change->base_digest;
+        object_free(&view);
+    }
+    if (err != RD_OK)
+        return err;
+    return key_change_describe(change) == RD_OK ? RD_OK : RD_ENOMEM;
+}
+
+enum rd_err entry_resolve(const struct working_set *keys, struct entry *entry, uint16_t sender,
+                          uint64_t *whole) {
+    bool waits = false;
+    *whole = 0;
+    for (uint32_t i = 0; i < entry->count; i++) {
+        struct key_change *change = &entry->changes[i];
+        change->join.sender = sender;
+        change->join.needs_sender = true;
+        enum rd_err err = change->form == FORM_WHOLE
+                              ? RD_OK
+                              : resolve_change(keys, entry->resets.id != 0, change);
+        if (replica_lacks_nodes(err) && (err = working_key_await(keys, change->key)) == RD_OK)
+            waits = true;
+        if (err == RD_ENOMEM)
+            return err;
+        if (err != RD_OK)
+            *whole |= key_change_bit(change);
+    }
+    if (*whole != 0)
+        return RD_EAGAIN;
+    return waits ? RD_ELOADING : RD_OK;
+}

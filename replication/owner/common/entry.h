@@ -1,0 +1,114 @@
+/* An entry of a log: what one batch of commands has changed, and its encoding.
+ *
+ * A packed entry is an update of sessions (sessions.h) and a list of changes. Each change is the
+ * key, the digest of the object that it was made of, and the new object in one of three forms. */
+#ifndef RD_REPLICATION_OWNER_COMMON_ENTRY_H
+#define RD_REPLICATION_OWNER_COMMON_ENTRY_H
+
+#include "replication/owner/common/command.h"
+
+/* The numbers stand in frames. */
+enum change_form {
+    FORM_WHOLE,  /* the encoded object */
+    FORM_DELTA,  /* what differs from the object before (delta.h, object_export) */
+    FORM_DIGEST, /* nothing: the receiver is expected to have the object */
+    FORMS
+};
+
+enum change_wakes { WAKES_NOBODY, WAKES_ONE, WAKES_ALL };
+
+/* The new object of one key. All pointers are references, or NULL. */
+struct key_change {
+    struct blob *name;
+    struct working_key *key;  /* until the change is applied */
+    struct object object;     /* likewise; empty while it has only arrived */
+    struct object sent;       /* a delta or head that has arrived, until `object` is made of it */
+    struct replica_join join; /* of that */
+    struct blob *row;         /* the encoding of the object */
+    struct blob *delta;
+    uint64_t base_digest, digest;
+    struct dot dot;         /* the last one that it has taken; zeroed: none */
+    uint64_t first_counter; /* of the dots that it has taken of a collection; 0: not known */
+    enum change_form form;
+    bool has_nodes;          /* `row` is only a head */
+    enum change_wakes wakes; /* of those who wait for the key (awaited.h) */
+};
+
+/* Of an entry that replaces a follower's log. */
+struct log_head {
+    uint64_t id, epoch;
+    uint8_t homes;
+};
+
+struct entry {
+    struct entry *prev, *next;
+    uint16_t partition;
+    uint64_t index;
+    uint64_t bytes;         /* about what it holds */
+    struct buf sessions;    /* the update */
+    struct log_head resets; /* `id` 0: it follows the entry before it */
+    uint32_t unstored;      /* changes that have been applied, and are not on disk yet */
+    bool is_dropped;        /* it is in no log, and only waits for answers */
+
+    /* At the node that has computed it: */
+    struct command *commands; /* list by running.next: those that wait for it, in their order */
+    uint64_t depends;         /* the last entry with changes, up to this one */
+    uint64_t store_batch;     /* they have seen what is stored with this batch; 0: nothing such */
+    uint64_t stored_us;       /* since when a majority has stored that one; 0: not yet */
+    bool is_barrier;          /* one of its commands is a TASK_BARRIER */
+    uint8_t w;
+    uint32_t written, unanswered; /* changes that were given to plain writes (fan_out.h) */
+    uint32_t fallbacks;           /* the most that counted for one of these */
+    enum rd_err err;              /* of one of them, */
+    char *text;                   /* owned: and its sentence, or NULL */
+
+    uint32_t count;
+    struct key_change changes[];
+};
+
+/* Returns a zeroed entry with room for so many changes, or NULL without memory. */
+struct entry *entry_new(uint16_t partition, size_t room);
+
+/* Releases the key and the object of a change, and ends its overlay. */
+void key_change_let_go(struct working_set *keys, struct key_change *change);
+
+/* Frees an entry that has no commands any more. NULL is ignored. */
+void entry_free(struct working_set *keys, struct entry *entry);
+
+/* Makes `row`, `digest` and `has_nodes` those of the change's object. Errors: RD_ENOMEM,
+ * RD_ETOOBIG. */
+enum rd_err key_change_describe(struct key_change *change);
+
+/* Encodes object_export of the change's object. Errors likewise. */
+enum rd_err key_change_export(const struct key_change *change, const struct collection *since,
+                              struct blob **out);
+
+/* The bit by which an acknowledgement asks for the whole object of a key. */
+uint64_t key_change_bit(const struct key_change *change);
+
+/* Appends a change in that form; whole if its bit is among `whole`. */
+void key_change_pack(struct packer *packer, const struct key_change *change, enum change_form form,
+                     uint64_t whole);
+
+/* Appends an entry, with each change in its shortest form. */
+void entry_pack(struct packer *packer, const struct entry *entry, uint64_t whole);
+
+/* Makes an entry of `payload`, and acquires its keys. Errors: RD_EPROTO, RD_ENOMEM. */
+enum rd_err entry_unpack(struct working_set *keys, uint16_t partition, struct resp_slice payload,
+                         struct entry **out);
+
+/* Calls `take`, unless it is NULL, with the key of each change of a packed entry. False: that is
+ * malformed; the objects are not looked at. */
+bool entry_list_keys(struct resp_slice payload, void (*take)(void *arg, struct resp_slice key),
+                     void *arg);
+
+/* PIN_LOADED if the rows of all its keys are. */
+enum pin_state entry_pin_state(const struct entry *entry);
+
+/* Makes the objects of an entry that has arrived, whose rows are loaded. What a row lacks
+ * for a collection is pulled from `sender`. Errors: RD_ENOMEM; RD_ELOADING: a row is PIN_LOADING
+ * again; RD_EAGAIN: some changes do not fit this node's views, and `*whole` has their bits. */
+enum rd_err entry_resolve(const struct working_set *keys, struct entry *entry, uint16_t sender,
+                          uint64_t *whole);
+
+#endif

@@ -1,0 +1,219 @@
+/* Silence and fitness of home replicas. See liveness.h. */
+#include "replication/owner/common/liveness.h"
+
+#include "replication/requests/write/disk_space.h"
+
+#define UNFIT_US 1000000
+#define JUST_BACK_US 3000000 /* by then its hints have begun to arrive */
+
+/* Takeovers within STRIKE_US are one event, and one is forgiven after each CALM_US. */
+#define STRIKE_US 500000
+#define CALM_US 2000000
+#define STRIKES_TO_DOUBLE 3
+#define MOST_STRIKES 6
+
+static uint64_t now_us(const struct liveness *liveness) {
+    return liveness->co->core->now.mono_us;
+}
+
+static uint64_t lost_us(const struct liveness *liveness) {
+    return (uint64_t)liveness->co->core->conf.request_timeout_ms * 1000 / 2;
+}
+
+static struct peer *peer_of(const struct liveness *liveness, uint16_t member) {
+    const struct peers *peers = liveness->co->peers;
+    return member != MEMBER_SELF && member < peers->peer_count ? &peers->peers[member] : NULL;
+}
+
+/* A strict majority does not shrink with the number of places: an old one and a new one overlap. */
+void homes_find(const struct coordinator *co, uint16_t number, struct homes *out) {
+    const struct node_conf *conf = &co->core->conf;
+    out->number = number;
+    out->partition = partition_in_ring(conf, number);
+    out->is_strict = partition_is_strict(conf, number);
+    out->count = placement_is_known(co->placement)
+                     ? (uint8_t)placement_homes(co->placement, out->partition, out->members)
+                     : 0;
+    out->majority = (uint8_t)(out->is_strict ? least(most(out->count, 1), node_conf_majority(conf))
+                                             : out->count / 2u + 1);
+}
+
+uint8_t homes_place(const struct homes *homes, uint16_t member) {
+    uint8_t place = 0;
+    while (place < homes->count && homes->members[place] != member)
+        place++;
+    return place;
+}
+
+static uint32_t strikes_left(const struct liveness *liveness) {
+    const uint64_t forgiven = (now_us(liveness) - liveness->strike_us) / CALM_US;
+    return liveness->strikes > forgiven ? liveness->strikes - (uint32_t)forgiven : 0;
+}
+
+uint64_t liveness_patience_us(const struct liveness *liveness) {
+    const uint64_t usual_us = liveness->co->peers->failure.patience_us;
+    if (liveness->strikes < STRIKES_TO_DOUBLE || strikes_left(liveness) < STRIKES_TO_DOUBLE)
+        return usual_us;
+    return 2 * usual_us;
+}
+
+void liveness_note_strike(struct liveness *liveness) {
+    if (liveness->strikes > 0 && now_us(liveness) - liveness->strike_us < STRIKE_US)
+        return;
+    liveness->strikes = (uint32_t)least(strikes_left(liveness) + 1, MOST_STRIKES);
+    liveness->strike_us = now_us(liveness);
+}
+
+uint64_t liveness_distance_us(const struct liveness *liveness, uint16_t member) {
+    const struct peer *peer = peer_of(liveness, member);
+    return peer != NULL ? peer->watch.distance_us : 0;
+}
+
+uint64_t liveness_silence_us(const struct liveness *liveness, uint16_t member) {
+    const struct peers *peers = liveness->co->peers;
+    if (member == MEMBER_SELF)
+        return 0;
+    if (!peers_reachable(peers, member))
+        return UINT64_MAX;
+    const struct watch *watch = &peers->peers[member].watch;
+    if (watch->cargo.until_us > now_us(liveness))
+        return 0;
+    if (watch->state != WATCH_UP)
+        return UINT64_MAX;
+    if (watch->waiting_us == 0)
+        return 0;
+    const uint64_t since_us =
+        watch->distance_us + most(most(watch->waiting_us, watch->cargo.until_us),
+                                  most(liveness->late_us, peers->failure.late_us));
+    return now_us(liveness) > since_us ? now_us(liveness) - since_us : 0;
+}
+
+bool liveness_is_silent(const struct liveness *liveness, uint16_t member) {
+    return liveness_silence_us(liveness, member) >= liveness_patience_us(liveness);
+}
+
+bool liveness_is_lost(const struct liveness *liveness, uint16_t member) {
+    const uint64_t limit_us = most(lost_us(liveness), liveness_patience_us(liveness));
+    return liveness_silence_us(liveness, member) >= limit_us;
+}
+
+void liveness_probe(const struct liveness *liveness, uint16_t member) {
+    if (peer_of(liveness, member) == NULL || !peers_reachable(liveness->co->peers, member))
+        return;
+    (void)peers_check_on(liveness->co->peers, member);
+    liveness_note_asked(liveness, member);
+}
+
+bool liveness_confirm(const struct liveness *liveness, uint16_t member) {
+    const struct peer *peer = peer_of(liveness, member);
+    if (peer == NULL || !peers_reachable(liveness->co->peers, member))
+        return member == MEMBER_SELF;
+    if (peer->watch.cargo.until_us > now_us(liveness) ||
+        now_us(liveness) - peer->watch.heard_us <= liveness_patience_us(liveness) / 4)
+        return true;
+    liveness_probe(liveness, member);
+    return false;
+}
+
+bool liveness_is_just_back(const struct liveness *liveness, uint16_t member) {
+    const struct peer *peer = peer_of(liveness, member);
+    if (peer == NULL || (peer->watch.times_up == 1 && liveness->co->core->generation == 1))
+        return false;
+    return now_us(liveness) - peer->watch.up_us < JUST_BACK_US;
+}
+
+/* Who is about to give its place away has passed its vote on, or is going to (vote_transfer.h). */
+static bool may_vote(const struct coordinator *co, uint16_t number) {
+    const struct node_conf *conf = &co->core->conf;
+    return !partition_is_strict(conf, number) ||
+           (database_set_has(&co->core->rights.held, partition_database(conf, number)) &&
+            (!mirror_is_closing(co->mirror, partition_in_ring(conf, number)) ||
+             RD_PLANTED(co->core, GIVER_AND_TAKER_BOTH_COUNT)));
+}
+
+bool liveness_is_fit(const struct liveness *liveness, uint16_t number, uint16_t member) {
+    const struct coordinator *co = liveness->co;
+    const struct refusals *refusals = &liveness->refusals[number];
+    const uint16_t partition = partition_in_ring(&co->core->conf, number);
+    if (disk_space_is_short(co) && peers_is_full(co->peers, member) &&
+        disk_space_has_quorum(co, partition, 0))
+        return false;
+    if (member == MEMBER_SELF)
+        return coordinator_is_home(co, partition) && co->core->store_err == RD_OK &&
+               !mirror_is_broken(co->mirror, partition) && may_vote(co, number);
+    return !member_is_filling(&co->members->items[member]) &&
+           (refusals->until_us <= now_us(liveness) || (refusals->members >> member % 64 & 1) == 0);
+}
+
+bool liveness_is_leaving(const struct liveness *liveness, uint16_t member) {
+    const struct peer *peer = peer_of(liveness, member);
+    return peer != NULL ? peer->stops : member == MEMBER_SELF && liveness->is_stopping;
+}
+
+bool liveness_counts(const struct liveness *liveness, const struct homes *homes, uint16_t member) {
+    return !liveness_is_lost(liveness, member) &&
+           liveness_is_fit(liveness, homes->number, member) &&
+           (homes->count == 1 || !liveness_is_leaving(liveness, member));
+}
+
+bool liveness_has_majority(const struct liveness *liveness, const struct homes *homes) {
+    uint8_t count = 0;
+    for (uint8_t place = 0; place < homes->count; place++)
+        count += liveness_counts(liveness, homes, homes->members[place]);
+    return count >= homes->majority;
+}
+
+uint32_t liveness_silent_places(const struct liveness *liveness, const struct homes *homes) {
+    uint32_t places = 0;
+    for (uint8_t place = 0; place < homes->count; place++)
+        if (liveness_is_silent(liveness, homes->members[place]))
+            places |= UINT32_C(1) << place;
+    return places;
+}
+
+uint64_t liveness_process(const struct liveness *liveness, uint16_t member) {
+    const struct peer *peer = peer_of(liveness, member);
+    if (member == MEMBER_SELF)
+        return liveness->co->core->process;
+    return peer != NULL ? peer->process : 0;
+}
+
+uint16_t liveness_find_process(const struct liveness *liveness, uint64_t process) {
+    if (process == liveness->co->core->process)
+        return MEMBER_SELF;
+    for (uint16_t member = 1; process != 0 && member < liveness->co->peers->peer_count; member++)
+        if (liveness_process(liveness, member) == process)
+            return member;
+    return MEMBER_NONE;
+}
+
+void liveness_note_asked(const struct liveness *liveness, uint16_t member) {
+    struct peer *peer = peer_of(liveness, member);
+    if (peer != NULL)
+        watch_asked(&liveness->co->peers->failure, &peer->watch);
+}
+
+void liveness_note_busy(const struct liveness *liveness, uint16_t member, uint64_t for_us) {
+    struct peer *peer = peer_of(liveness, member);
+    if (peer != NULL)
+        cargo_lasts(&peer->watch.cargo, now_us(liveness), for_us);
+}
+
+uint64_t liveness_busy_until_us(const struct liveness *liveness, uint16_t member) {
+    const struct peer *peer = peer_of(liveness, member);
+    return peer != NULL ? peer->watch.cargo.until_us : 0;
+}
+
+uint64_t liveness_delay_us(const struct liveness *liveness, uint16_t member, uint64_t since_us) {
+    const struct peer *peer = peer_of(liveness, member);
+    return most(core_delay_us(liveness->co->core, since_us),
+                peer != NULL ? cargo_delay_us(&peer->watch.cargo, since_us) : 0);
+}
+
+void liveness_note_unfit(struct liveness *liveness, uint16_t number, uint16_t member) {
+    struct refusals *refusals = &liveness->refusals[number];
+    if (refusals->until_us <= now_us(liveness))
+        refusals->members = 0;
+    refusals->members |= UINT64_C(1) << member % 64;
+    refusals->until_us = now_us(liveness) + UNFIT_US;
+}

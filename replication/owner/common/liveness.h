@@ -1,0 +1,111 @@
+/* Which home replicas of a partition can take part in its log now.
+ *
+ * The failure detector (failure.h) takes some tenths of a second for its verdict. An owner is
+ * replaced sooner, which is safe at any time, so silence has two grades here:
+ *
+ *   silent  it has owed an answer for a fifth of request-timeout: another node should own
+ *   lost    it has owed one for half of it, is suspect, or has no link: commands go on without it
+ *
+ * Frequent takeovers lengthen the first, so that a busy machine does not cause one after the
+ * other. */
+#ifndef RD_REPLICATION_OWNER_COMMON_LIVENESS_H
+#define RD_REPLICATION_OWNER_COMMON_LIVENESS_H
+
+#include "replication/owner/common/partition_number.h"
+#include "replication/requests/common/coordinator.h"
+
+/* Who has lately refused to follow in one partition. */
+struct refusals {
+    uint64_t members; /* bit `member % 64` for each */
+    uint64_t until_us;
+};
+
+/* Zeroed but for `co` and `refusals`: nothing has happened yet. */
+struct liveness {
+    struct coordinator *co;    /* borrowed */
+    uint64_t late_us;          /* when this node's own timer last came late */
+    uint64_t strike_us;        /* when `strikes` last changed */
+    uint32_t strikes;          /* recent takeovers from a silent owner */
+    bool is_stopping;          /* this node is (node_stop.c) */
+    struct refusals *refusals; /* owned, by partition */
+};
+
+/* The home replicas of a partition, in order of preference. An index is called a place. */
+struct homes {
+    uint16_t number;    /* of the partition (partition_number.h), */
+    uint16_t partition; /* and of that of the ring */
+    bool is_strict;
+    uint8_t count, majority;
+    uint16_t members[PREFLIST_MAX_N];
+};
+
+/* Looks them up, as they are now. */
+void homes_find(const struct coordinator *co, uint16_t number, struct homes *out);
+
+/* The place of `member`, or `count` if it has none. */
+uint8_t homes_place(const struct homes *homes, uint16_t member);
+
+/* How long an owner may be silent, in microseconds. */
+uint64_t liveness_patience_us(const struct liveness *liveness);
+
+/* About how long a round trip to `member` takes at least; 0: that is not known. */
+uint64_t liveness_distance_us(const struct liveness *liveness, uint16_t member);
+
+/* For how long `member` has owed an answer, beyond that; UINT64_MAX: it is suspect or has no link.
+ * The time in which it moves large values, or has said that it computes, does not count. */
+uint64_t liveness_silence_us(const struct liveness *liveness, uint16_t member);
+
+/* The two grades of silence, as above. */
+bool liveness_is_silent(const struct liveness *liveness, uint16_t member);
+bool liveness_is_lost(const struct liveness *liveness, uint16_t member);
+
+/* Asks it for a sign of life. MEMBER_NONE is ignored. */
+void liveness_probe(const struct liveness *liveness, uint16_t member);
+
+/* True if it has been heard just now. Otherwise it is probed. */
+bool liveness_confirm(const struct liveness *liveness, uint16_t member);
+
+/* True if it has come back lately, so that it may have writes which it took on its own. */
+bool liveness_is_just_back(const struct liveness *liveness, uint16_t member);
+
+/* True if this home replica can store the partition's entries, as far as this node knows. */
+bool liveness_is_fit(const struct liveness *liveness, uint16_t number, uint16_t member);
+
+/* True if it is about to stop. */
+bool liveness_is_leaving(const struct liveness *liveness, uint16_t member);
+
+/* True if it can be counted on: it is fit and not lost, and it stays or is the only one. */
+bool liveness_counts(const struct liveness *liveness, const struct homes *homes, uint16_t member);
+
+/* True if a majority of the home replicas can be counted on. */
+bool liveness_has_majority(const struct liveness *liveness, const struct homes *homes);
+
+/* A bit for each place whose home replica is silent. */
+uint32_t liveness_silent_places(const struct liveness *liveness, const struct homes *homes);
+
+/* The peer that has this process number, or MEMBER_NONE. */
+uint16_t liveness_find_process(const struct liveness *liveness, uint64_t process);
+
+/* The process number that `member` had when it last had a link; 0: it has had none. */
+uint64_t liveness_process(const struct liveness *liveness, uint16_t member);
+
+/* Something was sent to `member` that it answers soon. */
+void liveness_note_asked(const struct liveness *liveness, uint16_t member);
+
+/* `member` computes for so long, and says nothing meanwhile. */
+void liveness_note_busy(const struct liveness *liveness, uint16_t member, uint64_t for_us);
+
+/* Until when a peer has, or had, large values to move, long work to do, or a collection to pull. */
+uint64_t liveness_busy_until_us(const struct liveness *liveness, uint16_t member);
+
+/* How much longer what was asked of `member` at `since_us` may take: for large values and slow
+ * disks, there or here, and for long computations. */
+uint64_t liveness_delay_us(const struct liveness *liveness, uint16_t member, uint64_t since_us);
+
+/* `member` has refused to follow. */
+void liveness_note_unfit(struct liveness *liveness, uint16_t number, uint16_t member);
+
+/* An owner that still has a link is replaced for its silence. */
+void liveness_note_strike(struct liveness *liveness);
+
+#endif

@@ -1,0 +1,104 @@
+/* Encoding and decoding of messages. See message.h. */
+#include "replication/owner/common/message.h"
+
+#include <assert.h>
+
+#include "replication/version/bytes.h"
+#include "replication/version/varint.h"
+
+#define LENGTH_BYTES 4
+#define HEAD_BYTES ((3 + MESSAGE_MOST_NUMBERS) * VARINT_MAX_BYTES + LENGTH_BYTES)
+
+static const struct {
+    const char *name;
+    uint8_t numbers;
+    uint8_t counted; /* a bit for each number that is at most MESSAGE_MOST_COUNTED */
+} kinds[MESSAGE_KINDS] = {
+    [MESSAGE_WANT] = {"WANT", 0, 0},
+    [MESSAGE_OWNER] = {"OWNER", 2, 0},
+    [MESSAGE_DECLINE] = {"DECLINE", 0, 0},
+    [MESSAGE_ENDED] = {"ENDED", 4, 0},
+    [MESSAGE_COMMANDS] = {"COMMANDS", 4, 0x06},
+    [MESSAGE_RESULT] = {"RESULT", 1, 0},
+    [MESSAGE_STATUS] = {"STATUS", 6, 0},
+    [MESSAGE_PREPARE] = {"PREPARE", 3, 0},
+    [MESSAGE_PROMISE] = {"PROMISE", 5, 0x1e},
+    [MESSAGE_REFUSE] = {"REFUSE", 1, 0x01},
+    [MESSAGE_HANDOVER] = {"HANDOVER", 0, 0},
+    [MESSAGE_RESET] = {"RESET", 6, 0x2f},
+    [MESSAGE_ENTRY] = {"ENTRY", 4, 0x0f},
+    [MESSAGE_POLL] = {"POLL", 4, 0x0f},
+    [MESSAGE_ACK] = {"ACK", 5, 0x03},
+    [MESSAGE_BUSY] = {"BUSY", 1, 0},
+    [MESSAGE_DOUBT] = {"DOUBT", 0, 0},
+    [MESSAGE_RECOVER] = {"RECOVER", 2, 0},
+    [MESSAGE_VOTE] = {"VOTE", 2, 0},
+    [MESSAGE_GIVE] = {"GIVE", 1, 0},
+    [MESSAGE_GIVEN] = {"GIVEN", 1, 0},
+};
+
+void pack_raw(struct packer *packer, struct resp_slice bytes) {
+    if (!packer->has_failed && bytes.len > 0)
+        packer->has_failed = buf_append(packer->out, bytes.data, bytes.len) != RD_OK;
+}
+
+void pack_bytes(struct packer *packer, struct resp_slice bytes) {
+    pack_number(packer, bytes.len);
+    pack_raw(packer, bytes);
+}
+
+static struct resp_slice unpack_raw(struct unpacker *unpacker, uint64_t len) {
+    unpacker->has_failed |= len > unpacker->bytes.len - unpacker->at;
+    if (unpacker->has_failed)
+        return (struct resp_slice){0};
+    unpacker->at += len;
+    return (struct resp_slice){unpacker->bytes.data + unpacker->at - len, len};
+}
+
+struct resp_slice unpack_bytes(struct unpacker *unpacker) {
+    return unpack_raw(unpacker, unpack_number(unpacker, UINT32_MAX));
+}
+
+size_t message_begin(struct packer *packer, const struct owner_message *message) {
+    uint8_t *at;
+    if (packer->has_failed || buf_reserve(packer->out, HEAD_BYTES, &at) != RD_OK) {
+        packer->has_failed = true;
+        return 0;
+    }
+    size_t len = varint_write(at, message->kind);
+    len += varint_write(at + len, message->partition);
+    len += varint_write(at + len, message->epoch);
+    for (uint8_t i = 0; i < kinds[message->kind].numbers; i++)
+        len += varint_write(at + len, message->numbers[i]);
+    buf_commit(packer->out, len + LENGTH_BYTES); /* message_end fills that in */
+    const size_t payload_at = buf_len(packer->out);
+    pack_raw(packer, message->payload);
+    return payload_at;
+}
+
+void message_end(struct packer *packer, size_t payload_at) {
+    const size_t len = buf_len(packer->out) - payload_at;
+    packer->has_failed |= len > UINT32_MAX;
+    if (!packer->has_failed)
+        bytes_put_le32((uint8_t *)buf_data(packer->out) + payload_at - LENGTH_BYTES, (uint32_t)len);
+}
+
+bool message_unpack(struct unpacker *unpacker, uint32_t partitions, struct owner_message *out) {
+    *out = (struct owner_message){0};
+    out->kind = (enum owner_message_kind)unpack_number(unpacker, MESSAGE_KINDS - 1);
+    out->partition = unpack_number(unpacker, partitions - 1);
+    out->epoch = unpack_number(unpacker, MESSAGE_MOST_COUNTED);
+    for (uint8_t i = 0; i < kinds[out->kind].numbers; i++) {
+        const bool is_counted = (kinds[out->kind].counted >> i & 1) != 0;
+        out->numbers[i] = unpack_number(unpacker, is_counted ? MESSAGE_MOST_COUNTED : UINT64_MAX);
+    }
+    const struct resp_slice length = unpack_raw(unpacker, LENGTH_BYTES);
+    if (length.data != NULL)
+        out->payload = unpack_raw(unpacker, bytes_get_le32(length.data));
+    return !unpacker->has_failed;
+}
+
+const char *message_name(enum owner_message_kind kind) {
+    assert((unsigned)kind < MESSAGE_KINDS);
+    return kinds[kind].name;
+}

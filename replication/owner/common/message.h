@@ -1,0 +1,178 @@
+/* The messages of owners, followers and senders (owners.h), and their encoding.
+ *
+ * All that one pass of the event loop has for a peer travels in one OWNERS frame, in order. A
+ * message is its kind, its partition, its epoch and its other numbers as varints, and a payload
+ * behind a length of four bytes. */
+#ifndef RD_REPLICATION_OWNER_COMMON_MESSAGE_H
+#define RD_REPLICATION_OWNER_COMMON_MESSAGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "replication/version/varint.h"
+#include "resp/slice.h"
+
+/* The numbers stand in frames. */
+enum owner_message_kind {
+    /* Finding the owner */
+    MESSAGE_WANT,    /* to a home replica: name an owner of `epoch` or later, or become one */
+    MESSAGE_OWNER,   /* answers WANT, or a PREPARE while the owner lives */
+    MESSAGE_DECLINE, /* answers WANT: it knows no owner, and cannot become one */
+    MESSAGE_ENDED,   /* the epoch takes no more commands */
+    /* Between a sender and the owner; a follower relays these and ENDED */
+    MESSAGE_COMMANDS,
+    MESSAGE_RESULT,
+    MESSAGE_STATUS, /* answers a COMMANDS that is a poll */
+    /* Takeover */
+    MESSAGE_PREPARE,
+    MESSAGE_PROMISE,
+    MESSAGE_REFUSE,   /* answers PREPARE, RESET, ENTRY or POLL */
+    MESSAGE_HANDOVER, /* the owner has stepped down, and asks the receiver to take over */
+    /* Replication */
+    MESSAGE_RESET, /* the whole log, which replaces the follower's */
+    MESSAGE_ENTRY,
+    MESSAGE_POLL, /* no entry: how far the log goes, and what is committed and settled */
+    MESSAGE_ACK,
+    MESSAGE_BUSY,  /* the speaker is about to compute for a long time */
+    MESSAGE_DOUBT, /* to a follower: its owner is late, so it should begin to probe that */
+    /* Votes in strict databases (vote.h) */
+    MESSAGE_RECOVER, /* from a home replica that has none */
+    MESSAGE_VOTE,    /* answers that, with a vote_record */
+    MESSAGE_GIVE,    /* a vote_record, from who gives a place away */
+    MESSAGE_GIVEN,   /* answers that */
+    MESSAGE_KINDS
+};
+
+#define MESSAGE_MOST_NUMBERS 6
+
+/* Epochs and indexes are counted up from what peers say, and must not overflow. */
+#define MESSAGE_MOST_COUNTED (UINT64_MAX >> 2)
+
+/* Nodes are named by their process numbers, which a restart changes. */
+struct owner_message {
+    enum owner_message_kind kind;
+    uint64_t partition;
+    uint64_t epoch;
+    union {
+        uint64_t numbers[MESSAGE_MOST_NUMBERS];
+        uint64_t sender; /* the first number of all that can be relayed */
+        struct {
+            uint64_t process, log_id;
+        } owner;
+        struct {
+            uint64_t sender;   /* 0: the message is for a follower */
+            uint64_t is_sure;  /* the owner says so itself, */
+            uint64_t has_last; /* and knows that of the sender's commands it has computed none */
+            uint64_t last;     /* behind this one */
+        } ended;
+        struct {
+            uint64_t sender;
+            uint64_t floor;    /* the sender waits for no command up to this id */
+            uint64_t previous; /* the open command before the first of the payload; 0: none */
+            uint64_t poll_us;  /* the sender's time, if it wants a STATUS; else 0 */
+        } commands;
+        struct {
+            uint64_t sender;
+            uint64_t polled;             /* `previous` of the poll */
+            uint64_t received, answered; /* the highest ids */
+            uint64_t poll_us;            /* of the poll */
+            uint64_t delay_ms;           /* that large values and slow disks add at the owner */
+        } status;
+        struct {
+            uint64_t is_invited;      /* by a HANDOVER */
+            uint64_t log_epoch, last; /* of the candidate's log: an older one is not sent */
+        } prepare;
+        struct {
+            uint64_t log_id, log_epoch, last, commit, homes;
+        } promise;
+        struct {
+            uint64_t promised; /* 0: the speaker cannot be a follower now */
+        } refuse;
+        struct {
+            uint64_t attempt; /* rises each time that the owner begins again from an older entry */
+            uint64_t index, commit, settled;
+            uint64_t log_id, homes; /* RESET only */
+        } round;                    /* RESET, ENTRY, POLL */
+        struct {
+            uint64_t accepted, stored; /* indexes; 0: it has no log of this epoch */
+            uint64_t hash;             /* of its rows in the partition */
+            uint64_t rejected;         /* the attempt whose next entry did not fit; 0: none */
+            uint64_t whole;            /* a bit for each key of that entry that it needs whole */
+        } ack;
+        struct {
+            uint64_t ms;
+        } busy;
+        struct {
+            uint64_t attempt, homes_hash;
+        } recover;
+        struct {
+            uint64_t attempt;
+            uint64_t hash; /* of the speaker's rows */
+        } vote;
+        struct {
+            uint64_t attempt;
+        } give; /* GIVE, GIVEN */
+    };
+    struct resp_slice payload; /* borrowed */
+};
+
+/* Appends to a buffer. After a lack of memory it appends nothing more. */
+struct packer {
+    struct buf *out;
+    bool has_failed;
+};
+
+/* Appends a varint, or the bytes as they are. */
+static inline void pack_number(struct packer *packer, uint64_t number) {
+    uint8_t *at;
+    if (packer->has_failed || buf_reserve(packer->out, VARINT_MAX_BYTES, &at) != RD_OK)
+        packer->has_failed = true;
+    else
+        buf_commit(packer->out, varint_write(at, number));
+}
+void pack_raw(struct packer *packer, struct resp_slice bytes);
+
+/* Appends the length, and then the bytes. */
+void pack_bytes(struct packer *packer, struct resp_slice bytes);
+
+/* Takes bytes apart. After an error it returns zeros and empty slices. */
+struct unpacker {
+    struct resp_slice bytes;
+    size_t at;
+    bool has_failed;
+};
+
+/* A number above `most` is an error. */
+static inline uint64_t unpack_number(struct unpacker *unpacker, uint64_t most) {
+    uint64_t number = 0;
+    if (unpacker->has_failed ||
+        varint_get(unpacker->bytes.data, unpacker->bytes.len, &unpacker->at, &number) != RD_OK ||
+        number > most) {
+        unpacker->has_failed = true;
+        return 0;
+    }
+    return number;
+}
+
+/* The result is borrowed from the unpacker's bytes. */
+struct resp_slice unpack_bytes(struct unpacker *unpacker);
+
+/* True if there is more to read, and no error so far. */
+static inline bool unpack_has_more(const struct unpacker *unpacker) {
+    return !unpacker->has_failed && unpacker->at < unpacker->bytes.len;
+}
+
+/* Appends a message with its payload. More payload may be appended until message_end, which is to
+ * be given the result. */
+size_t message_begin(struct packer *packer, const struct owner_message *message);
+void message_end(struct packer *packer, size_t payload_at);
+
+/* Reads the next message, whose payload is borrowed. False: it is malformed, or its partition is
+ * not below `partitions`. */
+bool message_unpack(struct unpacker *unpacker, uint32_t partitions, struct owner_message *out);
+
+/* Such as "PREPARE"; static storage. */
+const char *message_name(enum owner_message_kind kind);
+
+#endif

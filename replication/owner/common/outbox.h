@@ -1,0 +1,45 @@
+/* Messages on their way out: those for one member wait for each other, and leave as one frame.
+ *
+ * Messages for this node itself wait here too, so that no handler calls another one. Without memory
+ * or a link a frame is lost, as any may be. */
+#ifndef RD_REPLICATION_OWNER_COMMON_OUTBOX_H
+#define RD_REPLICATION_OWNER_COMMON_OUTBOX_H
+
+#include "replication/owner/common/message.h"
+#include "replication/values/ring/ring.h"
+
+struct coordinator;
+
+/* Zeroed but for `co`: it is empty. */
+struct outbox {
+    struct coordinator *co;              /* borrowed */
+    struct buf frames[RING_MAX_MEMBERS]; /* by member */
+    uint16_t listed[RING_MAX_MEMBERS];   /* the peers whose frames have been begun */
+    bool is_listed[RING_MAX_MEMBERS];
+    uint16_t listed_count;
+    struct packer packer; /* of the message that is open, */
+    uint16_t member;
+    size_t message_at, payload_at; /* and where it lies in its frame */
+};
+
+/* Adds a message for `member`. */
+void outbox_send(struct outbox *outbox, uint16_t member, const struct owner_message *message);
+
+/* The same in two steps, between which payload is appended to the packer. */
+struct packer *outbox_open(struct outbox *outbox, uint16_t member,
+                           const struct owner_message *message);
+void outbox_close(struct outbox *outbox);
+
+/* Sends the frames for peers. */
+void outbox_flush(struct outbox *outbox);
+
+/* Drops what waits for `member`: it was meant for a process that may be gone. */
+void outbox_drop(struct outbox *outbox, uint16_t member);
+
+/* Takes the messages for this node itself. The caller frees them. */
+struct buf outbox_take_own(struct outbox *outbox);
+
+/* Frees what it owns. */
+void outbox_free(struct outbox *outbox);
+
+#endif

@@ -1,0 +1,41 @@
+/* Types that the modules of this folder share with the users of owners.h: evictions, transfers of
+ * places, and the store. */
+#ifndef RD_REPLICATION_OWNER_COMMON_OWNER_PORTS_H
+#define RD_REPLICATION_OWNER_COMMON_OWNER_PORTS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "resp/slice.h"
+
+enum eviction_outcome {
+    EVICTION_DONE,
+    EVICTION_ABSENT, /* the key was deleted before, or has expired */
+    EVICTION_FAILED  /* it has been written since, or too few replicas could be reached */
+};
+
+/* Is told how an eviction has ended. `key` is borrowed. */
+typedef void owners_evicted_fn(void *arg, struct resp_slice key, uint64_t digest,
+                               enum eviction_outcome outcome);
+
+/* What votes need to know of transfers and exchanges, which lie above. Each function gets `arg`. */
+struct vote_port {
+    void *arg;
+    /* True if this node has all rows for a place that `member` is giving it in this attempt. */
+    bool (*is_taking)(void *arg, uint16_t partition, uint16_t member, uint64_t attempt);
+    /* True if this node has all that `member` had at the first call, at which `*pass` is 0. Else
+     * sees to that. */
+    bool (*has_compared)(void *arg, uint16_t partition, uint16_t member, uint64_t *pass);
+};
+
+/* A place that this node is about to give away. */
+struct place_gift {
+    uint16_t partition, taker;
+    uint64_t attempt; /* another one each time that the transfer begins */
+    bool giver_stays; /* a home replica of the partition */
+};
+
+/* Marks the token of a read of the store as one for owners_on_got. */
+#define OWNERS_STORE_TOKEN (UINT64_C(1) << 61)
+
+#endif

@@ -1,0 +1,462 @@
+/* Open commands, their order and their end. See sender.h. */
+#include "replication/owner/common/sender.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <utlist.h>
+
+/* A command is returned again and again, or waits behind its own node's pause, for so long at most.
+ * That is no longer than the log keeps its reply. */
+#define LIFE_US SESSION_KEEP_US
+
+/* ---- connections ----------------------------------------------------------------------------- */
+
+/* Where the last open command of the connection in that scope is linked, or would be. */
+static struct command **last_of(struct owners *owners, uint64_t connection, uint32_t scope) {
+    const uint64_t hash = (connection ^ (uint64_t)scope << 40) * UINT64_C(0x9e3779b97f4a7c15);
+    struct command **at = &owners->connections[hash >> 40 & (CONNECTION_BUCKETS - 1)];
+    while (*at != NULL && ((*at)->connection != connection || (*at)->sending.scope != scope))
+        at = &(*at)->sending.next_in_bucket;
+    return at;
+}
+
+/* The last open command that one of the partition has to follow, or NULL. A connection keeps its
+ * scope while it has open commands, also if the cluster grows or shrinks. */
+static struct command *find_last(struct owners *owners, uint64_t connection, uint16_t partition) {
+    struct command *last = NULL;
+    if (connection != 0 && owners->unscoped_count > 0)
+        last = *last_of(owners, connection, ALL_PARTITIONS);
+    if (connection != 0 && last == NULL && owners->scoped_count > 0)
+        last = *last_of(owners, connection, partition);
+    return last;
+}
+
+bool sender_has_open(struct owners *owners, uint64_t connection, uint16_t partition) {
+    return find_last(owners, connection, partition) != NULL;
+}
+
+struct command *sender_find_paused(struct owners *owners, uint64_t connection, uint16_t partition) {
+    struct command *command = find_last(owners, connection, partition);
+    while (command != NULL && command->sending.state != COMMAND_PAUSED)
+        command = command->sending.predecessor;
+    return command;
+}
+
+static uint32_t *count_of_scope(struct owners *owners, uint32_t scope) {
+    return scope == ALL_PARTITIONS ? &owners->unscoped_count : &owners->scoped_count;
+}
+
+/* Links it right behind `before`; NULL: its connection has no open command. */
+static void link_behind(struct owners *owners, struct command *command, struct command *before) {
+    struct sending *sending = &command->sending;
+    if (command->connection == 0)
+        return;
+    if (before == NULL) {
+        sending->scope = owners->co->members->count == 1 ? ALL_PARTITIONS : command->partition;
+        *last_of(owners, command->connection, sending->scope) = command;
+        ++*count_of_scope(owners, sending->scope);
+        return;
+    }
+    sending->scope = before->sending.scope;
+    sending->predecessor = before;
+    sending->successor = before->sending.successor;
+    before->sending.successor = command;
+    if (sending->successor != NULL) {
+        sending->successor->sending.predecessor = command;
+        return;
+    }
+    sending->next_in_bucket = before->sending.next_in_bucket;
+    *last_of(owners, command->connection, sending->scope) = command;
+}
+
+static void unlink_from_connection(struct owners *owners, struct command *command) {
+    struct sending *sending = &command->sending;
+    struct command *before = sending->predecessor;
+    if (before != NULL)
+        before->sending.successor = sending->successor;
+    if (sending->successor != NULL) {
+        sending->successor->sending.predecessor = before;
+    } else if (command->connection != 0) {
+        struct command **at = last_of(owners, command->connection, sending->scope);
+        *at = before != NULL ? before : sending->next_in_bucket;
+        if (before != NULL)
+            before->sending.next_in_bucket = sending->next_in_bucket;
+        else
+            --*count_of_scope(owners, sending->scope);
+    }
+    sending->predecessor = sending->successor = NULL;
+}
+
+/* ---- states ---------------------------------------------------------------------------------- */
+
+static struct command **list_of(struct owners *owners, const struct command *command) {
+    struct route *route = &owners->partitions[command->partition]->route;
+    switch (command->sending.state) {
+    case COMMAND_READY:
+        return &route->ready;
+    case COMMAND_SENT:
+        return &route->sent;
+    case COMMAND_RESTING:
+        return &owners->resting;
+    default:
+        return NULL;
+    }
+}
+
+void sender_move(struct owners *owners, struct command *command, enum command_state state) {
+    struct command **list = list_of(owners, command);
+    if (list != NULL)
+        DL_DELETE2(*list, command, sending.prev, sending.next);
+    command->sending.state = state;
+    list = list_of(owners, command);
+    if (list != NULL)
+        DL_APPEND2(*list, command, sending.prev, sending.next);
+    if (state == COMMAND_READY || state == COMMAND_RESTING)
+        partition_make_due(owners, owners->partitions[command->partition]);
+}
+
+/* A read that is repeated must not see a later write of its connection, so its reply has to be in
+ * the log before that write. False: one has been sent already without saying so. */
+static bool keep_earlier_reads(const struct command *command) {
+    struct command *read = command->sending.predecessor;
+    for (; read != NULL && read->partition == command->partition && !read->keeps_reply;
+         read = read->sending.predecessor)
+        if (read->sending.state != COMMAND_READY)
+            return false;
+    for (struct command *at = command->sending.predecessor; at != read;
+         at = at->sending.predecessor)
+        at->keeps_reply = true;
+    return true;
+}
+
+static bool may_go(const struct owners *owners, const struct command *command) {
+    const struct command *before = command->sending.predecessor;
+    if (before == NULL || RD_PLANTED(owners->core, PIPELINE_OVERTAKES))
+        return true;
+    const enum command_state state = before->sending.state;
+    if (before->sending.is_stale || (state != COMMAND_READY && state != COMMAND_SENT))
+        return false;
+    if (before->partition != command->partition)
+        return state == COMMAND_SENT && before->running.is_computed &&
+               before->result.verdict == VERDICT_DONE;
+    return command->only_reads || keep_earlier_reads(command);
+}
+
+/* Makes a command ready if it may be, and those behind it. A command's time begins then. */
+static void release(struct owners *owners, struct command *command) {
+    while (command != NULL && command->sending.state == COMMAND_HELD && may_go(owners, command)) {
+        if (command->sending.started_us == 0)
+            command->sending.started_us = owners_now_us(owners);
+        sender_move(owners, command, COMMAND_READY);
+        command = command->sending.successor;
+    }
+}
+
+/* Takes it out of all lists, and lets its successor go. */
+static void retire(struct owners *owners, struct command *command) {
+    struct command *successor = command->sending.successor;
+    if (successor != NULL && successor->sending.started_us != 0 && command->result.err == RD_OK)
+        successor->sending.started_us = owners_now_us(owners); /* a long pipeline takes its time */
+    sender_move(owners, command, COMMAND_FOREIGN);
+    unlink_from_connection(owners, command);
+    release(owners, successor);
+    command_unref(&owners->commands, command);
+}
+
+void sender_submit(struct owners *owners, struct command *command) {
+    struct command *paused =
+        command->resumes ? sender_find_paused(owners, command->connection, command->partition)
+                         : NULL;
+    if (partition_is_strict(&owners->core->conf, command->partition) && command->task != TASK_ADOPT)
+        command->r = command->w = (uint8_t)node_conf_majority(&owners->core->conf);
+    command->sender = owners->core->process;
+    command->keeps_reply = !command->only_reads;
+    command->sending.state = COMMAND_HELD;
+    command->sending.created_us = owners_now_us(owners);
+    owners->open_count++;
+    owners->fresh_count++;
+    link_behind(owners, command,
+                paused != NULL ? paused
+                               : find_last(owners, command->connection, command->partition));
+    if (paused != NULL)
+        retire(owners, paused);
+    release(owners, command);
+}
+
+void sender_prepare(struct owners *owners, uint32_t count) {
+    const struct store_view *view = &owners->core->view;
+    struct command *fresh[ROWS_PREFETCHED];
+    struct row_name rows[ROWS_PREFETCHED];
+    struct command *oldest = owners->commands.oldest;
+    struct command *command = oldest != NULL ? oldest->older : NULL;
+    uint32_t found = 0, row_count = 0;
+    while (command != NULL && found < least(count, ROWS_PREFETCHED)) {
+        const struct partition *partition = owners->partitions[command->partition];
+        fresh[found++] = command;
+        partition_prefetch_parts(partition);
+        if (command->key != NULL && partition != NULL && partition->term != NULL)
+            rows[row_count++] =
+                (struct row_name){command->slot, {command->key->bytes, command->key->len}};
+        command = command != oldest ? command->older : NULL;
+    }
+    if (view->prefetch != NULL && row_count > 1)
+        view->prefetch(view->arg, rows, row_count, true);
+    while (found > 0) {
+        command = fresh[--found];
+        struct sending *sending = &command->sending;
+        if (sending->state == COMMAND_HELD && sending->scope == ALL_PARTITIONS &&
+            sending->expected == NULL)
+            sending->expected = working_set_acquire(
+                &owners->keys, (struct resp_slice){command->key->bytes, command->key->len},
+                command->key, command->slot, false);
+    }
+}
+
+void sender_continue(struct owners *owners, struct command *paused) {
+    assert(paused->sending.state == COMMAND_PAUSED);
+    retire(owners, paused);
+}
+
+void sender_note_computed(struct owners *owners, struct command *command) {
+    if (command->sending.successor != NULL)
+        release(owners, command->sending.successor);
+}
+
+void sender_hold_successors(struct owners *owners, const struct command *command) {
+    for (struct command *next = command->sending.successor;
+         next != NULL && next->sending.state != COMMAND_HELD &&
+         next->partition == command->partition;
+         next = next->sending.successor) {
+        if (next->sending.state == COMMAND_READY) {
+            next->sending.started_us = 0;
+            sender_move(owners, next, COMMAND_HELD);
+        } else if (next->sending.state == COMMAND_SENT) {
+            if (next->sending.is_stale)
+                return; /* and so are those behind it */
+            next->sending.is_stale = true;
+        }
+    }
+}
+
+void sender_take_back(struct owners *owners, struct command *command, bool rests) {
+    struct sending *sending = &command->sending;
+    sender_hold_successors(owners, command);
+    sending->log_id = sending->epoch = 0;
+    sending->has_result = sending->is_stale = false;
+    command->keeps_reply = !command->only_reads;
+    command->running.is_computed = false;
+    if (sending->predecessor != NULL)
+        sending->started_us = 0;
+    sender_move(owners, command, rests ? COMMAND_RESTING : COMMAND_HELD);
+    release(owners, command);
+}
+
+/* ---- the end --------------------------------------------------------------------------------- */
+
+static struct client_reply *make_reply(struct owners *owners, struct command *command) {
+    struct result *result = &command->result;
+    struct client_reply *reply = coordinator_reply_new(owners->co, result->err);
+    if (reply == NULL)
+        return NULL;
+    reply->existed = result->existed;
+    reply->stand_ins = result->fallbacks;
+    if (result->err == RD_OK) {
+        *(command->task == TASK_CONTEXT_PUT ? &reply->context : &reply->reply) = result->bytes;
+        result->bytes = (struct buf){0};
+    } else if (buf_len(&result->bytes) > 0) {
+        snprintf(reply->text, sizeof(reply->text), "%.*s",
+                 (int)least(buf_len(&result->bytes), sizeof(reply->text)),
+                 (const char *)buf_data(&result->bytes));
+    }
+    return reply;
+}
+
+/* A renewal that has failed is tried again. */
+static void end_chore(struct owners *owners, const struct command *command,
+                      const struct client_reply *reply) {
+    const struct resp_slice key = {command->key->bytes, command->key->len};
+    const enum rd_err err = command->result.err;
+    if (command->task == TASK_RENEW && (err == RD_ENOQUORUM || err == RD_EUNKNOWN)) {
+        renewals_add(&owners->core->renewals, key);
+    } else if (command_converts(command)) {
+        owners->on_converted(owners, command,
+                             reply != NULL ? resp_slice_of(&reply->reply) : (struct resp_slice){0});
+    } else if (command->if_digest != 0) {
+        const enum eviction_outcome done =
+            command->result.existed ? EVICTION_DONE : EVICTION_ABSENT;
+        owners->evicted(owners->evicted_arg, key, command->if_digest,
+                        err != RD_OK ? EVICTION_FAILED : done);
+    }
+}
+
+static void answer(struct owners *owners, struct command *command) {
+    const enum rd_err err = command->result.err;
+    struct client_reply *reply = make_reply(owners, command);
+    const bool pauses = command->result.verdict == VERDICT_PAUSED && reply != NULL &&
+                        command->sending.from.kind == FROM_CLIENT && command->connection != 0;
+    if ((err == RD_ENOQUORUM || err == RD_EUNKNOWN) && !command->sending.is_counted)
+        owners->core->stats.quorum_failures_write++;
+    if (pauses) {
+        reply->is_paused = true;
+        sender_hold_successors(owners, command);
+        sender_move(owners, command, COMMAND_PAUSED);
+    }
+    owners->open_count--;
+    end_chore(owners, command, reply);
+    coordinator_answer(owners->co, &command->sending.from, reply);
+    if (!pauses)
+        retire(owners, command);
+}
+
+static bool has_sent_write_behind(const struct command *command) {
+    const struct command *next = command->sending.successor;
+    while (next != NULL && next->sending.state == COMMAND_SENT && next->only_reads)
+        next = next->sending.successor;
+    return next != NULL && next->sending.state == COMMAND_SENT;
+}
+
+static void finish_forgotten(struct owners *owners, struct command *command) {
+    if (command->only_reads && !has_sent_write_behind(command)) {
+        sender_take_back(owners, command, false);
+        return;
+    }
+    if (command->only_reads)
+        command_fail(command, RD_ENOQUORUM, "the node that computed it failed before it answered");
+    else
+        command_fail(command, RD_EUNKNOWN,
+                     "the node that computed it failed, and no other one has the reply: the write "
+                     "may have happened");
+    answer(owners, command);
+}
+
+/* A peer that has forwarded the command tries again by itself. */
+static void finish_returned(struct owners *owners, struct command *command) {
+    struct sending *sending = &command->sending;
+    const enum rd_err err = command->result.err;
+    const bool is_spent = owners_now_us(owners) - sending->created_us >= LIFE_US ||
+                          (sending->from.kind != FROM_CLIENT && err == RD_ELOADING);
+    if (err != RD_OK && is_spent) {
+        command_fail(command, err == RD_ELOADING ? err : RD_ENOQUORUM, "%s",
+                     err == RD_ELOADING ? "" : "a long script holds the keys; nothing was written");
+        answer(owners, command);
+        return;
+    }
+    if (err != RD_OK && sending->from.kind == FROM_CLIENT)
+        sending->started_us = 0;
+    sender_take_back(owners, command, err != RD_OK);
+}
+
+void sender_finish(struct owners *owners, struct command *command) {
+    const enum verdict verdict = command->result.verdict;
+    if (verdict == VERDICT_RETURNED)
+        finish_returned(owners, command);
+    else if (verdict == VERDICT_FORGOTTEN)
+        finish_forgotten(owners, command);
+    else if (command->sending.is_stale && command->only_reads && !has_sent_write_behind(command))
+        sender_take_back(owners, command, false);
+    else
+        answer(owners, command);
+}
+
+void sender_take_results(struct owners *owners, struct route *route) {
+    while (route->sent != NULL && route->sent->sending.has_result)
+        sender_finish(owners, route->sent);
+}
+
+/* ---- time ------------------------------------------------------------------------------------ */
+
+/* A node that has stood still gives its clients' commands their time again: the log has their
+ * replies. One that computes without an owner must not, since its readings are old. */
+bool sender_is_overdue(const struct owners *owners, const struct command *command) {
+    const struct sending *sending = &command->sending;
+    const uint64_t now_us = owners_now_us(owners);
+    const uint16_t via = sending->state == COMMAND_SENT
+                             ? owners->partitions[command->partition]->route.via
+                             : MEMBER_NONE;
+    uint64_t since_us = sending->started_us;
+    if (sending->from.kind == FROM_CLIENT && sending->state != COMMAND_UNFENCED &&
+        now_us - sending->created_us < LIFE_US)
+        since_us = most(since_us, owners->liveness.late_us);
+    if (sending->from.kind == FROM_CLIENT) /* so long work may take any time */
+        since_us = most(since_us, owners->partitions[command->partition]->route.busy_us);
+    if (sending->state != COMMAND_SENT && sender_is_impatient(owners, command))
+        since_us += owners_timeout_us(owners) / 8; /* an owner may have given it back just now */
+    /* The owner sends a large value on, and answers in its own time. */
+    return now_us >= since_us + owners_timeout_us(owners) +
+                         liveness_delay_us(&owners->liveness, via, since_us) +
+                         cargo_delay_us(&owners->core->cargo, since_us);
+}
+
+bool sender_is_impatient(const struct owners *owners, const struct command *command) {
+    return (command->task == TASK_ORDER || command->task == TASK_PUT) && command->r == 1 &&
+           command->w == 1 && !partition_is_strict(&owners->core->conf, command->partition) &&
+           command->sending.predecessor == NULL && command->sending.started_us != 0 &&
+           owners_now_us(owners) - command->sending.started_us >= owners_timeout_us(owners) / 2;
+}
+
+bool sender_is_late(const struct owners *owners, const struct command *command) {
+    return sender_is_impatient(owners, command) &&
+           owners_now_us(owners) - command->sending.started_us >= owners_timeout_us(owners) / 4 * 3;
+}
+
+static bool may_have_run(const struct owners *owners, const struct command *command) {
+    const struct partition *partition = owners->partitions[command->partition];
+    const bool is_queued_here = partition->term != NULL && !command->running.is_computed &&
+                                partition->term->epoch == command->sending.epoch;
+    if (command->sending.state == COMMAND_UNFENCED)
+        return command->running.is_computed;
+    return command->sending.state == COMMAND_SENT && !is_queued_here;
+}
+
+static void expire(struct owners *owners, struct command *command) {
+    if (command->sending.has_result && command->result.verdict == VERDICT_DONE &&
+        !command->sending.is_stale) {
+        answer(owners, command);
+        return;
+    }
+    if (owners->co->birth->state != BIRTH_BORN)
+        command_fail(command, RD_ECLUSTERDOWN, REQUEST_NOT_FOUNDED);
+    else if (may_have_run(owners, command) && !command->only_reads)
+        command_fail(command, RD_EUNKNOWN,
+                     "the replicas did not answer in time: the write may have happened");
+    else if (command->sending.state == COMMAND_READY &&
+             partition_is_strict(&owners->core->conf, command->partition))
+        command_fail(command, RD_ENOQUORUM,
+                     "this strict database has no majority: a replica that is new or has lost data "
+                     "counts only when it has reached all others; nothing was written");
+    else
+        command_fail(command, RD_ENOQUORUM,
+                     "the replicas did not answer in time; nothing was written");
+    partition_make_due(owners, owners->partitions[command->partition]);
+    answer(owners, command);
+}
+
+static bool can_expire(const struct command *command) {
+    const enum command_state state = command->sending.state;
+    return command->sending.predecessor == NULL &&
+           (state == COMMAND_READY || state == COMMAND_SENT || state == COMMAND_UNFENCED);
+}
+
+void sender_tick(struct owners *owners) {
+    const uint64_t now_us = owners_now_us(owners);
+    while (owners->resting != NULL) {
+        struct command *command = owners->resting;
+        sender_move(owners, command, COMMAND_HELD);
+        release(owners, command);
+    }
+    for (struct command *command = owners->commands.oldest, *newer; command != NULL;
+         command = newer) {
+        newer = command->newer;
+        if (command->sending.created_us != 0 &&
+            now_us - command->sending.created_us < owners_timeout_us(owners))
+            break;
+        if (!can_expire(command) || !sender_is_overdue(owners, command))
+            continue;
+        command->refs++; /* its end may free or add others */
+        expire(owners, command);
+        newer = command->newer;
+        command_unref(&owners->commands, command);
+    }
+}

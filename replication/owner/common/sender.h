@@ -1,0 +1,74 @@
+/* A node as the sender of its clients' commands.
+ *
+ *   submitted --> HELD --> READY --an owner is known--> SENT --its result--> answered
+ *                  ^         |                            | returned: it has not run
+ *                  |         |                            +--> HELD, or RESTING first
+ *                  |         +--none can be--> FORWARDED --another node computes it--> answered
+ *                  +-- an owner is back ----------+  +--this one does--> UNFENCED --> answered
+ *
+ * The commands of a partition go to its owner in one stream, with rising ids. What is open when the
+ * owner changes is sent again, and the log knows whether it has run (sessions.h). Without an owner
+ * a connection has one command at a time in a partition, and that is never repeated.
+ *
+ * A command goes behind the open commands of its connection in the same partition. In a cluster of
+ * one node it also waits until those of other partitions have been computed. */
+#ifndef RD_REPLICATION_OWNER_COMMON_SENDER_H
+#define RD_REPLICATION_OWNER_COMMON_SENDER_H
+
+#include "replication/owner/common/state.h"
+
+/* Takes over a new command with its `sending.from`, which is answered in a later step at the
+ * soonest. If it `resumes`, it takes the place of its connection's paused command. */
+void sender_submit(struct owners *owners, struct command *command);
+
+/* Has the rows of the last `count` commands brought together, from memory or from the disk. */
+void sender_prepare(struct owners *owners, uint32_t count);
+
+/* The connection's paused command in the partition of `slot`, if it has one. Borrowed. */
+struct command *sender_find_paused(struct owners *owners, uint64_t connection, uint16_t partition);
+
+/* Lets the successors of a paused command go on. */
+void sender_continue(struct owners *owners, struct command *paused);
+
+/* True if the connection has open commands that one in this partition would have to follow. */
+bool sender_has_open(struct owners *owners, uint64_t connection, uint16_t partition);
+
+/* ---- what route.c and executor.c do to its commands ------------------------------------------ */
+
+/* Moves a command into another state, and into the list of that. */
+void sender_move(struct owners *owners, struct command *command, enum command_state state);
+
+/* Ends a command with its result, or has it sent again if that says so. */
+void sender_finish(struct owners *owners, struct command *command);
+
+/* Finishes the route's sent commands in their order, as far as they have their results. */
+void sender_take_results(struct owners *owners, struct route *route);
+
+/* Those behind it in its partition wait for it again. The owner returns those that are on their
+ * way. */
+void sender_hold_successors(struct owners *owners, const struct command *command);
+
+/* A command that is known not to have run is to be sent again, and so are its successors. */
+void sender_take_back(struct owners *owners, struct command *command, bool rests);
+
+/* This node has computed it: successors in other partitions may go. */
+void sender_note_computed(struct owners *owners, struct command *command);
+
+/* True if it has R=1 and W=1, and has waited for an owner long enough. */
+bool sender_is_impatient(const struct owners *owners, const struct command *command);
+
+/* True if such a one has used three quarters of its time. */
+bool sender_is_late(const struct owners *owners, const struct command *command);
+
+/* True if its time is over. */
+bool sender_is_overdue(const struct owners *owners, const struct command *command);
+
+/* Ends those whose time is over, and wakes those that rest. */
+void sender_tick(struct owners *owners);
+
+/* True if this node is the sender of the command, and still waits for it. */
+static inline bool sender_awaits(const struct command *command) {
+    return command->sending.state == COMMAND_SENT || command->sending.state == COMMAND_UNFENCED;
+}
+
+#endif

@@ -1,0 +1,195 @@
+/* Sessions of senders. See sessions.h.
+ *
+ * An update is a list of items: the sender, its floor, the highest id that has a result, the
+ * highest that was returned, and
+ * packed results. */
+#include "replication/owner/common/sessions.h"
+
+#include <stdlib.h>
+
+#define SPARE_BYTES 1024 /* that an empty session keeps */
+
+struct session *sessions_find(const struct sessions *sessions, uint64_t sender) {
+    for (uint32_t i = 0; i < sessions->count; i++)
+        if (sessions->items[i].sender == sender)
+            return &sessions->items[i];
+    return NULL;
+}
+
+static struct session *add_session(struct sessions *sessions) {
+    if (sessions->count == SESSIONS_MOST) {
+        struct session *oldest = sessions->items;
+        for (uint32_t i = 1; i < sessions->count; i++)
+            if (sessions->items[i].used_us < oldest->used_us)
+                oldest = &sessions->items[i];
+        buf_free(&oldest->results);
+        return oldest;
+    }
+    struct session *items = realloc(sessions->items, (sessions->count + 1) * sizeof(*items));
+    if (items == NULL)
+        return NULL;
+    sessions->items = items;
+    return &items[sessions->count++];
+}
+
+struct session *sessions_open(struct sessions *sessions, uint64_t sender, uint64_t now_us) {
+    struct session *session = sessions_find(sessions, sender);
+    if (session == NULL) {
+        session = add_session(sessions);
+        if (session == NULL)
+            return NULL;
+        *session = (struct session){.sender = sender};
+    }
+    session->used_us = now_us;
+    return session;
+}
+
+/* Drops results from the front: those up to the floor, and those beyond the limit. */
+static void trim(struct session *session) {
+    struct unpacker unpacker = {.bytes = resp_slice_of(&session->results)};
+    struct result result;
+    struct resp_slice bytes;
+    size_t dropped = 0;
+    while (unpack_has_more(&unpacker) &&
+           (result_unpack(&unpacker, &result, &bytes) <= session->floor ||
+            unpacker.bytes.len - dropped > SESSION_BYTES))
+        dropped = unpacker.at;
+    if (dropped == buf_len(&session->results))
+        buf_reset(&session->results, SPARE_BYTES);
+    else
+        buf_consume(&session->results, dropped);
+}
+
+void session_confirm(struct session *session, uint64_t floor) {
+    if (floor <= session->floor)
+        return;
+    session->floor = floor;
+    if (buf_len(&session->results) > 0)
+        trim(session);
+}
+
+/* A result that finds no memory is not kept, like one that is too long. */
+static void keep(struct session *session, uint64_t id, enum verdict verdict,
+                 struct resp_slice packed) {
+    session->last = id;
+    if (verdict == VERDICT_PAUSED || verdict == VERDICT_RETURNED)
+        session->last_returned = id;
+    if (id > session->floor)
+        (void)buf_append(&session->results, packed.data, packed.len);
+    if (buf_len(&session->results) > SESSION_BYTES)
+        trim(session);
+}
+
+static void pack_item(struct packer *packer, const struct session *session, uint64_t last,
+                      struct resp_slice results) {
+    pack_number(packer, session->sender);
+    pack_number(packer, session->floor);
+    pack_number(packer, last);
+    pack_number(packer, last != 0 ? session->last_returned : 0);
+    pack_bytes(packer, results);
+}
+
+void session_add(struct session *session, const struct command *command, bool is_kept,
+                 struct packer *update) {
+    static const struct result forgotten = {.verdict = VERDICT_FORGOTTEN};
+    const struct result *result = &command->result;
+    struct packer packer = {.out = &session->results};
+    const size_t begin = buf_len(&session->results);
+    const bool fits = is_kept && buf_len(&result->bytes) <= SESSION_REPLY_BYTES;
+    result_pack(&packer, command->id, fits ? result : &forgotten);
+    if (packer.has_failed)
+        buf_truncate(&session->results, begin);
+    if (is_kept && update != NULL) {
+        const size_t len = buf_len(&session->results) - begin;
+        pack_item(update, session, command->id,
+                  (struct resp_slice){len > 0 ? buf_data(&session->results) + begin : NULL, len});
+    }
+    keep(session, command->id, result->verdict, (struct resp_slice){0});
+}
+
+bool session_find_result(const struct session *session, uint64_t id, struct result *out,
+                         struct resp_slice *bytes) {
+    struct unpacker unpacker = {.bytes = resp_slice_of(&session->results)};
+    uint64_t found = 0;
+    while (found < id && unpack_has_more(&unpacker))
+        found = result_unpack(&unpacker, out, bytes);
+    return found == id;
+}
+
+void sessions_pack(struct packer *packer, const struct sessions *sessions, bool with_results) {
+    for (uint32_t i = 0; i < sessions->count; i++) {
+        const struct session *session = &sessions->items[i];
+        if (with_results)
+            pack_item(packer, session, session->last, resp_slice_of(&session->results));
+        else
+            pack_item(packer, session, 0, (struct resp_slice){0});
+    }
+}
+
+/* `session`: NULL if they are only to be checked. False: they are malformed. */
+static bool take_results(struct session *session, struct resp_slice results, uint64_t last) {
+    struct unpacker unpacker = {.bytes = results};
+    while (unpack_has_more(&unpacker)) {
+        struct result result;
+        struct resp_slice bytes;
+        const size_t begin = unpacker.at;
+        const uint64_t id = result_unpack(&unpacker, &result, &bytes);
+        unpacker.has_failed |= id > last;
+        if (session != NULL && !unpacker.has_failed && id > session->last)
+            keep(session, id, result.verdict,
+                 (struct resp_slice){results.data + begin, unpacker.at - begin});
+    }
+    return !unpacker.has_failed;
+}
+
+/* `sessions`: NULL if it is only to be checked. Errors: RD_EPROTO, RD_ENOMEM. */
+static enum rd_err take_update(struct sessions *sessions, struct resp_slice update,
+                               uint64_t now_us) {
+    struct unpacker unpacker = {.bytes = update};
+    while (unpack_has_more(&unpacker)) {
+        const uint64_t sender = unpack_number(&unpacker, UINT64_MAX);
+        const uint64_t floor = unpack_number(&unpacker, INT64_MAX);
+        const uint64_t last = unpack_number(&unpacker, INT64_MAX);
+        const uint64_t last_returned = unpack_number(&unpacker, last);
+        const struct resp_slice results = unpack_bytes(&unpacker);
+        struct session *session = NULL;
+        if (sessions != NULL) {
+            session = sessions_open(sessions, sender, now_us);
+            if (session == NULL)
+                return RD_ENOMEM;
+            session_confirm(session, floor);
+        }
+        unpacker.has_failed |= !take_results(session, results, last);
+        if (session != NULL) {
+            session->last = most(session->last, last);
+            session->last_returned = most(session->last_returned, last_returned);
+        }
+    }
+    return unpacker.has_failed ? RD_EPROTO : RD_OK;
+}
+
+bool sessions_can_apply(struct resp_slice update) {
+    return take_update(NULL, update, 0) == RD_OK;
+}
+
+enum rd_err sessions_apply(struct sessions *sessions, struct resp_slice update, uint64_t now_us) {
+    return take_update(sessions, update, now_us);
+}
+
+bool sessions_expire(struct sessions *sessions, uint64_t now_us) {
+    bool has_results = false;
+    for (uint32_t i = 0; i < sessions->count; i++) {
+        struct session *session = &sessions->items[i];
+        if (now_us - session->used_us >= SESSION_KEEP_US || buf_len(&session->results) == 0)
+            buf_free(&session->results);
+        has_results |= buf_len(&session->results) > 0;
+    }
+    return has_results;
+}
+
+void sessions_free(struct sessions *sessions) {
+    for (uint32_t i = 0; i < sessions->count; i++)
+        buf_free(&sessions->items[i].results);
+    free(sessions->items);
+    *sessions = (struct sessions){0};
+}

@@ -1,0 +1,68 @@
+/* What a log knows of each sender, so that a command which is sent again does not run again.
+ *
+ * A sender's commands are computed in the order of their ids. So the highest id tells which ones
+ * have run, and their results are kept until the sender confirms them. Sessions are part of the
+ * log: entries carry their changes, and a takeover all of them. */
+#ifndef RD_REPLICATION_OWNER_COMMON_SESSIONS_H
+#define RD_REPLICATION_OWNER_COMMON_SESSIONS_H
+
+#include "replication/owner/common/command.h"
+
+#define SESSION_REPLY_BYTES (1U << 20) /* a longer reply is not kept */
+#define SESSION_BYTES (16U << 20)      /* of one sender's replies; the oldest make room */
+#define SESSION_KEEP_US UINT64_C(60000000)
+#define SESSIONS_MOST (2 * RING_MAX_MEMBERS) /* the one that has been idle longest makes room */
+
+struct session {
+    uint64_t sender;
+    uint64_t last;          /* the highest id that has a result */
+    uint64_t floor;         /* the sender waits for none up to this one */
+    uint64_t last_returned; /* the highest that was returned or has paused */
+    uint64_t used_us;
+    struct buf results; /* packed, by rising id */
+    /* Of the owner, for its epoch: */
+    uint64_t received, answered; /* the highest ids */
+    uint16_t member;             /* through which the sender is reached */
+    bool is_present;             /* it has sent something */
+};
+
+/* Zeroed: there are none. */
+struct sessions {
+    struct session *items; /* owned */
+    uint32_t count;
+};
+
+/* The session of a sender, or NULL. It is borrowed until another one is opened. */
+struct session *sessions_find(const struct sessions *sessions, uint64_t sender);
+
+/* The same, but it is made if need be. NULL without memory. */
+struct session *sessions_open(struct sessions *sessions, uint64_t sender, uint64_t now_us);
+
+/* Drops the results up to `floor`. */
+void session_confirm(struct session *session, uint64_t floor);
+
+/* Notes the result of a command behind session->last. If it `is_kept` it is also appended to
+ * `update`, unless that is NULL. */
+void session_add(struct session *session, const struct command *command, bool is_kept,
+                 struct packer *update);
+
+/* Finds a result, whose bytes are borrowed. False: it is not kept. */
+bool session_find_result(const struct session *session, uint64_t id, struct result *out,
+                         struct resp_slice *bytes);
+
+/* Appends an update with all sessions: their results too, or only their floors. */
+void sessions_pack(struct packer *packer, const struct sessions *sessions, bool with_results);
+
+/* True if these bytes are an update. */
+bool sessions_can_apply(struct resp_slice update);
+
+/* Applies one. Error: RD_ENOMEM, and a part of it is missing. */
+enum rd_err sessions_apply(struct sessions *sessions, struct resp_slice update, uint64_t now_us);
+
+/* Drops results that nobody has asked for in SESSION_KEEP_US. True if some are left. */
+bool sessions_expire(struct sessions *sessions, uint64_t now_us);
+
+/* Frees what it owns, and zeroes it. */
+void sessions_free(struct sessions *sessions);
+
+#endif

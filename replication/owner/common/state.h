@@ -1,0 +1,229 @@
+/* What a node keeps for the commands of all partitions, and of each one. The modules of owner/
+ * share it; others use owners.h. */
+#ifndef RD_REPLICATION_OWNER_COMMON_STATE_H
+#define RD_REPLICATION_OWNER_COMMON_STATE_H
+
+#include "base/prefetch.h"
+#include "replication/owner/common/command.h"
+#include "replication/owner/common/conversions_state.h"
+#include "replication/owner/common/liveness.h"
+#include "replication/owner/common/oplog.h"
+#include "replication/owner/common/outbox.h"
+#include "replication/owner/common/owner_ports.h"
+#include "replication/owner/common/vote_state.h"
+#include "replication/requests/common/coordinator.h"
+
+struct barrier;
+struct candidacy;
+struct refresh;
+
+#define OWNERS_TICK_US 12500   /* while something is awaited */
+#define OWNERS_SWEEP_US 250000 /* while something is to be tidied up */
+#define CACHE_LINE_BYTES 64
+#define CONNECTION_BUCKETS 4096 /* a power of two */
+
+/* What a request that this folder has opened is for: `id` of its requester. `subject` is that. */
+enum part { PART_READ, PART_WRITE, PART_SEARCH, PART_FORWARD, PART_REFRESH, PART_BARRIER };
+
+/* A home replica, as the owner sees it. */
+struct follower {
+    uint64_t process;  /* that it had when the epoch was proposed; no later one may join it */
+    bool is_enrolled;  /* it is sent the entries */
+    bool has_promised; /* it has answered in this epoch */
+    uint64_t accepted, stored;
+    uint64_t hash;      /* of its rows, when it had accepted that much */
+    uint64_t equal;     /* what it had accepted when its hash was last the owner's; 0: never */
+    uint64_t attempt;   /* as in struct owner_message */
+    uint64_t whole;     /* bits of the keys that it needs whole */
+    uint64_t since_us;  /* when it was last enrolled or dropped */
+    uint64_t polled_us; /* when it last was, had everything, or got further */
+};
+
+/* One epoch, at its owner. */
+struct term {
+    uint64_t epoch;
+    struct homes homes;
+    uint8_t place;            /* the owner's */
+    bool is_draining;         /* it computes nothing more, and ends when all is answered */
+    uint16_t successor;       /* who is asked to take over then; MEMBER_NONE: nobody */
+    struct entry *unreleased; /* the first entry whose commands have not been answered, */
+    struct entry *unspread;   /* and the first of which a home replica has not even a hint */
+    uint64_t settled;         /* entries up to this one have left the log */
+    uint64_t told_commit, told_settled, told_floors; /* the followers have been sent that */
+    uint64_t drain_us;                               /* when it began to drain */
+    uint64_t trust_index;  /* a follower's `equal` counts from this entry on, */
+    uint64_t trust_serial; /* and a reading from this serial on */
+    uint64_t active_us;    /* when the last entry was appended */
+    struct {
+        uint64_t sender, connection;
+        uint64_t until_us;
+    } reserved;                  /* only this connection may write: see `reserves_ms` */
+    struct follower followers[]; /* by place; the owner's is not used */
+};
+
+/* With the owner. */
+static inline uint8_t term_count_enrolled(const struct term *term) {
+    uint8_t count = 1;
+    for (uint8_t place = 0; place < term->homes.count; place++)
+        count += term->followers[place].is_enrolled;
+    return count;
+}
+
+/* A replica, as the follower of another node. */
+struct following {
+    uint64_t promised;                 /* it accepts no lower epoch */
+    uint16_t leader;                   /* who has that epoch; MEMBER_NONE: this node, or nobody */
+    uint64_t leader_process;           /* that it had then */
+    uint64_t heard_us;                 /* when that was last heard about this partition */
+    uint64_t attempt, commit, settled; /* as the leader has last said */
+    struct entry *arrived;             /* list, owned: entries that wait for their rows */
+    uint64_t arrived_bytes;
+    uint64_t acked, acked_stored; /* as this replica has last said */
+    uint64_t rejected, whole;     /* for the next acknowledgement, as in struct owner_message */
+    bool owes_ack;
+    bool owes_promise;              /* when that is synced, */
+    struct log_summary leaders_log; /* to a candidate that has this one */
+    bool has_ended;                 /* the leader has stepped down */
+};
+
+/* A node, as the sender of commands. */
+struct route {
+    struct command *ready, *sent; /* lists, the second by rising id */
+    bool is_valid;                /* an owner is known: */
+    uint16_t via;                 /* that member, or one that relays to it */
+    uint16_t owner;               /* MEMBER_NONE: this node does not know its process */
+    uint64_t epoch, log_id;
+    uint64_t least_epoch; /* those before have ended */
+    uint64_t last_id;     /* that was sent */
+    uint64_t confirmed;   /* the floor that the owner has been told */
+    uint64_t heard_us;    /* when it last answered, or nothing was open */
+    uint64_t polled_us;
+    uint64_t busy_us;     /* when a node last announced long work for the partition */
+    uint64_t doubted_us;  /* when the home replicas were last told that one of them is late */
+    uint16_t asked;       /* the home replica that was last sent a WANT, */
+    uint64_t asked_us;    /* and when; 0: it has answered */
+    uint32_t declined;    /* places that know no owner, */
+    uint64_t declined_us; /* since then */
+};
+
+/* A list by running.next. */
+struct command_queue {
+    struct command *first, *last;
+};
+
+struct partition {
+    uint16_t number;
+    bool is_due, is_awaited, is_untidy; /* it is in the list of that name */
+    bool is_new;                        /* it has become awaited since the last tick */
+    struct partition *next_due, *next_awaited, *next_untidy;
+    struct route route;
+    struct command_queue queue; /* the commands of the term */
+    uint32_t batch_limit;       /* commands in the next batch; 0: no special limit */
+    struct term *term;          /* owned; NULL: this node is not the owner */
+    struct oplog log;
+    struct following following;
+    struct vote *vote;              /* owned; NULL: it is not of a strict database */
+    struct candidacy *candidacy;    /* owned; NULL: it is not trying to become that */
+    uint64_t owned_epoch;           /* the last one that it had */
+    struct command_queue unfenced;  /* commands to run without an owner */
+    struct entry *unfenced_entries; /* list, owned: what these have written, until W have it */
+};
+
+struct owners {
+    struct coordinator *co; /* borrowed, like the next one */
+    struct core *core;
+    struct partition **partitions;    /* owned, by number; NULL: it has had no command */
+    struct partition *due, *last_due; /* list: there is something to do now */
+    struct partition *awaited;        /* list: looked at in each tick */
+    struct partition *untidy;         /* list: looked at in each sweep */
+    uint64_t tick_us, sweep_us;       /* when the next ones are due; UINT64_MAX: they are not */
+    uint64_t busy_us;                 /* for how long this step has computed */
+    uint64_t announced_us;            /* peers know that it is busy until then */
+    uint64_t reserved_us;             /* no partition is reserved beyond then */
+    uint64_t serial;                  /* counts up: orders commands and readings */
+    uint64_t last_id;                 /* of the commands that this node has sent */
+    uint64_t seen_version;  /* birth_version, when logs were last checked against the ring */
+    uint64_t highest_epoch; /* of all partitions, that it has seen */
+    uint32_t open_count;    /* commands whose sender it is, and that are not answered */
+    uint32_t queued_count;  /* commands in all queues */
+    uint32_t fresh_count;   /* commands that were submitted since the last run */
+    uint32_t open_reads;
+    uint32_t scoped_count, unscoped_count; /* lists of connections: of one partition, of all */
+    bool awaits_store;                     /* an entry has a `store_batch` that has not ended */
+    struct command *resting;               /* list */
+    struct refresh *refreshes;             /* list, owned */
+    struct barrier *barriers, *passed_barriers; /* lists, owned: they wait; they can go on */
+    struct votes votes;
+    owners_evicted_fn *evicted;
+    void *evicted_arg;
+    /* conversions_on_step */
+    void (*on_converted)(struct owners *owners, const struct command *command,
+                         struct resp_slice progress);
+    struct pool spare_drafts;
+    struct command_set commands;
+    struct working_set keys;
+    struct command *connections[CONNECTION_BUCKETS]; /* chains: the last command of each */
+    struct conversions conversions;
+    struct liveness liveness;
+    struct outbox outbox;
+};
+
+/* The monotonic time of this step. */
+static inline uint64_t owners_now_us(const struct owners *owners) {
+    return owners->core->now.mono_us;
+}
+
+/* The setting request-timeout. */
+static inline uint64_t owners_timeout_us(const struct owners *owners) {
+    return (uint64_t)owners->core->conf.request_timeout_ms * 1000;
+}
+
+/* The partition with that number (partition_number.h), which is made if need be; NULL without
+ * memory. */
+struct partition *partition_open(struct owners *owners, uint16_t number);
+
+/* Keys that are spread over thousands of partitions find none of them in the processor's cache.
+ * This has memory bring one closer. NULL is ignored. */
+static inline void partition_prefetch(const struct partition *partition) {
+    for (size_t at = 0; partition != NULL && at < sizeof(*partition); at += CACHE_LINE_BYTES)
+        prefetch_to_write((const char *)partition + at);
+}
+
+/* The same for what it points to, a little later. */
+static inline void partition_prefetch_parts(const struct partition *partition) {
+    if (partition == NULL)
+        return;
+    const size_t sessions = partition->log.sessions.count * sizeof(struct session);
+    const size_t term = sizeof(struct term) + partition->log.head.homes * sizeof(struct follower);
+    for (size_t at = 0; partition->term != NULL && at < term; at += CACHE_LINE_BYTES)
+        prefetch_to_write((const char *)partition->term + at);
+    for (size_t at = 0; at < least(sessions, 4 * sizeof(struct session)); at += CACHE_LINE_BYTES)
+        prefetch_to_write((const char *)partition->log.sessions.items + at);
+    prefetch_to_write(partition->log.entries);
+}
+
+/* Has it looked at before this turn of the driver ends, and in the following ticks. */
+void partition_make_due(struct owners *owners, struct partition *partition);
+
+/* Has it looked at in the following sweeps. */
+void partition_make_untidy(struct owners *owners, struct partition *partition);
+
+/* True if commands of a partition with these home replicas go through a log. Only tests
+ * turn that off. */
+bool partition_has_log(const struct owners *owners, const struct homes *homes);
+
+/* A hash over this node's rows of the partition, as of the last commit; 0: it cannot tell. */
+uint64_t partition_hash(const struct owners *owners, uint16_t number);
+
+/* A message about the partition, with no numbers yet. */
+static inline struct owner_message partition_message(const struct partition *partition,
+                                                     enum owner_message_kind kind, uint64_t epoch) {
+    return (struct owner_message){.kind = kind, .partition = partition->number, .epoch = epoch};
+}
+
+/* The requester of a request that is a part of the work on `subject`. */
+static inline struct requester part_requester(enum part part, void *subject) {
+    return (struct requester){.kind = FROM_PART, .id = part, .subject = subject};
+}
+
+#endif

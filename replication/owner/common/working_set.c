@@ -1,0 +1,237 @@
+/* The table of keys in use. See working_set.h. */
+#include "replication/owner/common/working_set.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/hash.h"
+#include "replication/values/object_elements.h"
+
+#define FIRST_BUCKETS 256
+
+static uint64_t hash_of(const struct working_set *set, struct resp_slice name) {
+    return replica_hash(set->co->replica, name);
+}
+
+static struct working_key **bucket_of(const struct working_set *set, uint64_t hash) {
+    return &set->buckets[hash & (set->bucket_count - 1)];
+}
+
+/* Without memory the table stays as it is, which is only slower. */
+static void grow(struct working_set *set) {
+    const uint32_t before = set->bucket_count;
+    const uint32_t count = before == 0 ? FIRST_BUCKETS : 2 * before;
+    struct working_key **old = set->buckets;
+    struct working_key **buckets = calloc(count, sizeof(*buckets));
+    if (buckets == NULL)
+        return;
+    set->buckets = buckets;
+    set->bucket_count = count;
+    for (uint32_t i = 0; i < before; i++) {
+        for (struct working_key *key = old[i], *next; key != NULL; key = next) {
+            next = key->next;
+            key->next = *bucket_of(set, key->hash);
+            *bucket_of(set, key->hash) = key;
+        }
+    }
+    free(old);
+}
+
+static struct working_key *find(const struct working_set *set, struct resp_slice name,
+                                uint64_t hash, bool is_hint) {
+    struct working_key *key = set->count == 0 ? NULL : *bucket_of(set, hash);
+    while (key != NULL && (key->hash != hash || key->is_hint != is_hint ||
+                           !resp_slice_equal(working_key_name(key), name)))
+        key = key->next;
+    return key;
+}
+
+struct working_key *working_set_find(const struct working_set *set, struct resp_slice name,
+                                     bool is_hint) {
+    return set->count == 0 ? NULL : find(set, name, hash_of(set, name), is_hint);
+}
+
+static struct replica_entry *pin(const struct working_set *set, const struct working_key *key) {
+    const struct asker asker = {.kind = ASKER_OWNERS, .partition = key->partition};
+    return replica_pin(working_set_replica(set, key), key->name, key->slot, key->hash, &asker);
+}
+
+/* A row that could not be read is tried again for whoever comes next. */
+static void pin_again(const struct working_set *set, struct working_key *key) {
+    struct replica_entry *row = pin(set, key);
+    if (row == NULL)
+        return;
+    replica_unpin(working_set_replica(set, key), key->row);
+    key->row = row;
+    key->is_covered = false;
+    replica_set_overlaid(row, key->overlay != NULL);
+}
+
+struct working_key *working_set_acquire(struct working_set *set, struct resp_slice name,
+                                        struct blob *shared_name, uint16_t slot, bool is_hint) {
+    const uint64_t hash = hash_of(set, name);
+    struct working_key *key = find(set, name, hash, is_hint);
+    if (key != NULL) {
+        if (replica_pin_state(key->row) == PIN_FAILED)
+            pin_again(set, key);
+        key->refs++;
+        return key;
+    }
+    if (set->count >= set->bucket_count)
+        grow(set);
+    key = set->bucket_count == 0 ? NULL : pool_take(&set->spare, sizeof(*key));
+    if (key == NULL)
+        return NULL;
+    *key = (struct working_key){.hash = hash,
+                                .name = blob_ref(shared_name),
+                                .slot = slot,
+                                .partition = partition_of_key(set->co->core, name, slot),
+                                .is_hint = is_hint,
+                                .refs = 1};
+    if (key->name != NULL || blob_new(name.data, name.len, &key->name) == RD_OK)
+        key->row = pin(set, key);
+    if (key->row == NULL) {
+        blob_unref(key->name);
+        pool_give(&set->spare, key);
+        return NULL;
+    }
+    key->next = *bucket_of(set, hash);
+    *bucket_of(set, hash) = key;
+    set->count++;
+    return key;
+}
+
+static void forget_rebase(struct working_key *key) {
+    if (key->rebase == NULL)
+        return;
+    object_free(&key->rebase->object);
+    free(key->rebase);
+    key->rebase = NULL;
+}
+
+static void free_key(struct working_set *set, struct working_key *key) {
+    struct working_key **at = bucket_of(set, key->hash);
+    while (*at != key)
+        at = &(*at)->next;
+    *at = key->next;
+    set->count--;
+    forget_rebase(key);
+    replica_unpin(working_set_replica(set, key), key->row);
+    blob_unref(key->name);
+    if (key->reading != NULL) {
+        object_free(&key->reading->seen);
+        buf_free(&key->reading->deferred);
+        free(key->reading->text);
+        free(key->reading);
+    }
+    pool_give(&set->spare, key);
+}
+
+void working_set_release(struct working_set *set, struct working_key *key) {
+    assert(key->refs > 0);
+    if (--key->refs > 0)
+        return;
+    assert(key->overlay == NULL && key->draft == NULL);
+    free_key(set, key);
+}
+
+enum rd_err working_key_await(const struct working_set *set, const struct working_key *key) {
+    const struct asker asker = {.kind = ASKER_OWNERS, .partition = key->partition};
+    return replica_await(working_set_replica(set, key), key->row, &asker);
+}
+
+/* Where the row has lost a part, the changes are taken as far as they fit. That leaves a gap, for
+ * which the other replicas are read. */
+enum rd_err working_key_rebase(const struct working_set *set, const struct working_key *key,
+                               const struct object *changed, struct object *out) {
+    const bool is_whole = !object_has_nodes(changed);
+    struct replica_join join = {.sender = MEMBER_SELF, .takes_what_fits = true};
+    struct replica_joined joined;
+    struct object changes = {0};
+    enum rd_err err = is_whole ? RD_OK : object_export(changed, NULL, &changes);
+    if (err == RD_OK)
+        err = replica_join(working_set_replica(set, key), key->row, replica_held(key->row),
+                           is_whole ? changed : &changes, &join, &joined);
+    if (err == RD_OK)
+        *out = joined.object;
+    object_free(&changes);
+    return err;
+}
+
+/* The result is kept. A row has one long join at a time, so this one and a later one on the view
+ * would else replace each other without end. */
+static enum rd_err rebase_overlay(const struct working_set *set, struct working_key *key,
+                                  struct object *out) {
+    const uint64_t row_digest = replica_digest(key->row);
+    if (key->rebase != NULL && (key->rebase->row_digest != row_digest ||
+                                !replica_can_read(key->row, &key->rebase->object)))
+        forget_rebase(key);
+    if (key->rebase == NULL) {
+        struct key_rebase *rebase = malloc(sizeof *rebase);
+        const enum rd_err err = rebase != NULL
+                                    ? working_key_rebase(set, key, key->overlay, &rebase->object)
+                                    : RD_ENOMEM;
+        if (err != RD_OK) {
+            free(rebase);
+            return err;
+        }
+        rebase->row_digest = row_digest;
+        key->rebase = rebase;
+    }
+    return object_copy(&key->rebase->object, out);
+}
+
+enum rd_err working_set_view(const struct working_set *set, struct working_key *key,
+                             bool with_overlay, struct object *out, uint64_t *digest) {
+    const struct object *overlay = with_overlay ? key->overlay : NULL;
+    const struct object *seen = key->reading != NULL ? &key->reading->seen : NULL;
+    const bool lacks_row =
+        overlay != NULL && !(key->is_covered && key->covered_digest == replica_digest(key->row) &&
+                             replica_can_read(key->row, overlay));
+    *digest = overlay != NULL ? key->overlay_digest : replica_digest(key->row);
+    enum rd_err err = lacks_row
+                          ? rebase_overlay(set, key, out)
+                          : object_copy(overlay != NULL ? overlay : replica_held(key->row), out);
+    if (err != RD_OK || (!lacks_row && (seen == NULL || object_is_empty(seen))))
+        return err;
+    const struct tree_access access = working_key_access(set, key);
+    if (seen != NULL && (err = object_join(out, seen, &access, GAP_IS_TAKEN, NULL)) != RD_OK) {
+        object_free(out);
+        return err;
+    }
+    if (set->co->core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS)
+        object_keep_newest(out);
+    *digest = object_digest(out);
+    return RD_OK;
+}
+
+struct key_reading *working_key_reading(struct working_key *key) {
+    if (key->reading == NULL)
+        key->reading = calloc(1, sizeof(*key->reading));
+    return key->reading;
+}
+
+void working_key_overlay(struct working_key *key, const struct object *object, uint64_t digest,
+                         bool is_of_view) {
+    forget_rebase(key);
+    key->overlay = object;
+    key->overlay_digest = digest;
+    key->is_covered = is_of_view;
+    if (is_of_view)
+        key->covered_digest = replica_digest(key->row);
+    replica_set_overlaid(key->row, object != NULL);
+}
+
+void working_set_touch(const struct working_set *set) {
+    for (uint32_t i = 0; set->count > 0 && i < set->bucket_count; i++)
+        for (const struct working_key *key = set->buckets[i]; key != NULL; key = key->next)
+            watched_touch(&set->co->core->watched, key->name);
+}
+
+void working_set_free(struct working_set *set) {
+    for (uint32_t i = 0; i < set->bucket_count; i++)
+        while (set->buckets[i] != NULL)
+            free_key(set, set->buckets[i]);
+    free(set->buckets);
+    pool_free(&set->spare);
+}

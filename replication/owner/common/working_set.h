@@ -1,0 +1,120 @@
+/* The keys that commands and entries of logs are using, found by name.
+ *
+ * Each has its row pinned in memory. Rows hold only committed changes, so a key also points to its
+ * newest change that has not been applied (the overlay), and keeps what other replicas have
+ * answered when they were read. Its view is all three together. */
+#ifndef RD_REPLICATION_OWNER_COMMON_WORKING_SET_H
+#define RD_REPLICATION_OWNER_COMMON_WORKING_SET_H
+
+#include "base/pool.h"
+#include "replication/owner/common/partition_number.h"
+#include "replication/requests/common/coordinator.h"
+
+struct draft;
+
+/* A read of a key at the other replicas (readiness.h). */
+struct key_reading {
+    uint64_t serial;       /* at which the last one that has ended began; 0: there was none */
+    uint64_t open_serial;  /* the same of the one under way; 0: there is none */
+    uint64_t least_serial; /* one that began before this counts for no command */
+    uint8_t r, open_r;     /* their quorums */
+    uint32_t discards, open_discards; /* replica_count_discards when they began */
+    uint32_t voters;    /* places of which a majority must answer the open one; 0: any do */
+    struct object seen; /* all that they have brought */
+    struct read_report report;
+    bool has_news;       /* the last one has brought something that was not known */
+    enum rd_err err;     /* of the last one, */
+    char *text;          /* owned: and its sentence, or NULL */
+    uint32_t unfenced;   /* so many commands wait for the key, and are to run without an owner */
+    struct buf deferred; /* struct asker: peers whose reads wait for these */
+};
+
+/* The join of an overlay and a row that it does not include. */
+struct key_rebase {
+    struct object object;
+    uint64_t row_digest;
+};
+
+struct working_key {
+    struct working_key *next; /* in its bucket */
+    uint64_t hash;
+    struct blob *name; /* a reference */
+    uint16_t slot, partition;
+    bool is_hint; /* this node is a fallback replica of it, and the row is its hint */
+    uint32_t refs;
+    struct replica_entry *row;    /* pinned */
+    const struct object *overlay; /* borrowed from a change; NULL: there is none */
+    uint64_t overlay_digest;
+    uint64_t covered_digest;                /* of a row that the overlay is known to include, */
+    bool is_covered;                        /* if there is one */
+    struct key_rebase *rebase;              /* owned: the last one of this overlay; or NULL */
+    struct draft *draft;                    /* of the batch that is being computed, or NULL */
+    const struct long_command *reserved_by; /* other commands wait for it; or NULL */
+    struct key_reading *reading;            /* owned; NULL: it has never been read */
+};
+
+/* Zeroed but for `co`: it is empty. */
+struct working_set {
+    struct coordinator *co;       /* borrowed */
+    struct working_key **buckets; /* owned */
+    uint32_t bucket_count, count;
+    struct pool spare;
+};
+
+/* Returns a new reference to the key, or NULL without memory. If its row has to come from the disk,
+ * the replica answers an ASKER_OWNERS that names the partition. */
+struct working_key *working_set_acquire(struct working_set *set, struct resp_slice name,
+                                        struct blob *shared_name, uint16_t slot, bool is_hint);
+
+/* The key, if it is in use; borrowed. */
+struct working_key *working_set_find(const struct working_set *set, struct resp_slice name,
+                                     bool is_hint);
+
+/* Drops a reference; the last one frees the key, and unpins its row. */
+void working_set_release(struct working_set *set, struct working_key *key);
+
+/* The replica that has the key's row. */
+static inline struct replica *working_set_replica(const struct working_set *set,
+                                                  const struct working_key *key) {
+    return key->is_hint ? set->co->hints : set->co->replica;
+}
+
+/* Borrowed from the key. */
+static inline struct resp_slice working_key_name(const struct working_key *key) {
+    return (struct resp_slice){key->name->bytes, key->name->len};
+}
+
+/* How its collection is read, in this step. */
+static inline struct tree_access working_key_access(const struct working_set *set,
+                                                    const struct working_key *key) {
+    return replica_tree_access(working_set_replica(set, key), key->row);
+}
+
+/* After replica_lacks_nodes: its row is PIN_LOADING until its partition is due again. Errors as of
+ * replica_await. */
+enum rd_err working_key_await(const struct working_set *set, const struct working_key *key);
+
+/* Makes `*out` (overwritten) the join of a key's row, which is loaded, and `changed`, which was
+ * made of an earlier one. Errors: of replica_join. */
+enum rd_err working_key_rebase(const struct working_set *set, const struct working_key *key,
+                               const struct object *changed, struct object *out);
+
+/* Makes `*out` (overwritten) the view of a key whose row is loaded, with or without the overlay.
+ * Errors: as of working_key_rebase. */
+enum rd_err working_set_view(const struct working_set *set, struct working_key *key,
+                             bool with_overlay, struct object *out, uint64_t *digest);
+
+/* The key's reading, which is made if need be; NULL without memory. */
+struct key_reading *working_key_reading(struct working_key *key);
+
+/* Makes `object` (borrowed; NULL: nothing) the overlay. `is_of_view`: it was made of the view. */
+void working_key_overlay(struct working_key *key, const struct object *object, uint64_t digest,
+                         bool is_of_view);
+
+/* Counts all keys as touched (watched.h). */
+void working_set_touch(const struct working_set *set);
+
+/* Frees all keys, whoever refers to them. */
+void working_set_free(struct working_set *set);
+
+#endif

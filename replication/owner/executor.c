@@ -1,0 +1,493 @@
+/* From queues to batches to entries. See executor.h. */
+#include "replication/owner/executor.h"
+
+#include <assert.h>
+
+#include <utlist.h>
+
+#include "compat/owner/conversions.h"
+#include "replication/owner/common/sender.h"
+#include "replication/owner/execution/batch.h"
+#include "replication/owner/execution/fan_out.h"
+#include "replication/owner/execution/queue.h"
+#include "replication/owner/execution/readiness.h"
+#include "replication/owner/log/term.h"
+#include "replication/replica/joins/tree_job.h"
+#include "replication/requests/write/op_write_targets.h"
+
+#define BATCH_BYTES (1U << 20) /* of orders */
+#define READ_AHEAD 256         /* commands whose keys are read together */
+
+/* From so many keys and pages on each one adds to the deadline: what reading it from the disk and
+ * writing it take on a slow machine. */
+#define MANY_KEYS 256
+#define KEY_US 200
+
+#define LONG_ATTEMPT_US 16000
+#define SHORT_JOB_SHARE 8  /* of request-timeout: a job that ends within it extends nothing */
+#define ANNOUNCED_US 40000 /* a longer delay is worth telling */
+
+/* ---- long work ------------------------------------------------------------------------------- */
+
+void executor_announce_delays(struct owners *owners) {
+    if (owners->core->cargo.until_us <= owners_now_us(owners))
+        return;
+    for (struct command *at = owners->commands.oldest; at != NULL; at = at->newer) {
+        struct sending *sending = &at->sending;
+        if (sending->state != COMMAND_FOREIGN && sending->from.kind == FROM_PEER)
+            coordinator_announce_delay_to(owners->co, &sending->from, sending->created_us,
+                                          &sending->more_ms);
+    }
+}
+
+/* Tells all peers if this node's work has grown. True: it is to pause, so that the frames leave. */
+static bool announce(struct owners *owners, struct partition *partition,
+                     const struct homes *homes) {
+    const uint64_t now_us = owners_now_us(owners), until_us = owners->core->cargo.until_us;
+    struct owner_message busy = partition_message(partition, MESSAGE_BUSY, 0);
+    if (until_us < most(owners->announced_us, now_us) + ANNOUNCED_US ||
+        owners->co->members->count == 1)
+        return false;
+    owners->announced_us = until_us;
+    busy.busy.ms = (until_us - now_us) / 1000;
+    for (uint16_t member = MEMBER_SELF + 1; member < owners->co->peers->peer_count; member++)
+        outbox_send(&owners->outbox, member, &busy);
+    for (uint8_t place = 0; place < homes->count; place++) /* they will have as much to do */
+        liveness_note_busy(&owners->liveness, homes->members[place], until_us - now_us);
+    executor_announce_delays(owners);
+    owners->busy_us = BATCH_MOST_BUSY_US;
+    return true;
+}
+
+/* Extends the deadlines for a command with many keys, before these are read. True: as announce. */
+static bool allow_for_keys(const struct batch *batch, struct running *running) {
+    struct owners *owners = batch->owners;
+    if (running->key_count < most(MANY_KEYS, 2 * (uint64_t)running->announced_keys))
+        return false;
+    running->announced_keys = running->key_count;
+    cargo_lasts(&owners->core->cargo, owners_now_us(owners), (uint64_t)running->key_count * KEY_US);
+    return announce(owners, batch->partition, batch->homes);
+}
+
+void executor_allow_for(struct owners *owners, struct partition *partition, uint64_t for_us) {
+    struct homes homes;
+    homes_find(owners->co, partition->number, &homes);
+    partition->route.busy_us = owners_now_us(owners);
+    cargo_lasts(&owners->core->cargo, owners_now_us(owners), for_us);
+    (void)announce(owners, partition, &homes);
+}
+
+/* What follows a job takes about as long again: the joins of followers, or a commit. */
+void executor_allow_for_jobs(struct owners *owners) {
+    const uint64_t now_us = owners_now_us(owners);
+    struct job_progress job;
+    if (!tree_jobs_progress(owners->co->replica->jobs, &job))
+        return;
+    const uint64_t needed_us = job.started_us + 2 * job.effort_us;
+    if (job.effort_us < owners_timeout_us(owners) / SHORT_JOB_SHARE ||
+        most(owners->announced_us, now_us) >= needed_us)
+        return;
+    struct partition *partition =
+        partition_open(owners, partition_of_key(owners->core, job.name.key, job.name.slot));
+    if (partition != NULL)
+        executor_allow_for(owners, partition, needed_us + job.effort_us / 2 - now_us);
+}
+
+/* Counts the time of a computed batch, whose `entry` may be NULL, and extends the deadlines by it.
+ * True if the next batch may be tried at once. */
+static bool account_for(const struct batch *batch, const struct entry *entry) {
+    struct owners *owners = batch->owners;
+    struct cargo *cargo = &owners->core->cargo;
+    owners->busy_us += batch->busy_us;
+    if (batch->busy_us >= LONG_ATTEMPT_US && entry == NULL)
+        cargo_lasts(cargo, owners_now_us(owners), 3 * batch->busy_us);
+    if (cargo->until_us > batch->extended_us)
+        (void)announce(owners, batch->partition, batch->homes);
+    return !batch->is_stuck && owners->busy_us < BATCH_MOST_BUSY_US;
+}
+
+/* ---- choosing -------------------------------------------------------------------------------- */
+
+static void begin_batch(struct batch *batch, struct owners *owners, struct partition *partition,
+                        const struct homes *homes, struct term *term) {
+    batch->owners = owners;
+    batch->partition = partition;
+    batch->homes = homes;
+    batch->term = term;
+    batch->count = batch->computed_count = 0;
+    batch->order_bytes = 0;
+    batch->w = 0;
+}
+
+static bool has_room(const struct batch *batch) {
+    const uint32_t limit = batch->partition->batch_limit;
+    return batch->count < BATCH_MOST && (limit == 0 || batch->computed_count < limit) &&
+           batch->order_bytes < BATCH_BYTES &&
+           (batch->computed_count == 0 || !batch_leader(batch)->running.is_alone);
+}
+
+static bool fits(const struct batch *batch, const struct command *command) {
+    return batch->computed_count == 0 ||
+           (!command->running.is_alone && command->running.key_count < MANY_KEYS &&
+            command->slot == batch_leader(batch)->slot &&
+            (batch->w == 0 || !command_may_write(command) || command->w == batch->w));
+}
+
+static void add(struct batch *batch, struct command *command, bool is_skipped) {
+    command->running.is_skipped = is_skipped;
+    batch->commands[batch->count++] = command;
+    if (is_skipped)
+        return;
+    batch->computed_count++;
+    batch->order_bytes += command->order != NULL ? command->order->len : 0;
+    if (command_may_write(command))
+        batch->w = command->w;
+}
+
+/* False: it has been given its error. */
+static bool can_be_written(const struct owners *owners, const struct homes *homes,
+                           struct command *command) {
+    const uint32_t needed = (uint32_t)least(command->w, homes->count);
+    if (!command_may_write(command))
+        return true;
+    const uint32_t reachable = write_targets_reachable(owners->co, homes->partition);
+    if (reachable >= needed && needed > 0)
+        return true;
+    command_fail(command, RD_ENOQUORUM,
+                 "%u of %u replicas can be reached, %u are needed; nothing was written", reachable,
+                 homes->count, needed);
+    return false;
+}
+
+static bool has_keys(struct command *command) {
+    const enum rd_err err = command->running.err;
+    if (err == RD_ENOQUORUM)
+        command_fail(command, err, STRICTNESS_PENDING);
+    else if (err != RD_OK)
+        command_fail(command, err, "%s; nothing was written", rd_err_text(err));
+    return err == RD_OK;
+}
+
+/* ---- as the owner ---------------------------------------------------------------------------- */
+
+static bool is_repeated(const struct batch *batch, const struct session *session,
+                        struct command *command) {
+    if (command->sender == batch->owners->core->process && !sender_awaits(command))
+        return true;
+    if (session != NULL && command->id > most(session->last, session->floor))
+        return false;
+    term_recall_result(batch->partition, session, command);
+    return true;
+}
+
+/* True unless its predecessor is known to be done. */
+static bool follows_an_open_one(const struct session *session, const struct command *command) {
+    struct result result;
+    struct resp_slice bytes;
+    return command->after != 0 && command->after <= session->last_returned &&
+           (!session_find_result(session, command->after, &result, &bytes) ||
+            result.verdict == VERDICT_PAUSED || result.verdict == VERDICT_RETURNED);
+}
+
+static bool is_locked_out(const struct owners *owners, struct term *term,
+                          const struct command *command) {
+    if (term->reserved.until_us <= owners_now_us(owners) || command->only_reads)
+        return false;
+    return term->reserved.sender != command->sender ||
+           term->reserved.connection != command->connection;
+}
+
+/* True if it has its result without being computed. */
+static bool is_decided(const struct batch *batch, struct command *command) {
+    struct owners *owners = batch->owners;
+    struct term *term = batch->term;
+    const struct session *session = sessions_find(&batch->partition->log.sessions, command->sender);
+    if (command->task == TASK_REFRESH) { /* also one that nobody waits for any more */
+        term->trust_index = batch->partition->log.last + 1;
+        term->trust_serial = ++owners->serial;
+    }
+    command->running.is_repeat = is_repeated(batch, session, command);
+    if (command->running.is_repeat)
+        return true;
+    if (follows_an_open_one(session, command)) {
+        command_decide(command, VERDICT_RETURNED, RD_OK);
+    } else if (command->task == TASK_REFRESH) {
+        command_decide(command, VERDICT_DONE, RD_OK);
+    } else if (is_locked_out(owners, term, command)) {
+        command_decide(command, VERDICT_RETURNED, RD_EAGAIN);
+    } else if (conversions_hold_up(&owners->conversions, command)) {
+        command_decide(command, VERDICT_RETURNED, RD_ELOADING);
+    } else {
+        return !has_keys(command) || (command->w > term->homes.majority &&
+                                      !can_be_written(owners, batch->homes, command));
+    }
+    return true;
+}
+
+static void read_ahead(const struct batch *batch, struct command *command) {
+    struct clearance clearance;
+    for (uint32_t i = 0; command != NULL && i < READ_AHEAD; command = command->running.next, i++)
+        if (command->running.key_count > 0 && command->task != TASK_REFRESH &&
+            readiness_judge(batch->owners, batch->homes, batch->term, command, &clearance) ==
+                NEEDS_READS)
+            readiness_read(batch->owners, batch->homes, batch->term, command, &clearance);
+}
+
+/* Fills the batch from the front of the queue. True if an entry is wanted even if it stays
+ * empty. */
+static bool choose_in_order(struct batch *batch) {
+    for (struct command *command = batch->partition->queue.first;
+         command != NULL && has_room(batch); command = command->running.next) {
+        if (is_decided(batch, command)) {
+            add(batch, command, true);
+            if (!command->running.is_repeat && command->result.verdict == VERDICT_RETURNED)
+                break; /* its successors must find that in the session */
+            continue;
+        }
+        if (!fits(batch, command) || allow_for_keys(batch, &command->running))
+            break;
+        const enum readiness readiness = readiness_judge(batch->owners, batch->homes, batch->term,
+                                                         command, &batch->clearances[batch->count]);
+        if (readiness == NEEDS_READS && batch->count == 0)
+            read_ahead(batch, command);
+        if (readiness != READY && readiness != FAILS)
+            return readiness == NEEDS_ENTRY;
+        add(batch, command, readiness == FAILS);
+    }
+    return false;
+}
+
+static void note_reservation(struct owners *owners, struct term *term,
+                             const struct command *command) {
+    const bool reserves = command->reserves_ms != 0 && command->result.verdict == VERDICT_PAUSED;
+    if (reserves) {
+        term->reserved.sender = command->sender;
+        term->reserved.connection = command->connection;
+        term->reserved.until_us = owners_now_us(owners) + (uint64_t)command->reserves_ms * 1000;
+        owners->reserved_us = most(owners->reserved_us, term->reserved.until_us);
+    } else if (command->resumes && term->reserved.sender == command->sender &&
+               term->reserved.connection == command->connection) {
+        term->reserved.until_us = 0;
+    }
+}
+
+/* Nobody will ask the only replica for the result of its own command again. */
+static void note_result(const struct batch *batch, const struct command *command,
+                        struct packer *update) {
+    struct owners *owners = batch->owners;
+    struct session *session = sessions_find(&batch->partition->log.sessions, command->sender);
+    const bool is_done = command->result.verdict == VERDICT_DONE;
+    const bool has_followers = batch->term->homes.count > 1;
+    if (command->running.is_repeat)
+        return;
+    if (!has_followers && is_done && command->sender == owners->core->process)
+        session->last = command->id;
+    else
+        session_add(session, command, command->keeps_reply || !is_done,
+                    has_followers ? update : NULL);
+    if (command->reserves_ms != 0 || command->resumes)
+        note_reservation(owners, batch->term, command);
+}
+
+/* Moves the commands of the batch from the queue to its entry, and appends that. */
+static void append(const struct batch *batch, struct entry *entry) {
+    struct packer update = {.out = &entry->sessions};
+    struct command **end = &entry->commands;
+    for (uint32_t i = 0; i < batch->count; i++) {
+        struct command *command = queue_take(batch->owners, batch->partition);
+        assert(command == batch->commands[i]);
+        note_result(batch, command, &update);
+        command->running.is_computed = true;
+        entry->is_barrier |= command->task == TASK_BARRIER;
+        *end = command;
+        end = &command->running.next;
+        if (command->sending.state == COMMAND_SENT)
+            sender_note_computed(batch->owners, command);
+    }
+    if (!update.has_failed) {
+        term_append(batch->owners, batch->partition, entry);
+        return;
+    }
+    /* Followers could not tell that these commands have run, so the entry must not exist. */
+    while (entry->commands != NULL) {
+        struct command *command = entry->commands;
+        entry->commands = command->running.next;
+        command_unref(&batch->owners->commands, command);
+    }
+    entry_free(&batch->owners->keys, entry);
+    term_fail(batch->owners, batch->partition, RD_ENOMEM);
+}
+
+bool executor_run(struct owners *owners, struct partition *partition, const struct homes *homes) {
+    struct batch batch;
+    bool has_appended = false;
+    bool goes_on = owners->busy_us < BATCH_MOST_BUSY_US;
+    while (goes_on && partition->queue.first != NULL && term_has_room(partition)) {
+        begin_batch(&batch, owners, partition, homes, partition->term);
+        const bool wants_entry = choose_in_order(&batch);
+        if (batch.count == 0 && !wants_entry)
+            break;
+        struct entry *entry =
+            batch.computed_count > 0 ? batch_compute(&batch) : entry_new(partition->number, 0);
+        goes_on = batch.computed_count > 0 ? account_for(&batch, entry) : entry != NULL;
+        if (entry != NULL)
+            append(&batch, entry);
+        has_appended |= entry != NULL;
+    }
+    return has_appended;
+}
+
+/* ---- without an owner ------------------------------------------------------------------------ */
+
+static bool is_home_back(const struct owners *owners, const struct homes *homes,
+                         const struct command *command) {
+    const struct coordinator *co = owners->co;
+    for (uint8_t place = 0; place < homes->count; place++) {
+        const uint16_t member = homes->members[place];
+        if ((command->sending.passed >> place & 1) == 0 && coordinator_healthy(co, member) &&
+            !liveness_is_silent(&owners->liveness, member) &&
+            !member_is_filling(&co->members->items[member]))
+            return true;
+    }
+    return false;
+}
+
+/* True if somebody else is to compute it after all. */
+static bool is_misplaced(const struct owners *owners, const struct homes *homes,
+                         const struct command *command) {
+    const bool is_home = homes_place(homes, MEMBER_SELF) < homes->count;
+    if (command->running.keys[0]->is_hint == is_home)
+        return true;
+    if (!is_home)
+        return !sender_is_late(owners, command) && is_home_back(owners, homes, command);
+    return partition_has_log(owners, homes) && !sender_is_impatient(owners, command) &&
+           liveness_has_majority(&owners->liveness, homes) &&
+           liveness_counts(&owners->liveness, homes, MEMBER_SELF) &&
+           !mirror_is_closing(owners->co->mirror, homes->partition);
+}
+
+/* Replicas that are lost from here may have an owner among them. What was written without them, and
+ * failed, would spread later and stand beside that owner's work. */
+static bool has_copies_in_reach(const struct owners *owners, const struct homes *homes,
+                                const struct command *command) {
+    uint16_t fallbacks[PREFLIST_MAX_N];
+    size_t count = 0;
+    if (!command_may_write(command) || !partition_has_log(owners, homes))
+        return true;
+    for (uint8_t place = 0; place < homes->count; place++)
+        count += !liveness_is_lost(&owners->liveness, homes->members[place]);
+    const size_t needed = least(command->w, homes->count);
+    return count >= needed ||
+           count + coordinator_fallbacks(owners->co, homes->partition, fallbacks, needed) >= needed;
+}
+
+static void leave_queue(struct owners *owners, struct partition *partition, struct command *command,
+                        bool is_taken_back) {
+    queue_take_unfenced(owners, partition, command);
+    if (sender_awaits(command) && is_taken_back) {
+        partition->route.declined = 0;
+        sender_take_back(owners, command, true);
+    } else if (sender_awaits(command)) {
+        sender_finish(owners, command);
+    }
+    command_unref(&owners->commands, command);
+}
+
+static enum readiness judge_unfenced(struct batch *batch, struct command *command) {
+    struct owners *owners = batch->owners;
+    struct clearance *clearance = &batch->clearances[batch->count];
+    if (!can_be_written(owners, batch->homes, command))
+        return FAILS;
+    if ((sender_is_overdue(owners, command) && !RD_PLANTED(owners->core, LATE_WRITE)) ||
+        !has_copies_in_reach(owners, batch->homes, command))
+        return AWAITS_ANSWERS;
+    const enum readiness readiness =
+        readiness_judge(owners, batch->homes, NULL, command, clearance);
+    if (readiness == NEEDS_READS)
+        readiness_read(owners, batch->homes, NULL, command, clearance);
+    return readiness;
+}
+
+static void choose_any(struct batch *batch) {
+    struct owners *owners = batch->owners;
+    for (struct command *command = batch->partition->unfenced.first, *next;
+         command != NULL && has_room(batch); command = next) {
+        next = command->running.next;
+        if (!sender_awaits(command) || !has_keys(command)) {
+            leave_queue(owners, batch->partition, command, false);
+        } else if (is_misplaced(owners, batch->homes, command)) {
+            leave_queue(owners, batch->partition, command, true);
+        } else if (!allow_for_keys(batch, &command->running)) {
+            const enum readiness readiness = judge_unfenced(batch, command);
+            if (readiness == FAILS)
+                leave_queue(owners, batch->partition, command, false);
+            else if (readiness == READY && fits(batch, command))
+                add(batch, command, false);
+        }
+    }
+}
+
+static void write_unfenced(const struct batch *batch, struct entry *entry) {
+    struct owners *owners = batch->owners;
+    struct command **end = &entry->commands;
+    const enum rd_err err = fan_out_unfenced(owners, entry, batch->homes);
+    for (uint32_t i = 0; i < batch->count; i++) {
+        struct command *command = batch->commands[i];
+        queue_take_unfenced(owners, batch->partition, command);
+        command->running.is_computed = true;
+        *end = command;
+        end = &command->running.next;
+        if (err != RD_OK)
+            command_fail(command, err, "%s; nothing was written", rd_err_text(err));
+    }
+    owners->core->stats.commands_unfenced += batch->count;
+    DL_APPEND(batch->partition->unfenced_entries, entry);
+}
+
+static void finish_unfenced(struct owners *owners, struct partition *partition,
+                            struct entry *entry) {
+    const struct core *core = owners->core;
+    DL_DELETE(partition->unfenced_entries, entry);
+    while (entry->commands != NULL) {
+        struct command *command = entry->commands;
+        entry->commands = command->running.next;
+        command->result.fallbacks = (uint32_t)most(command->result.fallbacks, entry->fallbacks);
+        if (command->result.err == RD_OK && entry->err != RD_OK)
+            command_fail(command, entry->err, "%s",
+                         entry->text != NULL ? entry->text : rd_err_text(entry->err));
+        else if (entry->store_batch != 0 && entry->count == 0 && core->store_err != RD_OK)
+            command_fail(command, RD_ENOQUORUM, "the disk rejects writes; nothing was written");
+        if (sender_awaits(command))
+            sender_finish(owners, command);
+        command_unref(&owners->commands, command);
+    }
+    term_wake(owners, entry);
+    entry_free(&owners->keys, entry);
+}
+
+void executor_run_unfenced(struct owners *owners, struct partition *partition,
+                           const struct homes *homes) {
+    struct batch batch;
+    struct entry *entry, *next;
+    bool goes_on = owners->busy_us < BATCH_MOST_BUSY_US;
+    while (goes_on && partition->unfenced.first != NULL) {
+        begin_batch(&batch, owners, partition, homes, NULL);
+        choose_any(&batch);
+        if (batch.count == 0)
+            break;
+        /* The batch does not see this node's open entries, so no later owner may adopt them. */
+        if (partition->term == NULL && partition->log.own_dots > partition->log.applied)
+            oplog_forget(&owners->keys, &partition->log);
+        oplog_burn_dots(owners->core, &partition->log);
+        entry = batch_compute(&batch);
+        goes_on = account_for(&batch, entry);
+        if (entry != NULL)
+            write_unfenced(&batch, entry);
+    }
+    DL_FOREACH_SAFE(partition->unfenced_entries, entry, next) {
+        if (entry->store_batch > owners->core->stored)
+            owners->awaits_store = true;
+        else if (fan_out_is_done(entry))
+            finish_unfenced(owners, partition, entry);
+    }
+}

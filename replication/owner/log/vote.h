@@ -1,0 +1,98 @@
+/* A replica's vote in a strict database: its promise and its log, which are on its disk.
+ *
+ * A strict database has a partition of its own (partition_number.h), with the same owner, followers
+ * and log as any other. What differs is that nobody relies on a promise or an entry before it is
+ * synced, and that nothing is applied before it is committed:
+ *
+ *     changed in memory --> due --> in a batch, with the rows --> committed --> synced
+ *
+ * The vote is one row of STORE_META (vote_record.h), which is written anew each time. It has the
+ * log as of the rows of its batch. After a restart it is not loaded into a log: it only answers
+ * candidates, until an owner sends a new one.
+ *
+ * A replica that may have forgotten a promise, an entry or a row has no right to vote, until
+ * vote_recovery.h has got it back. vote_transfer.h passes it on with a place. */
+#ifndef RD_REPLICATION_OWNER_LOG_VOTE_H
+#define RD_REPLICATION_OWNER_LOG_VOTE_H
+
+#include "replication/owner/common/state.h"
+#include "replication/owner/log/vote_record.h"
+
+/* Frees it. NULL is ignored. */
+void vote_free(struct vote *vote);
+
+/* Has its row read, if that is still to be done. True if it has been. */
+bool vote_load(struct owners *owners, struct vote *vote);
+
+/* The store has answered that; `row` is borrowed. */
+void vote_on_loaded(struct owners *owners, struct vote *vote, enum rd_err err,
+                    const struct blob *row);
+
+/* Whether this replica has the right to vote, and a change of that. */
+bool vote_is_held(const struct owners *owners, const struct vote *vote);
+void vote_set_held(struct owners *owners, const struct vote *vote, bool is_held);
+
+/* The promise, and the log that belongs to the committed rows. Borrowed until the next step. */
+struct vote_record vote_as_stored(const struct owners *owners, const struct partition *partition);
+
+/* Makes another replica's log the stored one. Error: RD_ENOMEM, and nothing has changed. */
+enum rd_err vote_replace_log(struct vote *vote, const struct vote_record *record);
+
+/* True if the stored log names a key. */
+bool vote_has_changes(const struct vote *vote);
+
+/* Counts these keys as touched (watched.h). */
+void vote_touch(struct core *core, const struct vote *vote);
+
+/* ---- of any partition: an ordinary one has no vote, and waits for no disk -------------------- */
+
+/* The newest log that this replica has, in memory or stored. */
+struct log_summary vote_newest_log(const struct partition *partition);
+
+/* Appends that log, as oplog_pack does with all its changes whole. */
+void vote_pack_newest_log(struct packer *packer, const struct partition *partition);
+
+/* True if others may rely on its promise. */
+static inline bool vote_has_promised(const struct partition *partition) {
+    return partition->vote == NULL ||
+           partition->vote->synced.promised >= partition->following.promised;
+}
+
+/* Up to which index they may rely on its log, and on its rows. */
+static inline uint64_t vote_accepted(const struct partition *partition) {
+    const struct oplog *log = &partition->log;
+    if (partition->vote == NULL)
+        return log->last;
+    const struct log_summary *synced = &partition->vote->synced.log;
+    if (synced->head.epoch != log->head.epoch)
+        return 0;
+    return log->last_kept <= synced->last ? log->last : synced->last;
+}
+uint64_t vote_synced_rows(const struct partition *partition);
+static inline uint64_t vote_stored(const struct partition *partition) {
+    return partition->vote == NULL ? partition->log.stored : vote_synced_rows(partition);
+}
+
+/* ---- the disk -------------------------------------------------------------------------------- */
+
+/* True if the disk has all of it. */
+bool vote_is_synced(const struct owners *owners, const struct partition *partition);
+
+/* Has it written if it is not. With `tidies` also if only settled entries are to leave the disk. */
+void vote_save(struct owners *owners, struct partition *partition, bool tidies);
+
+/* Has the votes that wait for a sync written again, so that the next batch can have votes. */
+void votes_interrupt(struct owners *owners);
+
+/* Emits the rows of the votes that are due, behind all dirty rows of this batch. Returns how
+ * many. */
+size_t votes_flush(struct owners *owners);
+
+/* That batch has ended. After an error the partitions are in `failed`, a list by vote->next_due,
+ * which is returned: their logs in memory are to be forgotten. */
+struct vote *votes_on_commit(struct owners *owners, enum rd_err err);
+
+/* Looks whether their sync has ended. */
+void votes_poll(struct owners *owners);
+
+#endif

@@ -1,0 +1,32 @@
+/* The encoding of a vote. See vote_record.h. */
+#include "replication/owner/log/vote_record.h"
+
+void vote_record_pack(struct packer *packer, const struct vote_record *record) {
+    pack_number(packer, record->promised);
+    pack_number(packer, record->may_vote);
+    pack_number(packer, record->log.head.id);
+    pack_number(packer, record->log.head.epoch);
+    pack_number(packer, record->log.head.homes);
+    pack_number(packer, record->log.last);
+    pack_number(packer, record->log.commit);
+    pack_raw(packer, record->packed);
+}
+
+bool vote_record_unpack(struct resp_slice bytes, struct vote_record *out) {
+    struct unpacker unpacker = {.bytes = bytes};
+    struct log_summary *log = &out->log;
+    out->promised = unpack_number(&unpacker, MESSAGE_MOST_COUNTED);
+    out->may_vote = unpack_number(&unpacker, 1) != 0;
+    log->head.id = unpack_number(&unpacker, UINT64_MAX);
+    log->head.epoch = unpack_number(&unpacker, out->promised);
+    log->head.homes = (uint8_t)unpack_number(&unpacker, PREFLIST_MAX_N);
+    log->last = unpack_number(&unpacker, MESSAGE_MOST_COUNTED);
+    log->commit = unpack_number(&unpacker, log->last);
+    if (unpacker.has_failed)
+        return false;
+    out->packed = (struct resp_slice){bytes.data + unpacker.at, bytes.len - unpacker.at};
+    if (log->head.id == 0)
+        return (log->head.epoch | log->head.homes | log->last | out->packed.len) == 0;
+    return log->head.epoch != 0 && log->head.homes != 0 && log->last != 0 &&
+           entry_list_keys(out->packed, NULL, NULL);
+}
