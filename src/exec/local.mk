@@ -17,12 +17,12 @@ src_exec_commands_librows_a_SOURCES = \
 	src/exec/commands/hash_rows.c src/exec/commands/hash_rows.h \
 	src/exec/commands/hll_rows.c src/exec/commands/hll_rows.h \
 	src/exec/commands/list_rows.c src/exec/commands/list_rows.h \
+	src/exec/commands/row_words.h \
 	src/exec/commands/set_rows.c src/exec/commands/set_rows.h \
 	src/exec/commands/sort_rows.c src/exec/commands/sort_rows.h \
 	src/exec/commands/stream_rows.c src/exec/commands/stream_rows.h \
 	src/exec/commands/string_rows.c src/exec/commands/string_rows.h \
-	src/exec/commands/zset_rows.c src/exec/commands/zset_rows.h \
-	src/exec/commands/row_words.h
+	src/exec/commands/zset_rows.c src/exec/commands/zset_rows.h
 
 # What a command is, and how one is found.
 noinst_LIBRARIES += src/exec/table/libtable.a
@@ -33,17 +33,17 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/command_table.c src/exec/table/command_table.h \
 	src/exec/table/event_classes.c src/exec/table/event_classes.h \
 	src/exec/table/found_places.c src/exec/table/found_places.h \
-	src/exec/table/key_event_rules.c src/exec/table/key_event_rules.h \
+	src/exec/table/key_event_rules.h \
 	src/exec/table/key_events.c src/exec/table/key_events.h \
+	src/exec/table/key_listing.c src/exec/table/key_listing.h \
 	src/exec/table/key_names.c src/exec/table/key_names.h \
-	src/exec/table/transaction.c src/exec/table/transaction.h \
-	src/exec/table/transaction_run.c src/exec/table/transaction_run.h \
-	src/exec/table/transaction_private.h \
-	src/exec/table/requests.c src/exec/table/requests.h \
-	src/exec/table/snapshot.c src/exec/table/snapshot.h \
 	src/exec/table/pubsub_facts.c src/exec/table/pubsub_facts.h \
 	src/exec/table/questions.c src/exec/table/questions.h \
-	src/exec/table/key_listing.c src/exec/table/key_listing.h \
+	src/exec/table/requests.c src/exec/table/requests.h \
+	src/exec/table/snapshot.c src/exec/table/snapshot.h \
+	src/exec/table/transaction.c src/exec/table/transaction.h \
+	src/exec/table/transaction_private.h \
+	src/exec/table/transaction_run.c src/exec/table/transaction_run.h \
 	src/exec/table/transaction_script.c src/exec/table/transaction_script.h \
 	src/exec/table/value_compute.c src/exec/table/value_compute.h
 

@@ -18,7 +18,7 @@ static const struct command rows[] = {
      .syntax = "key [operation: <get-block: GET encoding offset>|<write: [OVERFLOW "
                "<overflow-block: WRAP|SAT|FAIL>] <write-operation: <set-block: SET encoding offset "
                "value>|<incrby-block: INCRBY encoding offset increment>>>]...",
-     .value = value_bitfield},
+     .value = value_bitfield, EVENTS(EVENT("setbit", STRING, IF_DIFFERS))},
     {"bitfield_ro", ROUTE(READ), -2, KEYS(1, 1, 1, "RO access"), .flags = READS | FAST,
      .acl = COMMAND_ACL_BITMAP, .group = "bitmap", .since = "6.0.0",
      .complexity = "O(1) for each subcommand", .summary = "Reads integers of any width at any bit.",
@@ -28,7 +28,7 @@ static const struct command rows[] = {
      .complexity = "O(N) where N is the length of the longest value",
      .summary = "Combines the bits of keys into another key; replies its length.",
      .syntax = "<operation: AND|OR|XOR|NOT> destkey key...", .value = value_bitop,
-     .joint = VALUE_PLACES},
+     .joint = VALUE_PLACES, EVENTS(EVENT("set", STRING, IF_POSITIVE))},
     {"bitpos", ROUTE(READ), -3, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_BITMAP, .group = "bitmap", .since = "2.8.7",
      .complexity = "O(N) where N is the length of the range",
@@ -42,7 +42,7 @@ static const struct command rows[] = {
      .acl = COMMAND_ACL_BITMAP, .group = "bitmap", .since = "2.2.0",
      .complexity = "O(N) where N is the length of the value",
      .summary = "Sets one bit; replies what it was.", .syntax = "key offset value",
-     .value = value_setbit},
+     .value = value_setbit, EVENTS(EVENT("setbit", STRING, IF_DIFFERS))},
 };
 
 const struct command_table bitmap_rows = {.rows = rows, .count = COUNT(rows), .next = &sort_rows};

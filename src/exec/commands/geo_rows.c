@@ -11,7 +11,7 @@ static const struct command rows[] = {
      .complexity = "O(N) where N is the number of members given",
      .summary = "Adds members at longitudes and latitudes, or moves them there.",
      .syntax = "key [condition: NX|XX] [CH] <data: longitude latitude member>...",
-     .value = value_geoadd},
+     .value = value_geoadd, EVENTS(EVENT("zadd", ZSET, IF_TOUCHED))},
     {"geodist", ROUTE(READ), -4, KEYS(1, 1, 1, "RO access"), .flags = READS, .acl = COMMAND_ACL_GEO,
      .group = "geo", .since = "3.2.0", .complexity = "O(1)",
      .summary = "Replies how far two members are from each other.",
@@ -30,7 +30,8 @@ static const struct command rows[] = {
      .summary = "Replies the members around a place, or stores them.",
      .syntax = "key longitude latitude radius <unit: M|KM|FT|MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
                "[COUNT count] [ANY] [order: ASC|DESC] [store: STORE key|STOREDIST key]",
-     .value = value_geosearch, .joint = VALUE_PLACES},
+     .value = value_geosearch, .joint = VALUE_PLACES,
+     EVENTS(EVENT("georadiusstore", ZSET, IF_POSITIVE))},
     {"georadius_ro", ROUTE(KEYS_TOGETHER), -6, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_GEO, .group = "geo", .since = "3.2.10",
      .complexity = "O(log(N)+M) for N members, of which M are near the area",
@@ -44,7 +45,8 @@ static const struct command rows[] = {
      .summary = "Replies the members around a member, or stores them.",
      .syntax = "key member radius <unit: M|KM|FT|MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT "
                "count] [ANY] [order: ASC|DESC] [store: STORE key|STOREDIST key]",
-     .value = value_geosearch, .joint = VALUE_PLACES},
+     .value = value_geosearch, .joint = VALUE_PLACES,
+     EVENTS(EVENT("georadiusstore", ZSET, IF_POSITIVE))},
     {"georadiusbymember_ro", ROUTE(KEYS_TOGETHER), -5, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_GEO, .group = "geo", .since = "3.2.10",
      .complexity = "O(log(N)+M) for N members, of which M are near the area",
@@ -67,7 +69,8 @@ static const struct command rows[] = {
      .syntax =
          "destination source <from: FROMMEMBER member|FROMLONLAT longitude latitude> <by: BYRADIUS "
          "radius unit|BYBOX width height unit> [order: ASC|DESC] [COUNT count] [ANY] [STOREDIST]",
-     .value = value_geosearch, .joint = VALUE_PLACES},
+     .value = value_geosearch, .joint = VALUE_PLACES,
+     EVENTS(EVENT("geosearchstore", ZSET, IF_POSITIVE))},
 };
 
 const struct command_table geo_rows = {.rows = rows, .count = COUNT(rows), .next = &bitmap_rows};

@@ -3,6 +3,7 @@
 #define RD_EXEC_COMMANDS_ROW_WORDS_H
 
 #include "exec/table/command.h"
+#include "exec/table/key_event_rules.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -26,5 +27,14 @@
 #define MESSAGES (COMMAND_PUBSUB | ANYTIME)
 #define SUBCOMMANDS(rows) .subcommands = (rows), .subcommand_count = COUNT(rows)
 #define HELP_TEXT .complexity = "O(1)", .summary = "Lists the subcommands."
+
+/* The keyspace events of a row: EVENTS(EVENT("hset", HASH, IF_ANSWERED), ...). Further fields of a
+ * struct key_event_rule may follow the condition, by name. */
+#define EVENT(name, class, ...)                                                                    \
+    { .event = (name), .event_class = EVENTS_##class, .condition = __VA_ARGS__ }
+#define EVENT_RULES(...) ((const struct key_event_rule[]){__VA_ARGS__})
+#define EVENTS(...)                                                                                \
+    .events = EVENT_RULES(__VA_ARGS__), .event_count = COUNT(EVENT_RULES(__VA_ARGS__))
+#define EXPIRY_OPTIONS "ex px exat pxat"
 
 #endif

@@ -11,6 +11,7 @@
 #include "exec/types/value.h"
 
 struct call;
+struct key_event_rule;
 
 /* What a command's function, or its handler of the node's replies, says when it returns. */
 enum call_progress {
@@ -167,6 +168,8 @@ struct command {
     const char *tips; /* separated by spaces; NULL: none */
     value_fn *
         value; /* what it computes on one value (value.h); NULL: nothing, and it cannot be part of a transaction */
+    const struct key_event_rule *events; /* its keyspace events, if it writes */
+    size_t event_count;
     enum value_joint joint;
     enum command_route route;
     const struct command *subcommands;

@@ -1,12 +1,14 @@
-/* Which keyspace events each command causes, as data. key_events.c applies the rules.
+/* Which keyspace events a command causes, as data in its row. table/key_events.c applies the rules.
+ * Names and order are those of Redis: redis-tests/commands/check_events.c compares them.
  *
  * Three events need no rule: `new` when a key comes into being, `del` when a command leaves nothing
  * of it, and `keymiss` when a command that only reads does not find it. */
 #ifndef RD_EXEC_TABLE_KEY_EVENT_RULES_H
 #define RD_EXEC_TABLE_KEY_EVENT_RULES_H
 
-#include <stddef.h>
 #include <stdint.h>
+
+#include "exec/table/event_classes.h"
 
 /* What must hold for the event, beside that the reply is no error. */
 enum event_condition {
@@ -28,9 +30,8 @@ enum event_condition {
 
 #define EACH_KEY (-1)
 
-/* Rules of one command stand together, in the order in which its events are published. */
+/* A row has its rules in the order in which its events are published. */
 struct key_event_rule {
-    const char *command; /* the name of its row */
     const char *event;
     uint32_t event_class;
     enum event_condition condition;
@@ -42,8 +43,5 @@ struct key_event_rule {
      * Below 0: all from index -option_at on; of a sorted set, up to the first score. */
     int option_at;
 };
-
-/* The rules of a command, and how many there are; static storage. */
-const struct key_event_rule *key_event_rules(const char *command, size_t *count);
 
 #endif

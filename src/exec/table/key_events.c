@@ -1,4 +1,4 @@
-/* Applies the rules of key_event_rules.c. See key_events.h.
+/* Applies the rules of a row (key_event_rules.h). See key_events.h.
  *
  * An event is packed like a command of three arguments: a number of 8 bytes, the name, the key. The
  * number is the class, or, if the name is empty, when a field expires. Behind all events stands, in
@@ -97,8 +97,8 @@ static bool has_consumer(const struct key_watch *watch, struct elements *element
 }
 
 static bool has_condition(const struct key_watch *watch, enum event_condition condition) {
-    for (size_t i = 0; i < watch->rule_count; i++) {
-        if (watch->rules[i].condition == condition) {
+    for (size_t i = 0; i < watch->row->event_count; i++) {
+        if (watch->row->events[i].condition == condition) {
             return true;
         }
     }
@@ -136,7 +136,6 @@ static bool is_repeated(const struct key_watch *watch, size_t index) {
 
 void key_watch_begin(struct key_watch *watch) {
     watch->keys = command_keys(watch->row, watch->argv, watch->argc);
-    watch->rules = key_event_rules(watch->row->name, &watch->rule_count);
     /* The commands of a script are watched one by one. */
     bool plain = watch->row->joint != VALUE_SCRIPT && watch->keys.count > 0;
     watch->states = plain ? calloc(watch->keys.count, sizeof *watch->states) : NULL;
@@ -282,8 +281,8 @@ static void add_changes(const struct key_watch *watch, struct resp_slice reply,
     for (size_t i = 0; i < watch->keys.count; i++) {
         watch->states[i].after = facts_of(watch, i);
     }
-    for (size_t i = 0; i < watch->rule_count; i++) {
-        apply_rule(watch, &watch->rules[i], reply, events);
+    for (size_t i = 0; i < watch->row->event_count; i++) {
+        apply_rule(watch, &watch->row->events[i], reply, events);
     }
     for (size_t i = 0; i < watch->keys.count; i++) {
         const struct key_state *state = &watch->states[i];

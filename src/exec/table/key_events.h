@@ -1,5 +1,5 @@
 /* The keyspace events of a command, derived from its row, its reply, and what its keys held before
- * and afterwards. No function on values knows of events: the rules are in key_event_rules.c.
+ * and afterwards. No function on values knows of events: the rules are in its row.
  *
  * A read-modify-write is computed at a home replica, maybe several times, and may fail afterwards.
  * So that node publishes nothing. If the order has KEY_EVENTS_WANTED it appends the events to the
@@ -35,8 +35,6 @@ struct key_watch {
 
     struct command_keys keys; /* the rest is private */
     struct key_state *states;
-    const struct key_event_rule *rules;
-    size_t rule_count;
 };
 
 /* To be called before the command runs; key_watch_end must follow. Without memory for it the

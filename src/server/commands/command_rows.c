@@ -305,7 +305,7 @@ static const struct command rows[] = {
     {"dyndel", cmd_dyndel, -2, KEYS(1, 1, 1, "RM delete"), .flags = WRITE,
      .acl = COMMAND_ACL_KEYSPACE, .group = "dynamo", .since = "0.1.0", .complexity = "O(1)",
      .summary = "Removes exactly the values that the context covers; replies the new context.",
-     .syntax = "key [CONTEXT context] [W w]"},
+     .syntax = "key [CONTEXT context] [W w]", EVENTS(EVENT("del", GENERIC, IF_ANSWERED))},
     {"dynget", cmd_dynget, -2, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_STRING, .group = "dynamo", .since = "0.1.0",
      .complexity = "O(N) where N is the number of siblings",
@@ -332,7 +332,9 @@ static const struct command rows[] = {
      .summary = "Replaces exactly the values that the context covers, nothing without one; replies "
                 "the new context.",
      .syntax = "key value [CONTEXT context] [W w] [expiration: EX seconds|PX milliseconds|EXAT "
-               "unix-time-seconds|PXAT unix-time-milliseconds]"},
+               "unix-time-seconds|PXAT unix-time-milliseconds]",
+     EVENTS(EVENT("set", STRING, IF_ANSWERED),
+            EVENT("expire", GENERIC, IF_ANSWERED, .options = EXPIRY_OPTIONS, .option_at = -3))},
     {"dynsiblings", cmd_dynsiblings, -2, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_KEYSPACE, .group = "dynamo", .since = "0.1.0",
      .complexity = "O(N) where N is the number of siblings",
