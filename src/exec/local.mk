@@ -7,33 +7,19 @@ EXEC_LIBS = \
 	src/exec/lua/liblua.a \
 	src/exec/types/libtypes.a
 
-# The commands, as data.
+# The rows of commands that belong to no type.
 noinst_LIBRARIES += src/exec/commands/librows.a
 src_exec_commands_librows_a_SOURCES = \
-	src/exec/commands/bitmap_rows.c src/exec/commands/bitmap_rows.h \
 	src/exec/commands/eval_rows.c src/exec/commands/eval_rows.h \
-	src/exec/commands/exec_rows.c src/exec/commands/exec_rows.h \
-	src/exec/commands/geo_rows.c src/exec/commands/geo_rows.h \
-	src/exec/commands/hash_rows.c src/exec/commands/hash_rows.h \
-	src/exec/commands/hll_rows.c src/exec/commands/hll_rows.h \
-	src/exec/commands/list_rows.c src/exec/commands/list_rows.h \
-	src/exec/commands/row_words.h \
-	src/exec/commands/set_rows.c src/exec/commands/set_rows.h \
-	src/exec/commands/sort_rows.c src/exec/commands/sort_rows.h \
-	src/exec/commands/stream_rows.c src/exec/commands/stream_rows.h \
-	src/exec/commands/string_rows.c src/exec/commands/string_rows.h \
-	src/exec/commands/zset_rows.c src/exec/commands/zset_rows.h
+	src/exec/commands/exec_rows.c src/exec/commands/exec_rows.h
 
-# What a command is, and how one is found.
+# How a command is found and computed.
 noinst_LIBRARIES += src/exec/table/libtable.a
 src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/call_trace.c src/exec/table/call_trace.h \
-	src/exec/table/command.h \
 	src/exec/table/command_access.c src/exec/table/command_access.h \
 	src/exec/table/command_table.c src/exec/table/command_table.h \
-	src/exec/table/event_classes.c src/exec/table/event_classes.h \
 	src/exec/table/found_places.c src/exec/table/found_places.h \
-	src/exec/table/key_event_rules.h \
 	src/exec/table/key_events.c src/exec/table/key_events.h \
 	src/exec/table/key_listing.c src/exec/table/key_listing.h \
 	src/exec/table/key_names.c src/exec/table/key_names.h \
@@ -67,34 +53,39 @@ src_exec_lua_liblua_a_SOURCES = \
 	src/exec/lua/shelf.c src/exec/lua/shelf.h \
 	src/exec/lua/struct_library.c
 
-# Pure functions on values.
+# The commands of each type: pure functions on values, and their rows.
 noinst_LIBRARIES += src/exec/types/libtypes.a
 src_exec_types_libtypes_a_SOURCES = \
-	src/exec/types/collection_values.h \
 	src/exec/types/collections.c src/exec/types/collections.h \
+	src/exec/types/command.h \
+	src/exec/types/event_classes.c src/exec/types/event_classes.h \
 	src/exec/types/joins.c src/exec/types/joins.h \
+	src/exec/types/key_event_rules.h \
 	src/exec/types/places.c src/exec/types/places.h \
+	src/exec/types/row_words.h \
 	src/exec/types/shown_order.c src/exec/types/shown_order.h \
 	src/exec/types/value.c src/exec/types/value.h \
 	src/exec/types/value_kind.c src/exec/types/value_kind.h \
 	src/exec/types/values.h \
+	src/exec/types/waiting.c src/exec/types/waiting.h \
+	src/exec/types/bitmap/bitmap_commands.c src/exec/types/bitmap/bitmap_commands.h \
 	src/exec/types/bitmap/bits.h \
 	src/exec/types/bitmap/value_bitfield.c \
 	src/exec/types/bitmap/value_bitop.c \
 	src/exec/types/bitmap/value_bits.c \
 	src/exec/types/geo/geo.c src/exec/types/geo/geo.h \
-	src/exec/types/geo/geo_value.h \
-	src/exec/types/geo/value_geo.c \
+	src/exec/types/geo/geo_commands.c src/exec/types/geo/geo_commands.h \
+	src/exec/types/geo/geo_value.c src/exec/types/geo/geo_value.h \
 	src/exec/types/geo/value_geo_search.c \
-	src/exec/types/hash/value_hash.c \
+	src/exec/types/hash/hash_commands.c src/exec/types/hash/hash_commands.h \
 	src/exec/types/hash/value_hash_expiry.c \
+	src/exec/types/hll/hll_commands.c src/exec/types/hll/hll_commands.h \
 	src/exec/types/hll/hll_count.c src/exec/types/hll/hll_count.h \
-	src/exec/types/hll/hll_values.c src/exec/types/hll/hll_values.h \
 	src/exec/types/keys/element_siblings.c src/exec/types/keys/element_siblings.h \
 	src/exec/types/keys/value_expiry.c \
 	src/exec/types/keys/value_objects.c \
-	src/exec/types/keys/value_waiting.c \
-	src/exec/types/list/value_list.c \
+	src/exec/types/list/list_commands.c src/exec/types/list/list_commands.h \
+	src/exec/types/list/list_edit.c src/exec/types/list/list_edit.h \
 	src/exec/types/list/value_list_move.c \
 	src/exec/types/rdb/rdb_collection.c src/exec/types/rdb/rdb_collection.h \
 	src/exec/types/rdb/rdb_packed.c src/exec/types/rdb/rdb_packed.h \
@@ -103,24 +94,25 @@ src_exec_types_libtypes_a_SOURCES = \
 	src/exec/types/rdb/rdb_stream_write.c \
 	src/exec/types/rdb/rdb_string.c src/exec/types/rdb/rdb_string.h \
 	src/exec/types/rdb/rdb_types.h \
-	src/exec/types/set/value_set.c \
+	src/exec/types/set/set_commands.c src/exec/types/set/set_commands.h \
 	src/exec/types/set/value_set_algebra.c \
 	src/exec/types/sort/sort.h \
-	src/exec/types/sort/value_sort.c \
+	src/exec/types/sort/sort_commands.c src/exec/types/sort/sort_commands.h \
+	src/exec/types/stream/stream_commands.c src/exec/types/stream/stream_commands.h \
 	src/exec/types/stream/stream_read.h \
 	src/exec/types/stream/stream_text.c src/exec/types/stream/stream_text.h \
-	src/exec/types/stream/value_stream.c \
 	src/exec/types/stream/value_stream_group.c \
 	src/exec/types/stream/value_stream_info.c \
 	src/exec/types/stream/value_stream_pending.c \
 	src/exec/types/stream/value_stream_read.c \
 	src/exec/types/string/lcs.c src/exec/types/string/lcs.h \
+	src/exec/types/string/string_commands.c src/exec/types/string/string_commands.h \
 	src/exec/types/string/value_lcs.c \
 	src/exec/types/string/value_numbers.c \
 	src/exec/types/string/value_simple.c \
 	src/exec/types/string/value_strings.c \
-	src/exec/types/zset/value_zset.c \
 	src/exec/types/zset/value_zset_algebra.c \
 	src/exec/types/zset/value_zset_range.c \
+	src/exec/types/zset/zset_commands.c src/exec/types/zset/zset_commands.h \
 	src/exec/types/zset/zset_find.c \
 	src/exec/types/zset/zset_range.c src/exec/types/zset/zset_range.h

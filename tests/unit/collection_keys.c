@@ -4,7 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exec/commands/hash_rows.h"
+#include "exec/table/command_table.h"
+#include "exec/types/hash/hash_commands.h"
 #include "exec/types/value.h"
 #include "replication/values/elements_tree.h"
 #include "tests/lib/oom.h"

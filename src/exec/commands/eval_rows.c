@@ -1,9 +1,10 @@
 /* The commands that run scripts, as data like those of exec_rows.c, with the same invariants. */
 #include "exec/commands/eval_rows.h"
 
-#include "exec/commands/row_words.h"
 #include "exec/table/transaction.h"
 #include "exec/table/transaction_script.h"
+#include "exec/types/row_words.h"
+#include "exec/types/string/string_commands.h"
 
 #define SCRIPTING COMMAND_ACL_SCRIPTING
 #define FUNCTIONS .acl = SCRIPTING, .group = "scripting", .since = "7.0.0"
@@ -39,4 +40,4 @@ static const struct command rows[] = {
      .value = value_script, .joint = VALUE_SCRIPT},
 };
 
-const struct command_table eval_rows = {.rows = rows, .count = COUNT(rows)};
+const struct command_table eval_rows = {.rows = rows, .count = COUNT(rows), .next = &string_rows};

@@ -5,9 +5,9 @@
  * within the smallest call that the arity allows. */
 #include "exec/commands/exec_rows.h"
 
-#include "exec/commands/row_words.h"
-#include "exec/commands/string_rows.h"
+#include "exec/commands/eval_rows.h"
 #include "exec/table/transaction_script.h"
+#include "exec/types/row_words.h"
 #include "exec/types/values.h"
 
 static const struct command rows[] = {
@@ -155,4 +155,4 @@ static const struct command rows[] = {
      .complexity = "O(1)", .summary = "Forgets the keys that WATCH named.", .value = value_unwatch},
 };
 
-const struct command_table exec_rows = {.rows = rows, .count = COUNT(rows), .next = &string_rows};
+const struct command_table exec_rows = {.rows = rows, .count = COUNT(rows), .next = &eval_rows};

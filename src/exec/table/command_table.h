@@ -3,7 +3,7 @@
 #ifndef RD_EXEC_TABLE_COMMAND_TABLE_H
 #define RD_EXEC_TABLE_COMMAND_TABLE_H
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 #include "resp/slice.h"
 
 /* The categories of commands whose keys have elements. */
@@ -15,17 +15,6 @@
 struct command_place {
     const struct command *row; /* NULL: it is free */
     uint64_t word;             /* its name as one number, if that is 3 to 8 letters; else 0 */
-};
-
-struct command_table {
-    const struct command
-        *rows; /* without subcommands, which their parents hold; sorted by name, as those are */
-    size_t count;
-    const struct command_table *next; /* more rows, of other commands; NULL: these are all */
-    /* Of the first table, or NULL. Says why a command of Redis is missing; else returns NULL. */
-    const char *(*why_absent)(struct resp_slice name);
-    command_fn *const *routes; /* of a server's first table: by enum command_route; else NULL */
-    const struct command_place *by_hash; /* of the table in a command_index; else NULL */
 };
 
 #define COMMAND_INDEX_PLACES 1024 /* a power of two, more than twice the commands */

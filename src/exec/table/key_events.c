@@ -12,8 +12,8 @@
 
 #include "base/hash.h"
 #include "base/text.h"
-#include "exec/table/event_classes.h"
-#include "exec/table/key_event_rules.h"
+#include "exec/types/event_classes.h"
+#include "exec/types/key_event_rules.h"
 #include "exec/types/value_kind.h"
 #include "replication/values/stream/stream_group.h"
 #include "replication/version/bytes.h"

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "exec/table/command.h"
 #include "exec/table/questions.h"
+#include "exec/types/command.h"
 #include "replication/core/client_op.h"
 #include "replication/version/bytes.h"
 

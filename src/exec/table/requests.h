@@ -4,7 +4,7 @@
 #ifndef RD_EXEC_TABLE_REQUESTS_H
 #define RD_EXEC_TABLE_REQUESTS_H
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 #include "replication/core/client_op.h"
 
 struct transaction_keys;

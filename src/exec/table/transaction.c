@@ -11,8 +11,8 @@
 #include "base/hash.h"
 #include "exec/table/command_table.h"
 #include "exec/table/transaction_private.h"
-#include "exec/types/collection_values.h"
 #include "exec/types/sort/sort.h"
+#include "exec/types/sort/sort_commands.h"
 #include "replication/core/client_op.h"
 #include "replication/version/bytes.h"
 

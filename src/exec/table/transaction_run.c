@@ -8,7 +8,7 @@
 #include "exec/table/key_events.h"
 #include "exec/table/transaction_script.h"
 #include "exec/table/value_compute.h"
-#include "exec/types/collection_values.h"
+#include "exec/types/sort/sort_commands.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/values.h"
 #include "replication/values/ring/database.h"

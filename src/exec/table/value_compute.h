@@ -2,8 +2,8 @@
 #ifndef RD_EXEC_TABLE_VALUE_COMPUTE_H
 #define RD_EXEC_TABLE_VALUE_COMPUTE_H
 
-#include "exec/table/command.h"
 #include "exec/table/transaction.h"
+#include "exec/types/command.h"
 #include "replication/core/rmw_port.h"
 
 /* The function of a command on what a key holds: its row's, or one that says WRONGTYPE. */

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "exec/types/shown_order.h"
 #include "replication/collection/element_key.h"
+#include "replication/collection/score.h"
 
 #define FEW_NAMES 8 /* so few cannot multiply a value much: they are not looked up twice */
 
@@ -464,4 +465,10 @@ void collection_scan(struct value_op *op, enum kind kind,
     if (parse_scan(op, &scan)) {
         scan_step(op, &scan, write_value);
     }
+}
+
+void zset_put(struct elements *elements, struct resp_slice member, double score) {
+    uint8_t bytes[SCORE_BYTES];
+    score_put(bytes, score + 0.0); /* makes 0 of -0 */
+    elements_put(elements, member, elements_keep(elements, bytes, sizeof bytes), 0);
 }

@@ -98,4 +98,7 @@ typedef bool collection_visit_fn(void *arg, struct resp_slice name);
 void collection_visit(const struct elements *elements, bool may_stop, collection_visit_fn *visit,
                       void *arg);
 
+/* Puts a member with its score into a sorted set. */
+void zset_put(struct elements *elements, struct resp_slice member, double score);
+
 #endif

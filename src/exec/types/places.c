@@ -4,7 +4,7 @@
 #include "base/text.h"
 #include "exec/types/collections.h"
 #include "exec/types/value_kind.h"
-#include "exec/types/zset/zset_range.h"
+#include "replication/values/elements/zset_member.h"
 
 bool place_is(struct value_op *op, size_t index, enum kind kind) {
     const struct rmw_place *place = op->places[index];

@@ -1,4 +1,4 @@
-/* The functions on values (value.h), one per command; what each does is said by the row of its name in command_rows.c. */
+/* The functions on values (value.h), one per command; what each does is said by the row of its name. */
 #ifndef RD_EXEC_TYPES_VALUES_H
 #define RD_EXEC_TYPES_VALUES_H
 

@@ -5,8 +5,8 @@
 
 #include "base/text.h"
 #include "exec/table/command_access.h"
-#include "exec/types/collection_values.h"
 #include "exec/types/sort/sort.h"
+#include "exec/types/sort/sort_commands.h"
 #include "replication/values/ring/database.h"
 #include "server/acl/selector.h"
 #include "server/acl/words.h"

@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
-#include "exec/types/collection_values.h"
+#include "exec/types/hash/hash_commands.h"
+#include "exec/types/set/set_commands.h"
 #include "replication/node.h"
 #include "replication/values/ring/database.h"
 #include "server/clients/call.h"

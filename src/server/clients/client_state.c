@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 #include "server/clients/common/tracker.h"
 #include "server/clients/listening.h"
 #include "server/clock.h"

@@ -11,9 +11,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "exec/table/command.h"
 #include "exec/table/key_names.h"
 #include "exec/table/transaction.h"
+#include "exec/types/command.h"
 #include "replication/core/client_op.h"
 #include "replication/node.h"
 #include "resp/command.h"

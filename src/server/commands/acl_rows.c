@@ -1,7 +1,7 @@
 /* ACL and its subcommands, as data like those of command_rows.c, with the same invariants. */
 #include "server/commands/connection/cmd_acl.h"
 
-#include "exec/commands/row_words.h"
+#include "exec/types/row_words.h"
 #include "server/commands/client_rows.h"
 
 #define SERVER .group = "server"

@@ -2,7 +2,7 @@
  * same invariants. */
 #include "server/commands/client_rows.h"
 
-#include "exec/commands/row_words.h"
+#include "exec/types/row_words.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/script_rows.h"
 

@@ -1,4 +1,4 @@
-/* The commands that a server runs itself, as data; exec/commands has the others. Not here: what they do (cmd_*.c), how one is found (command_table.c), how they are shown
+/* The commands that a server runs itself, as data; src/exec/ has the others. Not here: what they do (cmd_*.c), how one is found (command_table.c), how they are shown
  * (command_docs.c).
  *
  * Invariants, checked by tests/unit/server/commands/check_command_table.c: rows are sorted by name; names are lower case; every row has a
@@ -6,7 +6,7 @@
  */
 #include "server/commands/command_rows.h"
 
-#include "exec/commands/row_words.h"
+#include "exec/types/row_words.h"
 #include "exec/types/values.h"
 #include "server/commands/client_rows.h"
 #include "server/commands/common/command_notes.h"

@@ -1,7 +1,7 @@
 /* The subcommands of PUBSUB, as data like those of command_rows.c, with the same invariants. */
 #include "server/commands/pubsub_rows.h"
 
-#include "exec/commands/row_words.h"
+#include "exec/types/row_words.h"
 #include "server/commands/common/commands.h"
 
 const struct command pubsub_subcommands[PUBSUB_SUBCOMMANDS] = {

@@ -2,7 +2,7 @@
 #include "server/commands/script_rows.h"
 
 #include "exec/commands/exec_rows.h"
-#include "exec/commands/row_words.h"
+#include "exec/types/row_words.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/transactions/cmd_eval.h"
 #include "server/commands/transactions/cmd_function.h"

@@ -2,7 +2,7 @@
  * They are in @connection and not in @admin: an application needs them to connect. */
 #include "server/commands/sentinel_rows.h"
 
-#include "exec/commands/row_words.h"
+#include "exec/types/row_words.h"
 #include "server/commands/common/commands.h"
 
 #define DISCOVERY .flags = ALWAYS, .acl = CONNECTION, .group = "sentinel"

@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_COMMANDS_SENTINEL_ROWS_H
 #define RD_SERVER_COMMANDS_SENTINEL_ROWS_H
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 
 #define SENTINEL_SUBCOMMANDS 7
 extern const struct command sentinel_subcommands[SENTINEL_SUBCOMMANDS];

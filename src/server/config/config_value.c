@@ -10,7 +10,7 @@
 #include <strings.h>
 
 #include "base/text.h"
-#include "exec/table/event_classes.h"
+#include "exec/types/event_classes.h"
 #include "resp/words.h"
 
 typedef enum rd_err setter(struct config *config, const struct config_directive *d,

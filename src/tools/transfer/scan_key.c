@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
+#include "exec/types/list/list_edit.h"
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/zset/zset_range.h"

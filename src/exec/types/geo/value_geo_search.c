@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
+#include "exec/types/geo/geo_commands.h"
 #include "exec/types/geo/geo_value.h"
 #include "exec/types/places.h"
 #include "exec/types/value_kind.h"

@@ -2,8 +2,8 @@
  * HGETEX, HSETEX. Replies and errors are those of Redis 8. */
 #include <string.h>
 
-#include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
+#include "exec/types/hash/hash_commands.h"
 
 #define LATEST_MS ((INT64_C(1) << 46) - 1) /* Redis lets no field expire later */
 

@@ -1,6 +1,7 @@
 /* Several lists: LMOVE, RPOPLPUSH, LMPOP. */
-#include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
+#include "exec/types/list/list_commands.h"
+#include "exec/types/list/list_edit.h"
 #include "exec/types/places.h"
 #include "exec/types/value_kind.h"
 #include "replication/values/ring/database.h"

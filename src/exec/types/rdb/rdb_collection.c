@@ -6,8 +6,8 @@
 
 #include "base/bounds.h"
 #include "base/text.h"
-#include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
+#include "exec/types/list/list_edit.h"
 #include "exec/types/rdb/rdb_packed.h"
 #include "exec/types/rdb/rdb_stream.h"
 #include "exec/types/rdb/rdb_string.h"

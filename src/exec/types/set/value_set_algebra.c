@@ -2,10 +2,10 @@
 #include <limits.h>
 #include <string.h>
 
-#include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
 #include "exec/types/joins.h"
 #include "exec/types/places.h"
+#include "exec/types/set/set_commands.h"
 #include "exec/types/value_kind.h"
 
 #define NO_VALUE ((struct resp_slice){NULL, 0})

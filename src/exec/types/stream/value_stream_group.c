@@ -1,6 +1,6 @@
 /* The subcommands of XGROUP: groups and consumers are created and removed. */
-#include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
+#include "exec/types/stream/stream_commands.h"
 #include "exec/types/stream/stream_text.h"
 
 /* What follows the id of CREATE and SETID. */

@@ -1,5 +1,5 @@
 /* XINFO STREAM, XINFO GROUPS, XINFO CONSUMERS. */
-#include "exec/types/collection_values.h"
+#include "exec/types/stream/stream_commands.h"
 #include "exec/types/stream/stream_read.h"
 #include "exec/types/stream/stream_text.h"
 

@@ -1,7 +1,7 @@
 /* Entries that a group has delivered and that wait for their acknowledgement: XACK, XPENDING,
  * XCLAIM, XAUTOCLAIM. */
-#include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
+#include "exec/types/stream/stream_commands.h"
 #include "exec/types/stream/stream_text.h"
 
 #define AUTOCLAIM_COUNT 100

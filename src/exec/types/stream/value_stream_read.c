@@ -1,9 +1,9 @@
 /* Reading a stream: XLEN, XRANGE, XREVRANGE, XREAD, XREADGROUP. */
 #include <string.h>
 
-#include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
 #include "exec/types/places.h"
+#include "exec/types/stream/stream_commands.h"
 #include "exec/types/stream/stream_read.h"
 #include "exec/types/stream/stream_text.h"
 #include "replication/values/ring/database.h"

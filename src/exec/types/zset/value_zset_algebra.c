@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
 #include "exec/types/joins.h"
 #include "exec/types/places.h"
 #include "exec/types/value_kind.h"
+#include "exec/types/zset/zset_commands.h"
 #include "exec/types/zset/zset_range.h"
 #include "replication/collection/score.h"
 #include "replication/values/ring/database.h"

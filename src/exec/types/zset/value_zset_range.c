@@ -1,6 +1,6 @@
 /* Ranges of sorted sets: shown, counted, removed. How a range is found: zset_range.h. */
-#include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
+#include "exec/types/zset/zset_commands.h"
 #include "exec/types/zset/zset_range.h"
 
 /* ---- ZRANGE and its relatives ---------------------------------------------------------------- */

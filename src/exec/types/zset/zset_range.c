@@ -10,14 +10,6 @@
 
 #define LONGEST_BOUND 512 /* digits of a bound */
 
-/* ---- members --------------------------------------------------------------------------------- */
-
-void zset_put(struct elements *elements, struct resp_slice member, double score) {
-    uint8_t bytes[SCORE_BYTES];
-    score_put(bytes, score + 0.0); /* makes 0 of -0 */
-    elements_put(elements, member, elements_keep(elements, bytes, sizeof bytes), 0);
-}
-
 /* ---- arguments ------------------------------------------------------------------------------- */
 
 /* As strtod does with what stands before the first zero byte: Redis looks no further. */

@@ -86,7 +86,4 @@ enum rd_err zset_pop(struct elements *elements, bool greatest, int64_t count,
 /* Removes it, and counts likewise. */
 enum rd_err zset_remove(struct elements *elements, const struct zset_range *range, uint32_t *out);
 
-/* Puts a member with its score into the set. */
-void zset_put(struct elements *elements, struct resp_slice member, double score);
-
 #endif

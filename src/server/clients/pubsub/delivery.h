@@ -9,7 +9,7 @@
 #ifndef RD_SERVER_CLIENTS_PUBSUB_DELIVERY_H
 #define RD_SERVER_CLIENTS_PUBSUB_DELIVERY_H
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 #include "replication/core/message.h"
 
 struct call;

@@ -3,8 +3,8 @@
 
 #include <assert.h>
 
-#include "exec/table/event_classes.h"
 #include "exec/table/key_events.h"
+#include "exec/types/event_classes.h"
 #include "replication/values/ring/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"

@@ -1,7 +1,7 @@
 /* The hooks of observation.h, and the node's notices. See observers.h. */
 #include "server/clients/pubsub/observers.h"
 
-#include "exec/table/event_classes.h"
+#include "exec/types/event_classes.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"

@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 #include "base/err.h"
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 #include "replication/core/client_op.h"
 #include "resp/slice.h"
 

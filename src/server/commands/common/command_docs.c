@@ -408,7 +408,7 @@ enum rd_err command_markdown(const struct command_table *table, struct buf *out)
         {"server", "The server", ""},
     };
     enum rd_err err = buf_printf(out, "# Commands\n\nMade from the command table, "
-                                      "src/server/commands/*_rows.c. After a change there, run\n"
+                                      "in src/exec/ and src/server/commands/. After a change, run\n"
                                       "`UPDATE_DOCS=1 make check "
                                       "TESTS=tests/unit/server/commands/check_command_table`.\n\n"
                                       "The yardstick is Redis 7.2: replies, arity and error texts "

@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_COMMANDS_COMMON_COMMANDS_H
 #define RD_SERVER_COMMANDS_COMMON_COMMANDS_H
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 
 /* Each runs one call of the command of its name, as call.h says. */
 command_fn cmd_asking;

@@ -11,7 +11,7 @@
 
 #include <stdbool.h>
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 
 /* True if the call is to be such a command, and not a read of replicas. */
 bool owner_read_is_needed(const struct call *call);

@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 
 #include "exec/table/command_table.h"
-#include "exec/types/collection_values.h"
+#include "exec/types/waiting.h"
 #include "replication/node.h"
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"

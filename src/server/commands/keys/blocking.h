@@ -9,7 +9,7 @@
  *                     +--time is up, CLIENT UNBLOCK, the connection has gone--> the end
  *
  * To ask is to send the command to a home of the key, for that key alone, as if it need not wait
- * (value_waiting.c). It also says since when the line's oldest waits, so that the home will tell
+ * (types/waiting.h). It also says since when the line's oldest waits, so that the home will tell
  * this node of new elements (replication/requests/common/awaited.h); it tells the one that has
  * waited longest. Who stands behind others in a line that is covered (wait_lines.h) does not ask at
  * all.
@@ -29,7 +29,7 @@
 
 #include <stdint.h>
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 #include "resp/slice.h"
 
 struct call;

@@ -1,7 +1,7 @@
 /* Commands that read several keys and then compute: MSETNX, BITOP, LCS. Each key is read on its own. */
 #include <stdlib.h>
 
-#include "exec/table/event_classes.h"
+#include "exec/types/event_classes.h"
 #include "exec/types/values.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 
 #include "base/text.h"
-#include "exec/table/event_classes.h"
 #include "exec/table/transaction.h"
+#include "exec/types/event_classes.h"
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/rdb/rdb_string.h"
 #include "exec/types/values.h"

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 
 struct call;
 

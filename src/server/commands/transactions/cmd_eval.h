@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_COMMANDS_TRANSACTIONS_CMD_EVAL_H
 #define RD_SERVER_COMMANDS_TRANSACTIONS_CMD_EVAL_H
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 
 struct call;
 struct transaction;

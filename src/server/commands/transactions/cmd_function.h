@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_COMMANDS_TRANSACTIONS_CMD_FUNCTION_H
 #define RD_SERVER_COMMANDS_TRANSACTIONS_CMD_FUNCTION_H
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 
 /* In a payload of FUNCTION DUMP this byte stands before the code of each library, as in Redis. */
 #define FUNCTION_RDB_LIBRARY 245

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 
 struct call;
 struct transaction;

@@ -7,7 +7,7 @@
 #ifndef RD_SERVER_COMMANDS_TRANSACTIONS_EXEC_STEPS_H
 #define RD_SERVER_COMMANDS_TRANSACTIONS_EXEC_STEPS_H
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 
 struct transaction;
 

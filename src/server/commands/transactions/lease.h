@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 #include "replication/values/ring/database.h"
 
 #define LEASE_US 100000

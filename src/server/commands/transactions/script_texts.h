@@ -8,7 +8,7 @@
 #define RD_SERVER_COMMANDS_TRANSACTIONS_SCRIPT_TEXTS_H
 
 #include "exec/lua/script.h"
-#include "exec/table/command.h"
+#include "exec/types/command.h"
 
 struct call;
 struct transaction;

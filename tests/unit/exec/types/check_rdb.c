@@ -9,13 +9,14 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "exec/types/collection_values.h"
+#include "exec/types/collections.h"
+#include "exec/types/list/list_edit.h"
 #include "exec/types/rdb/rdb_packed.h"
 #include "exec/types/rdb/rdb_stream.h"
 #include "exec/types/rdb/rdb_string.h"
 #include "exec/types/rdb/rdb_types.h"
 #include "exec/types/shown_order.h"
-#include "exec/types/zset/zset_range.h"
+#include "replication/values/elements/zset_member.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
 #include "tools/transfer/rdb_file.h"

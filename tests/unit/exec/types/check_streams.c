@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "exec/commands/stream_rows.h"
 #include "exec/table/command_table.h"
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/rdb/rdb_string.h"
+#include "exec/types/stream/stream_commands.h"
 #include "exec/types/stream/stream_text.h"
 #include "exec/types/value_kind.h"
 #include "replication/values/elements_tree.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exec/table/event_classes.h"
 #include "exec/table/key_events.h"
+#include "exec/types/event_classes.h"
 #include "server/clients/pubsub/observers.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"

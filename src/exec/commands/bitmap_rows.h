@@ -1,9 +1,0 @@
-/* The commands on bitmaps: a part of the table of all commands. */
-#ifndef RD_EXEC_COMMANDS_BITMAP_ROWS_H
-#define RD_EXEC_COMMANDS_BITMAP_ROWS_H
-
-#include "exec/table/command_table.h"
-
-extern const struct command_table bitmap_rows;
-
-#endif

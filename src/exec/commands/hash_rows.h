@@ -1,9 +1,0 @@
-/* The commands on hashes: a part of the table of all commands. */
-#ifndef RD_EXEC_COMMANDS_HASH_ROWS_H
-#define RD_EXEC_COMMANDS_HASH_ROWS_H
-
-#include "exec/table/command_table.h"
-
-extern const struct command_table hash_rows;
-
-#endif

@@ -1,9 +1,0 @@
-/* SORT and SORT_RO: a part of the table of all commands. */
-#ifndef RD_EXEC_COMMANDS_SORT_ROWS_H
-#define RD_EXEC_COMMANDS_SORT_ROWS_H
-
-#include "exec/table/command_table.h"
-
-extern const struct command_table sort_rows;
-
-#endif
