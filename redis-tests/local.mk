@@ -13,6 +13,7 @@ redis_tests_lib_libredistest_a_SOURCES = \
 	redis-tests/lib/cluster.c redis-tests/lib/cluster.h \
 	redis-tests/lib/counters.c redis-tests/lib/counters.h \
 	redis-tests/lib/lab.c redis-tests/lib/lab.h \
+	redis-tests/lib/large_key.c redis-tests/lib/large_key.h \
 	redis-tests/lib/load.c redis-tests/lib/load.h \
 	redis-tests/lib/proc.c redis-tests/lib/proc.h \
 	redis-tests/lib/random_collection.c redis-tests/lib/random_collection.h \
@@ -47,8 +48,20 @@ redis_tests_types_check_differential_random_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/types/check_counters
 redis_tests_types_check_counters_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_whole_keys
-redis_tests_types_check_whole_keys_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_hashes
+redis_tests_types_check_hashes_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/types/check_lists
+redis_tests_types_check_lists_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/types/check_sets
+redis_tests_types_check_sets_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/types/check_sorted_sets
+redis_tests_types_check_sorted_sets_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/types/check_stream_commands
+redis_tests_types_check_stream_commands_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/types/check_collections
 redis_tests_types_check_collections_LDADD = $(REDIS_TEST_LIBS)
@@ -56,8 +69,8 @@ redis_tests_types_check_collections_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/types/check_other_side
 redis_tests_types_check_other_side_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_ordered
-redis_tests_types_check_ordered_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_lists_and_sorted_sets
+redis_tests_types_check_lists_and_sorted_sets_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/types/check_carts
 redis_tests_types_check_carts_LDADD = $(REDIS_TEST_LIBS)
@@ -225,8 +238,8 @@ redis_tests_connections_check_pause_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/connections/check_pipelines
 redis_tests_connections_check_pipelines_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_long_keys
-redis_tests_types_check_long_keys_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_hashes_not_fetched
+redis_tests_types_check_hashes_not_fetched_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/types/check_two_types
 redis_tests_types_check_two_types_LDADD = $(REDIS_TEST_LIBS)
@@ -234,11 +247,11 @@ redis_tests_types_check_two_types_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/commands/check_batches
 redis_tests_commands_check_batches_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_joins
-redis_tests_types_check_joins_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_sets_algebra
+redis_tests_types_check_sets_algebra_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/commands/check_bounds
 redis_tests_commands_check_bounds_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_draws
-redis_tests_types_check_draws_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/types/check_sets_random_members
+redis_tests_types_check_sets_random_members_LDADD = $(REDIS_TEST_LIBS)

@@ -122,7 +122,7 @@ START_TEST(a_cached_read_learns_when_its_field_expires) {
 END_TEST
 
 int main(void) {
-    Suite *suite = suite_create("long keys");
+    Suite *suite = suite_create("hashes_not_fetched");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, wait_and_watch_compare_digests);
     tcase_add_test(own, unequal_copies_are_fetched);

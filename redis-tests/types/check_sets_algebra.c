@@ -106,7 +106,7 @@ START_TEST(the_work_of_a_transaction_adds_up) {
 END_TEST
 
 int main(void) {
-    Suite *suite = suite_create("joins");
+    Suite *suite = suite_create("sets_algebra");
     TCase *group = run_group(suite, start, stop);
     tcase_add_test(group, many_keys_are_joined);
     tcase_add_test(group, too_much_is_refused);

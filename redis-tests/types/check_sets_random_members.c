@@ -144,7 +144,7 @@ START_TEST(each_command_of_a_transaction_draws_anew) {
 END_TEST
 
 int main(void) {
-    Suite *suite = suite_create("draws");
+    Suite *suite = suite_create("sets_random_members");
     TCase *tcase = run_group(suite, start, stop);
     tcase_add_loop_test(tcase, each_member_is_popped_once, 0, 3);
     tcase_add_test(tcase, a_script_pops_until_none_is_left);

@@ -403,7 +403,7 @@ START_TEST(a_script_adds_a_member_and_asks_for_its_rank) {
 END_TEST
 
 int main(void) {
-    Suite *suite = suite_create("ordered");
+    Suite *suite = suite_create("lists_and_sorted_sets");
     TCase *tcase = run_group(suite, NULL, NULL);
     tcase_add_test(tcase, same_replies_as_a_single_node);
     tcase_add_test(tcase, members_that_both_sides_add_are_ranked_once);

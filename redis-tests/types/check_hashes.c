@@ -1,0 +1,35 @@
+/* Commands on hashes. check_collections compares random ones with Redis. */
+#include "redis-tests/lib/large_key.h"
+#include "redis-tests/lib/run.h"
+
+static struct cluster *cluster;
+
+static void start(void) {
+    cluster = large_key_cluster();
+}
+
+static void stop(void) {
+    cluster_free(&cluster);
+}
+
+START_TEST(a_large_hash) {
+    struct client client;
+    const int size = large_key_fill(&client, cluster, "'HSET', KEYS[1], 'f' .. i, i");
+    large_key_copy(&client, size, "HLEN");
+    redisReply *step = redisCommand(client.redis, "HSCAN {t}key 0 COUNT 7 NOVALUES");
+    ck_assert_uint_eq(step->element[1]->elements, 7);
+    freeReplyObject(step);
+    expect(&client, ":10", "HINCRBY {t}key f9 1");
+    expect(&client, "[\"*\", [\"10\"]]", "DYNGET {t}key ELEMENT f9");
+    expect(&client, "[[\"type\", \"hash\", \"element\", \"f8\", \"value\", \"8\", *]]",
+           "DYNSIBLINGS {t}key f8");
+    client_close(&client);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("hashes");
+    TCase *tcase = run_group(suite, start, stop);
+    tcase_add_test(tcase, a_large_hash);
+    return run_tests(suite);
+}
