@@ -1,4 +1,4 @@
-/* DYNCLUSTER REMOVE: a member is told that another one is gone for good. What comes of it: estate.h.
+/* DYNCLUSTER REMOVE: a member is told that another one is gone for good (estate.h).
  * DYNCLUSTER ADOPTED: and that nobody waits for its disk.
  * DYNCLUSTER LEAVE: a member is told to leave (transfer_status.c).
  * DYNCLUSTER JOIN: a fresh node is told whose cluster to join (peers.h, node_places.c).
@@ -57,7 +57,8 @@ static bool accepts_loss(const struct node *node, uint16_t member,
     return false;
 }
 
-/* Whom an operator may say this of; MEMBER_NONE: nobody, as `why` says. `*done`: it was said already. */
+/* Whom an operator may say this of; MEMBER_NONE: nobody, as `why` says. `*done`: it was said
+ * already. */
 static uint16_t find_removable(const struct node *node, struct resp_slice text,
                                const struct client_request *client, bool *done,
                                char why[REPLACE_REASON_BYTES]) {
@@ -85,8 +86,8 @@ static uint16_t find_removable(const struct node *node, struct resp_slice text,
     return may ? member : MEMBER_NONE;
 }
 
-/* All replicas of some partitions are lost with `gone`, unless its disk turns up again: until then its
- * estate counts as a member that is away, so that nothing is forgotten (reap.h). */
+/* All replicas of some partitions are lost with `gone`, unless its disk turns up again: until then
+ * its estate counts as a member that is away, so that nothing is forgotten (reap.h). */
 static enum rd_err await_disk(struct node *node, const struct node_id *gone,
                               const struct node_id *estate) {
     char hex[NODE_ID_HEX + 1];

@@ -1,7 +1,7 @@
 /* Collections with pages (compat/page.h) in the backups of release 0.2.0.
  *
- * The head of such a key and its pages lie in one slot, in no useful order. So a restore of named keys
- * keeps them in memory until the walk has left that slot. */
+ * The head of such a key and its pages lie in one slot, in no useful order. So a restore of named
+ * keys keeps them in memory until the walk has left that slot. */
 #ifndef RD_COMPAT_TOOLS_RESTORE_PAGES_H
 #define RD_COMPAT_TOOLS_RESTORE_PAGES_H
 

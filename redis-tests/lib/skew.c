@@ -1,8 +1,10 @@
 /* Loaded before a server (LD_PRELOAD): its clocks are wrong.
  *
- * SKEW_SECONDS: its wall clock is so far ahead. SKEW_FILE: the same, and more, in a file that the test can change while the server runs: three numbers of 8 bytes, how many ms
- * CLOCK_REALTIME, CLOCK_MONOTONIC and CLOCK_BOOTTIME are ahead of what they were. So a machine that is suspended for a second is a process that is stopped for a second, and whose monotonic
- * clock is a second behind from then on. */
+ * SKEW_SECONDS: its wall clock is so far ahead. SKEW_FILE: the same, and more, in a file that the
+ * test can change while the server runs: three numbers of 8 bytes, how many ms CLOCK_REALTIME,
+ * CLOCK_MONOTONIC and CLOCK_BOOTTIME are ahead of what they were. So a machine that is suspended
+ * for a second is a process that is stopped for a second, and whose monotonic clock is a second
+ * behind from then on. */
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -10,8 +12,6 @@
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
-
-int clock_gettime(clockid_t id, struct timespec *out);
 
 static const volatile int64_t *shown;
 
@@ -37,6 +37,7 @@ static int64_t ahead_ms(clockid_t id) {
     return ms;
 }
 
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): libc's are reserved */
 int clock_gettime(clockid_t id, struct timespec *out) {
     long rc;
     int64_t ms;

@@ -333,7 +333,8 @@ static void begin_command(const struct batch *batch, struct command *command) {
         running->keys[i]->draft->user = batch->current + 1;
 }
 
-/* Gives the command its result, and takes `out->reply`. False: its changes are to be thrown away. */
+/* Gives the command its result, and takes `out->reply`. False: its changes are to be thrown
+ * away. */
 static bool end_command(struct batch *batch, struct command *command, enum rd_err err,
                         struct rmw_output *out) {
     const bool is_too_much = err == RD_ETOOLARGE;
@@ -371,7 +372,8 @@ static void cut_short(struct batch *batch) {
     batch->spoiled = batch->count;
 }
 
-/* Where nodes are missing all commands run in any case, so that one attempt asks for those of all. */
+/* Where nodes are missing all commands run in any case, so that one attempt asks for those of
+ * all. */
 static void run_commands(struct batch *batch) {
     for (batch->current = 0; batch->current < batch->count; batch->current++) {
         struct command *command = batch->commands[batch->current];

@@ -5,8 +5,8 @@
 
 #include "replication/values/elements/elements.h"
 
-/* Adds `value` at an end, borrowed like that of elements_put. Errors: RD_ENOMEM; RD_ECORRUPT: the elements
- * there have names that are no positions. */
+/* Adds `value` at an end, borrowed like that of elements_put. Errors: RD_ENOMEM; RD_ECORRUPT: the
+ * elements there have names that are no positions. */
 enum rd_err list_push(struct elements *elements, bool left, struct resp_slice value);
 
 /* The same between the elements with the indexes `at` - 1 and `at`. */

@@ -23,8 +23,8 @@ static inline bool rdb_version_is_read(uint64_t version) {
 /* Appends the payload of a string. It is never compressed. Error: RD_ENOMEM. */
 enum rd_err rdb_dump(const void *bytes, size_t len, struct buf *out);
 
-/* Reads a payload into a new blob of at most `max_bytes`. Errors: RD_ECORRUPT (version or checksum), RD_EPROTO (no string, or a damaged one),
- * RD_ETOOLARGE (it is longer), RD_ENOMEM. */
+/* Reads a payload into a new blob of at most `max_bytes`. Errors: RD_ECORRUPT (version or
+ * checksum), RD_EPROTO (no string, or a damaged one), RD_ETOOLARGE (it is longer), RD_ENOMEM. */
 enum rd_err rdb_restore(const void *payload, size_t len, uint64_t max_bytes, struct blob **out);
 
 /* ---- pieces ---------------------------------------------------------------------------------- */

@@ -1,5 +1,5 @@
-/* Commands whose row names a function on one value (value.h): those that read run it here, those that change send it to a home
- * of the key. */
+/* Commands whose row names a function on one value (value.h): those that read run it here, those
+ * that change send it to a home of the key. */
 #include "server/commands/common/cmd_value.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
-/* Remarks on commands. Compared with Redis itself by redis-tests/compare_with_redis.py: each command of a redis-server must be in the table or here.
- */
+/* Remarks on commands. Compared with Redis itself by redis-tests/compare_with_redis.py: each
+ * command of a redis-server must be in the table or here. */
 #include "server/commands/common/command_notes.h"
 
 #include "base/text.h"

@@ -92,7 +92,7 @@ static void expect_refusal(uint64_t link, const char *text) {
     ck_assert_uint_eq(peers_reachable_count(&rig.node->peers), 0);
 }
 
-/* ---- what de37ad4 says and takes --------------------------------------------------------------- */
+/* ---- what de37ad4 says and takes ------------------------------------------------------------- */
 
 START_TEST(recorded_frames_are_read) {
     static const struct {
@@ -121,7 +121,7 @@ START_TEST(recorded_frames_are_read) {
 }
 END_TEST
 
-/* ---- the newest that both know ----------------------------------------------------------------- */
+/* ---- the newest that both know --------------------------------------------------------------- */
 
 START_TEST(a_link_speaks_the_newest_that_both_know) {
     static const uint64_t newest[] = {NODE_PROTOCOL_OLDEST, 1000};
@@ -221,7 +221,7 @@ START_TEST(a_fresh_node_founds_no_cluster_beside_an_old_one) {
 }
 END_TEST
 
-/* ---- somebody in between ------------------------------------------------------------------------ */
+/* ---- somebody in between --------------------------------------------------------------------- */
 
 /* The proofs cover what the greetings name: one that was raised or lowered does not hold. */
 START_TEST(proofs_cover_the_versions) {
@@ -233,7 +233,7 @@ START_TEST(proofs_cover_the_versions) {
 }
 END_TEST
 
-/* ---- fields that nobody knows yet ---------------------------------------------------------------- */
+/* ---- fields that nobody knows yet ------------------------------------------------------------ */
 
 START_TEST(unknown_fields_are_passed_over) {
     const struct resp_slice argv[] = {rig_slice("PING"), rig_slice("what may this be")};
