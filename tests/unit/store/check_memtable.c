@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "compat/old_format.h"
 #include "store/common/row.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
