@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "replication/requests/requests.h"
 
-#define PATIENCE_US 10000000 /* of a client */
+#define PATIENCE_US 10000000 /* of a client, beyond what requests and takeovers may take */
 
 struct strict_asker {
     struct strict_asker *next;
@@ -58,10 +58,11 @@ static bool mark(struct coordinator *co, const struct strict_asker *asker) {
 static bool serve(const struct strict_switch *change, const struct strict_asker *asker) {
     struct coordinator *co = change->co;
     const struct strictness *strictness = &co->core->strictness;
-    const uint64_t waited_us = co->core->now.mono_us - asker->since_us;
+    const uint64_t timeout_us = (uint64_t)co->core->conf.request_timeout_ms * 1000;
+    const bool is_late = co->core->now.mono_us - asker->since_us >= PATIENCE_US + 2 * timeout_us;
     if (co->birth->state != BIRTH_BORN) {
         birth_want(co->birth);
-        return waited_us >= PATIENCE_US && refuse(co, asker, RD_ECLUSTERDOWN, REQUEST_NOT_FOUNDED);
+        return is_late && refuse(co, asker, RD_ECLUSTERDOWN, REQUEST_NOT_FOUNDED);
     }
     if (database_set_has(&strictness->strict, asker->database)) {
         const struct client_request probe = {.tag = asker->tag, .op = CLIENT_STRICT};
@@ -70,7 +71,7 @@ static bool serve(const struct strict_switch *change, const struct strict_asker 
     }
     if (!database_set_has(&strictness->marked, asker->database))
         return mark(co, asker);
-    return waited_us >= PATIENCE_US &&
+    return is_late &&
            refuse(co, asker, RD_EUNKNOWN,
                   "the database becomes strict as soon as all members are online and have "
                   "delivered their hints; until then it serves nothing");
