@@ -7,6 +7,7 @@
  * that needs higher floors:
  *
  *     ring/     recognizes the keys of release 0.1.0 that look like those of a database
+ *     sqlite/   lets the views of the sqlite engine show the elements of pages
  *     server/   renames these at the start
  *     owner/    moves the elements of pages into the tree of their key
  *     tools/    restores collections with pages from a backup */

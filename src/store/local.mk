@@ -81,7 +81,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/sqlite_engine/sqlite_bind.c \
 	src/store/sqlite_engine/sqlite_node.c \
 	src/store/sqlite_engine/sqlite_rows.c src/store/sqlite_engine/sqlite_rows.h \
-	src/store/sqlite_engine/sqlite_schema.h \
+	src/store/sqlite_engine/sqlite_schema.h compat/sqlite/old_schema.h \
 	src/store/sqlite_engine/sqlite_shown.c src/store/sqlite_engine/sqlite_shown.h \
 	src/store/sqlite_engine/sqlite_survey.c src/store/sqlite_engine/sqlite_survey.h \
 	src/store/sqlite_engine/sqlite_synced.c src/store/sqlite_engine/sqlite_synced.h \

@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "compat/compat.h"
+#include "compat/sqlite/old_schema.h"
 #include "replication/core/store_port.h"
 #include "replication/values/stream/stream.h"
 #include "replication/version/bytes.h"
@@ -188,10 +189,10 @@ static enum rd_err write_branch(struct shown_tables *tables, const struct shown 
                                                        buf_len(text), SQLITE_STATIC, SQLITE_UTF8));
 }
 
-/* The view `elements` looks for the pages of those keys that have a row with this reserved name
- * (SCHEMA_RESERVED). The next write_elements drops it. */
+/* The view `elements` looks for the pages of those keys that have this row. The next
+ * write_elements drops it. */
 static enum rd_err mark_anchors(struct shown_tables *tables) {
-    static const uint8_t name[] = "\xff\xff\0redynamo\0\xfe\x01\xfd\x02";
+    static const uint8_t name[] = OLD_SCHEMA_ANCHOR;
     sqlite3_stmt *put = tables->stmts[SHOWN_PUT_ELEMENT];
     const struct element element = {.name = {name, sizeof name - 1}};
     sqlite3_bind_null(put, 3);

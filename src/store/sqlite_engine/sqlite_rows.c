@@ -88,8 +88,7 @@ static char *sql_of(enum store_space space, int statement) {
 /* Runs `sql` if the database was made by a release without trees, and has not been upgraded. */
 static enum rd_err run_if_old(sqlite3 *db, const char *sql) {
     sqlite3_int64 count = 0;
-    const enum rd_err err = sqlite_file_number(
-        db, "SELECT count(*) FROM main.sqlite_master WHERE name = 'branch_rows'", &count);
+    const enum rd_err err = sqlite_file_number(db, OLD_SCHEMA_COUNT_TREES, &count);
     return err != RD_OK || count > 0 ? err : sqlite_file_run(db, sql);
 }
 

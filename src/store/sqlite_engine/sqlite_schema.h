@@ -4,6 +4,8 @@
 #ifndef RD_STORE_SQLITE_ENGINE_SQLITE_SCHEMA_H
 #define RD_STORE_SQLITE_ENGINE_SQLITE_SCHEMA_H
 
+#include "compat/sqlite/old_schema.h"
+
 /* clang-format off */
 
 /* One table for each enum store_space. Long columns come last: rows are read from the start. */
@@ -20,12 +22,6 @@
 #define SCHEMA_TIME(ms) "strftime('%Y-%m-%d %H:%M:%f', " ms " / 1000.0, 'unixepoch')"
 #define SCHEMA_ALIVE(ms) "(" ms " IS NULL OR " ms " >= (julianday('now') - 2440587.5) * 86400000)"
 
-/* The stored key that a page belongs to (compat/page_key.h), and whether an element is one
- * that the server keeps for itself. */
-#define SCHEMA_OWNER(name) "substr(" #name ", 28)"
-#define SCHEMA_RESERVED(sort)                                                                      \
-    #sort " BETWEEN x'ffff00726564796e616d6f00fe01fd02' AND x'ffff00726564796e616d6f00fe01fd02ff'"
-
 #define SCHEMA_TABLES                                                                              \
     SCHEMA_SPACE("", "objects",                                                                    \
         "  db INTEGER, shown_key, -- NULL: the key is name, as text\n"                             \
@@ -33,7 +29,7 @@
         "  expires_ms INTEGER, siblings INTEGER,\n")                                               \
     SCHEMA_SPACE("", "hints", "") SCHEMA_SPACE("", "meta", "") SCHEMA_SPACE("", "leaves", "")      \
     "CREATE INDEX objects_due ON objects (due_ms, place, name, sub) WHERE due_ms IS NOT NULL;\n"   \
-    "CREATE INDEX objects_pages ON objects (" SCHEMA_OWNER(name) ") WHERE db = 16383;\n"           \
+    OLD_SCHEMA_PAGE_INDEX                                                                          \
     "CREATE TABLE element_rows (\n"                                                                \
     "  object INTEGER, sort BLOB, checksum INTEGER, expires_ms INTEGER, element, value,\n"         \
     "  PRIMARY KEY (object, sort)) WITHOUT ROWID;\n"                                               \
@@ -86,16 +82,11 @@
     "  SELECT db, key, type, sort, element, e.value AS value,\n"                                   \
     "  " SCHEMA_TIME("expires_ms") " AS expires\n"                                                 \
     "  FROM keys CROSS JOIN element_rows e ON object = id\n"                                       \
-    "  WHERE " SCHEMA_ALIVE("expires_ms") " AND NOT " SCHEMA_RESERVED(sort) "\n"                   \
+    "  WHERE " SCHEMA_ALIVE("expires_ms") " AND NOT " OLD_SCHEMA_IS_ANCHOR(sort) "\n"              \
     "  UNION ALL SELECT db, key, type, sort, element, e.value,\n"                                  \
     "  " SCHEMA_TIME("expires_ms") " FROM " SCHEMA_NODE_ELEMENTS                                   \
     "  WHERE " SCHEMA_ALIVE("expires_ms") " AND type = " SCHEMA_TYPE(sort) "\n"                    \
-    "  UNION ALL SELECT k.db, key, k.type, e.sort, element, e.value, NULL\n"                       \
-    "  FROM keys k CROSS JOIN objects o ON o.id = k.id\n"                                          \
-    "  CROSS JOIN objects p ON p.db = 16383 AND " SCHEMA_OWNER(p.name) " = +o.name\n"              \
-    "  CROSS JOIN element_rows e ON e.object = p.id\n"                                             \
-    "  WHERE p.type = k.type AND NOT " SCHEMA_RESERVED(e.sort) " AND EXISTS (\n"                   \
-    "    SELECT 1 FROM element_rows a WHERE a.object = k.id AND " SCHEMA_RESERVED(a.sort) "));\n"  \
+    OLD_SCHEMA_PAGE_ELEMENTS ");\n"                                                                \
     "CREATE VIEW conflicts AS SELECT\n"                                                            \
     "  db, key, s.element AS element, coalesce(k.value, e.value) AS value,\n"                      \
     "  s.type AS sibling_type, s.value AS sibling,\n"                                              \
@@ -114,13 +105,8 @@
     "    WHERE type = 'hash' AND expires IS NOT NULL)\n"                                           \
     "  ORDER BY expires;\n"
 
-/* What a database of a release without trees gets when it comes to LEVEL_TREES. Before that each
- * connection has empty temporary tables, so that its statements can be prepared. */
-#define SCHEMA_UPGRADE                                                                             \
-    "DROP TABLE temp.nodes; DROP TABLE temp.dropped; DROP TABLE temp.branch_rows;\n"               \
-    "DROP VIEW IF EXISTS expiring; DROP VIEW IF EXISTS conflicts;\n"                               \
-    "DROP VIEW IF EXISTS elements; DROP VIEW IF EXISTS keys;\n"                                    \
-    SCHEMA_TREE_TABLES("") SCHEMA_VIEWS
+/* What a database of a release without trees gets when it comes to LEVEL_TREES. */
+#define SCHEMA_UPGRADE OLD_SCHEMA_DROP SCHEMA_TREE_TABLES("") SCHEMA_VIEWS
 
 /* clang-format on */
 
