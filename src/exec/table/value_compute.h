@@ -9,7 +9,7 @@
 /* The function of a command on what a key holds: its row's, or one that says WRONGTYPE. */
 value_fn *command_value(const struct command *row, const struct elements *elements);
 
-/* As rmw_fn (rmw_port.h). Appends the command's keyspace events to `events`, unless that is NULL. */
+/* As rmw_fn (rmw_port.h). Appends its keyspace events to `events`, unless that is NULL. */
 enum rd_err value_compute(const struct transaction_tools *tools, const struct rmw_input *in,
                           struct rmw_output *out, struct buf *events);
 
