@@ -396,6 +396,7 @@ struct replica_join {
     bool is_in_step; /* it is never left to a job */
     bool awaits_pull;
     uint8_t tried;
+    uint8_t jobs; /* that have been started for it */
     uint64_t sender_pull;
 };
 

@@ -6,6 +6,9 @@
 #include "replication/replica/trees/node_meter.h"
 #include "replication/values/object_elements.h"
 
+/* For one object. Other writes of its key may spoil each of them, or take its place. */
+#define MOST_JOBS 4
+
 void entry_trees_end_join(struct entry_trees *trees) {
     struct long_join *join = trees->long_join;
     trees->long_join = NULL;
@@ -92,7 +95,7 @@ bool replica_awaits_join(const struct replica_entry *entry) {
 /* An entry has one at a time. Errors: RD_EAGAIN: one runs; as of long_join_start. */
 static enum rd_err join_in_background(struct replica *replica, struct replica_entry *entry,
                                       const struct join_operands *operands,
-                                      const struct replica_join *join) {
+                                      struct replica_join *join) {
     struct entry_trees *trees = entry_trees_open(replica, entry);
     if (trees == NULL)
         return RD_ENOMEM;
@@ -104,6 +107,7 @@ static enum rd_err join_in_background(struct replica *replica, struct replica_en
     }
     entry_trees_list(trees);
     entry_trees_end_join(trees);
+    join->is_in_step = ++join->jobs == MOST_JOBS;
     const enum rd_err err = long_join_start(replica, entry, operands, &trees->long_join);
     return err != RD_OK ? err : RD_EAGAIN;
 }
@@ -128,7 +132,7 @@ static enum rd_err join_in_step(struct replica *replica, struct replica_entry *e
 
 /* A join is long by the length of its delta, or by the nodes that it turns out to read. */
 static enum rd_err join_by(struct replica *replica, struct replica_entry *entry,
-                           const struct join_operands *operands, const struct replica_join *join,
+                           const struct join_operands *operands, struct replica_join *join,
                            struct replica_joined *out) {
     struct long_join *started = entry->trees != NULL ? entry->trees->long_join : NULL;
     const bool has_job = started != NULL && long_join_is_of(started, operands->sent);

@@ -360,6 +360,28 @@ static void tell_join_on_a_join(struct cluster *model) {
         change_row_between_joins(model, runs * RUN_MS + RUN_MS / 2);
 }
 
+/* Without an owner, n1 and n2 each send n3 a transaction with long changes of the same keys. */
+static void tell_transactions_share_a_job(struct cluster *model) {
+    struct world_conf conf = conf_for(model, RUN_MS);
+    conf.nodes = HOMES;
+    conf.node.r = conf.node.w = 1;
+    conf.node.has_no_owners = true;
+    struct tree_stage s = tree_begin_with(&conf, FILL);
+    tree_run(&s, 1, "HSET {$k}2 " TREE_PAIRS("0"));
+    cluster_cut(s.c, 1, 2);
+    for (unsigned node = 1; node <= 2; node++) {
+        cluster_keep(s.c, node, 3, WIRE_TOGETHER, UINT32_MAX);
+        shown_run(s.c, node, s.key, "HSET $k x %0*u\nHSET {$k}2 x %0*u", LONG_VALUE, node,
+                  LONG_VALUE, node);
+    }
+    const uint64_t before = runs_at(&s, 3);
+    cluster_expect_true(s.c, cluster_release(s.c) == 2, "both are on their way");
+    cluster_elapse_ms(s.c, 500 * RUN_MS);
+    const uint64_t runs = runs_at(&s, 3) - before;
+    cluster_expect_true(s.c, runs >= 2 && runs < 100, "n3's joins are jobs, and end");
+    tree_end(&s, NULL);
+}
+
 /* n3 cannot store the result of its job, and is sent the same delta again. */
 static void tell_commit_fails_after_join(struct cluster *model) {
     struct tree_stage s = begin(model, RUN_MS);
@@ -411,6 +433,8 @@ static const struct scenario scenarios[] = {
      tell_two_long_joins},
     {"join_on_a_join", "two long joins of one key do not replace each other without end", 0,
      tell_join_on_a_join},
+    {"transactions_share_a_job", "nor do those of two transactions", 0,
+     tell_transactions_share_a_job},
     {"commit_fails_after_a_join", "the result of a job is not stored on a row that was read again",
      0, tell_commit_fails_after_join},
 };
