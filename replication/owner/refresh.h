@@ -1,8 +1,8 @@
 /* Writes that go around the owner of a whole database: DYNSET, DYNDEL and FLUSHDB.
  *
  * An owner trusts its rows there, and may be the one replica that such a write has missed. So its
- * client is answered only when the owner has been told to compare its rows again. If no owner can
- * be told, the next one does that anyway. */
+ * client is answered only when the owner has been told to compare its rows again. If there is no
+ * owner, the next one does that anyway. */
 #ifndef RD_REPLICATION_OWNER_REFRESH_H
 #define RD_REPLICATION_OWNER_REFRESH_H
 

@@ -229,7 +229,25 @@ static void release_impatient(struct owners *owners, struct partition *partition
     }
 }
 
-static void go_unfenced(struct owners *owners, struct partition *partition) {
+static unsigned count_in_reach(const struct owners *owners, const struct homes *homes) {
+    unsigned count = 0;
+    for (uint8_t place = 0; place < homes->count; place++)
+        count += !liveness_is_lost(&owners->liveness, homes->members[place]);
+    return count;
+}
+
+/* If a majority knows of no owner there is none to tell. Otherwise one may be out of reach. */
+static void skip_refresh(struct owners *owners, const struct homes *homes,
+                         struct command *command) {
+    if (partition_has_log(owners, homes) && count_in_reach(owners, homes) < homes->majority)
+        command_fail(command, RD_ENOQUORUM, "the owner cannot be reached");
+    else
+        command_decide(command, VERDICT_DONE, RD_OK);
+    sender_finish(owners, command);
+}
+
+static void go_unfenced(struct owners *owners, struct partition *partition,
+                        const struct homes *homes) {
     struct route *route = &partition->route;
     for (struct command *read = route->sent, *next; read != NULL; read = next) {
         next = read->sending.next;
@@ -242,8 +260,7 @@ static void go_unfenced(struct owners *owners, struct partition *partition) {
             command->sending.started_us = 0;
             sender_move(owners, command, COMMAND_HELD);
         } else if (command->task == TASK_REFRESH) {
-            command_decide(command, VERDICT_DONE, RD_OK);
-            sender_finish(owners, command);
+            skip_refresh(owners, homes, command);
         } else if (stays_here(owners, command)) {
             run_here(owners, partition, command);
         } else {
@@ -255,9 +272,7 @@ static void go_unfenced(struct owners *owners, struct partition *partition) {
 /* With a majority in reach they wait: an owner is on its way. */
 static void refuse_without_majority(struct owners *owners, struct partition *partition,
                                     const struct homes *homes) {
-    unsigned count = 0;
-    for (uint8_t place = 0; place < homes->count; place++)
-        count += !liveness_is_lost(&owners->liveness, homes->members[place]);
+    const unsigned count = count_in_reach(owners, homes);
     while (count < homes->majority && partition->route.ready != NULL &&
            partition->route.ready->sending.predecessor == NULL) {
         command_fail(partition->route.ready, RD_ENOQUORUM,
@@ -322,7 +337,7 @@ static void find_owner(struct owners *owners, struct partition *partition,
         if (!has_hope(owners, route, homes) && homes->is_strict)
             refuse_without_majority(owners, partition, homes);
         else if (!has_hope(owners, route, homes))
-            go_unfenced(owners, partition);
+            go_unfenced(owners, partition, homes);
         return;
     }
     const uint16_t member = homes->members[place];
@@ -377,7 +392,7 @@ void route_advance(struct owners *owners, struct partition *partition, const str
     else if (!route->is_valid && partition_has_log(owners, homes))
         find_owner(owners, partition, homes);
     else if (!route->is_valid)
-        go_unfenced(owners, partition);
+        go_unfenced(owners, partition, homes);
 }
 
 /* This node is the owner, and its followers do not answer. What it has not computed can still be

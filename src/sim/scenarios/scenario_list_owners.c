@@ -57,6 +57,8 @@ static const struct scenario scenarios[] = {
      scenario_lost_dots_not_burnt},
     {"set_behind_the_owners_back", "a SET does not wait for the owner, which finds it later", 0,
      scenario_set_behind_the_owners_back},
+    {"owner_cannot_be_told", "a DYNSET that the owner may miss is not acknowledged", 0,
+     scenario_owner_cannot_be_told},
     {"set_misses_the_overlay", "a SET beats the open entry of its own node", 0,
      scenario_set_misses_the_overlay},
     {"owner_shares_its_actor", "a plain write and an open entry have different dots", 0,

@@ -1,5 +1,5 @@
-/* Scenarios: plain SETs in the spread database 0, which go around the owner. The nodes are called
- * as in stage.h. */
+/* Scenarios: writes that go around the owner, such as plain SETs in the spread database 0. The
+ * nodes are called as in stage.h. */
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/stage.h"
 
@@ -22,6 +22,30 @@ void scenario_set_behind_the_owners_back(struct cluster *model) {
     stage_thaw(&s);
     stage_ask(&s, s.a, "APPEND {k}x +", "4");
     stage_end(&s, "new+ 0", NULL);
+}
+
+/* In a whole database D reaches only C, which has lost the owner A and takes B for silent.
+ * B and C store D's DYNSET all the same. */
+void scenario_owner_cannot_be_told(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, true);
+    struct stage s = stage_begin(&conf);
+    struct cluster *c = s.cluster;
+    cluster_cut(c, s.d, s.a);
+    cluster_cut(c, s.d, s.b);
+    cluster_cut(c, s.d, s.e);
+    cluster_cut(c, s.c, s.a);
+    cluster_cut(c, s.c, s.e);
+    cluster_silence(c, s.c, s.b);
+    (void)stage_send(&s, s.c, "GET {k}y");
+    for (unsigned i = 0; i < 15; i++) {
+        stage_ask(&s, s.a, "GET {k}y", "0");
+        cluster_elapse_ms(c, 100);
+    }
+    cluster_lose(c, s.b, s.c, WIRE_PROBE_ANSWER, UINT32_MAX);
+    cluster_heal(c, s.b, s.c);
+    cluster_expect_outcome(c, cluster_dynset_later(c, s.d, "{k}x", "new", NULL), RD_EUNKNOWN);
+    stage_ask(&s, s.a, "APPEND {k}x +", "2"); /* A has missed it indeed */
+    cluster_stop(&s.cluster);
 }
 
 /* From some moment of an APPEND on the frames of A's log are held up. */
