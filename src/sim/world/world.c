@@ -381,7 +381,7 @@ uint64_t world_answer_us(const struct world *world, const struct op *op) {
     uint64_t more_us = op->kind == CLIENT_REPLACE || op->kind == CLIENT_JOIN
                            ? (uint64_t)world->conf.node.failure_timeout_ms * 1000
                            : 0;
-    more_us += op->kind == CLIENT_STRICT ? STRICT_PATIENCE_US : 0;
+    more_us += op->kind == CLIENT_STRICT ? STRICT_PATIENCE_US + 2 * world->conf.answer_us : 0;
     return world->conf.answer_us * (looks ? SCAN_LOCATE_TIMEOUTS + 1 : 1) + more_us +
            slow_disks_us(world, op);
 }
