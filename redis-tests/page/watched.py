@@ -44,9 +44,11 @@ class Watched(Nodes):
         self.folders.append(own)
         self.ports.append(claim_port(self.claims))
         self.web_ports.append(claim_port(self.claims))
+        peer_port = claim_port(self.claims)
         (own / "redynamo.conf").write_text(
             f'{(self.folders[0] / "redynamo.conf").read_text()}port {self.ports[-1]}\n'
-            f"cluster-port {claim_port(self.claims)}\nmetrics-port {self.web_ports[-1]}\n"
+            f"cluster-port {peer_port}\ncluster-announce-bus-port {peer_port}\n"
+            f"metrics-port {self.web_ports[-1]}\n"
             f'dir "{own}"\nlogfile "{own}/log"\n')
         self.start(len(self.folders) - 1)
 
