@@ -248,6 +248,7 @@ static void count_notice(struct world_notices *counts, const struct notice *noti
 static void begin_job(struct world *world, uint32_t i, struct background_job *job) {
     struct machine *machine = &world->machines[i];
     machine->job = job;
+    machine->job_began_us = world->now_us;
     queue_push(&world->queue, &(struct sim_event){.at_us = world->now_us + world->conf.job_us,
                                                   .kind = WORLD_JOB,
                                                   .node = i,
@@ -582,6 +583,11 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
 
 void machine_run_job(struct world *world, uint32_t i) {
     struct machine *machine = &world->machines[i];
+    const uint64_t took_us = world->now_us - machine->job_began_us;
+    if (took_us > world->conf.node.request_timeout_ms * UINT64_C(1000) / 8) {
+        /* a long job moves deadlines, also one that a pause has made long */
+        world->slow_until_us = most(world->slow_until_us, world->now_us + took_us);
+    }
     machine->job_runs++;
     machine->job->run(machine->job, compute, machine);
     machine_step(world, i, &(struct event){.kind = EV_BACKGROUND_DONE});
