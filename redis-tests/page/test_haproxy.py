@@ -85,7 +85,7 @@ class HAProxyTest(unittest.TestCase):
         with self.connect(self.nodes.ports[1]) as second:
             second.config_set("write-quorum", "3")
             wait_for(lambda: second.info("clients")["connected_clients"] == 1, "HAProxy to disconnect")
-        self.assertEqual(self.writers(), {self.nodes.ports[0]})
+        wait_for(lambda: self.writers() == {self.nodes.ports[0]}, "writes at the first alone")
 
     def test_without_a_ready_node_clients_get_the_error_of_a_node(self) -> None:
         self.nodes.kill(1)
