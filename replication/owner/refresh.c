@@ -38,6 +38,7 @@ static void tell_owner(struct owners *owners, struct refresh *refresh, struct bl
     command->r = command->w = 1;
     command->sending.from = part_requester(PART_REFRESH, refresh);
     command->sending.is_counted = true;
+    command->sending.needs_owner = refresh->reply->stand_ins == 0;
     refresh->last_slot = slot;
     refresh->open++;
     sender_submit(owners, command);
@@ -55,12 +56,11 @@ bool refresh_delays_reply(struct owners *owners, const struct request *request,
     if (refresh == NULL)
         return false;
     const uint32_t w = is_write && request->order.w != 0 ? request->order.w : owners->core->conf.w;
-    *refresh =
-        (struct refresh){.from = request->from,
-                         .reply = reply,
-                         .started_us = request->started_us,
-                         .must_be_seen = 2 * w > owners->core->conf.n && reply->stand_ins == 0,
-                         .last_slot = SLOT_COUNT};
+    *refresh = (struct refresh){.from = request->from,
+                                .reply = reply,
+                                .started_us = request->started_us,
+                                .must_be_seen = 2 * w > owners->core->conf.n,
+                                .last_slot = SLOT_COUNT};
     if (is_write)
         tell_owner(owners, refresh, request->key);
     for (uint32_t i = 0; flush != NULL && i < flush->count; i++)

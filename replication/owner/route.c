@@ -239,7 +239,8 @@ static unsigned count_in_reach(const struct owners *owners, const struct homes *
 /* If a majority knows of no owner there is none to tell. Otherwise one may be out of reach. */
 static void skip_refresh(struct owners *owners, const struct homes *homes,
                          struct command *command) {
-    if (partition_has_log(owners, homes) && count_in_reach(owners, homes) < homes->majority)
+    if (command->sending.needs_owner && partition_has_log(owners, homes) &&
+        count_in_reach(owners, homes) < homes->majority)
         command_fail(command, RD_ENOQUORUM, "the owner cannot be reached");
     else
         command_decide(command, VERDICT_DONE, RD_OK);
