@@ -49,7 +49,8 @@ uint64_t new_object_writer(const struct core *core, const struct replica_entry *
  * the SET is to be the newer, or the next read-modify-write might go on from the wrong one. A value
  * that a SET left half-written longer ago still loses to it. */
 static uint64_t new_stamp(struct core *core, const struct change *change, uint64_t newest) {
-    uint64_t early_us = (uint64_t)core->conf.request_timeout_ms * 1000 + change->age_us;
+    uint64_t early_us =
+        (change->is_blind ? 0 : (uint64_t)core->conf.request_timeout_ms * 1000) + change->age_us;
     if (!change->computed && newest < HLC_MAX_STAMP - PLAIN_LEAD)
         hlc_seen(&core->hlc, newest + PLAIN_LEAD);
     uint64_t stamp = hlc_next(&core->hlc, core->now.wall_us);

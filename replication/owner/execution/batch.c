@@ -242,6 +242,7 @@ static void compute_put(const struct batch *batch, struct command *command, stru
                                       .value = blob_ref(command->order),
                                       .expires_ms = command->expires_ms};
     command->result.existed = draft_exists(draft);
+    draft->has_put |= command->order != NULL;
     rmw_place_change(&draft->place, &update, core_of(batch)->now.wall_us / 1000);
 }
 

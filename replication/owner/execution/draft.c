@@ -378,6 +378,7 @@ static enum rd_err change_object(const struct draft *draft, const struct draft_m
         .hint = key != NULL && key->is_hint ? key->row : NULL,
         .actor = setting->actor,
         .computed = true,
+        .is_blind = draft->has_put,
         .logged = making->is_logged,
         .behind_stamp = draft->after_stamp,
         .age_us = making->age_us};

@@ -53,6 +53,7 @@ struct draft {
     uint64_t after_stamp;                     /* its stamp is to come after this one */
     uint32_t user;     /* 1 + the place in the batch of the last command that has had it */
     bool is_counter;   /* `basis` has the parts or floors of a string (counter.h) */
+    bool has_put;      /* a plain SET has replaced what was read */
     bool has_changed;  /* by a command before the one that runs */
     bool is_relied_on; /* a command that means to write has looked at it */
     bool writes;       /* it has a new object */

@@ -516,6 +516,7 @@ void scenario_restart_keeps_its_vote(struct cluster *model);
 void scenario_old_log_after_restarts(struct cluster *model);
 void scenario_lost_dots_not_burnt(struct cluster *model);
 void scenario_set_behind_the_owners_back(struct cluster *model);
+void scenario_later_set_wins(struct cluster *model);
 void scenario_owner_cannot_be_told(struct cluster *model);
 void scenario_set_misses_the_overlay(struct cluster *model);
 void scenario_owner_shares_its_actor(struct cluster *model);

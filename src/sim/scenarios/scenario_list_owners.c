@@ -59,6 +59,8 @@ static const struct scenario scenarios[] = {
      scenario_set_behind_the_owners_back},
     {"owner_cannot_be_told", "a DYNSET that the owner may miss is not acknowledged", 0,
      scenario_owner_cannot_be_told},
+    {"later_set_wins", "a SET is not backdated, since it has read nothing", 0,
+     scenario_later_set_wins},
     {"set_misses_the_overlay", "a SET beats the open entry of its own node", 0,
      scenario_set_misses_the_overlay},
     {"owner_shares_its_actor", "a plain write and an open entry have different dots", 0,

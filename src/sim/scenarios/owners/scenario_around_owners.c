@@ -48,6 +48,21 @@ void scenario_owner_cannot_be_told(struct cluster *model) {
     cluster_stop(&s.cluster);
 }
 
+/* In a whole database C is cut off, and takes a SET a moment after A has taken a DYNSET. */
+void scenario_later_set_wins(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, true);
+    struct stage s = stage_begin(&conf);
+    struct cluster *c = s.cluster;
+    cluster_isolate(c, s.c);
+    cluster_elapse_ms(c, 3000);
+    cluster_dynset(c, s.a, "{k}x", "early", NULL);
+    cluster_elapse_ms(c, 50);
+    struct op *set = cluster_set_later(c, s.c, "{k}x", "late");
+    set->w = 1;
+    cluster_expect_outcome(c, set, RD_OK);
+    stage_end(&s, "late 0", NULL);
+}
+
 /* From some moment of an APPEND on the frames of A's log are held up. */
 static struct op *hold_append(struct stage *s, uint64_t after_ms) {
     struct op *append = stage_send(s, s->a, "APPEND {k}x +");
