@@ -126,6 +126,30 @@ START_TEST(only_strict_databases_need_a_majority) {
 }
 END_TEST
 
+START_TEST(a_majority_is_enough_whatever_quorum_is_asked_for) {
+    static const struct exchange steps[] = {{"DYNGET key R 3", "[\"*\", [\"2\"]]"},
+                                            {"DYNQUORUM R 3 W 3", "*"},
+                                            {"GET key", "\"2\""},
+                                            {"DBSIZE", ":1"},
+                                            {"KEYS *", "[\"key\"]"},
+                                            {"WATCH key", "+OK"},
+                                            {"MULTI", "+OK"},
+                                            {"INCR key", "+QUEUED"},
+                                            {"EXEC", "[:3]"},
+                                            {"FLUSHDB", "+OK"}};
+    struct cluster *c = cluster_start(3, STRICT "read-quorum 3\nwrite-quorum 3\n");
+    struct client client;
+    open_in(&client, &c->nodes[0], 1);
+    expect_soon(&client, "+OK", "SET key 1");
+    wait_for_votes(c);
+    node_stop(&c->nodes[2]);
+    expect_soon(&client, "+OK", "SET key 2");
+    PLAY(&client, steps);
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
 /* ---- commands -------------------------------------------------------------------------------- */
 
 static struct cluster *shared;
@@ -368,6 +392,7 @@ int main(void) {
     tcase_add_test(own, wrong_directives_are_refused);
     tcase_add_test(own, an_empty_database_becomes_strict);
     tcase_add_test(own, only_strict_databases_need_a_majority);
+    tcase_add_test(own, a_majority_is_enough_whatever_quorum_is_asked_for);
     tcase_add_test(own, backups_are_restored);
     tcase_add_test(own, force_and_adoption_say_what_they_risk);
     TCase *commands = run_group(suite, start_shared, stop_shared);

@@ -77,7 +77,7 @@ void barrier_read(struct owners *owners, const struct client_request *client, ui
     barrier->since_us = owners_now_us(owners);
     barrier->client = *client;
     barrier->client.key = barrier->key != NULL ? barrier->key->bytes : NULL;
-    barrier->client.r = (uint32_t)most(client->r, node_conf_majority(&owners->core->conf));
+    barrier->client.r = node_conf_majority(&owners->core->conf);
     barrier->client.last_slot = (uint16_t)least(client->last_slot, strictness_slot(database));
     barrier->client.cursor =
         most(client->cursor, (uint64_t)strictness_slot(database) << CLIENT_CURSOR_SLOT_SHIFT);
