@@ -89,7 +89,7 @@ base/%.o resp/%.o compat/%.o replication/%.o src/exec/%.o src/net/%.o src/server
 # In a link -fno-lto wins even against a later -flto=auto. tests/linked checks the result.
 %/redynamo-server: NO_LTO =
 
-src/exec/lua/%.o tests/unit/exec/lua/check_script.o: CFLAGS += $(LUA_CFLAGS)
+src/exec/lua/%.o tests/unit/exec/lua/check_script.o: AM_CPPFLAGS += $(LUA_CFLAGS)
 
 # The tests' own files are half of what a fresh build compiles, and need no optimizing: scripts/test gives TEST_CFLAGS.
 tests/%.o redis-tests/%.o src/sim/scenarios/%.o src/sim/experiments/experiment%.o: CFLAGS += $(TEST_CFLAGS)
