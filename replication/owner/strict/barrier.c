@@ -78,6 +78,7 @@ void barrier_read(struct owners *owners, const struct client_request *client, ui
     barrier->client = *client;
     barrier->client.key = barrier->key != NULL ? barrier->key->bytes : NULL;
     barrier->client.r = node_conf_majority(&owners->core->conf);
+    barrier->client.thorough = !client->monotonic; /* repairs a replica that lags */
     barrier->client.last_slot = (uint16_t)least(client->last_slot, strictness_slot(database));
     barrier->client.cursor =
         most(client->cursor, (uint64_t)strictness_slot(database) << CLIENT_CURSOR_SLOT_SHIFT);
