@@ -33,7 +33,7 @@ static size_t times_in(const struct blob *log, const char *name) {
 }
 
 /* An APPEND that was left half-written is the newer string if its node's clock was ahead, or that
- * of one before it. */
+ * of one before it. That may be the same node, whose time has been set back since. */
 static enum excuse may_lose_by_clock(const struct app *app, const struct op *op) {
     const struct computation *own = &op->computations[op->computation_count - 1];
     bool half_written = false, was_ahead = false;
@@ -44,8 +44,8 @@ static enum excuse may_lose_by_clock(const struct app *app, const struct op *op)
              k++) {
             const struct computation *earlier = &other->op->computations[k];
             half_written |= earlier->number < own->number && !call_has_reply(other);
-            was_ahead |= earlier->number < own->number && earlier->node_ms >= own->node_ms &&
-                         earlier->node != own->node;
+            was_ahead |= earlier->number < own->number &&
+                         earlier->node_ms >= own->node_ms + (earlier->node == own->node);
         }
     }
     return half_written && was_ahead && !op->is_strict ? EXCUSE_WRONG_CLOCKS : EXCUSE_NONE;

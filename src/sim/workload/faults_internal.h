@@ -95,8 +95,12 @@ void faults_update_seeds(struct faults *faults);
 /* ---- faults_strict.c ------------------------------------------------------------------------- */
 
 /* True if one more machine may lose its data now: the plan has no strict database, or that has
- * several home replicas and none of them lacks anything. */
+ * several home replicas that stay and none of them lacks anything. */
 bool faults_may_destroy(const struct faults *faults);
+
+/* True if a member may leave `staying` others now: it cannot take the last good copy of a row of
+ * the strict database with it. */
+bool faults_may_leave(const struct faults *faults, uint32_t staying);
 
 /* True if a row of that slot may be damaged now, or with `erases` vanish unnoticed. */
 bool faults_may_hurt(const struct faults *faults, uint16_t slot, bool erases);

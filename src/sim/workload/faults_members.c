@@ -126,6 +126,7 @@ void faults_change_members(struct faults *faults) {
         faults->joins++;
         faults_start_if_off(faults, node);
     } else if (world_state(faults->world, node) == NODE_RUNNING && faults->leaving == 0 &&
+               faults_may_leave(faults, count_staying(faults, node)) &&
                node_start_leaving(world_node(faults->world, node)) == RD_OK) {
         faults->leaving |= UINT32_C(1) << node;
         faults->leaving_us = world_now_us(faults->world);

@@ -27,10 +27,15 @@ static bool has_damaged_row(struct world *world) {
 }
 
 bool faults_may_destroy(const struct faults *faults) {
+    const size_t leavers = faults->leaving != 0;
     return faults->plan->strict_percent == 0 ||
            (world_is_strict(faults->world, PLAN_STRICT_DATABASE) &&
-            votes_count_if_all(faults->world, PLAN_STRICT_DATABASE) >= 2 &&
+            votes_count_if_all(faults->world, PLAN_STRICT_DATABASE) >= 2 + leavers &&
             !has_damaged_row(faults->world));
+}
+
+bool faults_may_leave(const struct faults *faults, uint32_t staying) {
+    return faults->plan->strict_percent == 0 || staying >= 2 || !has_damaged_row(faults->world);
 }
 
 bool faults_may_hurt(const struct faults *faults, uint16_t slot, bool erases) {

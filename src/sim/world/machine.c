@@ -248,7 +248,9 @@ static void count_notice(struct world_notices *counts, const struct notice *noti
 static void begin_job(struct world *world, uint32_t i, struct background_job *job) {
     struct machine *machine = &world->machines[i];
     machine->job = job;
-    machine->job_began_us = world->now_us;
+    if (world->now_us - machine->job_ended_us > world->conf.job_us) {
+        machine->job_began_us = world->now_us;
+    }
     queue_push(&world->queue, &(struct sim_event){.at_us = world->now_us + world->conf.job_us,
                                                   .kind = WORLD_JOB,
                                                   .node = i,
@@ -585,10 +587,11 @@ void machine_run_job(struct world *world, uint32_t i) {
     struct machine *machine = &world->machines[i];
     const uint64_t took_us = world->now_us - machine->job_began_us;
     if (took_us > world->conf.node.request_timeout_ms * UINT64_C(1000) / 8) {
-        /* a long job moves deadlines, also one that a pause has made long */
+        /* a long job moves deadlines, also one that a pause or many runs have made long */
         world->slow_until_us = most(world->slow_until_us, world->now_us + took_us);
     }
     machine->job_runs++;
+    machine->job_ended_us = world->now_us;
     machine->job->run(machine->job, compute, machine);
     machine_step(world, i, &(struct event){.kind = EV_BACKGROUND_DONE});
 }
