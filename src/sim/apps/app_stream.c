@@ -107,12 +107,25 @@ static bool group_must_exist(const struct audit *audit) {
     return false;
 }
 
+/* Whether an entry is due also depends on notes that are older than the entry. */
+static enum excuse may_lose_notes(const struct audit *audit) {
+    for (size_t i = 0; i < audit->app->count; i++) {
+        const struct app_call *call = audit->app->calls[i];
+        if (call->verb == CREATE && call_has_reply(call) &&
+            audit_may_be_lost(audit, call->op, "events") == EXCUSE_COPIES_DESTROYED) {
+            return EXCUSE_COPIES_DESTROYED;
+        }
+    }
+    return EXCUSE_NONE;
+}
+
 /* What the group has yet to deliver shows when a last consumer reads all. */
 static void check(struct audit *audit) {
     struct ledgers ledgers = {{.key = "events", .what = "entry", .fact = FACT_STREAM},
                               {.key = "events", .what = "undelivered entry", .fact = FACT_STREAM},
                               {.key = "events", .what = "pending entry", .fact = FACT_STREAM}};
     struct resp_words words = {0};
+    ledgers.undelivered.removal = may_lose_notes(audit);
     app_outcomes(audit->app, note, &ledgers);
     const bool has_entries = read_words(audit_ask(audit, "events", "XRANGE @events - +"), &words);
     add_entries(&ledgers.entries, ENTRY_FOUND, NULL, &words, 0);
