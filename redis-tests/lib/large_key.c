@@ -7,11 +7,11 @@
 
 struct cluster *large_key_cluster(void) {
     return cluster_start(3, "request-timeout 60000\nfailure-timeout 120000\n"
-                            "busy-reply-threshold 0\nanti-entropy no\n");
+                            "busy-reply-threshold 0\nanti-entropy no\nproto-max-bulk-len 512mb\n");
 }
 
 int large_key_fill(struct client *client, const struct cluster *cluster, const char *arguments) {
-    const int size = test_long() ? 2000000 : 2 * LARGE_KEY_STEP;
+    const int size = test_long() ? test_share(2000000) : 2 * LARGE_KEY_STEP;
     client_open(client, cluster->nodes[0].port);
     expect(client, ":*", "DEL {t}key {t}copy {t}new");
     for (int first = 1; first <= size; first += LARGE_KEY_STEP)

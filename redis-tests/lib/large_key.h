@@ -1,4 +1,5 @@
-/* For tests of commands on all of a large key, {t}key. In a long run it has 2 million elements. */
+/* For tests of commands on all of a large key, {t}key. In a long run it has 2 million elements, and
+ * a fifth of that with sanitizers. */
 #ifndef RD_REDIS_TESTS_LARGE_KEY_H
 #define RD_REDIS_TESTS_LARGE_KEY_H
 

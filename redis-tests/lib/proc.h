@@ -14,8 +14,9 @@
 #include "base/buf.h"
 #include "tests/lib/run.h"
 
-/* With sanitizers a server takes about five times as long. */
-#define WAIT_SECONDS (TEST_SANITIZED ? 120 : 30)
+/* With sanitizers a server takes about five times as long. In a long run several clusters with
+ * keys of millions of elements share the processors. */
+#define WAIT_SECONDS ((TEST_SANITIZED ? 120 : 30) * (test_long() ? 4 : 1))
 #define PROC_PATH 512
 
 /* Environment variable: the folder in which all folders of this test program lie. Set by run_tests. */

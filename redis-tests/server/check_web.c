@@ -55,7 +55,7 @@ static void stop(void) {
 
 /* A connection to the metrics-port at one of this machine's addresses; -1: it is refused. */
 static int dial(const char *host) {
-    static const struct timeval patience = {WAIT_SECONDS, 0};
+    const struct timeval patience = {WAIT_SECONDS, 0};
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     ck_assert_int_eq(inet_pton(AF_INET, host, &to.sin_addr), 1);
