@@ -110,8 +110,8 @@ static void add_mistake(char reason[ACL_REASON_BYTES], const char *why, struct r
     }
     int added =
         snprintf(reason + len, ACL_REASON_BYTES - len, "%s%s%s", len > 0 ? ". " : "", why, note);
-    if (len > 0 && (size_t)added >= ACL_REASON_BYTES - len) {
-        reason[len] = '\0';
+    if ((size_t)added >= ACL_REASON_BYTES - len) {
+        reason[len > 0 ? len : ACL_REASON_BYTES - 1] = '\0'; /* the first one stays, cut off */
     }
 }
 

@@ -113,7 +113,7 @@ static enum rd_err commit(struct replica *replica, struct elements *elements) {
 
 struct oracle {
     enum kind kind;
-    char names[NAMES][8]; /* in the order of their keys */
+    char names[NAMES][16]; /* in the order of their keys */
     bool is_there[NAMES];
     int numbers[NAMES];
 };
