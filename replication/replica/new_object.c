@@ -47,7 +47,8 @@ uint64_t new_object_writer(const struct core *core, const struct replica_entry *
 /* The stamp of what is written on top of what has `newest`. A read-modify-write makes its as if it
  * had come a request's time before its reading: of it and a plain SET that do not know each other
  * the SET is to be the newer, or the next read-modify-write might go on from the wrong one. A value
- * that a SET left half-written longer ago still loses to it. */
+ * that a SET left half-written longer ago still loses to it. A SET that an owner computes
+ * (`is_blind`) is that plain SET, so it is not made earlier by a request's time. */
 static uint64_t new_stamp(struct core *core, const struct change *change, uint64_t newest) {
     uint64_t early_us =
         (change->is_blind ? 0 : (uint64_t)core->conf.request_timeout_ms * 1000) + change->age_us;

@@ -26,7 +26,7 @@ struct machine {
     struct effects effects;
     struct background_job *job; /* borrowed: a WORLD_JOB is under way for it */
     uint64_t job_runs;          /* over all its lives */
-    uint64_t job_began_us;      /* since then runs have followed each other closely */
+    uint64_t job_began_us;      /* of the first of the runs that came back to back */
     uint64_t job_ended_us;      /* of the last run */
     struct outgoing *out;       /* frames and closes of this turn */
     size_t out_count, out_cap;
