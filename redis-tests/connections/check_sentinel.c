@@ -117,6 +117,37 @@ START_TEST(replies_of_one_node) {
 }
 END_TEST
 
+static void subscribe(struct raw *raw, const char *command) {
+    raw_command(raw, command);
+    raw_expect(raw, "[\"*subscribe\", *");
+}
+
+START_TEST(only_the_server_publishes_events) {
+    static const struct exchange table[] = {
+        {"PUBLISH +switch-master 'mymaster 127.0.0.1 1 127.0.0.1 2'", "-ERR only the server *"},
+        {"PUBLISH +sentinel x", "-ERR only the server *"},
+        {"PUBLISH -sdown x", "-ERR only the server *"},
+        {"EVAL 'return redis.call(\"publish\", \"+switch-master\", \"x\")' 0",
+         "-ERR only the server *"},
+        {"MULTI", "+OK"},
+        {"PUBLISH +switch-master x", "+QUEUED"},
+        {"EXEC", "[-ERR only the server *]"},
+        {"PUBLISH +15550100 hello", ":1"},
+    };
+    struct client client;
+    struct raw listener;
+    cluster = cluster_start(1, "");
+    raw_open(&listener, cluster->nodes[0].port);
+    subscribe(&listener, "PSUBSCRIBE *");
+    client_open(&client, cluster->nodes[0].port);
+    PLAY(&client, table);
+    raw_expect(&listener, "[\"pmessage\", \"*\", \"+15550100\", \"hello\"]");
+    client_close(&client);
+    raw_close(&listener);
+    cluster_free(&cluster);
+}
+END_TEST
+
 /* ---- when nodes fail ---- */
 
 /* A node compares its answer with the last one every 100 ms. After this, that is `master`. */
@@ -124,11 +155,6 @@ static void let_node_see_master(size_t node, size_t master) {
     expect_master(node, master);
     proc_sleep_ms(110);
     ask_once(node, "PING", "+PONG");
-}
-
-static void subscribe(struct raw *raw, const char *command) {
-    raw_command(raw, command);
-    raw_expect(raw, "[\"*subscribe\", *");
 }
 
 /* Skips other messages: on a busy machine a node may be suspected for a moment. */
@@ -255,6 +281,7 @@ int main(void) {
     TCase *group = run_group(suite, make_certificates, NULL);
     tcase_add_loop_test(group, all_nodes_name_the_owner_of_the_whole_database, 0, 2);
     tcase_add_test(group, replies_of_one_node);
+    tcase_add_test(group, only_the_server_publishes_events);
     tcase_add_test(group, subscribers_hear_of_each_switch);
     tcase_add_test(group, patterns_hear_nothing_where_sentinel_is_not_used);
     tcase_add_test(group, a_node_without_quorum_names_no_master);

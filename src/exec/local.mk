@@ -24,6 +24,7 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/key_listing.c src/exec/table/key_listing.h \
 	src/exec/table/key_names.c src/exec/table/key_names.h \
 	src/exec/table/pubsub_facts.c src/exec/table/pubsub_facts.h \
+	src/exec/table/sentinel_channels.c src/exec/table/sentinel_channels.h \
 	src/exec/table/questions.c src/exec/table/questions.h \
 	src/exec/table/requests.c src/exec/table/requests.h \
 	src/exec/table/snapshot.c src/exec/table/snapshot.h \

@@ -21,6 +21,7 @@
 #include "exec/table/key_listing.h"
 #include "exec/table/key_names.h"
 #include "exec/table/pubsub_facts.h"
+#include "exec/table/sentinel_channels.h"
 #include "exec/table/snapshot.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/sort/sort.h"
@@ -194,6 +195,9 @@ static enum rd_err publish(struct run *run, const struct resp_slice *argv, size_
                            struct buf *reply) {
     const struct transaction_tools *tools = run->tools;
     const struct message message = message_of(argv);
+    if (sentinel_channels_refuse(&message)) {
+        return buf_printf(reply, "-%s\r\n", SENTINEL_CHANNEL_REFUSAL);
+    }
     const enum rd_err err = note_message(run, argv, argc);
     const uint64_t count =
         tools->receivers != NULL ? tools->receivers(tools->receivers_arg, &message) : 0;

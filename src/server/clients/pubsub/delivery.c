@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 
+#include "exec/table/sentinel_channels.h"
 #include "resp/writer.h"
 #include "server/clients/call.h"
 #include "server/clients/client_state.h"
@@ -119,6 +120,9 @@ uint64_t delivery_count_subscribers(const struct clients *clients, bool sharded,
 }
 
 void delivery_on_message(void *clients, const struct message *message) {
+    if (sentinel_channels_refuse(message)) { /* a node of release 0.4.0 lets clients publish it */
+        return;
+    }
     channels_give(&((struct clients *)clients)->listening.channels, message, send);
 }
 

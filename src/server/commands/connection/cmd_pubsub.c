@@ -7,6 +7,7 @@
 
 #include "exec/table/command_table.h"
 #include "exec/table/pubsub_facts.h"
+#include "exec/table/sentinel_channels.h"
 #include "replication/cluster/broadcast/subscriber_counts.h"
 #include "replication/version/bytes.h"
 #include "server/clients/call.h"
@@ -132,6 +133,9 @@ static const struct subscriber_counts *elsewhere_of(const struct call *call) {
 static enum call_progress publish(struct call *call, bool sharded) {
     const struct message message = {
         .sharded = sharded, .channel = call->argv[1], .text = call->argv[2]};
+    if (sentinel_channels_refuse(&message)) {
+        return call_error(call, SENTINEL_CHANNEL_REFUSAL);
+    }
     const uint64_t receivers = receivers_count(call_server(call), &message);
     driver_publish(call_server(call)->driver, &message);
     resp_write_int(call_reply(call), (int64_t)receivers);
