@@ -68,14 +68,15 @@ spec:
         # Otherwise each start would make the data files accessible to the group.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      topologySpreadConstraints:
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          nodeTaintsPolicy: Honor
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: redynamo
+      # One pod on a machine. Any two pods may hold replicas of the same key,
+      # which would lose its quorum with their machine.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: redynamo
       containers:
         - name: redynamo
           image: redynamo:0.4.0

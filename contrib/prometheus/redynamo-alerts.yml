@@ -101,6 +101,16 @@ groups:
           description: "Delete keys, let them expire, or enlarge the disk."
           manual: doc/operate/sizing.md#a-full-disk
 
+      - alert: RedynamoMaxmemoryFull
+        expr: avg_over_time(redynamo_maxmemory_full[2m]) > 0.25
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} is above maxmemory and has nothing to evict: writes that add data get -OOM."
+          description: "Delete keys, raise maxmemory, or change maxmemory-policy."
+          manual: doc/operate/cache.md#when-nothing-can-be-evicted
+
       - alert: RedynamoDiskRejectsWrites
         expr: redynamo_store_writable == 0
         for: 1m

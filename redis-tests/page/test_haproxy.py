@@ -1,4 +1,7 @@
 """contrib/haproxy/haproxy.cfg with a real HAProxy."""
+import grp
+import os
+import pwd
 import re
 import subprocess
 import tempfile
@@ -22,8 +25,11 @@ class HAProxyTest(unittest.TestCase):
         wait_for(lambda: self.writers() == set(self.nodes.ports), "writes at all nodes")
 
     def start_haproxy(self) -> None:
-        """Runs the shipped file, with only its addresses changed."""
+        """Runs the shipped file, with only its addresses and its user changed."""
         text = (ROOT / "contrib/haproxy/haproxy.cfg").read_text()
+        user = pwd.getpwnam("nobody") if os.geteuid() == 0 else pwd.getpwuid(os.geteuid())
+        text = text.replace("user haproxy", f"user {user.pw_name}")
+        text = text.replace("group haproxy", f"group {grp.getgrgid(user.pw_gid).gr_name}")
         text, binds = re.subn(r"bind :6379", f"bind {HOST}:{self.port}", text)
         for index, (port, web_port) in enumerate(zip(self.nodes.ports, self.nodes.web_ports)):
             text = text.replace(f"10.0.0.{index + 1}:7001 port 9121", f"{HOST}:{port} port {web_port}")
@@ -35,6 +41,7 @@ class HAProxyTest(unittest.TestCase):
         self.assertEqual(checked.returncode, 0, checked.stderr)  # -dW: a warning is an error
         process = self.enterContext(subprocess.Popen([HAPROXY, "-q", "-db", "-n", "100", "-f", conf]))
         self.addCleanup(process.kill)
+        self.haproxy_pid = process.pid
 
     def connect(self, port: int) -> redis.Redis:
         return redis.Redis(HOST, port, socket_timeout=5, single_connection_client=True)
@@ -56,6 +63,12 @@ class HAProxyTest(unittest.TestCase):
         wait_for(lambda: self.writers() == set(self.nodes.ports[:2]), "writes at the other two")
         self.nodes.start(2)
         wait_for(lambda: self.writers() == set(self.nodes.ports), "writes at all nodes again")
+
+    def test_it_gives_up_the_rights_of_root(self) -> None:
+        status = Path(f"/proc/{self.haproxy_pid}/status").read_text()
+        ids = " ".join(re.findall(r"^[UG]id:(.*)", status, re.MULTILINE)).split()
+        self.assertEqual(len(ids), 8)
+        self.assertNotIn("0", ids)
 
     def test_a_removed_node_gets_no_clients(self) -> None:
         with self.connect(self.nodes.ports[2]) as third:

@@ -119,6 +119,30 @@ static double scrape_peer(const char *metric, size_t node) {
 
 /* ---- metrics --------------------------------------------------------------------------------- */
 
+static int head(const char *path) {
+    char request[128];
+    const int fd = dial(LOOPBACK);
+    snprintf(request, sizeof request, "HEAD %s HTTP/1.1\r\n\r\n", path);
+    ck_assert(say(fd, request));
+    const int status = hear(fd);
+    ck_assert_str_eq(find("\r\n\r\n"), "\r\n\r\n");
+    return status;
+}
+
+START_TEST(head_gets_the_answer_without_its_body) {
+    start(2, "");
+    WAIT_FOR(head("/ready") == 200);
+    ck_assert_ptr_nonnull(find("Content-Length: 6\r\n"));
+    ck_assert_int_eq(head("/health"), 200);
+    ck_assert_int_eq(head("/metrics"), 200);
+    ck_assert_int_eq(head("/none"), 404);
+    expect_soon(&client, "+OK", "SET founded 1");
+    node_kill(&cluster->nodes[1]);
+    WAIT_FOR(head("/ready") == 503);
+    stop();
+}
+END_TEST
+
 START_TEST(metrics_say_what_info_says) {
     start(1, "cache-size 3mb\ncluster-name 'a\"b\\c'\n");
     for (int i = 0; i < 7; i++) {
@@ -555,6 +579,7 @@ int main(void) {
     Suite *suite = suite_create("web");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, metrics_say_what_info_says);
+    tcase_add_test(own, head_gets_the_answer_without_its_body);
     tcase_add_test(own, an_offline_member_lags_until_it_is_back);
     tcase_add_test(own, clients_are_served_during_a_scrape);
     tcase_add_test(own, manual_alerts_and_dashboard_name_real_metrics);

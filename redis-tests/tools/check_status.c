@@ -79,6 +79,24 @@ START_TEST(a_leaving_node_shows_its_transfers) {
 }
 END_TEST
 
+START_TEST(a_node_that_refuses_writes_for_maxmemory_needs_attention) {
+    struct cluster *c = cluster_start(1, "");
+    const int port = c->nodes[0].port;
+    struct client client;
+    write_keys(&c->nodes[0], 100);
+    client_open(&client, port);
+    expect(&client, "+OK", "CONFIG SET maxmemory 50000");
+    expect_soon(&client, "-OOM *", "SET probe 1");
+    ASSERT_SAYS(port, "", NEEDS_ATTENTION, "* is above maxmemory and has nothing to evict*");
+    ck_assert_int_eq(client_info(&client, "maxmemory_full"), 1);
+    expect(&client, "+OK", "CONFIG SET maxmemory-policy allkeys-lru");
+    WAIT_FOR(says(port, "", 0, "*All is well.\n"));
+    ck_assert_int_eq(client_info(&client, "maxmemory_full"), 0);
+    client_close(&client);
+    finish(&c);
+}
+END_TEST
+
 /* The server's cjson is the parser. */
 START_TEST(json_is_well_formed) {
     static const char script[] =
@@ -139,6 +157,7 @@ int main(void) {
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, members_fail_and_return);
     tcase_add_test(own, a_leaving_node_shows_its_transfers);
+    tcase_add_test(own, a_node_that_refuses_writes_for_maxmemory_needs_attention);
     tcase_add_test(own, json_is_well_formed);
     tcase_add_test(own, all_members_are_asked_with_tls_and_the_password);
     tcase_add_test(own, no_node_is_a_failure);

@@ -21,6 +21,14 @@ def output_of(*command: object) -> str:
     return done.stdout
 
 
+class Manifest(unittest.TestCase):
+    def test_no_two_pods_share_a_machine(self) -> None:
+        template = descriptions.stateful_set()["spec"]["template"]
+        rules = template["spec"].get("affinity", {}).get("podAntiAffinity", {})
+        apart = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": template["metadata"]["labels"]}}
+        self.assertEqual(rules.get("requiredDuringSchedulingIgnoredDuringExecution"), [apart])
+
+
 @unittest.skipUnless(TOOLS.exists(), "scripts/deps --containers needs micromamba to install the tools")
 class Tools(unittest.TestCase):
     def setUp(self) -> None:

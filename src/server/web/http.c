@@ -169,7 +169,7 @@ static bool start(struct http *http, struct event_base *base) {
     if (http->evhttp == NULL || http->tick == NULL || http->resume == NULL) {
         return false;
     }
-    evhttp_set_allowed_methods(http->evhttp, EVHTTP_REQ_GET);
+    evhttp_set_allowed_methods(http->evhttp, EVHTTP_REQ_GET | EVHTTP_REQ_HEAD);
     evhttp_set_max_headers_size(http->evhttp, HTTP_REQUEST_BYTES / 2);
     evhttp_set_max_body_size(http->evhttp, 0);
     evhttp_set_timeout(http->evhttp, HTTP_SECONDS);
@@ -289,7 +289,19 @@ void http_add_header(struct evhttp_request *request, const char *name, const cha
     (void)evhttp_add_header(evhttp_request_get_output_headers(request), name, value);
 }
 
+/* evhttp 2.1 would send the body to a HEAD too. */
+static void leave_out_body(struct evhttp_request *request) {
+    struct evbuffer *output = evhttp_request_get_output_buffer(request);
+    char length[24];
+    snprintf(length, sizeof length, "%zu", evbuffer_get_length(output));
+    http_add_header(request, "Content-Length", length);
+    (void)evbuffer_drain(output, evbuffer_get_length(output));
+}
+
 static void send_answer(struct evhttp_request *request, int status, const char *type) {
+    if (evhttp_request_get_command(request) == EVHTTP_REQ_HEAD) {
+        leave_out_body(request);
+    }
     http_add_header(request, "Content-Type", type);
     http_add_header(request, "Connection", "close");
     http_add_header(request, "Cache-Control", "no-store");

@@ -1,7 +1,7 @@
 /* An HTTP server that strangers cannot make expensive: libevent's evhttp, with the limits that it
  * lacks.
  *
- * A connection carries one GET request of at most HTTP_REQUEST_BYTES, and is closed after
+ * A connection carries one GET or HEAD of at most HTTP_REQUEST_BYTES, and is closed after
  * HTTP_SECONDS whatever it does. There are at most HTTP_CONNECTIONS. A new one takes the place of
  * the oldest, so slow clients cannot keep a scrape out.
  */

@@ -20,6 +20,7 @@ const char *cluster_report_figure_name(enum report_figure figure) {
         [FIGURE_DISK_FREE_BYTES] = "disk_free_bytes",
         [FIGURE_DISK_RESERVE_BYTES] = "disk_reserve_bytes",
         [FIGURE_DISK_FULL] = "disk_full",
+        [FIGURE_MAXMEMORY_FULL] = "maxmemory_full",
         [FIGURE_STORE_WRITABLE] = "store_writable",
         [FIGURE_STORE_ERRORS] = "store_errors",
         [FIGURE_CORRUPT_ROWS] = "corrupt_rows",
@@ -135,7 +136,7 @@ static void sum_transfers(const struct reply *transfers, struct report_member *m
 
 /* The sections are asked for one by one: a plain INFO would count the keys of the whole cluster. */
 static void ask_member(struct connection *connection, struct report_member *member) {
-    static const char *const sections[] = {"dynamo", "persistence"};
+    static const char *const sections[] = {"dynamo", "persistence", "memory"};
     for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
         const struct reply *info =
             ask(connection, "INFO", sections[i], REPLY_STRING, member->error);

@@ -81,7 +81,7 @@ static void advise_on_service(struct advice *advice, int64_t members_up) {
     }
 }
 
-static void advise_on_disk(struct advice *advice) {
+static void advise_on_storage(struct advice *advice) {
     const int64_t *figures = advice->member->figures;
     if (figures[FIGURE_DISK_FULL] > 0) {
         say(advice, "has a full disk. Make space, or add a node (doc/operate/sizing.md).");
@@ -91,6 +91,10 @@ static void advise_on_disk(struct advice *advice) {
                figures[FIGURE_DISK_FREE_BYTES] <
                    LOW_RESERVES * figures[FIGURE_DISK_RESERVE_BYTES]) {
         say(advice, "is low on disk space. Make space, or add a node (doc/operate/sizing.md).");
+    }
+    if (figures[FIGURE_MAXMEMORY_FULL] > 0) {
+        say(advice, "is above maxmemory and has nothing to evict, so writes get -OOM. Delete keys, "
+                    "raise maxmemory, or change maxmemory-policy (doc/operate/cache.md).");
     }
     if (figures[FIGURE_STORE_ERRORS] > 0) {
         say(advice,
@@ -113,7 +117,7 @@ enum rd_err cluster_report_advise(struct cluster_report *report) {
         advise_on_membership(&advice);
         if (advice.member->answered) {
             advise_on_service(&advice, report->members[0].figures[FIGURE_MEMBERS_UP]);
-            advise_on_disk(&advice);
+            advise_on_storage(&advice);
         }
     }
     return advice.err;

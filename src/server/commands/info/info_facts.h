@@ -66,6 +66,7 @@ struct info_facts {
     struct {
         uint64_t bytes, used_bytes;
         const char *policy;
+        bool is_full;
     } limit;
     struct {
         const char *engine, *appendfsync, *write_status;

@@ -104,6 +104,9 @@ static const struct info_field memory_fields[] = {
     HUMAN("maxmemory_human", limit.bytes),
     GAUGE("maxmemory_used", limit.used_bytes, BYTES,
           "The size of the keys and values that count towards it; 0 without a limit."),
+    GAUGE("maxmemory_full", limit.is_full, PLAIN,
+          "1 while the node is above it and has nothing to evict, so that writes that add data "
+          "get `-OOM`; else 0."),
     SHOWN("used_memory_peak_perc", heap.peak_percent, PERCENT,
           "`used_memory` as a share of `used_memory_peak`.", .decimals = 2),
     GAUGE("used_memory_overhead", memory.overhead, BYTES, "Memory in use for anything but rows.",

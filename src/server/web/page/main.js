@@ -38,6 +38,7 @@ function problems(now, earlier) {
     ['bad', node.cluster_open === 0 && 'This node does not serve requests. Its log says why.'],
     ['bad', node.store_writable === 0 && 'The disk of this node takes no writes.'],
     ['bad', node.disk_full === 1 && 'The disk of this node is full. It accepts only writes that remove data.'],
+    ['bad', node.maxmemory_full === 1 && 'This node is above maxmemory and has nothing to evict. Writes that add data get -OOM.'],
     ['bad', naming(having('down'), 'is down', 'are down')],
     ['bad', grows('quorum_failures_read', 'quorum_failures_write') &&
             'In the last minute requests failed because too few replicas answered.'],
