@@ -12,6 +12,7 @@ static const struct {
     [LEVEL_OWNERS] = {16, "0.2.0 (peer protocol 16)"},
     [LEVEL_TREES] = {17, "0.3.0"},
     [LEVEL_STRICT] = {18, "0.4.0"},
+    [LEVEL_VOTERS] = {19, "0.5.0"},
 };
 
 enum level level_of_protocol(uint64_t protocol) {

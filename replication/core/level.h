@@ -32,6 +32,7 @@ enum level {
     LEVEL_OWNERS = 2,   /* each partition has an owner that computes its commands */
     LEVEL_TREES = 3,    /* collections lie in trees, and travel as slices */
     LEVEL_STRICT = 4,   /* strict databases */
+    LEVEL_VOTERS = 5,   /* what came with release 0.5.0 */
     LEVELS
 };
 
@@ -40,7 +41,7 @@ enum level {
 #define LEVEL_LOWEST LEVEL_TREES
 
 /* What this release understands: the level of NODE_PROTOCOL_NEWEST. */
-#define LEVEL_HIGHEST LEVEL_STRICT
+#define LEVEL_HIGHEST LEVEL_VOTERS
 
 /* The newest level that a node understands whose newest protocol is `protocol`. */
 enum level level_of_protocol(uint64_t protocol);

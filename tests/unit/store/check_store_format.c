@@ -304,8 +304,8 @@ static const struct {
     int format;
     const char *why;
 } others[] = {
-    {5, "has format 5, this release reads only 6 to 22: start an older one"},
-    {23, "has format 23, this release reads only 6 to 22: start a newer one"},
+    {5, "has format 5, this release reads only 6 to 25: start an older one"},
+    {26, "has format 26, this release reads only 6 to 25: start a newer one"},
 };
 
 START_TEST(other_formats_are_refused_in_words) {
