@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -97,6 +98,19 @@ const char *disk_path(char out[PATH_MAX], const char *dir, const char *name) {
         out[0] = 0; /* no file has this name; another one might have the shortened one */
     }
     return out;
+}
+
+int disk_glob(const char *dir, const char *pattern, glob_t *out) {
+    char escaped[2 * PATH_MAX + NAME_MAX];
+    size_t len = 0;
+    for (; *dir != 0 && len < 2 * (size_t)PATH_MAX - 1; dir++) {
+        if (strchr("*?[\\", *dir) != NULL) {
+            escaped[len++] = '\\';
+        }
+        escaped[len++] = *dir;
+    }
+    snprintf(escaped + len, sizeof escaped - len, "/%s", pattern);
+    return glob(escaped, GLOB_ERR, NULL, out);
 }
 
 uint64_t disk_file_bytes(const char *dir, const char *name) {

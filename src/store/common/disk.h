@@ -2,6 +2,7 @@
 #ifndef RD_STORE_COMMON_DISK_H
 #define RD_STORE_COMMON_DISK_H
 
+#include <glob.h>
 #include <limits.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -32,6 +33,10 @@ enum rd_err disk_sync_dir(const char *dir);
 
 /* Writes the path of the file `name` in `dir` to `out`, and returns that. */
 const char *disk_path(char out[PATH_MAX], const char *dir, const char *name);
+
+/* Finds the paths of the files in `dir` whose names match `pattern`, for globfree. `dir` is taken
+ * literally, whatever characters it has. Returns as glob(3). */
+int disk_glob(const char *dir, const char *pattern, glob_t *out);
 
 /* The length of that file; 0 if it is not there. */
 uint64_t disk_file_bytes(const char *dir, const char *name);

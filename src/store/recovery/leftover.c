@@ -29,11 +29,9 @@ static enum rd_err size_of(const char *dir, const char *name, off_t *out) {
 
 /* The folder to which the catalogue went and the blocks did not; false: there is none. */
 static bool find_aside(const char *dir, char out[PATH_BYTES]) {
-    char pattern[PATH_BYTES];
     glob_t folders = {0};
     bool found = false;
-    snprintf(pattern, sizeof pattern, "%s/outdated-*", dir);
-    if (glob(pattern, GLOB_ERR, NULL, &folders) == 0) {
+    if (disk_glob(dir, "outdated-*", &folders) == 0) {
         for (size_t i = 0; i < folders.gl_pathc && !found; i++) {
             off_t catalogue, blocks;
             found = size_of(folders.gl_pathv[i], CATALOGUE_FILE, &catalogue) == RD_OK &&

@@ -10,6 +10,7 @@
 #include "store/blocks_engine/store_blocks.h"
 #include "store/directory/aside.h"
 #include "store/directory/peek.h"
+#include "store/recovery/leftover.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
 
@@ -144,6 +145,11 @@ START_TEST(blocks_follow_their_catalogue) {
     ck_assert_msg(store_set_aside(rig.dir, 7, name, reason) == RD_OK, "%s", reason);
     snprintf(moved, sizeof moved, "%s/outdated-7/data.blocks", rig.dir);
     ck_assert_int_eq(rename(moved, path_of("data.blocks")), 0);
+    if (_i == 1) { /* under a name that looks like a pattern */
+        ck_assert_int_eq(symlink(".", path_of("[1]")), 0);
+        ck_assert_msg(leftover_try(path_of("[1]"), reason) == RD_OK, "%s", reason);
+        ck_assert_int_eq(unlink(path_of("[1]")), 0);
+    }
     start();
     ck_assert_int_eq(access(moved, F_OK), 0);
     expect_row("a", NULL);
@@ -161,7 +167,7 @@ int main(void) {
     tcase_add_test(tcase, only_the_owner_reads_new_files);
     tcase_add_test(tcase, one_row_of_a_store_in_use);
     tcase_add_loop_test(tcase, blocks_without_a_catalogue_stay, 0, 2);
-    tcase_add_test(tcase, blocks_follow_their_catalogue);
+    tcase_add_loop_test(tcase, blocks_follow_their_catalogue, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
