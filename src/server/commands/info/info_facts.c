@@ -250,6 +250,7 @@ static void gather_limit(const struct server *server, struct info_facts *facts) 
     facts->limit.bytes = limit->bytes;
     facts->limit.used_bytes = limit->usage.bytes;
     facts->limit.is_full = (limit->own_state & LIMIT_FULL) != 0;
+    facts->limit.cluster_evicts = (limit->cluster_state & LIMIT_EVICTS) != 0;
     facts->limit.policy = config_choice_name("maxmemory-policy", (int)limit->policy);
 }
 

@@ -67,6 +67,7 @@ struct info_facts {
         uint64_t bytes, used_bytes;
         const char *policy;
         bool is_full;
+        bool cluster_evicts;
     } limit;
     struct {
         const char *engine, *appendfsync, *write_status;

@@ -398,6 +398,8 @@ static const struct info_field dynamo_fields[] = {
           "Partitions in which this node reaches too few replicas for R or W."),
     GAUGE("cluster_born", node.born, PLAIN, "1 if the cluster has been founded by its first write.",
           .metric = "cluster_founded"),
+    GAUGE("cluster_evicts", limit.cluster_evicts, PLAIN,
+          "1 if any member has a `maxmemory` and a policy that evicts."),
     GAUGE("peer_protocol", cluster.protocol, PLAIN,
           "The newest protocol that this node speaks with other nodes."),
     GAUGE("cluster_level", cluster.level, PLAIN,
