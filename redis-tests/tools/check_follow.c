@@ -6,118 +6,10 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "redis-tests/lib/client.h"
-#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/import_scene.h"
 #include "redis-tests/lib/run.h"
 #include "redis-tests/lib/show.h"
 #include "tests/lib/certificates.h"
-
-enum { DONE, FAILED, USAGE, PARTLY }; /* exit statuses */
-enum { LINE_BYTES = 8 * PROC_PATH };
-
-struct server {
-    pid_t pid;
-    int port;
-    char dir[PROC_PATH];
-    struct client client;
-};
-
-struct scene {
-    struct cluster *cluster;
-    struct client client; /* of its last node; the import uses the first */
-    struct server redis;
-    pid_t import;
-    char log[PROC_PATH + 16]; /* of the import */
-    struct buf said;
-};
-
-static pid_t start_shell(const char *line, const char *dir, const char *log) {
-    char *const argv[] = {"sh", "-c", (char *)line, NULL};
-    return proc_start(argv, dir, log);
-}
-
-static void start_redis(struct server *redis, const char *options) {
-    char line[LINE_BYTES];
-    char log[PROC_PATH + 16];
-    const char *program = getenv("REDIS_SERVER");
-    redis->port = redis->port == 0 ? proc_port() : redis->port;
-    proc_temp_dir(redis->dir);
-    snprintf(log, sizeof log, "%s/log", redis->dir);
-    snprintf(line, sizeof line,
-             "exec %s --port %d --bind 127.0.0.1 --save '' --repl-diskless-sync no %s",
-             program == NULL ? "redis-server" : program, redis->port, options);
-    redis->pid = start_shell(line, redis->dir, log);
-    WAIT_FOR(client_try_open(&redis->client, redis->port));
-}
-
-static void kill_redis(struct server *redis) {
-    client_close(&redis->client);
-    kill(redis->pid, SIGKILL);
-    proc_wait(redis->pid);
-}
-
-static void start(struct scene *s, size_t nodes, const char *redis_options) {
-    *s = (struct scene){.cluster = cluster_start(nodes, "request-timeout 20000\n")};
-    client_open(&s->client, s->cluster->nodes[nodes - 1].port);
-    start_redis(&s->redis, redis_options);
-}
-
-static void finish(struct scene *s) {
-    if (s->import != 0) {
-        kill(s->import, SIGKILL);
-        proc_wait(s->import);
-    }
-    kill_redis(&s->redis);
-    client_close(&s->client);
-    cluster_free(&s->cluster);
-    buf_free(&s->said);
-}
-
-static void start_import(struct scene *s, const char *source, const char *options) {
-    char line[LINE_BYTES];
-    char dir[PROC_PATH];
-    proc_temp_dir(dir);
-    snprintf(s->log, sizeof s->log, "%s/log", dir);
-    snprintf(line, sizeof line, "exec %s import %s --to 127.0.0.1:%d %s",
-             proc_built("src/redynamo-tools"), source, s->cluster->nodes[0].port, options);
-    s->import = start_shell(line, s->redis.dir, s->log);
-}
-
-static void start_import_from(struct scene *s, int port, const char *options) {
-    char source[64];
-    snprintf(source, sizeof source, "--from 127.0.0.1:%d", port);
-    start_import(s, source, options);
-}
-
-static void wait_for_line(struct scene *s, const char *text) {
-    WAIT_FOR(proc_count_lines(s->log, text) > 0);
-}
-
-static void follow(struct scene *s) {
-    start_import_from(s, s->redis.port, "--follow");
-    wait_for_line(s, "In sync");
-}
-
-/* The import ends with that status, and has said `text`. */
-static void expect_end(struct scene *s, int status, const char *text) {
-    int got = proc_wait(s->import);
-    s->import = 0;
-    proc_read_file(s->log, &s->said);
-    ck_assert_msg(got == status && strstr(show_text(&s->said), text) != NULL, "status %d: %s", got,
-                  show_text(&s->said));
-}
-
-/* The import acknowledges only what the cluster has. */
-static void wait_until_applied(struct scene *s) {
-    expect_soon(&s->redis.client, ":1", "WAIT 1 200");
-}
-
-static void expect_equal(struct scene *s) {
-    ck_assert_msg(proc_run(&s->said, "%s import --from 127.0.0.1:%d --to 127.0.0.1:%d --compare",
-                           proc_built("src/redynamo-tools"), s->redis.port,
-                           s->cluster->nodes[0].port) == DONE,
-                  "%s", show_text(&s->said));
-}
 
 /* Increments the key "count" until it is killed. */
 static pid_t start_counting(struct scene *s) {
@@ -378,11 +270,8 @@ END_TEST
 START_TEST(a_replica_can_be_the_source) {
     struct scene s;
     struct server replica = {0};
-    char options[64];
     start(&s, 1, "");
-    snprintf(options, sizeof options, "--replicaof 127.0.0.1 %d", s.redis.port);
-    start_redis(&replica, options);
-    expect_soon(&replica.client, "*master_link_status:up*", "INFO replication");
+    start_replica(&s, &replica, "");
     expect(&s.redis.client, "+OK", "SELECT 4");
     expect(&s.redis.client, ":1", "INCR count");
     wait_until_applied(&s);

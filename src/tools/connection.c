@@ -98,6 +98,23 @@ static bool was_interrupted(void) {
 
 /* ---- opening --------------------------------------------------------------------------------- */
 
+/* By itself the system waits for minutes for a host that does not answer. */
+static bool connect_within(BIO *bio, int wait_s) {
+    BIO_set_nbio(bio, 1);
+    while (BIO_do_connect(bio) <= 0) {
+        struct pollfd socket = {.fd = (int)BIO_get_fd(bio, NULL), .events = POLLOUT};
+        if (!BIO_should_retry(bio)) {
+            return false;
+        }
+        if (poll(&socket, 1, wait_s * 1000) == 0) {
+            ERR_clear_error();
+            errno = ETIMEDOUT;
+            return false;
+        }
+    }
+    return BIO_socket_nbio((int)BIO_get_fd(bio, NULL), 0) == 1;
+}
+
 static bool dial(struct connection *connection, int silence_s) {
     const struct timeval silence = {.tv_sec = silence_s > 0 ? silence_s : SILENCE_S};
     const int yes = 1;
@@ -114,7 +131,7 @@ static bool dial(struct connection *connection, int silence_s) {
     connection->in = BIO_new(BIO_f_buffer());
     connection->out = connection->in == NULL ? NULL : BIO_new_connect(connection->address);
     BIO_push(connection->in, connection->out);
-    if (connection->out == NULL || BIO_do_connect(connection->out) <= 0) {
+    if (connection->out == NULL || !connect_within(connection->out, (int)silence.tv_sec)) {
         bool is_unknown = ERR_GET_LIB(ERR_peek_error()) == ERR_LIB_BIO;
         return fail(connection, "cannot connect to",
                     is_unknown ? "there is no such host or port" : last_failure());
@@ -161,7 +178,7 @@ static bool begin_tls(struct connection *connection, const struct connection_opt
 }
 
 /* Without a password, PING finds out whether the server wants one. A removed node refuses
- * PING, but can still be looked at and backed up. */
+ * PING, and so does a Redis that cannot save, but both can still be read. */
 static void log_in(struct connection *connection, const struct connection_options *options) {
     const char *password = options->password == NULL ? "" : options->password;
     const struct reply *reply =
@@ -169,7 +186,8 @@ static void log_in(struct connection *connection, const struct connection_option
         : password[0] != 0    ? connection_call(connection, "AUTH", password, NULL)
                               : connection_call(connection, "PING", NULL);
     if (reply != NULL && reply->type == REPLY_ERROR &&
-        strncmp((const char *)reply->text.data, "REMOVED ", strlen("REMOVED ")) != 0) {
+        !resp_slice_begins(reply->text, "REMOVED ") &&
+        !resp_slice_begins(reply->text, "MISCONF ")) {
         fail(connection, "cannot log in to", (const char *)reply->text.data);
     }
 }

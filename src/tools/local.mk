@@ -2,7 +2,8 @@
 
 bin_PROGRAMS += src/redynamo-tools
 src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
-	src/tools/connection.c src/tools/connection.h \
+	src/tools/connection.c src/tools/connection.h src/tools/info_text.c src/tools/info_text.h \
+	src/tools/transfer/eviction_watch.c src/tools/transfer/eviction_watch.h \
 	src/tools/transfer/rdb_file.c src/tools/transfer/rdb_file.h \
 	src/tools/transfer/transfer.c src/tools/transfer/transfer.h src/tools/transfer/transfer_file.c src/tools/transfer/transfer_server.c \
 	src/tools/transfer/transfer_sources.h \
@@ -20,6 +21,9 @@ src_redynamo_tools_SOURCES += $(IMPORT_DECODERS) \
 	src/tools/import/aof_reader.h src/tools/import/psync_reader.h src/tools/import/source_command.h \
 	src/tools/import/comparison.c src/tools/import/comparison.h \
 	src/tools/import/import_append_only.c src/tools/import/import_follow.c src/tools/import/import_modes.h \
+	src/tools/import/failover_advice.c src/tools/import/failover_advice.h \
+	src/tools/import/failover_watch.c src/tools/import/failover_watch.h \
+	src/tools/import/target_check.c src/tools/import/target_check.h \
 	src/tools/import/importer.c src/tools/import/importer.h \
 	src/tools/import/key_table.c src/tools/import/key_table.h \
 	src/tools/import/key_values.c src/tools/import/key_values.h \
@@ -67,7 +71,18 @@ redis_tests_server_check_sqlite_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/tools/check_import
 redis_tests_tools_check_import_LDADD = $(REDIS_TEST_LIBS)
 
+IMPORT_SCENE = redis-tests/lib/import_scene.c redis-tests/lib/import_scene.h
+check_PROGRAMS += redis-tests/tools/check_import_safety
+redis_tests_tools_check_import_safety_SOURCES = redis-tests/tools/check_import_safety.c $(IMPORT_SCENE)
+redis_tests_tools_check_import_safety_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += tests/unit/tools/check_failover_watch
+tests_unit_tools_check_failover_watch_SOURCES = tests/unit/tools/check_failover_watch.c \
+	src/tools/import/failover_watch.c src/tools/import/aof_reader.c src/tools/info_text.c
+tests_unit_tools_check_failover_watch_LDADD = $(TEST_LIBS) $(src_redynamo_tools_LDADD)
+
 check_PROGRAMS += redis-tests/tools/check_follow
+redis_tests_tools_check_follow_SOURCES = redis-tests/tools/check_follow.c $(IMPORT_SCENE)
 redis_tests_tools_check_follow_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/tools/check_import_formats

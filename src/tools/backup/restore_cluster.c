@@ -18,6 +18,7 @@
 #include "store/common/timing.h"
 #include "tools/backup/restore_checks.h"
 #include "tools/backup/restore_walk.h"
+#include "tools/transfer/eviction_watch.h"
 #include "tools/transfer/sender_pieces.h"
 
 #define KEPT_BYTES ((size_t)1 << 20)
@@ -363,12 +364,16 @@ static void send_keys(struct job *job) {
         paged_slot_drain(&job->paged, timing_wall_ms(), write_paged, job);
         return;
     }
+    struct eviction_watch evictions = {.sender = &job->sender, .to = &job->restore->to};
+    eviction_watch_begin(&evictions);
     for (; job->walk <= job->last_walk; job->walk++) {
         if (job->walk > 0) {
             sender_flush(&job->sender);
         }
         restore_walk(job->restore, transfer, &(struct key_taker){is_in_walk, adopt});
     }
+    eviction_watch_confirm(&evictions);
+    eviction_watch_free(&evictions);
 }
 
 static enum tool_status conclude(struct job *job) {

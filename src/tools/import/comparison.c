@@ -242,7 +242,7 @@ static void add_library(struct transfer *transfer, struct resp_slice code) {
     ((struct library_sum *)transfer)->sum += rdb_crc64(1, code.data, code.len);
 }
 
-void comparison_end(struct comparison *comparison) {
+bool comparison_end(struct comparison *comparison) {
     struct transfer *transfer = cluster_transfer(comparison);
     struct library_sum source = {.transfer = {.take_library = add_library}};
     struct library_sum copy = source;
@@ -251,15 +251,25 @@ void comparison_end(struct comparison *comparison) {
     const char *error =
         transfer_goes_on(&source.transfer) ? copy.transfer.error : source.transfer.error;
     if (error[0] != 0) {
-        transfer_say(transfer, "The libraries of functions were not compared: %s", error);
-    } else if (source.sum != copy.sum &&
-               (comparison->replay == NULL || comparison->replay->owns_libraries)) {
+        transfer_say(transfer,
+                     "The comparison is incomplete: %" PRIu64 " of %" PRIu64
+                     " keys differ, and the functions could not be listed. The users on both sides "
+                     "need +function|list. %s",
+                     comparison->differences, comparison->keys, error);
+        return false;
+    }
+    struct replay *replay = comparison->replay;
+    if (source.sum != copy.sum && (replay == NULL || replay->owns_libraries)) {
         transfer_say(transfer, "The libraries of functions differ.");
         comparison->differences++;
+        if (replay != NULL) {
+            replay->needs_snapshot = true;
+        }
     }
     transfer_say(transfer, "Compared %" PRIu64 " keys. Differences: %" PRIu64 ".%s",
                  comparison->keys, comparison->differences,
                  comparison->differences > 0 && comparison->replay != NULL
                      ? " The keys that are listed are copied again."
                      : "");
+    return true;
 }

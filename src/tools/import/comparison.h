@@ -36,7 +36,8 @@ bool comparison_add_keys(struct comparison *comparison, struct key_values *value
 /* Compares those keys, as read from the source, with what the cluster has now. */
 void comparison_check(struct comparison *comparison, const struct key_values *values);
 
-/* After the last keys: compares the libraries, and says the result on stderr. */
-void comparison_end(struct comparison *comparison);
+/* After the last keys: compares the libraries, and says the result on stderr. False: the libraries
+ * could not be listed. If they differ, a replay needs a new snapshot. */
+bool comparison_end(struct comparison *comparison);
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "store/common/disk.h"
 #include "tools/import/aof_reader.h"
 #include "tools/import/import_modes.h"
 #include "tools/import/replay.h"
@@ -86,14 +87,12 @@ static void add_listed_files(struct aof_import *import, const char *manifest) {
 }
 
 static void find_files(struct aof_import *import, const char *path) {
-    char pattern[PATH_MAX];
     glob_t found = {0};
-    snprintf(pattern, sizeof pattern, "%s/*.manifest", path);
     if (matches("*.manifest", path)) {
         add_listed_files(import, path);
     } else if (!is_folder(path)) {
         add_file(import, "", 0, path);
-    } else if (glob(pattern, 0, NULL, &found) == 0 && found.gl_pathc == 1) {
+    } else if (disk_glob(path, "*.manifest", &found) == 0 && found.gl_pathc == 1) {
         add_listed_files(import, found.gl_pathv[0]);
     } else {
         transfer_fail(
@@ -150,6 +149,7 @@ static void replay_file(struct aof_import *import, const struct aof_file *file) 
             transfer_fail(import->transfer, "cannot read %s: %s", file->path, rd_err_text(err));
         }
         uint64_t done_bytes = import->replayed_bytes + file->commands.len - rest.len;
+        eviction_watch_poll(&import->replay.evictions);
         transfer_show(import->transfer, (double)done_bytes / (double)import->command_bytes);
     }
     import->replayed_bytes += file->commands.len;
@@ -164,10 +164,11 @@ static void replay_files(struct aof_import *import) {
     }
     replay_flush(&import->replay);
     replay_restore_expiries(&import->replay);
+    eviction_watch_confirm(&import->replay.evictions);
     if (!transfer_goes_on(import->transfer) &&
         import->transfer->keys + import->transfer->commands > 0) {
         transfer_say(import->transfer,
-                     "What has arrived is incomplete, and lacks its true expiries. Empty those "
+                     "What has arrived is incomplete, and may lack its true expiries. Empty those "
                      "databases, or import again with --flush.");
     }
 }

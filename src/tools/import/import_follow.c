@@ -11,6 +11,7 @@
 #include "store/common/timing.h"
 #include "tools/import/aof_reader.h"
 #include "tools/import/comparison.h"
+#include "tools/import/failover_advice.h"
 #include "tools/import/import_modes.h"
 #include "tools/import/replica_link.h"
 #include "tools/transfer/transfer_sources.h"
@@ -45,6 +46,10 @@ struct follower {
     uint64_t writes;     /* of the replay, at that time */
     uint64_t stop_ms;    /* when the user has asked it to stop; 0: not yet */
     bool was_safe;       /* to switch, and no write has come since */
+    bool is_done;        /* it was asked to stop, and has been safe since */
+    struct failover_watch failover;
+    struct failover_advice advice;
+    enum failover_risk risk; /* the last one that the user has been told of */
     bool wants_comparison, is_comparing;
     struct comparison comparison;
     /* The replay's own. */
@@ -151,6 +156,7 @@ static void take_snapshot_key(struct transfer *transfer, const struct transfer_k
     struct follower *follower = (struct follower *)transfer;
     take_signal(follower, 0);
     follower->take_key(transfer, key);
+    eviction_watch_poll(&follower->replay.evictions);
 }
 
 static void load_snapshot(struct follower *follower) {
@@ -203,6 +209,7 @@ static void replay_buffered(struct follower *follower) {
     replay->is_late = now_ms() - follower->synced_ms > IN_SYNC_MS;
     while (transfer_goes_on(follower->transfer) && !replay->needs_snapshot &&
            (err = aof_reader_next(&follower->reader, &rest)) == RD_OK) {
+        failover_watch_command(&follower->failover, follower->reader.argv, follower->reader.argc);
         replay_command(replay, follower->reader.argv, follower->reader.argc);
     }
     buf_consume(&follower->stream, buf_len(&follower->stream) - rest.len);
@@ -239,6 +246,17 @@ static bool replay_until(struct follower *follower, const char *id, uint64_t off
     return transfer_goes_on(follower->transfer) && !replay->needs_snapshot &&
            !replay->in_transaction && follower->read_offset == offset &&
            buf_len(&follower->stream) == 0;
+}
+
+/* Replays up to the end of a read, and removes the keys that the source wrote during it. */
+static bool replay_through(struct follower *follower, struct key_values *values) {
+    if (!replay_until(follower, values->id, values->first_offset)) {
+        return false;
+    }
+    follower->replay.being_read = values;
+    const bool is_reached = replay_until(follower, values->id, values->offset);
+    follower->replay.being_read = NULL;
+    return is_reached;
 }
 
 /* ---- rounds ---------------------------------------------------------------------------------- */
@@ -292,6 +310,55 @@ static void note_writes(struct follower *follower, uint64_t began_ms) {
     follower->written_ms = began_ms;
 }
 
+static void watch_failover(struct follower *follower, struct failover_round round) {
+    struct failover_watch *watch = &follower->failover;
+    if (failover_watch_round(watch, round) != RD_OK) {
+        transfer_fail(follower->transfer, "%s", rd_err_text(RD_ENOMEM));
+    }
+    if (failover_watch_wants_clients(watch, round.to_ms)) {
+        const struct reply *list =
+            connection_call(follower->source.connection, "CLIENT", "LIST", "TYPE", "pubsub", NULL);
+        if (list != NULL) {
+            failover_watch_clients(watch, (const char *)list->text.data, round.to_ms);
+        }
+    }
+    failover_advice_give(&follower->advice, watch, follower->transfer, source_address(follower));
+}
+
+/* True if no other server can have writes that the source lacks. Else it says why, or, if this is
+ * the `last` chance, fails. */
+static bool rules_out_failover(struct follower *follower, bool last) {
+    char why[FAILOVER_ADVICE_BYTES];
+    const uint64_t quiet_ms = follower->written_ms + QUIET_MS;
+    const enum failover_risk risk = failover_watch_risk(
+        &follower->failover, quiet_ms > follower->stop_ms ? quiet_ms : follower->stop_ms,
+        follower->synced_ms);
+    if (risk > FAILOVER_UNPROVEN) {
+        failover_advice_explain(&follower->failover, risk, why);
+        if (last) {
+            transfer_fail(follower->transfer, "%s %s", source_address(follower), why);
+        } else if (risk != follower->risk) {
+            transfer_say(follower->transfer, "Not safe to switch: %s %s.", source_address(follower),
+                         why);
+        }
+        follower->phase = follower->phase == SAFE ? IN_SYNC : follower->phase;
+    }
+    follower->risk = risk;
+    return risk == FAILOVER_NONE;
+}
+
+static void become_safe(struct follower *follower) {
+    transfer_say(follower->transfer,
+                 "Safe to switch%s: the cluster has all writes of %s, which has taken none for a "
+                 "second. End this import (Ctrl-C) before the application writes to the cluster.",
+                 follower->transfer->others_left_out > 0
+                     ? ", if the application can do without the modules that are listed"
+                     : "",
+                 source_address(follower));
+    follower->phase = SAFE;
+    follower->was_safe = true;
+}
+
 /* After a complete round. */
 static void advance(struct follower *follower, uint64_t began_ms) {
     const size_t stale_count = follower->replay.keys.stale_count;
@@ -306,15 +373,16 @@ static void advance(struct follower *follower, uint64_t began_ms) {
                      source_address(follower));
         follower->phase = IN_SYNC;
     }
-    if (follower->phase == IN_SYNC && stale_count == 0 && !follower->is_comparing &&
-        !follower->wants_comparison && began_ms >= follower->written_ms + QUIET_MS) {
-        transfer_say(
-            follower->transfer,
-            "Safe to switch: the cluster has all writes of %s, which has taken none for a second. "
-            "End this import (Ctrl-C) before the application writes to the cluster.",
-            source_address(follower));
-        follower->phase = SAFE;
-        follower->was_safe = true;
+    const bool is_quiet = follower->phase >= IN_SYNC && stale_count == 0 &&
+                          !follower->is_comparing && !follower->wants_comparison &&
+                          began_ms >= follower->written_ms + QUIET_MS;
+    const bool is_last = is_quiet && follower->stop_ms != 0 && began_ms >= follower->stop_ms;
+    if (rules_out_failover(follower, is_last) && is_quiet && (follower->phase != SAFE || is_last) &&
+        eviction_watch_confirm(&follower->replay.evictions)) {
+        if (follower->phase != SAFE) {
+            become_safe(follower);
+        }
+        follower->is_done = is_last;
     }
 }
 
@@ -339,13 +407,19 @@ static bool run_round(struct follower *follower, const struct replica_state *sta
     bool compares = is_asked && choose_keys(follower, &values);
     is_asked = is_asked && key_values_read_source(&values, &follower->source) &&
                strcmp(values.id, state->id) == 0;
-    bool is_reached =
-        replay_until(follower, state->id, is_asked ? values.offset : state->received_offset);
+    bool is_reached = is_asked ? replay_through(follower, &values)
+                               : replay_until(follower, state->id, state->received_offset);
+    const bool has_writes = follower->replay.writes != follower->writes;
     note_writes(follower, began_ms);
     if (is_asked && is_reached && compares) {
         comparison_check(&follower->comparison, &values);
     } else if (is_asked && is_reached) {
         replay_refresh(&follower->replay, values.keys, values.count);
+    }
+    if (is_asked && is_reached && transfer_goes_on(follower->transfer)) {
+        watch_failover(follower, (struct failover_round){values.info, follower->synced_ms, began_ms,
+                                                         has_writes});
+        eviction_watch_poll(&follower->replay.evictions);
     }
     if (is_asked && is_reached && transfer_goes_on(follower->transfer)) {
         advance(follower, began_ms);
@@ -369,7 +443,8 @@ static void reconnect_cluster(struct follower *follower) {
     follower->phase = follower->phase == LOADING ? LOADING : CATCHING_UP;
     do {
         look(follower, RETRY_MS);
-    } while (follower->stop_ms == 0 && !replay_reconnect(&follower->replay));
+    } while (follower->stop_ms == 0 && !replay_reconnect(&follower->replay) &&
+             replay_has_lost_cluster(&follower->replay));
 }
 
 /* True: it was asked to stop, and the cluster has all that the source has. */
@@ -409,11 +484,16 @@ static bool step(struct follower *follower, long *wait_ms) {
                       "%s is out of reach, and may have writes that the cluster lacks",
                       source_address(follower));
     }
-    return is_stopping && follower->phase == SAFE && follower->replay.keys.stale_count == 0 &&
-           follower->synced_ms >= follower->stop_ms;
+    return follower->is_done;
 }
 
 static void follow(struct follower *follower) {
+    struct key_values values = {0};
+    /* A replica may leave while the first snapshot is loaded. */
+    if (key_values_read_source(&values, &follower->source)) {
+        watch_failover(follower, (struct failover_round){.info = values.info, .to_ms = now_ms()});
+    }
+    key_values_free(&values);
     catch_signals();
     follower->link = replica_link_open(&follower->options->from);
     if (follower->link == NULL) {
@@ -446,5 +526,6 @@ enum tool_status import_follow(const struct import_options *options) {
     replay_close(&follower.replay);
     aof_reader_free(&follower.reader);
     buf_free(&follower.stream);
+    failover_watch_free(&follower.failover);
     return transfer_end(follower.transfer, "Imported");
 }

@@ -4,6 +4,7 @@
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/rdb/rdb_string.h"
 #include "exec/types/rdb/rdb_types.h"
+#include "tools/transfer/rdb_file.h"
 #include "tools/transfer/sender_pieces.h"
 
 static void note_reply(struct sender *sender, const struct sender_command *command,
@@ -50,16 +51,9 @@ void importer_select(struct importer *importer, uint64_t db) {
     }
 }
 
-/* The id of a module's type has nine characters of six bits each, and ten bits of version. */
 static void explain_module(struct resp_slice payload, char reason[SENDER_REASON_BYTES]) {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    struct rdb_reader reader = {payload.data + 1, payload.len - 1};
-    char name[10] = "";
-    uint64_t id = 0;
-    (void)rdb_read_count(&reader, &id);
-    for (unsigned i = 0; i < 9; i++) {
-        name[i] = digits[id >> (58 - 6 * i) & 63];
-    }
+    char name[RDB_FILE_MODULE_BYTES];
+    rdb_file_module_name((struct rdb_reader){payload.data + 1, payload.len - 1}, name);
     snprintf(reason, SENDER_REASON_BYTES, "its type %s belongs to a module, and Redynamo has none",
              name);
 }

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "tools/info_text.h"
 #include "tools/transfer/rdb_file.h"
 #include "tools/transfer/scan_key.h"
 
@@ -16,6 +17,19 @@ void key_values_add(struct key_values *values, struct transfer *transfer, struct
     }
     values->keys = (void *)values->array.base;
     values->count++;
+}
+
+bool key_values_remove(struct key_values *values, struct source_key key) {
+    const size_t count = values->count;
+    values->count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (values->keys[i].db != key.db ||
+            resp_slice_compare(values->keys[i].name, key.name) != 0) {
+            values->keys[values->count++] = values->keys[i];
+        }
+    }
+    buf_truncate(&values->array, values->count * sizeof *values->keys);
+    return values->count < count;
 }
 
 void key_values_free(struct key_values *values) {
@@ -54,64 +68,96 @@ static void keep_payload(struct key_values *values, struct transfer *transfer,
 
 /* ---- Redis ----------------------------------------------------------------------------------- */
 
+/* The replies to the reads. Behind those about keys comes a second one to INFO. */
 enum { INFO_REPLY, TIME_REPLY, FIRST_KEY_REPLY };
 enum { SELECT_REPLY, EXPIRY_REPLY, DUMP_REPLY, KEY_REPLIES };
 
-static const char *info_field(const struct reply *info, const char *name) {
-    const char *found = strstr((const char *)info->text.data, name);
-    return found == NULL ? "" : found + strlen(name);
-}
-
-/* Returns the reply to EXEC, with `count` items and no error; NULL: the transfer has stopped. */
-static const struct reply *receive_transaction(struct key_source *source, size_t count) {
-    const struct reply *reply = NULL;
-    for (size_t i = 0; i <= count + 1; i++) {
-        reply = connection_receive(source->connection);
-        if (!transfer_demand(&source->transfer, source->connection, reply,
-                             i <= count ? REPLY_STATUS : REPLY_ARRAY, "a read")) {
-            return NULL;
-        }
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (reply->count != count || reply->items[i].type == REPLY_ERROR) {
-            transfer_demand(&source->transfer, source->connection,
-                            reply->count != count ? reply : &reply->items[i], REPLY_STRING,
-                            "a read");
-            return NULL;
-        }
-    }
-    return reply;
-}
-
-bool key_values_read_source(struct key_values *values, struct key_source *source) {
-    const struct resp_slice none = {0};
+/* Returns how many replies they have. */
+static size_t queue_reads(const struct key_values *values, struct key_source *source,
+                          bool asks_offset_again) {
     char db[TRANSFER_NUMBER_BYTES];
-    queue(source->connection, "MULTI", none);
     queue(source->connection, "INFO", resp_slice_text("replication"));
-    queue(source->connection, "TIME", none);
+    queue(source->connection, "TIME", (struct resp_slice){0});
     for (size_t i = 0; i < values->count; i++) {
         queue(source->connection, "SELECT", transfer_number(db, values->keys[i].db));
         queue(source->connection, source->has_times ? "PEXPIRETIME" : "PTTL", values->keys[i].name);
         queue(source->connection, "DUMP", values->keys[i].name);
     }
-    queue(source->connection, "EXEC", none);
-    const struct reply *reply =
-        receive_transaction(source, FIRST_KEY_REPLY + KEY_REPLIES * values->count);
-    if (reply == NULL) {
-        return false;
+    if (asks_offset_again) {
+        queue(source->connection, "INFO", resp_slice_text("replication"));
     }
-    snprintf(values->id, sizeof values->id, "%s",
-             info_field(&reply->items[INFO_REPLY], "master_replid:"));
-    values->offset = number_at(info_field(&reply->items[INFO_REPLY], "\nmaster_repl_offset:"));
-    values->now_ms = key_values_time_ms(&reply->items[TIME_REPLY]);
-    for (size_t i = 0; i < values->count; i++) {
-        const struct reply *replies = &reply->items[FIRST_KEY_REPLY + KEY_REPLIES * i];
-        if (replies[EXPIRY_REPLY].integer >= 0) {
-            uint64_t ms =
-                (uint64_t)replies[EXPIRY_REPLY].integer + (source->has_times ? 0 : values->now_ms);
-            values->keys[i].expires_ms = ms < INT64_MAX ? ms : INT64_MAX;
+    return FIRST_KEY_REPLY + KEY_REPLIES * values->count + asks_offset_again;
+}
+
+static void take_info(struct key_values *values, struct key_source *source, bool is_first,
+                      struct resp_slice text) {
+    const char *info = (const char *)text.data;
+    const struct resp_slice id = info_text_value(info, "master_replid");
+    const int64_t offset = info_text_number(info, "master_repl_offset");
+    values->offset = offset < 0 ? 0 : (uint64_t)offset;
+    values->first_offset = is_first ? values->offset : values->first_offset;
+    if (is_first || !info_text_is(info, "master_replid", values->id)) {
+        /* Offsets of two different streams mean nothing, so then there is no id. */
+        snprintf(values->id, sizeof values->id, "%.*s", (int)id.len,
+                 is_first && id.len > 0 ? (const char *)id.data : "");
+    }
+    values->info = arena_copy(&values->arena, text.data, text.len + 1);
+    if (values->info == NULL) {
+        transfer_fail(&source->transfer, "%s", rd_err_text(RD_ENOMEM));
+    }
+}
+
+/* `reply` is that to the read with this index; NULL: the connection has failed. */
+static void take_reply(struct key_values *values, struct key_source *source, size_t index,
+                       const struct reply *reply) {
+    if (reply == NULL || reply->type == REPLY_ERROR) {
+        transfer_demand(&source->transfer, source->connection, reply, REPLY_STRING, "a read");
+    } else if (index == INFO_REPLY || index == FIRST_KEY_REPLY + KEY_REPLIES * values->count) {
+        take_info(values, source, index == INFO_REPLY, reply->text);
+    } else if (index == TIME_REPLY) {
+        values->now_ms = key_values_time_ms(reply);
+    } else {
+        struct transfer_key *key = &values->keys[(index - FIRST_KEY_REPLY) / KEY_REPLIES];
+        const size_t kind = (index - FIRST_KEY_REPLY) % KEY_REPLIES;
+        if (kind == DUMP_REPLY) {
+            keep_payload(values, &source->transfer, key, reply->text);
+        } else if (kind == EXPIRY_REPLY && reply->integer >= 0) {
+            uint64_t ms = (uint64_t)reply->integer + (source->has_times ? 0 : values->now_ms);
+            key->expires_ms = ms < INT64_MAX ? ms : INT64_MAX;
         }
-        keep_payload(values, &source->transfer, &values->keys[i], replies[DUMP_REPLY].text);
+    }
+}
+
+/* False: the source has refused it, because it is above its maxmemory. */
+static bool read_in_transaction(struct key_values *values, struct key_source *source) {
+    struct transfer *transfer = &source->transfer;
+    bool is_full = false;
+    queue(source->connection, "MULTI", (struct resp_slice){0});
+    const size_t count = queue_reads(values, source, false);
+    queue(source->connection, "EXEC", (struct resp_slice){0});
+    for (size_t i = 0; i <= count + 1 && transfer_goes_on(transfer); i++) {
+        const struct reply *reply = connection_receive(source->connection);
+        is_full |= connection_error_has(reply, "OOM ");
+        if (is_full || !transfer_demand(transfer, source->connection, reply,
+                                        i <= count ? REPLY_STATUS : REPLY_ARRAY, "a read")) {
+            continue;
+        }
+        if (i > count && reply->count != count) {
+            transfer_demand(transfer, source->connection, reply, REPLY_STRING, "a read");
+        }
+        for (size_t k = 0; k < reply->count && transfer_goes_on(transfer); k++) {
+            take_reply(values, source, k, &reply->items[k]);
+        }
+    }
+    return !is_full;
+}
+
+bool key_values_read_source(struct key_values *values, struct key_source *source) {
+    if (values->count == 0 || !read_in_transaction(values, source)) {
+        const size_t count = queue_reads(values, source, values->count > 0);
+        for (size_t i = 0; i < count && transfer_goes_on(&source->transfer); i++) {
+            take_reply(values, source, i, connection_receive(source->connection));
+        }
     }
     return transfer_goes_on(&source->transfer);
 }

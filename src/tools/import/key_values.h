@@ -13,9 +13,11 @@ struct key_values {
     struct transfer_key *keys; /* once read, one that does not exist has an empty payload */
     size_t count;
     uint64_t now_ms; /* since 1970, by the server's clock */
-    /* Of Redis: its replication stream had led to exactly these values at this offset. */
+    /* Of Redis: its replication stream had led to exactly these values at `offset`, except for
+     * the keys that it writes behind `first_offset`. */
     char id[PSYNC_ID_BYTES + 1];
-    uint64_t offset;
+    uint64_t first_offset, offset;
+    const char *info; /* its INFO replication at `offset`; in the arena */
     struct buf array; /* private, like the next */
     struct arena arena;
 };
@@ -33,7 +35,11 @@ bool key_source_open(struct key_source *source, const struct connection_options 
 /* Adds a key, whose name is copied. Without memory `transfer` stops. */
 void key_values_add(struct key_values *values, struct transfer *transfer, struct source_key key);
 
-/* Reads the keys in one transaction. False: the source's transfer has stopped. */
+/* Removes a key. False: it is not among them. */
+bool key_values_remove(struct key_values *values, struct source_key key);
+
+/* Reads the keys in one transaction, so both offsets are the same; but without one from a Redis 6.2
+ * or 7.0 above its maxmemory, which refuses that. False: the source's transfer has stopped. */
 bool key_values_read_source(struct key_values *values, struct key_source *source);
 
 /* Reads the keys, which are of one database, from the cluster. If that has no such database, they

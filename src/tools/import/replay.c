@@ -161,6 +161,22 @@ static void give_up(struct replay *replay, const struct source_command *command)
     replay->needs_snapshot |= command->key_count == 0 && command->kind != SOURCE_IGNORED;
 }
 
+/* Those keys may have been read before the command, or after it. */
+static void drop_from_read(struct replay *replay, const struct source_command *command) {
+    struct key_values *values = replay->being_read;
+    const bool may_write_any = command->key_count == 0 && command->kind >= SOURCE_WRITE;
+    for (size_t i = 0; i < command->key_count; i++) {
+        if (key_values_remove(values, command->keys[i])) {
+            key_table_mark_stale(&replay->keys, command->keys[i]);
+        }
+    }
+    while (may_write_any && values->count > 0) {
+        const struct source_key key = {values->keys[0].db, values->keys[0].name};
+        key_table_mark_stale(&replay->keys, key);
+        key_values_remove(values, key);
+    }
+}
+
 void replay_command(struct replay *replay, const struct resp_slice *argv, size_t argc) {
     struct transfer *transfer = replay_transfer(replay);
     if (replay->count == 0) {
@@ -175,6 +191,9 @@ void replay_command(struct replay *replay, const struct resp_slice *argv, size_t
         transfer_fail(transfer, "%s", rd_err_text(RD_ENOMEM));
     }
     for (; command != NULL; command = command->next) {
+        if (replay->being_read != NULL) {
+            drop_from_read(replay, command);
+        }
         if (transfer_goes_on(transfer)) {
             take(replay, command);
         }

@@ -17,6 +17,7 @@
 #include "replication/values/ring/slot.h"
 #include "tools/import/key_table.h"
 #include "tools/import/key_values.h"
+#include "tools/transfer/eviction_watch.h"
 #include "tools/transfer/rdb_file.h"
 
 #define REPLAY_MOST_COMMANDS 1024  /* of a batch */
@@ -39,6 +40,10 @@ struct replay {
     bool needs_snapshot;       /* a command could not be followed: it has to begin again */
     uint64_t writes; /* commands so far, without the source's removal of what has expired */
     struct key_table keys;
+    /* Borrowed, or NULL; set by the caller while it replays the commands that the source ran during
+     * the read of these keys. A key that one of them writes is removed, and becomes stale. */
+    struct key_values *being_read;
+    struct eviction_watch evictions; /* begins with each snapshot; the caller polls and confirms */
     /* The rest is private. */
     const struct connection_options *to;
     bool owns[SLOT_COUNT], owns_libraries; /* there are fewer databases than slots */
@@ -50,7 +55,8 @@ struct replay {
     uint64_t warned;     /* a bit for each kind of refusal that has been reported */
 };
 
-/* Connects; `to` is borrowed. False: the transfer has stopped. To be closed in either case. */
+/* Connects, if `to` (borrowed) is a node of Redynamo. False: the transfer has stopped. To be closed
+ * in either case. */
 bool replay_open(struct replay *replay, const struct connection_options *to);
 
 /* Closes and frees. Commands that have not been flushed are dropped. */
@@ -59,7 +65,7 @@ void replay_close(struct replay *replay);
 /* True if the transfer has stopped only because the cluster is out of reach or takes no writes. */
 bool replay_has_lost_cluster(const struct replay *replay);
 
-/* After that: connects again, and lets the transfer go on. False: it is still out of reach. */
+/* After that: connects again, and lets the transfer go on. False: it has stopped again. */
 bool replay_reconnect(struct replay *replay);
 
 /* Begins, or begins again: removes what it has written, and loads a snapshot, if there is one. The

@@ -5,6 +5,7 @@
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/rdb/rdb_types.h"
 #include "tools/import/replay_private.h"
+#include "tools/import/target_check.h"
 #include "tools/transfer/sender_pieces.h"
 #include "tools/transfer/transfer_sources.h"
 
@@ -198,7 +199,7 @@ void replay_begin(struct replay *replay, const char *name, const struct rdb_file
     struct transfer *transfer = replay_transfer(replay);
     replay->count = replay->bytes = 0;
     replay->in_transaction = false;
-    transfer->keys = transfer->libraries = 0;
+    transfer->keys = transfer->libraries = transfer->others_left_out = 0;
     if (replay->flushes) {
         ask(replay, "FLUSHALL", NULL);
     }
@@ -209,6 +210,7 @@ void replay_begin(struct replay *replay, const char *name, const struct rdb_file
     for (uint64_t db = 0; db < SLOT_COUNT; db++) {
         replay_empty(replay, db);
     }
+    eviction_watch_begin(&replay->evictions);
     if (snapshot != NULL) {
         claim_all(replay, *snapshot);
         transfer_from_rdb(transfer, name, *snapshot);
@@ -281,7 +283,7 @@ static bool open_connection(struct replay *replay) {
     struct sender *sender = &replay->importer.sender;
     replay->importer.db = 0;
     replay->importer.no_db[0] = 0;
-    if (sender_open(sender, replay->to)) {
+    if (sender_open(sender, replay->to) && target_check(sender, NULL)) {
         const struct reply *reply =
             connection_call(sender->connection, "SINTERCARD", "2", "{a}", "{b}", NULL);
         replay->is_sharded = connection_error_has(reply, "CROSSSLOT");
@@ -290,7 +292,8 @@ static bool open_connection(struct replay *replay) {
 }
 
 bool replay_open(struct replay *replay, const struct connection_options *to) {
-    *replay = (struct replay){.to = to};
+    *replay =
+        (struct replay){.to = to, .evictions = {.sender = &replay->importer.sender, .to = to}};
     importer_init(&replay->importer, true);
     replay_transfer(replay)->take_key = take_key;
     replay_transfer(replay)->takes_expired = true;
@@ -311,6 +314,7 @@ bool replay_reconnect(struct replay *replay) {
 
 void replay_close(struct replay *replay) {
     sender_close(&replay->importer.sender);
+    eviction_watch_free(&replay->evictions);
     key_table_free(&replay->keys);
     arena_free(&replay->arena);
 }

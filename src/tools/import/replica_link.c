@@ -22,6 +22,7 @@
 #define RETRY_MS 500
 #define SILENCE_MS 60000 /* as repl-timeout; the server sends a PING every 10 s */
 #define NUMBER_BYTES 24
+#define MOST_FAILED_SNAPSHOTS 3
 
 struct spool {
     int fd; /* -1: there is none */
@@ -36,7 +37,8 @@ struct replica_link {
     struct spool spool;
     uint64_t applied_offset;
     bool wants_snapshot, is_closing;
-    struct spool read; /* the reader's */
+    unsigned failed_snapshots; /* the thread's: so many in a row were promised, and never began */
+    struct spool read;         /* the reader's */
     uint64_t read_bytes, read_generation;
 };
 
@@ -213,6 +215,21 @@ static void receive(struct session *session) {
     buf_free(&in);
 }
 
+/* Each try makes the server fork, so it must not go on for ever. */
+static void count_failed_snapshot(struct session *session) {
+    struct replica_link *link = session->link;
+    if (session->is_streaming || session->arriving.snapshot_bytes > 0) {
+        link->failed_snapshots = 0;
+    } else if (session->arriving.fd >= 0 && !session->is_fatal &&
+               ++link->failed_snapshots == MOST_FAILED_SNAPSHOTS) {
+        snprintf(session->error, sizeof session->error,
+                 "%s has failed %d times to make a snapshot; its log says why. If it cannot write "
+                 "to its disk, send it CONFIG SET repl-diskless-sync yes, and import again",
+                 link->options->address, MOST_FAILED_SNAPSHOTS);
+        session->is_fatal = true;
+    }
+}
+
 /* False: there is to be no other. */
 static bool run_session(struct replica_link *link) {
     struct session session = {.link = link,
@@ -226,6 +243,7 @@ static bool run_session(struct replica_link *link) {
     if (session.error[0] == 0 && connection_error(session.connection) != NULL) {
         snprintf(session.error, sizeof session.error, "%s", connection_error(session.connection));
     }
+    count_failed_snapshot(&session);
     connection_close(&session.connection);
     close_spool(&session.arriving);
     pthread_mutex_lock(&link->mutex);

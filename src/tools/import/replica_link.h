@@ -19,7 +19,7 @@ struct replica_state {
     uint64_t arriving_bytes;     /* of a snapshot that is not complete yet */
     uint64_t resumes;            /* how often it has continued at its offset */
     bool is_streaming;
-    bool has_ended;  /* for good: the first try has failed, or the spool cannot be written */
+    bool has_ended;  /* for good: the first try has failed, or no snapshot can be had or kept */
     char error[512]; /* why the link is down; empty while it is up */
 };
 

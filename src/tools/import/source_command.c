@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/text.h"
 #include "exec/commands/exec_rows.h"
@@ -153,17 +154,49 @@ static enum rd_err rewrite_msetex(const struct source_context *context,
     return RD_OK;
 }
 
+static bool is_condition(struct resp_slice word) {
+    return aof_reader_is(word, "fnx") || aof_reader_is(word, "fxx") || aof_reader_is(word, "nx") ||
+           aof_reader_is(word, "xx");
+}
+
+/* Leaves HSETEX key [KEEPTTL | PXAT time] FIELDS count field value ... Redis takes the options
+ * behind the fields too, and passes them on there. */
 static enum rd_err rewrite_hsetex(const struct source_context *context,
                                   struct source_command *command) {
-    for (size_t i = 2; i < command->argc && !aof_reader_is(command->argv[i], "fields"); i++) {
-        const struct time_form *form = form_of_option(command->argv[i]);
-        if (form != NULL) {
-            command->argv[i] = resp_slice_text("PXAT");
-            command->effect = SOURCE_EXPIRES_FIELD;
-            return rewrite_time(context, command, i + 1, form);
+    struct resp_slice *argv = command->argv;
+    struct resp_slice expiry[2];
+    const struct time_form *form = NULL;
+    size_t expiry_words = 0;
+    size_t fields_at = 0;
+    uint64_t count = 0;
+    for (size_t i = 2; i < command->argc; i++) {
+        const size_t left = command->argc - i - 1;
+        if (aof_reader_is(argv[i], "fields")) {
+            if (left == 0 || !is_count(argv[i + 1], &count) || count > (left - 1) / 2) {
+                return RD_EPROTO;
+            }
+            fields_at = i;
+            i += 1 + 2 * count;
+        } else if (form_of_option(argv[i]) != NULL && left > 0) {
+            form = form_of_option(argv[i]);
+            expiry[0] = resp_slice_text("PXAT");
+            expiry[1] = argv[++i];
+            expiry_words = 2;
+        } else if (aof_reader_is(argv[i], "keepttl") && form == NULL) {
+            expiry[0] = argv[i];
+            expiry_words = 1;
+        } else if (!is_condition(argv[i])) {
+            return RD_EPROTO;
         }
     }
-    return RD_OK;
+    if (fields_at == 0) {
+        return RD_EPROTO;
+    }
+    memmove(&argv[2 + expiry_words], &argv[fields_at], (2 + 2 * count) * sizeof *argv);
+    memcpy(&argv[2], expiry, expiry_words * sizeof *argv);
+    command->argc = 4 + expiry_words + 2 * count;
+    command->effect = form == NULL ? SOURCE_KEEPS : SOURCE_EXPIRES_FIELD;
+    return form == NULL ? RD_OK : rewrite_time(context, command, 3, form);
 }
 
 static enum rd_err rewrite_restore(const struct source_context *context,
@@ -182,7 +215,8 @@ static enum rd_err rewrite_restore(const struct source_context *context,
 }
 
 /* Of XADD and XTRIM. Redis turns "~" into the exact result, and leaves a LIMIT that its replicas
- * ignore. The ids of IDMP are dropped, as they are from a snapshot. */
+ * ignore. The ids of IDMP are dropped, as they are from a snapshot. An XADD that still has "*" for
+ * its id is a repetition with IDMP, and has changed nothing. */
 static enum rd_err rewrite_stream(const struct source_context *context,
                                   struct source_command *command) {
     static const struct {
@@ -193,7 +227,9 @@ static enum rd_err rewrite_stream(const struct source_context *context,
                    {"acked", 1, false},      {"maxlen", 2, false},  {"minid", 2, false},
                    {"limit", 2, true},       {"idmpauto", 2, true}, {"idmp", 3, true}};
     (void)context;
-    for (size_t at = 2; at + 1 < command->argc;) {
+    size_t at = 2;
+    bool has_producer = false;
+    while (at + 1 < command->argc) {
         size_t i = 0;
         while (i < COUNT(options) && !aof_reader_is(command->argv[at], options[i].name)) {
             i++;
@@ -201,11 +237,15 @@ static enum rd_err rewrite_stream(const struct source_context *context,
         if (i == COUNT(options) || at + options[i].words > command->argc) {
             break;
         }
+        has_producer |= strncmp(options[i].name, "idmp", strlen("idmp")) == 0;
         if (options[i].is_dropped) {
             remove_words(command, at, options[i].words);
         } else {
             at += options[i].words + aof_reader_is(command->argv[at + 1], "=");
         }
+    }
+    if (has_producer && at < command->argc && aof_reader_is(command->argv[at], "*")) {
+        command->kind = SOURCE_IGNORED;
     }
     return RD_OK;
 }
@@ -218,6 +258,11 @@ static enum rd_err rewrite(const struct source_context *context, struct source_c
                  {"psetex", rewrite_setex},  {"msetex", rewrite_msetex},
                  {"hsetex", rewrite_hsetex}, {"restore", rewrite_restore},
                  {"xadd", rewrite_stream},   {"xtrim", rewrite_stream}};
+    if (command->argc >= 2 && (is_named(command, "delex") || is_named(command, "delifeq"))) {
+        command->argv[0] = resp_slice_text("DEL");
+        command->argc = 2;
+        command->effect = SOURCE_DELETES;
+    }
     if (command->argc < 3) {
         return RD_OK;
     }
@@ -346,7 +391,7 @@ struct source_command *source_command_parse(const struct source_context *context
         err = RD_EPROTO;
     } else if (command->kind == SOURCE_WRITE) {
         err = rewrite(context, command);
-        err = err == RD_OK ? find_keys(context, command) : err;
+        err = err == RD_OK && command->kind != SOURCE_IGNORED ? find_keys(context, command) : err;
     }
     command->kind = err == RD_OK ? command->kind : SOURCE_UNKNOWN;
     return err == RD_ENOMEM ? NULL : command;

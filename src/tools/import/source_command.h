@@ -14,7 +14,7 @@ enum source_kind {
     SOURCE_SELECT,
     SOURCE_MULTI,
     SOURCE_EXEC,
-    SOURCE_WRITE,   /* of keys */
+    SOURCE_WRITE,   /* of keys; it and all below may change data */
     SOURCE_RESTORE, /* RESTORE key time payload */
     SOURCE_FLUSHDB,
     SOURCE_FLUSHALL,

@@ -6,19 +6,26 @@
 #include "store/common/timing.h"
 #include "tools/import/comparison.h"
 #include "tools/import/import_modes.h"
+#include "tools/import/target_check.h"
+#include "tools/info_text.h"
 #include "tools/transfer/transfer_sources.h"
 
 static enum tool_status copy(const struct import_options *options) {
     struct importer importer;
     struct transfer *transfer = &importer.sender.transfer;
+    struct eviction_watch evictions = {.sender = &importer.sender, .to = &options->to};
     importer_init(&importer, options->replaces);
-    if (sender_open(&importer.sender, &options->to)) {
+    if (sender_open(&importer.sender, &options->to) &&
+        target_check(&importer.sender, options->path == NULL ? &options->from : NULL)) {
+        eviction_watch_begin(&evictions);
         if (options->path != NULL) {
             transfer_from_file(transfer, options->path);
         } else {
             transfer_from_server(transfer, &options->from);
         }
+        eviction_watch_confirm(&evictions);
     }
+    eviction_watch_free(&evictions);
     sender_close(&importer.sender);
     return transfer_end(transfer, "Imported");
 }
@@ -32,9 +39,17 @@ static enum tool_status compare(const struct import_options *options) {
     char status[64];
     importer_init(&importer, false);
     transfer->shown_us = timing_now_us();
-    if (sender_open(&importer.sender, &options->to) && key_source_open(&source, &options->from)) {
+    if (sender_open(&importer.sender, &options->to) &&
+        target_check(&importer.sender, &options->from) &&
+        key_source_open(&source, &options->from)) {
         while (comparison_add_keys(&comparison, &values) &&
                key_values_read_source(&values, &source)) {
+            if (info_text_is(values.info, "master_link_status", "down")) {
+                transfer_fail(transfer,
+                              "%s is a replica that has lost its primary, so it may be outdated. "
+                              "Compare with the primary",
+                              options->from.address);
+            }
             comparison_check(&comparison, &values);
             key_values_free(&values);
             snprintf(status, sizeof status, "Compared: %" PRIu64, comparison.keys);
@@ -42,14 +57,12 @@ static enum tool_status compare(const struct import_options *options) {
         }
     }
     const char *error = transfer_goes_on(transfer) ? source.transfer.error : transfer->error;
-    if (error[0] == 0) {
-        comparison_end(&comparison);
-    } else {
+    enum tool_status result = TOOL_FAILED;
+    if (error[0] != 0) {
         transfer_say(transfer, "redynamo-tools: %s.", error);
+    } else if (comparison_end(&comparison)) {
+        result = comparison.differences > 0 ? TOOL_PARTLY : TOOL_DONE;
     }
-    enum tool_status result = error[0] != 0                ? TOOL_FAILED
-                              : comparison.differences > 0 ? TOOL_PARTLY
-                                                           : TOOL_DONE;
     key_values_free(&values);
     connection_close(&source.connection);
     sender_close(&importer.sender);

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/show.h"
-#include "base/text.h"
+#include "tools/info_text.h"
 
 #define MOST_FIGURE ((int64_t)1 << 60) /* larger ones count as not known, so that sums fit */
 
@@ -62,27 +62,9 @@ static void text_field(const struct reply *map, const char *name, char *out, siz
     show_plainly(out, room, value.text.data, value.text.len);
 }
 
-/* Without data if there is no such field. */
-static struct resp_slice info_value(const char *info, const char *name) {
-    char start[64];
-    const int len = snprintf(start, sizeof start, "\n%s:", name);
-    const char *at = strstr(info, start);
-    return at == NULL ? (struct resp_slice){0}
-                      : (struct resp_slice){(const uint8_t *)at + len, strcspn(at + len, "\r\n")};
-}
-
-static int64_t info_number(const char *info, const char *name) {
-    const struct resp_slice value = info_value(info, name);
-    int64_t number = -1;
-    if (value.data == NULL || text_i64((const char *)value.data, value.len, &number) != RD_OK) {
-        return -1;
-    }
-    return checked(number);
-}
-
 /* Leaves `out` as it is if there is no such field. */
 static void info_text(const char *info, const char *name, char *out, size_t room) {
-    const struct resp_slice value = info_value(info, name);
+    const struct resp_slice value = info_text_value(info, name);
     if (value.data != NULL) {
         show_plainly(out, room, value.data, value.len);
     }
@@ -148,7 +130,8 @@ static void ask_member(struct connection *connection, struct report_member *memb
         info_text(text, "strict_without_vote", member->without_vote, sizeof member->without_vote);
         for (enum report_figure figure = 0; figure < FIGURE_TRANSFERS_IN; figure++) {
             if (member->figures[figure] < 0) {
-                member->figures[figure] = info_number(text, cluster_report_figure_name(figure));
+                member->figures[figure] =
+                    checked(info_text_number(text, cluster_report_figure_name(figure)));
             }
         }
     }
@@ -160,19 +143,31 @@ static void ask_member(struct connection *connection, struct report_member *memb
     }
 }
 
-static void visit_member(struct connection_options options, struct report_member *member) {
-    char address[sizeof member->address + 32];
+bool cluster_report_is_up(const struct report_member *member) {
+    return strcmp(member->state, "up") == 0 && strcmp(member->status, "removed") != 0;
+}
+
+bool cluster_report_address(const struct report_member *member, bool tls,
+                            char out[REPORT_ADDRESS_BYTES]) {
     const char *colon = strrchr(member->address, ':');
     if (colon == NULL) {
-        snprintf(member->error, sizeof member->error, "its address is not known");
-        return;
+        return false;
     }
     const int host_len = (int)(colon - member->address);
     const bool is_ipv6 = strchr(member->address, ':') != colon;
     const long long port =
-        options.tls && member->tls_port > 0 ? member->tls_port : strtoll(colon + 1, NULL, 10);
-    snprintf(address, sizeof address, "%s%.*s%s:%lld", is_ipv6 ? "[" : "", host_len,
+        tls && member->tls_port > 0 ? member->tls_port : strtoll(colon + 1, NULL, 10);
+    snprintf(out, REPORT_ADDRESS_BYTES, "%s%.*s%s:%lld", is_ipv6 ? "[" : "", host_len,
              member->address, is_ipv6 ? "]" : "", port);
+    return true;
+}
+
+static void visit_member(struct connection_options options, struct report_member *member) {
+    char address[REPORT_ADDRESS_BYTES];
+    if (!cluster_report_address(member, options.tls, address)) {
+        snprintf(member->error, sizeof member->error, "its address is not known");
+        return;
+    }
     options.address = address;
     struct connection *connection = connection_open(&options);
     ask_member(connection, member);
@@ -195,7 +190,7 @@ static void read_member(const struct reply *map, struct report_member *out) {
     }
 }
 
-static bool list_members(struct connection *connection, struct cluster_report *report,
+bool cluster_report_list(struct connection *connection, struct cluster_report *report,
                          char error[REPORT_ERROR_BYTES]) {
     const struct reply *nodes = ask(connection, "DYNCLUSTER", "NODES", REPLY_ARRAY, error);
     if (nodes == NULL) {
@@ -220,14 +215,14 @@ bool cluster_report_gather(const struct connection_options *from, struct cluster
                            char error[REPORT_ERROR_BYTES]) {
     *out = (struct cluster_report){0};
     struct connection *connection = connection_open(from);
-    const bool listed = list_members(connection, out, error);
+    const bool listed = cluster_report_list(connection, out, error);
     if (listed) {
         ask_member(connection, &out->members[0]);
     }
     connection_close(&connection);
     for (size_t i = 1; i < out->count; i++) {
         struct report_member *member = &out->members[i];
-        if (strcmp(member->state, "up") == 0 && strcmp(member->status, "removed") != 0) {
+        if (cluster_report_is_up(member)) {
             visit_member(*from, member);
         }
     }

@@ -7,6 +7,7 @@
 #include "tools/connection.h"
 
 #define REPORT_ERROR_BYTES 512
+#define REPORT_ADDRESS_BYTES 304
 
 /* Figures that a member tells of itself. Most are the fields of INFO with the same names. */
 enum report_figure {
@@ -55,6 +56,17 @@ struct cluster_report {
  * `error` says why. Free `out` with cluster_report_free either way. */
 bool cluster_report_gather(const struct connection_options *from, struct cluster_report *out,
                            char error[REPORT_ERROR_BYTES]);
+
+/* Only lists the members, into a zeroed `report`. Returns as cluster_report_gather. */
+bool cluster_report_list(struct connection *connection, struct cluster_report *report,
+                         char error[REPORT_ERROR_BYTES]);
+
+/* True if the node that has listed it can reach it, and it has not been removed. */
+bool cluster_report_is_up(const struct report_member *member);
+
+/* Writes the HOST:PORT at which it serves clients, with TLS or without. False: it is not known. */
+bool cluster_report_address(const struct report_member *member, bool tls,
+                            char out[REPORT_ADDRESS_BYTES]);
 
 /* Fills report->problems from the members. Error: RD_ENOMEM. */
 enum rd_err cluster_report_advise(struct cluster_report *report);

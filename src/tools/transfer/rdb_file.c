@@ -8,6 +8,7 @@
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/text.h"
 #include "exec/types/rdb/rdb_stream.h"
@@ -103,16 +104,29 @@ static void skip_stream(struct rdb_file *file, uint8_t type) {
     file->failed = file->failed || (type >= RDB_STREAM_8_6 && !rdb_skip_producers(&file->r));
 }
 
-/* The module's id, then pieces that each begin with what they are, up to a 0. */
-static void skip_module(struct rdb_file *file) {
-    enum { FLOAT = 3 };
-    static const char *const forms[] = {"", "c", "c", "", "t", "s"};
-    skip(file, "c");
+/* The id has nine characters of six bits each, and ten bits of version. */
+void rdb_file_module_name(struct rdb_reader value, char name[RDB_FILE_MODULE_BYTES]) {
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    uint64_t id = 0;
+    (void)rdb_read_count(&value, &id);
+    for (unsigned i = 0; i < RDB_FILE_MODULE_BYTES - 1; i++) {
+        name[i] = digits[id >> (58 - 6 * i) & 63];
+    }
+    name[RDB_FILE_MODULE_BYTES - 1] = 0;
+}
+
+/* Pieces that each begin with what they are, up to a 0. False: all are the number 0, which is what
+ * a module stores that has nothing. */
+static bool skip_module_pieces(struct rdb_file *file) {
+    enum { SIGNED = 1, UNSIGNED, FLOAT, DOUBLE, STRING };
+    bool has_data = false;
     for (uint64_t what; (what = count(file)) != 0;) {
-        file->failed = what >= sizeof forms / sizeof forms[0];
-        skip(file, file->failed ? "" : forms[what]);
+        file->failed = what > STRING;
+        has_data |= (what != SIGNED && what != UNSIGNED) || count(file) != 0;
+        skip(file, what == DOUBLE ? "t" : what == STRING ? "s" : "");
         (void)take(file, what == FLOAT ? sizeof(float) : 0);
     }
+    return has_data;
 }
 
 /* How many elements; whether an index for inserts follows; of each its index, a tag, a value. */
@@ -152,7 +166,8 @@ static bool skip_value(struct rdb_file *file, uint8_t type) {
     if (rdb_is_stream(type)) {
         skip_stream(file, type);
     } else if (type == RDB_MODULE) {
-        skip_module(file);
+        skip(file, "c");
+        (void)skip_module_pieces(file);
     } else if (type == RDB_ARRAY) {
         skip_array(file);
     } else if (type < sizeof forms / sizeof forms[0] && forms[type].once != NULL &&
@@ -194,6 +209,20 @@ static void read_note(struct rdb_file *file) {
     }
 }
 
+/* The id of a type; as one piece, whether it stands before the keys or behind them; the data. */
+static void read_module_data(struct rdb_file *file) {
+    char name[RDB_FILE_MODULE_BYTES];
+    rdb_file_module_name(file->r, name);
+    skip(file, "ccc");
+    bool is_new = skip_module_pieces(file) && file->module_count < RDB_FILE_MOST_MODULES;
+    for (size_t i = 0; is_new && i < file->module_count; i++) {
+        is_new = strcmp(file->modules[i], name) != 0;
+    }
+    if (is_new) {
+        memcpy(file->modules[file->module_count++], name, sizeof name);
+    }
+}
+
 /* Reads a record that is neither a key nor a library. False: `code` begins no such record. */
 static bool read_other(struct rdb_file *file, uint8_t code, struct rdb_entry *entry) {
     static const char *const forms[] = {
@@ -208,7 +237,7 @@ static bool read_other(struct rdb_file *file, uint8_t code, struct rdb_entry *en
     } else if (code == FREQUENCY) {
         (void)take(file, 1);
     } else if (code == MODULE_DATA) {
-        skip_module(file);
+        read_module_data(file);
     } else if (code < sizeof forms / sizeof forms[0] && forms[code] != NULL) {
         skip(file, forms[code]);
     } else {
@@ -304,6 +333,8 @@ enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out) {
     }
     out->is_aof_base = trial.is_aof_base;
     out->stream_db = trial.stream_db;
+    out->module_count = trial.module_count;
+    memcpy(out->modules, trial.modules, sizeof out->modules);
     return err == RD_ENOTFOUND ? RD_OK : refuse(out, "%s", trial.error);
 }
 

@@ -13,11 +13,17 @@
 #define RDB_FILE_AOF_ADVICE                                                                        \
     "Name the folder that has the manifest, or the single file of Redis 6, which ends in .aof"
 
+#define RDB_FILE_MODULE_BYTES 10 /* the name of a module's type, and a zero */
+#define RDB_FILE_MOST_MODULES 16
+
 struct rdb_file {
     unsigned version;
     bool is_aof_base;   /* it says that it is the first of several append-only files */
     uint64_t stream_db; /* the database in which the replication stream behind it begins */
     char error[384];    /* after RD_ECORRUPT: what is wrong, to be put behind the file's name */
+    /* The types under which modules have stored something outside of keys; the first ones. */
+    char modules[RDB_FILE_MOST_MODULES][RDB_FILE_MODULE_BYTES];
+    size_t module_count;
     /* The rest is private. */
     const uint8_t *start;
     struct rdb_reader r;
@@ -49,6 +55,9 @@ enum rd_err rdb_file_next(struct rdb_file *file, struct rdb_entry *out);
 
 /* The length of the longest string in a payload of DUMP, once it is decompressed; 0: not known. */
 uint64_t rdb_file_longest_string(struct resp_slice payload);
+
+/* Writes the name of the type with whose id the value of a module begins. */
+void rdb_file_module_name(struct rdb_reader value, char name[RDB_FILE_MODULE_BYTES]);
 
 /* How much of the file has been read, from 0 to 1. */
 double rdb_file_share(const struct rdb_file *file);

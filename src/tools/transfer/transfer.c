@@ -198,6 +198,12 @@ void transfer_leave_library(struct transfer *transfer, struct resp_slice code, c
     transfer->left_out++;
 }
 
+void transfer_leave_other(struct transfer *transfer, const char *what, const char *name,
+                          const char *reason) {
+    list(transfer, what, resp_slice_text(name), reason);
+    transfer->others_left_out++;
+}
+
 static const char *plural(uint64_t count, const char *one, const char *many) {
     return count == 1 ? one : many;
 }
@@ -218,6 +224,7 @@ static void say_counts(const struct transfer *transfer, const char *verb) {
 
 enum tool_status transfer_end(struct transfer *transfer, const char *verb) {
     char shown[sizeof transfer->error];
+    const uint64_t listed = transfer->left_out + transfer->others_left_out;
     remove_bar(transfer);
     if (!transfer_goes_on(transfer)) {
         size_t len = show_plainly(shown, sizeof shown, transfer->error, strlen(transfer->error));
@@ -230,11 +237,9 @@ enum tool_status transfer_end(struct transfer *transfer, const char *verb) {
     if (transfer->expired > 0) {
         fprintf(stderr, " Already expired: %" PRIu64 ".", transfer->expired);
     }
-    if (transfer->left_out > 0) {
-        fprintf(stderr, " Left out and listed: %" PRIu64 ".", transfer->left_out);
+    if (listed > 0) {
+        fprintf(stderr, " Left out and listed: %" PRIu64 ".", listed);
     }
     fputc('\n', stderr);
-    return !transfer_goes_on(transfer) ? TOOL_FAILED
-           : transfer->left_out > 0    ? TOOL_PARTLY
-                                       : TOOL_DONE;
+    return !transfer_goes_on(transfer) ? TOOL_FAILED : listed > 0 ? TOOL_PARTLY : TOOL_DONE;
 }

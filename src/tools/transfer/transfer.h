@@ -27,7 +27,8 @@ struct transfer {
     bool takes_expired; /* expired keys of a file are handed over too: commands may prolong them */
     uint64_t keys, libraries, commands; /* that have arrived: counted by the destination */
     uint64_t expired, left_out;
-    char error[768]; /* why it has stopped; empty as long as it goes on */
+    uint64_t others_left_out; /* listed too, but neither keys nor libraries */
+    char error[768];          /* why it has stopped; empty as long as it goes on */
     uint64_t shown_us;
     bool has_bar; /* on the screen */
 };
@@ -90,6 +91,10 @@ void transfer_list_key(struct transfer *transfer, uint64_t db, struct resp_slice
 void transfer_leave_key(struct transfer *transfer, uint64_t db, struct resp_slice name,
                         const char *reason);
 void transfer_leave_library(struct transfer *transfer, struct resp_slice code, const char *reason);
+
+/* Lists something else that is left out: `what` it is, and its name. */
+void transfer_leave_other(struct transfer *transfer, const char *what, const char *name,
+                          const char *reason);
 
 /* Lists a key in the same way, and stops the transfer because of it. */
 void transfer_stop_at_key(struct transfer *transfer, uint64_t db, struct resp_slice name,

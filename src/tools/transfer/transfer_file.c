@@ -4,11 +4,13 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <glob.h>
+#include <libgen.h>
 #include <limits.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "store/common/disk.h"
 #include "store/common/timing.h"
 #include "tools/transfer/rdb_file.h"
 #include "tools/transfer/transfer_sources.h"
@@ -56,12 +58,10 @@ static enum rd_err hand_entry(struct transfer *transfer, const struct rdb_file *
 /* Redis 7 and Valkey keep a snapshot, NAME.N.base.rdb, and the commands since then in
  * NAME.N.incr.aof. The snapshot is all there is only if those are there, and empty. */
 static bool has_no_later_commands(const char *base) {
-    char pattern[PATH_MAX];
-    const char *slash = strrchr(base, '/');
+    char path[PATH_MAX];
     glob_t found = {0};
-    snprintf(pattern, sizeof pattern, "%.*s*.incr.aof", slash == NULL ? 0 : (int)(slash + 1 - base),
-             base);
-    bool none = glob(pattern, 0, NULL, &found) == 0;
+    snprintf(path, sizeof path, "%s", base);
+    bool none = disk_glob(dirname(path), "*.incr.aof", &found) == 0;
     for (size_t i = 0; none && i < found.gl_pathc; i++) {
         struct stat status;
         none = stat(found.gl_pathv[i], &status) == 0 && status.st_size == 0;
@@ -80,6 +80,11 @@ static bool lacks_later_writes(const struct rdb_file *file, const char *path) {
 void transfer_from_rdb(struct transfer *transfer, const char *name, struct rdb_file file) {
     struct rdb_entry entry;
     enum rd_err err = RD_OK;
+    for (size_t i = 0; i < file.module_count && transfer_goes_on(transfer); i++) {
+        transfer_leave_other(transfer, "module", file.modules[i],
+                             "it has data outside of keys, such as search indexes, and Redynamo "
+                             "has no modules");
+    }
     while (err == RD_OK && transfer_goes_on(transfer) &&
            (err = rdb_file_next(&file, &entry)) == RD_OK) {
         err = hand_entry(transfer, &file, &entry);

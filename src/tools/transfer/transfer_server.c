@@ -2,6 +2,7 @@
  * DUMP, so it may be Redis, Valkey or Redynamo, and needs no right to replicate. */
 #include "base/arena.h"
 #include "store/common/timing.h"
+#include "tools/info_text.h"
 #include "tools/transfer/rdb_file.h"
 #include "tools/transfer/scan_key.h"
 #include "tools/transfer/transfer_sources.h"
@@ -136,6 +137,38 @@ static void hand_database(struct source *source) {
     }
 }
 
+/* The lines are "module:name=NAME,...". Every Redis 8 has vectorset, which has only keys. */
+static void warn_of_modules(struct source *source, const char *info) {
+    static const char start[] = "\nmodule:name=";
+    for (const char *name = info; (name = strstr(name, start)) != NULL;) {
+        name += strlen(start);
+        if (strncmp(name, "vectorset,", strlen("vectorset,")) != 0) {
+            transfer_say(source->transfer,
+                         "Warning: what the module %.*s keeps outside of keys, such as search "
+                         "indexes, is not copied.",
+                         (int)strcspn(name, ",\r\n"), name);
+        }
+    }
+}
+
+/* A replica goes on serving what it had when its link broke. False: the user has been told. */
+static bool check_primary(struct source *source) {
+    const char *address = connection_address(source->connection);
+    const struct reply *reply = connection_call(source->connection, "INFO", "replication", NULL);
+    if (reply != NULL && reply->type == REPLY_ERROR) {
+        transfer_say(source->transfer,
+                     "Warning: cannot ask %s whether it is a replica that has lost its primary: %s",
+                     address, (const char *)reply->text.data);
+    } else if (reply != NULL &&
+               info_text_is((const char *)reply->text.data, "master_link_status", "down")) {
+        transfer_leave_other(source->transfer, "replica", address,
+                             "it has lost its primary, and lacks the writes since then");
+    } else {
+        return true;
+    }
+    return false;
+}
+
 /* Finds out what the server can do and how many keys it has; returns how many databases. */
 static uint64_t survey(struct source *source) {
     const struct reply *reply = connection_call(source->connection, "PEXPIRETIME", "", NULL);
@@ -147,6 +180,7 @@ static uint64_t survey(struct source *source) {
                 "for each other primary.\n",
                 connection_address(source->connection));
     }
+    warn_of_modules(source, reply == NULL ? "" : (const char *)reply->text.data);
     uint64_t count = 0;
     for (; count < TRANSFER_MOST_DATABASES && (count == 0 || select_db(source, count)); count++) {
         reply = connection_call(source->connection, "DBSIZE", NULL);
@@ -159,11 +193,15 @@ void transfer_from_server(struct transfer *transfer, const struct connection_opt
     struct source source = {.transfer = transfer, .connection = connection_open(options)};
     if (transfer_is_connected(transfer, source.connection)) {
         uint64_t databases = survey(&source);
+        const bool was_current = check_primary(&source);
         transfer_libraries_from(transfer, source.connection);
         for (uint64_t db = 0; db < databases && transfer_goes_on(transfer); db++) {
             if (databases == 1 || select_db(&source, db)) {
                 hand_database(&source);
             }
+        }
+        if (was_current && transfer_goes_on(transfer)) {
+            check_primary(&source);
         }
     }
     connection_close(&source.connection);

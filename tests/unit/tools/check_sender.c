@@ -11,14 +11,19 @@
 #include "net/address.h"
 #include "tests/lib/run.h"
 
-/* Returns a process that sends `replies` to its one client, and reads until that has gone. */
-static pid_t serve(const char *replies, char *address, size_t room) {
+static int listen_anywhere(int backlog, char *address, size_t room) {
     struct net_address at;
     int listener = socket(AF_INET, SOCK_STREAM, 0);
     ck_assert(listener >= 0 && net_address_parse("127.0.0.1", 0, &at));
     ck_assert_int_eq(bind(listener, (const struct sockaddr *)&at.storage, at.len), 0);
-    ck_assert(listen(listener, 1) == 0 && net_address_local(listener, &at));
+    ck_assert(listen(listener, backlog) == 0 && net_address_local(listener, &at));
     (void)snprintf(address, room, "127.0.0.1:%u", net_address_port(&at));
+    return listener;
+}
+
+/* Returns a process that sends `replies` to its one client, and reads until that has gone. */
+static pid_t serve(const char *replies, char *address, size_t room) {
+    const int listener = listen_anywhere(1, address, room);
     pid_t pid = fork();
     if (pid == 0) {
         char ignored[256];
@@ -58,10 +63,28 @@ START_TEST(a_question_is_repeated_until_it_has_an_answer) {
 }
 END_TEST
 
+/* A full queue of connections drops further ones silently, as a firewall does. */
+START_TEST(a_host_that_does_not_answer_is_given_up) {
+    char address[32];
+    const int listener = listen_anywhere(0, address, sizeof address);
+    const struct connection_options options = {.address = address, .silence_s = 1};
+    struct net_address at;
+    const int first = socket(AF_INET, SOCK_STREAM, 0);
+    ck_assert(first >= 0 && net_address_local(listener, &at));
+    ck_assert_int_eq(connect(first, (const struct sockaddr *)&at.storage, at.len), 0);
+    struct connection *connection = connection_open(&options);
+    ck_assert_ptr_nonnull(connection_error(connection));
+    connection_close(&connection);
+    close(first);
+    close(listener);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("sender");
     TCase *tcase = tcase_create("sender");
     tcase_add_test(tcase, a_question_is_repeated_until_it_has_an_answer);
+    tcase_add_test(tcase, a_host_that_does_not_answer_is_given_up);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
