@@ -291,6 +291,7 @@ struct member_view {
     struct node_address address; /* for clients */
     uint16_t tls_port;           /* 0: none; equal to the address's: there is no plain port */
     uint16_t master_port, master_tls_port; /* for cluster-aware clients; 0: none */
+    struct sentinel_presence sentinel;
     uint16_t cluster_port;
     char zone[RING_ZONE_BYTES];
     uint32_t vnodes;

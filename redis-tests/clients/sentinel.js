@@ -1,6 +1,7 @@
 // ioredis or node-redis in its Sentinel mode: kills the node that it was sent to, and goes on at another.
 //
 // usage: NODE_PATH=.../node_modules node sentinel.js ioredis|redis PASSWORD CERTIFICATES TLS-PORT...
+// With HAS_REPLICAS=yes ioredis also reads from a replica.
 // Exits with 77 if the library is not installed.
 'use strict';
 const assert = require('assert');
@@ -19,10 +20,10 @@ try {
   process.exit(77);
 }
 
-async function connect() {
+async function connect(role = 'master') {
   if (library === 'ioredis') {
     return new loaded({
-      name: 'shop', sentinels: nodes, db: 1,
+      name: 'shop', sentinels: nodes, db: 1, role,
       password, sentinelPassword: password,
       tls, sentinelTLS: tls, enableTLSForSentinelMode: true,
     }).on('error', () => {});
@@ -38,6 +39,9 @@ async function main() {
   const client = await connect();
   const pidOfNode = async () => Number(/process_id:(\d+)/.exec(await client.info('server'))[1]);
   await client.set('count', '1');
+  if (library === 'ioredis' && process.env.HAS_REPLICAS === 'yes') {
+    assert.strictEqual(await (await connect('slave')).get('count'), '1');
+  }
   const pid = await pidOfNode();
   const began = Date.now();
   process.kill(pid, 'SIGKILL');

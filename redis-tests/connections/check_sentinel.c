@@ -18,34 +18,56 @@
 static char certificates[PROC_PATH];
 static struct cluster *cluster;
 static int tls_ports[NODES];
+static int sentinel_ports[NODES];
+static int sentinel_tls_ports[NODES];
 
 static void make_certificates(void) {
     proc_temp_dir(certificates);
     certificates_make(certificates);
 }
 
-static void ask_once(size_t node, const char *command, const char *pattern) {
+static bool answers(size_t node, const char *command, const char *pattern) {
     struct client client;
     client_open(&client, cluster->nodes[node].port);
-    expect_soon(&client, pattern, "%s", command);
+    const bool matches = show_matches(pattern, ask(&client, "%s", command));
     client_close(&client);
+    return matches;
+}
+
+/* Each try has its own connection: a node that changes its role closes them. */
+static void ask_once(size_t node, const char *command, const char *pattern) {
+    WAIT_FOR(answers(node, command, pattern));
+}
+
+static void configure(size_t node, bool with_sentinel_ports, const char *directives) {
+    char text[NODE_DIRECTIVES];
+    tls_ports[node] = proc_port();
+    sentinel_ports[node] = with_sentinel_ports ? proc_port() : 0;
+    sentinel_tls_ports[node] = with_sentinel_ports ? proc_port() : 0;
+    int len = snprintf(text, sizeof text,
+                       "tls-port %d\ntls-cert-file %.200s/node.crt\ntls-key-file %.200s/node.key\n"
+                       "tls-ca-cert-file %.200s/ca.crt\n%s",
+                       tls_ports[node], certificates, certificates, certificates, directives);
+    if (with_sentinel_ports) {
+        snprintf(text + len, sizeof text - (size_t)len, "sentinel-port %d\nsentinel-tls-port %d\n",
+                 sentinel_ports[node], sentinel_tls_ports[node]);
+    }
+    node_configure(&cluster->nodes[node], cluster, text);
 }
 
 /* A founded cluster whose nodes also have a port for TLS. */
-static void start(const char *directives) {
-    char text[NODE_DIRECTIVES];
+static void start_with(bool with_sentinel_ports, const char *directives) {
     cluster = cluster_make(NODES, "");
     for (size_t i = 0; i < NODES; i++) {
-        tls_ports[i] = proc_port();
-        snprintf(text, sizeof text,
-                 "tls-port %d\ntls-cert-file %.200s/node.crt\ntls-key-file %.200s/node.key\n"
-                 "tls-ca-cert-file %.200s/ca.crt\n%s",
-                 tls_ports[i], certificates, certificates, certificates, directives);
-        node_configure(&cluster->nodes[i], cluster, text);
+        configure(i, with_sentinel_ports, directives);
         node_launch(&cluster->nodes[i]);
     }
     cluster_wait(cluster);
     ask_once(0, "SET founded 1", "+OK");
+}
+
+static void start(const char *directives) {
+    start_with(false, directives);
 }
 
 /* The node at that position of the preference list of a database's keys. */
@@ -222,15 +244,216 @@ START_TEST(patterns_hear_nothing_where_sentinel_is_not_used) {
 }
 END_TEST
 
-START_TEST(a_node_without_quorum_names_no_master) {
+/* ---- a node that is cut off ---- */
+
+/* To the node that is left, peers that were killed are like peers that it cannot reach. */
+static void cut_off(size_t node) {
+    node_kill(&cluster->nodes[(node + 1) % NODES]);
+    node_kill(&cluster->nodes[(node + 2) % NODES]);
+    WAIT_FOR(node_info(&cluster->nodes[node], "members_up") == 1);
+}
+
+/* Lettuce asks only the first Sentinel that answers. redis-py goes on after an empty list. */
+START_TEST(a_node_that_is_cut_off_names_the_others_in_turn) {
+    struct client client;
+    char address[TEXT_BYTES];
     start("");
-    node_kill(&cluster->nodes[1]);
-    node_kill(&cluster->nodes[2]);
+    const size_t homes[] = {home_replica(1, 0), home_replica(1, 1), home_replica(1, 2)};
+    cut_off(homes[0]);
+    client_open(&client, cluster->nodes[homes[0]].port);
+    for (size_t i = 0; i < 4; i++) {
+        snprintf(address, sizeof address, "*\"%d\"*", cluster->nodes[homes[1 + i % 2]].port);
+        expect(&client, address, "SENTINEL %s any", i < 2 ? "GET-MASTER-ADDR-BY-NAME" : "MASTER");
+    }
+    expect(&client, "[]", "SENTINEL MASTERS");
+    expect(&client, "+OK", "CONFIG SET read-quorum 1 write-quorum 1");
+    expect_master(homes[0], homes[0]);
+    client_close(&client);
+    cluster_free(&cluster);
+}
+END_TEST
+
+START_TEST(a_node_that_knows_no_other_names_no_master) {
+    cluster = cluster_make(NODES, "");
+    node_start(&cluster->nodes[0]);
     ask_once(0, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", "-IDONTKNOW *");
-    ask_once(0, "SENTINEL MASTER mymaster", "-IDONTKNOW *");
     ask_once(0, "SENTINEL MASTERS", "[]");
-    ask_once(0, "CONFIG SET read-quorum 1 write-quorum 1", "+OK");
-    expect_master(0, 0);
+    cluster_free(&cluster);
+}
+END_TEST
+
+static void open_and_send(struct raw *raw, size_t node, const char *command, const char *reply) {
+    raw_open(raw, cluster->nodes[node].port);
+    raw_command(raw, command);
+    if (reply != NULL) {
+        raw_expect(raw, reply);
+    }
+}
+
+/* Only another node is asked as a Sentinel. In the second run the node has its quorums, but no
+ * majority in the strict database. */
+START_TEST(a_node_that_is_cut_off_closes_its_applications) {
+    struct raw applications[4];
+    struct raw operator;
+    struct raw listener;
+    start(_i == 0 ? "" : "strict-databases 1\nread-quorum 1\nwrite-quorum 1\n");
+    const size_t master = home_replica(1, 0);
+    const size_t asked = (master + 1) % NODES;
+    let_node_see_master(asked, master);
+    WAIT_FOR(node_log_lines(&cluster->nodes[master], "The cluster has Sentinel clients") > 0);
+    open_and_send(&applications[0], master, "GET founded", "*");
+    open_and_send(&applications[1], master, "SUBSCRIBE news", "[\"subscribe\", *");
+    open_and_send(&applications[2], master, "BLPOP jobs 0", NULL);
+    open_and_send(&operator, master, "INFO server", "*");
+    cut_off(master);
+    for (size_t i = 0; i < 3; i++) {
+        WAIT_FOR(strcmp(raw_reply(&applications[i]), "closed") == 0);
+        raw_close(&applications[i]);
+    }
+    open_and_send(&listener, master, "SUBSCRIBE +switch-master", "[\"subscribe\", *");
+    open_and_send(&applications[3], master, "GET founded", "*"); /* sent here by a stale answer */
+    raw_expect(&applications[3], "closed");
+    raw_command(&operator, "PING");
+    raw_expect(&operator, "+PONG");
+    raw_command(&listener, "PING");
+    raw_expect(&listener, "[\"pong\", *");
+    raw_close(&applications[3]);
+    raw_close(&operator);
+    raw_close(&listener);
+    cluster_free(&cluster);
+}
+END_TEST
+
+START_TEST(without_sentinel_clients_no_connection_is_closed) {
+    struct raw application;
+    start("");
+    open_and_send(&application, 0, "GET founded", "*");
+    cut_off(0);
+    ck_assert(raw_is_quiet(&application, 800));
+    raw_close(&application);
+    cluster_free(&cluster);
+}
+END_TEST
+
+/* ---- sentinel-port ---- */
+
+/* What StackExchange.Redis makes of a server. By its source it takes one that answers SENTINEL
+ * MASTERS for a Sentinel, and then believes redis_mode, if it may ask INFO. */
+static bool is_sentinel_to_dotnet(struct client *client) {
+    const bool has_masters = ask(client, "SENTINEL MASTERS")[0] == '[';
+    const char *info = ask(client, "INFO server");
+    return info[0] == '-' ? has_masters : strstr(info, "redis_mode:sentinel") != NULL;
+}
+
+START_TEST(dotnet_tells_sentinels_from_servers) {
+    struct client sentinel;
+    struct client server;
+    char directives[TEXT_BYTES];
+    const int port = proc_port();
+    snprintf(directives, sizeof directives, "cluster-enabled no\nsentinel-port %d\n", port);
+    cluster = cluster_start(1, directives);
+    ask_once(0, "ACL SETUSER app on >secret ~* &* +@all -@dangerous", "+OK");
+    client_open(&sentinel, port);
+    client_open(&server, cluster->nodes[0].port);
+    for (int i = 0; i < 2; i++) {
+        ck_assert(is_sentinel_to_dotnet(&sentinel));
+        ck_assert(!is_sentinel_to_dotnet(&server));
+        expect(&sentinel, "+OK", "AUTH app secret");
+        expect(&server, "+OK", "AUTH app secret");
+    }
+    client_close(&sentinel);
+    client_close(&server);
+    cluster_free(&cluster);
+}
+END_TEST
+
+START_TEST(dotnet_finds_a_server_without_that_port_too) {
+    struct client client;
+    cluster = cluster_start(1, "");
+    ask_once(0, "ACL SETUSER app on >secret ~* &* +@all -@dangerous", "+OK");
+    client_open(&client, cluster->nodes[0].port);
+    expect(&client, "+OK", "AUTH app secret");
+    expect(&client, "+OK",
+           _i == 0 ? "CLIENT SETINFO lib-name SE.Redis" : "CLIENT SETNAME web1(SE.Redis-v2.6)");
+    ck_assert(!is_sentinel_to_dotnet(&client));
+    client_close(&client);
+    cluster_free(&cluster);
+}
+END_TEST
+
+START_TEST(the_port_only_answers_as_a_sentinel) {
+    static const struct exchange table[] = {
+        {"ROLE", "[\"sentinel\", [\"mymaster\"]]"},
+        {"HELLO 2", "*\"mode\", \"sentinel\", \"modules\", []]"},
+        {"INFO replication", "\"\""},
+        {"INFO",
+         "*# Sentinel*master0:name=mymaster,status=ok,address=127.0.0.1:*,slaves=0,sentinels=1*"},
+        {"SET key value", "-ERR unknown command 'set': this port only answers as a Sentinel*"},
+        {"CONFIG GET port", "-ERR unknown command 'config'*"},
+        {"PUBLISH news x", "-ERR unknown command 'publish'*"},
+    };
+    struct client client;
+    struct raw listener;
+    char directives[TEXT_BYTES];
+    const int port = proc_port();
+    snprintf(directives, sizeof directives, "sentinel-port %d\n", port);
+    cluster = cluster_start(1, directives);
+    client_open(&client, port);
+    PLAY(&client, table);
+    raw_open(&listener, port);
+    subscribe(&listener, "PSUBSCRIBE *");
+    ask_once(0, "PUBLISH news x", ":*");
+    raw_command(&listener, "PING");
+    raw_expect(&listener, "[\"pong\", *");
+    raw_close(&listener);
+    client_close(&client);
+    cluster_free(&cluster);
+}
+END_TEST
+
+static void expect_port(struct client *client, const char *command, int port, const char *flags) {
+    char pattern[TEXT_BYTES];
+    snprintf(pattern, sizeof pattern, "*\"port\", \"%d\", \"runid\", \"*\", \"flags\", \"%s\"*",
+             port, flags);
+    expect_soon(client, pattern, "%s", command);
+}
+
+START_TEST(the_other_nodes_are_replicas) {
+    struct client sentinel;
+    struct raw application;
+    char text[TEXT_BYTES];
+    start_with(true, "");
+    struct node *nodes = cluster->nodes;
+    const size_t homes[] = {home_replica(1, 0), home_replica(1, 1), home_replica(1, 2)};
+    client_open(&sentinel, sentinel_ports[homes[2]]);
+    for (size_t i = 0; i < 2; i++) {
+        expect_port(&sentinel, "SENTINEL REPLICAS any", nodes[homes[i + 1]].port, "slave");
+        expect_port(&sentinel, "SENTINEL SENTINELS any", sentinel_ports[homes[i]], "sentinel");
+    }
+    expect_soon(&sentinel, "*\"num-slaves\", \"2\", \"num-other-sentinels\", \"2\"*",
+                "SENTINEL MASTER any");
+    ask_once(homes[0], "ROLE", "[\"master\", *");
+    snprintf(text, sizeof text, "[\"slave\", \"127.0.0.1\", :%d, \"connected\", :0]",
+             nodes[homes[0]].port);
+    ask_once(homes[1], "ROLE", text);
+    snprintf(text, sizeof text, "*role:slave*master_port:%d*master_link_status:up*",
+             nodes[homes[0]].port);
+    ask_once(homes[1], "INFO replication", text);
+    ask_once(homes[1], "HELLO 2", "*\"role\", \"replica\"*");
+    WAIT_FOR(node_log_lines(&nodes[homes[1]], "this node is now a replica") > 0);
+    open_and_send(&application, homes[1], "SET key value", "+OK");
+
+    node_kill(&nodes[homes[0]]);
+    raw_expect(&application, "closed"); /* it has to learn that its node is now the master */
+    ask_once(homes[1], "ROLE", "[\"master\", *");
+    expect_soon(&sentinel, "*\"num-slaves\", \"1\"*", "SENTINEL MASTER any");
+
+    configure(homes[0], false, ""); /* it comes back without the port */
+    node_start(&nodes[homes[0]]);
+    expect_soon(&sentinel, "*\"num-slaves\", \"2\", \"num-other-sentinels\", \"1\"*",
+                "SENTINEL MASTER any");
+    raw_close(&application);
+    client_close(&sentinel);
     cluster_free(&cluster);
 }
 END_TEST
@@ -247,26 +470,34 @@ static const struct {
 };
 
 /* Each script connects with a password and TLS, writes, kills the node that it is connected to, and
- * must read its value from another one. The named node is the first Sentinel of its list. */
+ * must read its value from another one. The named node is the first Sentinel of its list. Each
+ * runs on the ordinary ports, and on sentinel-tls-port. */
 START_TEST(a_library_survives_its_node) {
     struct buf said = {0};
     char packages[PROC_PATH + 32];
     snprintf(packages, sizeof packages, "%s/build/clients/node_modules", proc_source(""));
     setenv("NODE_PATH", packages, 0);
-    start("");
+    const bool with_port = _i % 2 == 1;
+    const int *ports = with_port ? sentinel_tls_ports : tls_ports;
+    const size_t which = (size_t)_i / 2;
+    start_with(with_port, "");
     const size_t first = home_replica(1, 0);
     for (size_t i = 0; i < NODES; i++) {
         expect_master(i, first);
+        ask_once(i, "SENTINEL MASTER any", with_port ? "*\"num-slaves\", \"2\"*" : "*");
+        WAIT_FOR(!with_port || i == first ||
+                 node_log_lines(&cluster->nodes[i], "now a replica") > 0);
     }
+    setenv("HAS_REPLICAS", with_port ? "yes" : "no", 1);
     ask_once(first, "ACL SETUSER default >secret", "+OK");
     const int status =
-        proc_run(&said, "%s '%s' %s secret '%s' %d %d %d 2>&1", libraries[_i].program,
-                 proc_source(libraries[_i].script), libraries[_i].library, certificates,
-                 tls_ports[first], tls_ports[(first + 1) % NODES], tls_ports[(first + 2) % NODES]);
+        proc_run(&said, "%s '%s' %s secret '%s' %d %d %d 2>&1", libraries[which].program,
+                 proc_source(libraries[which].script), libraries[which].library, certificates,
+                 ports[first], ports[(first + 1) % NODES], ports[(first + 2) % NODES]);
     const bool skipped = status == SKIPPED || status == NO_PROGRAM;
-    ck_assert_msg(status == 0 || skipped, "%s: %d: %s", libraries[_i].library, status,
+    ck_assert_msg(status == 0 || skipped, "%s: %d: %s", libraries[which].library, status,
                   show_text(&said));
-    printf("%s%s: %s", skipped ? "skipped: " : "", libraries[_i].library, show_text(&said));
+    printf("%s%s: %s", skipped ? "skipped: " : "", libraries[which].library, show_text(&said));
     fflush(stdout);
     buf_free(&said);
     for (size_t i = 0; i < NODES; i++) {
@@ -284,8 +515,15 @@ int main(void) {
     tcase_add_test(group, only_the_server_publishes_events);
     tcase_add_test(group, subscribers_hear_of_each_switch);
     tcase_add_test(group, patterns_hear_nothing_where_sentinel_is_not_used);
-    tcase_add_test(group, a_node_without_quorum_names_no_master);
+    tcase_add_test(group, a_node_that_is_cut_off_names_the_others_in_turn);
+    tcase_add_test(group, a_node_that_knows_no_other_names_no_master);
+    tcase_add_loop_test(group, a_node_that_is_cut_off_closes_its_applications, 0, 2);
+    tcase_add_test(group, without_sentinel_clients_no_connection_is_closed);
+    tcase_add_test(group, dotnet_tells_sentinels_from_servers);
+    tcase_add_loop_test(group, dotnet_finds_a_server_without_that_port_too, 0, 2);
+    tcase_add_test(group, the_port_only_answers_as_a_sentinel);
+    tcase_add_test(group, the_other_nodes_are_replicas);
     tcase_add_loop_test(group, a_library_survives_its_node, 0,
-                        sizeof libraries / sizeof libraries[0]);
+                        2 * (sizeof libraries / sizeof libraries[0]));
     return run_tests(suite);
 }

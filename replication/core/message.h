@@ -17,6 +17,12 @@ struct subscriber_count {
     uint64_t count;
 };
 
+/* What a node is to Sentinel clients. Zeroed: it has none. */
+struct sentinel_presence {
+    bool is_active;          /* it has been asked as a Sentinel, or has a port for that */
+    uint16_t port, tls_port; /* that only answer as a Sentinel; 0: none */
+};
+
 struct message {
     bool sharded;                    /* by SPUBLISH: for those who said SSUBSCRIBE, and no others */
     struct resp_slice channel, text; /* borrowed */

@@ -17,6 +17,7 @@ enum notice_kind {
     NOTICE_UNTRACK,     /* none does any more */
     NOTICE_OWN_CLASSES, /* `classes` holds for this node, until the cluster has a value */
     NOTICE_SUBSCRIBERS, /* `count` holds for the clients of this node (subscribers.h) */
+    NOTICE_SENTINEL,    /* `sentinel` holds for this node */
     /* Both ways. */
     NOTICE_CLASSES,     /* `classes` holds for the whole cluster from now on */
     NOTICE_ALL_CHANGED, /* any key may have changed: caches are to be emptied */
@@ -32,7 +33,8 @@ struct notice {
     enum notice_kind kind;
     uint64_t classes; /* of notify-keyspace-events. The node only knows that 0 means off */
     uint64_t change;  /* numbers the NOTICE_SUBSCRIBERS, from 1 */
-    const struct subscriber_count *count; /* borrowed during the step */
+    const struct subscriber_count *count;     /* borrowed during the step */
+    const struct sentinel_presence *sentinel; /* likewise */
     /* As client_reply_add_key packs them. In NOTICE_CHANGED each key is followed by a second
      * entry: the 8 bytes of notice_fingerprint if the copy is one string, else none. */
     struct buf keys;

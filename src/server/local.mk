@@ -162,6 +162,7 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/pubsub/observers.c src/server/clients/pubsub/observers.h \
 	src/server/clients/pubsub/receivers.c src/server/clients/pubsub/receivers.h \
 	src/server/clients/pubsub/sentinel.c src/server/clients/pubsub/sentinel.h \
+	src/server/clients/pubsub/sentinel_failover.c src/server/clients/pubsub/sentinel_failover.h \
 	src/server/clients/pubsub/tracking.c src/server/clients/pubsub/tracking.h
 
 # The parts: driver, log, clocks, what is measured.

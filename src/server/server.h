@@ -78,8 +78,9 @@ struct server {
     /* The rest belongs to run/server_run.c. */
     struct command_index commands;
     uint64_t told_us; /* monotonic: when the log heard last how far the store is */
-    struct listener *listeners
-        [4]; /* for clients: port, tls-port, and the same two for those that know the cluster; NULL where that is 0 */
+    /* For clients, each without and with TLS: port, cluster-client-port, sentinel-port. NULL
+     * where that is 0. */
+    struct listener *listeners[6];
     struct web *web; /* owned; NULL without metrics-port */
     struct event *sigterm, *sigint, *stop_deadline, *sentinel_timer;
     uint64_t

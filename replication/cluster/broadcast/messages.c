@@ -40,6 +40,9 @@ static void tell(struct messages *messages, uint16_t member) {
     msg.listen.number = messages->listen;
     msg.listen.listens = messages->told;
     msg.listen.tracks = messages->told_tracks;
+    msg.listen.sentinel = messages->sentinel.is_active;
+    msg.listen.sentinel_port = messages->sentinel.port;
+    msg.listen.sentinel_tls_port = messages->sentinel.tls_port;
     if (hearer == NULL || !peers_say(messages->peers, member, &msg))
         return;
     bool answers = messages->told || messages->told_tracks;
@@ -107,10 +110,25 @@ void messages_track(struct messages *messages, bool tracks) {
     settle(messages);
 }
 
+void messages_set_sentinel(struct messages *messages, struct sentinel_presence sentinel) {
+    messages->sentinel = sentinel;
+    tell_all(messages, messages->told, messages->told_tracks);
+}
+
+struct sentinel_presence messages_sentinel_of(const struct messages *messages, uint16_t member) {
+    const struct peers *peers = messages->peers;
+    if (member == MEMBER_SELF)
+        return messages->sentinel;
+    if (member >= messages->hearer_count || member >= peers->peer_count ||
+        messages->hearers[member].process != peers->peers[member].process)
+        return (struct sentinel_presence){0};
+    return messages->hearers[member].sentinel;
+}
+
 void messages_met(struct messages *messages, uint16_t member) {
     if (messages->told_tracks)
         doubt(messages, member);
-    if (messages->told || messages->told_tracks)
+    if (messages->told || messages->told_tracks || messages->sentinel.is_active)
         tell(messages, member);
 }
 
@@ -203,6 +221,7 @@ static struct hearer *sender_of(struct messages *messages, const struct link *li
     if (from != NULL && from->process != link->theirs.process) {
         from->process = link->theirs.process;
         from->last = from->listen = 0;
+        from->sentinel = (struct sentinel_presence){0};
     }
     return from;
 }
@@ -211,11 +230,16 @@ static enum rd_err on_listen(struct messages *messages, const struct link *link,
                              const struct wire_msg *msg) {
     struct wire_msg answer = {.kind = WIRE_HEARD};
     struct hearer *hearer = sender_of(messages, link);
-    if (msg->listen.listens > 1 || msg->listen.tracks > 1)
+    if (msg->listen.listens > 1 || msg->listen.tracks > 1 || msg->listen.sentinel > 1 ||
+        msg->listen.sentinel_port > UINT16_MAX || msg->listen.sentinel_tls_port > UINT16_MAX)
         return RD_EPROTO;
     if (hearer == NULL || msg->listen.number < hearer->listen) /* overtaken on the other link */
         return RD_OK;
     hearer->listen = msg->listen.number;
+    hearer->sentinel =
+        (struct sentinel_presence){.is_active = msg->listen.sentinel == 1,
+                                   .port = (uint16_t)msg->listen.sentinel_port,
+                                   .tls_port = (uint16_t)msg->listen.sentinel_tls_port};
     note_wishes(messages, hearer, msg->listen.listens == 1, msg->listen.tracks == 1);
     answer.heard.number = msg->listen.number;
     if (hearer->listens || hearer->tracks)

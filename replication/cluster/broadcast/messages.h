@@ -34,15 +34,16 @@
 
 /* What is known of a member, by its index. */
 struct hearer {
-    bool listens;     /* it wants messages */
-    uint64_t owes;    /* the LISTEN that it has not answered; 0: none */
-    uint64_t link;    /* over which it was sent the last message; 0: none yet */
-    uint64_t process; /* of the member: that of `last` */
-    uint64_t last;    /* the number of the newest message that came from it */
-    bool tracks;      /* it wants the names of keys that change */
-    bool missed;      /* some of these could not be sent to it */
-    bool unconfirmed; /* it may not know that this node wants them */
-    uint64_t listen;  /* the number of its newest LISTEN, of `process` */
+    bool listens;                      /* it wants messages */
+    uint64_t owes;                     /* the LISTEN that it has not answered; 0: none */
+    uint64_t link;                     /* over which it was sent the last message; 0: none yet */
+    uint64_t process;                  /* of the member: that of `last` */
+    uint64_t last;                     /* the number of the newest message that came from it */
+    bool tracks;                       /* it wants the names of keys that change */
+    bool missed;                       /* some of these could not be sent to it */
+    bool unconfirmed;                  /* it may not know that this node wants them */
+    uint64_t listen;                   /* the number of its newest LISTEN, of `process` */
+    struct sentinel_presence sentinel; /* as that has said */
 };
 
 struct messages {
@@ -59,6 +60,7 @@ struct messages {
     bool tracks, told_tracks;     /* as `listens` and `told`, of clients that cache keys */
     uint64_t untracked_us;        /* none does since then */
     uint16_t listeners, trackers; /* how many other members listen, and track */
+    struct sentinel_presence sentinel; /* of this node */
 };
 
 /* Sets up a node without listeners; borrows `core` and `peers`. */
@@ -73,6 +75,12 @@ void messages_listen(struct messages *messages, bool listens);
 
 /* The same for clients that cache keys. */
 void messages_track(struct messages *messages, bool tracks);
+
+/* Tells all members, now and whenever a link is made, what this node is to Sentinel clients. */
+void messages_set_sentinel(struct messages *messages, struct sentinel_presence sentinel);
+
+/* What the last known process of `member`, which may be this node, has said of that. */
+struct sentinel_presence messages_sentinel_of(const struct messages *messages, uint16_t member);
 
 /* Tells the clients of this node that cache keys, if any do, that all keys may have changed. */
 void messages_empty_caches(const struct messages *messages);

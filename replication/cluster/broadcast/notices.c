@@ -132,6 +132,8 @@ enum rd_err notices_take(struct notices *notices, const struct wire_msg *msg) {
 void notices_give(struct notices *notices, const struct notice *notice) {
     if (notice->kind == NOTICE_TRACK || notice->kind == NOTICE_UNTRACK)
         messages_track(notices->messages, notice->kind == NOTICE_TRACK);
+    else if (notice->kind == NOTICE_SENTINEL)
+        messages_set_sentinel(notices->messages, *notice->sentinel);
     else if (notice->kind == NOTICE_CLASSES)
         set_classes(notices, notice->classes);
     else if (notice->kind == NOTICE_OWN_CLASSES && notices->stamp == 0)

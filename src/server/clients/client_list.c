@@ -112,23 +112,27 @@ void clients_free(struct clients **clients_at) {
 
 /* ---- connections come ------------------------------------------------------------------------------- */
 
-static void local_address(int fd, char *out, size_t size) {
+/* Returns the port; 0: there is none. */
+static uint16_t local_address(int fd, char *out, size_t size) {
     struct sockaddr_storage local = {0};
     socklen_t len = sizeof(local);
     char ip[INET6_ADDRSTRLEN] = "?";
-    if (getsockname(fd, (struct sockaddr *)&local, &len) != 0) {
-        snprintf(out, size, "?:0");
-    } else if (local.ss_family == AF_INET) {
+    const bool is_known = getsockname(fd, (struct sockaddr *)&local, &len) == 0;
+    uint16_t port = 0;
+    if (is_known && local.ss_family == AF_INET) {
         const struct sockaddr_in *in4 = (const struct sockaddr_in *)&local;
+        port = ntohs(in4->sin_port);
         inet_ntop(AF_INET, &in4->sin_addr, ip, sizeof(ip));
-        snprintf(out, size, "%s:%u", ip, (unsigned)ntohs(in4->sin_port));
-    } else if (local.ss_family == AF_INET6) {
+        snprintf(out, size, "%s:%u", ip, (unsigned)port);
+    } else if (is_known && local.ss_family == AF_INET6) {
         const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)&local;
+        port = ntohs(in6->sin6_port);
         inet_ntop(AF_INET6, &in6->sin6_addr, ip, sizeof(ip));
-        snprintf(out, size, "[%s]:%u", ip, (unsigned)ntohs(in6->sin6_port));
+        snprintf(out, size, "[%s]:%u", ip, (unsigned)port);
     } else {
         snprintf(out, size, "?:0");
     }
+    return port;
 }
 
 /* The line that a connection is refused with; NULL: it is welcome. */
@@ -170,7 +174,9 @@ void clients_accept(struct clients *clients, int fd, const char *address, struct
         log_line(server->log, LOG_WARNING, "Out of memory for a connection from %s.", address);
         return;
     }
-    local_address(fd, client->local_address, sizeof(client->local_address));
+    const uint16_t port = local_address(fd, client->local_address, sizeof(client->local_address));
+    client->at_sentinel_port = port != 0 && (port == server->config->sentinel_port ||
+                                             port == server->config->sentinel_tls_port);
     server->counters.connections_received++;
     client->previous = clients->last;
     if (clients->last == NULL) {
@@ -355,12 +361,16 @@ size_t clients_busy(const struct clients *clients) {
     return busy;
 }
 
+void clients_dismiss(struct client *client) {
+    client->last_words = true;
+    (void)call_end_wait(client, WAIT_ENDS_STOP);
+    client_touch(client);
+}
+
 void clients_stop(struct clients *clients) {
     pause_end(clients);
     for (struct client *client = clients->first; client != NULL; client = client->next) {
-        client->last_words = true;
-        (void)call_end_wait(client, WAIT_ENDS_STOP);
-        client_touch(client);
+        clients_dismiss(client);
     }
 }
 

@@ -35,7 +35,11 @@ void clients_on_expected(void *arg, const uint64_t *tags, size_t count);
 /* How many connections have unfinished commands or unsent replies: 0 when a stopping server may end. */
 size_t clients_busy(const struct clients *clients);
 
-/* Reads nothing more from anybody; what is in flight is finished and sent. */
+/* Reads nothing more from the connection, and closes it when what is in flight has been answered.
+ * A blocking command gets no reply. */
+void clients_dismiss(struct client *client);
+
+/* The same for all connections. */
 void clients_stop(struct clients *clients);
 
 #endif

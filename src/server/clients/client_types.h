@@ -175,6 +175,7 @@ struct client {
     struct event *readable, *writable;        /* owned */
     char address[CLIENT_ADDRESS_BYTES];       /* "ip:port" of the peer */
     char local_address[CLIENT_ADDRESS_BYTES]; /* of our side */
+    bool at_sentinel_port;                    /* it is served only as by a Sentinel */
 
     /* What commands see and change. */
     int proto;
@@ -299,12 +300,26 @@ struct pause {
 #define SENTINEL_ASKED_NAMES 32
 #define SENTINEL_NAME_BYTES 128 /* with the zero at the end */
 
+/* What a node is to Sentinel clients. Without a port for them it is never a replica. */
+enum sentinel_role { SENTINEL_MASTER, SENTINEL_REPLICA, SENTINEL_CUT_OFF };
+
+/* See sentinel_failover.h. */
+struct sentinel_failover {
+    bool is_wanted;             /* some node has had Sentinel clients */
+    enum sentinel_role role;    /* at the last tick */
+    enum sentinel_role settled; /* the last one that has lasted */
+    uint64_t since_us;          /* monotonic: when `role` began, or clients were last closed */
+};
+
 /* See sentinel.h. Zeroed: no client has asked, and no master is known. */
 struct sentinel {
     struct node_address masters[2]; /* as last seen, without TLS and with it; port 0: none yet */
     bool in_use;                    /* a client has asked for the master */
     char asked[SENTINEL_ASKED_NAMES][SENTINEL_NAME_BYTES]; /* a ring of master names */
     size_t asked_count;                                    /* ever put into it */
+    size_t guesses;    /* at the master, since this node was cut off */
+    bool is_announced; /* the other nodes have been told that this one is a Sentinel */
+    struct sentinel_failover failover;
 };
 
 /* What `INFO commandstats` shows of one command. */

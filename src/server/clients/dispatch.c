@@ -90,10 +90,29 @@ static void wrong_arity(struct call *call) {
                 aborts ? "EXECABORT Transaction discarded because of:" : "ERR", call->row->name);
 }
 
+static bool is_served_by_sentinels(const struct command *parent) {
+    static const char *const names[] = {"auth", "client",     "command",      "hello",      "info",
+                                        "ping", "psubscribe", "punsubscribe", "quit",       "reset",
+                                        "role", "sentinel",   "subscribe",    "unsubscribe"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strcmp(parent->name, names[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Writes the error if the call may not run. */
 static bool refuse(struct call *call, const struct command *parent) {
     if (parent == NULL) {
         unknown_command(call);
+        return true;
+    }
+    if (call->client->at_sentinel_port && !is_served_by_sentinels(parent)) {
+        call_errorf(call,
+                    "ERR unknown command '%s': this port only answers as a Sentinel. "
+                    "SENTINEL GET-MASTER-ADDR-BY-NAME gives the address for other commands",
+                    parent->name);
         return true;
     }
     if (call->row == NULL) {

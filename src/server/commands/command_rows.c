@@ -419,7 +419,8 @@ static const struct command rows[] = {
     {"role", cmd_role, 1, .flags = COMMAND_NOSCRIPT | ANYTIME | FAST,
      .acl = COMMAND_ACL_ADMIN | COMMAND_ACL_DANGEROUS, .group = "server", .since = "2.8.12",
      .complexity = "O(1)",
-     .summary = "Replies that this node is a master without replicas: every node takes writes."},
+     .summary = "Replies that this node is a master: every node takes writes. With "
+                "`sentinel-port`, all but one reply that they are replicas."},
     {"sentinel", NULL, -2, .group = "sentinel", .since = "2.8.4",
      .complexity = "Depends on subcommand.",
      .summary = "Holds the commands by which Sentinel clients find a node that serves.",

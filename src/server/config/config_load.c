@@ -90,6 +90,31 @@ static const char *check_client_ports(const struct config *config) {
     return NULL;
 }
 
+static const char *check_sentinel_ports(const struct config *config) {
+    const int64_t others[] = {config->port,
+                              config->tls_port,
+                              config->cluster_port,
+                              config->metrics_port,
+                              config->cluster_client_port,
+                              config->cluster_client_tls_port};
+    const int64_t plain = config->sentinel_port, tls = config->sentinel_tls_port;
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        if (plain != 0 && plain == others[i]) {
+            return "'sentinel-port' must differ from the other ports";
+        }
+        if (tls != 0 && (tls == others[i] || tls == plain)) {
+            return "'sentinel-tls-port' must differ from the other ports";
+        }
+    }
+    if (plain != 0 && config->port == 0) {
+        return "'sentinel-port' sends clients to 'port', which is 0: use 'sentinel-tls-port'";
+    }
+    if (tls != 0 && config->tls_port == 0) {
+        return "'sentinel-tls-port' sends clients to 'tls-port': set that too";
+    }
+    return NULL;
+}
+
 static const char *check_strict_databases(const struct config *config) {
     const struct database_set *strict = &config->strict_databases;
     if (database_set_next(strict, config_databases(config)) < DATABASE_MOST) {
@@ -119,6 +144,7 @@ static const char *check_all(const struct config *config) {
         return "'tls-port' must differ from 'port' and 'cluster-port'";
     }
     const char *wrong = check_client_ports(config);
+    wrong = wrong != NULL ? wrong : check_sentinel_ports(config);
     wrong = wrong != NULL ? wrong : check_strict_databases(config);
     if (wrong != NULL) {
         return wrong;

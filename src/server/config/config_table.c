@@ -131,6 +131,12 @@ static const struct config_directive directives[] = {
      "single node. yes: also across slots and databases, as with Redis. A command then waits for "
      "the\n"
      "replies before it whenever the slot changes, which costs a round trip between nodes."},
+    {"sentinel-port", CONFIG_INT, CONFIG_AT_START, AT(sentinel_port), "0", 0, 65535, NULL, NULL,
+     "A port that only answers as a Sentinel, usually 26379; 0: none. StackExchange.Redis needs\n"
+     "it, and so do clients that read from replicas: with it, all nodes but the master show\n"
+     "themselves as replicas. They still take writes. Set it on all nodes."},
+    {"sentinel-tls-port", CONFIG_INT, CONFIG_AT_START, AT(sentinel_tls_port), "0", 0, 65535, NULL,
+     NULL, "The same for clients that speak TLS; 0: none."},
     {"sentinel-master-names", CONFIG_TEXT, CONFIG_MUTABLE, AT(sentinel_master_names), "mymaster", 0,
      1024, NULL, NULL,
      "The names that SENTINEL MASTERS lists, several in quotes with spaces between them. redis-py\n"

@@ -202,6 +202,27 @@ static enum rd_err try_port(const struct config *config, const char *directive, 
     return err == RD_EIO ? refuse(reason, "'%s': %s", directive, why) : err;
 }
 
+static enum rd_err try_ports(struct config *config, char reason[CONFIG_REASON_BYTES]) {
+    const struct {
+        const char *name;
+        int64_t number;
+    } ports[] = {
+        {"port", config->port},
+        {"tls-port", config->tls_port},
+        {"cluster-port", config->cluster_port},
+        {"cluster-client-port", config->cluster_client_port},
+        {"cluster-client-tls-port", config->cluster_client_tls_port},
+        {"sentinel-port", config->sentinel_port},
+        {"sentinel-tls-port", config->sentinel_tls_port},
+        {"metrics-port", config->metrics_port},
+    };
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < sizeof ports / sizeof ports[0] && err == RD_OK; i++) {
+        err = try_port(config, ports[i].name, ports[i].number, reason);
+    }
+    return err;
+}
+
 enum rd_err trial_start(struct config *config, char reason[CONFIG_REASON_BYTES]) {
     struct tls_context *tls = NULL;
     snprintf(reason, CONFIG_REASON_BYTES, "%s", rd_err_text(RD_ENOMEM));
@@ -217,22 +238,7 @@ enum rd_err trial_start(struct config *config, char reason[CONFIG_REASON_BYTES])
         tls_context_free(&tls);
     }
     if (err == RD_OK) {
-        err = try_port(config, "port", config->port, reason);
-    }
-    if (err == RD_OK) {
-        err = try_port(config, "tls-port", config->tls_port, reason);
-    }
-    if (err == RD_OK) {
-        err = try_port(config, "cluster-port", config->cluster_port, reason);
-    }
-    if (err == RD_OK) {
-        err = try_port(config, "cluster-client-port", config->cluster_client_port, reason);
-    }
-    if (err == RD_OK) {
-        err = try_port(config, "cluster-client-tls-port", config->cluster_client_tls_port, reason);
-    }
-    if (err == RD_OK) {
-        err = try_port(config, "metrics-port", config->metrics_port, reason);
+        err = try_ports(config, reason);
     }
     return err != RD_OK ? err : try_pidfile(config);
 }

@@ -29,6 +29,7 @@
 #include "server/clients/pubsub/observers.h"
 #include "server/clients/pubsub/receivers.h"
 #include "server/clients/pubsub/sentinel.h"
+#include "server/clients/pubsub/sentinel_failover.h"
 #include "server/clock.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/keys/blocking.h"
@@ -231,6 +232,7 @@ static void on_sentinel_timer(evutil_socket_t fd, short what, void *arg) {
     (void)fd;
     (void)what;
     sentinel_tick(arg);
+    sentinel_failover_tick(arg);
 }
 
 /* ---- life ----------------------------------------------------------------------------------------- */
@@ -402,8 +404,12 @@ static enum rd_err make_listener(struct server *server, int64_t port, listener_o
 
 static enum rd_err make_listeners(struct server *server, char reason[CONFIG_REASON_BYTES]) {
     const struct config *config = server->config;
-    const int64_t ports[LISTENERS] = {config->port, config->tls_port, config->cluster_client_port,
-                                      config->cluster_client_tls_port};
+    const int64_t ports[LISTENERS] = {config->port,
+                                      config->tls_port,
+                                      config->cluster_client_port,
+                                      config->cluster_client_tls_port,
+                                      config->sentinel_port,
+                                      config->sentinel_tls_port};
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < LISTENERS && err == RD_OK; i++) {
         err = make_listener(server, ports[i], i % 2 == 0 ? on_client : on_tls_client,

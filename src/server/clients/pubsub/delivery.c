@@ -119,11 +119,18 @@ uint64_t delivery_count_subscribers(const struct clients *clients, bool sharded,
                               channel);
 }
 
+static void send_unless_sentinel(void *owner, const struct message *message,
+                                 const struct resp_slice *pattern) {
+    if (!((const struct client *)owner)->at_sentinel_port) {
+        send(owner, message, pattern);
+    }
+}
+
 void delivery_on_message(void *clients, const struct message *message) {
     if (sentinel_channels_refuse(message)) { /* a node of release 0.4.0 lets clients publish it */
         return;
     }
-    channels_give(&((struct clients *)clients)->listening.channels, message, send);
+    channels_give(&((struct clients *)clients)->listening.channels, message, send_unless_sentinel);
 }
 
 static void send_if_tls(void *owner, const struct message *message,

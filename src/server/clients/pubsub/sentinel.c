@@ -1,6 +1,7 @@
 /* Chooses the member that Sentinel clients are sent to, and tells them when it changes. */
 #include "server/clients/pubsub/sentinel.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "replication/values/ring/database.h"
@@ -20,45 +21,170 @@ uint16_t sentinel_port(const struct member_view *member, bool tls) {
     return member->address.port != member->tls_port ? member->address.port : 0;
 }
 
-/* A node that is cut off from the others must not keep clients for itself. */
-static bool reaches_quorums(const struct node *node) {
-    struct node_status status;
-    node_status(node, clock_now(), &status);
-    const uint32_t up = status.stats.members_up;
-    return status.stats.open &&
-           (up == status.stats.members || (up >= status.settings.r && up >= status.settings.w));
+/* A node that listens on all addresses learns its own from its peers. Without any, it is the one
+ * that the client has connected to: "host:port" or "[host]:port". */
+struct node_address sentinel_address(const struct member_view *member,
+                                     const struct client *client) {
+    struct node_address address = member->address;
+    const char *local = client != NULL ? client->local_address : "";
+    const char *colon = strrchr(local, ':');
+    address.port = sentinel_port(member, sentinel_uses_tls(client));
+    if (address.host[0] == '\0' && member->self && colon != NULL) {
+        const int bracket = local[0] == '[';
+        (void)snprintf(address.host, sizeof address.host, "%.*s",
+                       (int)(colon - local) - 2 * bracket, local + bracket);
+    }
+    return address;
 }
 
-/* The partition of the first database that is not sharded: its owner computes the commands of
- * plain clients, so they save a hop there. */
-static uint16_t preferred_partition(const struct server *server, const struct node *node) {
-    const uint16_t slot = server->config->partitioner == PARTITIONER_DATABASE
-                              ? slot_of_tag(PARTITIONER_DATABASE, "", 0)
-                              : database_slot(1);
-    return slot_partition(slot, node_live(node)->conf->partitions);
+bool sentinel_has_own_port(const struct server *server) {
+    return server->config->sentinel_port != 0 || server->config->sentinel_tls_port != 0;
+}
+
+/* ---- the master ---- */
+
+/* The members for the first database that is not sharded. Its owner computes the commands of plain
+ * clients, so they save a hop there. */
+struct candidates {
+    uint32_t database;
+    uint16_t members[PREFLIST_MAX_N]; /* its preference list */
+    size_t count, homes;
+};
+
+static struct candidates find_candidates(const struct server *server) {
+    const struct node *node = driver_node(server->driver);
+    struct candidates found = {.database = server->config->partitioner != PARTITIONER_DATABASE};
+    const uint16_t slot =
+        found.database == 0 ? slot_of_tag(PARTITIONER_DATABASE, "", 0) : database_slot(1);
+    found.count = node_preflist(node, slot_partition(slot, node_live(node)->conf->partitions),
+                                found.members, PREFLIST_MAX_N, &found.homes);
+    return found;
+}
+
+/* Fallback replicas cannot stand in for all home replicas, nor for any in a strict database. */
+static bool reaches_homes(const struct node *node, const struct candidates *candidates) {
+    size_t up = 0;
+    for (size_t i = 0; i < candidates->count && i < candidates->homes; i++) {
+        struct member_view member;
+        node_member(node, candidates->members[i], clock_now(), &member);
+        up += member.state == MEMBER_UP;
+    }
+    const bool is_strict =
+        database_set_has(node_live(node)->strict_databases, candidates->database);
+    return up > (is_strict ? candidates->homes / 2 : 0);
+}
+
+/* True if this node cannot serve, and others may. The larger side of a partition keeps its clients
+ * while it has quorums: they may use other databases. */
+static bool is_cut_off(const struct node *node, const struct node_status *status,
+                       const struct candidates *candidates) {
+    const uint32_t up = status->stats.members_up;
+    if (up == status->stats.members) {
+        return false;
+    }
+    return up < status->settings.r || up < status->settings.w ||
+           (2 * up <= status->stats.members && !reaches_homes(node, candidates));
 }
 
 bool sentinel_find_master(const struct server *server, bool tls, struct member_view *out) {
     const struct node *node = driver_node(server->driver);
-    if (!reaches_quorums(node)) {
+    const struct candidates candidates = find_candidates(server);
+    const struct instant now = clock_now();
+    struct node_status status;
+    node_status(node, now, &status);
+    if (is_cut_off(node, &status, &candidates)) {
         return false;
     }
-    const struct instant now = clock_now();
-    uint16_t list[PREFLIST_MAX_N];
-    size_t homes = 0;
-    const size_t count =
-        node_preflist(node, preferred_partition(server, node), list, PREFLIST_MAX_N, &homes);
-    for (size_t i = 0; i < count; i++) {
-        struct member_view member;
-        node_member(node, list[i], now, &member);
-        if (member.state == MEMBER_UP && member.status == MEMBER_MEMBER &&
-            sentinel_port(&member, tls) != 0) {
-            *out = member;
+    for (size_t i = 0; i < candidates.count; i++) {
+        node_member(node, candidates.members[i], now, out);
+        if (out->state == MEMBER_UP && out->status == MEMBER_MEMBER &&
+            sentinel_port(out, tls) != 0 && (status.stats.open || !out->self)) {
             return true;
         }
     }
     node_member(node, 0, now, out); /* this node: it serves, even while it joins or leaves */
-    return true;
+    return status.stats.open;
+}
+
+bool sentinel_guess_master(struct server *server, bool tls, struct member_view *out) {
+    const struct node *node = driver_node(server->driver);
+    struct candidates candidates = find_candidates(server);
+    const struct instant now = clock_now();
+    size_t count = 0;
+    for (size_t i = 0; i < candidates.count; i++) {
+        node_member(node, candidates.members[i], now, out);
+        if (!out->self && out->state != MEMBER_UP && out->status == MEMBER_MEMBER &&
+            sentinel_port(out, tls) != 0 && out->address.host[0] != '\0') {
+            candidates.members[count++] = candidates.members[i];
+        }
+    }
+    if (count > 0) {
+        const size_t turn = server->clients->sentinel.guesses++;
+        node_member(node, candidates.members[turn % count], now, out);
+    }
+    return count > 0;
+}
+
+enum sentinel_role sentinel_role(const struct server *server, bool tls) {
+    struct member_view master;
+    struct node_status status;
+    node_status(driver_node(server->driver), clock_now(), &status);
+    if (!status.stats.open || !sentinel_find_master(server, tls, &master)) {
+        return SENTINEL_CUT_OFF;
+    }
+    return master.self || !sentinel_has_own_port(server) ? SENTINEL_MASTER : SENTINEL_REPLICA;
+}
+
+/* ---- replicas and other Sentinels ---- */
+
+bool sentinel_shows_replica(const struct server *server, const struct client *client,
+                            struct sentinel_replica *out) {
+    if (!sentinel_has_own_port(server) || *node_live(driver_node(server->driver))->is_removed) {
+        return false;
+    }
+    const bool tls = sentinel_uses_tls(client);
+    const enum sentinel_role role = sentinel_role(server, tls);
+    struct member_view master;
+    out->is_linked = role == SENTINEL_REPLICA;
+    out->master = sentinel_find_master(server, tls, &master)
+                      ? sentinel_address(&master, client)
+                      : server->clients->sentinel.masters[tls];
+    return role != SENTINEL_MASTER;
+}
+
+/* A member without a port for Sentinel clients calls itself master, and they would refuse it. */
+bool sentinel_find_replica(const struct server *server, const struct client *client,
+                           const struct member_view *master, size_t index,
+                           struct member_view *out) {
+    node_member(driver_node(server->driver), index, clock_now(), out);
+    return out->state == MEMBER_UP && out->status == MEMBER_MEMBER &&
+           (out->sentinel.port != 0 || out->sentinel.tls_port != 0) &&
+           sentinel_port(out, sentinel_uses_tls(client)) != 0 &&
+           memcmp(out->id.bytes, master->id.bytes, sizeof out->id.bytes) != 0;
+}
+
+uint16_t sentinel_find_other(const struct server *server, const struct client *client, size_t index,
+                             struct member_view *out) {
+    const bool tls = sentinel_uses_tls(client);
+    node_member(driver_node(server->driver), index, clock_now(), out);
+    if (out->self || out->status == MEMBER_REMOVED) {
+        return 0;
+    }
+    if (client != NULL && client->at_sentinel_port) {
+        return tls ? out->sentinel.tls_port : out->sentinel.port;
+    }
+    return sentinel_port(out, tls);
+}
+
+struct sentinel_counts sentinel_count(const struct server *server, const struct client *client,
+                                      const struct member_view *master) {
+    struct sentinel_counts counts = {0};
+    struct member_view member;
+    for (size_t i = 0; i < *node_live(driver_node(server->driver))->member_count; i++) {
+        counts.replicas += sentinel_find_replica(server, client, master, i, &member);
+        counts.others += sentinel_find_other(server, client, i, &member) != 0;
+    }
+    return counts;
 }
 
 /* ---- names ---- */
@@ -132,6 +258,7 @@ static void follow_master(struct server *server, bool tls) {
     if (!sentinel_find_master(server, tls, &master) || master.address.host[0] == '\0') {
         return;
     }
+    server->clients->sentinel.guesses = 0;
     struct node_address *last = &server->clients->sentinel.masters[tls];
     struct node_address now = master.address;
     now.port = sentinel_port(&master, tls);
@@ -142,7 +269,20 @@ static void follow_master(struct server *server, bool tls) {
     *last = now;
 }
 
+static void announce(struct server *server) {
+    const struct sentinel_presence presence = {.is_active = true,
+                                               .port = (uint16_t)server->config->sentinel_port,
+                                               .tls_port =
+                                                   (uint16_t)server->config->sentinel_tls_port};
+    server->clients->sentinel.is_announced = true;
+    driver_notice(server->driver, &(struct notice){.kind = NOTICE_SENTINEL, .sentinel = &presence});
+}
+
 void sentinel_tick(struct server *server) {
+    if (!server->clients->sentinel.is_announced &&
+        (sentinel_has_own_port(server) || has_audience(server))) {
+        announce(server);
+    }
     if (server->config->port != 0) {
         follow_master(server, false);
     }

@@ -8,12 +8,58 @@
 
 #include "server/clients/client_types.h"
 
+/* True if `client`, which may be NULL, speaks TLS. */
+static inline bool sentinel_uses_tls(const struct client *client) {
+    return client != NULL && client->tls != NULL;
+}
+
 /* The member's port for clients with or without TLS; 0: it has none. */
 uint16_t sentinel_port(const struct member_view *member, bool tls);
 
-/* Finds the master for clients with or without TLS. False: this node does not serve, or reaches
- * too few members for its quorums, so the client should ask another. */
+/* The address at which `client`, which may be NULL, reaches the member. */
+struct node_address sentinel_address(const struct member_view *member, const struct client *client);
+
+/* True if this node has sentinel-port or sentinel-tls-port. */
+bool sentinel_has_own_port(const struct server *server);
+
+/* Finds the master for clients with or without TLS. False: this node reaches too few members to
+ * know. */
 bool sentinel_find_master(const struct server *server, bool tls, struct member_view *out);
+
+/* For a node that cannot find the master: one of the members that it does not reach, which may
+ * serve without it. The first guess is the likeliest, and each call makes the next one. False:
+ * there is no such member. */
+bool sentinel_guess_master(struct server *server, bool tls, struct member_view *out);
+
+/* What this node is now to clients with or without TLS. */
+enum sentinel_role sentinel_role(const struct server *server, bool tls);
+
+/* How a node shows itself in ROLE, INFO and HELLO while it is not the master. */
+struct sentinel_replica {
+    struct node_address master; /* the last one that it knew of */
+    bool is_linked;             /* false: it is cut off, or does not serve */
+};
+
+/* True if this node shows itself to `client` as a replica, as `out` describes. Clients check that
+ * before they read from one, so a node does it if it has a port for Sentinel clients. */
+bool sentinel_shows_replica(const struct server *server, const struct client *client,
+                            struct sentinel_replica *out);
+
+/* True if the client can use member `index`, which is then in `out`, as a replica of `master`. */
+bool sentinel_find_replica(const struct server *server, const struct client *client,
+                           const struct member_view *master, size_t index, struct member_view *out);
+
+/* The same for another Sentinel. Returns the port at which to ask it; 0: there is none. */
+uint16_t sentinel_find_other(const struct server *server, const struct client *client, size_t index,
+                             struct member_view *out);
+
+struct sentinel_counts {
+    size_t replicas, others;
+};
+
+/* How many there are of both. */
+struct sentinel_counts sentinel_count(const struct server *server, const struct client *client,
+                                      const struct member_view *master);
 
 /* Takes the first of the space-separated names in `*rest` and moves `*rest` behind it. The name
  * borrows from there. False: there is none left. */
@@ -25,7 +71,8 @@ bool sentinel_next_name(const char **rest, struct resp_slice *out);
 void sentinel_note_name(struct sentinel *sentinel, struct resp_slice name);
 
 /* Publishes +switch-master to the subscribers at this node if the master has changed since the
- * last call. To be called periodically, outside of commands. */
+ * last call, and lets the other nodes know that this one is a Sentinel. To be called periodically,
+ * outside of commands. */
 void sentinel_tick(struct server *server);
 
 #endif

@@ -1,16 +1,16 @@
-/* Commands about the server: CONFIG, INFO, TIME, DBSIZE, ROLE, LASTSAVE, SHUTDOWN. */
+/* Commands about the server: CONFIG, INFO, TIME, DBSIZE, LASTSAVE, SHUTDOWN. */
 #include <stdlib.h>
 
 #include "base/buf.h"
 #include "server/clients/call.h"
 #include "server/clients/client_stats.h"
+#include "server/clients/pubsub/sentinel.h"
 #include "server/clock.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/master_view.h"
 #include "server/commands/common/options.h"
 #include "server/commands/connection/cmd_acl.h"
 #include "server/commands/info/info.h"
-#include "server/commands/info/info_facts.h"
 #include "server/config/config.h"
 #include "server/config/config_change.h"
 #include "server/config/config_rewrite.h"
@@ -27,7 +27,15 @@ enum call_progress cmd_info(struct call *call) {
     store_stats(driver_store(call_server(call)->driver), &store);
     uint64_t keys = masters != NULL ? master_view_count(call, masters, 0, SLOT_COUNT - 1)
                                     : store.live_keys - store.above_keys;
-    enum rd_err err = info_write(call_server(call), call->argv + 1, call->argc - 1, keys, &text);
+    struct sentinel_replica replica;
+    struct info_request request = {.names = call->argv + 1, .count = call->argc - 1, .keys = keys};
+    if (call->client != NULL && call->client->at_sentinel_port) {
+        request.sentinel_client = call->client;
+    } else if (masters == NULL &&
+               sentinel_shows_replica(call_server(call), call->client, &replica)) {
+        request.replica = &replica;
+    }
+    enum rd_err err = info_write(call_server(call), &request, &text);
     if (err == RD_OK) {
         resp_write_verbatim(call_reply(call), "txt", buf_data(&text), buf_len(&text));
     } else {
@@ -67,17 +75,6 @@ enum call_progress cmd_dbsize(struct call *call) {
     call->on_reply = dbsize_reply;
     enum rd_err err = call_submit(call, 0, &request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
-}
-
-/* Every node takes writes, and none follows another: to Redis's clients that is a master without
- * replicas. */
-enum call_progress cmd_role(struct call *call) {
-    struct resp_writer *w = call_reply(call);
-    resp_write_array(w, 3);
-    resp_write_text(w, info_role(call_server(call)));
-    resp_write_int(w, 0);
-    resp_write_array(w, 0);
-    return CALL_DONE;
 }
 
 enum call_progress cmd_lastsave(struct call *call) {

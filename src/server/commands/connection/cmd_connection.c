@@ -8,7 +8,9 @@
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"
+#include "server/clients/pubsub/sentinel.h"
 #include "server/commands/common/commands.h"
+#include "server/commands/common/master_view.h"
 #include "server/commands/info/info_facts.h"
 #include "server/config/config.h"
 #include "server/driver.h"
@@ -116,7 +118,9 @@ static bool parse_hello(struct call *call, struct hello *out) {
 static enum call_progress say_hello(struct call *call) {
     struct resp_writer *w = call_reply(call);
     bool cluster = config_shows_cluster(call_server(call)->config);
-    resp_write_map(w, 7);
+    const bool sentinel = call->client->at_sentinel_port;
+    struct sentinel_replica replica;
+    resp_write_map(w, sentinel ? 6 : 7);
     resp_write_text(w, "server");
     resp_write_text(w, "redis");
     resp_write_text(w, "version");
@@ -126,9 +130,15 @@ static enum call_progress say_hello(struct call *call) {
     resp_write_text(w, "id");
     resp_write_int(w, (int64_t)call->client->id);
     resp_write_text(w, "mode");
-    resp_write_text(w, cluster ? "cluster" : "standalone");
-    resp_write_text(w, "role");
-    resp_write_text(w, info_role(call_server(call)));
+    if (sentinel) {
+        resp_write_text(w, "sentinel");
+    } else {
+        const bool is_replica = sentinel_shows_replica(call_server(call), call->client, &replica) &&
+                                master_view(call) == NULL;
+        resp_write_text(w, cluster ? "cluster" : "standalone");
+        resp_write_text(w, "role");
+        resp_write_text(w, is_replica ? "replica" : info_role(call_server(call)));
+    }
     resp_write_text(w, "modules");
     resp_write_array(w, 0);
     return CALL_DONE;

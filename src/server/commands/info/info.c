@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "exec/table/command_table.h"
 #include "server/clients/client_list.h"
+#include "server/clients/pubsub/sentinel.h"
 #include "server/commands/info/info_facts.h"
 #include "server/commands/info/info_fields.h"
 
@@ -122,12 +123,12 @@ static bool is_word(const struct resp_slice *name, const char *word) {
     return name->len == strlen(word) && strncasecmp((const char *)name->data, word, name->len) == 0;
 }
 
-static bool is_wanted(const struct info_section *section, const struct resp_slice *names,
-                      size_t count) {
-    if (count == 0) {
+static bool is_named(const struct info_section *section, const struct info_request *request) {
+    const struct resp_slice *names = request->names;
+    if (request->count == 0) {
         return section->by_default;
     }
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < request->count; i++) {
         if (is_word(&names[i], section->name) || is_word(&names[i], "all") ||
             is_word(&names[i], "everything") ||
             (section->by_default && is_word(&names[i], "default"))) {
@@ -137,24 +138,71 @@ static bool is_wanted(const struct info_section *section, const struct resp_slic
     return false;
 }
 
-enum rd_err info_write(struct server *server, const struct resp_slice *names, size_t count,
-                       uint64_t keys, struct buf *out) {
+/* A Sentinel has no data, and no role in replication. */
+static bool is_wanted(const struct info_section *section, const struct info_request *request) {
+    return is_named(section, request) &&
+           (request->sentinel_client == NULL || strcmp(section->name, "Server") == 0 ||
+            strcmp(section->name, "Clients") == 0);
+}
+
+static enum rd_err put_sentinel_section(const struct server *server, const struct client *client,
+                                        struct buf *out) {
+    struct member_view master;
+    struct resp_slice name;
+    size_t count = 0;
+    const char *names = server->config->sentinel_master_names;
+    const bool found = sentinel_find_master(server, sentinel_uses_tls(client), &master);
+    for (const char *rest = names; found && sentinel_next_name(&rest, &name);) {
+        count++;
+    }
+    enum rd_err err = buf_printf(out, "sentinel_masters:%zu\r\nsentinel_tilt:0\r\n", count);
+    for (size_t i = 0; i < count && err == RD_OK && sentinel_next_name(&names, &name); i++) {
+        const struct node_address address = sentinel_address(&master, client);
+        const struct sentinel_counts counts = sentinel_count(server, client, &master);
+        err = buf_printf(out,
+                         "master%zu:name=%.*s,status=ok,address=%s:%u,slaves=%zu,sentinels=%zu\r\n",
+                         i, (int)name.len, (const char *)name.data, address.host,
+                         (unsigned)address.port, counts.replicas, counts.others + 1);
+    }
+    return err;
+}
+
+static void show_role(const struct info_request *request, struct info_facts *facts) {
+    if (request->sentinel_client != NULL) {
+        facts->process.mode = "sentinel";
+    }
+    if (request->replica != NULL) {
+        facts->process.role = "slave";
+        facts->master.host = request->replica->master.host;
+        facts->master.port = request->replica->master.port;
+        facts->master.link = request->replica->is_linked ? "up" : "down";
+    }
+}
+
+enum rd_err info_write(struct server *server, const struct info_request *request, struct buf *out) {
+    static const struct info_section sentinel = {.name = "Sentinel", .by_default = true};
     size_t section_count;
     const struct info_section *sections = info_sections(&section_count);
     struct info_facts facts;
     unsigned needs = 0;
     for (size_t i = 0; i < section_count; i++) {
-        needs |= is_wanted(&sections[i], names, count) ? sections[i].needs : 0;
+        needs |= is_wanted(&sections[i], request) ? sections[i].needs : 0;
     }
     info_gather(server, needs, &facts);
+    show_role(request, &facts);
     enum rd_err err = RD_OK;
     const char *gap = "";
     for (size_t i = 0; i < section_count && err == RD_OK; i++) {
-        if (is_wanted(&sections[i], names, count)) {
+        if (is_wanted(&sections[i], request)) {
             err = buf_printf(out, "%s# %s\r\n", gap, sections[i].name);
-            err = err != RD_OK ? err : put_section(server, &sections[i], &facts, keys, out);
+            err =
+                err != RD_OK ? err : put_section(server, &sections[i], &facts, request->keys, out);
             gap = "\r\n";
         }
+    }
+    if (err == RD_OK && request->sentinel_client != NULL && is_named(&sentinel, request)) {
+        err = buf_printf(out, "%s# %s\r\n", gap, sentinel.name);
+        err = err != RD_OK ? err : put_sentinel_section(server, request->sentinel_client, out);
     }
     return err;
 }

@@ -6,11 +6,21 @@
 #include "base/err.h"
 #include "resp/slice.h"
 
+struct client;
+struct sentinel_replica;
 struct server;
 
-/* Appends the sections named by `names` (any case; none: the default ones; also "default", "all", "everything"), in the fixed order. `keys`: how many the
- * keyspace section is to show. Error: RD_ENOMEM. */
-enum rd_err info_write(struct server *server, const struct resp_slice *names, size_t count,
-                       uint64_t keys, struct buf *out);
+/* What is asked for, and of whom. All is borrowed. */
+struct info_request {
+    /* Of sections, in any case; also "default", "all", "everything". None: the default ones. */
+    const struct resp_slice *names;
+    size_t count;
+    uint64_t keys;                          /* how many the keyspace section is to show */
+    const struct sentinel_replica *replica; /* how the node shows itself; NULL: as a master */
+    const struct client *sentinel_client;   /* that asks at sentinel-port; NULL: at another */
+};
+
+/* Appends the sections in their fixed order. Error: RD_ENOMEM. */
+enum rd_err info_write(struct server *server, const struct info_request *request, struct buf *out);
 
 #endif

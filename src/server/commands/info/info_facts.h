@@ -51,6 +51,10 @@ struct info_facts {
         bool cluster_enabled;
     } process;
     struct {
+        const char *host, *link;
+        uint32_t port;
+    } master; /* zeroed unless the node shows itself as a replica */
+    struct {
         size_t count, max_input_bytes, max_output_bytes, blocked, tracking, subscribed, in_flight;
         size_t channels, patterns, shard_channels, tracked_keys, tracked_items, tracked_prefixes;
         int64_t most;

@@ -43,7 +43,7 @@ static const struct info_field server_fields[] = {
     FIXED("redis_git_dirty", "0", INSIDE_REDIS),
     SHOWN("redis_mode", process.mode, PLAIN,
           "`cluster`, as cluster-aware clients expect; `standalone` with `cluster-enabled no`, "
-          "or with `partitioner md5` or `database`."),
+          "or with `partitioner md5` or `database`. `sentinel` at `sentinel-port`."),
     LABEL("redynamo_version", process.version, "This release.", .metric = "version"),
     SHOWN("redynamo_commit", process.commit, PLAIN,
           "The commit that the program was built from; with `-dirty` if files had been changed."),
@@ -322,7 +322,15 @@ static const struct info_field stats_fields[] = {
 
 static const struct info_field replication_fields[] = {
     SHOWN("role", process.role, PLAIN,
-          "`master`, since every node takes writes; `removed` if it was removed or replaced."),
+          "`master`, since every node takes writes; `removed` if it was removed or replaced. "
+          "With `sentinel-port`, `slave` on all nodes but the one that Sentinel clients are sent "
+          "to."),
+    SHOWN("master_host", master.host, PLAIN, "Only with `role:slave`: the host of that node.",
+          .is_of_replica = true),
+    SHOWN("master_port", master.port, PLAIN, "Likewise, its port.", .is_of_replica = true),
+    SHOWN("master_link_status", master.link, PLAIN,
+          "Likewise: `up`, or `down` while this node is cut off or does not serve.",
+          .is_of_replica = true),
     FIXED("connected_slaves", "0", NO_MASTER),
     FIXED("master_failover_state", "no-failover", NO_MASTER),
     SHOWN("master_replid", process.run_id, PLAIN, "The same as `run_id`."),

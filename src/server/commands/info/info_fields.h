@@ -54,6 +54,7 @@ struct info_field {
     int decimals;       /* of a double */
     const char *text;
     enum info_list list;
+    bool is_of_replica; /* left out unless the node shows itself as one */
 };
 
 struct info_section {

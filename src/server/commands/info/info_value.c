@@ -25,6 +25,9 @@ static const struct {
 };
 
 bool info_has_value(const struct info_field *field, const struct info_facts *facts) {
+    if (field->is_of_replica) {
+        return facts->master.host != NULL;
+    }
     return field->type != INFO_I64 || MEMBER(int64_t, field, facts) != INFO_NO_VALUE;
 }
 

@@ -130,6 +130,8 @@ static const struct {
     {"cluster-announce-port 1", "cluster-announce-port", "1"},
     {"cluster-announce-tls-port 3", "cluster-announce-tls-port", "3"},
     {"cluster-announce-bus-port 2", "cluster-announce-bus-port", "2"},
+    {"sentinel-port 26379", "sentinel-port", "26379"},
+    {"sentinel-tls-port 0", "sentinel-tls-port", "0"},
     {"sentinel-master-names \"a b\"", "sentinel-master-names", "a b"},
     {"cluster-enabled no", "cluster-enabled", "no"},
     {"cluster-client-port 7", "cluster-client-port", "7"},

@@ -1,0 +1,14 @@
+/* Makes Sentinel clients ask for the master again. They do so only when their connection closes.
+ *
+ * A node closes its applications' connections when its role has changed, as Redis Sentinel has a
+ * server do, and again and again while it is cut off. It cannot tell which of them came by a
+ * Sentinel, so it closes none until some node of the cluster has had Sentinel clients. */
+#ifndef RD_SERVER_CLIENTS_PUBSUB_SENTINEL_FAILOVER_H
+#define RD_SERVER_CLIENTS_PUBSUB_SENTINEL_FAILOVER_H
+
+struct server;
+
+/* To be called periodically, outside of commands. */
+void sentinel_failover_tick(struct server *server);
+
+#endif
