@@ -144,7 +144,7 @@ static const struct command_note notes[] = {
     {"mget", EACH_ON_ITS_OWN " The values may have 512 MB together. In a strict database it is one "
                              "step, with 128 MB at most."},
     {"monitor",
-     "Shows the clients of the node that is asked, and not the commands that scripts call. "
+     "Shows the clients of the node that is asked. What a script calls is shown when it has ended. "
      "The commands of a transaction are shown also if a watched key makes it do nothing."},
     {"move",
      "Writes the key to the other database, then removes what was read of it here: not one "
@@ -298,9 +298,9 @@ static const struct command_absence absences[] = {
     {"Replication and failover", "failover replicaof slaveof",
      "To move data here from Redis, run `redynamo-tools import --from "
      "HOST:PORT --to HOST:PORT --follow` (doc/from-redis/import.md). Nodes have no primaries: each "
-     "partition "
-     "has N "
-     "home replicas, all of which take writes, and nothing fails over."},
+     "partition has N home replicas, all of which take writes. If its owner fails, another one "
+     "takes "
+     "over by itself."},
     {"RDB files and the replication stream", "psync replconf sync",
      "A node sends no RDB file and no stream of changes. Use `redynamo-tools export` to copy the "
      "data to Redis, or `redynamo-tools backup` to back it up."},
