@@ -269,8 +269,10 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
         replica_renew_names(replica, entry, &waiter->sent);
     }
     uint64_t before = entry->digest;
-    if (RD_PLANTED(core, HINT_BLIND_PUT) && question_origin(waiter->asker.id) == QUESTION_HINT)
+    if (RD_PLANTED(core, HINT_BLIND_PUT) && question_origin(waiter->asker.id) == QUESTION_HINT) {
         object_free(&entry->held);
+        entry->digest = object_digest(&entry->held);
+    }
     bool is_new = false;
     err = join_sent(replica, entry, waiter, &result, &is_new);
     if (err != RD_OK)

@@ -41,7 +41,8 @@ bool cluster_tap(void *arg, uint32_t from, uint32_t to, uint64_t link, struct bl
 /* Listens to the world's trace. */
 void trace_attach(struct cluster *c);
 
-/* Prints `what`, the story so far and, unless NULL, what was expected and what was got; then ends the process. */
+/* Prints the story so far, and a line with "failed: ", `what` and, unless NULL, what was expected
+ * and what was got; then ends the process. */
 _Noreturn void cluster_fail(struct cluster *c, const char *what, const char *expected,
                             const char *got);
 

@@ -77,10 +77,11 @@ const char *cluster_story(struct cluster *c) {
 }
 
 void cluster_fail(struct cluster *c, const char *what, const char *expected, const char *got) {
-    fprintf(stderr, "%s\nthe story so far:\n%s\n", what, cluster_story(c));
+    fprintf(stderr, "the story so far:\n%s\nfailed: %s", cluster_story(c), what);
     if (expected != NULL) {
-        fprintf(stderr, "expected: %s\ngot:      %s\n", expected, got);
+        fprintf(stderr, ": expected '%s', got '%s'", expected, got);
     }
+    fputc('\n', stderr);
     abort();
 }
 

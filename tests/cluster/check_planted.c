@@ -1,25 +1,120 @@
-/* The checkers are checked: each planted bug is found by the scenario of its name, or within a
- * bounded number of seeds, and without one nothing is. */
+/* The checkers are checked: each planted bug makes a certain check fail, in a scenario or within a
+ * bounded number of seeds, and the same run passes without the bug. A crash, or the failure of
+ * another check, finds nothing.
+ *
+ * PLANTED=NAME tries one bug only, and prints what its runs print. */
 #include "sim/fuzz.h"
 #include "sim/scenarios/scenario.h"
 
 #include "tests/lib/run.h"
 
+#include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { MOST_SEEDS = 100 };
+enum { MOST_SEEDS = 100, VERDICT_BYTES = 400 };
 
-/* Where the first seeds do not find it: one that did when it was last looked for. If it does not any more, all are tried. */
-static const uint64_t tried_first[PLANTED_COUNT] = {
-    [PLANTED_REUSED_DOT_AFTER_RESTART] = 11,
-    [PLANTED_DOTS_NOT_BURNT] = 95,
-    [PLANTED_REAP_UNCHECKED] = 14,
+#define FAILED "failed: " /* begins the last line of a scenario that fails */
+
+/* One way in which a bug must be found. A bug has one or more. */
+struct finder {
+    enum planted_bug bug;
+    const char *scenario; /* NULL: a seed */
+    enum plan_mode mode;
+    uint64_t seed;       /* the first to try; if it fails to find the bug, all are tried */
+    const char *verdict; /* a part of the violation, the failed expectation or the assertion */
 };
+
+#define BY_SCENARIO(bug, name, verdict)                                                            \
+    { PLANTED_##bug, name, PLAN_AS_DRAWN, 0, verdict }
+#define BY_SEEDS(bug, mode, seed, verdict)                                                         \
+    { PLANTED_##bug, NULL, PLAN_##mode, seed, verdict }
+
+#define NOT_UNKNOWN "expected 'the outcome is unknown', got 'ok'"
+
+static const struct finder finders[] = {
+    BY_SEEDS(WRONG_QUORUM_COUNT, AS_DRAWN, 1, "hollow:"),
+    BY_SEEDS(REUSED_DOT_AFTER_RESTART, AS_DRAWN, 66, "clash:"),
+    BY_SEEDS(DOT_TWICE_IN_FLIGHT, AS_DRAWN, 4, "clash:"),
+    BY_SEEDS(ACK_BEFORE_DURABLE, AS_DRAWN, 3, "hollow:"),
+    BY_SEEDS(SIBLING_DROPPED_IN_MERGE, AS_DRAWN, 1, "lost:"),
+    BY_SEEDS(CONTEXT_IGNORED, AS_DRAWN, 1, "stale:"),
+    BY_SEEDS(NO_SECOND_ROUND, AS_DRAWN, 1, "returned:"),
+    BY_SEEDS(LWW_BY_WALL_CLOCK, AS_DRAWN, 1, "stale:"),
+    BY_SEEDS(LONE_SIBLING_SENT, AS_DRAWN, 1, "returned:"),
+    BY_SEEDS(SUSPECT_NEVER_CLEARED, AS_DRAWN, 1, "not alive:"),
+    BY_SEEDS(HINT_BLIND_PUT, AS_DRAWN, 1, "lost:"),
+    BY_SEEDS(HINT_DROPPED_AT_CAP, TIGHT, 2, "hollow:"),
+    BY_SEEDS(FALLBACK_COUNTED_TWICE, AS_DRAWN, 1, "hollow:"),
+    BY_SEEDS(EMPTY_FALLBACK_NIL, AS_DRAWN, 2, "stale:"),
+    BY_SEEDS(LONE_DOT_JOINED, AS_DRAWN, 3, "lost:"),
+    BY_SEEDS(DOTS_NOT_BURNT, AS_DRAWN, 95, "clash:"),
+    BY_SEEDS(EARLY_REAP, REAPING, 8, "returned:"),
+    BY_SEEDS(REAP_UNCHECKED, REAPING, 14, "returned:"),
+    BY_SEEDS(ELEMENT_TAKEN_ALONG, AS_DRAWN, 1, "lost:"),
+    BY_SEEDS(REMOVALS_FORGOTTEN, AS_DRAWN, 1, "handed out twice:"),
+    BY_SCENARIO(FLOORS_FORGOTTEN, "floors_forgotten", "expected '10', got '15'"),
+    BY_SEEDS(OTHER_PARTS_DROPPED, COUNTING, 1, "lost:"),
+    BY_SCENARIO(LOST_DOTS_NOT_BURNT, "lost_dots_not_burnt", "expected '3', got '1'"),
+    BY_SCENARIO(OPEN_ROWS_SPREAD, "open_rows_spread", "expected '0b 0', got '0b 0a'"),
+    BY_SCENARIO(OPEN_ROWS_SPREAD, "strict_open_rows_spread", NOT_UNKNOWN),
+    BY_SCENARIO(DEPOSED_OWNER_WRITES, "deposed_owner_writes", "no id is given twice"),
+    BY_SCENARIO(DEPOSED_OWNER_WRITES, "strict_deposed_owner_writes", "not strict:"),
+    BY_SCENARIO(READ_WITHOUT_A_ROUND, "read_without_a_round", "it does not answer alone"),
+    BY_SCENARIO(READ_WITHOUT_A_ROUND, "strict_read_without_a_round", "it does not answer alone"),
+    BY_SCENARIO(APPLIED_WITHOUT_A_MAJORITY, "applied_without_a_majority",
+                "expected '0b 0', got '0b 0a'"),
+    BY_SCENARIO(APPLIED_WITHOUT_A_MAJORITY, "strict_applied_without_a_majority",
+                "expected '0b 0', got '0b 0a'"),
+    BY_SCENARIO(NO_OP_RESTS_ON_ONE_COPY, "no_op_rests_on_one_copy",
+                "second: expected '0', got '1'"),
+    BY_SCENARIO(HALF_A_TRANSACTION, "half_a_transaction", "expected '1', got '2'"),
+    BY_SCENARIO(HALF_A_TRANSACTION, "strict_half_a_transaction", "expected '1', got '2'"),
+    BY_SCENARIO(LONGEST_LOG_WINS, "longest_log_wins", "expected '0b 0', got '0b 0aa"),
+    BY_SCENARIO(LONGEST_LOG_WINS, "strict_longest_log_wins", "expected '0b 0', got '0b 0aa"),
+    BY_SCENARIO(OWNER_TRUSTS_ITS_COPY, "owner_trusts_its_copy", "expected '3', got '2'"),
+    BY_SCENARIO(OWNER_TRUSTS_ITS_COPY, "strict_owner_trusts_its_copy", "expected '3', got '2'"),
+    BY_SCENARIO(OWNER_SHARES_ITS_ACTOR, "owner_shares_its_actor", "no dot has two values"),
+    BY_SCENARIO(PIPELINE_OVERTAKES, "pipeline_overtakes", "they have run in their order"),
+    BY_SCENARIO(PIPELINE_OVERTAKES, "strict_pipeline_overtakes", "they have run in their order"),
+    BY_SCENARIO(REPEAT_IN_A_NEW_LOG, "repeat_after_restarts", NOT_UNKNOWN),
+    BY_SCENARIO(RESTART_KEEPS_ITS_VOTE, "restart_keeps_its_vote", NOT_UNKNOWN),
+    BY_SCENARIO(RECOVERED_IS_NOT_COMMITTED, "recovered_is_not_committed",
+                "expected '0b 0', got '0b 0a'"),
+    BY_SCENARIO(DELTA_WITHOUT_ITS_BASE, "delta_without_its_base", "got '0a (nil) 0 1 (nil) 12'"),
+    BY_SCENARIO(EXPIRED_LOCK_RETURNS, "expired_lock_returns", "expected '(nil)', got 'ann'"),
+    BY_SCENARIO(POWER_FAILURE_FORGETS_A_VOTE, "power_failure_forgets_a_vote",
+                "expected '0a 0a', got '0 0'"),
+    BY_SCENARIO(CANDIDATE_FORGETS_ITS_PROMISE, "candidate_forgets_its_promise",
+                "expected '0a 0a', got '0 0'"),
+    BY_SCENARIO(TRIMMED_BEFORE_THE_SYNC, "trimmed_before_the_sync", "expected '0a 0a', got '0 0'"),
+    BY_SCENARIO(LOG_OUTLIVES_TOMBSTONE, "log_outlives_tombstone", "expected '{}', got 'nothing'"),
+    BY_SCENARIO(READ_WITHOUT_A_BARRIER, "read_without_a_barrier", "expected 'v', got '(nil)'"),
+    BY_SCENARIO(DAMAGE_KEEPS_THE_VOTE, "damage_keeps_the_vote", "B and C are no majority"),
+    BY_SCENARIO(GIVER_AND_TAKER_BOTH_COUNT, "giver_and_taker_both_count",
+                "A and B are no majority"),
+    BY_SCENARIO(LOG_STAYS_BEHIND, "log_stays_behind", "expected '0a 0a', got '0 0'"),
+    BY_SCENARIO(REBUILT_FROM_ONE, "rebuilt_from_one", "A and C are no majority"),
+    BY_SCENARIO(STRICT_BEFORE_A_HINT, "strict_before_a_hint", NOT_UNKNOWN),
+    BY_SCENARIO(REPAIR_RAISES_THE_WHOLE_CLOCK, "repair_raises_the_whole_clock",
+                "equal clocks mean equal elements"),
+    BY_SCENARIO(DEL_TAKES_THE_HIGHEST_VECTOR, "del_takes_the_highest_vector",
+                "l=1\", and not \"\""),
+    BY_SCENARIO(CONTEXT_TAKES_LATER_ADDITIONS, "context_takes_later_additions",
+                "expected '100', got '0'"),
+    BY_SCENARIO(FOLD_BEFORE_ALL_HAVE_IT, "fold_before_all_have_it",
+                "holds \"n=30\", and not \"n=35\""),
+    BY_SCENARIO(DAMAGE_KEEPS_THE_VECTOR, "damage_keeps_the_vector",
+                "holds \"a=0 b=0 c=0 d=0 e=0 f=0 g=0"),
+    BY_SCENARIO(DELETED_TREE_LEAVES_NODES, "row_number_used_again", "leaked:"),
+    BY_SCENARIO(LATE_WRITE, "machine_is_suspended",
+                "the write that was acknowledged during the pause stays"),
+};
+
+enum { FINDER_COUNT = sizeof finders / sizeof *finders };
 
 static const char *const names[] = {
 #define PLANTED_NAME(name, text) #name,
@@ -27,120 +122,124 @@ static const char *const names[] = {
 #undef PLANTED_NAME
 };
 
-/* What goes wrong at the cap of hints needs one that is reached, and a hole in the proof of reaping one that is made often. */
-static enum plan_mode mode_for(int bug) {
-    switch (bug) {
-    case PLANTED_HINT_DROPPED_AT_CAP:
-        return PLAN_TIGHT;
-    case PLANTED_EARLY_REAP:
-    case PLANTED_REAP_UNCHECKED:
-        return PLAN_REAPING;
-    case PLANTED_OTHER_PARTS_DROPPED:
-        return PLAN_COUNTING;
-    default:
-        return PLAN_AS_DRAWN;
-    }
-}
-
-/* In a process of its own: a bug may also be found by an assertion of the node. */
-static bool found_by(uint64_t seed, int bug) {
-    pid_t child = fork();
-    ck_assert_int_ge(child, 0);
-    if (child == 0) {
-        struct fuzz_result result;
-        signal(SIGABRT, SIG_DFL);
-        fuzz_run(&(struct fuzz_order){.seed = seed, .mode = mode_for(bug), .planted = bug},
-                 &result);
-        if (!result.passed) {
-            printf("%-26s seed %llu: %.100s\n", names[bug], (unsigned long long)seed,
-                   result.violation);
-            fflush(stdout);
-        }
-        _exit(result.passed ? 0 : 1);
-    }
-    int status = 0;
-    ck_assert_int_eq(waitpid(child, &status, 0), child);
-    return !(WIFEXITED(status) && WEXITSTATUS(status) == 0);
-}
-
-/* Those of owners, of trees and of strict databases need rare schedules, so each has a scenario: of
- * its name, behind `prefix`. NULL: this one has none. */
-static const struct scenario *scenario_for(int bug, const char *prefix) {
-    static const struct scenario *(*const lists[])(size_t * count) = {
-        scenario_list_owners, scenario_list_trees, scenario_list_strict_logs,
-        scenario_list_strict_members, scenario_list_strict_switch};
-    char name[64];
-    if (bug == PLANTED_LATE_WRITE && prefix[0] == 0) {
-        return scenario_find("machine_is_suspended");
-    }
-    snprintf(name, sizeof name, "%s%s", prefix,
-             bug == PLANTED_REPEAT_IN_A_NEW_LOG         ? "repeat_after_restarts"
-             : bug == PLANTED_DELETED_TREE_LEAVES_NODES ? "row_number_used_again"
-                                                        : names[bug]);
-    for (size_t k = 0; k < sizeof lists / sizeof *lists; k++) {
-        size_t count;
-        const struct scenario *list = lists[k](&count);
-        for (size_t i = 0; i < count; i++) {
-            if (strcasecmp(list[i].name, name) == 0) {
-                return &list[i];
-            }
-        }
-    }
-    return NULL;
-}
-
-/* For whoever works on one checker or scenario. NULL: all are tried. */
+/* NULL: all are tried. */
 static const char *only_bug(void) {
-    return getenv("PLANTED");
+    return getenv("PLANTED"); /* NOLINT(concurrency-mt-unsafe): there is one thread */
 }
 
-static bool fails_with(const struct scenario *scenario, int bug) {
-    pid_t child = fork();
-    ck_assert_int_ge(child, 0);
-    if (child == 0) {
+/* ---- one run, in a process of its own -------------------------------------------------------- */
+
+struct outcome {
+    bool passed;
+    char verdict[VERDICT_BYTES]; /* of the check that has failed; empty after a mere crash */
+};
+
+static _Noreturn void run_and_exit(const struct finder *run) {
+    if (run->scenario != NULL) {
         struct world_conf conf;
-        signal(SIGABRT, SIG_DFL);
-        if (only_bug() == NULL) {
-            close(STDERR_FILENO); /* the story */
-        }
         cluster_conf(&conf, 1);
-        conf.node.planted_bug = bug;
-        scenario->tell(cluster_make(&conf));
+        conf.node.planted_bug = run->bug;
+        scenario_find(run->scenario)->tell(cluster_make(&conf));
         _exit(0);
     }
+    struct fuzz_result result;
+    fuzz_run(&(struct fuzz_order){.seed = run->seed, .mode = run->mode, .planted = run->bug},
+             &result);
+    if (!result.passed)
+        (void)fprintf(stderr, FAILED "%s\n", result.violation);
+    _exit(result.passed ? 0 : 1);
+}
+
+static void read_verdict(FILE *errors, char verdict[VERDICT_BYTES]) {
+    char *line = NULL;
+    size_t size = 0;
+    while (getline(&line, &size, errors) > 0) {
+        const bool has_failed = strncmp(line, FAILED, strlen(FAILED)) == 0;
+        const char *text = has_failed ? line + strlen(FAILED) : strstr(line, "Assertion `");
+        if (text != NULL)
+            (void)snprintf(verdict, VERDICT_BYTES, "%.*s", (int)strcspn(text, "\n"), text);
+        if (only_bug() != NULL)
+            (void)fputs(line, stderr);
+    }
+    free(line);
+}
+
+static struct outcome outcome_of(const struct finder *run) {
+    int ends[2];
+    ck_assert_int_eq(pipe(ends), 0);
+    const pid_t child = fork();
+    ck_assert_int_ge(child, 0);
+    if (child == 0) {
+        (void)signal(SIGABRT, SIG_DFL);
+        dup2(ends[1], STDERR_FILENO);
+        run_and_exit(run);
+    }
+    close(ends[1]);
+    struct outcome outcome = {0};
+    FILE *errors = fdopen(ends[0], "r");
+    ck_assert_ptr_nonnull(errors);
+    read_verdict(errors, outcome.verdict);
+    (void)fclose(errors);
     int status = 0;
     ck_assert_int_eq(waitpid(child, &status, 0), child);
-    return !(WIFEXITED(status) && WEXITSTATUS(status) == 0);
+    outcome.passed = WIFEXITED(status) && WEXITSTATUS(status) == 0;
+    return outcome;
+}
+
+/* ---- the tests ------------------------------------------------------------------------------- */
+
+/* Prints each failure, also one that does not count. */
+static bool finds(const struct finder *run) {
+    const struct outcome outcome = outcome_of(run);
+    if (outcome.passed)
+        return false;
+    if (run->scenario != NULL)
+        printf("%s, %s: ", names[run->bug], run->scenario);
+    else
+        printf("%s, seed %" PRIu64 ": ", names[run->bug], run->seed);
+    printf("%s\n", outcome.verdict[0] != 0 ? outcome.verdict : "a crash");
+    (void)fflush(stdout);
+    return strstr(outcome.verdict, run->verdict) != NULL;
+}
+
+/* Leaves the seed that has found the bug in `run`. */
+static bool other_seed_finds(struct finder *run) {
+    const uint64_t tried = run->seed;
+    for (run->seed = 1; run->seed <= MOST_SEEDS; run->seed++) {
+        if (run->seed != tried && finds(run))
+            return true;
+    }
+    return false;
 }
 
 START_TEST(is_found) {
-    const char *only = only_bug();
-    if (only != NULL && strcmp(only, names[_i]) != 0) {
+    struct finder run = finders[_i];
+    const char *name = names[run.bug];
+    if (only_bug() != NULL && strcmp(only_bug(), name) != 0)
         return;
+    if (run.scenario != NULL) {
+        ck_assert_msg(scenario_find(run.scenario) != NULL, "no scenario is called %s",
+                      run.scenario);
+        ck_assert_msg(finds(&run), "with %s, %s does not fail with \"%s\"", name, run.scenario,
+                      run.verdict);
+    } else {
+        ck_assert_msg(finds(&run) || other_seed_finds(&run),
+                      "with %s, none of %d seeds fails with \"%s\"", name, MOST_SEEDS, run.verdict);
     }
-    const struct scenario *scenario = scenario_for(_i, ""), *strict = scenario_for(_i, "strict_");
-    ck_assert_msg(strict == NULL || fails_with(strict, _i), "%s is not found in a strict database",
-                  names[_i]);
-    if (scenario != NULL) {
-        ck_assert_msg(fails_with(scenario, _i), "%s is not found by its scenario", names[_i]);
-        return;
-    }
-    bool from_one = test_long() || tried_first[_i] == 0;
-    for (uint64_t n = from_one ? 1 : 0; n <= MOST_SEEDS; n++) {
-        uint64_t seed = n > 0 ? n : tried_first[_i];
-        if (found_by(seed, _i)) {
-            printf("%-26s found by seed %llu\n", names[_i], (unsigned long long)seed);
-            return;
-        }
-    }
-    ck_abort_msg("%s is not found by %d seeds", names[_i], MOST_SEEDS);
+    run.bug = PLANTED_NONE;
+    const struct outcome without = outcome_of(&run);
+    ck_assert_msg(without.passed, "what finds %s also fails without it: %s", name, without.verdict);
 }
 END_TEST
 
-START_TEST(finds_nothing_where_nothing_is) {
-    for (uint64_t seed = 1; seed <= 10; seed++) {
-        ck_assert(!found_by(seed, PLANTED_NONE));
+START_TEST(each_bug_has_a_finder) {
+    bool has_finder[PLANTED_COUNT] = {[PLANTED_NONE] = true};
+    for (size_t i = 0; i < FINDER_COUNT; i++) {
+        ck_assert_msg(finders[i].verdict[0] != 0, "%s has no verdict", names[finders[i].bug]);
+        has_finder[finders[i].bug] = true;
     }
+    for (size_t bug = 0; bug < PLANTED_COUNT; bug++)
+        ck_assert_msg(has_finder[bug], "nothing is said to find %s", names[bug]);
 }
 END_TEST
 
@@ -148,10 +247,8 @@ int main(void) {
     Suite *suite = suite_create("planted");
     TCase *tcase = tcase_create("planted");
     tcase_set_timeout(tcase, 300);
-    tcase_add_loop_test(tcase, is_found, PLANTED_NONE + 1, PLANTED_COUNT);
-    if (only_bug() == NULL) {
-        tcase_add_test(tcase, finds_nothing_where_nothing_is);
-    }
+    tcase_add_test(tcase, each_bug_has_a_finder);
+    tcase_add_loop_test(tcase, is_found, 0, FINDER_COUNT);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

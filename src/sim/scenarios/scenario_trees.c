@@ -97,6 +97,22 @@ static bool has_a_part(struct tree_stage *s, unsigned node) {
     return has;
 }
 
+static void expect_no_false_claim(struct tree_stage *s, unsigned a, unsigned b) {
+    struct object objects[] = {tree_object(s, a), tree_object(s, b)};
+    struct buf texts[2] = {0};
+    shown_stored(s->c, a, s->key, &texts[0]);
+    shown_stored(s->c, b, s->key, &texts[1]);
+    const bool has_equal_clock = !object_has_gaps(&objects[0]) && !object_has_gaps(&objects[1]) &&
+                                 version_descends(&objects[0].version, &objects[1].version) &&
+                                 version_descends(&objects[1].version, &objects[0].version);
+    const int order = resp_slice_compare(resp_slice_of(&texts[0]), resp_slice_of(&texts[1]));
+    cluster_expect_true(s->c, !has_equal_clock || order == 0, "equal clocks mean equal elements");
+    for (size_t i = 0; i < 2; i++) {
+        object_free(&objects[i]);
+        buf_free(&texts[i]);
+    }
+}
+
 void tree_meet_briefly(struct tree_stage *s, unsigned from, unsigned to) {
     cluster_keep(s->c, from, to, WIRE_PULL_ANSWER, 1);
     cluster_heal(s->c, from, to);
@@ -107,6 +123,7 @@ void tree_meet_briefly(struct tree_stage *s, unsigned from, unsigned to) {
         const size_t pieces = cluster_release(s->c);
         cluster_keep(s->c, from, to, WIRE_PULL_ANSWER, pieces > 0 ? UINT32_MAX : 1);
         cluster_elapse_ms(s->c, 50);
+        expect_no_false_claim(s, from, to);
     }
     tree_isolate_all(s);
     (void)cluster_release(s->c); /* their links are gone */
