@@ -77,6 +77,20 @@ uint64_t hash_xxh64_parts(const struct iovec *parts, size_t count, uint64_t seed
     return XXH3_64bits_digest(&state);
 }
 
+void hash_xxh128_parts(const struct iovec *parts, size_t count, uint64_t out[2]) {
+    XXH3_state_t state;
+    XXH3_INITSTATE(&state);
+    (void)XXH3_128bits_reset(&state);
+    for (size_t i = 0; i < count; i++) {
+        if (parts[i].iov_len > 0) {
+            (void)XXH3_128bits_update(&state, parts[i].iov_base, parts[i].iov_len);
+        }
+    }
+    const XXH128_hash_t hash = XXH3_128bits_digest(&state);
+    out[0] = hash.low64;
+    out[1] = hash.high64;
+}
+
 int hash_equal(const void *a, const void *b, size_t len) {
     return len == 0 || CRYPTO_memcmp(a, b, len) == 0;
 }

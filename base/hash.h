@@ -42,6 +42,9 @@ uint64_t hash_xxh64(const void *bytes, size_t len, uint64_t seed);
 struct iovec;
 uint64_t hash_xxh64_parts(const struct iovec *parts, size_t count, uint64_t seed);
 
+/* XXH3, 128 bits, of such pieces: the low half, then the high one. */
+void hash_xxh128_parts(const struct iovec *parts, size_t count, uint64_t out[2]);
+
 /* Where `number`, which somebody may have chosen, goes in a table with a power of two of places: as many of the low bits as it takes. Whatever the numbers
  * are, two of them meet there with one `factor` in as many as there are places, or a few more (multiply-shift, Dietzfelbinger 1997: its bits
  * are the upper ones of the product, which depend on all of the number; so they go to the other end). */

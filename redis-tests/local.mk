@@ -63,6 +63,9 @@ redis_tests_types_check_sorted_sets_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/types/check_stream_commands
 redis_tests_types_check_stream_commands_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/types/check_newer_commands
+redis_tests_types_check_newer_commands_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/types/check_collections
 redis_tests_types_check_collections_LDADD = $(REDIS_TEST_LIBS)
 
@@ -192,7 +195,7 @@ redis_tests_cluster_check_peers_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/connections/check_tls
 redis_tests_connections_check_tls_LDADD = $(REDIS_TEST_LIBS)
-EXTRA_DIST += redis-tests/clients/redis_py_tls.py
+EXTRA_DIST += redis-tests/clients/redis_py_tls.py redis-tests/clients/redis_py_cache.py
 
 check_PROGRAMS += redis-tests/connections/check_topology
 redis_tests_connections_check_topology_LDADD = $(REDIS_TEST_LIBS)

@@ -267,6 +267,51 @@ START_TEST(newer_and_own_commands) {
 }
 END_TEST
 
+/* As Redis 8.8 publishes them. */
+START_TEST(commands_and_classes_of_redis_8) {
+    static const struct exchange table[] = {
+        {"SET k v IFEQ v", ""},
+        {"SET k ex IFNE ex", "k set; "},
+        {"SET k '' IFEQ ex", "k overwritten; k set; "},
+        {"SET k v IFEQ '' EX 100", "k overwritten; k set; k expire; "},
+        {"APPEND k v", "k append; "},
+        {"DELEX k IFEQ v", ""},
+        {"DELIFEQ k vv", "k del; "},
+        {"HSETEX k NX FNX EX 100 FIELDS 1 f v", "k hset; k hexpire; "},
+        {"HSETEX k FIELDS 1 ex px", "k hset; "},
+        {"MSETEX 2 k 1 ex px EX 100",
+         "k overwritten; k type_changed; k expire; k set; ex expire; ex set; "},
+        {"MSETEX 1 k 1 NX", ""},
+        {"MSET n 1 n 2", "n set; n overwritten; n set; "},
+        {"INCREX n UBOUND 2 EX 100", ""},
+        {"INCREX n EX 100 ENX", "n incrby; n expire; "},
+        {"INCREX n BYFLOAT 1 EX 200 ENX", "n incrbyfloat; "},
+        {"INCREX n PERSIST", "n incrby; n persist; "},
+        {"SADD s a|SUNIONSTORE n s", "s sadd; n overwritten; n type_changed; n sunionstore; "},
+        {"RENAME n k", "n rename_from; k rename_to; k overwritten; k type_changed; "},
+        {"COPY s k REPLACE", "k copy_to; k overwritten; "},
+        {"XADD x IDMP p a * f v", "x xadd; "},
+        {"XADD x IDMP p a MAXLEN 0 * f v", ""},
+        {"XCFGSET x IDMP-MAXSIZE 5", ""},
+    };
+    struct pair pair;
+    set_classes(0, "AocK");
+    pair_open(&pair, cluster->nodes[1].port, cluster->nodes[2].port);
+    expect(&pair.writer, "+OK", "SELECT 5");
+    for (size_t i = 0; i < COUNT(table); i++) {
+        char got[256] = "";
+        size_t len = 0;
+        for (const char *at = events_of_all(&pair, table[i].command); *at != '\0'; at++) {
+            at += strncmp(at, "space@5__:", 10) == 0 ? 10 : 0;
+            ck_assert_uint_lt(len + 1, sizeof got);
+            got[len++] = *at;
+        }
+        ck_assert_msg(strcmp(got, table[i].reply) == 0, "%s: %s", table[i].command, got);
+    }
+    pair_close(&pair);
+}
+END_TEST
+
 /* ---- expiry ---------------------------------------------------------------------------------- */
 
 /* Keys of all home replicas expire, and nobody reads them. */
@@ -405,6 +450,7 @@ int main(void) {
     tcase_set_timeout(tcase, 180);
     tcase_add_test(tcase, events_are_those_of_redis);
     tcase_add_test(tcase, newer_and_own_commands);
+    tcase_add_test(tcase, commands_and_classes_of_redis_8);
     tcase_add_test(tcase, fields_that_expire_are_announced_once);
     tcase_add_test(tcase, what_expires_is_announced_once);
     tcase_add_test(tcase, a_node_that_was_offline_learns_the_setting);

@@ -76,6 +76,12 @@ START_TEST(redis_py) {
 }
 END_TEST
 
+/* Debian's redis-py has no cache. REDIS_PY_PYTHON names a Python with a newer one. */
+START_TEST(redis_py_caches) {
+    run_script(getenv("REDIS_PY_PYTHON"), "redis-tests/clients/redis_py_cache.py", NULL);
+}
+END_TEST
+
 /* Where scripts/deps --clients puts them, unless NODE_PATH says where else. */
 static void find_packages(void) {
     char path[PROC_PATH + 32];
@@ -254,6 +260,9 @@ int main(void) {
     tcase_add_test(own, redis_cli);
     tcase_add_test(own, redis_benchmark);
     tcase_add_test(own, redis_py);
+    if (getenv("REDIS_PY_PYTHON") != NULL) {
+        tcase_add_test(own, redis_py_caches);
+    }
     if (!test_is_slow()) { /* they bring the server nothing that the others have not brought */
         tcase_add_test(own, ioredis);
         tcase_add_test(own, node_redis);

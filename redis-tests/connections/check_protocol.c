@@ -30,7 +30,7 @@ static int port(void) {
 /* ---- RESP3 ----------------------------------------------------------------------------------------- */
 
 static const struct exchange resp3[] = {
-    {"HELLO 3", "{\"server\": \"redis\", \"version\": \"7.2.0\", \"proto\": :3, \"id\": :*, "
+    {"HELLO 3", "{\"server\": \"redis\", \"version\": \"8.4.0\", \"proto\": :3, \"id\": :*, "
                 "\"mode\": \"cluster\", \"role\": \"master\", \"modules\": []}"},
     {"GET nosuch", "nil"},
     {"SET three v", "+OK"},

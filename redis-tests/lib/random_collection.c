@@ -4,7 +4,8 @@
  * Places: %h %s %z %l %t a key, mostly with a hash, set, sorted set, list, stream; %e id of an
  * entry; %r bound of ids; %f field or member; %v value; %g longitude and latitude; %i integer; %n
  * small integer; %d floating-point number; %b bound of a score; %x bound of a name; %p pattern;
- * %T a time long past or far ahead, in seconds */
+ * %T a time long past or far ahead, in seconds; %K a key, mostly with a string; %D a digest;
+ * %q as %g, in a small region */
 #include "redis-tests/lib/random_collection.h"
 
 #include <stdbool.h>
@@ -250,8 +251,93 @@ static const char *const expiry_templates[] = {"HEXPIREAT %h %T FIELDS 2 %f %f",
                                                "HSETEX %h FXX KEEPTTL FIELDS 1 %f %v",
                                                "HSETEX %h FNX EXAT %T FIELDS 1 %f %v"};
 
-/* Of random_stream. %k: a recent id; %a: the next one; %G: a group; %c: a consumer. The idle times
- * are none or an hour, so that no reply depends on the clock. */
+/* Of Redis 8.2 to 8.8. Ids that XADD makes up differ, so scripts show what has become of them. */
+static const char *const newest_templates[] = {
+    "SET %K %v",
+    "SET %K %i",
+    "SET %K %d EXAT %T",
+    "HSET {s}k2 %f %v",
+    "MGET {s}k0 {s}k1 {s}k2 k3 k4",
+    "EXPIRETIME %K",
+    "SET %K %v IFEQ %v",
+    "SET %K %v IFNE %v",
+    "SET %K %v IFEQ %v GET EXAT %T",
+    "SET %K %v KEEPTTL IFNE %v GET",
+    "SET %K %v IFDEQ %D",
+    "SET %K %v IFDNE %D EXAT %T",
+    "SET %K %v XX IFEQ %v",
+    "SET %K %v IFNE %v NX",
+    "SET %K %v IFEQ %v IFNE %v",
+    "DELEX %K",
+    "DELEX %K IFEQ %v",
+    "DELEX %K IFNE %v",
+    "DELEX %K IFDEQ %D",
+    "DELEX %K IFDNE %D",
+    "DIGEST %K",
+    "MSETEX 1 %K %v",
+    "MSETEX 2 %K %v %K %i EXAT %T",
+    "MSETEX 2 %K %v %K %v NX PXAT %T000",
+    "MSETEX 3 %K %v k3 %v k4 %i KEEPTTL XX",
+    "MSETEX 2 k3 %v k4 %v NX",
+    "DEL k3 k4",
+    "INCREX %K",
+    "INCREX %K BYINT %i",
+    "INCREX %K BYINT %n LBOUND %n UBOUND %i",
+    "INCREX %K SATURATE BYINT %i LBOUND %i UBOUND %i",
+    "INCREX %K BYINT %i SATURATE EXAT %T ENX",
+    "INCREX %K UBOUND %n EXAT %T",
+    "INCREX %K PERSIST",
+    "INCREX %K BYFLOAT %d",
+    "INCREX %K BYFLOAT %d LBOUND %d UBOUND %d SATURATE",
+    "INCREX %K BYFLOAT %d UBOUND %d PXAT %T000 ENX",
+    "BITOP DIFF %K %K %K k3",
+    "BITOP DIFF1 %K %K %K %K",
+    "BITOP ANDOR %K %K %K %K",
+    "BITOP ONE %K %K %K %K k4",
+    "BITOP ONE %K %K",
+    "ZUNION 3 {s}z {s}y {s}0 WITHSCORES AGGREGATE COUNT",
+    "ZINTER 2 {s}z {s}y AGGREGATE COUNT WEIGHTS %d %d WITHSCORES",
+    "ZUNIONSTORE {s}x 2 {s}z {s}y WEIGHTS %d 2 AGGREGATE COUNT",
+    "ZINTERSTORE {s}x 2 {s}z {s}0 AGGREGATE COUNT",
+    "XADD {s}i IDMP %c %f * %f %v",
+    "XADD {s}i IDMP %c %f * %f %v",
+    "XADD {s}i NOMKSTREAM IDMPAUTO %c MAXLEN 5 * %c %c %c %c",
+    "XCFGSET {s}i IDMP-MAXSIZE %n",
+    "XCFGSET {s}i IDMP-MAXSIZE 3 IDMP-DURATION %i000",
+    "XLEN {s}i",
+    "DEL {s}i {s}j",
+    ("EVAL \"redis.call('XADD',KEYS[1],'IDMP','p','i','*','f','v');local\\x20"
+     "i=redis.call('XINFO','STREAM',KEYS[1]);return{i[2],unpack(i,15,26)}\" 1 {s}i"),
+    "XADD {s}j 9999999999999-* f v",
+    "XIDMPRECORD {s}j %c %c 9999999999999-%n",
+    ("EVAL \"local\\x20c=cjson.new();c.decode_array_with_array_mt(ARGV[1]>'4');"
+     "return\\x20c.encode(c.decode('[[],{},[1,[]]]'))\" 0 %v"),
+};
+
+/* Of Valkey 9. */
+static const char *const valkey_templates[] = {
+    "SET {s}k0 %v",
+    "SET {s}k0 %v IFEQ %v",
+    "DELIFEQ {s}k0 %v",
+    "DELIFEQ %h %v",
+    "BITCOUNT {s}k0 %n",
+    "HSETEX h9 NX FIELDS 1 a %v",
+    "HSETEX h9 XX FNX FIELDS 1 %f %v",
+    "HGETALL h9",
+    "DEL h9",
+    "ZADD z9 %n %f",
+    "ZREM z9 %f",
+    "ZSCAN z9 0 NOSCORES COUNT 100",
+    "GEOADD {s}g %g %f %g %f",
+    "GEOSEARCH {s}g BYPOLYGON 3 %q %q %q ASC WITHDIST",
+    "GEOSEARCH {s}g BYPOLYGON 5 %q %q %q %q %q DESC COUNT 3",
+    "GEOSEARCHSTORE {s}h {s}g BYPOLYGON 4 %q %q %q %q",
+    "GEOADD {s}g %q %f %q %f",
+    "ZRANGE {s}h 0 -1",
+};
+
+/* Of random_stream. %k: a recent id; %a: the next one; %G: a group; %c: a consumer; %u: a time in
+ * 1970 that no other command has. The idle times are none, an hour or years, so that no reply depends on the clock. */
 static const char *const stream_templates[] = {
     "XADD {s}t %a %f %v",
     "XADD {s}t %a %f %v",
@@ -290,7 +376,7 @@ static const char *const stream_templates[] = {
     "XCLAIM {s}t %G %c 0 %k %k",
     "XCLAIM {s}t %G %c 3600000 %k %k FORCE JUSTID",
     "XCLAIM {s}t %G %c 0 %k %k %k IDLE 7200000 RETRYCOUNT %n FORCE",
-    "XCLAIM {s}t %G %c 0 %k TIME 5 LASTID %k",
+    "XCLAIM {s}t %G %c 0 %k TIME %u LASTID %k",
     "XAUTOCLAIM {s}t %G %c 0 %k COUNT %n",
     "XAUTOCLAIM {s}t %G %c 3600000 - COUNT 1",
     "XAUTOCLAIM {s}u %G %c 0 (%k JUSTID",
@@ -311,8 +397,16 @@ static const char *const stream_templates[] = {
     "XTRIM {s}t MAXLEN %n ACKED",
     "XTRIM {s}u MINID %k DELREF",
     "XADD {s}u ACKED MAXLEN 5 %a %f %v",
+    "XNACK {s}t %G SILENT IDS 2 %k %k",
+    "XNACK {s}t %G FAIL IDS 3 %k %k %k FORCE",
+    "XNACK {s}t %G FATAL IDS 1 %k",
+    "XNACK {s}u %G FAIL RETRYCOUNT %n FORCE IDS 2 %k %k",
+    "XREADGROUP GROUP %G %c CLAIM 3600000 STREAMS {s}t >",
+    "XREADGROUP GROUP %G %c NOACK CLAIM 0 STREAMS {s}t {s}u > >",
+    "XREADGROUP GROUP %G %c CLAIM 99999999999 COUNT 2 STREAMS {s}t >",
+    "XREADGROUP GROUP %G %c CLAIM 0 STREAMS {s}t %k",
 };
-#define REDIS_8_TEMPLATES 9
+#define REDIS_8_TEMPLATES 17
 #define STEPS_PER_MS 8
 
 static const char *const groups[] = {"g", "g", "g", "streams", "\"\""};
@@ -345,6 +439,9 @@ static const char *const ids[] = {"1-1", "1-*", "2-*",  "5",   "3-7", "7-0", "0-
 static const char *const id_bounds[] = {"-",   "+",    "2",  "(3-7", "(5",
                                         "0-0", "10-3", "(-", "7-",   "4-1"};
 static const char *const times[] = {"0", "1", "8888888888", "9999999999", "9999999999"};
+static const char *const strings[] = {"{s}k0", "{s}k0", "{s}k1", "{s}k2"};
+static const char *const digests[] = {"e6c632b61e964e1f", "E6C632B61E964E1F", "2d06800538d394c2",
+                                      "575a0b1c44d8843f", "0000000000000000", "e6c6"};
 static const char *const patterns[] = {"*", "a*", "?", "[a-c]", "*b*", "\"\"", "nothing"};
 static const char *const spoilers[] = {
     "x",    "0",        "-1",      "WITHSCORES", "LIMIT",
@@ -357,46 +454,53 @@ static const char *any(struct prng *prng, const char *const *array, size_t count
     return array[prng_below(prng, count)];
 }
 
-static void fill(struct prng *prng, char place, uint64_t step, struct buf *out) {
-    static const char kinds[] = "hszlt";
-    const char *text = NULL;
+/* NULL if the place is not one for a word out of a list. */
+static const char *listed_word(struct prng *prng, char place) {
     switch (place) {
     case 'f':
-        text = ANY(names);
-        break;
+        return ANY(names);
     case 'v':
-        text = ANY(values);
-        break;
+        return ANY(values);
     case 'i':
-        text = ANY(integers);
-        break;
+        return ANY(integers);
     case 'd':
-        text = ANY(doubles);
-        break;
+        return ANY(doubles);
     case 'b':
-        text = ANY(bounds);
-        break;
+        return ANY(bounds);
     case 'x':
-        text = ANY(lexes);
-        break;
+        return ANY(lexes);
     case 'e':
-        text = ANY(ids);
-        break;
+        return ANY(ids);
     case 'r':
-        text = ANY(id_bounds);
-        break;
+        return ANY(id_bounds);
     case 'p':
-        text = ANY(patterns);
-        break;
+        return ANY(patterns);
     case 'T':
-        text = ANY(times);
-        break;
+        return ANY(times);
+    case 'K':
+        return ANY(strings);
+    case 'D':
+        return ANY(digests);
     case 'G':
-        text = ANY(groups);
-        break;
+        return ANY(groups);
     case 'c':
-        text = ANY(consumers);
-        break;
+        return ANY(consumers);
+    default:
+        return NULL;
+    }
+}
+
+static void fill(struct prng *prng, char place, uint64_t step, struct buf *out) {
+    static const char kinds[] = "hszlt";
+    const char *text = listed_word(prng, place);
+    if (text != NULL) {
+        buf_printf(out, "%s", text);
+        return;
+    }
+    switch (place) {
+    case 'u':
+        buf_printf(out, "%llu", (unsigned long long)step + 1);
+        return;
     case 'a':
     case 'k':
         step = step / STEPS_PER_MS + 10 - (place == 'k' ? prng_below(prng, 10) : 0);
@@ -406,6 +510,10 @@ static void fill(struct prng *prng, char place, uint64_t step, struct buf *out) 
         buf_printf(out, "%d.%d %d.%d", (int)prng_below(prng, 340) - 170, (int)prng_below(prng, 99),
                    (int)prng_below(prng, 160) - 80, (int)prng_below(prng, 99));
         return;
+    case 'q':
+        buf_printf(out, "%d.%d %d.%d", (int)prng_below(prng, 20), (int)prng_below(prng, 9999),
+                   (int)prng_below(prng, 20), (int)prng_below(prng, 9999));
+        return;
     case 'n':
         buf_printf(out, "%d", (int)prng_below(prng, 14) - 5);
         return;
@@ -414,7 +522,6 @@ static void fill(struct prng *prng, char place, uint64_t step, struct buf *out) 
         buf_printf(out, "%c%d", place, (int)prng_below(prng, 2));
         return;
     }
-    buf_printf(out, "%s", text);
 }
 
 static void make(struct prng *prng, const char *template, uint64_t step, struct buf *out) {
@@ -447,7 +554,20 @@ void random_collection(struct prng *prng, struct buf *out) {
 }
 
 void random_field_expiry(struct prng *prng, struct buf *out) {
-    make(prng, ANY(expiry_templates), 0, out);
+    const char *line;
+    do { /* HSETEX has NX and XX in Valkey, and so here */
+        make(prng, ANY(expiry_templates), 0, out);
+        line = (const char *)buf_data(out);
+    } while (strncmp(line, "HSETEX", 6) == 0 &&
+             (strstr(line, " NX") != NULL || strstr(line, " XX") != NULL));
+}
+
+void random_newest(struct prng *prng, struct buf *out) {
+    make(prng, ANY(newest_templates), 0, out);
+}
+
+void random_of_valkey(struct prng *prng, struct buf *out) {
+    make(prng, ANY(valkey_templates), 0, out);
 }
 
 void random_stream(struct prng *prng, uint64_t step, bool redis_8, struct buf *out) {

@@ -235,6 +235,23 @@ static void script_time_limit(struct client *c) {
     set(c, "script-time-limit", "10000");
 }
 
+/* A stream takes the settings that hold when it is first given an idempotent id. */
+static void stream_idmp_maxsize(struct client *c) {
+    set(c, "stream-idmp-maxsize", "1");
+    expect(c, "*", "XADD few IDMP p a * f v");
+    expect(c, "*", "XADD few IDMP p b * f v");
+    expect(c, "*", "XADD few IDMP p a * f v");
+    expect(c, ":3", "XLEN few");
+    set(c, "stream-idmp-maxsize", "100");
+}
+
+static void stream_idmp_duration(struct client *c) {
+    set(c, "stream-idmp-duration", "7");
+    expect(c, "*", "XADD brief IDMP p a * f v");
+    expect(c, "*\"idmp-duration\", :7, *", "XINFO STREAM brief");
+    set(c, "stream-idmp-duration", "100");
+}
+
 /* os.clock is the processor time of a thread, and that of the background has only just begun. */
 static void busy_reply_threshold(struct client *c) {
     static const char in_background[] =
@@ -607,6 +624,8 @@ static const struct setting of_one[] = {
     {"acllog-max-len", acllog_max_len},
     {"sentinel-master-names", sentinel_master_names},
     {"script-time-limit", script_time_limit},
+    {"stream-idmp-duration", stream_idmp_duration},
+    {"stream-idmp-maxsize", stream_idmp_maxsize},
     {"large-value-share", large_value_share},
     {"proto-max-bulk-len", proto_max_bulk_len},
     {"client-query-buffer-limit", client_query_buffer_limit},

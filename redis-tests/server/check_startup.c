@@ -575,7 +575,7 @@ START_TEST(info) {
         ck_assert_msg(strstr(ask(&client, "INFO"), sought) != NULL, "no %s", info_fields[i]);
     }
     expect(&client, "\"# Dynamo\\r\\nnode_id:*\"", "INFO dynamo");
-    expect(&client, "\"# Server\\r\\nredis_version:7.2.0\\r\\n*# Dynamo\\r\\n*\"",
+    expect(&client, "\"# Server\\r\\nredis_version:8.4.0\\r\\n*# Dynamo\\r\\n*\"",
            "INFO server DYNAMO");
     struct buf version = {0}; /* "redynamo-server 1.2.3\n" */
     ck_assert_int_eq(proc_run(&version, "'%s' --version", proc_built("src/redynamo-server")), 0);

@@ -133,7 +133,8 @@ START_TEST(files_of_real_servers) {
         expect_said("db 0 key \"vectors\": its type vectorset belongs to a module");
         expect_said("Imported 24 keys and 1 library of functions. Already expired: 1. Left out "
                     "and listed: 2.");
-        expect(&client, ":1", "XLEN once");
+        expect(&client, "[\"length\", :1, *\"iids-added\", :1, *", "XINFO STREAM once");
+        expect(&client, "[[\"2-0\", \"\", :-1, :1]]", "XPENDING stream workers 2 2 1");
         expect(&client, "[\"2-0\"]", "XCLAIM stream workers bob 999999999999 1-1 2-0 JUSTID");
     }
     finish();
@@ -335,6 +336,30 @@ static void expect_awkward_stream(struct client *c) {
         {"XREADGROUP GROUP g bob STREAMS s >", "[[\"s\", [[\"3-1\", [\"c\", \"3\"]]]]]"}};
     PLAY(c, table);
 }
+
+/* Debian's Redis has neither IDMP nor XNACK, and gets the rest. */
+START_TEST(what_only_the_newest_redis_has_of_a_stream_is_exported_as_commands) {
+    static const struct exchange table[] = {{"XADD s 4102444800000-0 f v", "\"4102444800000-0\""},
+                                            {"XCFGSET s IDMP-MAXSIZE 7", "+OK"},
+                                            {"XIDMPRECORD s p a 4102444800000-0", "+OK"},
+                                            {"XGROUP CREATE s g $", "+OK"},
+                                            {"XNACK s g FAIL IDS 1 4102444800000-0 FORCE", ":1"}};
+    struct client redis;
+    int redis_port = proc_port();
+    start(1, "");
+    pid_t pid = start_redis(redis_port, "SYNC", &redis);
+    PLAY(&client, table);
+    run_tool(DONE, "export --from 127.0.0.1:%d >%s/out", port, dir);
+    (void)proc_run(NULL, "redis-cli -p %d --pipe <%s/out", redis_port, dir);
+    expect(&redis, "[\"4102444800000-0\"]", "XCLAIM s g ann 3600000 4102444800000-0 JUSTID");
+    expect(&client, ":1", "DEL s");
+    ck_assert_int_eq(proc_run(NULL, "redis-cli -p %d --pipe <%s/out", port, dir), 0);
+    expect(&client, "\"4102444800000-0\"", "XADD s IDMP p a * f v");
+    expect(&client, "*\"idmp-maxsize\", :7, *\"nacked-count\", :1, *", "XINFO STREAM s FULL");
+    stop_redis(pid, &redis);
+    finish();
+}
+END_TEST
 
 /* No listpack with a string of 16,378 bytes is read by both Redis 7 and Redis 8.8. */
 START_TEST(a_stream_without_a_portable_payload_is_exported_as_commands) {
@@ -715,6 +740,7 @@ int main(void) {
     tcase_add_test(own, a_source_without_pexpiretime_prolongs_no_key);
     tcase_add_test(own, an_export_has_the_expiries_of_fields);
     tcase_add_test(own, large_collections_go_in_pieces);
+    tcase_add_test(own, what_only_the_newest_redis_has_of_a_stream_is_exported_as_commands);
     tcase_add_test(own, a_long_stream_goes_in_pieces);
     tcase_add_test(own, many_pending_entries_go_in_pieces);
     tcase_add_test(own, a_compressed_collection_goes_in_pieces);

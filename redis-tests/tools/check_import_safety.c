@@ -248,14 +248,25 @@ END_TEST
 /* As Redis 8.8 writes them. */
 START_TEST(commands_of_newer_releases_have_their_effect) {
     static const struct exchange table[] = {
-        {"XLEN s", ":2"}, {"HGET h f", "\"v\""}, {"HEXISTS h brief", ":0"}, {"EXISTS k", ":0"}};
+        {"XLEN s", ":2"},
+        {"HGET h f", "\"v\""},
+        {"HEXISTS h brief", ":0"},
+        {"EXISTS k", ":0"},
+        {"XADD t IDMP p 1 * f v", "\"4102444800000-0\""},
+        {"XADD t IDMPAUTO p * f v", "\"4102444800000-1\""},
+        {"XINFO STREAM t", "*\"idmp-maxsize\", :7, *"},
+        {"XPENDING t g - + 9", "[[\"4102444800000-0\", \"\", :-1, :3]]"}};
     struct scene s;
     start(&s, 1, "");
-    write_append_only(&s, "a",
-                      "XADD s IDMP p 1 5-0 f v\\nXADD s IDMP p 1 * f v\\n"
-                      "XADD s IDMPAUTO p 6-0 f v\\nXADD s MAXLEN 0 IDMPAUTO p * f v\\n"
-                      "HSETEX h FIELDS 2 f v brief v FNX PXAT 1000\\n"
-                      "HPEXPIREAT h 4102444800000 FIELDS 1 f\\nSET k v\\nDELEX k\\n");
+    write_append_only(
+        &s, "a",
+        "XGROUP CREATE t g 0 MKSTREAM\\nXCFGSET t IDMP-MAXSIZE 7\\n"
+        "XADD t IDMP p 1 4102444800000-0 f v\\nXADD t IDMPAUTO p 4102444800000-1 f v\\n"
+        "XNACK t g FAIL IDS 1 4102444800000-0 RETRYCOUNT 3 FORCE\\n"
+        "XADD s IDMP p 1 5-0 f v\\nXADD s IDMP p 1 * f v\\n"
+        "XADD s IDMPAUTO p 6-0 f v\\nXADD s MAXLEN 0 IDMPAUTO p * f v\\n"
+        "HSETEX h FIELDS 2 f v brief v FNX PXAT 1000\\n"
+        "HPEXPIREAT h 4102444800000 FIELDS 1 f\\nSET k v\\nDELEX k\\n");
     start_import(&s, "a", "");
     expect_end(&s, DONE, "Commands applied");
     PLAY(&s.client, table);

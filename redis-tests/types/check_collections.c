@@ -2,7 +2,7 @@
  * a redis-server, in RESP2 and RESP3 by turns, replies equal byte for byte.
  *
  * REDYNAMO_SEED and REDYNAMO_COMMANDS choose other commands, and more; REDIS_SERVER another
- * redis-server. */
+ * redis-server, of which 8.8 gets the most commands. VALKEY_SERVER names Valkey 9.1, for its own. */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,7 +27,7 @@ struct pair {
     int port, proto;
     pid_t pid;
     bool old; /* the redis-server is older than 7.2 */
-    bool redis_8;
+    bool redis_8, is_valkey;
     uint64_t step; /* of random_stream */
 };
 
@@ -40,9 +40,10 @@ static bool listens(int port) {
     return yes;
 }
 
-static void begin_with(struct pair *pair, size_t nodes, const char *directives) {
+/* `program`: NULL for the installed redis-server. */
+static void begin_with(struct pair *pair, const char *program, size_t nodes,
+                       const char *directives) {
     char dir[PROC_PATH], number[16], log[PROC_PATH];
-    const char *program = getenv("REDIS_SERVER");
     memset(pair, 0, sizeof *pair);
     pair->cluster = cluster_start(nodes, directives);
     pair->port = proc_port();
@@ -67,11 +68,12 @@ static void begin_with(struct pair *pair, size_t nodes, const char *directives) 
     const char *version = strstr(raw_reply(&pair->redis), "redis_version:");
     ck_assert_ptr_nonnull(version);
     pair->old = strncmp(version, "redis_version:7.0", strlen("redis_version:7.0")) == 0;
+    pair->is_valkey = strstr(version, "valkey_version:") != NULL;
     pair->redis_8 = version[strlen("redis_version:")] == '8';
 }
 
 static void begin(struct pair *pair) {
-    begin_with(pair, 3, "");
+    begin_with(pair, getenv("REDIS_SERVER"), 3, "");
 }
 
 static void end(struct pair *pair) {
@@ -107,6 +109,7 @@ enum freedom {
     PAGE,       /* of those in a page */
     PAGE_PAIRS, /* of pairs in a page */
     TIMES,      /* of deliveries; and what only some releases tell of a stream */
+    CLAIMS,     /* the same, and the order of entries that were delivered in one millisecond */
     CHANCE,     /* which elements; only the shape is the same */
     CHANCE_POP  /* and they are gone */
 };
@@ -117,6 +120,15 @@ static enum freedom freedom_of(const char *line) {
         strncasecmp(line, "geosearch ", 10) == 0 || strncasecmp(line, "georadius", 9) == 0;
     if (search && strstr(line, "ASC") == NULL && strstr(line, "DESC") == NULL) {
         return ORDER;
+    }
+    if (strstr(line, " CLAIM ") != NULL) {
+        return strstr(line, "CLAIM 99999999999") != NULL ? TIMES : CLAIMS;
+    }
+    if (strncmp(line, "XADD {s}i ", 10) == 0) {
+        return CHANCE;
+    }
+    if (strstr(line, "NOSCORES") != NULL) {
+        return PAGE;
     }
     static const struct {
         const char *name;
@@ -223,13 +235,39 @@ static void write_timeless(const struct pair *pair, struct buf *out,
             i++;
         } else if (i + 2 == value->count && child->marker == ':' && child[1].marker == ':') {
             bool is_date = child->integer > INT64_C(1000000000000);
-            buf_printf(out, "%lldh ", is_date ? -1 : (long long)child->integer / 3600000);
+            buf_printf(out, "%lldh ",
+                       is_date              ? -1
+                       : child->integer < 0 ? -2
+                                            : (long long)child->integer / 3600000);
         } else {
             write_timeless(pair, out, child);
             buf_printf(out, " ");
         }
     }
     buf_printf(out, "]");
+}
+
+/* Sorts the entries of a reply of XREADGROUP ... CLAIM. They are the arrays of four. */
+static void write_claims(const struct pair *pair, struct buf *out, const struct resp_value *root) {
+    char **texts = calloc(root->span, sizeof *texts);
+    size_t count = 0;
+    ck_assert(texts != NULL);
+    for (const struct resp_value *at = root; at < root + root->span;) {
+        struct buf text = {0};
+        const bool is_entry = at != root && at->count == 4 && at[at->span - 1].marker == ':';
+        if (is_entry || at->count == 0) {
+            write_timeless(pair, &text, at);
+            texts[count++] = strdup(show_text(&text));
+        }
+        at += is_entry ? at->span : 1;
+        buf_free(&text);
+    }
+    qsort(texts, count, sizeof *texts, compare_texts);
+    for (size_t i = 0; i < count; i++) {
+        buf_printf(out, "%s ", texts[i]);
+        free(texts[i]);
+    }
+    free(texts);
 }
 
 /* A reply in one spelling; to be freed. */
@@ -246,6 +284,8 @@ static char *canonical(const struct pair *pair, const uint8_t *bytes, size_t len
     int depth = freedom == PAGE || freedom == PAGE_PAIRS ? 1 : freedom == NONE ? -1 : 0;
     if (freedom == TIMES) {
         write_timeless(pair, &out, root);
+    } else if (freedom == CLAIMS) {
+        write_claims(pair, &out, root);
     } else {
         write_value(&out, root, depth, freedom == PAIRS || freedom == PAGE_PAIRS ? 2 : 1,
                     freedom >= CHANCE);
@@ -280,11 +320,13 @@ static bool is_excused(const struct pair *pair, const char *line, const char *re
                        redis[0] == '-' && own[0] == '-';
     /* Of a wrong type and wrong arguments it names the type, where fields expire. */
     other_error |= names_field_expiry(line) && begins(redis, "-WRONGTYPE") && own[0] == '-';
+    /* Where Valkey and Redis word an error differently, we have that of Redis. */
+    other_error |= pair->is_valkey && begins(redis, "-ERR") && begins(own, "-ERR");
     bool other_keys = strstr(own, "denied in cluster mode") != NULL;
     /* Redis compares names up to a zero byte only. */
     bool zeros = begins(line, "sort") && strstr(redis, "\\x00") != NULL;
     /* Redis 8 no longer sorts an empty element as 0, nor takes a negative cursor. */
-    newer |= pair->redis_8 &&
+    newer |= (pair->redis_8 || pair->is_valkey) &&
              (strstr(redis, "into double") != NULL || strstr(redis, "invalid cursor") != NULL);
     return newer || other_error || other_keys || zeros ||
            (times && llabs(strtoll(redis + 1, NULL, 10) - strtoll(own + 1, NULL, 10)) < 60);
@@ -403,8 +445,7 @@ static void pass_on(struct raw *from, const char *line, struct raw *to, const ch
 static size_t swap_dumps(struct pair *pair, const char *dump) {
     size_t wrong = differs(pair, "DEL {s}copy");
     pass_on(&pair->ours, dump, &pair->redis, "RESTORE {s}copy 0");
-    /* The payloads of Redis 8 have a version that is not read here. */
-    pass_on(pair->redis_8 ? &pair->ours : &pair->redis, dump, &pair->ours, "RESTORE {s}copy 0");
+    pass_on(&pair->redis, dump, &pair->ours, "RESTORE {s}copy 0");
     return wrong;
 }
 
@@ -439,8 +480,10 @@ static size_t compare_window(struct pair *pair, struct prng *prng) {
     size_t wrong = 0, count = 0;
     bool pops = false;
     while (count < WINDOW && !pops) {
-        const bool expiry = pair->redis_8 && prng_chance(prng, 1, 8);
-        (expiry ? random_field_expiry : random_collection)(prng, &lines[count]);
+        const uint64_t kind = pair->redis_8 ? prng_below(prng, 8) : 7;
+        (kind == 0   ? random_field_expiry
+         : kind <= 3 ? random_newest
+                     : random_collection)(prng, &lines[count]);
         pops = begins((const char *)buf_data(&lines[count]), "spop ");
         count += !pops;
     }
@@ -463,6 +506,17 @@ static size_t compare_window(struct pair *pair, struct prng *prng) {
     return wrong;
 }
 
+static size_t compare_with_valkey(struct pair *pair, struct prng *prng) {
+    struct buf line = {0};
+    size_t wrong = 0;
+    for (size_t i = 0; i < WINDOW && wrong == 0; i++) {
+        random_of_valkey(prng, &line);
+        wrong += differs(pair, (const char *)buf_data(&line));
+    }
+    buf_free(&line);
+    return wrong;
+}
+
 static uint64_t setting(const char *name, uint64_t otherwise) {
     const char *text = getenv(name);
     return text != NULL ? strtoull(text, NULL, 10) : otherwise;
@@ -470,11 +524,12 @@ static uint64_t setting(const char *name, uint64_t otherwise) {
 
 static void compare(size_t (*window)(struct pair *, struct prng *), int commands, size_t nodes,
                     const char *directives) {
+    const char *program = getenv(window == compare_with_valkey ? "VALKEY_SERVER" : "REDIS_SERVER");
     struct pair pair;
     struct prng prng;
     uint64_t count = setting("REDYNAMO_COMMANDS", (uint64_t)test_share(commands));
     size_t wrong = 0;
-    begin_with(&pair, nodes, directives);
+    begin_with(&pair, program, nodes, directives);
     prng_seed(&prng, setting("REDYNAMO_SEED", 1));
     for (uint64_t i = 0; i < count && wrong == 0; i += WINDOW) {
         if (i % TURN == 0) {
@@ -489,6 +544,11 @@ static void compare(size_t (*window)(struct pair *, struct prng *), int commands
 
 START_TEST(same_replies_to_random_commands) {
     compare(compare_window, COMMANDS, 3, "");
+}
+END_TEST
+
+START_TEST(same_replies_as_valkey) {
+    compare(compare_with_valkey, COMMANDS / 5, 3, "");
 }
 END_TEST
 
@@ -577,7 +637,7 @@ START_TEST(keys_with_nodes_are_keys_like_others) {
     struct pair pair;
     struct client c;
     unsigned seen[500] = {0};
-    begin_with(&pair, 3, "");
+    begin(&pair);
     size_t wrong = differs_with_many(&pair, "SADD {s}s", COUNT(seen), 1);
     wrong += differs_with_many(&pair, "HSET {s}h", COUNT(seen), 2);
     client_open(&c, pair.cluster->nodes[1].port);
@@ -771,6 +831,9 @@ int main(void) {
     tcase_add_test(tcase, same_hyperloglogs);
     tcase_add_test(tcase, concurrent_hyperloglogs_all_count);
     tcase_add_test(tcase, same_replies_of_one_node);
+    if (getenv("VALKEY_SERVER") != NULL) {
+        tcase_add_test(tcase, same_replies_as_valkey);
+    }
     TCase *strict = run_group(suite, NULL, NULL);
     tcase_set_tags(strict, "strict");
     tcase_add_test(strict, same_replies_of_a_strict_database);

@@ -61,6 +61,7 @@ static const struct difference {
     const char *why;
 } differences[] = {
     {"BITCOUNT ", ":0", "-ERR *", "7.2 looks at the arguments before the key"},
+    {"BITCOUNT ", "-ERR syntax error", "*", "as in Valkey, the end may be left out"},
     {"BITPOS ", ":*", "-ERR *", "7.2 looks at the arguments before the key"},
     {"BITPOS ", "-ERR *", ":*", "likewise"},
     {"OBJECT REFCOUNT ", ":*", ":*", "Redis shares small integers that it has made itself"},

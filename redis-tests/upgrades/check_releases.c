@@ -313,6 +313,60 @@ START_TEST(a_strict_database_needs_this_release_on_all_nodes) {
 }
 END_TEST
 
+/* The keys have different owners, so both releases are among them. */
+static void expect_new_commands_refused(const struct node *node) {
+    static const char *const commands[] = {"SET %s v IFNE v",
+                                           "DELEX %s",
+                                           "INCREX %s",
+                                           "MSETEX 1 %s v",
+                                           "XCFGSET %s",
+                                           "XADD %s IDMP p a * f v",
+                                           "HSETEX %s NX FIELDS 1 f v",
+                                           "ZUNION 1 %s AGGREGATE COUNT",
+                                           "XREADGROUP GROUP g c BLOCK 0 CLAIM 0 STREAMS %s >"};
+    struct client client;
+    client_open(&client, node->port);
+    expect(&client, "*redis_version:7.4.0*", "INFO server");
+    for (int i = 0; i < 12; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "new%d", i);
+        for (size_t k = 0; k < sizeof commands / sizeof commands[0]; k++) {
+            const char *at = strstr(commands[k], "%s");
+            expect(&client, "-OLDNODES *0.5.0*", "%.*s%s%s", (int)(at - commands[k]), commands[k],
+                   key, at + 2);
+        }
+        expect(&client, "+OK", "MULTI");
+        expect(&client, "+QUEUED", "SET %s v", key);
+        expect(&client, "+QUEUED", "DELEX %s IFEQ other", key);
+        expect(&client, "-OLDNODES *", "EXEC");
+        expect(&client, "-*",
+               "EVAL \"return redis.call('XADD', KEYS[1], 'IDMPAUTO', 'p', '*', 'f', 'v')\" 1 %s",
+               key);
+        expect(&client, ":0", "EXISTS %s", key);
+    }
+    client_close(&client);
+}
+
+START_TEST(new_commands_need_this_release_on_all_nodes) {
+    struct cluster *c = cluster_make(NODES, "");
+    c->nodes[0].program = getenv("RD_BRIDGE_SERVER");
+    for (int i = 0; i < NODES; i++) {
+        node_launch(&c->nodes[i]);
+    }
+    cluster_wait(c);
+    ask_node(&c->nodes[1], ":1", "INCR before");
+    expect_new_commands_refused(&c->nodes[1]);
+    expect_understanding(c);
+    install(&c->nodes[0], NULL);
+    cluster_wait(c);
+    WAIT_FOR(node_info(&c->nodes[1], "cluster_level_possible") >= 5);
+    ask_node(&c->nodes[1], "*redis_version:8.4.0*", "INFO server");
+    ask_node(&c->nodes[1], ":1", "DELEX before IFEQ 1");
+    WAIT_FOR(node_info(&c->nodes[0], "cluster_level") == 5);
+    cluster_free(&c);
+}
+END_TEST
+
 /* ---- large tables ---------------------------------------------------------------------------- */
 
 enum {
@@ -384,6 +438,7 @@ int main(void) {
         tcase_add_loop_test(own, nodes_change_their_release_one_by_one, 0, 2);
         tcase_add_test(own, a_node_skips_the_bridge);
         tcase_add_test(own, a_strict_database_needs_this_release_on_all_nodes);
+        tcase_add_test(own, new_commands_need_this_release_on_all_nodes);
     }
     TCase *data = run_group(suite, NULL, NULL);
     tcase_set_tags(data, "data"); /* for commits of which only the format is promised */

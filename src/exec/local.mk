@@ -100,14 +100,20 @@ src_exec_types_libtypes_a_SOURCES = \
 	src/exec/types/sort/sort.h \
 	src/exec/types/sort/sort_commands.c src/exec/types/sort/sort_commands.h \
 	src/exec/types/stream/stream_commands.c src/exec/types/stream/stream_commands.h \
+	src/exec/types/stream/stream_idmp.c src/exec/types/stream/stream_idmp.h \
 	src/exec/types/stream/stream_read.h \
 	src/exec/types/stream/stream_text.c src/exec/types/stream/stream_text.h \
 	src/exec/types/stream/value_stream_group.c \
 	src/exec/types/stream/value_stream_info.c \
 	src/exec/types/stream/value_stream_pending.c \
 	src/exec/types/stream/value_stream_read.c \
+	src/exec/types/stream/value_stream_idmp.c \
+	src/exec/types/stream/value_stream_release.c \
+	src/exec/types/string/condition.c src/exec/types/string/condition.h \
+	src/exec/types/string/value_conditions.c \
 	src/exec/types/string/lcs.c src/exec/types/string/lcs.h \
 	src/exec/types/string/string_commands.c src/exec/types/string/string_commands.h \
+	src/exec/types/string/value_increx.c \
 	src/exec/types/string/value_lcs.c \
 	src/exec/types/string/value_numbers.c \
 	src/exec/types/string/value_simple.c \

@@ -94,6 +94,8 @@ struct transaction_tools server_tools(struct server *server, const struct comman
     return (struct transaction_tools){
         .commands = commands,
         .max_bytes = server->config->proto_max_bulk_bytes,
+        .idmp = {(uint32_t)server->config->stream_idmp_duration_s,
+                 (uint32_t)server->config->stream_idmp_maxsize},
         .engine = server->scripts,
         .partitioner = (enum partitioner)server->config->partitioner,
         .most_script_us = server_script_hold_us(server),

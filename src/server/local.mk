@@ -89,6 +89,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/common/slot_submit.c src/server/commands/common/slot_submit.h \
 	src/server/commands/connection/cmd_acl.c src/server/commands/connection/cmd_acl.h \
 	src/server/commands/connection/cmd_acl_change.c \
+	src/server/commands/connection/client_filter.c src/server/commands/connection/client_filter.h \
 	src/server/commands/connection/cmd_client.c \
 	src/server/commands/connection/cmd_connection.c \
 	src/server/commands/connection/cmd_monitor.c \
@@ -106,6 +107,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/keys/cmd_inspect.c \
 	src/server/commands/keys/cmd_keys.c src/server/commands/keys/cmd_keys.h \
 	src/server/commands/keys/cmd_move.c src/server/commands/keys/cmd_move.h \
+	src/server/commands/keys/cmd_msetex.c \
 	src/server/commands/keys/cmd_pairs.c \
 	src/server/commands/keys/cmd_sort.c src/server/commands/keys/cmd_sort.h \
 	src/server/commands/keys/cmd_string.c \
@@ -336,8 +338,8 @@ tests_unit_server_clients_check_clients_random_LDADD = $(READER) $(TEST_LIBS) $(
 SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake_feed.c \
 	tests/unit/server_fake_elements.c tests/unit/server_fake_send.c tests/unit/server_fake.h
 
-dist_check_SCRIPTS += redis-tests/compare_with_redis.py
-TESTS += redis-tests/compare_with_redis.py
+dist_check_SCRIPTS += redis-tests/compare_with_redis.py redis-tests/compare_commands.py
+TESTS += redis-tests/compare_with_redis.py redis-tests/compare_commands.py
 
 # The client side with the sockets below it: the fake stands in for driver, node and store.
 CLIENT_SIDE = $(SERVER_LIBS) $(EXEC_LIBS) src/net/libnet.a $(UP_TO_REPLICATION) $(LUA_LIBS) $(LIBEVENT_LIBS) $(SSL_LIBS) $(URING_LIBS)

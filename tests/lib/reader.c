@@ -23,8 +23,8 @@
 
 #define FIRST_VALUES 8
 
-/* The longest spelling of a double that is read; writers need 24 characters. */
-#define MAX_DOUBLE_BYTES 127
+/* The longest spelling of a double that is read; INCREX writes all digits of a long double. */
+#define MAX_DOUBLE_BYTES 5120
 
 void resp_reader_limits_default(struct resp_reader_limits *out) {
     *out = (struct resp_reader_limits){

@@ -283,9 +283,12 @@ static void store_place(struct fake *fake, struct object *object, uint64_t now_m
 }
 
 static enum rd_err compute(struct fake *fake, const struct rmw_input *in, struct rmw_output *out) {
-    const struct transaction_tools tools = {
-        command_rows(),           1 << 20,         fake->server.scripts,
-        .most_script_us = 100000, .databases = 16, .texts = &fake->server.sent_texts};
+    const struct transaction_tools tools = {.commands = command_rows(),
+                                            .max_bytes = 1 << 20,
+                                            .engine = fake->server.scripts,
+                                            .most_script_us = 100000,
+                                            .databases = 16,
+                                            .texts = &fake->server.sent_texts};
     return transaction_run(&tools, in, out);
 }
 
@@ -751,6 +754,12 @@ const struct node_live *node_live(const struct node *node) {
     homes_hash = fake->partitions; /* its home replicas follow from these and the members */
     memset(live.self.bytes, fake->members[0].id, sizeof(live.self.bytes));
     return &live;
+}
+
+bool node_lacks_level(const struct node *node, enum level level) {
+    (void)node;
+    (void)level;
+    return false;
 }
 
 void node_status(const struct node *node, struct instant now, struct node_status *out) {

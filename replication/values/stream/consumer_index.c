@@ -14,23 +14,32 @@ void consumer_index_open(const struct stream_group *group, struct consumer_index
     const uint32_t count = pending.end - pending.first;
     *out = (struct consumer_index){.group = group,
                                    .all = stream_notes(group->elements, group->name, NOTE_OWNED)};
-    if (out->all.end - out->all.first == count)
+    if (out->all.end - out->all.first == count) {
+        const struct stream_pending first_released = {.release = 1};
+        const uint32_t end =
+            elements_index(group->elements, group_owned_name(group, &first_released));
+        out->released_count = elements_error(group->elements) == RD_OK ? out->all.end - end : 0;
+        out->all.end -= out->released_count;
         return;
+    }
     out->all = (struct stream_span){0};
     if (!elements_have_range(group->elements, pending.first, count) ||
         (out->sorted = stream_room(group->elements, count * sizeof *out->sorted)) == NULL)
         return;
-    for (uint32_t i = 0; i < count; i++)
-        out->sorted[i] = group_pending_at(group, pending.first + i);
-    qsort(out->sorted, count, sizeof *out->sorted, by_consumer);
-    out->all.end = out->sorted_count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        out->sorted[out->all.end] = group_pending_at(group, pending.first + i);
+        out->all.end += out->sorted[out->all.end].release == 0;
+    }
+    qsort(out->sorted, out->all.end, sizeof *out->sorted, by_consumer);
+    out->sorted_count = count;
+    out->released_count = count - out->all.end;
 }
 
 /* How many entries come before `bound`; `or_equal`: or are that. */
 static uint32_t position_of(const struct consumer_index *index, const struct stream_pending *bound,
                             bool or_equal) {
     if (index->sorted == NULL) {
-        const struct resp_slice name = group_owned_name(index->group, bound->consumer, bound->id);
+        const struct resp_slice name = group_owned_name(index->group, bound);
         const struct elements *elements = index->group->elements;
         return elements_index(elements, name) + (or_equal && elements_find(elements, name) != NULL);
     }

@@ -12,7 +12,8 @@
 
 /* Good until an entry becomes pending, gets another consumer, or is acknowledged. */
 struct consumer_index {
-    uint32_t sorted_count; /* so many had to be sorted */
+    uint32_t sorted_count;   /* so many had to be sorted */
+    uint32_t released_count; /* so many have no consumer, and are not in the index */
     /* The rest is private. */
     const struct stream_group *group;
     struct stream_pending *sorted; /* NULL: the notes are used */

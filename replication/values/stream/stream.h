@@ -142,9 +142,19 @@ void stream_set_state(struct elements *elements, const struct stream_state *stat
 /* Has nobody continue these runs: the next entry begins a new one. */
 void stream_end_runs(struct stream_state *state);
 
-/* ---- notes, for stream_group.c ------------------------------ */
+/* ---- notes, for stream_group.c and stream_producers.c ------------------------------ */
 
-enum stream_note { NOTE_STATE, NOTE_CURSOR, NOTE_CONSUMER, NOTE_PENDING, NOTE_OWNED, NOTE_TYPES };
+enum stream_note {
+    NOTE_STATE,
+    NOTE_CURSOR,
+    NOTE_CONSUMER,
+    NOTE_PENDING,
+    NOTE_OWNED,
+    NOTE_IDMP,
+    NOTE_IID,
+    NOTE_IID_BY_AGE,
+    NOTE_TYPES
+};
 
 /* Elements with the indexes from `first` to `end` - 1. */
 struct stream_span {

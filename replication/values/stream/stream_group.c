@@ -2,21 +2,28 @@
  *
  * The values of the notes; a note that is too short counts as zeros:
  *
- *     cursor     generation, floor, last, entries read; then a run's tag and its mark, for each
+ *     cursor     generation, floor, last, entries read; then a run's tag and its mark, for each;
+ *                then the number of releases, unless that is 0
  *     consumer   seen, active
- *     pending    when it was delivered, how often; then the consumer's name
- *     owned      nothing. Its name ends with the consumer's length (4 bytes) and name, and id */
+ *     pending    when it was delivered, how often; then the consumer's name. Of a released entry
+ *                the first number is IS_RELEASED plus its `release`
+ *     owned      nothing. Its name ends with the consumer's length (4 bytes) and name, and id. Of a
+ *                released entry the length is NO_CONSUMER */
 #include "replication/values/stream/stream_group.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/values/elements_tree.h"
 #include "replication/version/bytes.h"
 
 #define CURSOR_BYTES (8 + 2 * STREAM_ID_BYTES + 8)
 #define MARK_BYTES (8 + STREAM_ID_BYTES)
+#define RELEASES_BYTES 8
 #define LENGTH_BYTES 4
+#define NO_CONSUMER UINT32_MAX
+#define IS_RELEASED GROUP_TIMES_END_MS
 #define NUMBERS_BYTES 16 /* the two numbers of a consumer, or of a pending entry */
 
 static struct stream_span notes_of(const struct stream_group *group, enum stream_note type) {
@@ -50,6 +57,12 @@ static void merge_cursor(struct stream_group *group, struct resp_slice value) {
     }
 }
 
+static uint64_t releases_of(struct resp_slice value) {
+    return value.len > CURSOR_BYTES && (value.len - CURSOR_BYTES) % MARK_BYTES == RELEASES_BYTES
+               ? bytes_get_u64(value.data + value.len - RELEASES_BYTES)
+               : 0;
+}
+
 /* That of a cursor; 0 of one that is damaged. */
 static uint64_t generation_of(struct resp_slice value) {
     return value.len < CURSOR_BYTES ? 0 : bytes_get_u64(value.data);
@@ -65,8 +78,9 @@ bool group_open(struct elements *elements, const struct stream_state *state, str
                                      stream_room(elements, state->run_count * sizeof *out->marks)};
     const struct stream_span cursors = notes_of(out, NOTE_CURSOR);
     for (uint32_t i = cursors.first; i < cursors.end; i++) {
-        uint64_t generation = generation_of(elements_at(elements, i)->value);
-        out->generation = generation > out->generation ? generation : out->generation;
+        const struct resp_slice value = elements_at(elements, i)->value;
+        out->generation = most(out->generation, generation_of(value));
+        out->releases = most(out->releases, releases_of(value));
     }
     for (uint32_t i = cursors.first; i < cursors.end && out->generation > 0; i++) {
         struct resp_slice value = elements_at(elements, i)->value;
@@ -99,16 +113,16 @@ static int compare_groups(const void *a, const void *b) {
 struct stream_group *group_list(struct elements *elements, const struct stream_state *state,
                                 uint32_t *count) {
     struct resp_slice name;
-    uint32_t most = 0;
+    uint32_t room = 0;
     for (uint32_t index = 0; next_name(elements, &index, &name);) {
-        most++;
+        room++;
     }
-    struct stream_group *groups = stream_room(elements, most * sizeof *groups);
+    struct stream_group *groups = stream_room(elements, room * sizeof *groups);
     *count = 0;
     if (groups == NULL) {
         return NULL;
     }
-    for (uint32_t index = 0; *count < most && next_name(elements, &index, &name);) {
+    for (uint32_t index = 0; *count < room && next_name(elements, &index, &name);) {
         *count += group_open(elements, state, name, &groups[*count]);
     }
     qsort(groups, *count, sizeof *groups, compare_groups);
@@ -117,7 +131,8 @@ struct stream_group *group_list(struct elements *elements, const struct stream_s
 
 void group_save(const struct stream_group *group) {
     const struct stream_state *state = group->state;
-    size_t len = CURSOR_BYTES + state->run_count * MARK_BYTES;
+    size_t len =
+        CURSOR_BYTES + state->run_count * MARK_BYTES + (group->releases > 0 ? RELEASES_BYTES : 0);
     uint8_t *value = stream_room(group->elements, len);
     if (value == NULL || group->marks == NULL) {
         return;
@@ -130,6 +145,9 @@ void group_save(const struct stream_group *group) {
         uint8_t *at = value + CURSOR_BYTES + i * MARK_BYTES;
         bytes_put_u64(at, state->runs[i].tag);
         stream_id_put(at + 8, group->marks[i]);
+    }
+    if (group->releases > 0) {
+        bytes_put_u64(value + len - RELEASES_BYTES, group->releases);
     }
     stream_replace_notes(group->elements, group->name, NOTE_CURSOR,
                          (struct resp_slice){value, len});
@@ -317,6 +335,10 @@ static struct stream_pending read_pending(const struct element *element) {
     const struct numbered note = read_numbered(element);
     struct stream_pending pending = {
         .consumer = note.text, .delivered_ms = note.first, .deliveries = note.second};
+    if (note.first / IS_RELEASED == 1) {
+        pending.release = note.first - IS_RELEASED;
+        pending.delivered_ms = 0;
+    }
     (void)stream_id_of(note.key, &pending.id);
     return pending;
 }
@@ -340,18 +362,19 @@ bool group_find_pending(const struct stream_group *group, struct stream_id id,
     return element != NULL;
 }
 
-struct resp_slice group_owned_name(const struct stream_group *group, struct resp_slice consumer,
-                                   struct stream_id id) {
+struct resp_slice group_owned_name(const struct stream_group *group,
+                                   const struct stream_pending *pending) {
+    const struct resp_slice consumer = pending->consumer;
     const size_t len = LENGTH_BYTES + consumer.len + STREAM_ID_BYTES;
     uint8_t *rest = stream_room(group->elements, len);
     if (rest == NULL) {
         return (struct resp_slice){0};
     }
-    bytes_put_le32(rest, (uint32_t)consumer.len);
+    bytes_put_le32(rest, pending->release != 0 ? NO_CONSUMER : (uint32_t)consumer.len);
     if (consumer.len > 0) {
         memcpy(rest + LENGTH_BYTES, consumer.data, consumer.len);
     }
-    stream_id_put(rest + len - STREAM_ID_BYTES, id);
+    stream_id_put(rest + len - STREAM_ID_BYTES, pending->id);
     return stream_note_name(group->elements, group->name, NOTE_OWNED,
                             (struct resp_slice){rest, len});
 }
@@ -363,30 +386,68 @@ struct stream_pending group_owned_at(const struct stream_group *group, uint32_t 
     }
     return (struct stream_pending){
         .id = stream_id_get(key.data + key.len - STREAM_ID_BYTES),
-        .consumer = {key.data + LENGTH_BYTES, key.len - LENGTH_BYTES - STREAM_ID_BYTES}};
+        .consumer = {key.data + LENGTH_BYTES, key.len - LENGTH_BYTES - STREAM_ID_BYTES},
+        .release = bytes_get_le32(key.data) == NO_CONSUMER};
+}
+
+static bool have_same_consumer(const struct stream_pending *a, const struct stream_pending *b) {
+    return (a->release != 0) == (b->release != 0) && resp_slice_equal(a->consumer, b->consumer);
 }
 
 static void put_owned(const struct stream_group *group, const struct stream_pending *pending) {
-    (void)elements_put(group->elements, group_owned_name(group, pending->consumer, pending->id),
-                       resp_slice_text(""), 0);
+    (void)elements_put(group->elements, group_owned_name(group, pending), resp_slice_text(""), 0);
 }
 
 static void remove_owned(const struct stream_group *group, const struct stream_pending *pending) {
-    (void)elements_remove(group->elements, group_owned_name(group, pending->consumer, pending->id));
+    (void)elements_remove(group->elements, group_owned_name(group, pending));
 }
 
 void group_put_pending(const struct stream_group *group, const struct stream_pending *pending) {
     uint8_t id[STREAM_ID_BYTES];
     struct stream_pending old;
     stream_id_put(id, pending->id);
-    const struct numbered note = {
-        {id, sizeof id}, pending->delivered_ms, pending->deliveries, pending->consumer};
-    if (group_find_pending(group, pending->id, &old) &&
-        !resp_slice_equal(old.consumer, pending->consumer)) {
+    const uint64_t first =
+        pending->release != 0 ? IS_RELEASED + pending->release : pending->delivered_ms;
+    const struct numbered note = {{id, sizeof id}, first, pending->deliveries, pending->consumer};
+    if (group_find_pending(group, pending->id, &old) && !have_same_consumer(&old, pending)) {
         remove_owned(group, &old);
     }
     put_owned(group, pending);
     put_numbered(group, NOTE_PENDING, &note);
+}
+
+void group_release(struct stream_group *group, struct stream_id id, uint64_t deliveries) {
+    const struct stream_pending pending = {
+        .id = id, .deliveries = deliveries, .release = ++group->releases};
+    group_put_pending(group, &pending);
+}
+
+static int by_turn_to_be_claimed(const void *a, const void *b) {
+    const struct stream_pending *left = a, *right = b;
+    const uint64_t one = left->release != 0 ? left->release : IS_RELEASED + left->delivered_ms;
+    const uint64_t other = right->release != 0 ? right->release : IS_RELEASED + right->delivered_ms;
+    return one != other ? (one < other ? -1 : 1) : stream_id_compare(left->id, right->id);
+}
+
+struct stream_pending *group_claimable(const struct stream_group *group, uint64_t before_ms,
+                                       uint32_t *count) {
+    const struct stream_span all = notes_of(group, NOTE_PENDING);
+    struct buf found = {0};
+    const bool is_there = elements_have_range(group->elements, all.first, all.end - all.first);
+    for (uint32_t i = all.first; is_there && i < all.end; i++) {
+        const struct stream_pending pending = group_pending_at(group, i);
+        if (pending.release != 0 || pending.delivered_ms < before_ms) {
+            elements_note(group->elements, buf_append(&found, &pending, sizeof pending));
+        }
+    }
+    struct stream_pending *sorted = stream_room(group->elements, buf_len(&found));
+    *count = sorted != NULL ? (uint32_t)(buf_len(&found) / sizeof *sorted) : 0;
+    if (*count > 0) {
+        memcpy(sorted, buf_data(&found), buf_len(&found));
+        qsort(sorted, *count, sizeof *sorted, by_turn_to_be_claimed);
+    }
+    buf_free(&found);
+    return sorted;
 }
 
 bool group_acknowledge(const struct stream_group *group, struct stream_id id) {
@@ -408,7 +469,7 @@ static void remove_surplus_owned(const struct stream_group *group, struct stream
     for (uint32_t i = owned.end; i > owned.first && elements_error(elements) == RD_OK; i--) {
         const struct stream_pending note = group_owned_at(group, i - 1);
         const bool is_pending = group_find_pending(group, note.id, &pending);
-        if (!is_pending || !resp_slice_equal(pending.consumer, note.consumer)) {
+        if (!is_pending || !have_same_consumer(&pending, &note)) {
             elements_remove_range(elements, i - 1, 1);
             elements_note(elements,
                           buf_append(&claimed, &pending, is_pending ? sizeof pending : 0));
@@ -436,8 +497,7 @@ static void mend_owned(const struct stream_group *group) {
     remove_surplus_owned(group, owned);
     for (uint32_t i = all.first; i < all.end && elements_error(elements) == RD_OK; i++) {
         const struct stream_pending pending = group_pending_at(group, i);
-        if (elements_find(elements, group_owned_name(group, pending.consumer, pending.id)) ==
-            NULL) {
+        if (elements_find(elements, group_owned_name(group, &pending)) == NULL) {
             put_owned(group, &pending);
         }
     }

@@ -4,6 +4,9 @@
  * (consumer_index.h). Both are always put together, so concurrent claims can only leave too many of
  * the latter, which their number shows.
  *
+ * XNACK *releases* a pending entry: it has no consumer then, and is the first to be claimed. That
+ * needs LEVEL_VOTERS.
+ *
  * A last delivered id is not enough for a cursor: after a partition the stream has entries of the
  * other side below it. So the cursor has a *mark* for each run of entries, the id up to which that
  * run has been delivered. An entry above its run's mark is *due*, wherever it stands. Concurrent
@@ -32,6 +35,7 @@ struct stream_group {
     struct stream_id floor;  /* a client has said that nothing up to here is due */
     struct stream_id last;   /* the greatest id delivered; not below `floor` or a mark */
     int64_t entries_read;    /* as Redis counts them, or GROUP_UNKNOWN */
+    uint64_t releases;       /* so many entries have ever been released */
     struct stream_id *marks; /* one for each of state->runs */
 };
 
@@ -45,10 +49,14 @@ struct stream_consumer {
 /* An entry that has been delivered and not acknowledged. */
 struct stream_pending {
     struct stream_id id;
-    struct resp_slice consumer;
-    uint64_t delivered_ms;
+    struct resp_slice consumer; /* empty if it is released */
+    uint64_t delivered_ms;      /* 0 if it is released */
     uint64_t deliveries;
+    uint64_t release; /* 0: it has a consumer; else the group's `releases` when it was released */
 };
+
+/* Times of delivery are below this. */
+#define GROUP_TIMES_END_MS (UINT64_C(1) << 62)
 
 /* ---- groups ------------------------------ */
 
@@ -121,14 +129,23 @@ bool group_find_pending(const struct stream_group *group, struct stream_id id,
 /* Stores one. */
 void group_put_pending(const struct stream_group *group, const struct stream_pending *pending);
 
+/* Stores one as released, behind all that were released before. group_save must follow. */
+void group_release(struct stream_group *group, struct stream_id id, uint64_t deliveries);
+
+/* Returns the pending entries that are released, in that order, and behind them those that were
+ * delivered before `before_ms`, the oldest first; and how many these are. Reads all of them. */
+struct stream_pending *group_claimable(const struct stream_group *group, uint64_t before_ms,
+                                       uint32_t *count);
+
 /* Removes one; false if there is none. */
 bool group_acknowledge(const struct stream_group *group, struct stream_id id);
 
-/* The name of the note that says that `consumer` has the entry `id` pending. */
-struct resp_slice group_owned_name(const struct stream_group *group, struct resp_slice consumer,
-                                   struct stream_id id);
+/* The name of the note that says which consumer has the entry. Those of released entries come
+ * behind all others. */
+struct resp_slice group_owned_name(const struct stream_group *group,
+                                   const struct stream_pending *pending);
 
-/* The id and the consumer in such a note, by its index. */
+/* The id and the consumer in such a note, by its index. `release` is 1 if it has none. */
 struct stream_pending group_owned_at(const struct stream_group *group, uint32_t index);
 
 #endif

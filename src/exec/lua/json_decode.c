@@ -224,7 +224,17 @@ static void demand(const struct decoder *decoder, enum token wanted, const char 
 
 static void finish_value(struct decoder *decoder);
 
+static void mark_array(lua_State *lua) {
+    lua_createtable(lua, 0, 1);
+    lua_pushboolean(lua, 1);
+    lua_setfield(lua, -2, JSON_ARRAY_MARK);
+    lua_setmetatable(lua, -2);
+}
+
 static void fill_array(struct decoder *decoder) {
+    if (decoder->settings->marks_arrays) {
+        mark_array(decoder->lua);
+    }
     if (next_token(decoder) == TOKEN_ARRAY_END) {
         return;
     }

@@ -98,8 +98,11 @@ static int array_length(const struct encoder *encoder) {
 static void add_value(struct encoder *encoder);
 
 static void add_array(struct encoder *encoder, int length) {
+    add(encoder, "[");
     for (int i = 0; i < length; i++) {
-        add(encoder, i == 0 ? "[" : ",");
+        if (i > 0) {
+            add(encoder, ",");
+        }
         lua_rawgeti(encoder->lua, -1, i + 1);
         add_value(encoder);
         lua_pop(encoder->lua, 1);
@@ -134,6 +137,16 @@ static void add_object(struct encoder *encoder) {
     add(encoder, "}");
 }
 
+/* Of the table on top. */
+static bool is_marked_as_array(lua_State *lua) {
+    if (!luaL_getmetafield(lua, -1, JSON_ARRAY_MARK)) {
+        return false;
+    }
+    const bool is_marked = lua_toboolean(lua, -1);
+    lua_pop(lua, 1);
+    return is_marked;
+}
+
 static void add_table(struct encoder *encoder) {
     /* Lua's stack has a limit, which also bounds this recursion. */
     if (++encoder->depth > encoder->settings->encode_max_depth ||
@@ -141,8 +154,9 @@ static void add_table(struct encoder *encoder) {
         luaL_error(encoder->lua, "Cannot serialise, excessive nesting (%d)", encoder->depth);
     }
     script_glance(encoder->lua); /* a table may have a million empty slots */
-    const int length = array_length(encoder);
-    if (length > 0) {
+    const bool is_marked = is_marked_as_array(encoder->lua);
+    const int length = is_marked ? (int)lua_objlen(encoder->lua, -1) : array_length(encoder);
+    if (is_marked || length > 0) {
         add_array(encoder, length);
     } else {
         add_object(encoder);

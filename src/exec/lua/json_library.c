@@ -109,6 +109,10 @@ static int decode_invalid_numbers(lua_State *lua) {
     return exchange_switch(lua, &begin_setting(lua, 1)->decode_invalid_numbers, false);
 }
 
+static int decode_array_with_array_mt(lua_State *lua) {
+    return exchange_switch(lua, &begin_setting(lua, 1)->marks_arrays, false);
+}
+
 /* ---- the table ------------------------------------------------------------------------------- */
 
 static int new_table(lua_State *lua);
@@ -124,6 +128,7 @@ static int push_table(lua_State *lua) {
                                          {"encode_keep_buffer", encode_keep_buffer},
                                          {"encode_invalid_numbers", encode_invalid_numbers},
                                          {"decode_invalid_numbers", decode_invalid_numbers},
+                                         {"decode_array_with_array_mt", decode_array_with_array_mt},
                                          {"new", new_table},
                                          {NULL, NULL}};
     lua_newtable(lua);

@@ -9,8 +9,8 @@
 #define KEPT_BYTES 65536
 
 /* What INFO says, too: the release of Redis that this is compatible with. */
-#define REDIS_VERSION "7.2.0"
-#define REDIS_VERSION_NUMBER 0x00070200
+#define REDIS_VERSION "8.4.0"
+#define REDIS_VERSION_NUMBER 0x00080400
 
 /* ---- errors and states as values ------------------------------------------------------------- */
 

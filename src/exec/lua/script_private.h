@@ -8,12 +8,16 @@
 
 enum json_invalid_numbers { JSON_INVALID_OFF, JSON_INVALID_ON, JSON_INVALID_NULL };
 
+/* A table whose metatable has this field is encoded as an array, even if it is empty. */
+#define JSON_ARRAY_MARK "__is_cjson_array"
+
 /* What the functions cjson.encode_max_depth and so on have set. */
 struct json_settings {
     int sparse_convert, sparse_ratio, sparse_safe;
     int encode_max_depth, decode_max_depth;
     int encode_invalid_numbers; /* enum json_invalid_numbers */
     int decode_invalid_numbers;
+    int marks_arrays; /* decoded arrays get a metatable with JSON_ARRAY_MARK */
     int precision;
     int keep_buffer; /* has no effect */
 };

@@ -81,14 +81,24 @@ static bool has_word(const struct resp_slice *argv, size_t argc, size_t first, c
     return false;
 }
 
-/* What SET and BITFIELD do to their key is for their options to say. */
+static bool has_condition(const struct resp_slice *argv, size_t argc, size_t first) {
+    return has_word(argv, argc, first, "ifeq") || has_word(argv, argc, first, "ifne") ||
+           has_word(argv, argc, first, "ifdeq") || has_word(argv, argc, first, "ifdne");
+}
+
+/* What SET, DELEX and BITFIELD do to their key is for their options to say. */
 static const char *flags_of_call(const struct command *row, const struct resp_slice *argv,
                                  size_t argc) {
     if (strstr(row->key_flags, "variable_flags") == NULL) {
         return row->key_flags;
     }
     if (strcmp(row->name, "set") == 0) {
-        return has_word(argv, argc, 3, "get") ? "RW access update" : "OW update";
+        return has_word(argv, argc, 3, "get") ? "RW access update"
+               : has_condition(argv, argc, 3) ? "RW update"
+                                              : "OW update";
+    }
+    if (strcmp(row->name, "delex") == 0) {
+        return has_condition(argv, argc, 2) ? "RW delete" : "RM delete";
     }
     bool writes = has_word(argv, argc, 2, "set") || has_word(argv, argc, 2, "incrby");
     return writes ? "RW access update" : "RO access";

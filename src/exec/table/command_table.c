@@ -231,7 +231,7 @@ static size_t count_named(const struct command *row, const struct resp_slice *ar
     const struct resp_slice *arg = &argv[row->count_at];
     int64_t count;
     bool right = text_i64((const char *)arg->data, arg->len, &count) == RD_OK && count > 0 &&
-                 (uint64_t)count < argc - (size_t)row->count_at;
+                 (uint64_t)count <= (argc - (size_t)row->count_at - 1) / command_counted_step(row);
     return right ? (size_t)count : 0;
 }
 
@@ -261,7 +261,8 @@ static struct command_keys find_streams(const struct resp_slice *argv, size_t ar
     struct command_keys keys = {.step = 1};
     size_t at = 1;
     while (at < argc && !is_word(argv[at], "streams")) { /* a group may have that name, too */
-        bool has_value = is_word(argv[at], "count") || is_word(argv[at], "block");
+        bool has_value =
+            is_word(argv[at], "count") || is_word(argv[at], "block") || is_word(argv[at], "claim");
         at += is_word(argv[at], "group") ? 3 : 1 + has_value;
     }
     if (at < argc && (argc - at) % 2 == 1) {
@@ -288,7 +289,7 @@ struct command_keys command_keys(const struct command *row, const struct resp_sl
     if (row->count_at != 0) {
         keys.target = (size_t)row->first_key;
         keys.first = (size_t)row->count_at + 1;
-        keys.step = 1;
+        keys.step = command_counted_step(row);
         keys.count = count_named(row, argv, argc) + (row->first_key != 0);
         return keys;
     }

@@ -5,11 +5,13 @@
  * 8 bytes, how long they are together. */
 #include "exec/table/key_events.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/bounds.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "exec/types/event_classes.h"
@@ -26,7 +28,9 @@ struct key_facts {
     bool exists;
     struct blob *value; /* a reference, or NULL */
     uint64_t expires_ms;
-    uint64_t count;    /* of its elements; of a stream, of its entries */
+    uint64_t count; /* of its elements; of a stream, of its entries */
+    uint64_t added; /* of a stream: entries, ever */
+    enum kind kind;
     uint64_t named;    /* a hash of the elements that the arguments name */
     bool has_consumer; /* of a stream: the one that the arguments name */
 };
@@ -112,6 +116,7 @@ static struct key_facts facts_of(const struct key_watch *watch, size_t index) {
         return (struct key_facts){0};
     }
     struct key_facts facts = {.exists = true, .expires_ms = place->expires_ms};
+    facts.kind = place->value != NULL ? KIND_STRING : place->elements->kind;
     if (place->value != NULL) {
         facts.value = blob_ref(place->value);
     } else if (place->elements->kind != KIND_STREAM) {
@@ -119,6 +124,7 @@ static struct key_facts facts_of(const struct key_watch *watch, size_t index) {
         facts.named = has_condition(watch, IF_TOUCHED) ? hash_named(watch, place->elements) : 0;
     } else if (has_condition(watch, IF_TRIMMED) || has_condition(watch, IF_SHRANK)) {
         facts.count = count_entries(watch, key_at(watch, index), place->elements);
+        facts.added = stream_state(place->elements).added;
     } else if (has_condition(watch, IF_JOINED) || has_condition(watch, IF_LEFT)) {
         facts.has_consumer = has_consumer(watch, place->elements);
     }
@@ -172,6 +178,26 @@ static bool holds_by_reply(const struct key_watch *watch, enum event_condition c
            !(condition == IF_GONE && renames_itself);
 }
 
+static bool has_argument(const struct key_watch *watch, const char *word) {
+    for (size_t i = 2; i < watch->argc; i++) {
+        if (is_among(watch->argv[i], word)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A key that MSET names twice is overwritten the second time, whatever it was before. */
+static bool fits_class(const struct key_watch *watch, uint32_t event_class,
+                       const struct key_state *state) {
+    if (event_class == EVENTS_OVERWRITTEN) {
+        return watch->find != NULL && (state->before.exists || state->repeated);
+    }
+    return event_class != EVENTS_TYPE_CHANGED ||
+           (state->before.exists && state->after.exists && !state->repeated &&
+            state->before.kind != state->after.kind);
+}
+
 static bool holds(const struct key_watch *watch, enum event_condition condition,
                   const struct key_state *state, struct resp_slice reply) {
     const struct key_facts *before = &state->before, *after = &state->after;
@@ -207,20 +233,41 @@ static bool holds(const struct key_watch *watch, enum event_condition condition,
         return after->has_consumer && !before->has_consumer;
     case IF_LEFT:
         return before->has_consumer && !after->has_consumer;
+    case IF_TIMED:
+        return after->value != NULL && after->value != before->value &&
+               (before->expires_ms == 0 || !has_argument(watch, "enx"));
+    case IF_ADDED:
+        return after->added != before->added;
     case IF_TRIMMED:
-        return !is_nil(reply) && after->count <= before->count;
+        return after->added != before->added && after->count <= before->count;
     default:
         return is_positive(reply);
     }
+}
+
+/* How many arguments belong to the option at `at` that could be taken for options themselves. */
+static size_t count_operands(const struct key_watch *watch, size_t at) {
+    uint64_t pairs = 0;
+    if (at + 1 < watch->argc && is_among(watch->argv[at], "fields")) {
+        (void)text_u64((const char *)watch->argv[at + 1].data, watch->argv[at + 1].len, &pairs);
+        return 1 + 2 * (size_t)least(pairs, watch->argc);
+    }
+    return is_among(watch->argv[at], "ifeq ifne ifdeq ifdne");
+}
+
+static size_t first_option(const struct key_watch *watch, const struct key_event_rule *rule) {
+    const size_t last_key = command_key(&watch->keys, watch->keys.count - 1);
+    return rule->option_at == 0              ? last_key + 1
+           : rule->option_at == BEHIND_PAIRS ? last_key + 2
+                                             : (size_t)abs(rule->option_at);
 }
 
 static bool has_options(const struct key_watch *watch, const struct key_event_rule *rule) {
     if (rule->options == NULL) {
         return true;
     }
-    bool wanted = rule->options[0] != '!';
-    size_t first = rule->option_at != 0 ? (size_t)abs(rule->option_at)
-                                        : command_key(&watch->keys, watch->keys.count - 1) + 1;
+    const bool wanted = rule->options[0] != '!';
+    const size_t first = first_option(watch, rule);
     for (size_t i = first; i < watch->argc && (i == first || rule->option_at < 0); i++) {
         const struct resp_slice arg = watch->argv[i];
         /* In ZADD the options end with the first score: a member may be called incr. */
@@ -230,6 +277,7 @@ static bool has_options(const struct key_watch *watch, const struct key_event_ru
         if (is_among(arg, rule->options + !wanted)) {
             return wanted;
         }
+        i += count_operands(watch, i);
     }
     return !wanted;
 }
@@ -257,22 +305,29 @@ static void add_if_new(const struct key_watch *watch, size_t index, struct buf *
     state->told_new = true;
 }
 
+/* `index`: of the key. */
 static void apply_rule(const struct key_watch *watch, const struct key_event_rule *rule,
-                       struct resp_slice reply, struct buf *events) {
-    size_t first = rule->key == EACH_KEY ? 0 : (size_t)rule->key;
-    size_t end = rule->key == EACH_KEY ? watch->keys.count : first + 1;
-    if (end > watch->keys.count || !has_options(watch, rule)) {
+                       size_t index, struct resp_slice reply, struct buf *events) {
+    struct key_state *state = index < watch->keys.count ? &watch->states[index] : NULL;
+    if (state == NULL || !fits_class(watch, rule->event_class, state) ||
+        !has_options(watch, rule) || !holds(watch, rule->condition, state, reply)) {
         return;
     }
-    for (size_t i = first; i < end; i++) {
-        struct key_state *state = &watch->states[i];
-        if (!holds(watch, rule->condition, state, reply)) {
-            continue;
+    state->told_new |= rule->event_class == EVENTS_NEW;
+    state->told_gone |= rule->condition == IF_GONE;
+    add_if_new(watch, index, events);
+    add(events, rule->event_class, rule->event, *key_at(watch, index));
+}
+
+static void apply_rules(const struct key_watch *watch, struct resp_slice reply,
+                        struct buf *events) {
+    const struct key_event_rule *rules = watch->row->events;
+    const bool is_for_each = watch->row->event_count > 0 && rules[0].key == EACH_KEY;
+    for (size_t key = 0; key < (is_for_each ? watch->keys.count : 1); key++) {
+        for (size_t i = 0; i < watch->row->event_count; i++) {
+            assert((rules[i].key == EACH_KEY) == is_for_each);
+            apply_rule(watch, &rules[i], is_for_each ? key : (size_t)rules[i].key, reply, events);
         }
-        state->told_new |= rule->event_class == EVENTS_NEW;
-        state->told_gone |= rule->condition == IF_GONE;
-        add_if_new(watch, i, events);
-        add(events, rule->event_class, rule->event, *key_at(watch, i));
     }
 }
 
@@ -281,9 +336,7 @@ static void add_changes(const struct key_watch *watch, struct resp_slice reply,
     for (size_t i = 0; i < watch->keys.count; i++) {
         watch->states[i].after = facts_of(watch, i);
     }
-    for (size_t i = 0; i < watch->row->event_count; i++) {
-        apply_rule(watch, &watch->row->events[i], reply, events);
-    }
+    apply_rules(watch, reply, events);
     for (size_t i = 0; i < watch->keys.count; i++) {
         const struct key_state *state = &watch->states[i];
         add_if_new(watch, i, events);

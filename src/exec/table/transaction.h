@@ -20,6 +20,7 @@
 #include "replication/core/message.h"
 #include "replication/core/rmw_port.h"
 #include "replication/values/ring/slot.h"
+#include "replication/values/stream/idmp_settings.h"
 #include "resp/slice.h"
 
 struct command;
@@ -62,6 +63,7 @@ struct transaction {
     uint32_t began_in;   /* the database when MULTI came, */
     uint32_t database;   /* and that of the next command: SELECT may be one of them */
     uint32_t watched;    /* keys */
+    enum level level;    /* that the cluster needs for its commands (COMMAND_EXTENDED) */
     struct buf commands; /* packed, one behind the other */
     struct buf watches;  /* packed: key, version */
     struct buf marks;    /* a hash table of those keys */
@@ -193,6 +195,7 @@ struct transaction_acl {
 struct transaction_tools {
     const struct command_table *commands;
     uint64_t max_bytes;           /* proto-max-bulk-len */
+    struct idmp_settings idmp;    /* stream-idmp-duration, stream-idmp-maxsize; or zeroed */
     struct script_engine *engine; /* NULL: orders with scripts are refused */
     bool is_in_job;               /* false: an order with TRANSACTION_JOB asks for one */
     enum partitioner partitioner;

@@ -62,6 +62,7 @@ struct run {
     size_t at; /* in it */
     int proto;
     uint64_t work;
+    enum level level;  /* the highest that one of its commands has needed */
     uint32_t misses;   /* so many commands have lacked nodes of a tree: it will be run again */
     bool lacks_nodes;  /* the command under way has */
     bool writes;       /* it has meant to, whatever it has changed */

@@ -72,6 +72,7 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
                           .name = row->name,
                           .now_ms = run->now_ms,
                           .max_bytes = run->tools->max_bytes,
+                          .idmp = &run->tools->idmp,
                           .value = place != NULL ? place->value : NULL,
                           .elements = place != NULL ? place->elements : NULL,
                           .expires_ms = place != NULL ? place->expires_ms : 0,
@@ -81,6 +82,7 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
     /* MGET: a key that holds something else than a string counts as absent. */
     value_fn *fn = row->joint == VALUE_LISTED ? row->value : command_value(row, op.elements);
     enum rd_err err = value_run(fn, &op, run->proto, &run->one);
+    run->level = op.level > run->level ? op.level : run->level;
     if (err != RD_OK) {
         run->lacks_nodes = lacks_nodes(op.elements);
         return err;
@@ -161,6 +163,7 @@ static enum rd_err apply_to_all(struct run *run, const struct command *row,
                   ? scripted_sort(run, &op)
                   : value_run(row->value, &op, run->proto, &run->one);
     }
+    run->level = op.level > run->level ? op.level : run->level;
     uint64_t effort = 0;
     for (size_t i = 0; places != NULL && i < keys.count && places[i] != NULL; i++) {
         effort += take_effort(run, places[i]->elements, JOINT_LOOK_BYTES);
@@ -441,6 +444,7 @@ static enum rd_err run_transaction(const struct transaction_tools *tools,
     }
     out->busy_us = most(out->busy_us, run.work / WORK_PER_US);
     out->only_reads = !run.writes;
+    out->level = run.level;
     buf_free(&run.one);
     return err;
 }

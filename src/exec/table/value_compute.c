@@ -11,9 +11,21 @@
 
 value_fn *command_value(const struct command *row, const struct elements *elements) {
     bool strings = (row->acl & (COMMAND_ACL_STRING | COMMAND_ACL_BITMAP)) != 0;
-    bool replaces =
-        row->value == value_set_options || row->value == value_setnx || row->value == value_setex;
+    bool replaces = row->value == value_set_options || row->value == value_setnx ||
+                    row->value == value_setex || row->value == value_delex;
     return strings && !replaces && value_collects(elements) ? value_wrong_type : row->value;
+}
+
+enum level command_level(const struct command *row, const struct resp_slice *argv, size_t argc) {
+    if ((row->flags & COMMAND_EXTENDED) == 0) {
+        return LEVEL_FIRST;
+    }
+    struct value_op op = {
+        .argv = argv, .argc = argc, .name = row->name, .max_bytes = UINT64_MAX, .checking = true};
+    struct buf error = {0};
+    const enum rd_err err = value_run(row->value, &op, 2, &error);
+    buf_free(&error);
+    return err == RD_OK ? op.level : VALUE_LEVEL_EXTENDED;
 }
 
 /* The command of an order. */
@@ -81,6 +93,7 @@ enum rd_err value_compute(const struct transaction_tools *tools, const struct rm
                           .name = row->name,
                           .now_ms = in->now_ms,
                           .max_bytes = tools->max_bytes,
+                          .idmp = &tools->idmp,
                           .value = place->value,
                           .elements = place->elements,
                           .seed = place->elements != NULL ? elements_next_seed(place->elements) : 0,
@@ -90,6 +103,7 @@ enum rd_err value_compute(const struct transaction_tools *tools, const struct rm
     if (err == RD_OK) {
         value_apply(&op, place);
         out->only_reads = !command_writes(row);
+        out->level = op.level;
     }
     key_watch_end(&watch, err == RD_OK ? resp_slice_of(&out->reply) : (struct resp_slice){0},
                   events);

@@ -314,7 +314,7 @@ struct scan {
     int64_t count;
     struct resp_slice pattern;
     bool match; /* only names that fit the pattern */
-    bool names; /* NOVALUES */
+    bool names; /* NOVALUES, NOSCORES */
 };
 
 /* As Redis does, with strtoul. */
@@ -351,6 +351,10 @@ static bool parse_scan(struct value_op *op, struct scan *scan) {
             scan->pattern = op->argv[i + 1];
             scan->match = true;
         } else if (value_arg_is(op, i, "novalues") && op->name[0] == 'h') {
+            scan->names = true;
+            i--;
+        } else if (value_arg_is(op, i, "noscores") && op->name[0] == 'z') {
+            op->level = VALUE_LEVEL_EXTENDED;
             scan->names = true;
             i--;
         } else {

@@ -71,6 +71,11 @@ typedef enum call_progress command_fn(struct call *call);
 /* Ours: its keys are the first half of what stands behind the word STREAMS. */
 #define COMMAND_STREAMS (1u << 24)
 
+/* Ours: nodes of release 0.4.0 lack the command, or some of its options. Its function sets
+ * op->level for such a call, also when it only checks the arguments. So the client's node sends it
+ * to no owner that is too old, and an owner stores nothing that a replica would misread. */
+#define COMMAND_EXTENDED (1u << 25)
+
 /* Access categories that do not follow from the flags. */
 #define COMMAND_ACL_KEYSPACE (1u << 0)
 #define COMMAND_ACL_STRING (1u << 1)
@@ -120,6 +125,7 @@ enum command_route {
     ROUTE_LCS,
     ROUTE_MGET,
     ROUTE_MSET,
+    ROUTE_MSETEX,
     ROUTE_MSETNX,
     ROUTE_PFCOUNT,
     ROUTE_PFSELFTEST,
@@ -192,6 +198,11 @@ struct command_table {
 /* True if some of the command's arguments are keys. */
 static inline bool command_has_keys(const struct command *row) {
     return row->first_key != 0 || row->count_at != 0 || (row->flags & COMMAND_STREAMS) != 0;
+}
+
+/* From one of the keys behind `count_at` to the next. MSETEX has a value behind each. */
+static inline size_t command_counted_step(const struct command *row) {
+    return row->key_step > 1 ? (size_t)row->key_step : 1;
 }
 
 /* False of a row that only holds subcommands. */

@@ -3,8 +3,9 @@
 
 #include <string.h>
 
-#define LETTERS "g$lshzxetdnKEm" /* in the order of their bits */
-#define ALL (EVENTS_NEW - 1)     /* what 'A' stands for */
+#define LETTERS "g$lshzxetdnKEmoc" /* in the order of their bits */
+#define SHOWN "g$lshzxetdnocKEm"   /* and as Redis shows them */
+#define ALL (EVENTS_NEW - 1)       /* what 'A' stands for */
 
 bool event_classes_parse(struct resp_slice text, int64_t *out) {
     static const char letters[] = LETTERS;
@@ -27,9 +28,9 @@ enum rd_err event_classes_show(int64_t classes, struct buf *out) {
         text[len++] = 'A';
         classes &= ~(int64_t)ALL;
     }
-    for (size_t i = 0; i < sizeof LETTERS - 1; i++) {
-        if ((classes >> i & 1) != 0) {
-            text[len++] = LETTERS[i];
+    for (const char *letter = SHOWN; *letter != '\0'; letter++) {
+        if ((classes >> strcspn(LETTERS, (const char[]){*letter, '\0'}) & 1) != 0) {
+            text[len++] = *letter;
         }
     }
     return buf_append(out, text, len);

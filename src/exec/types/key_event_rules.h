@@ -23,14 +23,19 @@ enum event_condition {
     IF_SHRANK,   /* it has fewer */
     IF_TOUCHED,  /* an element that an argument names is new, or has another value or expiry */
     IF_PERSISTS, /* the key has lost its expiry */
+    IF_TIMED,    /* a string was written, and no ENX has kept an expiry that it had */
+    IF_ADDED,    /* an entry was added to a stream */
     IF_TRIMMED,  /* a stream has not grown, though an entry was added */
     IF_JOINED,   /* the consumer that the command names is new */
     IF_LEFT      /* it is gone */
 };
 
 #define EACH_KEY (-1)
+#define BEHIND_PAIRS (-1) /* as `option_at`: all behind the last key and its value */
 
-/* A row has its rules in the order in which its events are published. */
+/* A row has its rules in the order in which its events are published. If the first one is for
+ * EACH_KEY all are, and the events come key by key. The classes OVERWRITTEN and TYPE_CHANGED also
+ * need that the key was there, and the latter that it had another type. */
 struct key_event_rule {
     const char *event;
     uint32_t event_class;
@@ -40,7 +45,8 @@ struct key_event_rule {
      * '!' in front only if none is. NULL: it always holds. */
     const char *options;
     /* Above 0: the index of the one argument that is looked at. 0: the first one behind the keys.
-     * Below 0: all from index -option_at on; of a sorted set, up to the first score. */
+     * Below 0: all from index -option_at on; of a sorted set, up to the first score. The
+     * operand of a condition such as IFEQ, and the pairs behind FIELDS, are passed over. */
     int option_at;
 };
 

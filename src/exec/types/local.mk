@@ -4,8 +4,10 @@ replication_values_libvalues_a_SOURCES += \
 	replication/values/elements/position.c replication/values/elements/position.h \
 	replication/collection/score.h \
 	replication/values/stream/consumer_index.c replication/values/stream/consumer_index.h \
+	replication/values/stream/idmp_settings.h \
 	replication/values/stream/stream.c replication/values/stream/stream.h \
 	replication/values/stream/stream_group.c replication/values/stream/stream_group.h \
+	replication/values/stream/stream_producers.c replication/values/stream/stream_producers.h \
 	replication/values/stream/stream_references.c replication/values/stream/stream_references.h
 
 check_PROGRAMS += tests/unit/replication/values/check_position

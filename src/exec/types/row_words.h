@@ -14,6 +14,7 @@
 #define READS COMMAND_READONLY
 #define OOM COMMAND_DENYOOM
 #define FAST COMMAND_FAST
+#define EXTENDED COMMAND_EXTENDED
 #define AT_ONCE COMMAND_AT_ONCE
 #define WAITS (WRITE | COMMAND_BLOCKING | COMMAND_WHOLE)
 #define ANYTIME (COMMAND_LOADING | COMMAND_STALE)
@@ -35,6 +36,9 @@
 #define EVENT_RULES(...) ((const struct key_event_rule[]){__VA_ARGS__})
 #define EVENTS(...)                                                                                \
     .events = EVENT_RULES(__VA_ARGS__), .event_count = COUNT(EVENT_RULES(__VA_ARGS__))
+/* Those of a command that replaces the whole value of a key, under that condition. */
+#define OVERWRITES(...)                                                                            \
+    EVENT("overwritten", OVERWRITTEN, __VA_ARGS__), EVENT("type_changed", TYPE_CHANGED, __VA_ARGS__)
 #define EXPIRY_OPTIONS "ex px exat pxat"
 
 #endif

@@ -23,13 +23,19 @@
 /* One command stores so many elements at most that are not among its arguments. */
 #define VALUE_MOST_STORED (UINT64_C(1) << 21)
 
+/* What the commands and options of Redis 8.2 and later, and those of Valkey, need. */
+#define VALUE_LEVEL_EXTENDED LEVEL_VOTERS
+
+struct idmp_settings;
+
 struct value_op {
     const struct resp_slice *argv; /* the whole command; borrowed */
     size_t argc;
     const char *name; /* of the command, lower case */
     uint64_t now_ms;
-    uint64_t max_bytes; /* proto-max-bulk-len */
-    bool checking;      /* there is no value yet: only the arguments are to be looked at */
+    uint64_t max_bytes;               /* proto-max-bulk-len */
+    const struct idmp_settings *idmp; /* of a stream that has none yet; NULL: Redis's defaults */
+    bool checking; /* there is no value yet: only the arguments are to be looked at */
 
     struct rmw_place **
         places; /* VALUE_PLACES: of its keys, in their order; changed with value_put. Nothing of what follows is set then */
@@ -52,6 +58,7 @@ struct value_op {
     uint64_t next_expires_ms;
     struct increment increment; /* VALUE_SET: how `next` came about, if by an increment */
     enum rd_err err;            /* RD_ENOMEM, RD_ETOOLARGE */
+    enum level level;           /* that the cluster needs for this call: see COMMAND_EXTENDED */
     bool replied;               /* an error was written */
 };
 

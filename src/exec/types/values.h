@@ -11,6 +11,9 @@ value_fn value_bitfield;
 value_fn value_bitop;
 value_fn value_bitpos;
 value_fn value_clock; /* TIME */
+value_fn value_delex;
+value_fn value_delifeq;
+value_fn value_digest;
 value_fn value_dump;
 value_fn value_echo;
 value_fn value_exists;
@@ -25,9 +28,11 @@ value_fn value_getex;
 value_fn value_getset;
 value_fn value_incr;
 value_fn value_incrbyfloat;
+value_fn value_increx;
 value_fn value_lcs;
 value_fn value_memory_usage;
 value_fn value_object;
+value_fn value_msetex;
 value_fn value_msetnx;
 value_fn value_persist;
 value_fn value_ping;
@@ -47,8 +52,17 @@ value_fn value_unwatch;
 /* What LCS says of a key that holds no string. */
 #define VALUE_LCS_WRONG_TYPE "ERR The specified keys must contain string values"
 
-/* True if the arguments of a SET ask for more than a plain write: NX, XX, GET or KEEPTTL. */
+/* True if the arguments of a SET ask for more than a plain write: a condition, GET or KEEPTTL. */
 bool value_set_reads(const struct resp_slice *argv, size_t argc);
+
+/* What MSETEX is asked to do. */
+struct msetex {
+    bool nx, xx, keepttl;
+    uint64_t expires_ms; /* 0: never */
+};
+
+/* Parses all its arguments. On failure writes the error and returns false. */
+bool value_parse_msetex(struct value_op *op, struct msetex *out);
 
 /* Parses the number of a database, of which there are `count`. Returns NULL, or the error that a
  * client is told: static text. */

@@ -73,6 +73,7 @@ static bool can_follow(const struct call *call, size_t key_count, bool is_single
         return are_few;
     case ROUTE_MSET:
         return are_few && (is_single || call_is_of_whole_database(call));
+    case ROUTE_MSETEX:
     case ROUTE_MSETNX:
     case ROUTE_BITOP:
     case ROUTE_RENAME:

@@ -10,6 +10,9 @@ static void fill_in(const struct call *call, struct client_request *request) {
     request->monotonic = request->monotonic || call->monotonic;
     request->brief = call->brief;
     request->connection = call->connection;
+    if (request->op == CLIENT_RMW) {
+        request->level = (enum level)call->level;
+    }
 }
 
 void call_leave_order(struct call *call) {

@@ -174,8 +174,7 @@ void client_forget_memory(struct client *client) {
     client->counted_bytes = 0;
 }
 
-/* The letters of CLIENT LIST, in Redis's order; N if none applies. */
-static void describe_flags(const struct client *client, char out[16]) {
+void client_flags(const struct client *client, char out[CLIENT_FLAGS_BYTES]) {
     const struct tracker *tracker = client->tracker;
     bool waits = client->alone != NULL && client->alone->end_wait != NULL;
     const struct {
@@ -204,8 +203,8 @@ static void describe_flags(const struct client *client, char out[16]) {
 }
 
 enum rd_err client_describe(const struct client *client, struct buf *out) {
-    char flags[16];
-    describe_flags(client, flags);
+    char flags[CLIENT_FLAGS_BYTES];
+    client_flags(client, flags);
     uint64_t now = clock_now().mono_us;
     const struct transaction *transaction = &client->transaction;
     size_t multi_bytes = transaction->commands.cap + transaction->watches.cap;
@@ -213,7 +212,7 @@ enum rd_err client_describe(const struct client *client, struct buf *out) {
     return buf_printf(
         out,
         "id=%llu addr=%s laddr=%s fd=%d name=%s age=%llu idle=%llu flags=%s db=%u "
-        "sub=%zu psub=%zu ssub=%zu multi=%d "
+        "sub=%zu psub=%zu ssub=%zu multi=%d watch=%u "
         "qbuf=%zu qbuf-free=%zu argv-mem=%zu multi-mem=%zu rbs=0 rbp=0 obl=%zu oll=0 "
         "omem=%zu tot-mem=%zu events=%s%s cmd=%s "
         "user=%.*s redir=%lld resp=%d lib-name=%s lib-ver=%s",
@@ -223,9 +222,9 @@ enum rd_err client_describe(const struct client *client, struct buf *out) {
         (unsigned long long)((now - client->active_us) / 1000000), flags, client->database,
         client->listener.counts[CHANNEL_PLAIN], client->listener.counts[CHANNEL_PATTERN],
         client->listener.counts[CHANNEL_SHARD], transaction->open ? (int)transaction->count : -1,
-        buf_len(&client->in), client->in.cap - buf_len(&client->in), argument_bytes, multi_bytes,
-        buf_len(&client->out), client->out.cap, (size_t)client_memory_bytes(client),
-        client->reading ? "r" : "", client->writing ? "w" : "",
+        (unsigned)transaction->watched, buf_len(&client->in), client->in.cap - buf_len(&client->in),
+        argument_bytes, multi_bytes, buf_len(&client->out), client->out.cap,
+        (size_t)client_memory_bytes(client), client->reading ? "r" : "", client->writing ? "w" : "",
         client->last_command == NULL ? "NULL" : client->last_command->name,
         (int)client->account->name.len, (const char *)client->account->name.data,
         client->tracker == NULL ? -1 : (long long)client->tracker->options.redirect, client->proto,

@@ -55,4 +55,9 @@ void client_forget_memory(struct client *client);
 /* Appends the connection's line of CLIENT LIST, without an end of line. Error: RD_ENOMEM. */
 enum rd_err client_describe(const struct client *client, struct buf *out);
 
+#define CLIENT_FLAGS_BYTES 16
+
+/* The letters of `flags` in that line, in Redis's order, as a string; N if none applies. */
+void client_flags(const struct client *client, char out[CLIENT_FLAGS_BYTES]);
+
 #endif

@@ -85,7 +85,8 @@ struct call {
     uint8_t proto;
     bool muted; /* CLIENT REPLY: the reply is thrown away */
     bool monotonic;
-    bool brief; /* its reads are (client_op.h) */
+    bool brief;    /* its reads are (client_op.h) */
+    uint8_t level; /* enum level: what its commands need of their owner (COMMAND_EXTENDED) */
     uint32_t database;
     uint32_t r, w;                     /* 0: the node's own */
     uint64_t connection;               /* of its requests (client_op.h): the number of its lane */
@@ -188,9 +189,10 @@ struct client {
     struct listener listener; /* what it is subscribed to */
     uint32_t r, w;            /* 0: the node's own */
     enum client_reply_mode reply_mode;
-    bool no_evict;  /* maxmemory-clients does not close it */
-    bool no_touch;  /* its reads do not count for eviction */
-    bool skip_next; /* CLIENT REPLY SKIP: the next command's reply is thrown away */
+    bool no_evict;        /* maxmemory-clients does not close it */
+    bool takes_redirects; /* it has said so with CLIENT CAPA; none is ever sent */
+    bool no_touch;        /* its reads do not count for eviction */
+    bool skip_next;       /* CLIENT REPLY SKIP: the next command's reply is thrown away */
     char *name, *lib_name, *lib_version; /* owned; NULL: none */
     const struct command *last_command;  /* for CLIENT LIST */
     uint64_t born_us, active_us;         /* monotonic */

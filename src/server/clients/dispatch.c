@@ -11,6 +11,7 @@
 #include <strings.h>
 
 #include "exec/table/command_table.h"
+#include "exec/table/value_compute.h"
 #include "exec/types/values.h"
 #include "replication/node.h"
 #include "replication/values/ring/database.h"
@@ -27,7 +28,7 @@
 #include "server/server.h"
 
 #define SHOWN_ARGUMENT_BYTES 128
-#define SEE_LIST " doc/reference/commands.md lists all differences from Redis."
+#define SEE_LIST " All that is missing is listed at the end of doc/reference/commands.md."
 #define HTTP_LOG_US 60000000 /* one complaint a minute */
 
 static int shown_len(const struct resp_slice *arg, size_t max) {
@@ -178,6 +179,10 @@ static void queue(struct call *call, const struct command_keys *keys) {
         return;
     }
     transaction->has_local |= call->row->value == NULL;
+    if (*node_live(driver_node(call_server(call)->driver))->level < VALUE_LEVEL_EXTENDED &&
+        transaction->level == LEVEL_FIRST) {
+        transaction->level = command_level(call->row, argv, call->argc);
+    }
     if (!transaction->has_slot && keys->count > 0 && (call->row->flags & COMMAND_PUBSUB) == 0) {
         const struct resp_slice key = argv[command_key(keys, 0)];
         transaction->slot = slot_of_key((enum partitioner)config->partitioner, key.data, key.len);

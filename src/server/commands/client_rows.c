@@ -6,11 +6,23 @@
 #include "server/commands/common/commands.h"
 #include "server/commands/script_rows.h"
 
+#define TYPES "NORMAL|MASTER|PRIMARY|SLAVE|REPLICA|PUBSUB"
+#define NEGATABLE(prefix)                                                                          \
+    "[" prefix "ID client-id...] [" prefix "TYPE <client-type: " TYPES ">] [" prefix               \
+    "USER username] [" prefix "ADDR address] [" prefix "LADDR address] [" prefix "IP ip] [" prefix \
+    "NAME name] [" prefix "FLAGS flags] [" prefix "LIB-NAME libname] [" prefix                     \
+    "LIB-VER libver] [" prefix "DB db:integer] [" prefix "CAPA capa] "
+#define FILTERS                                                                                    \
+    NEGATABLE("") NEGATABLE("NOT-") "[SKIPME <skipme: YES|NO>] [MAXAGE seconds] [IDLE seconds]"
+
 const struct command client_subcommands[CLIENT_SUBCOMMANDS] = {
     {"client|caching", cmd_client_caching, 3, .flags = ALWAYS, .acl = CONNECTION,
      .group = "connection", .since = "6.0.0", .complexity = "O(1)",
      .summary = "With OPTIN or OPTOUT: says whether the keys of the next command are tracked.",
      .syntax = "<mode: YES|NO>"},
+    {"client|capa", cmd_client_capa, -3, .flags = ALWAYS | COMMAND_ALLOW_BUSY | AT_ONCE,
+     .acl = CONNECTION, .group = "connection", .since = "8.0.0", .complexity = "O(1)",
+     .summary = "Notes what the client library can handle.", .syntax = "capability..."},
     {"client|getname", cmd_client_getname, 2, .flags = ALWAYS | AT_ONCE, .acl = CONNECTION,
      .group = "connection", .since = "2.6.9", .complexity = "O(1)",
      .summary = "Shows the name of this connection."},
@@ -29,12 +41,10 @@ const struct command client_subcommands[CLIENT_SUBCOMMANDS] = {
     {"client|kill", cmd_client_kill, -3, .flags = ADMIN, .acl = CONNECTION, .group = "connection",
      .since = "2.4.0", .complexity = "O(N) where N is the number of connections",
      .summary = "Closes the connection with this address, or all that pass all filters.",
-     .syntax = "[address] [ID client-id] [TYPE <client-type: NORMAL|MASTER|REPLICA|PUBSUB>] [USER "
-               "username] [ADDR address] [LADDR address] [SKIPME <skipme: YES|NO>]"},
+     .syntax = "[address] " FILTERS},
     {"client|list", cmd_client_list, -2, .flags = ADMIN, .acl = CONNECTION, .group = "connection",
      .since = "2.4.0", .complexity = "O(N) where N is the number of connections",
-     .summary = "Describes every connection, one per line.",
-     .syntax = "[TYPE <client-type: NORMAL|MASTER|REPLICA|PUBSUB>] [ID client-id...]",
+     .summary = "Describes the connections that pass all filters, one per line.", .syntax = FILTERS,
      .tips = "nondeterministic_output"},
     {"client|no-evict", cmd_client_no_evict, 3, .flags = ADMIN, .acl = CONNECTION,
      .group = "connection", .since = "7.0.0", .complexity = "O(1)",

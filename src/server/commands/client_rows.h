@@ -4,7 +4,7 @@
 
 #include "exec/table/command_table.h"
 
-#define CLIENT_SUBCOMMANDS 18
+#define CLIENT_SUBCOMMANDS 19
 
 extern const struct command client_subcommands[CLIENT_SUBCOMMANDS];
 extern const struct command_table monitor_rows;

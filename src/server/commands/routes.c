@@ -35,6 +35,7 @@ command_fn *const command_routes[ROUTE_COUNT] = {
     [ROUTE_LCS] = cmd_lcs,
     [ROUTE_MGET] = cmd_mget,
     [ROUTE_MSET] = cmd_mset,
+    [ROUTE_MSETEX] = cmd_msetex,
     [ROUTE_MSETNX] = cmd_msetnx,
     [ROUTE_PFCOUNT] = cmd_pfcount,
     [ROUTE_PFSELFTEST] = cmd_pfselftest,

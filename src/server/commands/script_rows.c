@@ -31,6 +31,10 @@ static const struct command script_subcommands[] = {
      .complexity = "O(N) where N is the length of the script",
      .summary = "Keeps a script for EVALSHA; replies its SHA-1.", .syntax = "script",
      .tips = "request_policy:all_nodes response_policy:all_succeeded"},
+    {"script|show", cmd_script_show, 3, .flags = COMMAND_NOSCRIPT | COMMAND_STALE, .acl = SCRIPTING,
+     .group = "scripting", .since = "8.0.0",
+     .complexity = "O(N) where N is the length of the script",
+     .summary = "Replies the text of a script that EVALSHA knows.", .syntax = "sha1"},
 };
 
 /* Redis tells cluster-aware clients to send these to every shard. Here one node is enough. */

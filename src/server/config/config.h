@@ -79,6 +79,7 @@ struct config {
     int64_t sentinel_port, sentinel_tls_port; /* 0: none */
     char *sentinel_master_names;              /* separated by spaces */
     int64_t script_time_limit_ms, busy_reply_threshold_ms;
+    int64_t stream_idmp_duration_s, stream_idmp_maxsize;
 
     /* The process. */
     char *dir;

@@ -8,6 +8,7 @@
 #include "net/tls.h"
 #include "replication/core/key_usage.h"
 #include "replication/values/ring/preflist.h"
+#include "replication/values/stream/idmp_settings.h"
 #include "store/common/conf.h"
 
 #define AT(field) offsetof(struct config, field)
@@ -150,6 +151,14 @@ static const struct config_directive directives[] = {
      "Milliseconds for which a script may hold up its node. One that needs more starts again in\n"
      "the background, where SCRIPT KILL can end it. Keep it below request-timeout. 0: as long as\n"
      "script-time-limit allows. More than 60000 counts as 60000."},
+    {"stream-idmp-duration", CONFIG_INT, CONFIG_MUTABLE, AT(stream_idmp_duration_s), "100", 1,
+     IDMP_MOST_DURATION_S, NULL, NULL,
+     "Seconds for which a stream recognises a repeated XADD ... IDMP. A stream takes this value\n"
+     "from its owner when it first needs it; XCFGSET changes it for one stream."},
+    {"stream-idmp-maxsize", CONFIG_INT, CONFIG_MUTABLE, AT(stream_idmp_maxsize), "100", 1,
+     IDMP_MOST_MAXSIZE, NULL, NULL,
+     "How many of its latest ids a stream remembers for each producer of XADD ... IDMP. It is\n"
+     "taken and changed like stream-idmp-duration."},
 
     {"daemonize", CONFIG_BOOL, CONFIG_AT_START, AT(daemonize), "no", 0, 0, NULL, "Process",
      "yes: run in the background."},

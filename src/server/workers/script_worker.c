@@ -47,6 +47,7 @@ static enum rd_err compute(struct script_worker *worker, struct snapshot *snapsh
                                  .place_count = snapshot->count};
     enum rd_err err = transaction_run(&worker->tools, &in, &out);
     worker->reply = out.reply;
+    result->level = out.level;
     result->answer = resp_slice_of(&worker->reply);
     if (err == RD_OK && (in.order->bytes[0] & KEY_EVENTS_WANTED) != 0 &&
         !key_events_find(result->answer, &result->answer.len, &result->events)) {

@@ -6,6 +6,7 @@
 
 #include "base/blob.h"
 #include "base/buf.h"
+#include "replication/core/level.h"
 #include "resp/slice.h"
 
 struct command_table;
@@ -31,6 +32,7 @@ struct script_result {
     struct resp_slice answer;  /* for transaction_read_answer */
     struct resp_slice events;  /* if the order has KEY_EVENTS_WANTED */
     struct resp_slice changes; /* for snapshot_apply */
+    enum level level;          /* that the cluster needs for these */
 };
 
 /* Starts one, with script-time-limit as it is now. Error: RD_ENOMEM, also if there is no thread. */

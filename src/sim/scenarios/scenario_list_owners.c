@@ -4,6 +4,8 @@
 static const struct scenario scenarios[] = {
     {"pop_outlives_its_owner", "a pop whose owner is killed or suspended gets its reply soon", 0,
      scenario_pop_outlives_its_owner},
+    {"addition_is_repeated", "an XADD with IDMP that is sent again after a takeover adds one entry",
+     0, scenario_addition_is_repeated},
     {"owner_comes_back", "the first home replica gets its partition back without a failed command",
      0, scenario_owner_comes_back},
     {"open_rows_spread", "an entry that no follower has is in no row", 0,

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "exec/commands/exec_rows.h"
+#include "replication/values/stream/stream_producers.h"
 #include "tools/import/aof_reader.h"
 
 #define POSTPONED_BY_MS ((uint64_t)1 << 42)
@@ -214,9 +215,45 @@ static enum rd_err rewrite_restore(const struct source_context *context,
                : rewrite_time(context, command, 2, &time_forms[is_absolute ? FORM_PXAT : FORM_PX]);
 }
 
+/* The cluster refuses a record of IDMP if its entry has been trimmed, or if it still has an older
+ * one that the source has forgotten. Neither is a reason to stop. */
+#define RECORD_SCRIPT "redis.pcall('XIDMPRECORD', KEYS[1], unpack(ARGV))"
+
+/* XIDMPRECORD key producer iid id */
+static enum rd_err rewrite_record(const struct source_context *context,
+                                  struct source_command *command) {
+    const struct resp_slice head[] = {resp_slice_text("EVAL"), resp_slice_text(RECORD_SCRIPT),
+                                      resp_slice_text("1")};
+    const size_t argc = COUNT(head) + command->argc - 1;
+    struct resp_slice *argv = arena_calloc(context->arena, argc, sizeof *argv);
+    if (argv == NULL) {
+        return RD_ENOMEM;
+    }
+    memcpy(argv, head, sizeof head);
+    memcpy(argv + COUNT(head), command->argv + 1, (command->argc - 1) * sizeof *argv);
+    command->argv = argv;
+    command->argc = argc;
+    return RD_OK;
+}
+
+/* XADD takes no IDMP beside an id, so a command behind it adds the record. `iid` is empty for
+ * IDMPAUTO. `id_at`: the index of the id, behind which the fields are. */
+static enum rd_err add_record(const struct source_context *context, struct source_command *xadd,
+                              struct resp_slice producer, struct resp_slice iid, size_t id_at) {
+    uint8_t made[PRODUCERS_AUTO_IID_BYTES];
+    if (iid.len == 0) {
+        producers_auto_iid(&xadd->argv[id_at + 1], xadd->argc - id_at - 1, made);
+        iid = (struct resp_slice){made, sizeof made};
+    }
+    const struct resp_slice words[] = {resp_slice_text("XIDMPRECORD"), xadd->argv[1], producer, iid,
+                                       xadd->argv[id_at]};
+    xadd->next = source_command_parse(context, words, COUNT(words));
+    return xadd->next == NULL ? RD_ENOMEM : RD_OK;
+}
+
 /* Of XADD and XTRIM. Redis turns "~" into the exact result, and leaves a LIMIT that its replicas
- * ignore. The ids of IDMP are dropped, as they are from a snapshot. An XADD that still has "*" for
- * its id is a repetition with IDMP, and has changed nothing. */
+ * ignore. An XADD that still has "*" for its id is a repetition with IDMP, and has changed
+ * nothing. */
 static enum rd_err rewrite_stream(const struct source_context *context,
                                   struct source_command *command) {
     static const struct {
@@ -226,9 +263,8 @@ static enum rd_err rewrite_stream(const struct source_context *context,
     } options[] = {{"nomkstream", 1, false}, {"keepref", 1, false}, {"delref", 1, false},
                    {"acked", 1, false},      {"maxlen", 2, false},  {"minid", 2, false},
                    {"limit", 2, true},       {"idmpauto", 2, true}, {"idmp", 3, true}};
-    (void)context;
+    struct resp_slice idmp[2] = {0}; /* the producer, and the iid if it is given */
     size_t at = 2;
-    bool has_producer = false;
     while (at + 1 < command->argc) {
         size_t i = 0;
         while (i < COUNT(options) && !aof_reader_is(command->argv[at], options[i].name)) {
@@ -237,27 +273,33 @@ static enum rd_err rewrite_stream(const struct source_context *context,
         if (i == COUNT(options) || at + options[i].words > command->argc) {
             break;
         }
-        has_producer |= strncmp(options[i].name, "idmp", strlen("idmp")) == 0;
+        if (strncmp(options[i].name, "idmp", strlen("idmp")) == 0) {
+            memcpy(idmp, &command->argv[at + 1], (options[i].words - 1) * sizeof *idmp);
+        }
         if (options[i].is_dropped) {
             remove_words(command, at, options[i].words);
         } else {
             at += options[i].words + aof_reader_is(command->argv[at + 1], "=");
         }
     }
-    if (has_producer && at < command->argc && aof_reader_is(command->argv[at], "*")) {
-        command->kind = SOURCE_IGNORED;
+    if (idmp[0].len == 0 || at >= command->argc) {
+        return RD_OK;
     }
-    return RD_OK;
+    if (aof_reader_is(command->argv[at], "*")) {
+        command->kind = SOURCE_IGNORED;
+        return RD_OK;
+    }
+    return add_record(context, command, idmp[0], idmp[1], at);
 }
 
 static enum rd_err rewrite(const struct source_context *context, struct source_command *command) {
     static const struct {
         const char *name;
         rewrite_fn *run;
-    } rules[] = {{"set", rewrite_set},       {"setex", rewrite_setex},
-                 {"psetex", rewrite_setex},  {"msetex", rewrite_msetex},
-                 {"hsetex", rewrite_hsetex}, {"restore", rewrite_restore},
-                 {"xadd", rewrite_stream},   {"xtrim", rewrite_stream}};
+    } rules[] = {
+        {"set", rewrite_set},       {"setex", rewrite_setex},   {"psetex", rewrite_setex},
+        {"msetex", rewrite_msetex}, {"hsetex", rewrite_hsetex}, {"restore", rewrite_restore},
+        {"xadd", rewrite_stream},   {"xtrim", rewrite_stream},  {"xidmprecord", rewrite_record}};
     if (command->argc >= 2 && (is_named(command, "delex") || is_named(command, "delifeq"))) {
         command->argv[0] = resp_slice_text("DEL");
         command->argc = 2;
@@ -359,9 +401,7 @@ static void classify(struct source_command *command) {
                  {"publish", SOURCE_IGNORED, 0},
                  {"spublish", SOURCE_IGNORED, 0},
                  {"script", SOURCE_IGNORED, 0},
-                 {"pfcount", SOURCE_IGNORED, 0},
-                 {"xcfgset", SOURCE_IGNORED, 0},
-                 {"xidmprecord", SOURCE_IGNORED, 0}};
+                 {"pfcount", SOURCE_IGNORED, 0}};
     command->kind = SOURCE_WRITE;
     for (size_t i = 0; i < COUNT(names); i++) {
         if (is_named(command, names[i].name)) {

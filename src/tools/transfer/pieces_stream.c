@@ -131,7 +131,7 @@ static bool next_claimable(struct pieces *pieces, struct stream_pending *out) {
         const struct stream_span all = group_pending_from(pieces->groups, STREAM_NONE);
         while (pieces->claimed < all.end - all.first) {
             *out = group_pending_at(pieces->groups, all.first + pieces->claimed++);
-            if (stream_find(pieces->elements, out->id) != NULL) {
+            if (out->release == 0 && stream_find(pieces->elements, out->id) != NULL) {
                 return true;
             }
         }

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "replication/values/stream/stream_group.h"
+#include "replication/values/stream/stream_producers.h"
 #include "store/common/timing.h"
 #include "tools/transfer/scan_key_private.h"
 #include "tools/transfer/transfer.h"
@@ -102,7 +103,7 @@ static uint64_t time_before(int64_t idle_ms) {
     return idle_ms >= 0 && (uint64_t)idle_ms < now_ms ? now_ms - (uint64_t)idle_ms : now_ms;
 }
 
-static bool take_pending(struct scan *scan, const struct stream_group *group) {
+static bool take_pending(struct scan *scan, struct stream_group *group) {
     for (struct stream_id from = STREAM_NONE; stream_id_next(&from);) {
         char first[ID_BYTES], step[TRANSFER_NUMBER_BYTES];
         const struct resp_slice words[] = {
@@ -118,11 +119,17 @@ static bool take_pending(struct scan *scan, const struct stream_group *group) {
                 return scan_fail(scan, STRANGE);
             }
             from = id_in(&at->items[PENDING_ID]);
-            const struct stream_pending pending = {from,
-                                                   scan_keep(scan, &at->items[PENDING_CONSUMER]),
-                                                   time_before(at->items[PENDING_IDLE].integer),
-                                                   (uint64_t)at->items[PENDING_DELIVERIES].integer};
-            group_put_pending(group, &pending);
+            const struct stream_pending pending = {
+                .id = from,
+                .consumer = scan_keep(scan, &at->items[PENDING_CONSUMER]),
+                .delivered_ms = time_before(at->items[PENDING_IDLE].integer),
+                .deliveries = (uint64_t)at->items[PENDING_DELIVERIES].integer};
+            if (pending.consumer.len == 0 && at->items[PENDING_IDLE].integer == -1) {
+                group_release(group, from, pending.deliveries);
+                group_save(group);
+            } else {
+                group_put_pending(group, &pending);
+            }
         }
     }
     return true;
@@ -160,11 +167,26 @@ static bool take_groups(struct scan *scan, const struct stream_state *state) {
         group_save(&group);
     }
     uint32_t count = 0;
-    const struct stream_group *groups = group_list(&scan->elements, state, &count);
+    struct stream_group *groups = group_list(&scan->elements, state, &count);
     for (uint32_t i = 0; is_read && i < count; i++) {
         is_read = take_pending(scan, &groups[i]) && take_consumers(scan, &groups[i]);
     }
     return is_read;
+}
+
+/* No command lists the records of XADD ... IDMP, so only the settings can be had. */
+static void take_idmp_settings(struct scan *scan, const struct reply *info) {
+    const int64_t duration_s = field_of(info, "idmp-duration").integer;
+    const int64_t maxsize = field_of(info, "idmp-maxsize").integer;
+    struct stream_producers producers;
+    (void)producers_open(&scan->elements, NULL, &producers);
+    if (duration_s > 0 && maxsize > 0) {
+        producers_configure(&producers,
+                            (struct idmp_settings){(uint32_t)duration_s, (uint32_t)maxsize});
+    }
+    if (producers.generation > 0) {
+        producers_save(&producers);
+    }
 }
 
 bool scan_stream(struct scan *scan) {
@@ -177,6 +199,7 @@ bool scan_stream(struct scan *scan) {
     const struct stream_id last = id_of(info, "last-generated-id");
     const struct stream_id deleted = id_of(info, "max-deleted-entry-id");
     const uint64_t added = (uint64_t)field_of(info, "entries-added").integer;
+    take_idmp_settings(scan, info);
     struct stream_state state = stream_state(&scan->elements);
     if (!take_entries(scan, &state, last)) {
         return false;

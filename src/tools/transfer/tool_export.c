@@ -3,7 +3,8 @@
  *
  * Redis and Valkey do not read each other's payloads of hashes whose fields expire. Such a hash is
  * written as a plain one, followed by HPEXPIREAT, which both have. Nor do all of them read the same
- * listpacks: a stream that has none which all read is written as XADDs. */
+ * listpacks: a stream that has none which all read is written as XADDs. For what only
+ * the newest Redis has of a stream see stream_extras.h. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@
 #include "exec/types/rdb/rdb_types.h"
 #include "replication/values/stream/stream.h"
 #include "tools/transfer/pieces.h"
+#include "tools/transfer/stream_extras.h"
 #include "tools/transfer/transfer_sources.h"
 
 #define WRITE_BYTES 65536
@@ -172,11 +174,29 @@ static enum rd_err put_pieces(struct export *export, struct transfer_key key) {
     return err;
 }
 
+static enum rd_err put_key(struct export *export, const struct transfer_key *key) {
+    return pieces_are_due(key->payload) || is_unportable_stream(key->payload)
+               ? put_pieces(export, *key)
+               : put_whole(export, key);
+}
+
+static enum rd_err put_stream_with_extras(struct export *export, struct transfer_key key) {
+    struct buf plain = {0};
+    struct buf commands = {0};
+    enum rd_err err = stream_extras_split(key.name, key.payload, &plain, &commands);
+    key.payload = resp_slice_of(&plain);
+    err = err == RD_OK ? put_key(export, &key) : err;
+    err = err == RD_OK ? buf_append(&export->out, buf_data(&commands), buf_len(&commands)) : err;
+    buf_free(&plain);
+    buf_free(&commands);
+    return err;
+}
+
 static void take_key(struct transfer *transfer, const struct transfer_key *key) {
     struct export *export = (struct export *)transfer;
-    enum rd_err err = pieces_are_due(key->payload) || is_unportable_stream(key->payload)
-                          ? put_pieces(export, *key)
-                          : put_whole(export, key);
+    const enum rd_err err = stream_extras_are_in(key->payload)
+                                ? put_stream_with_extras(export, *key)
+                                : put_key(export, key);
     if (err == RD_OK) {
         export->keys++;
     } else {

@@ -94,6 +94,8 @@ static void parse(const char *line, struct buf *out) {
     arena_free(&arena);
 }
 
+#define RECORD "EVAL redis.pcall('XIDMPRECORD', KEYS[1], unpack(ARGV)) 1 s "
+
 START_TEST(commands_become_what_the_cluster_takes) {
     static const char *const cases[][2] = {
         {"set k v xx get ex 2", "set k v PXAT 7000 <0 k>"},
@@ -110,14 +112,19 @@ START_TEST(commands_become_what_the_cluster_takes) {
         {"delex k", "DEL k <0 k>"},
         {"msetex 2 a 1 b 2 nx PXAT 9", "SET a 1 PXAT 9 <0 a>SET b 2 PXAT 9 <0 b>"},
         {"restore k 10 payload replace", "restore k 5010 payload replace <0 k>"},
-        {"xadd s idmp p 1 maxlen = 1 limit 5 1-1 limit 2", "xadd s maxlen = 1 1-1 limit 2 <0 s>"},
+        {"xadd s idmp p 1 maxlen = 1 limit 5 1-1 limit 2",
+         "xadd s maxlen = 1 1-1 limit 2 <0 s>" RECORD "p 1 1-1 <0 s>"},
+        {"xadd s idmpauto p 1-1 ab c",
+         "xadd s 1-1 ab c <0 s>" RECORD "p \x16\xa4\x0eo4tL\xb4\xdbW\xcd+}\x19Zr 1-1 <0 s>"},
+        {"xcfgset s idmp-maxsize 5", "xcfgset s idmp-maxsize 5 <0 s>"},
         {"xtrim s minid = 1-1 limit 9", "xtrim s minid = 1-1 <0 s>"},
         {"xgroup create s g 0", "xgroup create s g 0 <0 s>"},
         {"zunionstore d 2 a b", "zunionstore d 2 a b <0 d><0 a><0 b>"},
         {"copy a b db 2 replace", "copy a b db 2 replace <0 a><2 b>"},
         {"move a 3", "move a 3 <0 a><3 a>"},
         {"expire k 9223372036854775807", ""},
-        {"xnack s g fail ids 1 1-1", ""},
+        {"xnack s g fail ids 1 1-1", "xnack s g fail ids 1 1-1 <0 s>"},
+        {"arset k 1 v", ""},
         {"hset k", ""}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct buf found = {0};

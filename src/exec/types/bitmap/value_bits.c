@@ -68,13 +68,13 @@ struct range {
 };
 
 /* Parses `start [end [BYTE|BIT]]` from argument `first` on; nothing there: the whole. */
-static bool parse_range(struct value_op *op, size_t first, bool needs_end, struct range *out) {
+static bool parse_range(struct value_op *op, size_t first, struct range *out) {
     size_t given = op->argc - first;
     *out = (struct range){.start = 0, .end = -1};
     if (given == 0) {
         return true;
     }
-    if (given > 3 || (needs_end && given == 1)) {
+    if (given > 3) {
         value_error(op, "ERR syntax error");
         return false;
     }
@@ -123,7 +123,8 @@ static uint8_t masked(const uint8_t *bytes, uint64_t byte, uint64_t first, uint6
 void value_bitcount(struct value_op *op) {
     struct range range;
     uint64_t first, last, count = 0;
-    if (!parse_range(op, 2, true, &range) || value_checked(op)) {
+    op->level = op->argc == 3 ? VALUE_LEVEL_EXTENDED : LEVEL_FIRST; /* without an end */
+    if (!parse_range(op, 2, &range) || value_checked(op)) {
         return;
     }
     bool crossed = range.start < 0 && range.end < 0 && range.start > range.end;
@@ -159,7 +160,7 @@ void value_bitpos(struct value_op *op) {
         value_error(op, "ERR The bit argument must be 1 or 0.");
         return;
     }
-    if (!parse_range(op, 3, false, &range) || value_checked(op)) {
+    if (!parse_range(op, 3, &range) || value_checked(op)) {
         return;
     }
     int64_t found = -1;

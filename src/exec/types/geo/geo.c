@@ -163,3 +163,49 @@ size_t geo_cover(const struct geo_point *centre, double width, double height,
     }
     return join_ranges(out, count);
 }
+
+/* ---- polygons -------------------------------------------------------------------------------- */
+
+struct geo_point geo_polygon_centre(const struct geo_polygon *polygon) {
+    double x = 0, y = 0, z = 0;
+    for (size_t i = 0; i < polygon->count; i++) {
+        const double longitude = radians(polygon->corners[i].longitude);
+        const double latitude = radians(polygon->corners[i].latitude);
+        x += cos(latitude) * cos(longitude);
+        y += cos(latitude) * sin(longitude);
+        z += sin(latitude);
+    }
+    return (struct geo_point){degrees(atan2(y, x)), degrees(atan2(z, hypot(x, y)))};
+}
+
+/* A line from the point to the east crosses an odd number of sides. */
+bool geo_in_polygon(const struct geo_polygon *polygon, const struct geo_point *point) {
+    const struct geo_point *from = &polygon->corners[polygon->count - 1];
+    bool is_inside = false;
+    for (const struct geo_point *to = polygon->corners; to < polygon->corners + polygon->count;
+         from = to++) {
+        if ((from->latitude > point->latitude) != (to->latitude > point->latitude)) {
+            const double share = (point->latitude - to->latitude) / (from->latitude - to->latitude);
+            is_inside ^=
+                point->longitude < to->longitude + share * (from->longitude - to->longitude);
+        }
+    }
+    return is_inside;
+}
+
+size_t geo_cover_polygon(const struct geo_polygon *polygon,
+                         struct geo_scores out[GEO_MOST_RANGES]) {
+    struct geo_point low = polygon->corners[0], high = low;
+    for (const struct geo_point *at = polygon->corners; at < polygon->corners + polygon->count;
+         at++) {
+        low = (struct geo_point){fmin(low.longitude, at->longitude),
+                                 fmin(low.latitude, at->latitude)};
+        high = (struct geo_point){fmax(high.longitude, at->longitude),
+                                  fmax(high.latitude, at->latitude)};
+    }
+    const struct side longitudes =
+        side_of(low.longitude - MARGIN, high.longitude + MARGIN, GEO_MAX_LONGITUDE);
+    const struct side latitudes =
+        side_of(low.latitude - MARGIN, high.latitude + MARGIN, GEO_MAX_LATITUDE);
+    return join_ranges(out, add_tiles(longitudes, latitudes, out));
+}

@@ -40,4 +40,20 @@ struct geo_scores {
 size_t geo_cover(const struct geo_point *centre, double width, double height,
                  struct geo_scores out[GEO_MOST_RANGES]);
 
+/* The corners of a polygon, at least one. As in Valkey, its sides are straight lines on a map of
+ * longitudes and latitudes, and do not cross the 180th meridian. */
+struct geo_polygon {
+    struct geo_point *corners;
+    size_t count;
+};
+
+/* The mean of its corners on the sphere, from which distances are measured. */
+struct geo_point geo_polygon_centre(const struct geo_polygon *polygon);
+
+/* True if `point` lies in it. */
+bool geo_in_polygon(const struct geo_polygon *polygon, const struct geo_point *point);
+
+/* As geo_cover, of the places in it. */
+size_t geo_cover_polygon(const struct geo_polygon *polygon, struct geo_scores out[GEO_MOST_RANGES]);
+
 #endif

@@ -121,6 +121,11 @@ static void value_geohash(struct value_op *op) {
 
 /* ---- rows ------------------------------------------------------------------------------------ */
 
+#define UNIT "<unit: M|KM|FT|MI>"
+#define AREA                                                                                       \
+    "[from: FROMMEMBER member|FROMLONLAT longitude latitude] <by: BYRADIUS radius " UNIT           \
+    "|BYBOX width height " UNIT "|BYPOLYGON num-vertices:integer <vertex: longitude latitude>...>"
+
 static const struct command rows[] = {
     {"geoadd", ROUTE(CHANGE), -5, KEYS(1, 1, 1, "RW update"), .flags = WRITE | OOM,
      .acl = COMMAND_ACL_GEO, .group = "geo", .since = "3.2.0",
@@ -147,7 +152,7 @@ static const struct command rows[] = {
      .syntax = "key longitude latitude radius <unit: M|KM|FT|MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
                "[COUNT count] [ANY] [order: ASC|DESC] [store: STORE key|STOREDIST key]",
      .value = value_geosearch, .joint = VALUE_PLACES,
-     EVENTS(EVENT("georadiusstore", ZSET, IF_POSITIVE))},
+     EVENTS(OVERWRITES(IF_POSITIVE), EVENT("georadiusstore", ZSET, IF_POSITIVE))},
     {"georadius_ro", ROUTE(KEYS_TOGETHER), -6, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_GEO, .group = "geo", .since = "3.2.10",
      .complexity = "O(log(N)+M) for N members, of which M are near the area",
@@ -162,7 +167,7 @@ static const struct command rows[] = {
      .syntax = "key member radius <unit: M|KM|FT|MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT "
                "count] [ANY] [order: ASC|DESC] [store: STORE key|STOREDIST key]",
      .value = value_geosearch, .joint = VALUE_PLACES,
-     EVENTS(EVENT("georadiusstore", ZSET, IF_POSITIVE))},
+     EVENTS(OVERWRITES(IF_POSITIVE), EVENT("georadiusstore", ZSET, IF_POSITIVE))},
     {"georadiusbymember_ro", ROUTE(KEYS_TOGETHER), -5, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_GEO, .group = "geo", .since = "3.2.10",
      .complexity = "O(log(N)+M) for N members, of which M are near the area",
@@ -170,23 +175,21 @@ static const struct command rows[] = {
      .syntax = "key member radius <unit: M|KM|FT|MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT "
                "count] [ANY] [order: ASC|DESC]",
      .value = value_geosearch, .joint = VALUE_PLACES},
-    {"geosearch", ROUTE(KEYS_TOGETHER), -7, KEYS(1, 1, 1, "RO access"), .flags = READS,
+    {"geosearch", ROUTE(KEYS_TOGETHER), -7, KEYS(1, 1, 1, "RO access"), .flags = READS | EXTENDED,
      .acl = COMMAND_ACL_GEO, .group = "geo", .since = "6.2.0",
      .complexity = "O(log(N)+M) for N members, of which M are near the area",
-     .summary = "Replies the members in a circle or a box.",
-     .syntax = "key <from: FROMMEMBER member|FROMLONLAT longitude latitude> <by: BYRADIUS radius "
-               "unit|BYBOX width height unit> [order: ASC|DESC] [COUNT count] [ANY] [WITHCOORD] "
-               "[WITHDIST] [WITHHASH]",
+     .summary = "Replies the members in a circle, a box or a polygon.",
+     .syntax =
+         "key " AREA " [order: ASC|DESC] [COUNT count] [ANY] [WITHCOORD] [WITHDIST] [WITHHASH]",
      .value = value_geosearch, .joint = VALUE_PLACES},
     {"geosearchstore", ROUTE(KEYS_TOGETHER), -8, KEYS(1, 2, 1, "OW update"),
-     .rest_flags = "RO access", .flags = WRITE | OOM, .acl = COMMAND_ACL_GEO, .group = "geo",
-     .since = "6.2.0", .complexity = "O(log(N)+M) for N members, of which M are near the area",
-     .summary = "Stores the members in a circle or a box; replies how many these are.",
-     .syntax =
-         "destination source <from: FROMMEMBER member|FROMLONLAT longitude latitude> <by: BYRADIUS "
-         "radius unit|BYBOX width height unit> [order: ASC|DESC] [COUNT count] [ANY] [STOREDIST]",
+     .rest_flags = "RO access", .flags = WRITE | OOM | EXTENDED, .acl = COMMAND_ACL_GEO,
+     .group = "geo", .since = "6.2.0",
+     .complexity = "O(log(N)+M) for N members, of which M are near the area",
+     .summary = "Stores the members in a circle, a box or a polygon; replies how many these are.",
+     .syntax = "destination source " AREA " [order: ASC|DESC] [COUNT count] [ANY] [STOREDIST]",
      .value = value_geosearch, .joint = VALUE_PLACES,
-     EVENTS(EVENT("geosearchstore", ZSET, IF_POSITIVE))},
+     EVENTS(OVERWRITES(IF_POSITIVE), EVENT("geosearchstore", ZSET, IF_POSITIVE))},
 };
 
 const struct command_table geo_rows = {.rows = rows, .count = COUNT(rows), .next = &stream_rows};

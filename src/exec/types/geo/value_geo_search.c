@@ -19,6 +19,8 @@ struct search {
     size_t area; /* index of BYRADIUS's or BYBOX's first number; 0: none */
     bool box;
     double radius, width, height; /* metres */
+    size_t corners_at;            /* index of BYPOLYGON's first longitude; 0: none */
+    struct geo_polygon polygon;   /* its corners are owned, and are there only while it searches */
     double unit;
     bool coordinates, distances, hashes;
     int order;     /* 1: nearest first, -1: farthest first, 0: any */
@@ -73,6 +75,27 @@ static bool parse_area(struct value_op *op, size_t at, struct search *search) {
     return true;
 }
 
+/* Parses "count longitude latitude..." from argument `at` on. */
+static bool parse_polygon(struct value_op *op, size_t at, struct search *search) {
+    int64_t count;
+    struct geo_point corner;
+    op->level = VALUE_LEVEL_EXTENDED;
+    if (!collection_arg_range(op, at, INT32_MIN, INT32_MAX, "ERR invalid number of vertices",
+                              &count)) {
+        return false;
+    }
+    if (count < 3 || (size_t)count > (op->argc - at - 1) / 2) {
+        value_error(op, "ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+        return false;
+    }
+    search->corners_at = at + 1;
+    search->polygon.count = (size_t)count;
+    for (size_t i = 0; i < search->polygon.count && !op->replied; i++) {
+        (void)geo_parse_point(op, search->corners_at + 2 * i, &corner);
+    }
+    return !op->replied;
+}
+
 static bool parse_count(struct value_op *op, size_t index, struct search *search) {
     if (!value_arg_i64(op, index, NULL, &search->count)) {
         return false;
@@ -110,7 +133,7 @@ static bool take_word(const struct value_op *op, size_t at, struct search *searc
 /* Takes an option with what belongs to it at *at. False: it is none, or the error is written. */
 static bool take_option(struct value_op *op, size_t *at, struct search *search) {
     size_t i = *at, left = op->argc - i - 1;
-    bool ours = !search->old;
+    bool ours = !search->old && search->corners_at == 0; /* a polygon is centre and area in one */
     if (take_word(op, i, search)) {
         return true;
     }
@@ -135,6 +158,12 @@ static bool take_option(struct value_op *op, size_t *at, struct search *search) 
         *at += 2;
         return geo_parse_point(op, i + 1, &search->centre);
     }
+    if (!search->old && value_arg_is(op, i, "bypolygon") && left >= 2 && search->area == 0 &&
+        search->member == 0 && search->point == 0) {
+        const bool is_right = parse_polygon(op, i + 1, search);
+        *at += 1 + 2 * search->polygon.count;
+        return is_right;
+    }
     bool box = value_arg_is(op, i, "bybox");
     if (ours && (box || value_arg_is(op, i, "byradius")) && left >= (box ? 3 : 2) &&
         (search->area == 0 || search->box == box)) {
@@ -149,10 +178,10 @@ static bool check_options(struct value_op *op, const struct search *search) {
     if (search->stores && (search->coordinates || search->distances || search->hashes)) {
         value_errorf(op, "ERR %s is not compatible with WITHDIST, WITHHASH and WITHCOORD options",
                      search->old ? "STORE option in GEORADIUS" : "GEOSEARCHSTORE");
-    } else if (search->member == 0 && search->point == 0) {
+    } else if (search->member == 0 && search->point == 0 && search->corners_at == 0) {
         value_errorf(op, "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for %s",
                      op->name);
-    } else if (search->area == 0) {
+    } else if (search->area == 0 && search->corners_at == 0) {
         value_errorf(op, "ERR exactly one of BYRADIUS and BYBOX can be specified for %s", op->name);
     } else if (search->any && search->count == 0) {
         value_error(op, "ERR the ANY argument requires COUNT argument");
@@ -191,7 +220,7 @@ static bool parse(struct value_op *op, struct search *search) {
     return check_options(op, search);
 }
 
-/* To compute a member's distance counts as so many bytes of work. */
+/* To compute a member's distance counts as so many bytes of work, and each corner as one. */
 #define PLACE_WORK_BYTES 64
 
 /* ---- searching ------------------------------------------------------------------------------- */
@@ -209,6 +238,14 @@ static bool has_enough(const struct search *search, const struct buf *hits) {
     return search->any && buf_len(hits) / sizeof(struct hit) == (uint64_t)search->count;
 }
 
+static bool is_inside(const struct search *search, const struct hit *hit) {
+    if (search->corners_at != 0) {
+        return geo_in_polygon(&search->polygon, &hit->point);
+    }
+    return search->box ? geo_in_box(&search->centre, &hit->point, search->width, search->height)
+                       : hit->distance <= search->radius;
+}
+
 /* Appends those of the members that are in the area to `hits`. Error: RD_ENOMEM. */
 static enum rd_err sift(const struct zset_found *found, const struct search *search,
                         struct buf *hits) {
@@ -217,18 +254,15 @@ static enum rd_err sift(const struct zset_found *found, const struct search *sea
         struct hit hit = {.member = found->members[i],
                           .point = geo_decode((uint64_t)found->members[i].score)};
         hit.distance = geo_distance(&search->centre, &hit.point);
-        bool inside = search->box
-                          ? geo_in_box(&search->centre, &hit.point, search->width, search->height)
-                          : hit.distance <= search->radius;
-        err = inside ? buf_append(hits, &hit, sizeof hit) : RD_OK;
+        err = is_inside(search, &hit) ? buf_append(hits, &hit, sizeof hit) : RD_OK;
     }
     return err;
 }
 
-/* As sift, of the members with those scores; `*looked_at` counts them. With ANY it takes more and
- * more of them until there are enough. */
-static enum rd_err find_among(const struct elements *elements, const struct search *search,
-                              const struct geo_scores *scores, uint64_t *looked_at,
+/* As sift, of the members with those scores. With ANY it takes more and more of them until there
+ * are enough. Errors: as find. */
+static enum rd_err find_among(struct value_op *op, const struct elements *elements,
+                              const struct search *search, const struct geo_scores *scores,
                               struct buf *hits) {
     struct zset_range range = {.by = ZSET_BY_SCORE,
                                .least = {.score = (double)scores->first},
@@ -238,7 +272,10 @@ static enum rd_err find_among(const struct elements *elements, const struct sear
         struct zset_found found = {0};
         range.limit = search->any ? range.offset + FIRST_OF_ANY : -1;
         err = zset_find(elements, &range, &found);
-        *looked_at += found.count;
+        if (err == RD_OK && !value_may_work(op, (uint64_t)found.count *
+                                                    (PLACE_WORK_BYTES + search->polygon.count))) {
+            err = op->err;
+        }
         err = err != RD_OK ? err : sift(&found, search, hits);
         more = found.count == range.limit;
         range.offset += found.count;
@@ -253,17 +290,18 @@ static enum rd_err find(struct value_op *op, const struct elements *elements,
                         const struct search *search, struct buf *hits) {
     struct geo_scores scores[GEO_MOST_RANGES];
     const size_t count =
-        geo_cover(&search->centre, search->box ? search->width : 2 * search->radius,
-                  search->box ? search->height : 2 * search->radius, scores);
-    uint64_t looked_at = 0;
+        search->corners_at != 0
+            ? geo_cover_polygon(&search->polygon, scores)
+            : geo_cover(&search->centre, search->box ? search->width : 2 * search->radius,
+                        search->box ? search->height : 2 * search->radius, scores);
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < count && err == RD_OK && !has_enough(search, hits); i++) {
-        err = find_among(elements, search, &scores[i], &looked_at, hits);
+        err = find_among(op, elements, search, &scores[i], hits);
         if (elements_error(elements) != RD_OK) {
             break;
         }
     }
-    return err == RD_OK && !value_may_work(op, looked_at * PLACE_WORK_BYTES) ? op->err : err;
+    return err;
 }
 
 /* Puts them in the order that is wanted. Returns how many of them are. */
@@ -313,6 +351,20 @@ static void store_hits(struct value_op *op, const struct search *search, const s
     elements_free(&result);
 }
 
+/* Reads the corners, which have been checked, and finds the centre. Error: RD_ENOMEM. */
+static enum rd_err open_polygon(struct value_op *op, struct search *search) {
+    struct geo_polygon *polygon = &search->polygon;
+    polygon->corners = calloc(polygon->count, sizeof *polygon->corners);
+    if (polygon->corners == NULL) {
+        return RD_ENOMEM;
+    }
+    for (size_t i = 0; i < polygon->count; i++) {
+        (void)geo_parse_point(op, search->corners_at + 2 * i, &polygon->corners[i]);
+    }
+    search->centre = geo_polygon_centre(polygon);
+    return RD_OK;
+}
+
 /* All of these commands; the keys are the destination, if there is one, and the set. */
 void value_geosearch(struct value_op *op) {
     struct search search;
@@ -327,7 +379,9 @@ void value_geosearch(struct value_op *op) {
         return;
     }
     struct buf found = {0};
-    op->err = empty ? RD_OK : find(op, elements, &search, &found);
+    op->err = search.corners_at != 0 ? open_polygon(op, &search) : RD_OK;
+    op->err = empty || op->err != RD_OK ? op->err : find(op, elements, &search, &found);
+    free(search.polygon.corners);
     if (op->err == RD_OK) {
         struct hit *hits = (struct hit *)(void *)buf_data(&found);
         const uint32_t count = sort_hits(&search, hits, (uint32_t)(buf_len(&found) / sizeof *hits));

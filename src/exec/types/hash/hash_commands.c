@@ -317,18 +317,17 @@ static const struct command rows[] = {
      .complexity = "O(N) where N is the number of fields given",
      .summary = "Sets fields; replies how many are new.", .syntax = "key <data: field value>...",
      .value = value_hset, .element_at = 2, EVENTS(EVENT("hset", HASH, IF_ANSWERED))},
-    {"hsetex", ROUTE(CHANGE), -6, KEYS(1, 1, 1, "RW update"), .flags = WRITE | OOM | FAST,
-     .acl = COMMAND_ACL_HASH, .group = "hash", .since = "8.0.0",
-     .complexity = "O(N) where N is the number of fields given",
+    {"hsetex", ROUTE(CHANGE), -6, KEYS(1, 1, 1, "RW update"),
+     .flags = WRITE | OOM | FAST | EXTENDED, .acl = COMMAND_ACL_HASH, .group = "hash",
+     .since = "8.0.0", .complexity = "O(N) where N is the number of fields given",
      .summary = "Sets fields and their expiry.",
-     .syntax = "key [condition: FNX|FXX] [expiration: EX seconds|PX milliseconds|EXAT "
+     .syntax = "key [key-condition: NX|XX] [condition: FNX|FXX] [expiration: EX seconds|PX "
+               "milliseconds|EXAT "
                "unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL] FIELDS numfields <data: "
                "field value>...",
      .value = value_hsetex,
      EVENTS(EVENT("hset", HASH, IF_POSITIVE),
-            EVENT("hexpire", HASH, IF_REMAINS, .options = EXPIRY_OPTIONS, .option_at = 2),
-            EVENT("hexpire", HASH, IF_REMAINS, .options = EXPIRY_OPTIONS,
-                  .option_at = 3 /* behind FNX or FXX */))},
+            EVENT("hexpire", HASH, IF_REMAINS, .options = EXPIRY_OPTIONS, .option_at = -2))},
     {"hsetnx", ROUTE(CHANGE), 4, KEYS(1, 1, 1, "RW insert"), .flags = WRITE | OOM | FAST,
      .acl = COMMAND_ACL_HASH, .group = "hash", .since = "2.0.0", .complexity = "O(1)",
      .summary = "Sets a field that the hash does not have yet.", .syntax = "key field value",

@@ -85,8 +85,8 @@ static bool take_word(const struct value_op *op, size_t at, struct fields *out) 
         const char *word;
         bool known, *set;
         unsigned *named; /* NULL: it may be repeated */
-    } words[] = {{"nx", expires, &out->nx, NULL},
-                 {"xx", expires, &out->xx, NULL},
+    } words[] = {{"nx", expires || op->name[1] == 's', &out->nx, NULL},
+                 {"xx", expires || op->name[1] == 's', &out->xx, NULL},
                  {"gt", expires, &out->gt, NULL},
                  {"lt", expires, &out->lt, NULL},
                  {"fnx", op->name[1] == 's', &out->fnx, &out->conditions},
@@ -139,7 +139,8 @@ static bool take_fields(struct value_op *op, size_t *at, size_t step, struct fie
 
 static void check_combination(struct value_op *op, const struct fields *fields) {
     if (fields->nx + fields->xx + fields->gt + fields->lt > 1) {
-        value_error(op, "ERR Multiple condition flags specified");
+        value_error(op, op->name[1] == 's' ? "ERR syntax error"
+                                           : "ERR Multiple condition flags specified");
     } else if (fields->conditions > 1) {
         value_error(op, "ERR Only one of FXX or FNX arguments can be specified");
     } else if (fields->times > 1) {
@@ -281,10 +282,12 @@ void value_hgetex(struct value_op *op) {
 
 void value_hsetex(struct value_op *op) {
     struct fields fields;
-    if (!parse_fields(op, 2, 2, &fields) || value_checked(op) || !collection_is(op, KIND_HASH)) {
+    const bool is_right = parse_fields(op, 2, 2, &fields);
+    op->level = fields.nx || fields.xx ? VALUE_LEVEL_EXTENDED : LEVEL_FIRST;
+    if (!is_right || value_checked(op) || !collection_is(op, KIND_HASH)) {
         return;
     }
-    bool sets = true;
+    bool sets = elements_count(op->elements) > 0 ? !fields.nx : !fields.xx; /* about the key */
     size_t end = fields.first + 2 * fields.count;
     for (size_t i = fields.first; i < end; i += 2) {
         bool there = elements_find(op->elements, op->argv[i]) != NULL;

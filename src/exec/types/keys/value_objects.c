@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "exec/types/rdb/rdb_collection.h"
+#include "exec/types/rdb/rdb_stream.h"
 #include "exec/types/rdb/rdb_string.h"
 #include "exec/types/stream/stream_text.h"
 #include "exec/types/value_kind.h"
@@ -168,6 +169,8 @@ static enum rd_err restore_elements(struct value_op *op, uint64_t expires_ms) {
     enum rd_err err = rdb_restore_for_client(op->argv[3], op->max_bytes, &fresh);
     if (err == RD_OK && op->elements == NULL)
         err = RD_EREFUSED;
+    if (err == RD_OK && fresh.kind == KIND_STREAM && rdb_stream_type(&fresh) != RDB_STREAM_7_0)
+        op->level = VALUE_LEVEL_EXTENDED;
     if (err == RD_OK) {
         elements_clear(op->elements);
         err = value_copy_elements(&fresh, op->elements);

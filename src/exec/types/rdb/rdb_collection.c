@@ -84,17 +84,17 @@ enum rd_err rdb_dump_elements(struct elements *elements, struct buf *out) {
     static const uint8_t types[] = {[KIND_HASH] = RDB_HASH,
                                     [KIND_SET] = RDB_SET,
                                     [KIND_ZSET] = RDB_ZSET,
-                                    [KIND_LIST] = RDB_LIST,
-                                    [KIND_STREAM] = RDB_STREAM_7_0};
+                                    [KIND_LIST] = RDB_LIST};
     if (!elements_have_all(elements))
         return elements_error(elements);
+    if (elements->kind == KIND_STREAM)
+        return rdb_dump_stream(elements, out);
     size_t from = buf_len(out);
     uint64_t earliest = earliest_ms(elements);
     uint8_t type = earliest != 0 ? RDB_HASH_TIMED : types[elements->kind];
     enum rd_err err = buf_append(out, &type, 1);
     if (err == RD_OK)
-        err = elements->kind == KIND_STREAM ? rdb_put_stream(elements, out)
-                                            : put_elements(elements, earliest, out);
+        err = put_elements(elements, earliest, out);
     unsigned version = earliest != 0 ? RDB_VERSION_TIMED : RDB_VERSION_WRITTEN;
     return err == RD_OK ? rdb_close_as(out, from, version) : err;
 }

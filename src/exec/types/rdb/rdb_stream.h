@@ -7,7 +7,7 @@
  *         entries (id, time, deliveries); its consumers (name, seen, since 7.2 active, pending
  *         ids); since 8.8 the pending ids that were given back with XNACK and have no consumer
  *     since 8.6 what XADD IDMP remembers: two settings; the producers (name; how many ids, each
- *         with the entry's id); two counters. It is not kept.
+ *         with the entry's id); two counters
  *
  * A node's listpack begins with the number of its entries, that of deleted ones, a number of field
  * names, these, and a zero. Each entry then has flags, its id less the node's (two numbers), either
@@ -20,14 +20,18 @@
 #include "exec/types/rdb/rdb_types.h"
 #include "replication/values/elements/elements.h"
 
-/* Appends a stream, as RDB_STREAM_7_0 but without that byte. The format has only a last id for a
- * group, so where earlier entries are still due that id is set back to before them. Errors:
- * RD_ENOMEM, RD_ECORRUPT (an entry is damaged). */
-enum rd_err rdb_put_stream(struct elements *elements, struct buf *out);
+/* The oldest type that can hold all of the stream: RDB_STREAM_8_8 if it has released entries,
+ * RDB_STREAM_8_6 if it has used IDMP, else RDB_STREAM_7_0. */
+uint8_t rdb_stream_type(struct elements *elements);
+
+/* Appends the whole payload of a stream, of that type. The format has only a last id for a group,
+ * so where earlier entries are still due that id is set back to before them. Errors: RD_ENOMEM,
+ * RD_ECORRUPT (an entry is damaged). */
+enum rd_err rdb_dump_stream(struct elements *elements, struct buf *out);
 
 /* Appends the whole payload of the stream without its entries, and with 0-0 as its last id, so that
  * XADD can add them. Groups keep their positions and pending entries; unless `with_claimable`
- * only those that XCLAIM cannot make, since they are deleted. Error: RD_ENOMEM. */
+ * only those that XCLAIM cannot make, since they are deleted or released. Error: RD_ENOMEM. */
 enum rd_err rdb_dump_stream_groups(struct elements *elements, bool with_claimable, struct buf *out);
 
 /* Reads one of that type into `elements`, which must be empty. `max_bytes`: of one string;

@@ -7,6 +7,7 @@
 #include "exec/types/rdb/rdb_packed.h"
 #include "exec/types/rdb/rdb_stream.h"
 #include "replication/values/stream/stream_group.h"
+#include "replication/values/stream/stream_producers.h"
 
 /* Names of fields, groups and consumers stand once in the payload and are stored with each entry,
  * so a small payload could unpack to a huge stream. This many times max_bytes is the limit. */
@@ -197,14 +198,20 @@ static struct resp_slice read_name(struct reader *reader) {
     return name;
 }
 
+/* Reads an id, and finds the pending entry that has it and nothing else is known of yet. */
+static bool read_unowned(struct reader *reader, const struct stream_group *group,
+                         struct stream_pending *out) {
+    return demand(reader, group_find_pending(group, read_raw_id(reader), out) &&
+                              (out->delivered_ms & UNOWNED) != 0);
+}
+
 /* Gives the pending entries whose ids follow to a consumer; returns how many they are. */
 static uint64_t read_owned(struct reader *reader, const struct stream_group *group,
                            struct resp_slice consumer) {
     uint64_t count = read_count(reader);
     for (uint64_t i = 0; i < count && spend(reader, consumer.len); i++) {
         struct stream_pending pending = {0};
-        if (demand(reader, group_find_pending(group, read_raw_id(reader), &pending) &&
-                               (pending.delivered_ms & UNOWNED) != 0)) {
+        if (read_unowned(reader, group, &pending)) {
             pending.consumer = consumer;
             pending.delivered_ms &= ~UNOWNED;
             group_put_pending(group, &pending);
@@ -224,14 +231,14 @@ static uint64_t read_consumer(struct reader *reader, const struct stream_group *
     return read_owned(reader, group, consumer.name);
 }
 
-/* Here each pending entry has a consumer, so those without one go to that with the empty name. */
-static uint64_t read_given_back(struct reader *reader, const struct stream_group *group) {
-    const struct resp_slice nobody = resp_slice_text("");
-    struct stream_consumer consumer;
-    uint64_t count = read_owned(reader, group, nobody);
-    if (count > 0 && !group_find_consumer(group, nobody, &consumer)) {
-        group_put_consumer(group, &consumer);
+/* Releases the pending entries whose ids follow; returns how many they are. */
+static uint64_t read_released(struct reader *reader, struct stream_group *group) {
+    const uint64_t count = read_count(reader);
+    struct stream_pending pending = {0};
+    for (uint64_t i = 0; i < count && read_unowned(reader, group, &pending); i++) {
+        group_release(group, pending.id, pending.deliveries);
     }
+    group_save(group);
     return count;
 }
 
@@ -247,15 +254,54 @@ static void read_group(struct reader *reader) {
     for (uint64_t i = 0; i < unowned && spend(reader, name.len); i++) {
         struct stream_pending pending = {.id = read_raw_id(reader)};
         demand(reader, !group_find_pending(&group, pending.id, &pending));
-        pending.delivered_ms = read_time(reader) | UNOWNED;
+        pending.delivered_ms = read_time(reader) % GROUP_TIMES_END_MS | UNOWNED;
         pending.deliveries = read_count(reader);
         group_put_pending(&group, &pending);
     }
     for (uint64_t count = read_count(reader); count > 0 && spend(reader, name.len); count--) {
         unowned -= read_consumer(reader, &group);
     }
-    unowned -= reader->type >= RDB_STREAM_8_8 ? read_given_back(reader, &group) : 0;
+    unowned -= reader->type >= RDB_STREAM_8_8 ? read_released(reader, &group) : 0;
     demand(reader, unowned == 0);
+}
+
+/* ---- producers ------------------------------ */
+
+static void read_producer(struct reader *reader, struct stream_producers *producers) {
+    struct idmp_record record = {.producer = read_string(reader)};
+    for (uint64_t count = read_count(reader); count > 0 && is_fine(reader); count--) {
+        record.iid = read_string(reader);
+        record.id = read_id(reader);
+        /* Its two notes both have the two names, and each is made twice. */
+        if (demand(reader, record.producer.len > 0 && record.iid.len > 0) &&
+            take(reader, &reader->items, 2) &&
+            spend(reader, 4 * (record.producer.len + record.iid.len))) {
+            producers_add(producers, 0, &record);
+        }
+    }
+}
+
+/* Nothing is stored for a stream that has never used IDMP, although Redis dumps settings for it. */
+static void read_producers(struct reader *reader) {
+    struct stream_producers producers;
+    (void)producers_open(reader->elements, NULL, &producers);
+    const uint64_t duration_s = read_count(reader);
+    const uint64_t maxsize = read_count(reader);
+    if (!demand(reader, duration_s >= 1 && duration_s <= IDMP_MOST_DURATION_S && maxsize >= 1 &&
+                            maxsize <= IDMP_MOST_MAXSIZE)) {
+        return;
+    }
+    producers_configure(&producers,
+                        (struct idmp_settings){(uint32_t)duration_s, (uint32_t)maxsize});
+    for (uint64_t count = read_count(reader); count > 0 && is_fine(reader); count--) {
+        read_producer(reader, &producers);
+    }
+    const bool has_records = producers.added > 0;
+    producers.added = read_count(reader);
+    producers.duplicates = read_count(reader);
+    if (has_records || producers.added > 0 || producers.generation > 0) {
+        producers_save(&producers);
+    }
 }
 
 static bool skip_two_counts(struct rdb_reader *r) {
@@ -293,6 +339,8 @@ enum rd_err rdb_read_stream(struct rdb_reader *r, uint8_t type, uint64_t max_byt
     for (uint64_t count = read_count(&reader); count > 0 && is_fine(&reader); count--) {
         read_group(&reader);
     }
-    demand(&reader, type < RDB_STREAM_8_6 || rdb_skip_producers(r));
+    if (type >= RDB_STREAM_8_6) {
+        read_producers(&reader);
+    }
     return elements_error(elements) != RD_OK ? elements_error(elements) : reader.err;
 }

@@ -3,6 +3,7 @@
 #include "exec/types/rdb/rdb_packed.h"
 #include "exec/types/rdb/rdb_stream.h"
 #include "replication/values/stream/consumer_index.h"
+#include "replication/values/stream/stream_producers.h"
 
 /* Where Redis begins a new node, by default. */
 #define NODE_ENTRIES 100
@@ -11,6 +12,7 @@
 /* Keeps the first error, so that a payload is written without looking and checked once. */
 struct pen {
     struct buf *out;
+    uint8_t type; /* of the payload */
     enum rd_err err;
 };
 
@@ -106,9 +108,19 @@ static void put_entries(struct pen *pen, const struct elements *elements) {
 
 enum extent { ALL, GROUPS, GROUPS_WITHOUT_CLAIMABLE };
 
-static bool is_written(const struct stream_group *group, struct stream_id pending,
+static bool is_written(const struct stream_group *group, struct stream_pending pending,
                        enum extent extent) {
-    return extent != GROUPS_WITHOUT_CLAIMABLE || stream_find(group->elements, pending) == NULL;
+    return extent != GROUPS_WITHOUT_CLAIMABLE || pending.release != 0 ||
+           stream_find(group->elements, pending.id) == NULL;
+}
+
+static void put_released(struct pen *pen, const struct stream_group *group) {
+    uint32_t count;
+    const struct stream_pending *released = group_claimable(group, 0, &count);
+    put_count(pen, count);
+    for (uint32_t i = 0; i < count; i++) {
+        put_raw_id(pen, released[i].id);
+    }
 }
 
 static void put_consumers(struct pen *pen, const struct stream_group *group, enum extent extent) {
@@ -121,15 +133,18 @@ static void put_consumers(struct pen *pen, const struct stream_group *group, enu
         const struct stream_span own = consumer_index_find(&index, consumers[i].name, STREAM_NONE);
         put_string(pen, consumers[i].name);
         put_time(pen, consumers[i].seen_ms);
+        if (pen->type >= RDB_STREAM_7_2) {
+            put_time(pen, (uint64_t)consumers[i].active_ms);
+        }
         uint32_t written = 0;
         for (uint32_t k = own.first; k < own.end; k++) {
-            written += is_written(group, consumer_index_at(&index, k).id, extent);
+            written += is_written(group, consumer_index_at(&index, k), extent);
         }
         put_count(pen, written);
         for (uint32_t k = own.first; k < own.end; k++) {
-            const struct stream_id id = consumer_index_at(&index, k).id;
-            if (is_written(group, id, extent)) {
-                put_raw_id(pen, id);
+            const struct stream_pending pending = consumer_index_at(&index, k);
+            if (is_written(group, pending, extent)) {
+                put_raw_id(pen, pending.id);
             }
         }
     }
@@ -145,22 +160,101 @@ static void put_group(struct pen *pen, const struct stream_group *group, enum ex
     put_count(pen, (uint64_t)(behind ? GROUP_UNKNOWN : group->entries_read));
     uint32_t written = 0;
     for (uint32_t i = all.first; i < all.end; i++) {
-        written += is_written(group, group_pending_at(group, i).id, extent);
+        written += is_written(group, group_pending_at(group, i), extent);
     }
     put_count(pen, written);
     for (uint32_t i = all.first; i < all.end; i++) {
         const struct stream_pending pending = group_pending_at(group, i);
-        if (is_written(group, pending.id, extent)) {
+        if (is_written(group, pending, extent)) {
             put_raw_id(pen, pending.id);
             put_time(pen, pending.delivered_ms);
             put_count(pen, pending.deliveries);
         }
     }
     put_consumers(pen, group, extent);
+    if (pen->type >= RDB_STREAM_8_8) {
+        put_released(pen, group);
+    }
 }
 
-static enum rd_err put_stream(struct elements *elements, enum extent extent, struct buf *out) {
-    struct pen pen = {.out = out};
+/* ---- producers ------------------------------ */
+
+/* The index behind the records of the producer whose first one is at `first`. */
+static uint32_t producer_end(const struct stream_producers *producers, uint32_t first) {
+    const struct resp_slice name = producers_record_at(producers, first).producer;
+    const uint32_t end = producers_records_of(producers, name).end;
+    return end > first ? end : first + 1;
+}
+
+/* After a partition an iid may have two records, of which Redis takes only one. */
+static bool holds(const struct stream_producers *producers, uint32_t index) {
+    const struct idmp_record record = producers_record_at(producers, index);
+    struct idmp_record found = record;
+    return producers_find(producers, 0, &found) && stream_id_compare(found.id, record.id) == 0;
+}
+
+static void put_producer(struct pen *pen, const struct stream_producers *producers,
+                         struct stream_span records) {
+    uint32_t count = 0;
+    for (uint32_t i = records.first; i < records.end; i++) {
+        count += holds(producers, i);
+    }
+    put_string(pen, producers_record_at(producers, records.first).producer);
+    put_count(pen, count);
+    for (uint32_t i = records.first; i < records.end; i++) {
+        if (holds(producers, i)) {
+            const struct idmp_record record = producers_record_at(producers, i);
+            put_string(pen, record.iid);
+            put_id(pen, record.id);
+        }
+    }
+}
+
+static void put_producers(struct pen *pen, struct elements *elements) {
+    struct stream_producers producers;
+    (void)producers_open(elements, NULL, &producers);
+    const struct stream_span all = producers_records(&producers);
+    uint32_t count = 0;
+    for (uint32_t i = all.first; i < all.end; i = producer_end(&producers, i)) {
+        count++;
+    }
+    put_count(pen, producers.settings.duration_s);
+    put_count(pen, producers.settings.maxsize);
+    put_count(pen, count);
+    for (uint32_t i = all.first; i < all.end; i = producer_end(&producers, i)) {
+        put_producer(pen, &producers, (struct stream_span){i, producer_end(&producers, i)});
+    }
+    put_count(pen, producers.added);
+    put_count(pen, producers.duplicates);
+}
+
+/* ---- the payload ------------------------------ */
+
+uint8_t rdb_stream_type(struct elements *elements) {
+    const struct stream_state state = stream_state(elements);
+    struct stream_producers producers;
+    uint32_t count;
+    const struct stream_group *groups = group_list(elements, &state, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct consumer_index index;
+        consumer_index_open(&groups[i], &index);
+        if (index.released_count > 0) {
+            return RDB_STREAM_8_8;
+        }
+    }
+    return producers_open(elements, NULL, &producers) ? RDB_STREAM_8_6 : RDB_STREAM_7_0;
+}
+
+static unsigned version_of(uint8_t type) {
+    return type == RDB_STREAM_8_8   ? RDB_VERSION_8_8
+           : type == RDB_STREAM_8_6 ? RDB_VERSION_8_6
+                                    : RDB_VERSION_WRITTEN;
+}
+
+static enum rd_err dump(struct elements *elements, enum extent extent, struct buf *out) {
+    const size_t from = buf_len(out);
+    struct pen pen = {.out = out, .type = rdb_stream_type(elements)};
+    note(&pen, buf_append(out, &pen.type, 1));
     const struct stream_state state = stream_state(elements);
     uint32_t count;
     const struct stream_group *groups = group_list(elements, &state, &count);
@@ -180,20 +274,18 @@ static enum rd_err put_stream(struct elements *elements, enum extent extent, str
     for (uint32_t i = 0; i < count; i++) {
         put_group(&pen, &groups[i], extent);
     }
-    return elements_error(elements) != RD_OK ? elements_error(elements) : pen.err;
+    if (pen.type >= RDB_STREAM_8_6) {
+        put_producers(&pen, elements);
+    }
+    const enum rd_err err = elements_error(elements) != RD_OK ? elements_error(elements) : pen.err;
+    return err == RD_OK ? rdb_close_as(out, from, version_of(pen.type)) : err;
 }
 
-enum rd_err rdb_put_stream(struct elements *elements, struct buf *out) {
-    return put_stream(elements, ALL, out);
+enum rd_err rdb_dump_stream(struct elements *elements, struct buf *out) {
+    return dump(elements, ALL, out);
 }
 
 enum rd_err rdb_dump_stream_groups(struct elements *elements, bool with_claimable,
                                    struct buf *out) {
-    static const uint8_t type = RDB_STREAM_7_0;
-    size_t from = buf_len(out);
-    enum rd_err err = buf_append(out, &type, 1);
-    err = err == RD_OK
-              ? put_stream(elements, with_claimable ? GROUPS : GROUPS_WITHOUT_CLAIMABLE, out)
-              : err;
-    return err == RD_OK ? rdb_close(out, from) : err;
+    return dump(elements, with_claimable ? GROUPS : GROUPS_WITHOUT_CLAIMABLE, out);
 }

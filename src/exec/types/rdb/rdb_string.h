@@ -13,6 +13,8 @@
 
 #define RDB_VERSION_WRITTEN 10 /* Redis 7.0's: 7.0 and all later ones read it */
 #define RDB_VERSION_TIMED 12   /* Redis 7.4's, the first with hash fields that expire */
+#define RDB_VERSION_8_6 13     /* the first with the records of XADD ... IDMP */
+#define RDB_VERSION_8_8 14     /* the first with entries that XNACK has released */
 #define RDB_VERSION_VALKEY 80  /* Valkey 9's; before that it had Redis 7.2's */
 
 /* True for the versions of Redis up to 8.8, and of Valkey up to 9.1. */

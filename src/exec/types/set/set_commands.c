@@ -152,7 +152,7 @@ static const struct command rows[] = {
      .complexity = "O(N) where N is the number of members in all sets",
      .summary = "Stores what SDIFF replies; replies how many members that are.",
      .syntax = "destination key...", .value = value_set_join, .joint = VALUE_PLACES,
-     EVENTS(EVENT("sdiffstore", SET, IF_POSITIVE))},
+     EVENTS(OVERWRITES(IF_POSITIVE), EVENT("sdiffstore", SET, IF_POSITIVE))},
     {"sinter", ROUTE(KEYS_TOGETHER), -2, KEYS(1, -1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_SET, .group = "set", .since = "1.0.0",
      .complexity = "O(N) where N is the number of members in all sets",
@@ -168,7 +168,7 @@ static const struct command rows[] = {
      .since = "1.0.0", .complexity = "O(N) where N is the number of members in all sets",
      .summary = "Stores what SINTER replies; replies how many members that are.",
      .syntax = "destination key...", .value = value_set_join, .joint = VALUE_PLACES,
-     EVENTS(EVENT("sinterstore", SET, IF_POSITIVE))},
+     EVENTS(OVERWRITES(IF_POSITIVE), EVENT("sinterstore", SET, IF_POSITIVE))},
     {"sismember", ROUTE(READ), 3, KEYS(1, 1, 1, "RO"), .flags = READS | FAST,
      .acl = COMMAND_ACL_SET, .group = "set", .since = "1.0.0", .complexity = "O(1)",
      .summary = "Says whether a set has a member.", .syntax = "key member",
@@ -219,7 +219,7 @@ static const struct command rows[] = {
      .since = "1.0.0", .complexity = "O(N) where N is the number of members in all sets",
      .summary = "Stores what SUNION replies; replies how many members that are.",
      .syntax = "destination key...", .value = value_set_join, .joint = VALUE_PLACES,
-     EVENTS(EVENT("sunionstore", SET, IF_POSITIVE))},
+     EVENTS(OVERWRITES(IF_POSITIVE), EVENT("sunionstore", SET, IF_POSITIVE))},
 };
 
 const struct command_table set_rows = {.rows = rows, .count = COUNT(rows), .next = &geo_rows};

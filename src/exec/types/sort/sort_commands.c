@@ -437,7 +437,8 @@ static const struct command rows[] = {
          "Replies the elements of a list, set or sorted set in order, or stores them as a list.",
      .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern]... [order: ASC|DESC] [ALPHA] "
                "[STORE destination]",
-     .value = value_sort, .joint = VALUE_PLACES, EVENTS(EVENT("sortstore", LIST, IF_POSITIVE))},
+     .value = value_sort, .joint = VALUE_PLACES,
+     EVENTS(OVERWRITES(IF_POSITIVE), EVENT("sortstore", LIST, IF_POSITIVE))},
     {"sort_ro", ROUTE(SORT), -2, KEYS(1, 1, 1, "RO access"), .flags = READS | COMMAND_WHOLE,
      .acl = COMMAND_ACL_SET | COMMAND_ACL_SORTED_SET | COMMAND_ACL_LIST | COMMAND_ACL_DANGEROUS,
      .group = "generic", .since = "7.0.0",

@@ -4,6 +4,7 @@
 
 #include "exec/types/collections.h"
 #include "exec/types/row_words.h"
+#include "exec/types/stream/stream_idmp.h"
 #include "exec/types/stream/stream_text.h"
 #include "exec/types/zset/zset_commands.h"
 #include "replication/values/stream/stream_references.h"
@@ -42,6 +43,7 @@ struct addition {
     bool any_id, any_seq;
     struct stream_id id;
     size_t fields_at;
+    struct idmp_call idmp;
 };
 
 /* ---- arguments ------------------------------ */
@@ -120,13 +122,17 @@ static bool check_limit(struct value_op *op, const struct trim *trim) {
 static bool parse_new_id(struct value_op *op, size_t at, struct addition *out) {
     out->any_id = value_arg_is(op, at, "*");
     out->fields_at = at + 1;
-    return out->any_id || stream_arg_id(op, at, &out->id, &out->any_seq);
+    if (!out->any_id && stream_arg_id(op, at, &out->id, &out->any_seq) && out->idmp.is_given) {
+        value_error(op, "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
+    }
+    return !op->replied;
 }
 
 static bool parse_addition(struct value_op *op, struct addition *out) {
     bool named = false;
     for (size_t i = 2; i < op->argc && !named; i++) {
         int taken = parse_trim(op, &i, &out->trim);
+        taken = taken != 0 ? taken : stream_idmp_parse(op, &i, &out->idmp);
         if (taken < 0) {
             return false;
         }
@@ -300,9 +306,15 @@ static void value_xadd(struct value_op *op) {
         resp_write_null(&op->w);
         return;
     }
+    if (addition.idmp.is_given && stream_idmp_replies(op, addition.fields_at, &addition.idmp)) {
+        return;
+    }
     struct stream_state state = stream_state(op->elements);
     if (!choose_id(op, state.last, &addition)) {
         return;
+    }
+    if (addition.idmp.is_given) {
+        stream_idmp_remember(op, &addition.idmp, addition.id);
     }
     stream_add(op->elements, &state, addition.id, op->argv + addition.fields_at,
                op->argc - addition.fields_at);
@@ -510,8 +522,8 @@ static const struct command group_subcommands[] = {
     {"xgroup|create", ROUTE(CHANGE), -5, KEYS(2, 2, 1, "RW insert"), .flags = WRITE | OOM, STREAMS,
      .since = "5.0.0", .complexity = "O(1)",
      .summary = "Creates a consumer group that delivers the entries after an id.",
-     .syntax = "key group id [MKSTREAM] [ENTRIESREAD entries-read]", .value = value_xgroup_create,
-     EVENTS(EVENT("xgroup-create", STREAM, IF_POSITIVE))},
+     .syntax = "key group <id-selector: id|$> [MKSTREAM] [ENTRIESREAD entries-read]",
+     .value = value_xgroup_create, EVENTS(EVENT("xgroup-create", STREAM, IF_POSITIVE))},
     {"xgroup|createconsumer", ROUTE(CHANGE), 5, KEYS(2, 2, 1, "RW insert"), .flags = WRITE | OOM,
      STREAMS, .since = "6.2.0", .complexity = "O(1)", .summary = "Adds a consumer to a group.",
      .syntax = "key group consumer", .value = value_xgroup_createconsumer,
@@ -530,8 +542,8 @@ static const struct command group_subcommands[] = {
     {"xgroup|setid", ROUTE(CHANGE), -5, KEYS(2, 2, 1, "RW update"), .flags = WRITE, STREAMS,
      .since = "5.0.0", .complexity = "O(1)",
      .summary = "Has a consumer group go on with the entries after an id.",
-     .syntax = "key group id [ENTRIESREAD entries-read]", .value = value_xgroup_setid,
-     EVENTS(EVENT("xgroup-setid", STREAM, IF_POSITIVE))},
+     .syntax = "key group <id-selector: id|$> [ENTRIESREAD entries-read]",
+     .value = value_xgroup_setid, EVENTS(EVENT("xgroup-setid", STREAM, IF_POSITIVE))},
 };
 
 static const struct command info_subcommands[] = {
@@ -561,19 +573,24 @@ static const struct command rows[] = {
      .summary = "Acknowledges entries and removes them from the stream.",
      .syntax = "key group " REFERENCES " <ids: IDS numids id...>", .value = value_xdelex,
      EVENTS(EVENT("xdel", STREAM, IF_SHRANK))},
-    {"xadd", ROUTE(CHANGE), -5, KEYS(1, 1, 1, "RW update"), .flags = WRITE | OOM | FAST, STREAMS,
-     .since = "5.0.0", .complexity = "O(log(N)) where N is the length of the stream",
+    {"xadd", ROUTE(CHANGE), -5, KEYS(1, 1, 1, "RW update"), .flags = WRITE | OOM | FAST | EXTENDED,
+     STREAMS, .since = "5.0.0", .complexity = "O(log(N)) where N is the length of the stream",
      .summary = "Adds an entry to a stream, and may trim it; replies the entry's id.",
-     .syntax = "key [NOMKSTREAM] " REFERENCES " [trim: <strategy: MAXLEN|MINID> [operator: =|~] "
+     .syntax = "key [NOMKSTREAM] " REFERENCES " [idmp: IDMPAUTO pid|IDMP pid iid] "
+               "[trim: <strategy: MAXLEN|MINID> [operator: =|~] "
                "threshold [LIMIT count]] <id-selector: *|id> <data: field value>...",
      .tips = "nondeterministic_output", .value = value_xadd,
-     EVENTS(EVENT("xadd", STREAM, IF_ANSWERED), EVENT("xtrim", STREAM, IF_TRIMMED))},
+     EVENTS(EVENT("xadd", STREAM, IF_ADDED), EVENT("xtrim", STREAM, IF_TRIMMED))},
     {"xautoclaim", ROUTE(CHANGE), -6, KEYS(1, 1, 1, "RW delete"), .flags = WRITE | FAST, STREAMS,
      .since = "6.2.0", .complexity = "O(N) where N is the count",
      .summary = "Gives a consumer the pending entries that have been idle for too long.",
      .syntax = "key group consumer min-idle-time start [COUNT count] [JUSTID]",
      .tips = "nondeterministic_output", .value = value_xautoclaim,
      EVENTS(EVENT("xgroup-createconsumer", STREAM, IF_JOINED))},
+    {"xcfgset", ROUTE(CHANGE), -2, KEYS(1, 1, 1, "RW update"), .flags = WRITE | FAST | EXTENDED,
+     STREAMS, .since = "8.6.0", .complexity = "O(log(N)) where N is the length of the stream",
+     .summary = "Sets how long and how many ids of XADD ... IDMP a stream remembers.",
+     .syntax = "key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]", .value = value_xcfgset},
     {"xclaim", ROUTE(CHANGE), -6, KEYS(1, 1, 1, "RW update"), .flags = WRITE | FAST, STREAMS,
      .since = "5.0.0", .complexity = "O(N) where N is the number of ids given",
      .summary = "Gives pending entries to another consumer.",
@@ -593,11 +610,22 @@ static const struct command rows[] = {
     {"xgroup", NULL, -2, .group = "stream", .since = "5.0.0",
      .complexity = "Depends on subcommand.",
      .summary = "Holds the commands that manage consumer groups.", SUBCOMMANDS(group_subcommands)},
+    {"xidmprecord", ROUTE(CHANGE), 5, KEYS(1, 1, 1, "RW update"),
+     .flags = WRITE | OOM | FAST | EXTENDED, STREAMS, .since = "8.6.2",
+     .complexity = "O(log(N)) where N is the length of the stream",
+     .summary = "Has a stream remember an entry as if XADD ... IDMP had added it.",
+     .syntax = "key pid iid stream-id", .value = value_xidmprecord},
     {"xinfo", NULL, -2, .group = "stream", .since = "5.0.0", .complexity = "Depends on subcommand.",
      .summary = "Holds the commands that describe streams.", SUBCOMMANDS(info_subcommands)},
     {"xlen", ROUTE(READ), 2, KEYS(1, 1, 1, "RO"), .flags = READS | FAST, STREAMS, .since = "5.0.0",
      .complexity = "O(1)", .summary = "Counts the entries of a stream.", .syntax = "key",
      .value = value_xlen},
+    {"xnack", ROUTE(CHANGE), -7, KEYS(1, 1, 1, "RW update"), .flags = WRITE | FAST | EXTENDED,
+     STREAMS, .since = "8.8.0", .complexity = "O(N) where N is the number of ids given",
+     .summary = "Gives pending entries back to their group, so that they can be claimed at once.",
+     .syntax = "key group <mode: SILENT|FAIL|FATAL> <ids: IDS numids id...> [RETRYCOUNT count] "
+               "[FORCE]",
+     .value = value_xnack},
     {"xpending", ROUTE(READ), -3, KEYS(1, 1, 1, "RO access"), .flags = READS, STREAMS,
      .since = "5.0.0", .complexity = "O(N) where N is the number of entries or consumers replied",
      .summary = "Shows the entries that a group has delivered and that are not acknowledged.",
@@ -614,13 +642,13 @@ static const struct command rows[] = {
                 "some.",
      .syntax = "[COUNT count] [BLOCK milliseconds] <streams: STREAMS key... id...>",
      .value = value_xread, .joint = VALUE_PLACES},
-    {"xreadgroup", ROUTE(XREAD), -7,
-     .flags = WRITE | COMMAND_BLOCKING | COMMAND_STREAMS | COMMAND_WHOLE, .key_flags = "RO access",
-     STREAMS, .since = "5.0.0", .complexity = "O(N) where N is the number of entries replied",
+    {"xreadgroup", ROUTE(XREAD), -7, .flags = WAITS | COMMAND_STREAMS | EXTENDED,
+     .key_flags = "RO access", STREAMS, .since = "5.0.0",
+     .complexity = "O(N) where N is the number of entries replied; with CLAIM, of those pending",
      .summary = "Delivers entries that no other consumer of the group has got, or its own pending "
                 "ones again. With BLOCK it waits for some.",
-     .syntax = "<group-block: GROUP group consumer> [COUNT count] [BLOCK milliseconds] [NOACK] "
-               "<streams: STREAMS key... id...>",
+     .syntax = "<group-block: GROUP group consumer> [COUNT count] [BLOCK milliseconds] "
+               "[CLAIM min-idle-time] [NOACK] <streams: STREAMS key... id...>",
      .value = value_xreadgroup, .joint = VALUE_PLACES,
      EVENTS(EVENT("xgroup-createconsumer", STREAM, IF_JOINED, .key = EACH_KEY))},
     {"xrevrange", ROUTE(READ), -4, KEYS(1, 1, 1, "RO access"), .flags = READS, STREAMS,

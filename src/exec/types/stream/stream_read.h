@@ -7,7 +7,10 @@
 /* An option of XREADGROUP that Redis does not have: the reply names the streams that have entries
  * for the consumer, with empty lists, and nothing changes. A consumer that waits asks with it, so
  * that a lost answer cannot hide a delivery. With the same option XINFO STREAM replies only the
- * last id, which is what "$" stands for. */
+ * last id, which is what "$" stands for.
+ *
+ * With CLAIM, if there are no entries yet but pending ones will have been idle for long enough
+ * some time, the reply is a number: in how many milliseconds that is. */
 #define STREAM_READ_PEEK "peek"
 
 struct stream_read {
@@ -18,6 +21,8 @@ struct stream_read {
     size_t streams;
     size_t group_at; /* XREADGROUP: the index of the group, which the consumer follows; else 0 */
     bool no_ack, peeks;
+    bool claims;
+    int64_t claim_idle_ms; /* if it does: entries that have been idle for so long */
 };
 
 /* Parses them. On failure writes the error and returns false. */

@@ -161,8 +161,8 @@ enum rd_err stream_write_fields(struct resp_writer *w, struct resp_slice value) 
     return RD_OK;
 }
 
-void stream_write_entry(struct value_op *op, struct stream_id id, const struct element *entry) {
-    resp_write_array(&op->w, 2);
+static void write_id_and_fields(struct value_op *op, struct stream_id id,
+                                const struct element *entry) {
     stream_write_id(&op->w, id);
     if (entry != NULL && stream_write_fields(&op->w, entry->value) == RD_OK) {
         return;
@@ -171,6 +171,19 @@ void stream_write_entry(struct value_op *op, struct stream_id id, const struct e
     if (entry != NULL && op->err == RD_OK) {
         op->err = RD_ECORRUPT;
     }
+}
+
+void stream_write_entry(struct value_op *op, struct stream_id id, const struct element *entry) {
+    resp_write_array(&op->w, 2);
+    write_id_and_fields(op, id, entry);
+}
+
+void stream_write_claimed(struct value_op *op, struct stream_id id, const struct element *entry,
+                          int64_t idle_ms, uint64_t deliveries) {
+    resp_write_array(&op->w, 4);
+    write_id_and_fields(op, id, entry);
+    resp_write_int(&op->w, idle_ms);
+    resp_write_int(&op->w, (int64_t)deliveries);
 }
 
 void stream_write_entries(struct value_op *op, const struct elements *elements, uint32_t first,

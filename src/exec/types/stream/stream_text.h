@@ -64,10 +64,20 @@ enum rd_err stream_write_fields(struct resp_writer *w, struct resp_slice value);
  * op->err. */
 void stream_write_entry(struct value_op *op, struct stream_id id, const struct element *entry);
 
+/* The same for XREADGROUP ... CLAIM: with how long the entry had been idle, and how often it had
+ * been delivered. */
+void stream_write_claimed(struct value_op *op, struct stream_id id, const struct element *entry,
+                          int64_t idle_ms, uint64_t deliveries);
+
 /* Writes `count` entries from index `first` on, or, `back`, from there to the front, as an array.
  */
 void stream_write_entries(struct value_op *op, const struct elements *elements, uint32_t first,
                           uint32_t count, bool back);
+
+/* The number of deliveries after one more. It stops at the greatest that a reply can show. */
+static inline uint64_t stream_count_delivery(uint64_t deliveries) {
+    return deliveries + (deliveries < INT64_MAX);
+}
 
 /* The milliseconds since `then_ms`; 0 if that was on a clock that is ahead. */
 int64_t stream_idle_ms(const struct value_op *op, uint64_t then_ms);

@@ -1,7 +1,11 @@
-/* XINFO STREAM, XINFO GROUPS, XINFO CONSUMERS. */
+/* XINFO STREAM, XINFO GROUPS, XINFO CONSUMERS.
+ *
+ * The fields about IDMP and XNACK are shown only once a stream or group has used these: some
+ * clients fail on a field that they do not know. */
 #include "exec/types/stream/stream_commands.h"
 #include "exec/types/stream/stream_read.h"
 #include "exec/types/stream/stream_text.h"
+#include "replication/values/stream/stream_producers.h"
 
 #define NODE_ENTRIES 100 /* that Redis keeps together, without other settings */
 #define SHOWN_ENTRIES 10 /* XINFO STREAM FULL */
@@ -93,6 +97,11 @@ static void write_pending(struct value_op *op, const struct stream_group *group,
                           const struct consumer_index *own, struct stream_span span, int64_t most) {
     const uint32_t count = span.end - span.first, shown = most < count ? (uint32_t)most : count;
     write_number(op, "pel-count", count);
+    if (own == NULL && group->releases > 0) {
+        struct consumer_index index;
+        consumer_index_open(group, &index);
+        write_number(op, "nacked-count", index.released_count);
+    }
     resp_write_text(&op->w, "pending");
     resp_write_array(&op->w, shown);
     for (uint32_t i = span.first; i < span.first + shown; i++) {
@@ -113,7 +122,7 @@ static void write_full_group(struct value_op *op, const struct stream_group *gro
     struct consumer_index index;
     consumer_index_open(group, &index);
     const struct stream_consumer *consumers = consumer_index_list(&index, &count);
-    resp_write_map(&op->w, 7);
+    resp_write_map(&op->w, group->releases > 0 ? 8 : 7);
     write_name(op, group->name);
     write_cursor(op, group);
     write_pending(op, group, NULL, group_pending_from(group, STREAM_NONE), most);
@@ -139,6 +148,19 @@ static void write_end(struct value_op *op, const char *name, uint32_t index) {
     } else {
         stream_write_entry(op, stream_id_at(op->elements, index), elements_at(op->elements, index));
     }
+}
+
+#define PRODUCER_FIELDS 6
+
+static void write_producers(struct value_op *op, const struct stream_producers *producers) {
+    uint64_t producer_count;
+    const uint64_t record_count = producers_count(producers, op->now_ms, &producer_count);
+    write_number(op, "idmp-duration", producers->settings.duration_s);
+    write_number(op, "idmp-maxsize", producers->settings.maxsize);
+    write_number(op, "pids-tracked", (int64_t)producer_count);
+    write_number(op, "iids-tracked", (int64_t)record_count);
+    write_number(op, "iids-added", (int64_t)producers->added);
+    write_number(op, "iids-duplicates", (int64_t)producers->duplicates);
 }
 
 /* Parses [FULL [COUNT count]] into how many entries are shown; 0 without FULL. */
@@ -169,7 +191,9 @@ void value_xinfo_stream(struct value_op *op) {
     const struct stream_group *groups = group_list(op->elements, &state, &count);
     uint32_t length = stream_length(op->elements), first = stream_first(op->elements);
     uint32_t nodes = (length + NODE_ENTRIES - 1) / NODE_ENTRIES;
-    resp_write_map(&op->w, most > 0 ? 9 : 10);
+    struct stream_producers producers;
+    const bool has_producers = producers_open(op->elements, NULL, &producers);
+    resp_write_map(&op->w, (most > 0 ? 9U : 10U) + (has_producers ? PRODUCER_FIELDS : 0));
     write_number(op, "length", length);
     write_number(op, "radix-tree-keys", nodes);
     write_number(op, "radix-tree-nodes", nodes + 1);
@@ -177,6 +201,9 @@ void value_xinfo_stream(struct value_op *op) {
     write_id(op, "max-deleted-entry-id", state.deleted);
     write_number(op, "entries-added", (int64_t)state.added);
     write_id(op, "recorded-first-entry-id", stream_oldest(op->elements));
+    if (has_producers) {
+        write_producers(op, &producers);
+    }
     if (most == 0) {
         write_number(op, "groups", count);
         write_end(op, "first-entry", first);

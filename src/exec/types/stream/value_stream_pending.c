@@ -91,11 +91,11 @@ static void write_filtered(struct value_op *op, const struct stream_group *group
          i++) {
         const struct stream_pending pending =
             filter->consumer != NULL ? consumer_index_at(&index, i) : group_pending_at(group, i);
-        int64_t idle_ms = stream_idle_ms(op, pending.delivered_ms);
+        int64_t idle_ms = pending.release != 0 ? -1 : stream_idle_ms(op, pending.delivered_ms);
         if (stream_id_compare(pending.id, filter->high) > 0) {
             break;
         }
-        if (idle_ms < filter->idle_ms) {
+        if (pending.release == 0 && idle_ms < filter->idle_ms) {
             continue;
         }
         resp_write_array(&op->w, 4);
@@ -142,15 +142,17 @@ static void begin_claim(const struct value_op *op, struct claim *claim) {
 
 static bool is_idle(const struct value_op *op, const struct claim *claim,
                     const struct stream_pending *pending) {
-    return stream_idle_ms(op, pending->delivered_ms) >= claim->idle_ms;
+    return pending->release != 0 || stream_idle_ms(op, pending->delivered_ms) >= claim->idle_ms;
 }
 
 /* Gives a pending entry to the consumer. */
 static void take(const struct value_op *op, struct claim *claim, struct stream_pending *pending) {
     pending->consumer = claim->consumer.name;
     pending->delivered_ms = (uint64_t)claim->delivered_ms;
+    pending->release = 0;
     pending->deliveries = claim->deliveries >= 0 ? (uint64_t)claim->deliveries
-                                                 : pending->deliveries + !claim->only_ids;
+                          : claim->only_ids      ? pending->deliveries
+                                                 : stream_count_delivery(pending->deliveries);
     group_put_pending(&claim->group, pending);
     claim->consumer.active_ms = (int64_t)op->now_ms;
 }

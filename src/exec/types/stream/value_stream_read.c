@@ -97,7 +97,21 @@ static bool reads_for_group(const struct value_op *op) {
     return strcmp(op->name, "xreadgroup") == 0;
 }
 
-/* The options that only XREADGROUP has. */
+static bool parse_claim(struct value_op *op, size_t index, struct stream_read *out) {
+    op->level = VALUE_LEVEL_EXTENDED;
+    out->claims = true;
+    if (!reads_for_group(op)) {
+        value_error(op, "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD "
+                        "instead.");
+    } else if (value_arg_i64(op, index, "ERR min-idle-time is not an integer or out of range",
+                             &out->claim_idle_ms) &&
+               out->claim_idle_ms < 0) {
+        value_error(op, "ERR min-idle-time must be a positive integer");
+    }
+    return !op->replied;
+}
+
+/* The other options that only XREADGROUP has. */
 static bool parse_group_option(struct value_op *op, size_t *at, struct stream_read *out) {
     bool group = *at + 2 < op->argc && value_arg_is(op, *at, "group");
     bool no_ack = value_arg_is(op, *at, "noack");
@@ -132,6 +146,9 @@ static bool parse_option(struct value_op *op, size_t *at, struct stream_read *ou
         }
         out->count = out->count < 0 ? 0 : out->count;
         return true;
+    }
+    if (more && value_arg_is(op, *at, "claim")) {
+        return parse_claim(op, ++*at, out);
     }
     if (more && value_arg_is(op, *at, "streams")) {
         out->keys_at = *at + 1;
@@ -257,6 +274,13 @@ struct reader {
     struct stream_state state;
     struct stream_group group;
     struct stream_consumer consumer;
+    uint64_t wait_ms; /* CLAIM, PEEK: until the next entry of any stream can be claimed; 0: never */
+};
+
+/* Pending entries that CLAIM may take, in that order. The stream has the first one. */
+struct claimable {
+    const struct stream_pending *next;
+    uint32_t count;
 };
 
 /* Reads the group of stream `i`; or writes the error. */
@@ -283,19 +307,83 @@ static bool open_reader(struct value_op *op, size_t i, struct reader *reader) {
     return false;
 }
 
-/* Delivers the entries that are due, of which `id` is the first. */
-static void deliver(struct value_op *op, struct reader *reader, struct stream_id id) {
+/* Passes over those that have been deleted: as in Redis they stay pending. False: none is left. */
+static bool skip_deleted(const struct reader *reader, struct claimable *claimable) {
+    while (claimable->count > 0 &&
+           stream_find(reader->group.elements, claimable->next->id) == NULL) {
+        claimable->next++;
+        claimable->count--;
+    }
+    return claimable->count > 0;
+}
+
+/* Notes when the first pending entry that is not idle enough yet will be. */
+static void note_wait(const struct value_op *op, struct reader *reader) {
+    const struct stream_span all = group_pending_from(&reader->group, STREAM_NONE);
+    for (uint32_t i = all.first; i < all.end && elements_error(reader->group.elements) == RD_OK;
+         i++) {
+        const struct stream_pending pending = group_pending_at(&reader->group, i);
+        const int64_t left_ms =
+            reader->read->claim_idle_ms - stream_idle_ms(op, pending.delivered_ms);
+        if (pending.release == 0 && left_ms > 0 &&
+            (reader->wait_ms == 0 || (uint64_t)left_ms < reader->wait_ms)) {
+            reader->wait_ms = (uint64_t)left_ms;
+        }
+    }
+}
+
+static struct claimable find_claimable(const struct value_op *op, struct reader *reader) {
+    const uint64_t idle_ms = (uint64_t)reader->read->claim_idle_ms;
+    struct claimable claimable = {0};
+    if (!reader->read->claims || idle_ms > op->now_ms) { /* even a released entry is younger */
+        return claimable;
+    }
+    /* Another owner's clock may have been ahead: such entries have been idle for 0 ms. */
+    const uint64_t before_ms = idle_ms == 0 ? UINT64_MAX : op->now_ms - idle_ms + 1;
+    claimable.next = group_claimable(&reader->group, before_ms, &claimable.count);
+    if (!skip_deleted(reader, &claimable) && reader->read->peeks) {
+        note_wait(op, reader);
+    }
+    return claimable;
+}
+
+static void give_to_consumer(const struct value_op *op, struct reader *reader, struct stream_id id,
+                             uint64_t deliveries) {
+    const struct stream_pending pending = {.id = id,
+                                           .consumer = reader->consumer.name,
+                                           .delivered_ms = op->now_ms,
+                                           .deliveries = deliveries};
+    group_put_pending(&reader->group, &pending);
+    reader->consumer.active_ms = (int64_t)op->now_ms;
+}
+
+/* Delivers the entries that can be claimed, and then those that are due. `due`: the first of
+ * these; NULL: there is none. */
+static void deliver(struct value_op *op, struct reader *reader, struct claimable claimable,
+                    const struct stream_id *due) {
     struct stream_group *group = &reader->group;
-    int64_t count = 0;
+    int64_t left = reader->read->count > 0 ? reader->read->count : INT64_MAX;
+    for (; left > 0 && skip_deleted(reader, &claimable); left--, claimable.count--) {
+        const struct stream_pending *old = claimable.next++;
+        stream_write_claimed(op, old->id, stream_find(group->elements, old->id),
+                             stream_idle_ms(op, old->delivered_ms), old->deliveries);
+        give_to_consumer(op, reader, old->id, stream_count_delivery(old->deliveries));
+    }
+    if (due == NULL || left == 0) {
+        return;
+    }
+    struct stream_id id = *due;
     do {
-        stream_write_entry(op, id, stream_find(group->elements, id));
+        if (reader->read->claims) {
+            stream_write_claimed(op, id, stream_find(group->elements, id), 0, 0);
+        } else {
+            stream_write_entry(op, id, stream_find(group->elements, id));
+        }
         group_advance(group, id);
         if (!reader->read->no_ack) {
-            const struct stream_pending pending = {id, reader->consumer.name, op->now_ms, 1};
-            group_put_pending(group, &pending);
-            reader->consumer.active_ms = (int64_t)op->now_ms;
+            give_to_consumer(op, reader, id, 1);
         }
-    } while (++count != reader->read->count && group_next_due(group, id, &id));
+    } while (--left > 0 && group_next_due(group, id, &id));
 }
 
 /* Delivers the consumer's pending entries above `after` once more. */
@@ -319,7 +407,7 @@ static void deliver_again(struct value_op *op, const struct reader *reader,
         stream_write_entry(op, pending.id, entry);
         if (entry != NULL) {
             pending.delivered_ms = op->now_ms;
-            pending.deliveries++;
+            pending.deliveries = stream_count_delivery(pending.deliveries);
             group_put_pending(group, &pending);
         }
         left--;
@@ -331,13 +419,15 @@ static void read_one(struct value_op *op, size_t i, struct reader *reader, struc
     struct resp_deferred entries;
     struct stream_id id;
     bool again = stream_id_parse(op->argv[read->keys_at + read->streams + i], 0, &id, NULL);
-    if (again || group_next_due(&reader->group, STREAM_NONE, &id)) {
+    const bool has_due = !again && group_next_due(&reader->group, STREAM_NONE, &id);
+    const struct claimable claimable = again ? (struct claimable){0} : find_claimable(op, reader);
+    if (again || has_due || claimable.count > 0) {
         show_stream(op, shown, op->argv[read->keys_at + i]);
         resp_write_open(&op->w, &entries);
         if (!read->peeks && again) {
             deliver_again(op, reader, id);
         } else if (!read->peeks) {
-            deliver(op, reader, id);
+            deliver(op, reader, claimable, has_due ? &id : NULL);
         }
         resp_write_close_array(&op->w, &entries);
     }
@@ -367,5 +457,9 @@ void value_xreadgroup(struct value_op *op) {
         }
         read_one(op, i, &reader, &shown);
     }
-    end_shown(op, &shown);
+    if (!shown.any && reader.wait_ms != 0) {
+        resp_write_int(&op->w, (int64_t)reader.wait_ms);
+    } else {
+        end_shown(op, &shown);
+    }
 }

@@ -1,7 +1,9 @@
-/* Strings: GET, APPEND, GETRANGE, SUBSTR, SETRANGE, and SET in all its forms. */
+/* Strings: GET, APPEND, GETRANGE, SUBSTR, SETRANGE, and SET in all its forms, MSETEX too. */
 #include <string.h>
 #include <strings.h>
 
+#include "exec/types/collections.h"
+#include "exec/types/string/condition.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/values.h"
 
@@ -88,7 +90,11 @@ struct set_options {
     bool nx, xx, get, keepttl, persist;
     size_t time_at; /* index of the time; 0: none */
     bool seconds, relative;
+    struct condition condition;
 };
+
+/* Each has options of its own. */
+enum set_command { OF_SET, OF_MSETEX, OF_GETEX };
 
 /* Takes one of EX, PX, EXAT, PXAT with its time at `*i`. */
 static bool take_time(const struct value_op *op, size_t *i, struct set_options *options) {
@@ -112,20 +118,35 @@ static bool take_time(const struct value_op *op, size_t *i, struct set_options *
     return false;
 }
 
-/* Parses the options from argument `first` on. SET knows more of them than GETEX. */
-static bool parse(struct value_op *op, size_t first, bool is_set, struct set_options *options) {
+/* Takes a condition with its operand at `*i`. As in Redis, NX and XX may only come behind it. */
+static bool take_condition(struct value_op *op, size_t *i, struct set_options *options) {
+    const enum condition_test test = condition_named(op, *i);
+    if (test == CONDITION_NONE || *i + 1 == op->argc || options->nx || options->xx ||
+        (options->condition.test != CONDITION_NONE && options->condition.test != test)) {
+        return false;
+    }
+    op->level = VALUE_LEVEL_EXTENDED;
+    options->condition = (struct condition){test, op->argv[++*i]};
+    return true;
+}
+
+/* Parses the options from argument `first` on. */
+static bool parse(struct value_op *op, size_t first, enum set_command command,
+                  struct set_options *options) {
+    const bool sets = command != OF_GETEX;
     for (size_t i = first; i < op->argc; i++) {
-        if (is_set && value_arg_is(op, i, "nx") && !options->xx) {
+        if (sets && value_arg_is(op, i, "nx") && !options->xx) {
             options->nx = true;
-        } else if (is_set && value_arg_is(op, i, "xx") && !options->nx) {
+        } else if (sets && value_arg_is(op, i, "xx") && !options->nx) {
             options->xx = true;
-        } else if (is_set && value_arg_is(op, i, "get")) {
+        } else if (command == OF_SET && value_arg_is(op, i, "get")) {
             options->get = true;
-        } else if (is_set && value_arg_is(op, i, "keepttl") && options->time_at == 0) {
+        } else if (sets && value_arg_is(op, i, "keepttl") && options->time_at == 0) {
             options->keepttl = true;
-        } else if (!is_set && value_arg_is(op, i, "persist") && options->time_at == 0) {
+        } else if (!sets && value_arg_is(op, i, "persist") && options->time_at == 0) {
             options->persist = true;
-        } else if (!take_time(op, &i, options)) {
+        } else if (!take_time(op, &i, options) &&
+                   (command != OF_SET || !take_condition(op, &i, options))) {
             value_error(op, "ERR syntax error");
             return false;
         }
@@ -134,7 +155,8 @@ static bool parse(struct value_op *op, size_t first, bool is_set, struct set_opt
 }
 
 bool value_set_reads(const struct resp_slice *argv, size_t argc) {
-    static const char *const words[] = {"nx", "xx", "get", "keepttl"};
+    static const char *const words[] = {"nx",   "xx",   "get",   "keepttl",
+                                        "ifeq", "ifne", "ifdeq", "ifdne"};
     for (size_t i = 3; i < argc; i++) {
         for (size_t k = 0; k < sizeof words / sizeof *words; k++) {
             if (argv[i].len == strlen(words[k]) &&
@@ -149,17 +171,22 @@ bool value_set_reads(const struct resp_slice *argv, size_t argc) {
 void value_set_options(struct value_op *op) {
     struct set_options options = {0};
     int64_t expires_ms = 0;
-    if (!parse(op, 3, true, &options) ||
+    if (!parse(op, 3, OF_SET, &options) ||
         (options.time_at != 0 &&
          !value_time(op, options.time_at, options.seconds, options.relative, &expires_ms)) ||
         value_checked(op)) {
         return;
     }
-    if (options.get && value_collects(op->elements)) {
+    const bool compares = options.condition.test != CONDITION_NONE && !options.nx;
+    if ((options.get || compares) && value_collects(op->elements)) {
         value_wrong_type(op);
         return;
     }
-    bool sets = !(options.nx && value_is_there(op)) && !(options.xx && !value_is_there(op));
+    const bool sets = !(options.nx && value_is_there(op)) && !(options.xx && !value_is_there(op)) &&
+                      condition_holds(op, &options.condition);
+    if (op->replied) {
+        return;
+    }
     if (options.get) {
         reply_value(op);
     } else if (sets) {
@@ -171,6 +198,50 @@ void value_set_options(struct value_op *op) {
         value_set_bytes(op, op->argv[2].data, op->argv[2].len);
         op->next_expires_ms = options.keepttl ? op->expires_ms : (uint64_t)expires_ms;
     }
+}
+
+bool value_parse_msetex(struct value_op *op, struct msetex *out) {
+    struct set_options options = {0};
+    int64_t count, expires_ms = 0;
+    op->level = VALUE_LEVEL_EXTENDED;
+    if (!collection_arg_range(op, 1, 1, INT32_MAX, "ERR invalid numkeys value", &count)) {
+        return false;
+    }
+    if ((size_t)count > (op->argc - 2) / 2) {
+        value_error(op, "ERR wrong number of key-value pairs");
+        return false;
+    }
+    if (!parse(op, 2 + 2 * (size_t)count, OF_MSETEX, &options) ||
+        (options.time_at != 0 &&
+         !value_time(op, options.time_at, options.seconds, options.relative, &expires_ms))) {
+        return false;
+    }
+    *out = (struct msetex){options.nx, options.xx, options.keepttl, (uint64_t)expires_ms};
+    return true;
+}
+
+void value_msetex(struct value_op *op) {
+    struct msetex how;
+    bool sets = true;
+    if (!value_parse_msetex(op, &how) || value_checked(op)) {
+        return;
+    }
+    for (size_t i = 0; i < op->place_count; i++) {
+        const bool is_there =
+            op->places[i]->value != NULL || value_collects(op->places[i]->elements);
+        sets = sets && !(is_there ? how.nx : how.xx);
+    }
+    for (size_t i = 0; i < op->place_count && sets; i++) {
+        struct rmw_update update = {.change = RMW_SET,
+                                    .expires_ms =
+                                        how.keepttl ? op->places[i]->expires_ms : how.expires_ms};
+        op->err = blob_new(op->argv[3 + 2 * i].data, op->argv[3 + 2 * i].len, &update.value);
+        if (op->err != RD_OK) {
+            return;
+        }
+        rmw_place_change(op->places[i], &update, op->now_ms);
+    }
+    resp_write_int(&op->w, sets);
 }
 
 void value_setnx(struct value_op *op) {
@@ -204,7 +275,7 @@ void value_getdel(struct value_op *op) {
 void value_getex(struct value_op *op) {
     struct set_options options = {0};
     int64_t expires_ms = 0;
-    if (!parse(op, 2, false, &options) || value_checked(op)) {
+    if (!parse(op, 2, OF_GETEX, &options) || value_checked(op)) {
         return;
     }
     if (op->value != NULL && options.time_at != 0 &&

@@ -14,7 +14,7 @@
 #include "replication/collection/score.h"
 #include "replication/values/ring/database.h"
 
-enum aggregate { SUM, MIN, MAX };
+enum aggregate { SUM, MIN, MAX, COUNT /* a sum, in which each score is 1 */ };
 
 struct source {
     size_t number;  /* among the sources, as the command names them */
@@ -50,11 +50,12 @@ static bool parse_weights(struct value_op *op, size_t first, size_t count, struc
     return true;
 }
 
-static bool parse_aggregate(const struct value_op *op, size_t index, enum aggregate *out) {
-    static const char *const names[] = {"sum", "min", "max"};
-    for (size_t i = 0; i < 3; i++) {
+static bool parse_aggregate(struct value_op *op, size_t index, enum aggregate *out) {
+    static const char *const names[] = {"sum", "min", "max", "count"};
+    for (size_t i = 0; i <= COUNT; i++) {
         if (value_arg_is(op, index, names[i])) {
             *out = (enum aggregate)i;
+            op->level = i == COUNT ? VALUE_LEVEL_EXTENDED : op->level;
             return true;
         }
     }
@@ -114,8 +115,9 @@ static bool all_have_members(struct value_op *op, size_t first) {
 /* The weighted score of an element of that source. Infinity times 0 is no number. */
 static double weigh(const struct value_op *op, const struct join *join, size_t source,
                     const struct element *element) {
-    const bool is_set = op->places[join->target + source]->elements->kind == KIND_SET;
-    return (is_set ? 1 : zset_score(element)) * (join->weights != NULL ? join->weights[source] : 1);
+    const bool is_one =
+        join->aggregate == COUNT || op->places[join->target + source]->elements->kind == KIND_SET;
+    return (is_one ? 1 : zset_score(element)) * (join->weights != NULL ? join->weights[source] : 1);
 }
 
 /* The same of a member; false: it is not there. */

@@ -130,7 +130,8 @@ void keyspace_begin(struct call *call) {
     bool wanted = (call->row->flags & COMMAND_WRITE) != 0
                       ? classes != 0 || tracking_skips_own(call)
                       : (call->row->flags & COMMAND_READONLY) != 0 && (classes & EVENTS_MISS) != 0;
-    call->observation.reads_first = (classes & EVENTS_NEW) != 0;
+    call->observation.reads_first =
+        (classes & (EVENTS_NEW | EVENTS_OVERWRITTEN | EVENTS_TYPE_CHANGED)) != 0;
     call->observation.announces =
         wanted && command_has_keys(call->row) && call_keep_args(call) == RD_OK;
 }

@@ -64,6 +64,7 @@ bool cmd_value_check(struct call *call) {
         resp_write_raw(call_reply(call), buf_data(&reply), buf_len(&reply));
     }
     bool fine = err == RD_OK && buf_len(&reply) == 0;
+    call->level = (uint8_t)op.level;
     buf_free(&reply);
     return fine;
 }
@@ -270,7 +271,8 @@ enum call_progress cmd_value_read_use(struct call *call) {
 }
 
 enum call_progress cmd_value_change(struct call *call) {
-    if (call->argc > 2 && !cmd_value_check(call)) { /* a key alone is never wrong */
+    /* A key alone is never wrong. */
+    if ((call->argc > 2 || (call->row->flags & COMMAND_EXTENDED) != 0) && !cmd_value_check(call)) {
         return CALL_DONE;
     }
     return compute_at_home(call, 0, change_reply) == CALL_WAITS ? call_chain(call) : CALL_DONE;

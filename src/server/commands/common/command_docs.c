@@ -92,7 +92,7 @@ static void write_range(const struct command *row, int first, int last, struct r
 }
 
 /* How many keys follow is said by the first of these arguments. */
-static void write_counted(struct resp_writer *w) {
+static void write_counted(const struct command *row, struct resp_writer *w) {
     resp_write_text(w, "keynum");
     resp_write_text(w, "spec");
     resp_write_map(w, 3);
@@ -101,7 +101,7 @@ static void write_counted(struct resp_writer *w) {
     resp_write_text(w, "firstkey");
     resp_write_int(w, 1);
     resp_write_text(w, "keystep");
-    resp_write_int(w, 1);
+    resp_write_int(w, (int64_t)command_counted_step(row));
 }
 
 /* A specification of the keys from argument `first` on. */
@@ -126,7 +126,7 @@ static void write_key_spec(const struct command *row, const char *flags, int fir
     resp_write_map(w, 2);
     resp_write_text(w, "type");
     if (row->count_at != 0 && first == row->count_at) {
-        write_counted(w);
+        write_counted(row, w);
     } else {
         write_range(row, first, last, w);
     }
@@ -188,7 +188,7 @@ void command_write_info(const struct command *row, struct resp_writer *w) {
     write_flags(row, w);
     resp_write_int(w, row->first_key);
     resp_write_int(w, row->last_key);
-    resp_write_int(w, row->key_step);
+    resp_write_int(w, row->first_key != 0 ? row->key_step : 0);
     write_categories(row, w);
     write_words(row->tips, false, w);
     write_key_specs(row, w);
@@ -411,7 +411,7 @@ enum rd_err command_markdown(const struct command_table *table, struct buf *out)
                                       "in src/exec/ and src/server/commands/. After a change, run\n"
                                       "`UPDATE_DOCS=1 make check "
                                       "TESTS=tests/unit/server/commands/check_command_table`.\n\n"
-                                      "The yardstick is Redis 7.2: replies, arity and error texts "
+                                      "The yardstick is Redis 8.4: replies, arity and error texts "
                                       "are its own. Where something differs, it says so below the "
                                       "command. At the end\n"
                                       "are the commands that are not here, and why.\n");

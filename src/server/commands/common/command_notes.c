@@ -20,7 +20,8 @@
 #define ONE_SLOT                                                                                   \
     "In database 0 all keys must be in one slot, as those with one hash tag `{...}` are; else "    \
     "the answer is `-CROSSSLOT`."
-#define NO_COUNT "Redis 8.8's `AGGREGATE COUNT` is not built yet."
+#define OF_VALKEY "A command of Valkey."
+#define FILTERS "The filters are those of Valkey 9."
 #define BOTH_SIDES                                                                                 \
     "During a partition both sides may hand out the same element, unless the database is strict."
 #define ANY_SLOT                                                                                   \
@@ -48,12 +49,13 @@ static const struct command_note notes[] = {
     {"acl|setuser",
      "The change is stored, and holds at all nodes; see [users](../operate/users.md)."},
     {"append", ONE_HOME},
-    {"bitcount", "The whole value is read, whatever the range."},
+    {"bitcount",
+     "The whole value is read, whatever the range. As in Valkey, `end` may be left out."},
     {"bitfield", ONE_HOME},
     {"bitop",
      "In database 0 the keys may be in different slots: the sources are read one after the other, "
      "and the result is written as by `SET`. In other databases it is one step, with up to 256 "
-     "keys. Redis 8's operations `DIFF`, `DIFF1`, `ANDOR` and `ONE` are not built yet."},
+     "keys."},
     {"blmove", ONE_SLOT " " WAITING " " BOTH_SIDES},
     {"blmpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
     {"blpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
@@ -62,11 +64,11 @@ static const struct command_note notes[] = {
     {"bzmpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
     {"bzpopmax", ANY_SLOT " " WAITING " " BOTH_SIDES},
     {"bzpopmin", ANY_SLOT " " WAITING " " BOTH_SIDES},
-    {"client|kill", "Closes connections of the node that is asked. Redis 7.4's filter `MAXAGE` is "
-                    "not built yet: `CLIENT LIST` shows each connection's `age`."},
-    {"client|list",
-     "Shows the connections of the node that is asked, and no fields about "
-     "subscriptions or memory that have no meaning here. With `ID` the reply has 64 MB at most."},
+    {"client|capa", OF_VALKEY " It matters only to the filter `CAPA`: no node sends `-REDIRECT`."},
+    {"client|kill", "Closes connections of the node that is asked. " FILTERS},
+    {"client|list", "Shows the connections of the node that is asked, and no fields about "
+                    "subscriptions or memory that have no meaning here. With `ID` the reply has 64 "
+                    "MB at most. " FILTERS},
     {"client|pause",
      "The clients of other nodes go on, and so do commands that have begun. "
      "`CLIENT PAUSE` and `CLIENT UNPAUSE` themselves never wait. `WRITE` holds up "
@@ -104,10 +106,15 @@ static const struct command_note notes[] = {
     {"decrby", ONE_HOME},
     {"del",
      "A plain SET that overlaps with it in time may survive it. " EACH_ON_ITS_OWN " " ONE_STEP},
+    {"delex", ONE_HOME},
+    {"delifeq", OF_VALKEY " " ONE_HOME},
     {"dump",
      "In the format of Redis 7.0, which all later ones read too, and never compressed; a hash "
-     "whose fields expire in that of Redis 7.4. It does not say when a consumer of a stream was "
-     "last active. Redis 8.8 and Valkey 9.1 misread a stream in that format, and may crash, if a "
+     "whose fields expire in that of Redis 7.4, a stream that has used `IDMP` in that of 8.6, and "
+     "one "
+     "with entries that `XNACK` has released in that of 8.8. The format of 7.0 does not say when a "
+     "consumer of a stream was last active. Redis 8.8 and Valkey 9.1 misread a stream in that "
+     "format, and may crash, if a "
      "field or value "
      "has exactly 16,378 or 2,097,146 bytes. `redynamo-tools export` copies such a stream safely."},
     {"exists", EACH_ON_ITS_OWN " In a strict database it is one step."},
@@ -119,7 +126,9 @@ static const struct command_note notes[] = {
     {"flushdb", "As `FLUSHALL`, and leaves other databases alone."},
     {"georadius", ONE_SLOT},
     {"georadiusbymember", ONE_SLOT},
-    {"geosearch", "Without `ASC` or `DESC` the order is another one."},
+    {"geosearch",
+     "Without `ASC` or `DESC` the order is another one. `BYPOLYGON` is Valkey's: it takes no "
+     "`FROMMEMBER` or `FROMLONLAT`, and gives distances in metres from the polygon's centre."},
     {"geosearchstore", ONE_SLOT},
     {"get",
      "Of concurrent values (siblings) the newest by hybrid logical clock, the same on every node. "
@@ -128,9 +137,11 @@ static const struct command_note notes[] = {
     {"getex", ONE_HOME},
     {"getset", ONE_HOME},
     {"hgetdel", BOTH_SIDES},
+    {"hsetex", "`NX` and `XX` are Valkey's, and are about the key."},
     {"incr", ONE_HOME},
     {"incrby", ONE_HOME},
     {"incrbyfloat", ONE_HOME},
+    {"increx", ONE_HOME " Increments on two sides add up, and together may pass a bound."},
     {"info", "Redis's sections, and `# Dynamo`. `redis_version` is the level of compatibility, "
              "`redynamo_version` its own."},
     {"keys", "Lists the whole cluster, not the node alone" BY_MASTER
@@ -152,6 +163,9 @@ static const struct command_note notes[] = {
      "What is written meanwhile stays here, and after an increment or `APPEND` that includes the "
      "old value. A removal or a new expiry meanwhile does not reach the copy."},
     {"mset", EACH_ON_ITS_OWN " " ONE_STEP},
+    {"msetex",
+     "Up to 256 keys of one slot, or of a database above 0, are one step; in a strict database "
+     "100,000. Other keys are looked at for `NX` or `XX`, and then set one by one."},
     {"msetnx", "Looks whether any key exists, then sets them one by one: two that run at the same "
                "time may both succeed. " ONE_STEP},
     {"multi",
@@ -207,14 +221,16 @@ static const struct command_note notes[] = {
              " Any node goes on from a cursor. A page may be "
              "longer than `COUNT`, since it ends between two slots. " LONG_PATTERN},
     {"script|flush", "Reaches all nodes, and takes a tenth of a second for that."},
+    {"script|show", OF_VALKEY},
     {"sdiff", ONE_SLOT},
     {"sdiffstore", ONE_SLOT},
     {"select", "In a transaction it is allowed if all keys are of one database. Not on "
                "`cluster-client-port`."},
     {"set", "Replaces everything that was acknowledged before, whichever node took it; two that "
             "overlap in "
-            "time both survive as siblings until the next write. Redis 8.4's options `IFEQ`, "
-            "`IFNE`, `IFDEQ` and `IFDNE` are not built yet: use `WATCH` or a script."},
+            "time both survive as siblings until the next write. With a condition it runs at the "
+            "key's owner. During a partition both sides may find the condition met, unless the "
+            "database is [strict](../concepts/locks.md)."},
     {"setbit", ONE_HOME},
     {"setnx", ONE_HOME},
     {"setrange", ONE_HOME},
@@ -264,10 +280,12 @@ static const struct command_note notes[] = {
      "`WATCH` itself fails, the next `EXEC` refuses, "
      "unless `UNWATCH` comes before it."},
     {"xadd", "The second part of an id that `*` makes begins anywhere, not at 0: so two sides of a "
-             "partition do not make the same id. `~` trims exactly, too. Redis 8's options `IDMP` "
-             "and `IDMPAUTO` are not built yet."},
+             "partition do not make the same id. `~` trims exactly, too. With `IDMP` or `IDMPAUTO` "
+             "it is [safe to repeat](errors.md#repeating-an-xadd)."},
     {"xinfo|stream",
-     "With the option `PEEK`, which Redis does not have, it replies only `last-generated-id`."},
+     "With the option `PEEK`, which Redis does not have, it replies only `last-generated-id`. "
+     "The fields about `IDMP`, and `nacked-count`, are there only once the stream or group has "
+     "used that."},
     {"xread",
      ONE_SLOT " What repair brings from the other side of a partition may have a lower id than "
               "the last one read: see [Streams](../concepts/types.md#streams)."},
@@ -275,20 +293,22 @@ static const struct command_note notes[] = {
      " During a partition both sides may deliver the same entry; afterwards the group "
      "delivers what it has missed, also with lower ids: see [Consumer "
      "groups](../concepts/types.md#consumer-groups). With the option `PEEK`, which Redis does not "
-     "have, it only names the streams that have entries to deliver. Redis 8's option "
-     "`CLAIM` is not built yet: use `XAUTOCLAIM`."},
+     "have, it only names the streams that have entries to deliver. `CLAIM` looks at all pending "
+     "entries, and takes those of one millisecond by id. With `BLOCK` it finds an entry that "
+     "`XNACK` has released within a second."},
     {"xtrim", "`~` trims exactly, too."},
     {"zdiff", ONE_SLOT},
     {"zdiffstore", ONE_SLOT},
-    {"zinter", ONE_SLOT " " NO_COUNT},
+    {"zinter", ONE_SLOT},
     {"zintercard", ONE_SLOT},
-    {"zinterstore", ONE_SLOT " " NO_COUNT},
+    {"zinterstore", ONE_SLOT},
     {"zmpop", ONE_SLOT " " BOTH_SIDES},
     {"zpopmax", BOTH_SIDES},
     {"zpopmin", BOTH_SIDES},
     {"zrangestore", ONE_SLOT},
-    {"zunion", ONE_SLOT " " NO_COUNT},
-    {"zunionstore", ONE_SLOT " " NO_COUNT},
+    {"zscan", "`NOSCORES` is Valkey's."},
+    {"zunion", ONE_SLOT},
+    {"zunionstore", ONE_SLOT},
 };
 
 static const struct command_absence absences[] = {
@@ -329,11 +349,6 @@ static const struct command_absence absences[] = {
      "There are no modules, and no indexes but the sets and sorted sets that you keep yourself."},
     {"Time series", "ts.*",
      "There are no modules. A stream, or a sorted set with times as scores, comes closest."},
-    {"Strings, new in Redis 8.4 to 8.8", "delex digest increx msetex",
-     "Not built yet. A transaction with `WATCH`, or a script, does the same."},
-    {"Streams, new in Redis 8.6 and 8.8", "xcfgset xidmprecord xnack",
-     "Not built yet. `XADD` does not recognise an entry that is sent twice, and a pending entry "
-     "goes to another consumer by `XCLAIM`."},
     {"Arrays, new in Redis 8.8",
      "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
      "armset arnext arop arring arscan arseek arset",
@@ -349,11 +364,14 @@ static const struct command_absence absences[] = {
      "Partitions move by themselves, as `DYNCLUSTER TRANSFERS` shows. Nothing is counted by slot "
      "or by key; `MONITOR` shows which keys are used."},
     {"Of Valkey 8 and 9 only",
-     "client|capa client|import-source cluster|cancelslotmigrations cluster|flushslot "
+     "client|import-source cluster|cancelslotmigrations cluster|flushslot "
      "cluster|getslotmigrations cluster|migrateslots clusterscan commandlog commandlog|get "
-     "commandlog|help commandlog|len commandlog|reset delifeq script|show",
-     "Not built. `SCAN` covers the whole cluster, `SLOWLOG` shows slow commands, and a script can "
-     "delete a key that has a given value."},
+     "commandlog|help commandlog|len commandlog|reset",
+     "Not built. `SCAN` covers the whole cluster, and `SLOWLOG` shows slow commands."},
+    {"Options", "shutdown|...|failover shutdown|...|safe",
+     "These two of Valkey are a syntax error: any node can be stopped. Also refused are Valkey's "
+     "rules of users on databases (`db=`, `resetdbs`), and Redis 8.8's classes of keyspace events "
+     "for arrays and fields (`a`, `S`, `T`, `I`, `V`)."},
 };
 
 const struct command_note *command_notes(size_t *count) {

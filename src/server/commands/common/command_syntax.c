@@ -23,7 +23,7 @@ static void skip_spaces(struct parser *p) {
 }
 
 static bool is_sign(char c) {
-    return c == '*' || c == '=' || c == '~';
+    return c == '*' || c == '=' || c == '~' || c == '$';
 }
 
 static bool word_char(char c) {

@@ -1,7 +1,7 @@
 /* What may follow a command's name, written as one line of data.
  *
  *     word           an argument; its type is the part behind a colon ("parameter:pattern"), else follows from the word
- *     TOKEN          a literal word, or one of the signs * = ~
+ *     TOKEN          a literal word, or one of the signs * = ~ $
  *     TOKEN word     an argument announced by a literal word
  *     [x]  <x>       optional; required. x may be several items (a block, with the TOKEN it begins with) or alternatives, x|y
  *     [name: x]      the same with a name, which only COMMAND DOCS shows
@@ -20,7 +20,7 @@
 #include "base/err.h"
 #include "resp/writer.h"
 
-#define SYNTAX_MAX_NODES 40
+#define SYNTAX_MAX_NODES 64
 
 enum syntax_kind { SYNTAX_ARG, SYNTAX_TOKEN, SYNTAX_BLOCK, SYNTAX_ONEOF };
 

@@ -92,7 +92,7 @@ static enum rd_err ask(struct call *call, struct gather_state *state, uint32_t p
                                      .key_len = key->len,
                                      .by_digest = state->plan->by_digest && part == index};
     enum rd_err err = state->plan->request(call, index, &request);
-    state->writes = request.op == CLIENT_WRITE;
+    state->writes = client_op_writes(request.op);
     err = err != RD_OK ? err : call_submit(call, part, &request);
     blob_unref(request.value);
     return err;

@@ -2,14 +2,13 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
-#include "server/clients/listening.h"
 #include "server/clients/pause.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"
+#include "server/commands/connection/client_filter.h"
 
 enum call_progress cmd_client_id(struct call *call) {
     resp_write_int(call_reply(call), (int64_t)call->client->id);
@@ -58,6 +57,14 @@ enum call_progress cmd_client_no_touch(struct call *call) {
     }
     if (call->client != NULL) {
         call->client->no_touch = on;
+    }
+    return call_ok(call);
+}
+
+/* As in Valkey, a capability that is not known is ignored. */
+enum call_progress cmd_client_capa(struct call *call) {
+    for (size_t i = 2; i < call->argc && call->client != NULL; i++) {
+        call->client->takes_redirects |= call_arg_is(call, i, "redirect");
     }
     return call_ok(call);
 }
@@ -143,118 +150,40 @@ static enum call_progress list_ids(struct call *call, size_t first) {
     return send_lines(call, err, &lines);
 }
 
-/* Types of connections, of which each has one. */
-enum type { TYPE_ANY, TYPE_NORMAL, TYPE_PUBSUB, TYPE_NONE };
-
-static bool has_type(const struct client *client, enum type type) {
-    return type == TYPE_ANY || type == (listening_is(client) ? TYPE_PUBSUB : TYPE_NORMAL);
-}
-
-/* The type that argument `index` names. Returns false after the error. */
-static bool parse_type(struct call *call, size_t index, enum type *out) {
-    static const struct {
-        const char *name;
-        enum type type;
-    } types[] = {{"normal", TYPE_NORMAL},
-                 {"pubsub", TYPE_PUBSUB},
-                 {"master", TYPE_NONE},
-                 {"replica", TYPE_NONE},
-                 {"slave", TYPE_NONE}};
-    for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
-        if (call_arg_is(call, index, types[i].name)) {
-            *out = types[i].type;
-            return true;
-        }
+/* True of Redis's form with ids, which lists them in the order of the arguments. */
+static bool has_only_ids(const struct call *call) {
+    bool only_ids = call->argc > 3 && call_arg_is(call, 2, "id");
+    for (size_t i = 4; i < call->argc && only_ids; i++) {
+        only_ids = !client_filter_is_named(call, i);
     }
-    const struct resp_slice *type = &call->argv[index];
-    call_errorf(call, "ERR Unknown client type '%.*s'", (int)(type->len < 128 ? type->len : 128),
-                (const char *)type->data);
-    return false;
+    return only_ids;
 }
 
 enum call_progress cmd_client_list(struct call *call) {
-    enum type type = TYPE_ANY;
-    if (call->argc == 4 && call_arg_is(call, 2, "type")) {
-        if (!parse_type(call, 3, &type)) {
-            return CALL_DONE;
-        }
-    } else if (call->argc > 3 && call_arg_is(call, 2, "id")) {
+    if (has_only_ids(call)) {
         return list_ids(call, 3);
-    } else if (call->argc != 2) {
-        return call_error(call, "ERR syntax error");
     }
-    struct buf lines = {0};
-    enum rd_err err = RD_OK;
-    for (const struct client *client = call->clients->first; client != NULL && err == RD_OK;
-         client = client->next) {
-        err = has_type(client, type) ? add_line(client, &lines) : RD_OK;
+    struct client_filter filter = {0};
+    if (client_filter_parse(call, &filter)) {
+        struct buf lines = {0};
+        enum rd_err err = RD_OK;
+        for (const struct client *client = call->clients->first; client != NULL && err == RD_OK;
+             client = client->next) {
+            err = client_filter_passes(&filter, client) ? add_line(client, &lines) : RD_OK;
+        }
+        (void)send_lines(call, err, &lines);
     }
-    return send_lines(call, err, &lines);
+    client_filter_free(&filter);
+    return CALL_DONE;
 }
 
 /* ---- KILL ------------------------------------------------------------------------------------------- */
 
-/* Whom CLIENT KILL means. */
-struct victims {
-    uint64_t id;                              /* 0: any */
-    const struct resp_slice *address, *local; /* NULL: any */
-    const struct acl_account *account;        /* NULL: any */
-    enum type type;
-    bool skip_me;
-};
-
-static bool is_text(const struct resp_slice *arg, const char *text) {
-    return arg->len == strlen(text) && memcmp(arg->data, text, arg->len) == 0;
-}
-
-/* One filter, its value at `index`. Returns false after the error. */
-static bool parse_filter(struct call *call, size_t index, struct victims *out) {
-    const struct resp_slice *value = &call->argv[index];
-    if (call_arg_is(call, index - 1, "id")) {
-        int64_t id = 0;
-        if (text_i64((const char *)value->data, value->len, &id) != RD_OK || id < 1) {
-            call_error(call, "ERR client-id should be greater than 0");
-            return false;
-        }
-        out->id = (uint64_t)id;
-    } else if (call_arg_is(call, index - 1, "type")) {
-        if (!parse_type(call, index, &out->type)) {
-            return false;
-        }
-    } else if (call_arg_is(call, index - 1, "addr")) {
-        out->address = value;
-    } else if (call_arg_is(call, index - 1, "laddr")) {
-        out->local = value;
-    } else if (call_arg_is(call, index - 1, "user")) {
-        out->account = acl_accounts_find(&call->clients->access->accounts, *value);
-        if (out->account == NULL) {
-            call_errorf(call, "ERR No such user '%.*s'", (int)(value->len < 128 ? value->len : 128),
-                        (const char *)value->data);
-            return false;
-        }
-    } else if (call_arg_is(call, index - 1, "skipme") &&
-               (call_arg_is(call, index, "yes") || call_arg_is(call, index, "no"))) {
-        out->skip_me = call_arg_is(call, index, "yes");
-    } else {
-        call_error(call, "ERR syntax error");
-        return false;
-    }
-    return true;
-}
-
-static bool is_meant(const struct victims *victims, const struct client *client) {
-    return !client->doomed && has_type(client, victims->type) &&
-           (victims->id == 0 || victims->id == client->id) &&
-           (victims->account == NULL || victims->account == client->account) &&
-           (victims->address == NULL || is_text(victims->address, client->address)) &&
-           (victims->local == NULL || is_text(victims->local, client->local_address));
-}
-
 /* Closes them at the end of the turn; this connection when it has the reply. Returns how many. */
-static int64_t kill_all(struct call *call, const struct victims *victims) {
+static int64_t kill_all(struct call *call, const struct client_filter *filter) {
     int64_t killed = 0;
     for (struct client *client = call->clients->first; client != NULL; client = client->next) {
-        if (!is_meant(victims, client) || (client == call->client && victims->skip_me)) {
+        if (client->doomed || !client_filter_passes(filter, client)) {
             continue;
         }
         if (client == call->client) {
@@ -270,19 +199,14 @@ static int64_t kill_all(struct call *call, const struct victims *victims) {
 
 enum call_progress cmd_client_kill(struct call *call) {
     if (call->argc == 3) {
-        const struct victims one = {.address = &call->argv[2]};
+        const struct client_filter one = {.wanted[CLIENT_TEST_ADDR].text = &call->argv[2]};
         return kill_all(call, &one) > 0 ? call_ok(call) : call_error(call, "ERR No such client");
     }
-    struct victims victims = {.skip_me = true};
-    for (size_t i = 2; i < call->argc; i += 2) {
-        if (i + 1 == call->argc) {
-            return call_error(call, "ERR syntax error");
-        }
-        if (!parse_filter(call, i + 1, &victims)) {
-            return CALL_DONE;
-        }
+    struct client_filter filter = {.skipped = call->client};
+    if (client_filter_parse(call, &filter)) {
+        resp_write_int(call_reply(call), kill_all(call, &filter));
     }
-    resp_write_int(call_reply(call), kill_all(call, &victims));
+    client_filter_free(&filter);
     return CALL_DONE;
 }
 

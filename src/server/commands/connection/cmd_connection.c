@@ -124,7 +124,7 @@ static enum call_progress say_hello(struct call *call) {
     resp_write_text(w, "server");
     resp_write_text(w, "redis");
     resp_write_text(w, "version");
-    resp_write_text(w, INFO_REDIS_VERSION);
+    resp_write_text(w, info_redis_version(call_server(call)));
     resp_write_text(w, "proto");
     resp_write_int(w, call->proto);
     resp_write_text(w, "id");

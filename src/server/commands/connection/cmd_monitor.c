@@ -1,4 +1,7 @@
 /* MONITOR (clients/pubsub/monitor.h), and LOLWUT. */
+#include <stdio.h>
+#include <string.h>
+
 #include "config.h"
 #include "server/clients/call.h"
 #include "server/clients/pubsub/monitor.h"
@@ -16,12 +19,13 @@ enum call_progress cmd_monitor(struct call *call) {
 
 /* Redis draws a picture for some of its versions, and for all others only names the version. */
 enum call_progress cmd_lolwut(struct call *call) {
-    static const char text[] =
-        "Redynamo " PACKAGE_VERSION ", compatible with Redis ver. " INFO_REDIS_VERSION "\n";
+    char text[128];
     int64_t version = 0;
     if (call->argc >= 3 && call_arg_is(call, 1, "version") && !call_arg_i64(call, 2, &version)) {
         return CALL_DONE;
     }
-    resp_write_verbatim(call_reply(call), "txt", text, sizeof text - 1);
+    (void)snprintf(text, sizeof text, "Redynamo %s, compatible with Redis ver. %s\n",
+                   PACKAGE_VERSION, info_redis_version(call_server(call)));
+    resp_write_verbatim(call_reply(call), "txt", text, strlen(text));
     return CALL_DONE;
 }

@@ -11,6 +11,7 @@
 
 #include "base/bounds.h"
 #include "base/text.h"
+#include "exec/types/value.h"
 #include "net/tls.h"
 #include "net/volley.h"
 #include "replication/core/strictness.h"
@@ -198,6 +199,7 @@ static void gather_cluster(const struct server *server, struct info_facts *facts
     facts->cluster.r = conf->r;
     facts->cluster.w = conf->w;
     facts->process.role = info_role(server);
+    facts->process.redis_version = info_redis_version(server);
     facts->cluster.name = server->config->cluster_name;
     facts->cluster.protocol = NODE_PROTOCOL_NEWEST;
     facts->cluster.level = *node_live(node)->level;
@@ -303,4 +305,8 @@ bool info_next_database(struct server *server, const struct info_facts *facts, u
         }
     }
     return false;
+}
+
+const char *info_redis_version(const struct server *server) {
+    return node_lacks_level(driver_node(server->driver), VALUE_LEVEL_EXTENDED) ? "7.4.0" : "8.4.0";
 }

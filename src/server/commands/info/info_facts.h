@@ -9,9 +9,6 @@
 #include "server/vitals.h"
 #include "store/store.h"
 
-/* The compatibility level that INFO and HELLO show. */
-#define INFO_REDIS_VERSION "7.2.0"
-
 #define INFO_NO_VALUE INT64_MIN /* in a member of type int64_t: the field is left out */
 
 /* Facts that take a walk or system calls, and are gathered only for who asks. */
@@ -44,7 +41,7 @@ struct info_facts {
     struct info_cpu process_cpu, children_cpu, thread_cpu;
     struct {
         const char *mode, *role, *multiplexing, *run_id, *executable, *config_file, *version,
-            *commit;
+            *commit, *redis_version;
         char os[200];
         uint64_t arch_bits, now_us, uptime_s, uptime_days, lru_clock;
         int64_t id, port, certificate_days;
@@ -116,5 +113,9 @@ uint64_t info_hint_age_ms(const struct member_view *member, struct instant now);
 
 /* The role that INFO, ROLE and HELLO show: "master", or "removed". Static. */
 const char *info_role(const struct server *server);
+
+/* The release of Redis that INFO and HELLO show; static. Clients choose their commands by it, so it
+ * is an older one until all members have those of the newer. */
+const char *info_redis_version(const struct server *server);
 
 #endif

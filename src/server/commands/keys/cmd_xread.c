@@ -8,6 +8,9 @@
  * XREADGROUP does take something. So while it waits it only peeks (stream_read.h), and sends the
  * command itself when there is something. If the answer to that is lost the client is told.
  *
+ * Nobody tells of pending entries that have become idle. So with CLAIM a peek also says when the
+ * next one will be, and the reader asks again then.
+ *
  * The note is lost with its owner, so a reader also asks every BLOCKING_LOOK_US. After an error it
  * asks sooner: the pauses grow from FIRST_PAUSE_MS to LONGEST_PAUSE_MS.
  *
@@ -19,6 +22,8 @@
 #include <string.h>
 #include <utlist.h>
 
+#include "base/bounds.h"
+#include "base/text.h"
 #include "exec/table/transaction.h"
 #include "exec/types/stream/stream_read.h"
 #include "exec/types/stream/stream_text.h"
@@ -54,6 +59,7 @@ struct waiting {
     struct wait_call *place;     /* in the lines of its streams; NULL: it has left */
     uint64_t end_us;             /* monotonic; 0: never */
     uint64_t pause_ms;           /* the next one */
+    uint64_t claim_us;           /* CLAIM: the next one is no longer than this */
     bool asks;                   /* a request is under way */
     bool woken;                  /* meanwhile there was a new entry: no pause follows */
     bool is_noted;               /* the owner will tell of new entries */
@@ -233,7 +239,7 @@ static enum call_progress pause(struct waiting *waiting) {
     struct call *call = waiting->call;
     const uint64_t now = now_us(call);
     uint64_t pause_us = waiting->is_noted ? BLOCKING_LOOK_US : waiting->pause_ms * 1000;
-    pause_us = waiting->woken ? 0 : pause_us;
+    pause_us = waiting->woken ? 0 : least(pause_us, waiting->claim_us);
     if (!is_wanted(waiting)) {
         return end(waiting);
     }
@@ -285,11 +291,19 @@ static void take_last_ids(struct waiting *waiting, struct resp_slice replies) {
     }
 }
 
+/* Of a reply that is a number, as stream_read.h says. */
+static uint64_t time_to_claim_us(struct resp_slice reply) {
+    uint64_t ms = UINT64_MAX;
+    (void)text_u64((const char *)reply.data + 1, reply.len - strlen(":\r\n"), &ms);
+    return least(ms, BLOCKING_LOOK_US / 1000) * 1000;
+}
+
 static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *answer) {
     struct waiting *waiting = call->state;
     struct resp_slice reply = cmd_value_reply(answer);
     waiting->asks = false;
     waiting->is_noted = answer->err == RD_OK;
+    waiting->claim_us = UINT64_MAX;
     bool may_have_taken = answer->err == RD_EUNKNOWN && part == PART_READ && waiting->peek != NULL;
     bool may_pass = !cmd_value_error_lasts(answer->err);
     if (answer->err != RD_OK && may_pass && waiting->waits && !may_have_taken) {
@@ -309,6 +323,11 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     const bool may_come =
         wrong && waiting->waits && waiting->read.group_at == 0 && waiting->read.streams == 1;
     if (may_come || resp_slice_begins(reply, "*-1") || resp_slice_begins(reply, "_")) {
+        waiting->claim_us = waiting->read.claims && part == PART_READ ? 0 : UINT64_MAX;
+        return pause(waiting);
+    }
+    if (part == PART_PEEK && resp_slice_begins(reply, ":")) {
+        waiting->claim_us = time_to_claim_us(reply);
         return pause(waiting);
     }
     if (part == PART_PEEK && !resp_slice_begins(reply, "-")) {

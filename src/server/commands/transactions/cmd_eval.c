@@ -304,7 +304,8 @@ static enum call_progress reply_existence(struct call *call, void *state) {
     return CALL_DONE;
 }
 
-static enum call_progress exists(struct call *call) {
+/* Looks everywhere for the scripts that the arguments name, and goes on with `next`. */
+static enum call_progress find_named(struct call *call, script_texts_next *next) {
     struct buf names = {0};
     char name[SCRIPT_SHA_HEX + 1];
     enum rd_err err = call_keep_args(call);
@@ -317,11 +318,33 @@ static enum call_progress exists(struct call *call) {
         buf_free(&names);
         return call_fail(call, err, NULL);
     }
-    return script_texts_find(call, &names, reply_existence, NULL, NULL);
+    return script_texts_find(call, &names, next, NULL, NULL);
+}
+
+static enum call_progress exists(struct call *call) {
+    return find_named(call, reply_existence);
 }
 
 enum call_progress cmd_script_exists(struct call *call) {
     return lease_use(call, &script_flush_mark, exists);
+}
+
+static enum call_progress reply_text(struct call *call, void *state) {
+    const struct blob *text = shelf_find(&call_server(call)->shelf, call->argv[2]);
+    (void)state;
+    if (text == NULL) {
+        return call_error(call, "NOSCRIPT No matching script.");
+    }
+    resp_write_bulk(call_reply(call), text->bytes, text->len);
+    return CALL_DONE;
+}
+
+static enum call_progress show(struct call *call) {
+    return find_named(call, reply_text);
+}
+
+enum call_progress cmd_script_show(struct call *call) {
+    return lease_use(call, &script_flush_mark, show);
 }
 
 /* And FUNCTION KILL. */

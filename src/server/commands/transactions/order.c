@@ -397,6 +397,7 @@ static enum call_progress take_answer(struct call *call, struct resp_slice bytes
     }
     if (done && order->stage == STAGE_BACKGROUND) {
         order->stage = STAGE_APPLY;
+        call->level = (uint8_t)script_worker_result(order->worker).level;
         return send(call);
     }
     if (answer.outcome == TRANSACTION_LATE) {

@@ -52,6 +52,42 @@ void scenario_pop_outlives_its_owner(struct cluster *model) {
     }
 }
 
+#define ADD_ONCE "XADD {k}log IDMP shop order-1 * item tea"
+
+/* A is killed or silenced at any moment of an XADD that it has from its own client. That client has
+ * no answer, or an error, and sends the command again to E. */
+static void add_across(bool is_killed, uint64_t delay_ms) {
+    struct stage s = begin(NULL, 3);
+    stage_ask(&s, s.d, "XADD {k}log 1-1 item none", "1-1");
+    (void)stage_send(&s, s.a, ADD_ONCE);
+    cluster_elapse_ms(s.cluster, delay_ms);
+    if (is_killed) {
+        cluster_crash(s.cluster, s.a);
+    } else {
+        stage_silence(&s, s.a);
+    }
+    cluster_expect_outcome(s.cluster, stage_send(&s, s.e, ADD_ONCE), RD_OK);
+    cluster_expect_true(s.cluster, stage_stats(&s, s.b).owner_takeovers == 1, "B has taken over");
+    cluster_elapse_ms(s.cluster, 3000);
+    if (is_killed) {
+        cluster_restart(s.cluster, s.a);
+    }
+    cluster_heal_all(s.cluster);
+    cluster_elapse_ms(s.cluster, 3000);
+    (void)cluster_repair(s.cluster);
+    cluster_expect_outcome(s.cluster, stage_send(&s, s.a, ADD_ONCE), RD_OK);
+    stage_ask(&s, s.d, "XLEN {k}log\n", "2");
+    stage_end(&s, "0 0", NULL);
+}
+
+void scenario_addition_is_repeated(struct cluster *model) {
+    (void)model;
+    for (uint64_t delay_ms = 0; delay_ms < 4; delay_ms++) {
+        add_across(true, delay_ms);
+        add_across(false, delay_ms);
+    }
+}
+
 /* When A has caught up, it gets its partition back, and no command notices that. */
 void scenario_owner_comes_back(struct cluster *model) {
     struct stage s = begin(model, 3);

@@ -328,7 +328,7 @@ START_TEST(a_dump_skips_no_entry) {
 END_TEST
 
 /* With the right checksum a payload may say anything. What is taken must be a stream that works,
- * and whose own payload is taken too. */
+ * and whose own payload is taken too. _i: 1 for the format of Redis 8.8. */
 START_TEST(damaged_dumps_do_no_harm) {
     static const char *const lines[] = {"xadd s 1 f v g 12",
                                         "xadd s 300-7 f w",
@@ -338,6 +338,9 @@ START_TEST(damaged_dumps_do_no_harm) {
                                         "xreadgroup group g d streams s >",
                                         "xinfo stream s full",
                                         "xautoclaim s g e 0 0"};
+    static const char *const newer[] = {"xadd s idmp p a * f v", "xadd s idmpauto q * f v",
+                                        "xnack s g fail ids 1 1",
+                                        "xreadgroup group g e claim 0 streams s >"};
     struct side side = {.actor = 1, .now_ms = 1000}, copy;
     struct buf good = {0}, payload = {0};
     struct prng prng;
@@ -346,9 +349,12 @@ START_TEST(damaged_dumps_do_no_harm) {
     for (size_t i = 0; i < 6; i++) {
         run(&side, "%s", lines[i]);
     }
+    for (size_t i = 0; i < 3 && _i == 1; i++) {
+        run(&side, "%s", newer[i]);
+    }
     dump(&side, &good);
     for (int round = 0; round < rounds; round++) {
-        uint8_t bytes[400];
+        uint8_t bytes[600];
         size_t len = buf_len(&good) - 10; /* without version and checksum */
         MUST(len <= sizeof bytes);
         memcpy(bytes, buf_data(&good), len);
@@ -362,6 +368,7 @@ START_TEST(damaged_dumps_do_no_harm) {
             taken++;
             for (size_t i = 4; i < 8; i++) {
                 run(&copy, "%s", lines[i]);
+                run(&copy, "%s", _i == 1 ? newer[7 - i] : "xlen s");
             }
             buf_truncate(&payload, 0);
             dump(&copy, &payload);
@@ -460,6 +467,52 @@ START_TEST(an_entry_that_both_sides_claim_has_one_consumer) {
     expect(run(&a, "XGROUP DELCONSUMER s g late"), ":1\r\n");
     free_side(&a);
     free_side(&b);
+}
+END_TEST
+
+START_TEST(an_entry_is_released_on_one_side_and_claimed_on_the_other) {
+    struct side a = {.actor = 1, .now_ms = 1000}, b = {.actor = 2, .now_ms = 9000};
+    fill_group(&a);
+    meet(&a, &b);
+    run(&a, "XCLAIM s g early 0 1-5");
+    run(&a, "XNACK s g FAIL IDS 1 1-6");
+    run(&b, "XNACK s g FAIL IDS 1 1-5");
+    run(&b, "XCLAIM s g late 0 1-6");
+    meet(&a, &b);
+    for (int is_mended = 0; is_mended < 2; is_mended++) {
+        expect(run(&a, "XPENDING s g - + 9 early"), "*0\r\n");
+        expect(run(&a, "XPENDING s g - + 9 \"\""), "*0\r\n");
+        MUST(strstr(run(&a, "XINFO STREAM s FULL"), "nacked-count\r\n:1\r\n") != NULL);
+        MUST(strstr(run(&a, "XPENDING s g - + 9 late"), "1-6") != NULL);
+        ck_assert_int_eq(a.looks < 50, is_mended);
+        run(&a, "XREADGROUP GROUP g d STREAMS s >");
+    }
+    MUST(strstr(run(&b, "XREADGROUP GROUP g d COUNT 1 CLAIM 9000 STREAMS s >"), "1-5") != NULL);
+    free_side(&a);
+    free_side(&b);
+}
+END_TEST
+
+START_TEST(a_message_of_both_sides_is_not_added_again) {
+    struct side a = {.actor = 1, .now_ms = 1000}, b = {.actor = 2, .now_ms = 2000}, copy;
+    struct buf payload = {0};
+    run(&a, "XADD s IDMP p both * f v");
+    run(&a, "XADD s IDMP p one * f v");
+    run(&b, "XADD s IDMP p both * f v");
+    meet(&a, &b);
+    dump(&a, &payload);
+    MUST(restore(&payload, &copy));
+    MUST(strstr(run(&copy, "XINFO STREAM s"), "iids-tracked\r\n:2\r\n") != NULL);
+    MUST(strstr(run(&a, "XADD s IDMP p both * f v"), "\n2001-") != NULL);
+    MUST(strstr(run(&b, "XADD s IDMP p one * f v"), "\n1002-") != NULL);
+    expect(run(&a, "XLEN s"), ":3\r\n");
+    a.now_ms = 2001 + 100000 - 2; /* each command takes a millisecond */
+    MUST(strstr(run(&a, "XADD s IDMP p both * f v"), "\n2001-") != NULL);
+    MUST(strstr(run(&a, "XADD s IDMP p both * f v"), "\n102001-") != NULL);
+    buf_free(&payload);
+    free_side(&a);
+    free_side(&b);
+    free_side(&copy);
 }
 END_TEST
 
@@ -620,10 +673,12 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, consumers_are_as_in_redis_7_2);
     tcase_add_test(tcase, a_trimmed_stream_costs_what_it_holds);
     tcase_add_test(tcase, a_dump_skips_no_entry);
-    tcase_add_test(tcase, damaged_dumps_do_no_harm);
+    tcase_add_loop_test(tcase, damaged_dumps_do_no_harm, 0, 2);
     tcase_add_test(tcase, entries_of_one_write_share_a_run);
     tcase_add_test(tcase, commands_look_at_what_they_reply);
     tcase_add_test(tcase, an_entry_that_both_sides_claim_has_one_consumer);
+    tcase_add_test(tcase, an_entry_is_released_on_one_side_and_claimed_on_the_other);
+    tcase_add_test(tcase, a_message_of_both_sides_is_not_added_again);
     tcase_add_loop_test(tcase, group_skips_a_gap, 0, test_share(40));
     tcase_add_test(tcase, lag_and_entries_read_are_as_in_redis_8);
     tcase_add_test(tcase, an_old_copy_begins_a_new_run);

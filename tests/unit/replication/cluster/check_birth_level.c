@@ -80,6 +80,26 @@ START_TEST(a_peer_at_an_unknown_level_is_refused) {
 }
 END_TEST
 
+static enum rd_err compute_nothing(void *arg, const struct rmw_input *in, struct rmw_output *out) {
+    (void)arg;
+    (void)in;
+    (void)out;
+    return RD_EREFUSED;
+}
+
+/* The other members are offline, and their entries name the first level. */
+START_TEST(a_command_is_not_sent_to_members_that_may_not_know_it) {
+    struct client_request request = {
+        .op = CLIENT_RMW, .key = "k", .key_len = 1, .level = LEVEL_VOTERS};
+    ck_assert_int_eq(blob_new("x", 1, &request.value), RD_OK);
+    rig.node->core.rmw = compute_nothing;
+    ck_assert(node_lacks_level(rig.node, LEVEL_VOTERS));
+    rig_expect(&rig, rig_ask(&rig, request), RD_EOLDNODES);
+    ck_assert_int_eq(birth_level(&rig.node->birth), LEVEL_LOWEST);
+    blob_unref(request.value);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("birth_level");
     TCase *tcase = tcase_create("level");
@@ -88,6 +108,7 @@ int main(void) {
     tcase_add_loop_test(tcase, a_stored_level_is_raised_once, LEVEL_FIRST, LEVEL_LOWEST);
     tcase_add_test(tcase, a_peer_at_a_lower_level_stays);
     tcase_add_test(tcase, a_peer_at_an_unknown_level_is_refused);
+    tcase_add_test(tcase, a_command_is_not_sent_to_members_that_may_not_know_it);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

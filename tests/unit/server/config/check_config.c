@@ -186,6 +186,8 @@ static const struct {
     {"databases 0", "databases", "0"},
     {"busy-reply-threshold 5000", "busy-reply-threshold", "5000"},
     {"script-time-limit 50", "script-time-limit", "50"},
+    {"stream-idmp-duration 60", "stream-idmp-duration", "60"},
+    {"stream-idmp-maxsize 500", "stream-idmp-maxsize", "500"},
 };
 
 START_TEST(good_lines) {

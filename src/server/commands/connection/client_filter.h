@@ -1,0 +1,58 @@
+/* The filters of CLIENT LIST and CLIENT KILL: those of Redis, and those of Valkey. */
+#ifndef RD_SERVER_COMMANDS_CONNECTION_CLIENT_FILTER_H
+#define RD_SERVER_COMMANDS_CONNECTION_CLIENT_FILTER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "resp/slice.h"
+
+struct call;
+struct client;
+
+enum client_test {
+    CLIENT_TEST_ID,
+    CLIENT_TEST_TYPE,
+    CLIENT_TEST_USER,
+    CLIENT_TEST_ADDR,
+    CLIENT_TEST_LADDR,
+    CLIENT_TEST_IP,
+    CLIENT_TEST_NAME,
+    CLIENT_TEST_LIB_NAME,
+    CLIENT_TEST_LIB_VER,
+    CLIENT_TEST_FLAGS,
+    CLIENT_TEST_CAPA,
+    CLIENT_TEST_DB,
+    CLIENT_TEST_MAXAGE, /* from here on there is no form with NOT- */
+    CLIENT_TEST_IDLE,
+    CLIENT_TESTS
+};
+
+/* What one filter was given. Zeroed: it is not used. */
+struct client_operand {
+    const struct resp_slice *text; /* an argument of the call */
+    int64_t number;                /* what that stands for; of ids: how many there are */
+    int64_t *ids;                  /* owned; sorted */
+};
+
+/* Zeroed: all connections pass. If a filter is named twice the last one counts. */
+struct client_filter {
+    struct client_operand wanted[CLIENT_TESTS], unwanted[CLIENT_TESTS];
+    const struct client *skipped; /* SKIPME; may be set beforehand, as the default */
+};
+
+/* True if argument `index` is the name of a filter. */
+bool client_filter_is_named(const struct call *call, size_t index);
+
+/* Adds the filters from the call's third argument on. False: the error is written. Free the filter
+ * in either case. */
+bool client_filter_parse(struct call *call, struct client_filter *filter);
+
+/* True if the connection passes all filters. */
+bool client_filter_passes(const struct client_filter *filter, const struct client *client);
+
+/* Frees what it owns. */
+void client_filter_free(struct client_filter *filter);
+
+#endif
