@@ -322,7 +322,6 @@ static void expect_new_commands_refused(const struct node *node) {
                                            "XCFGSET %s",
                                            "XADD %s IDMP p a * f v",
                                            "HSETEX %s NX FIELDS 1 f v",
-                                           "ZUNION 1 %s AGGREGATE COUNT",
                                            "XREADGROUP GROUP g c BLOCK 0 CLAIM 0 STREAMS %s >"};
     struct client client;
     client_open(&client, node->port);
@@ -335,6 +334,7 @@ static void expect_new_commands_refused(const struct node *node) {
             expect(&client, "-OLDNODES *0.5.0*", "%.*s%s%s", (int)(at - commands[k]), commands[k],
                    key, at + 2);
         }
+        expect(&client, "-OLDNODES *", "ZUNIONSTORE %s 1 %s AGGREGATE COUNT", key, key);
         expect(&client, "+OK", "MULTI");
         expect(&client, "+QUEUED", "SET %s v", key);
         expect(&client, "+QUEUED", "DELEX %s IFEQ other", key);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/value_compute.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/common/command_docs.h"
 #include "server/commands/common/command_notes.h"
@@ -150,6 +151,56 @@ START_TEST(finds_keys) {
         ck_assert_uint_eq(keys.first, cases[i].first);
         ck_assert_uint_eq(keys.step, cases[i].step);
         ck_assert_uint_eq(keys.count, cases[i].count);
+    }
+}
+END_TEST
+
+static enum level level_of(const char *line) {
+    struct resp_slice argv[16];
+    const size_t argc = words_to_argv(line, argv);
+    return command_level(command_find(command_rows(), argv[0].data, argv[0].len), argv, argc);
+}
+
+/* A node must see from the arguments alone that an older owner would not know a command. */
+START_TEST(arguments_tell_the_level) {
+    static const char *const extended[] = {"set k v ifeq a",
+                                           "set k v ifdne a",
+                                           "delex k",
+                                           "delifeq k v",
+                                           "digest k",
+                                           "increx k",
+                                           "msetex 1 k v",
+                                           "bitop diff d a b",
+                                           "bitop one d a",
+                                           "bitcount k 1",
+                                           "zscan k 0 count 1 noscores",
+                                           "zunion 1 k aggregate count",
+                                           "zinter 1 k aggregate count",
+                                           "zunionstore d 1 k weights 2 aggregate count",
+                                           "zinterstore d 1 k aggregate count",
+                                           "hsetex k xx fields 1 f v",
+                                           "geosearch k bypolygon 3 0 0 1 0 0 1",
+                                           "geosearchstore d k bypolygon 3 0 0 1 0 0 1",
+                                           "xadd k idmp p i * f v",
+                                           "xadd k idmpauto p * f v",
+                                           "xcfgset k idmp-maxsize 1",
+                                           "xidmprecord k p i 1-1",
+                                           "xnack k g fail ids 1 1-1",
+                                           "xreadgroup group g c claim 1 streams k >"};
+    static const char *const older[] = {"set k ifeq nx",
+                                        "bitop and d a",
+                                        "bitcount k 1 2",
+                                        "zscan k 0 match noscores",
+                                        "zunion 2 aggregate count",
+                                        "hsetex k fnx fields 1 f v",
+                                        "xadd k * idmp v",
+                                        "geosearch k frommember m byradius 1 m",
+                                        "xreadgroup group claim c streams k >"};
+    for (size_t i = 0; i < sizeof extended / sizeof extended[0]; i++) {
+        ck_assert_msg(level_of(extended[i]) == VALUE_LEVEL_EXTENDED, "%s", extended[i]);
+    }
+    for (size_t i = 0; i < sizeof older / sizeof older[0]; i++) {
+        ck_assert_msg(level_of(older[i]) == LEVEL_FIRST, "%s", older[i]);
     }
 }
 END_TEST
@@ -391,6 +442,7 @@ int main(void) {
     tcase_add_test(tcase, ordinals_name_every_row_once);
     tcase_add_loop_test(tcase, finds_every_row_in_any_case, 0, 2);
     tcase_add_test(tcase, finds_keys);
+    tcase_add_test(tcase, arguments_tell_the_level);
     tcase_add_test(tcase, checks_arity);
     tcase_add_test(tcase, usage_reads_well);
     tcase_add_test(tcase, arguments_have_redis_shape);
