@@ -274,6 +274,48 @@ START_TEST(commands_of_newer_releases_have_their_effect) {
 }
 END_TEST
 
+/* The messages of one round, by both options. */
+static void send_messages(struct client *client, int round) {
+    expect(client, "\"*", "XADD orders IDMP shop %d * item tea", round);
+    expect(client, "\"*", "XADD orders IDMPAUTO shop * round %d", round);
+}
+
+static void expect_no_message_twice(struct scene *s) {
+    expect_equal(s);
+    send_messages(&s->client, 1);
+    send_messages(&s->client, 2);
+    expect(&s->client, ":4", "XLEN orders");
+}
+
+/* Round 1 is in the snapshot, which is an RDB file or commands. Round 2 comes behind it. */
+START_TEST(a_stream_remembers_its_messages_after_the_move) {
+    struct scene s;
+    start(&s, 1,
+          _i == 0 ? "--appendfsync always" : "--appendfsync always --aof-use-rdb-preamble no");
+    struct client *redis = &s.redis.client;
+    if (strstr(ask(redis, "XCFGSET orders IDMP-DURATION 1"), "unknown command") != NULL) {
+        printf("skipped: following XADD IDMP needs Redis 8.6 in REDIS_SERVER\n");
+        finish(&s);
+        return;
+    }
+    expect(redis, "+OK", "XGROUP CREATE orders g 0 MKSTREAM");
+    expect(redis, "+OK", "XCFGSET orders IDMP-DURATION 3600");
+    send_messages(redis, 1);
+    expect(redis, "+OK", "CONFIG SET appendonly yes");
+    expect_soon(redis, "*aof_rewrite_in_progress:0*aof_rewrite_scheduled:0*", "INFO persistence");
+    follow(&s);
+    send_messages(redis, 2);
+    send_messages(redis, 2);
+    send_messages(redis, 1);
+    stop_import(&s, DONE, "Safe to switch");
+    expect_no_message_twice(&s);
+    start_import(&s, "appendonlydir", "--flush");
+    expect_end(&s, DONE, "Commands applied");
+    expect_no_message_twice(&s);
+    finish(&s);
+}
+END_TEST
+
 START_TEST(the_name_of_a_folder_is_no_pattern) {
     struct scene s;
     start(&s, 1, "");
@@ -295,7 +337,7 @@ START_TEST(a_comparison_includes_the_functions) {
     struct scene s;
     start(&s, 1, "");
     if (ask(&s.redis.client, LIBRARY)[0] == '-') {
-        printf("skipped: this Redis has no functions\n");
+        printf("skipped: comparing functions needs Redis 7.0 in REDIS_SERVER\n");
         finish(&s);
         return;
     }
@@ -398,6 +440,7 @@ int main(void) {
     tcase_add_loop_test(own, an_eviction_at_any_node_is_a_failure, 0, 3);
     tcase_add_test(own, an_eviction_fails_a_restore_too);
     tcase_add_test(own, commands_of_newer_releases_have_their_effect);
+    tcase_add_loop_test(own, a_stream_remembers_its_messages_after_the_move, 0, 2);
     tcase_add_test(own, the_name_of_a_folder_is_no_pattern);
     tcase_add_test(own, a_comparison_includes_the_functions);
     tcase_add_test(own, the_data_of_a_module_is_listed);
