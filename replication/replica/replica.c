@@ -296,7 +296,10 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
     hlc_seen(&core->hlc, object_newest_stamp(&waiter->sent));
     bool lost = entry->load_err == RD_ECORRUPT && !object_is_empty(&entry->held);
     uint64_t digest = object_digest(&entry->held);
-    if (digest != before || lost || owed || is_new || entry->is_old) {
+    /* A hint may be the last good copy, and the row damaged behind what memory has of it. */
+    const bool takes_hints_place = entry->hint == NULL && replica_is_delivery(&waiter->asker) &&
+                                   !object_is_empty(&entry->held);
+    if (digest != before || lost || owed || is_new || entry->is_old || takes_hints_place) {
         core->stats.antientropy_keys_repaired += waiter->asker.repair;
         entry->load_err = RD_OK;
         replica_mark_changed(replica, entry, digest);

@@ -189,6 +189,9 @@ static inline uint64_t replica_due_ms(const struct replica *replica, const struc
 void replica_mark_dirty(struct replica *replica, struct replica_entry *entry);
 void replica_mark_changed(struct replica *replica, struct replica_entry *entry, uint64_t digest);
 
+/* True if `asker` brings a hint, which is erased once it has been answered. */
+bool replica_is_delivery(const struct asker *asker);
+
 /* Sees to it that `held` is what the entry holds. Error: RD_ENOMEM. */
 enum rd_err replica_unpack(struct replica_entry *entry);
 

@@ -6,10 +6,13 @@
 #include "replication/core/question.h"
 #include "replication/replica/replica_private.h"
 
+bool replica_is_delivery(const struct asker *asker) {
+    return asker->kind == ASKER_HINTS ||
+           (asker->kind == ASKER_PEER && question_origin(asker->id) == QUESTION_HINT);
+}
+
 struct replica_join replica_join_of(const struct asker *asker) {
-    const enum question_origin origin =
-        asker->kind == ASKER_PEER ? question_origin(asker->id) : QUESTION_NOBODY;
-    const bool is_delivery = asker->kind == ASKER_HINTS || origin == QUESTION_HINT;
+    const bool is_delivery = replica_is_delivery(asker);
     return (struct replica_join){.sender = asker->member,
                                  .is_from_hint = asker->from_hint || is_delivery,
                                  .is_background = asker->repair || is_delivery};
