@@ -193,13 +193,21 @@ static bool turns_away(struct node *node, const struct requester *from,
     }
     const uint64_t deletion =
         msg->forward.flags & (WIRE_FORWARD_DELETE | WIRE_FORWARD_WITH_CONTEXT);
-    const bool is_command = is_rmw || deletion == WIRE_FORWARD_DELETE;
-    if (is_command && !stands_in && is_meeting_homes(node, partition)) {
+    const bool computes = is_rmw || deletion == WIRE_FORWARD_DELETE;
+    if (computes && !stands_in && is_meeting_homes(node, partition)) {
         coordinator_turn_away(&node->co, from, RD_ENOQUORUM,
                               "the replica has just started; nothing was written");
         return true;
     }
     return false;
+}
+
+/* A SET in a whole database is one too: its sender has found no owner, but this node may. With W=1
+ * it has no time left for that, and no later command has to see it. */
+static bool is_command(struct node *node, const struct client_request *client) {
+    const uint32_t w = client->w != 0 ? client->w : node->core.conf.w;
+    return owners_takes(node->owners, client) &&
+           (client->op != CLIENT_WRITE || client->value == NULL || w > 1);
 }
 
 void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *msg) {
@@ -239,7 +247,7 @@ void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *
         coordinator_turn_away(&node->co, &from, RD_ENOMEM, rd_err_text(RD_ENOMEM));
         return;
     }
-    if (client.op != CLIENT_WRITE || (client.value == NULL && !client.with_context))
+    if (is_command(node, &client))
         owners_submit(node->owners, &from, &client);
     else
         write_begin_forwarded(&node->co, &from, &client);

@@ -12,6 +12,7 @@
 #include "replication/owner/execution/queue.h"
 #include "replication/owner/execution/readiness.h"
 #include "replication/owner/log/term.h"
+#include "replication/owner/refresh.h"
 #include "replication/replica/joins/tree_job.h"
 #include "replication/requests/write/op_write_targets.h"
 
@@ -487,7 +488,7 @@ void executor_run_unfenced(struct owners *owners, struct partition *partition,
     DL_FOREACH_SAFE(partition->unfenced_entries, entry, next) {
         if (entry->store_batch > owners->core->stored)
             owners->awaits_store = true;
-        else if (fan_out_is_done(entry))
+        else if (fan_out_is_done(entry) && !refresh_delays_entry(owners, entry, homes))
             finish_unfenced(owners, partition, entry);
     }
 }

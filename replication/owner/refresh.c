@@ -38,7 +38,7 @@ static void tell_owner(struct owners *owners, struct refresh *refresh, struct bl
     command->r = command->w = 1;
     command->sending.from = part_requester(PART_REFRESH, refresh);
     command->sending.is_counted = true;
-    command->sending.needs_owner = refresh->reply->stand_ins == 0;
+    command->sending.needs_owner = refresh->must_be_seen && refresh->reply->stand_ins == 0;
     refresh->last_slot = slot;
     refresh->open++;
     sender_submit(owners, command);
@@ -69,6 +69,46 @@ bool refresh_delays_reply(struct owners *owners, const struct request *request,
         free(refresh);
         return false;
     }
+    DL_APPEND(owners->refreshes, refresh);
+    return true;
+}
+
+static bool must_be_seen(const struct owners *owners, const struct command *command,
+                         const struct homes *homes) {
+    return command_may_write(command) && command->result.err == RD_OK &&
+           command->result.fallbacks == 0 && command->w >= homes->majority &&
+           command->w < homes->count &&
+           readiness_is_whole(owners->core,
+                              (struct resp_slice){command->key->bytes, command->key->len});
+}
+
+bool refresh_delays_entry(struct owners *owners, struct entry *entry, const struct homes *homes) {
+    if (entry->has_refreshed || entry->count == 0 || entry->err != RD_OK || entry->fallbacks > 0 ||
+        !partition_has_log(owners, homes))
+        return false;
+    const struct command *command = entry->commands;
+    while (command != NULL && !must_be_seen(owners, command, homes))
+        command = command->running.next;
+    if (command == NULL)
+        return false;
+    entry->has_refreshed = true;
+    struct refresh *refresh = malloc(sizeof(*refresh));
+    struct client_reply *reply = refresh != NULL ? coordinator_reply_new(owners->co, RD_OK) : NULL;
+    if (reply != NULL) {
+        *refresh = (struct refresh){.from = part_requester(PART_WRITE, entry),
+                                    .reply = reply,
+                                    .started_us = owners_now_us(owners),
+                                    .must_be_seen = true,
+                                    .last_slot = SLOT_COUNT};
+        tell_owner(owners, refresh, command->key);
+    }
+    if (reply == NULL || refresh->open == 0) {
+        entry->err = RD_EUNKNOWN;
+        client_reply_free(reply);
+        free(refresh);
+        return false;
+    }
+    entry->unanswered++;
     DL_APPEND(owners->refreshes, refresh);
     return true;
 }

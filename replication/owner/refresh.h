@@ -1,4 +1,5 @@
-/* Writes that go around the owner of a whole database: DYNSET, DYNDEL and FLUSHDB.
+/* Writes that go around the owner of a whole database: DYNSET, DYNDEL, FLUSHDB, and commands that
+ * have run without an owner.
  *
  * An owner trusts its rows there, and may be the one replica that such a write has missed. So its
  * client is answered only when the owner has been told to compare its rows again. If there is no
@@ -12,6 +13,10 @@
  * over, and given to the client later. */
 bool refresh_delays_reply(struct owners *owners, const struct request *request,
                           struct client_reply *reply);
+
+/* The writes of an entry that was computed without an owner have ended. True if a majority has
+ * taken them in a whole database: then it has one more request to wait for (fan_out_on_answer). */
+bool refresh_delays_entry(struct owners *owners, struct entry *entry, const struct homes *homes);
 
 /* A PART_REFRESH has ended with `reply`, which is NULL without memory. */
 void refresh_on_done(struct owners *owners, struct refresh *refresh,

@@ -236,14 +236,16 @@ static unsigned count_in_reach(const struct owners *owners, const struct homes *
     return count;
 }
 
-/* If a majority knows of no owner there is none to tell. Otherwise one may be out of reach. */
+/* If a majority knows of no owner there is none to tell. Otherwise one may be out of reach. A
+ * majority has just taken the write, so it is likely to be back before the time is over. */
 static void skip_refresh(struct owners *owners, const struct homes *homes,
                          struct command *command) {
     if (command->sending.needs_owner && partition_has_log(owners, homes) &&
-        count_in_reach(owners, homes) < homes->majority)
-        command_fail(command, RD_ENOQUORUM, "the owner cannot be reached");
-    else
-        command_decide(command, VERDICT_DONE, RD_OK);
+        count_in_reach(owners, homes) < homes->majority) {
+        sender_take_back(owners, command, true);
+        return;
+    }
+    command_decide(command, VERDICT_DONE, RD_OK);
     sender_finish(owners, command);
 }
 

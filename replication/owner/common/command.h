@@ -68,7 +68,7 @@ struct sending {
     bool is_stale;    /* a predecessor was returned or has paused, so it must be sent again */
     bool is_chosen;   /* a peer has chosen this node to compute it if there is no owner */
     bool is_counted;  /* its failure is in the statistics already */
-    bool needs_owner; /* a TASK_REFRESH for a write that no fallback replica has acknowledged */
+    bool needs_owner; /* a TASK_REFRESH for a write that a majority of home replicas has taken */
     bool may_pause;   /* as in struct client_request */
     uint32_t more_ms; /* the delay that a peer which has forwarded it has been told */
     uint32_t passed;  /* places whose home replicas would not take it */

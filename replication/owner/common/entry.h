@@ -56,6 +56,7 @@ struct entry {
     uint64_t store_batch;     /* they have seen what is stored with this batch; 0: nothing such */
     uint64_t stored_us;       /* since when a majority has stored that one; 0: not yet */
     bool is_barrier;          /* one of its commands is a TASK_BARRIER */
+    bool has_refreshed;       /* it had no owner, and one has been looked for since (refresh.h) */
     uint8_t w;
     uint32_t written, unanswered; /* changes that were given to plain writes (fan_out.h) */
     uint32_t fallbacks;           /* the most that counted for one of these */
