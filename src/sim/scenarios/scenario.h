@@ -239,6 +239,7 @@ void scenario_cut_in_silence(struct cluster *c);
 
 /* scenario_hints.c: homes that are away, nodes that stand in for them, and hints. */
 void scenario_amnesia_partial(struct cluster *c);
+void scenario_hint_meets_unnoticed_damage(struct cluster *none);
 void scenario_amnesia_noncoord(struct cluster *c);
 void scenario_fallback_forgets_and_returns(struct cluster *c);
 void scenario_fallback_restored(struct cluster *c);
@@ -518,6 +519,9 @@ void scenario_old_log_after_restarts(struct cluster *model);
 void scenario_lost_dots_not_burnt(struct cluster *model);
 void scenario_set_behind_the_owners_back(struct cluster *model);
 void scenario_later_set_wins(struct cluster *model);
+void scenario_forwarded_set_misses_the_owner(struct cluster *model);
+void scenario_unfenced_write_misses_the_owner(struct cluster *model);
+void scenario_late_news_of_long_work(struct cluster *model);
 void scenario_owner_cannot_be_told(struct cluster *model);
 void scenario_set_misses_the_overlay(struct cluster *model);
 void scenario_owner_shares_its_actor(struct cluster *model);

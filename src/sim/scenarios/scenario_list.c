@@ -374,6 +374,8 @@ static const struct scenario scenarios[] = {
      0, scenario_background_beside_clients},
     {"amnesia_partial", "a row lost and repaired from what a fallback kept repeats no dot", 6,
      scenario_amnesia_partial},
+    {"hint_meets_unnoticed_damage", "a hint is not given up for a copy that is only in memory", 0,
+     scenario_hint_meets_unnoticed_damage},
     {"amnesia_noncoord", "a home that forgot what only fallbacks have repeats no dot", 6,
      scenario_amnesia_noncoord},
     {"fallback_forgets_and_returns", "a fallback that coordinates twice repeats no dot", 6,

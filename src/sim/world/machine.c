@@ -474,6 +474,13 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
         /* the news of a slow commit may come long after its end */
         world->slow_until_us = most(world->slow_until_us, world->now_us + world->slowest_us);
     }
+    const uint64_t busy_us = resp_slice_equal(event.frame.argv[0], resp_slice_text("OWNERS"))
+                                 ? trace_frame_busy_us(arrival->frame)
+                                 : 0;
+    if (busy_us > 0) { /* and that of long work */
+        struct machine *machine = &world->machines[i];
+        machine->told_until_us = most(machine->told_until_us, world->now_us + busy_us);
+    }
     machine_step(world, i, &event);
     resp_command_free(&reader);
 }

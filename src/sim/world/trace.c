@@ -228,12 +228,28 @@ enum wire_kind trace_frame_kind(const struct blob *frame) {
 }
 
 /* The messages are the frame's only argument, on its fifth line. */
-bool trace_frame_has_message(const struct blob *frame, enum owner_message_kind kind) {
+static struct unpacker open_messages(const struct blob *frame) {
     const uint8_t *at = frame->bytes, *end = frame->bytes + frame->len - strlen("\r\n");
     for (unsigned line = 1; line < 5; line++) {
         at = (const uint8_t *)memchr(at, '\n', (size_t)(end - at)) + 1;
     }
-    struct unpacker unpacker = {.bytes = {at, (size_t)(end - at)}};
+    return (struct unpacker){.bytes = {at, (size_t)(end - at)}};
+}
+
+uint64_t trace_frame_busy_us(const struct blob *frame) {
+    struct unpacker unpacker = open_messages(frame);
+    struct owner_message message;
+    uint64_t busy_us = 0;
+    while (unpack_has_more(&unpacker) && message_unpack(&unpacker, SLOT_COUNT, &message)) {
+        if (message.kind == MESSAGE_BUSY && message.busy.ms * 1000 > busy_us) {
+            busy_us = message.busy.ms * 1000;
+        }
+    }
+    return busy_us;
+}
+
+bool trace_frame_has_message(const struct blob *frame, enum owner_message_kind kind) {
+    struct unpacker unpacker = open_messages(frame);
     struct owner_message message;
     while (unpack_has_more(&unpacker) && message_unpack(&unpacker, SLOT_COUNT, &message)) {
         if (message.kind == kind) {

@@ -382,8 +382,10 @@ uint64_t world_answer_us(const struct world *world, const struct op *op) {
                            ? (uint64_t)world->conf.node.failure_timeout_ms * 1000
                            : 0;
     more_us += op->kind == CLIENT_STRICT ? STRICT_PATIENCE_US + 2 * world->conf.answer_us : 0;
+    const uint64_t told_us =
+        most(world->machines[op->node].told_until_us, op->asked_us) - op->asked_us;
     return world->conf.answer_us * (looks ? SCAN_LOCATE_TIMEOUTS + 1 : 1) + more_us +
-           slow_disks_us(world, op);
+           most(slow_disks_us(world, op), told_us);
 }
 
 static bool is_held(const struct world *world, const struct op *op) {

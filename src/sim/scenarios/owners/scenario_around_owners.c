@@ -48,6 +48,58 @@ void scenario_owner_cannot_be_told(struct cluster *model) {
     cluster_stop(&s.cluster);
 }
 
+/* A whole database in which only C reaches the owner A. */
+static struct stage begin_behind_c(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, true);
+    struct stage s = stage_begin(&conf);
+    cluster_cut(s.cluster, s.a, s.b);
+    cluster_cut(s.cluster, s.a, s.d);
+    cluster_cut(s.cluster, s.a, s.e);
+    return s;
+}
+
+/* C hears A at work for so long, and so promises to nobody else. */
+static void keep_owner_busy(struct stage *s, unsigned ms) {
+    for (unsigned passed = 0; passed < ms; passed += 50) {
+        stage_ask(s, s->a, "APPEND {k}y ''", "1");
+        cluster_elapse_ms(s->cluster, 50);
+    }
+}
+
+/* D reaches only B, which declines to own. So D forwards its SET to B. */
+void scenario_forwarded_set_misses_the_owner(struct cluster *model) {
+    struct stage s = begin_behind_c(model);
+    cluster_cut(s.cluster, s.d, s.c);
+    keep_owner_busy(&s, 1000);
+    cluster_set(s.cluster, s.d, "{k}x", "new");
+    stage_ask(&s, s.a, "APPEND {k}x +", "4");
+    stage_end(&s, "new+ 0", NULL);
+}
+
+/* B suspects C, and runs a command without an owner. But C answers before the fallback replicas do,
+ * so the client is told of a majority. */
+void scenario_unfenced_write_misses_the_owner(struct cluster *model) {
+    static const char *const writes[] = {"SET {k}x new", "SETRANGE {k}x 0 new"};
+    for (size_t i = 0; i < sizeof writes / sizeof *writes; i++) {
+        struct stage s = begin_behind_c(model);
+        cluster_silence(s.cluster, s.c, s.b);
+        (void)stage_send(&s, s.b, "GET {k}y");
+        keep_owner_busy(&s, 1000);
+        cluster_keep(s.cluster, s.c, s.b, WIRE_PROBE_ANSWER, UINT32_MAX);
+        cluster_heal(s.cluster, s.b, s.c);
+        cluster_hold(s.cluster, s.d, s.b);
+        cluster_hold(s.cluster, s.e, s.b);
+        struct op *write = stage_send(&s, s.b, "%s", writes[i]);
+        cluster_elapse_ms(s.cluster, 150);
+        (void)cluster_release(s.cluster);
+        cluster_expect_outcome(s.cluster, write, RD_OK);
+        cluster_expect_true(s.cluster, write->stand_ins == 0, "home replicas have taken it");
+        cluster_expect_true(s.cluster, stage_stats(&s, s.b).commands_unfenced > 0, "B has run it");
+        stage_ask(&s, s.a, "APPEND {k}x +", "4");
+        stage_end(&s, "new+ 0", NULL);
+    }
+}
+
 /* In a whole database C is cut off, and takes a SET a moment after A has taken a DYNSET. */
 void scenario_later_set_wins(struct cluster *model) {
     const struct world_conf conf = stage_conf(model, true);

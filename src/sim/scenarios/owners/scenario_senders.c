@@ -5,6 +5,7 @@
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/scenario_shown.h"
 #include "sim/scenarios/stage.h"
+#include "sim/world/mem.h"
 #include "sim/world/reply.h"
 
 #define PIPELINED 12
@@ -272,5 +273,35 @@ void scenario_lost_dots_not_burnt(struct cluster *model) {
     cluster_elapse_ms(s.cluster, 8000);
     (void)cluster_repair(s.cluster);
     stage_ask(&s, s.d, "LLEN {k}jobs\n", "3");
+    stage_end(&s, "0 0", NULL);
+}
+
+/* A says that a transaction on many keys takes long. D hears of that seconds after its end, while
+ * it waits in vain for a command of its own. */
+void scenario_late_news_of_long_work(struct cluster *model) {
+    enum { KEYS = 500, WORK_MS = 100, TICKS_MS = 50 };
+    struct world_conf conf = stage_conf(model, true);
+    const uint64_t timeout_ms = conf.node.request_timeout_ms;
+    conf.answer_us = (timeout_ms + TICKS_MS) * 1000;
+    struct stage s = stage_begin(&conf);
+    struct world *world = cluster_world(s.cluster);
+    struct buf lines = {0};
+    for (unsigned i = 0; i < KEYS; i++)
+        mem_printf(&lines, "GET {k}%u\n", i);
+    cluster_keep_messages(s.cluster, s.a, s.d, MESSAGE_BUSY);
+    cluster_command(s.cluster, s.a, "%.*s", (int)buf_len(&lines), buf_data(&lines));
+    buf_free(&lines);
+    cluster_elapse_ms(s.cluster, 2000);
+    stage_ask(&s, s.d, "GET {k}y", "0");
+    for (unsigned node = 1; node <= conf.nodes; node++)
+        if (node != s.d)
+            cluster_silence(s.cluster, s.d, node);
+    const struct op *append = stage_send(&s, s.d, "APPEND {k}x +");
+    cluster_elapse_ms(s.cluster, timeout_ms / 2);
+    cluster_expect_true(s.cluster, cluster_release(s.cluster) == 1, "the news was on its way");
+    const uint64_t until_us = world_now_us(world) + (WORK_MS + timeout_ms + TICKS_MS) * 1000;
+    while (!append->answered && world_step(world, until_us))
+        cluster_expect_true(s.cluster, world_overdue(world) == NULL, "no request is overdue");
+    cluster_expect_true(s.cluster, append->answered, "its time counts from the work's end");
     stage_end(&s, "0 0", NULL);
 }

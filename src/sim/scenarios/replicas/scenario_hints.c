@@ -600,3 +600,29 @@ void scenario_own_hint_is_owed_to_who_failed(struct cluster *c) {
     cluster_elapse_ms(c, 5000);
     cluster_expect_true(c, cluster_get(c, 2, key)->object.count == 1, "n2 or n3 has the value");
 }
+
+/* With N=2, the disk of n2 takes long to commit a write, and damages its row meanwhile. n3 stands
+ * in, and its hint finds the write in the memory of n2. */
+void scenario_hint_meets_unnoticed_damage(struct cluster *none) {
+    struct world_conf conf;
+    char key[32];
+    (void)none;
+    cluster_conf(&conf, 3);
+    conf.node.n = 2;
+    conf.node.anti_entropy = false;
+    struct cluster *c = cluster_make(&conf);
+    cluster_form(c);
+    cluster_set(c, 1, "first", "v");
+    cluster_key_at(c, n123, 2, key);
+    cluster_elapse_ms(c, 100);
+    struct world *world = cluster_world(c);
+    world_disk(world, 1)->busy_until_us[DISK_REST] = world_now_us(world) + 400000;
+    struct op *set = cluster_set_later(c, 1, key, "v");
+    cluster_elapse_ms(c, 10);
+    cluster_damage(c, 2, key);
+    cluster_expect_outcome(c, set, RD_OK);
+    cluster_expect_true(c, set->stand_ins == 1, "the acknowledgement rests on a hint");
+    heal(c);
+    cluster_expect_stored(c, 2, key, "{v}");
+    cluster_stop(&c);
+}
