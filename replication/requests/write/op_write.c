@@ -244,7 +244,8 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
         disk_space_refuses(co, request->partition, order->w))
         return RD_ENOSPACE;
     if (over_limit_anywhere(co->core) && op->round == 1 && !op->sent && order->value != NULL &&
-        over_limit_refuses(co, request->partition, replica_name(entry).key))
+        over_limit_refuses(co, request->partition,
+                           (struct resp_slice){request->key->bytes, request->key->len}))
         return RD_EMAXMEMORY;
     if (order->value == NULL && object_winner(next, co->core->now.wall_us / 1000) != NULL)
         op->existed = true;
