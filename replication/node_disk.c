@@ -33,9 +33,10 @@ static uint64_t slow_us(const struct node *node) {
 }
 
 static void tell_peers(struct node *node, uint64_t commit_us) {
-    const struct wire_msg msg = {
-        .kind = WIRE_DISK,
-        .disk = {.full = node->core.disk_state == DISK_FULL, .commit_ms = commit_us / 1000}};
+    const struct wire_msg msg = {.kind = WIRE_DISK,
+                                 .disk = {.full = (uint64_t)(node->core.disk_state == DISK_FULL) +
+                                                  node->core.is_reserve_spent,
+                                          .commit_ms = commit_us / 1000}};
     node->disk_told_us = node->core.now.mono_us;
     for (uint16_t member = MEMBER_SELF + 1; member < node->peers.peer_count; member++) {
         (void)peers_say(&node->peers, member, &msg);
@@ -60,15 +61,18 @@ static void log_space(struct node *node) {
 void node_watch_disk(struct node *node) {
     struct core *core = &node->core;
     const bool was_full = core->disk_state == DISK_FULL;
+    const bool was_spent = core->is_reserve_spent;
     const uint64_t commit_us = slow_us(node);
     if (core->view.disk_state != NULL) {
         core->disk_state = core->view.disk_state(core->view.arg);
     }
     const bool is_full = core->disk_state == DISK_FULL;
+    core->is_reserve_spent = is_full && core->view.is_reserve_spent != NULL &&
+                             core->view.is_reserve_spent(core->view.arg);
     if (commit_us > 0) {
         cargo_moves(&core->slow_disks, core->now.mono_us);
     }
-    if (commit_us > 0 || is_full != was_full ||
+    if (commit_us > 0 || is_full != was_full || core->is_reserve_spent != was_spent ||
         (is_full && core->now.mono_us - node->disk_told_us >= REPEAT_US)) {
         tell_peers(node, commit_us);
     }
@@ -83,6 +87,7 @@ void node_on_disk(struct node *node, uint16_t member, const struct wire_msg *msg
     const uint64_t now_us = core->now.mono_us;
     const uint64_t commit_us = least(msg->disk.commit_ms, core->conf.failure_timeout_ms) * 1000;
     peer->full_until_us = msg->disk.full != 0 ? now_us + FULL_US : 0;
+    peer->is_reserve_spent = msg->disk.full > 1;
     node->peers.full_until_us = most(node->peers.full_until_us, peer->full_until_us);
     if (commit_us > 0) {
         cargo_lasts(&core->slow_disks, now_us, commit_us);

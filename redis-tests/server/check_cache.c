@@ -145,6 +145,68 @@ START_TEST(a_node_that_cannot_evict_refuses_writes) {
 }
 END_TEST
 
+#define TAKE_JOB "local job = redis.call('lpop', KEYS[1]) redis.call('zadd', KEYS[2], 1, job) "
+#define SET_NEW "return redis.call('set', KEYS[1], 1)"
+
+static const struct exchange as_in_redis[] = {
+    {"SET {q}new 1", OOM},
+    {"SET key1 1", OOM},
+    {"EVAL \"" TAKE_JOB "return job\" 2 {q}wait {q}active", "\"a\""},
+    {"ZRANGE {q}active 0 -1", "[\"a\"]"},
+    {"EVAL \"redis.call('zadd', KEYS[2], 1, 'x') return redis.call('lpop', KEYS[1])\" 2 {q}wait "
+     "{q}active",
+     OOM},
+    {"EVAL \"if redis.pcall('set', KEYS[2], 1).err then return redis.call('lpop', KEYS[1]) end\" 2 "
+     "{q}wait {q}new",
+     "\"b\""},
+    {"EVAL \"#!lua flags=allow-oom\\n" SET_NEW "\" 1 {q}allowed", "+OK"},
+    {"FUNCTION LOAD \"#!lua name=lib\\nlocal function f(KEYS) " SET_NEW " end "
+     "redis.register_function{function_name='allowed', callback=f, flags={'allow-oom'}} "
+     "redis.register_function('plain', f)\"",
+     "\"lib\""},
+    {"FCALL allowed 1 {q}allowed", "+OK"},
+    {"FCALL plain 1 {q}new", OOM},
+    {"SMOVE {q}set {q}other m", ":1"},
+    {"RENAME {q}other {q}set", "+OK"},
+    {"RENAME key1 {q}renamed", "+OK"},
+    {"RENAMENX {q}renamed key1", ":1"},
+    {"RENAMENX key1 key2", ":0"},
+    {"MOVE key1 1", ":1"},
+    {"COPY key2 {q}new", OOM},
+    {"COPY key2 {q}new DB 1", OOM},
+    {"LMOVE {q}wait {q}new LEFT LEFT", OOM},
+    {"MULTI", "+OK"},
+    {"LPOP {q}wait", "+QUEUED"},
+    {"ZADD {q}active 1 x", "+QUEUED"},
+    {"EXEC", OOM},
+    {"MULTI", "+OK"}, /* each script is judged by its own first write */
+    {"EVAL \"" TAKE_JOB "return job\" 2 {q}wait {q}active", "+QUEUED"},
+    {"EVAL \"" SET_NEW "\" 1 {q}new", "+QUEUED"},
+    {"EXEC", "[\"c\", " OOM "]"},
+    {"CONFIG SET busy-reply-threshold 1", "+OK"}, /* this one runs in the background */
+    {"EVAL \"for i = 1, 3000000 do end " TAKE_JOB "return job\" 2 {q}wait {q}active", "\"d\""},
+    {"EVAL \"for i = 1, 3000000 do end " SET_NEW "\" 1 {q}new", OOM},
+    {"EXISTS {q}new", ":0"},
+    {"ZCARD {q}active", ":3"},
+};
+
+START_TEST(only_what_redis_refuses_is_refused) {
+    start(_i == 0 ? 1 : 3, "noeviction", "");
+    expect_soon(&client, ":5", "RPUSH {q}wait a b c d e");
+    expect(&client, ":1", "SADD {q}set m");
+    set_values("key", 100, "");
+    for (size_t i = 0; i < cluster->count; i++) {
+        struct client each;
+        client_open(&each, cluster->nodes[i].port);
+        expect(&each, "+OK", "CONFIG SET maxmemory 50000");
+        WAIT_FOR(client_info(&each, "maxmemory_used") > 50000);
+        client_close(&each);
+    }
+    PLAY(&client, as_in_redis);
+    stop();
+}
+END_TEST
+
 START_TEST(keys_that_were_there_before_are_counted) {
     start(1, "allkeys-lru", _i == 0 ? "" : "storage-engine sqlite\n");
     expect(&client, "+OK", "CONFIG SET maxmemory 0");
@@ -245,6 +307,7 @@ int main(void) {
     tcase_add_loop_test(own, each_policy_chooses_its_keys, 0, sizeof policies / sizeof *policies);
     tcase_add_test(own, a_cluster_evicts_on_all_replicas);
     tcase_add_loop_test(own, a_node_that_cannot_evict_refuses_writes, 0, 2);
+    tcase_add_loop_test(own, only_what_redis_refuses_is_refused, 0, 2);
     tcase_add_loop_test(own, keys_that_were_there_before_are_counted, 0, 2);
     tcase_add_test(own, a_large_collection_goes_as_a_whole);
     tcase_add_test(own, the_disk_holds_at_most_twice_the_limit);

@@ -351,6 +351,9 @@ static void expect_refused(struct client *client, const char *command) {
                   "%s: %s", command, reply);
 }
 
+#define TAKE_JOB                                                                                   \
+    "EVAL \"local job = redis.call('lpop', KEYS[1]) return redis.call('zadd', KEYS[2], 1, job)\""
+
 static void expect_only_removals(struct client *client) {
     expect_refused(client, "SET new value");
     ck_assert_int_eq(client_info(client, "cluster_ready"), 0);
@@ -362,6 +365,7 @@ static void expect_only_removals(struct client *client) {
     expect(client, ":1", "DEL key0");
     expect(client, ":1", "EXPIRE key1 1000");
     expect(client, "\"c\"", "RPOP paged");
+    expect(client, "-DISKFULL *", "EVAL \"return redis.call('set', KEYS[1], 1)\" 1 new");
     expect(client, ":1", "HDEL hash a");
     expect(client, "[:1]", "HEXPIRE hash 1000 FIELDS 1 b");
     ck_assert_ptr_nonnull(strstr(ask(client, "XREADGROUP GROUP group me STREAMS stream >"), "1-1"));
@@ -455,6 +459,36 @@ START_TEST(a_long_list_is_worked_off_on_a_full_disk) {
 }
 END_TEST
 
+/* Such a script may add data, but has to leave the space that deleting needs. */
+START_TEST(scripts_do_not_use_up_the_reserve) {
+    static const char script[] =
+        "#!lua flags=allow-oom\\nreturn redis.call('set', KEYS[1], ARGV[1])";
+    static char value[20001];
+    struct cluster *c = make_on_small_disk(_i);
+    struct client client;
+    if (c == NULL) {
+        return;
+    }
+    node_start(&c->nodes[0]);
+    cluster_wait(c);
+    client_open(&client, c->nodes[0].port);
+    (void)fill_nodes(c, &client);
+    memset(value, 'x', sizeof value - 1);
+    int written = 0;
+    while (ask(&client, "EVAL \"%s\" 1 more%d %s", script, written, value)[0] == '+') {
+        ck_assert_int_lt(++written, 5000);
+    }
+    ck_assert_int_gt(written, 10);
+    ck_assert_int_eq(client_info(&client, "store_writable"), 1);
+    for (int i = 0; i < written; i++) {
+        expect(&client, ":1", "DEL more%d", i);
+    }
+    ck_assert_int_eq(client_info(&client, "store_commit_errors"), 0);
+    client_close(&client);
+    end_with_disk(c);
+}
+END_TEST
+
 /* Expired values lose their bytes after that grace. */
 #define SHORT_GRACE "max-inline-elements 2\ntombstone-grace 1\n"
 
@@ -476,7 +510,9 @@ START_TEST(three_full_disks_get_space_back) {
     client_open(&client, c->nodes[0].port);
     set_keys(&client);
     add_collections(&client);
+    expect(&client, ":1", "RPUSH {q}wait job");
     const int written = fill_nodes(c, &client);
+    expect(&client, ":1", TAKE_JOB " 2 {q}wait {q}active");
     expect_only_removals(&client);
     for (int i = 0; i < written; i++) {
         expect(&client, ":1", "PEXPIRE large%d 1", i);
@@ -651,6 +687,7 @@ int main(void) {
     tcase_add_loop_test(own, a_full_disk_takes_removals, 0, ENGINES);
     tcase_add_loop_test(own, flushall_gives_space_back_after_restarts, 0, ENGINES);
     tcase_add_loop_test(own, a_long_list_is_worked_off_on_a_full_disk, 0, ENGINES);
+    tcase_add_loop_test(own, scripts_do_not_use_up_the_reserve, 0, ENGINES);
     tcase_add_test(own, three_full_disks_get_space_back);
     tcase_add_test(own, full_disks_take_back_what_was_popped_for_nobody);
     tcase_add_test(own, a_read_only_disk_is_to_be_copied_for_adoption);

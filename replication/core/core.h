@@ -51,6 +51,7 @@ struct core {
         stored; /* numbers of the last batch that was handed to the store, and of the last one that it has dealt with */
     enum rd_err store_err;      /* of the last commit: while it is an error, no dots are issued */
     enum disk_state disk_state; /* as the view has said last; see node_disk.c */
+    bool is_reserve_spent;      /* likewise */
     struct node_stats stats;    /* counters only; states are filled in by node_stats() */
     struct store_view view;     /* zeroed: there is none */
     struct watched watched;     /* keys that a reaper has asked about */

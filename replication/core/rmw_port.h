@@ -52,7 +52,8 @@ struct rmw_input {
     uint64_t now_ms;          /* wall time */
     struct rmw_place *places; /* of the keys that the order names, sorted */
     size_t place_count;
-    bool is_unfenced; /* there is no owner, so another node may compute on the same keys */
+    bool is_unfenced;    /* there is no owner, so another node may compute on the same keys */
+    enum rd_err no_room; /* RD_EMAXMEMORY, RD_ENOSPACE: what adds data is refused so; else RD_OK */
     /* Finds the place of any other key of their slot, which lasts as long as they do.
      * NULL: there is no way to. Errors: RD_ENOMEM; RD_EFULL: there are RMW_MOST_KEYS already. */
     enum rd_err (*find)(void *arg, struct resp_slice key, struct rmw_place **out);
@@ -78,6 +79,7 @@ struct rmw_output {
     bool has_script;  /* set before it looks at a key: it gets no job unless it asks */
     bool wants_job;   /* it is void, and to be computed by a background job if possible */
     bool only_reads;  /* it has run no command that might have changed something */
+    bool may_add;     /* what it adds is to be written although there is no room */
     bool is_void;     /* what it has done to the places is to be thrown away */
     bool is_partial;  /* and its client will send it again, before its later commands */
 };

@@ -90,6 +90,8 @@ struct store_view {
     uint64_t (*losses)(void *arg);
     /* NULL: it is always DISK_OK. */
     enum disk_state (*disk_state)(void *arg);
+    /* Of a full disk: what is left of the reserve is for deleting only. NULL: it never is. */
+    bool (*is_reserve_spent)(void *arg);
 };
 
 #endif

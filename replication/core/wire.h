@@ -415,7 +415,7 @@ struct wire_msg {
             uint64_t more_ms; /* than request-timeout, in all */
         } delay;
         struct {
-            uint64_t full;      /* 1: only the reserve is free */
+            uint64_t full;      /* 1: only the reserve is free; 2: and that is spent */
             uint64_t commit_ms; /* that a slow commit has taken so far; 0: there is none */
         } disk;
         struct {

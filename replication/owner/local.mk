@@ -33,6 +33,7 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/execution/long_command.c replication/owner/execution/long_command.h \
 	replication/owner/execution/queue.c replication/owner/execution/queue.h \
 	replication/owner/execution/readiness.c replication/owner/execution/readiness.h \
+	replication/owner/execution/room.c replication/owner/execution/room.h \
 	replication/owner/log/follower.c replication/owner/log/follower.h \
 	replication/owner/log/takeover.c replication/owner/log/takeover.h \
 	replication/owner/log/term.c replication/owner/log/term.h \

@@ -141,6 +141,10 @@ static enum disk_state disk_state(void *arg) {
     return store_disk_state(arg);
 }
 
+static bool is_reserve_spent(void *arg) {
+    return store_reserve_is_spent(arg);
+}
+
 struct store_view port_view(struct store *store) {
     return (struct store_view){.arg = store,
                                .live_count = live_count,
@@ -155,5 +159,6 @@ struct store_view port_view(struct store *store) {
                                .sync_behind = sync_behind,
                                .losses = losses,
                                .disk_state = disk_state,
+                               .is_reserve_spent = is_reserve_spent,
                                .leaves_per_slot = STORE_LEAVES_PER_SLOT};
 }

@@ -235,6 +235,11 @@ bool reserve_is_drawn_on(const struct reserve *reserve) {
     return usable_bytes(reserve) + reserve->spare_bytes < reserve->needed_bytes / 4 * 3;
 }
 
+bool reserve_is_spent(const struct reserve *reserve) {
+    return is_known(reserve) && usable_bytes(reserve) + reserve->spare_bytes <
+                                    minus(reserve->needed_bytes, base_bytes(reserve) / 2);
+}
+
 bool reserve_admit(struct reserve *reserve, struct batch_size size) {
     const uint64_t space = usable_bytes(reserve) + reserve->spare_bytes;
     const uint64_t needed = 2 * size.bytes + reserve->pending_bytes + base_bytes(reserve) / 8;

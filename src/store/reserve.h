@@ -88,6 +88,9 @@ bool reserve_admit(struct reserve *reserve, struct batch_size size);
 /* True if more than a quarter of the reserve is in use. */
 bool reserve_is_drawn_on(const struct reserve *reserve);
 
+/* True if half of the space for logging deletions is in use. */
+bool reserve_is_spent(const struct reserve *reserve);
+
 /* The store is about to write rows: frees the space for that if the disk is low. */
 void reserve_note_work(struct reserve *reserve);
 

@@ -89,6 +89,10 @@ enum disk_state store_disk_state(const struct store *store) {
     return store->reserve.state;
 }
 
+bool store_reserve_is_spent(const struct store *store) {
+    return reserve_is_spent(&store->reserve);
+}
+
 void store_tidy(struct store *store) {
     if (reserve_is_due(&checked(store)->reserve, timing_now_us())) {
         store_measure_disk(store);

@@ -60,6 +60,9 @@ void store_tidy(struct store *store);
  * as long as its reserve lasts. */
 enum disk_state store_disk_state(const struct store *store);
 
+/* True if a full disk has so little of its reserve left that no write may add data. */
+bool store_reserve_is_spent(const struct store *store);
+
 /* Asks for one row; on_get answers with `token`. */
 void store_get(struct store *store, const struct store_key *at, uint64_t token);
 

@@ -13,9 +13,8 @@
 #include "replication/owner/execution/context_put.h"
 #include "replication/owner/execution/long_command.h"
 #include "replication/owner/execution/readiness.h"
+#include "replication/owner/execution/room.h"
 #include "replication/replica/new_object.h"
-#include "replication/requests/write/disk_space.h"
-#include "replication/requests/write/over_limit.h"
 #include "replication/requests/write/together.h"
 #include "replication/values/ring/key_order.h"
 
@@ -212,6 +211,7 @@ static enum rd_err compute_order(struct batch *batch, struct command *command,
                                  .places = places,
                                  .place_count = count,
                                  .is_unfenced = batch->term == NULL,
+                                 .no_room = room_for_command(batch, command),
                                  .find = find_place,
                                  .find_arg = batch};
     const uint64_t many_changes = count_changes(command) + limit * BACKGROUND_CHANGES_PER_NODE;
@@ -341,6 +341,7 @@ static bool end_command(struct batch *batch, struct command *command, enum rd_er
     const bool is_too_much = err == RD_ETOOLARGE;
     const bool is_paused = out->is_partial || command->reserves_ms != 0;
     batch->busy_us += out->busy_us;
+    batch->needs_room |= !out->may_add;
     if (batch->has_long) {
         buf_free(&out->reply);
         return false;
@@ -416,30 +417,10 @@ static bool is_written_back(const struct batch *batch, const struct draft *draft
            !RD_PLANTED(core_of(batch), NO_OP_RESTS_ON_ONE_COPY);
 }
 
-/* Blocking commands on one key only take elements, or put back what they have just taken. */
-static bool only_restores(const struct batch *batch) {
-    for (uint32_t i = 0; i < batch->count; i++) {
-        const struct command *command = batch->commands[i];
-        if (!command->running.is_skipped && command->task != TASK_RENEW &&
-            (command->waits_us == 0 || command->running.named_count > 1))
-            return false;
-    }
-    return true;
-}
-
 /* Errors: of the elements, RD_ENOSPACE, RD_EMAXMEMORY. */
-static enum rd_err conclude_draft(struct batch *batch, struct draft *draft) {
-    const struct coordinator *co = batch->owners->co;
+static enum rd_err conclude_draft(const struct batch *batch, struct draft *draft) {
     const enum rd_err err = draft_conclude(draft);
-    if (err != RD_OK || !draft->writes)
-        return err;
-    if (disk_space_is_short(co) && draft_adds_data(draft) && !only_restores(batch) &&
-        disk_space_refuses(co, batch->homes->partition, batch->w))
-        return RD_ENOSPACE;
-    if (over_limit_anywhere(co->core) && draft_adds_data(draft) && !only_restores(batch) &&
-        over_limit_refuses(co, batch->homes->partition, draft->place.key))
-        return RD_EMAXMEMORY;
-    return RD_OK;
+    return err != RD_OK || !draft->writes ? err : room_admit(batch, draft);
 }
 
 static enum rd_err make_changes(struct batch *batch, struct entry *entry) {

@@ -42,6 +42,7 @@ struct batch {
     bool lacks_nodes;     /* a draft does: all is computed again when they have come */
     bool has_long;        /* a command has turned out to be: they are to be chosen again */
     bool must_repeat;     /* it has to be computed again, with more keys */
+    bool needs_room;      /* one of its commands may add data only if there is room */
     bool is_stuck;        /* for lack of memory, so it is not tried again at once */
     uint64_t extended_us; /* how far deadlines were extended before it (cargo.h) */
     uint64_t busy_us;     /* about how long it has taken; 0: not long */

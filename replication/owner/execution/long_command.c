@@ -1,6 +1,7 @@
 /* See long_command.h. */
 #include "replication/owner/execution/long_command.h"
 
+#include "replication/owner/execution/room.h"
 #include "replication/replica/joins/tree_job.h"
 
 /* Plain writes and repair do not wait for a job, and may spoil it. */
@@ -27,6 +28,7 @@ struct long_command {
     struct blob *order; /* a reference, which the job does not touch */
     struct blob lent_order;
     bool is_unfenced;
+    enum rd_err no_room;  /* as when it began */
     uint64_t after_stamp; /* as of its drafts */
     struct draft_making making;
     struct rmw_output out;
@@ -95,6 +97,7 @@ static enum rd_err compute(struct long_command *run, rmw_fn *rmw, void *rmw_arg)
                                  .places = places,
                                  .place_count = run->named_count,
                                  .is_unfenced = run->is_unfenced,
+                                 .no_room = run->no_room,
                                  .find = find_place,
                                  .find_arg = run};
     enum rd_err err = rmw(rmw_arg, &in, &run->out);
@@ -185,6 +188,7 @@ enum rd_err long_command_start(struct batch *batch, const struct draft_making *m
     run->lent_order = (struct blob){.refs = 1, .len = run->order->len, .bytes = run->order->bytes};
     run->job.port.order = &run->lent_order;
     run->is_unfenced = batch->term == NULL;
+    run->no_room = room_for_command(batch, command);
     run->making = (struct draft_making){.is_logged = making->is_logged, .age_us = making->age_us};
     run->named_count = running->named_count;
     enum rd_err err = tree_job_reserve(&run->job, running->key_count);

@@ -41,3 +41,15 @@ void disk_space_sort(const struct coordinator *co, const struct request *request
 bool disk_space_refuses(const struct coordinator *co, uint16_t partition, uint32_t w) {
     return co->core->disk_state == DISK_FULL || !disk_space_has_quorum(co, partition, w);
 }
+
+bool disk_space_is_spent(const struct coordinator *co, uint16_t partition) {
+    uint16_t homes[PREFLIST_MAX_N];
+    for (size_t i = placement_homes(co->placement, partition, homes); i > 0; i--) {
+        const uint16_t home = homes[i - 1];
+        if (home != MEMBER_SELF && peers_is_full(co->peers, home) &&
+            co->peers->peers[home].is_reserve_spent) {
+            return true;
+        }
+    }
+    return co->core->is_reserve_spent;
+}

@@ -30,4 +30,7 @@ void disk_space_sort(const struct coordinator *co, const struct request *request
 /* True if there is no space for a write of the partition that adds data. */
 bool disk_space_refuses(const struct coordinator *co, uint16_t partition, uint32_t w);
 
+/* True if a home replica of the partition needs the rest of its reserve for deleting. */
+bool disk_space_is_spent(const struct coordinator *co, uint16_t partition);
+
 #endif

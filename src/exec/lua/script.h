@@ -107,7 +107,7 @@ void script_name(struct resp_slice body, char out[SCRIPT_SHA_HEX + 1]);
 /* What the first line of a script says of it: "#!lua flags=no-writes". */
 struct script_header {
     size_t bytes; /* its length, without the end of the line; 0: there is none */
-    bool no_writes;
+    bool no_writes, allows_oom;
 };
 
 #define SCRIPT_WRONG_BYTES 160
@@ -126,6 +126,7 @@ bool script_read_header(struct resp_slice body, struct script_header *out,
 
 /* The flags of a function; bit i is called library_flag_name(i). They are stored. */
 #define LIBRARY_NO_WRITES 1u
+#define LIBRARY_ALLOW_OOM 2u
 #define LIBRARY_FLAG_COUNT 5u
 
 /* The name of a flag; asserts index < LIBRARY_FLAG_COUNT. */

@@ -63,7 +63,8 @@ static bool read_flags(struct resp_slice flags, struct script_header *out,
     while (flags.len > 0) {
         struct resp_slice flag = take_part(&flags, ',');
         bool known = false;
-        out->no_writes |= is_word(flag, "no-writes"); /* the others have no meaning here */
+        out->no_writes |= is_word(flag, "no-writes");
+        out->allows_oom |= is_word(flag, "allow-oom"); /* the others have no meaning here */
         for (unsigned i = 0; i < LIBRARY_FLAG_COUNT; i++) {
             known |= is_word(flag, library_flag_name(i));
         }

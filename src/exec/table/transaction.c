@@ -190,7 +190,8 @@ static enum rd_err pack(const struct transaction *transaction, uint8_t mark, str
 }
 
 enum rd_err transaction_pack(const struct transaction *transaction, int proto, struct blob **out) {
-    return pack(transaction, (uint8_t)(proto + TRANSACTION_MARK), (struct resp_slice){0}, out);
+    const int mark = transaction->is_move ? TRANSACTION_MOVE_MARK : TRANSACTION_MARK;
+    return pack(transaction, (uint8_t)(proto + mark), (struct resp_slice){0}, out);
 }
 
 enum rd_err transaction_pack_scripted(const struct transaction *transaction,

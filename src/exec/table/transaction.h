@@ -57,6 +57,7 @@ struct transaction {
     bool failed;         /* a command could not be queued, or a WATCH failed: EXEC will refuse */
     bool has_local;      /* transaction_is_local is true of one of the commands */
     bool has_names;      /* one of them names a script whose text the transaction lacks */
+    bool is_move;        /* it writes what is deleted elsewhere next, and so needs no room */
     bool has_slot;       /* one of them has a key, */
     uint16_t slot;       /* and the first one is of this slot */
     uint32_t count;      /* commands */

@@ -9,6 +9,7 @@
 /* The first byte of an order is the protocol of the reply (2 or 3) and one of these; without one it
  * is of value_pack. */
 #define TRANSACTION_MARK 0x10
+#define TRANSACTION_MOVE_MARK 0x14     /* see transaction.is_move */
 #define TRANSACTION_SCRIPTED_MARK 0x20 /* there are scripts; enum transaction_task is added */
 
 /* Added to the database in an order's head. */
@@ -50,6 +51,7 @@ struct scripted {
     bool guesses_follow; /* its first guess came after an open question, and so may be needless */
     bool needs_job;      /* as in struct transaction_answer */
     bool no_writes;      /* the script under way must not write */
+    bool may_add;        /* it has allow-oom, or has called a command that writes */
 };
 
 struct run {
@@ -66,6 +68,7 @@ struct run {
     uint32_t misses;   /* so many commands have lacked nodes of a tree: it will be run again */
     bool lacks_nodes;  /* the command under way has */
     bool writes;       /* it has meant to, whatever it has changed */
+    bool needs_room;   /* outside of scripts it has run a command that Redis refuses when full */
     bool in_script;    /* the command under way has been called by one */
     struct buf one;    /* the reply of a function on one key */
     struct buf *reply; /* of the transaction */

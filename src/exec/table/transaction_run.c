@@ -182,6 +182,7 @@ static enum rd_err run_unwatched(struct run *run, const struct resp_slice *argv,
         return RD_EREFUSED;
     }
     run->writes |= command_writes(row); /* a script may look first whether its work is done */
+    run->needs_room |= (row->flags & COMMAND_DENYOOM) != 0 && !run->in_script;
     if (row->joint == VALUE_SCRIPT) {
         return run->scripted == NULL ? RD_EREFUSED : scripted_run(run, row, argv, argc);
     }
@@ -328,7 +329,8 @@ static enum rd_err run_task(struct run *run, struct rmw_output *out) {
     if (task == TRANSACTION_COMPUTE || task == TRANSACTION_JOB) {
         return run_all(run);
     }
-    run->writes = true; /* the script runs elsewhere, and may */
+    run->writes = true;     /* the script runs elsewhere, and may */
+    run->needs_room = true; /* there was some when it began */
     return scripted_exchange(run);
 }
 
@@ -415,7 +417,8 @@ static bool has_scripts(unsigned first) {
 }
 
 static bool is_transaction(unsigned first) {
-    return (first & 3u) >= 2 && ((first & ~3u) == TRANSACTION_MARK || has_scripts(first));
+    return (first & 3u) >= 2 && ((first & ~3u) == TRANSACTION_MARK ||
+                                 (first & ~3u) == TRANSACTION_MOVE_MARK || has_scripts(first));
 }
 
 static enum rd_err run_transaction(const struct transaction_tools *tools,
@@ -445,6 +448,7 @@ static enum rd_err run_transaction(const struct transaction_tools *tools,
     out->busy_us = most(out->busy_us, run.work / WORK_PER_US);
     out->only_reads = !run.writes;
     out->level = run.level;
+    out->may_add = !run.needs_room || (first & ~3u) == TRANSACTION_MOVE_MARK;
     buf_free(&run.one);
     return err;
 }

@@ -286,6 +286,16 @@ static enum rd_err call_on_keys(struct run *run, const struct command *row,
     return err;
 }
 
+/* As in Redis a script that has begun to write is not stopped for lack of room. */
+static bool lacks_room(struct run *run, const struct command *row) {
+    struct scripted *scripted = run->scripted;
+    if ((row->flags & COMMAND_DENYOOM) != 0 && run->in->no_room != RD_OK && !scripted->may_add) {
+        return true;
+    }
+    scripted->may_add |= (row->flags & COMMAND_WRITE) != 0;
+    return false;
+}
+
 /* redis.call, for script.h. */
 static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, int proto,
                         struct buf *reply) {
@@ -300,6 +310,11 @@ static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, i
     struct transaction_denial denied;
     if ((why_not = denial(run, row, argv, argc, &denied)) != NULL) {
         return deny(run, &denied, why_not, reply);
+    }
+    if (lacks_room(run, row)) {
+        const enum rd_err lack = run->in->no_room;
+        return buf_printf(reply, "-%s %s.\r\n", lack == RD_EMAXMEMORY ? "OOM" : "DISKFULL",
+                          rd_err_text(lack));
     }
     uint32_t database = scripted->database;
     if ((row->flags & COMMAND_SELECTS) != 0 &&
@@ -352,11 +367,12 @@ bool scripted_is_by_name(const struct command *row) {
     return strncmp(row->name, "evalsha", 7) == 0;
 }
 
-/* 'r' if it only reads, else 'w'; its name; LF; the code of its library. */
-enum rd_err scripted_pack_function(struct resp_slice name, bool no_writes, struct resp_slice code,
+/* 'r' if it only reads, else 'o' with allow-oom, or 'w'; its name; LF; the code of its library. */
+enum rd_err scripted_pack_function(struct resp_slice name, unsigned flags, struct resp_slice code,
                                    struct buf *out) {
-    enum rd_err err =
-        buf_printf(out, "%c%.*s\n", no_writes ? 'r' : 'w', (int)name.len, (const char *)name.data);
+    const char writer = (flags & LIBRARY_ALLOW_OOM) != 0 ? 'o' : 'w';
+    enum rd_err err = buf_printf(out, "%c%.*s\n", (flags & LIBRARY_NO_WRITES) != 0 ? 'r' : writer,
+                                 (int)name.len, (const char *)name.data);
     return err != RD_OK ? err : buf_append(out, code.data, code.len);
 }
 
@@ -415,8 +431,8 @@ static bool find_named(const struct run *run, struct resp_slice *given) {
     return true;
 }
 
-/* Fills in what is to run, and scripted->no_writes. False: there is nothing, and `wrong` has the
- * error. */
+/* Fills in what is to run, and the flags in `scripted`. False: there is nothing, and `wrong` has
+ * the error. */
 static bool find_code(const struct run *run, const struct command *row, struct resp_slice given,
                       struct script_order *order, char wrong[SCRIPT_WRONG_BYTES]) {
     struct scripted *scripted = run->scripted;
@@ -434,6 +450,7 @@ static bool find_code(const struct run *run, const struct command *row, struct r
             order->function = (struct resp_slice){given.data + 1, (size_t)(lf - given.data) - 1};
             order->body = (struct resp_slice){lf + 1, given.len - order->function.len - 2};
             scripted->no_writes = given.data[0] == 'r';
+            scripted->may_add = given.data[0] == 'o';
         }
     } else {
         struct script_header header;
@@ -444,6 +461,7 @@ static bool find_code(const struct run *run, const struct command *row, struct r
         error = read_only && header.bytes > 0 && !header.no_writes ? MAY_WRITE : NULL;
         order->body = given;
         scripted->no_writes = header.no_writes || read_only;
+        scripted->may_add = header.allows_oom;
     }
     if (error != NULL) {
         snprintf(wrong, SCRIPT_WRONG_BYTES, "%s", error);
@@ -477,6 +495,12 @@ static enum rd_err check_arguments(struct run *run, const struct command *row,
     (void)text_i64((const char *)argv[2].data, argv[2].len, &number);
     *count = (size_t)number;
     return err;
+}
+
+/* True if a long script is to run as a job here, not on a snapshot at the client's node. Only the
+ * owner knows which of its commands there is room for. */
+static bool must_stay_with_owner(const struct run *run) {
+    return run->in->no_room != RD_OK || is_too_much_to_copy(run);
 }
 
 /* Names of keys as scripts know them. NULL: no memory. */
@@ -533,7 +557,7 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
     if (err == RD_OK && end != SCRIPT_ENDED) {
         scripted->stop = end == SCRIPT_LATE ? SCRIPTED_LATE : SCRIPTED_LARGE;
         scripted->stopped_at = replied;
-        scripted->needs_job = end == SCRIPT_LATE && is_too_much_to_copy(run);
+        scripted->needs_job = end == SCRIPT_LATE && must_stay_with_owner(run);
         err = RD_EFULL;
     }
     return err != RD_OK ? err : transaction_check_limits(run);
@@ -543,7 +567,7 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
 
 static enum rd_err reply_snapshot(struct run *run) {
     struct scripted *scripted = run->scripted;
-    const enum rd_err err = scripted->knows_jobs && is_too_much_to_copy(run)
+    const enum rd_err err = scripted->knows_jobs && must_stay_with_owner(run)
                                 ? RD_ETOOLARGE
                                 : snapshot_take(run->places, run->count, run->reply);
     if (err != RD_ETOOLARGE || !scripted->knows_jobs) {

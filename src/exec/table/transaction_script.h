@@ -27,7 +27,7 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
 /* Appends what stands in place of the function's name in an FCALL that is sent to a home replica:
  * all that this needs to run it. An empty argument says that there is no such function. Error:
  * RD_ENOMEM. */
-enum rd_err scripted_pack_function(struct resp_slice name, bool no_writes, struct resp_slice code,
+enum rd_err scripted_pack_function(struct resp_slice name, unsigned flags, struct resp_slice code,
                                    struct buf *out);
 
 /* Runs SORT, as value_run would, with its reply in run->one. The keys that its patterns name are

@@ -104,6 +104,7 @@ enum rd_err value_compute(const struct transaction_tools *tools, const struct rm
         value_apply(&op, place);
         out->only_reads = !command_writes(row);
         out->level = op.level;
+        out->may_add = (row->flags & COMMAND_DENYOOM) == 0;
     }
     key_watch_end(&watch, err == RD_OK ? resp_slice_of(&out->reply) : (struct resp_slice){0},
                   events);

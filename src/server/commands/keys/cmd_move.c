@@ -66,6 +66,8 @@ enum move_step { STEP_READ, STEP_EXPIRY, STEP_DUMP, STEP_WRITE, STEP_REMOVE };
 
 struct move {
     bool removes, only_new;
+    enum rd_err no_room;      /* why the first attempt to write was refused */
+    struct transaction write; /* of the destination */
     struct buf to;            /* the destination's stored name */
     struct buf context;       /* of what was read */
     struct object object;     /* that was read */
@@ -75,6 +77,7 @@ struct move {
 
 static void free_move(void *arg) {
     struct move *move = arg;
+    transaction_free(&move->write);
     buf_free(&move->to);
     buf_free(&move->context);
     object_free(&move->object);
@@ -155,18 +158,26 @@ static enum call_progress write_copy(struct call *call) {
         return reply_number(call, 0);
     }
     const struct resp_slice from = call->argv[1];
-    struct transaction transaction = {0};
     enum rd_err err = node_seal(driver_node(call_server(call)->driver), from.data, from.len,
                                 &move->object, &move->context);
     if (err == RD_OK) {
-        err = compose(call, move, winner, &transaction);
+        err = compose(call, move, winner, &move->write);
     }
     const char *why =
         err == RD_ETOOLARGE ? RMW_TOO_MUCH "; nothing was written" : "nothing was written";
-    enum call_progress progress =
-        err != RD_OK ? call_fail(call, err, why) : multi_submit(call, STEP_WRITE, &transaction);
-    transaction_free(&transaction);
-    return progress;
+    return err != RD_OK ? call_fail(call, err, why) : multi_submit(call, STEP_WRITE, &move->write);
+}
+
+static enum call_progress write_failed(struct call *call, const struct client_reply *reply) {
+    struct move *move = call->state;
+    if (move->removes && !move->write.is_move && multi_may_move_without_room(reply->err)) {
+        move->no_room = reply->err;
+        move->write.is_move = true;
+        return multi_submit(call, STEP_WRITE, &move->write);
+    }
+    return move->write.is_move && reply->err == RD_EREFUSED
+               ? call_fail(call, move->no_room, NULL)
+               : call_fail(call, reply->err, reply->text);
 }
 
 static enum call_progress after_read(struct call *call, struct client_reply *reply) {
@@ -227,6 +238,9 @@ static enum call_progress on_step(struct call *call, uint32_t part, struct clien
     reading_join(call, reply);
     if (reply->err != RD_OK && part == STEP_REMOVE) {
         return fail_in_both(call, reply->text[0] != '\0' ? reply->text : rd_err_text(reply->err));
+    }
+    if (reply->err != RD_OK && part == STEP_WRITE) {
+        return write_failed(call, reply);
     }
     if (reply->err != RD_OK) {
         return part == STEP_EXPIRY || part == STEP_DUMP ? reading_fail(call, reply)

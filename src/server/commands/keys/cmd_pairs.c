@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/transaction.h"
 #include "exec/types/value.h"
 #include "replication/node.h"
 #include "replication/values/object.h"
@@ -26,19 +27,23 @@
 
 /* ---- COPY, RENAME, RENAMENX ------------------------------------------------------------------------- */
 
-enum pair_step { STEP_READ, STEP_WRITE, STEP_REMOVE };
+enum pair_step { STEP_READ, STEP_WRITE, STEP_WRITE_WITHOUT_ROOM, STEP_REMOVE };
 
 struct pair {
-    bool removes;       /* RENAME: the source goes */
-    bool only_new;      /* the destination must not exist */
-    bool same;          /* source and destination are one key */
-    bool replies_ok;    /* RENAME; else a number */
-    struct buf context; /* of what was read */
+    bool removes;        /* RENAME: the source goes */
+    bool only_new;       /* the destination must not exist */
+    bool same;           /* source and destination are one key */
+    bool replies_ok;     /* RENAME; else a number */
+    struct buf context;  /* of what was read */
+    struct blob *value;  /* a reference: the string that was read */
+    uint64_t expires_ms; /* of that */
+    enum rd_err no_room; /* why the first attempt to write it was refused */
 };
 
 static void free_pair(void *arg) {
     struct pair *pair = arg;
     buf_free(&pair->context);
+    blob_unref(pair->value);
     free(pair);
 }
 
@@ -58,23 +63,54 @@ static enum call_progress succeed(struct call *call, const struct pair *pair, bo
     return CALL_DONE;
 }
 
-/* Writes the destination only if there is none: SET destination value NX PXAT. */
-static enum call_progress write_new(struct call *call, const struct sibling *winner) {
+/* SET destination value [NX] [PXAT time]. It points into itself. */
+struct set_command {
+    struct resp_slice argv[6];
+    size_t argc;
     char time[24];
-    int len = snprintf(time, sizeof time, "%llu", (unsigned long long)winner->expires_ms);
-    const struct resp_slice argv[] = {{(const uint8_t *)"set", 3},
-                                      call->argv[2],
-                                      {winner->value->bytes, winner->value->len},
-                                      {(const uint8_t *)"nx", 2},
-                                      {(const uint8_t *)"pxat", 4},
-                                      {(const uint8_t *)time, (size_t)len}};
+};
+
+static void make_set(const struct call *call, struct set_command *out) {
+    const struct pair *pair = call->state;
+    *out = (struct set_command){
+        .argv = {resp_slice_text("set"), call->argv[2], {pair->value->bytes, pair->value->len}},
+        .argc = 3};
+    if (pair->only_new) {
+        out->argv[out->argc++] = resp_slice_text("nx");
+    }
+    if (pair->expires_ms != 0) {
+        snprintf(out->time, sizeof out->time, "%llu", (unsigned long long)pair->expires_ms);
+        out->argv[out->argc++] = resp_slice_text("pxat");
+        out->argv[out->argc++] = resp_slice_text(out->time);
+    }
+}
+
+/* Writes the destination only if there is none. */
+static enum call_progress write_new(struct call *call) {
+    struct set_command set;
     struct client_request request = {.op = CLIENT_RMW};
-    enum rd_err err = value_pack(argv, winner->expires_ms != 0 ? 6 : 4, 2, &request.value);
+    make_set(call, &set);
+    enum rd_err err = value_pack(set.argv, set.argc, 2, &request.value);
     if (err != RD_OK) {
         return call_fail(call, err, NULL);
     }
     enum call_progress progress = submit(call, STEP_WRITE, 2, &request);
     blob_unref(request.value);
+    return progress;
+}
+
+static enum call_progress write_without_room(struct call *call, enum rd_err no_room) {
+    struct pair *pair = call->state;
+    struct set_command set;
+    struct transaction transaction = {.is_move = true};
+    pair->no_room = no_room;
+    call->observation.by_hand = true; /* for this step: the owner would announce a SET */
+    make_set(call, &set);
+    const enum call_progress progress =
+        transaction_add(&transaction, set.argv, set.argc, TRANSACTION_MOST_WORK) != RD_OK
+            ? call_fail(call, no_room, NULL)
+            : multi_submit(call, STEP_WRITE_WITHOUT_ROOM, &transaction);
+    transaction_free(&transaction);
     return progress;
 }
 
@@ -101,18 +137,27 @@ static enum call_progress after_read(struct call *call, struct client_reply *rep
                                    call->argv[1].len, &reply->object, &pair->context) != RD_OK) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
+    pair->value = blob_ref(winner->value);
+    pair->expires_ms = winner->expires_ms;
     if (pair->only_new) {
-        return write_new(call, winner);
+        return write_new(call);
     }
     struct client_request request = {
         .op = CLIENT_WRITE, .value = winner->value, .expires_ms = winner->expires_ms};
     return submit(call, STEP_WRITE, 2, &request);
 }
 
-static enum call_progress after_write(struct call *call, const struct client_reply *reply) {
+static enum call_progress after_write(struct call *call, enum pair_step step,
+                                      const struct client_reply *reply) {
     struct pair *pair = call->state;
-    if (pair->only_new && (buf_len(&reply->reply) == 0 || buf_data(&reply->reply)[0] != '+')) {
+    const struct resp_slice set =
+        step == STEP_WRITE ? resp_slice_of(&reply->reply) : cmd_value_reply(reply);
+    const bool is_ok = set.len > 0 && set.data[0] == '+';
+    if (pair->only_new && !is_ok) {
         return succeed(call, pair, false);
+    }
+    if (step == STEP_WRITE_WITHOUT_ROOM && !is_ok) {
+        return call_fail(call, pair->no_room, NULL);
     }
     if (!pair->removes) {
         return succeed(call, pair, true);
@@ -126,17 +171,25 @@ static enum call_progress after_write(struct call *call, const struct client_rep
 
 static enum call_progress pair_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     reading_join(call, reply);
+    call->observation.by_hand &= part != STEP_WRITE_WITHOUT_ROOM;
     if (reply->err != RD_OK && part == STEP_REMOVE) {
         return call_errorf(call,
                            "UNKNOWN the new key was written, but the old one may still exist: %s",
                            reply->text[0] != '\0' ? reply->text : rd_err_text(reply->err));
     }
+    const struct pair *pair = call->state;
+    if (part == STEP_WRITE && pair->removes && multi_may_move_without_room(reply->err)) {
+        return write_without_room(call, reply->err);
+    }
+    if (part == STEP_WRITE_WITHOUT_ROOM && reply->err == RD_EREFUSED) {
+        return call_fail(call, pair->no_room, NULL);
+    }
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
-    return part == STEP_READ    ? after_read(call, reply)
-           : part == STEP_WRITE ? after_write(call, reply)
-                                : succeed(call, call->state, true);
+    return part == STEP_READ     ? after_read(call, reply)
+           : part == STEP_REMOVE ? succeed(call, pair, true)
+                                 : after_write(call, (enum pair_step)part, reply);
 }
 
 static bool same_keys(const struct call *call) {

@@ -60,9 +60,8 @@ static enum rd_err add_fcall(struct call *call, struct transaction *transaction,
     struct buf packed = {0};
     enum rd_err err = RD_OK;
     if (entry != NULL) {
-        bool no_writes = (entry->function->flags & LIBRARY_NO_WRITES) != 0;
-        err =
-            scripted_pack_function(entry->function->name, no_writes, entry->library->code, &packed);
+        err = scripted_pack_function(entry->function->name, entry->function->flags,
+                                     entry->library->code, &packed);
     }
     if (err == RD_OK) {
         const struct resp_slice words[] = {argv[0], resp_slice_of(&packed)};

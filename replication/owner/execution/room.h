@@ -1,0 +1,37 @@
+/* Which commands of a batch may add data while a home replica is above its `maxmemory`, or the
+ * disks are full.
+ *
+ * Those may that the driver lets through (rmw_output.may_add), so that a queue can be worked off.
+ * On a full disk they may use a part of the reserve. */
+#ifndef RD_REPLICATION_OWNER_EXECUTION_ROOM_H
+#define RD_REPLICATION_OWNER_EXECUTION_ROOM_H
+
+#include "replication/owner/execution/batch_state.h"
+#include "replication/requests/write/disk_space.h"
+#include "replication/requests/write/over_limit.h"
+
+/* The slow part of room_for_command. */
+enum rd_err room_find_lack(const struct batch *batch, struct resp_slice key);
+
+/* The slow part of room_admit. */
+enum rd_err room_judge(const struct batch *batch, const struct draft *draft);
+
+/* True if some member may lack room. Cheap. */
+static inline bool room_is_short(const struct batch *batch) {
+    const struct coordinator *co = batch->owners->co;
+    return disk_space_is_short(co) || over_limit_anywhere(co->core);
+}
+
+/* The command's rmw_input.no_room. */
+static inline enum rd_err room_for_command(const struct batch *batch,
+                                           const struct command *command) {
+    return room_is_short(batch) ? room_find_lack(batch, working_key_name(command->running.keys[0]))
+                                : RD_OK;
+}
+
+/* May a draft that is concluded be written? Errors: RD_ENOSPACE, RD_EMAXMEMORY. */
+static inline enum rd_err room_admit(const struct batch *batch, const struct draft *draft) {
+    return room_is_short(batch) ? room_judge(batch, draft) : RD_OK;
+}
+
+#endif
