@@ -134,9 +134,9 @@ check_PROGRAMS += tests/unit/replication/cluster/check_host_names
 tests_unit_replication_cluster_check_host_names_SOURCES = tests/unit/replication/cluster/check_host_names.c $(NODE_RIG)
 tests_unit_replication_cluster_check_host_names_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/reap/check_key_deadlines
-tests_unit_replication_reap_check_key_deadlines_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_replication_reap_check_key_deadlines_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/replication/core/check_key_deadlines
+tests_unit_replication_core_check_key_deadlines_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_replication_core_check_key_deadlines_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/replication/cluster/check_notices
 tests_unit_replication_cluster_check_notices_SOURCES = tests/unit/replication/cluster/check_notices.c $(NODE_RIG)

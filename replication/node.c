@@ -396,6 +396,8 @@ static void on_timer(struct node *node) {
     send_synced_answers(node);
     if (node->co.parked > 0)
         node->co.parked = requests_parked(&node->co);
+    if (node->next_tick_us <= now && has_background(node) && node_is_open(node))
+        expired_fields_tick(&node->eviction.fields);
     if (node->next_tick_us <= now || eviction_due_us(&node->eviction) <= now)
         eviction_run(&node->eviction, has_background(node) && node_is_open(node));
     if (node->next_tick_us <= now && node_is_stuck(node)) {
@@ -471,6 +473,7 @@ static void on_scanned(struct node *node, const struct event *event) {
         break;
     case SCAN_SCRUB:
         scrub_scanned(&node->scrub, token, err, rows, count, end);
+        expired_fields_note_scanned(&node->eviction.fields, rows, count);
         break;
     case SCAN_COUNT:
     case SCAN_REAP:
@@ -573,6 +576,7 @@ static void emit_batch(struct node *node) {
     size_t rows = replica_flush(&node->replica, batch.token, &bytes);
     rows += replica_flush(&node->hints.copies, batch.token, &bytes);
     rows += dropped_trees_flush(&node->dropped_trees);
+    expired_fields_note_writes(&node->eviction.fields, first);
     if (core->limit.bytes != 0)
         eviction_note_writes(&node->eviction, first);
     if (expirations_wanted(&node->expirations))

@@ -53,6 +53,12 @@ static long long count_evicted(void) {
     return count;
 }
 
+static long long number_of(struct client *at, const char *command) {
+    const char *reply = ask(at, "%s", command);
+    ck_assert_msg(reply[0] == ':', "%s: %s", command, reply);
+    return strtoll(reply + 1, NULL, 10);
+}
+
 static void set_value(const char *prefix, int number, const char *options) {
     expect(&client, "+OK", "SET %s%d %0*d %s", prefix, number, VALUE_BYTES, number, options);
 }
@@ -242,6 +248,64 @@ START_TEST(a_large_collection_goes_as_a_whole) {
 }
 END_TEST
 
+static void set_fields(const char *key, int count) {
+    for (int i = 0; i < count; i++) {
+        expect_soon(&client, ":1", "HSET %s field%d %0*d", key, i, VALUE_BYTES, i);
+    }
+}
+
+/* All fields of the hash expire together, so that no later write of the test removes any. */
+static void expire_fields(const char *key, int count, int ms) {
+    struct buf fields = {0};
+    for (int i = 0; i < count; i++) {
+        ck_assert_int_eq(buf_printf(&fields, " field%d", i), RD_OK);
+    }
+    expect(&client, "[:1*", "HPEXPIRE %s %d FIELDS %d%s", key, ms, count, show_text(&fields));
+    buf_free(&fields);
+}
+
+static void restart(size_t node) {
+    client_close(&client);
+    node_stop(&cluster->nodes[node]);
+    node_start(&cluster->nodes[node]);
+    cluster_wait(cluster);
+    client_open(&client, cluster->nodes[0].port);
+}
+
+/* On one node, on three of which one is down, and after a restart. */
+START_TEST(expired_fields_give_their_room_back) {
+    start(_i == 1 ? 3 : 1, "noeviction", "");
+    set_fields("large", 101);
+    set_fields("small", 3);
+    set_fields("whole", 20);
+    if (_i == 1) {
+        node_kill(&cluster->nodes[2]);
+    }
+    expire_fields("large", 100, 300);
+    expire_fields("small", 2, 300);
+    expire_fields("whole", 20, 300);
+    if (_i == 2) {
+        restart(0);
+    }
+    WAIT_FOR(used_bytes(0) > 2LL * VALUE_BYTES && used_bytes(0) < 3LL * VALUE_BYTES);
+    expect(&client, "[\"field100\"]", "HKEYS large");
+    expect(&client, "[\"field2\"]", "HKEYS small");
+    expect(&client, ":2", "DBSIZE");
+    stop();
+}
+END_TEST
+
+/* MEMORY USAGE shows what is stored, and writes nothing. */
+START_TEST(expired_fields_go_without_a_limit_too) {
+    start(1, "noeviction", "maxmemory 0\ntombstone-grace 1\n");
+    set_fields("small", 3);
+    const long long before = number_of(&client, "MEMORY USAGE small");
+    expire_fields("small", 2, 100);
+    WAIT_FOR(number_of(&client, "MEMORY USAGE small") < before / 2);
+    stop();
+}
+END_TEST
+
 static long long disk_bytes(const struct node *node) {
     struct buf out = {0};
     ck_assert_int_eq(proc_run(&out, "du -sB1 %s/data", node->dir), 0);
@@ -269,12 +333,6 @@ START_TEST(the_disk_holds_at_most_twice_the_limit) {
     stop();
 }
 END_TEST
-
-static long long number_of(struct client *at, const char *command) {
-    const char *reply = ask(at, "%s", command);
-    ck_assert_msg(reply[0] == ':', "%s: %s", command, reply);
-    return strtoll(reply + 1, NULL, 10);
-}
 
 /* Of the two nodes one has no replica of the key. */
 START_TEST(object_counts_reads_at_any_node) {
@@ -310,6 +368,8 @@ int main(void) {
     tcase_add_loop_test(own, only_what_redis_refuses_is_refused, 0, 2);
     tcase_add_loop_test(own, keys_that_were_there_before_are_counted, 0, 2);
     tcase_add_test(own, a_large_collection_goes_as_a_whole);
+    tcase_add_loop_test(own, expired_fields_give_their_room_back, 0, 3);
+    tcase_add_test(own, expired_fields_go_without_a_limit_too);
     tcase_add_test(own, the_disk_holds_at_most_twice_the_limit);
     tcase_add_test(own, object_counts_reads_at_any_node);
     return run_tests(suite);

@@ -85,6 +85,7 @@ struct effect {
             struct blob *value; /* owned reference; NULL: erase */
             uint64_t old_digest, new_digest;
             uint64_t due_ms;
+            uint64_t first_field_ms; /* object_first_field_expiry_ms; not for the store */
             bool was_live, is_live;
         } store_put;
         struct {

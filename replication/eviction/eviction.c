@@ -17,6 +17,7 @@ void eviction_init(struct eviction *eviction, struct coordinator *co, struct own
         .owners = owners,
         .census = {.core = co->core},
         .reports = {.core = co->core, .peers = co->peers, .placement = co->placement},
+        .fields = {.co = co, .owners = owners, .deadlines.seed = co->core->conf.hash_secret},
         .due_us = UINT64_MAX};
     co->core->limit.usage.seed = co->core->conf.hash_secret;
     owners_set_evicted(owners, on_outcome, eviction);
@@ -28,6 +29,7 @@ void eviction_free(struct eviction *eviction) {
     }
     census_reset(&eviction->census);
     reports_free(&eviction->reports);
+    expired_fields_free(&eviction->fields);
     victims_clear(&eviction->victims);
     buf_free(&eviction->evicted);
 }
@@ -71,6 +73,7 @@ void eviction_scanned(struct eviction *eviction, uint64_t token, enum rd_err err
                       const struct scanned_row *rows, size_t count, bool end) {
     const uint64_t now_us = eviction->core->now.mono_us;
     census_scanned(&eviction->census, token, err, rows, count, end);
+    expired_fields_note_scanned(&eviction->fields, rows, count);
     if (eviction->census.has_old_keys) {
         eviction->not_before_us = now_us + LEARN_US;
     }

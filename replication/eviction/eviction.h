@@ -14,6 +14,7 @@
 #define RD_REPLICATION_EVICTION_EVICTION_H
 
 #include "replication/eviction/census.h"
+#include "replication/eviction/expired_fields.h"
 #include "replication/eviction/reports.h"
 #include "replication/eviction/victims.h"
 #include "replication/owner/owners.h"
@@ -25,6 +26,7 @@ struct eviction {
     struct census census;
     struct reports reports;
     struct victims victims;
+    struct expired_fields fields;
     uint32_t open_count;    /* evictions that owners have not answered */
     uint64_t not_before_us; /* none begins until then */
     uint64_t due_us;        /* when eviction_run has something to do; UINT64_MAX: at a tick */

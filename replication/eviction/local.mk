@@ -1,4 +1,4 @@
-# replication/eviction: holds a node to its maxmemory.
+# replication/eviction: holds a node to its maxmemory, and frees the room of expired fields.
 
 noinst_LIBRARIES += replication/eviction/libeviction.a
 replication_eviction_libeviction_a_SOURCES = \
@@ -6,6 +6,8 @@ replication_eviction_libeviction_a_SOURCES = \
 	replication/eviction/census.h \
 	replication/eviction/eviction.c \
 	replication/eviction/eviction.h \
+	replication/eviction/expired_fields.c \
+	replication/eviction/expired_fields.h \
 	replication/eviction/reports.c \
 	replication/eviction/reports.h \
 	replication/eviction/victims.c \

@@ -736,6 +736,10 @@ void owners_evict(struct owners *owners, struct resp_slice key, uint64_t digest)
     duties_evict(owners, key, digest);
 }
 
+void owners_renew(struct owners *owners, struct blob *key) {
+    (void)duties_renew(owners, key);
+}
+
 void owners_read_strictly(struct owners *owners, const struct client_request *client,
                           uint32_t database) {
     barrier_read(owners, client, database);

@@ -66,6 +66,9 @@ void owners_set_evicted(struct owners *owners, owners_evicted_fn *evicted, void 
  * outcome is told once, perhaps before this returns. */
 void owners_evict(struct owners *owners, struct resp_slice key, uint64_t digest);
 
+/* Has the owner of `key` (borrowed) remove its fields that have expired. Nobody is told. */
+void owners_renew(struct owners *owners, struct blob *key);
+
 /* ---- events ---------------------------------------------------------------------------------- */
 
 /* Takes the messages of an OWNERS frame. Error: RD_EPROTO. */

@@ -21,7 +21,7 @@
 #include "replication/cluster/broadcast/notices.h"
 #include "replication/cluster/placement.h"
 #include "replication/core/due_walk.h"
-#include "replication/reap/key_deadlines.h"
+#include "replication/core/key_deadlines.h"
 #include "replication/replica/replica.h"
 
 #define EXPIRATIONS_REMEMBERED 256

@@ -7,8 +7,6 @@ replication_reap_libreap_a_SOURCES = \
 	replication/reap/expirations.h \
 	replication/reap/husks.c \
 	replication/reap/husks.h \
-	replication/reap/key_deadlines.c \
-	replication/reap/key_deadlines.h \
 	replication/reap/reap.c \
 	replication/reap/reap.h \
 	replication/reap/reap_pack.c \

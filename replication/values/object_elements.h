@@ -70,4 +70,12 @@ enum rd_err object_export(const struct object *object, const struct collection *
 enum rd_err object_diff(const struct object *object, const struct collection_query *query,
                         const struct tree_access *access, struct object *out, struct buf *next);
 
+/* When the first field expires that has an expiry of its own, in wall ms; 0: none has one. */
+static inline uint64_t object_first_field_expiry_ms(const struct object *object) {
+    const struct collection *hash = object->collection;
+    return hash == NULL || hash->form == COLLECTION_HUSK || hash->summary.own.first_ms == UINT64_MAX
+               ? 0
+               : hash->summary.own.first_ms;
+}
+
 #endif

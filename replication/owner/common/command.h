@@ -14,7 +14,7 @@ enum task {
     TASK_ORDER,       /* the driver computes `order` (rmw_port.h) */
     TASK_PUT,         /* `order` replaces the value; NULL: the key is deleted */
     TASK_ADOPT,       /* `order` is an adoption_order */
-    TASK_RENEW,       /* writes an expiry again, or joins the siblings of a HyperLogLog */
+    TASK_RENEW,       /* tidies a key's expiries, or the siblings of a HyperLogLog (chores.h) */
     TASK_RETIRED,     /* was sent below LEVEL_TREES only */
     TASK_REFRESH,     /* the owner compares its rows with the others' before it trusts them again */
     TASK_CONVERT,     /* a step of a conversion (conversion_step.h), in the background */

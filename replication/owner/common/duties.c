@@ -47,17 +47,20 @@ struct command *duties_new_command(struct owners *owners, struct blob *key, enum
     return command;
 }
 
+bool duties_renew(struct owners *owners, struct blob *key) {
+    struct command *command = duties_new_command(owners, key, TASK_RENEW);
+    if (command != NULL)
+        sender_submit(owners, command);
+    return command != NULL;
+}
+
 /* Submits the command if that is this node's duty now. */
 static enum duty begin_renewal(struct owners *owners, struct blob *key) {
     const struct resp_slice name = {key->bytes, key->len};
     const enum duty duty = duty_of(owners, partition_of_name(owners->core, name));
     if (duty != DUTY_NOW)
         return duty;
-    struct command *command = duties_new_command(owners, key, TASK_RENEW);
-    if (command == NULL)
-        return DUTY_LATER;
-    sender_submit(owners, command);
-    return DUTY_NOW;
+    return duties_renew(owners, key) ? DUTY_NOW : DUTY_LATER;
 }
 
 void duties_evict(struct owners *owners, struct resp_slice key, uint64_t digest) {

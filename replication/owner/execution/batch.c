@@ -276,7 +276,7 @@ static enum rd_err compute_task(struct batch *batch, struct command *command,
         return err;
     }
     case TASK_RENEW:
-        return chores_renew(batch->owners->co, first);
+        return chores_renew(batch->owners->co, first, batch->term != NULL);
     default:
         return RD_OK; /* a conversion is all in conversion_step.h */
     }

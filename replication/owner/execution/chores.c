@@ -31,10 +31,25 @@ enum rd_err chores_adopt(const struct coordinator *co, struct command *command,
     return buf_append(&command->result.bytes, &verdict, 1);
 }
 
+/* A hash of which nothing is left is a key that has expired. It keeps its bytes for a minute
+ * (reap/husks.h), unless they count towards a limit. */
+static void remove_expired_fields(const struct core *core, struct draft *draft, uint64_t now_ms) {
+    if (elements_count(&draft->elements) > 0) {
+        draft->is_purged = true;
+    } else if (!draft_exists(draft) && core->limit.cluster_state != 0) {
+        rmw_place_change(&draft->place, &(struct rmw_update){.change = RMW_DELETE}, now_ms);
+    }
+}
+
 /* A renewal is computed as an EXPIRE from the earliest time of an element to the latest. */
-enum rd_err chores_renew(const struct coordinator *co, struct draft *draft) {
+enum rd_err chores_renew(const struct coordinator *co, struct draft *draft, bool is_owner) {
     const uint64_t now_ms = co->core->now.wall_us / 1000;
     struct rmw_place *place = &draft->place;
+    if (expiry_passed(object_first_field_expiry_ms(&draft->basis), now_ms)) {
+        if (!is_owner) /* another side may have prolonged them */
+            return RD_ENOQUORUM;
+        remove_expired_fields(co->core, draft, now_ms);
+    }
     const bool is_union = hll_expires_in_part(&draft->basis, now_ms);
     const uint64_t early_ms = is_union ? 0 : lifetime_early_ms(&draft->basis, now_ms);
     if (!is_union && early_ms == 0)

@@ -10,7 +10,8 @@ enum rd_err chores_adopt(const struct coordinator *co, struct command *command,
                          struct draft *draft);
 
 /* Writes an expiry again that does not cover all elements, or makes the siblings of a HyperLogLog
- * one. Error: RD_ENOQUORUM. */
-enum rd_err chores_renew(const struct coordinator *co, struct draft *draft);
+ * one, or removes the fields that have expired. `is_owner`: it is not computed unfenced. Error:
+ * RD_ENOQUORUM. */
+enum rd_err chores_renew(const struct coordinator *co, struct draft *draft, bool is_owner);
 
 #endif

@@ -2,7 +2,7 @@
  *
  * Invariants: (1) heap[i]->position is i; (2) no entry is earlier than its parent in the heap. */
 #define HASH_NONFATAL_OOM 1
-#include "replication/reap/key_deadlines.h"
+#include "replication/core/key_deadlines.h"
 
 #include <stdlib.h>
 #include <uthash.h>

@@ -1,5 +1,5 @@
-/* replication/reap/key_deadlines, against an array. */
-#include "replication/reap/key_deadlines.h"
+/* replication/core/key_deadlines, against an array. */
+#include "replication/core/key_deadlines.h"
 
 #include "base/prng.h"
 #include "tests/lib/oom.h"

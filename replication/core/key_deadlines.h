@@ -1,6 +1,6 @@
 /* A time for each of some keys, found by the key's name, and taken in order of time. */
-#ifndef RD_REPLICATION_REAP_KEY_DEADLINES_H
-#define RD_REPLICATION_REAP_KEY_DEADLINES_H
+#ifndef RD_REPLICATION_CORE_KEY_DEADLINES_H
+#define RD_REPLICATION_CORE_KEY_DEADLINES_H
 
 #include <stddef.h>
 #include <stdint.h>
