@@ -317,7 +317,7 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_PULL_ANSWER:
         return pulls_on_frame(&node->pulls, link->member, msg);
     case WIRE_USAGE:
-        return reports_take(&node->eviction.reports, link->member, msg);
+        return eviction_take(&node->eviction, link->member, msg);
     case WIRE_DISK:
         node_on_disk(node, link->member, msg);
         return RD_OK;

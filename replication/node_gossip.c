@@ -39,7 +39,7 @@ void node_greet(struct node *node, uint16_t member, struct link *link) {
     messages_met(&node->messages, member);
     subscribers_met(&node->subscribers, link);
     notices_met(&node->notices, member);
-    reports_met(&node->eviction.reports, member);
+    eviction_met(&node->eviction, member);
 }
 
 void node_spread(struct node *node) {

@@ -334,6 +334,28 @@ START_TEST(the_disk_holds_at_most_twice_the_limit) {
 }
 END_TEST
 
+/* The sessions are written first, and read last. Only the node that restarts evicts. */
+START_TEST(a_restart_evicts_nothing_that_is_in_use) {
+    enum { SESSIONS = 20 };
+    start(3, _i == 0 ? "allkeys-lru" : "allkeys-lfu", "");
+    expect_soon(&client, "+OK", "SET founded 1");
+    set_values("session", SESSIONS, "");
+    set_values("idle", 160, "");
+    for (int i = 0; i < SESSIONS; i++) {
+        expect(&client, ":1000", "STRLEN session%d", i);
+    }
+    node_configure(&cluster->nodes[2], cluster,
+                   _i == 0 ? "maxmemory 160000\nmaxmemory-policy allkeys-lru\n"
+                           : "maxmemory 160000\nmaxmemory-policy allkeys-lfu\n");
+    restart(2);
+    WAIT_FOR(count_evicted() > 0 && used_bytes(2) <= 160000);
+    for (int i = 0; i < SESSIONS; i++) {
+        expect(&client, ":1", "EXISTS session%d", i);
+    }
+    stop();
+}
+END_TEST
+
 /* Of the two nodes one has no replica of the key. */
 START_TEST(object_counts_reads_at_any_node) {
     struct client other;
@@ -371,6 +393,7 @@ int main(void) {
     tcase_add_loop_test(own, expired_fields_give_their_room_back, 0, 3);
     tcase_add_test(own, expired_fields_go_without_a_limit_too);
     tcase_add_test(own, the_disk_holds_at_most_twice_the_limit);
+    tcase_add_loop_test(own, a_restart_evicts_nothing_that_is_in_use, 0, 2);
     tcase_add_test(own, object_counts_reads_at_any_node);
     return run_tests(suite);
 }

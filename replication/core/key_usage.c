@@ -28,6 +28,14 @@ void key_record_use(struct key_record *record, uint64_t wall_ms, struct prng *pr
     record->used_ms = most(record->used_ms, wall_ms);
 }
 
+void key_record_merge_use(struct key_record *record, uint64_t used_ms, uint8_t frequency) {
+    const struct key_record theirs = {.used_ms = used_ms, .frequency = frequency};
+    const uint64_t last_ms = most(record->used_ms, used_ms);
+    record->frequency = (uint8_t)most(key_record_frequency(record, last_ms),
+                                      key_record_frequency(&theirs, last_ms));
+    record->used_ms = last_ms;
+}
+
 /* ---- the table ------------------------------------------------------------------------------- */
 
 static uint32_t hash_of(const struct key_usage *usage, struct resp_slice key) {

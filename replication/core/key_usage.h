@@ -67,6 +67,7 @@ struct key_usage {
     struct key_records lists[KEY_LISTS];
     uint64_t bytes;         /* of all keys */
     uint64_t leaving_bytes; /* of those that are leaving */
+    uint64_t arrived_count; /* keys that came long after they were written, for recall.h */
     bool keeps_deleted;     /* deleted rows keep their records, until key_usage_drop_deleted */
 };
 
@@ -85,6 +86,9 @@ uint8_t key_record_frequency(const struct key_record *record, uint64_t wall_ms);
 
 /* Notes that the key was read or written at `wall_ms`. */
 void key_record_use(struct key_record *record, uint64_t wall_ms, struct prng *prng);
+
+/* Adds what another replica knows: the key was last used at `used_ms`, with that frequency. */
+void key_record_merge_use(struct key_record *record, uint64_t used_ms, uint8_t frequency);
 
 /* Frees all records; it is empty afterwards. */
 void key_usage_clear(struct key_usage *usage);

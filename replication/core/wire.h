@@ -424,6 +424,10 @@ struct wire_msg {
         struct {
             uint64_t state;          /* bits of enum limit_state */
             struct resp_slice reads; /* keys, as client_reply_add_key packs them */
+            uint64_t asks, answers;  /* a page of uses (eviction/recall.h); 0: none */
+            uint64_t next;           /* the page behind that one; 0: it is the last */
+            uint64_t knows;          /* 1: the sender has seen or recalled the reads of its keys */
+            struct resp_slice uses;  /* packed likewise: key, use, key, use */
         } usage;
         struct {
             uint64_t id;

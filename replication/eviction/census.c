@@ -14,6 +14,7 @@
 #define PATIENCE_US 10000000 /* for a page: there may have been no memory for the answer */
 #define RETRY_US 1000000
 #define LONG_AGO_MS 1
+#define LATE_MS 5000 /* a row that comes later after its write has been read elsewhere meanwhile */
 
 void census_reset(struct census *census) {
     key_usage_clear(&census->core->limit.usage);
@@ -78,6 +79,8 @@ static enum rd_err count_write(struct core *core, const struct effect *put) {
         read_object(&object, wall_ms, &row);
         object_free(&object);
     }
+    core->limit.usage.arrived_count +=
+        !put->store_put.was_live && row.written_ms + LATE_MS < wall_ms;
     return key_usage_store(&core->limit.usage, key, &row, &core->prng);
 }
 
@@ -114,6 +117,8 @@ static enum rd_err count_scanned(struct census *census, const struct scanned_row
         read_object(&object, core->now.wall_us / 1000, &row);
     }
     object_free(&object);
+    census->oldest_ms =
+        census->has_old_keys ? least(census->oldest_ms, row.written_ms) : row.written_ms;
     census->has_old_keys = true;
     return key_usage_store(&core->limit.usage, scanned->key, &row, &core->prng);
 }

@@ -13,6 +13,7 @@ struct census {
     bool is_started;    /* rows are counted as they are written */
     bool is_complete;   /* and the scan is over */
     bool has_old_keys;  /* it has found some, whose reads this node has not seen */
+    uint64_t oldest_ms; /* when the first of those was written */
     uint64_t batch;     /* the scan waits until this one is stored */
     uint64_t token;     /* of the last page that was asked for */
     uint64_t ask_us;    /* when to ask for the next one, or for that one again */

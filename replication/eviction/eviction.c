@@ -8,6 +8,8 @@
 /* The reads of keys that the scan has found are not known. The busiest show within this time. */
 #define LEARN_US 1000000
 
+#define LEARNING_SHARE 4 /* of the limit: so much more is stored while reads are recalled */
+
 static owners_evicted_fn on_outcome;
 
 void eviction_init(struct eviction *eviction, struct coordinator *co, struct owners *owners) {
@@ -17,6 +19,7 @@ void eviction_init(struct eviction *eviction, struct coordinator *co, struct own
         .owners = owners,
         .census = {.core = co->core},
         .reports = {.core = co->core, .peers = co->peers, .placement = co->placement},
+        .recall = {.co = co},
         .fields = {.co = co, .owners = owners, .deadlines.seed = co->core->conf.hash_secret},
         .due_us = UINT64_MAX};
     co->core->limit.usage.seed = co->core->conf.hash_secret;
@@ -53,6 +56,7 @@ void eviction_set_limit(struct eviction *eviction, uint64_t bytes, enum eviction
     victims_clear(&eviction->victims);
     if (bytes == 0) {
         census_reset(&eviction->census);
+        recall_reset(&eviction->recall);
     }
     update_state(limit);
     eviction->due_us = eviction->core->now.mono_us;
@@ -72,12 +76,32 @@ void eviction_note_writes(struct eviction *eviction, size_t first) {
 void eviction_scanned(struct eviction *eviction, uint64_t token, enum rd_err err,
                       const struct scanned_row *rows, size_t count, bool end) {
     const uint64_t now_us = eviction->core->now.mono_us;
+    const bool was_complete = eviction->census.is_complete;
     census_scanned(&eviction->census, token, err, rows, count, end);
     expired_fields_note_scanned(&eviction->fields, rows, count);
     if (eviction->census.has_old_keys) {
         eviction->not_before_us = now_us + LEARN_US;
     }
+    if (eviction->census.is_complete && !was_complete && eviction->census.has_old_keys) {
+        recall_want(&eviction->recall);
+        if (eviction->census.oldest_ms < eviction->started_ms) {
+            recall_after_start(&eviction->recall);
+        }
+    }
     eviction->due_us = now_us;
+}
+
+void eviction_met(struct eviction *eviction, uint16_t member) {
+    reports_met(&eviction->reports, member);
+    if (eviction->core->limit.usage.count > 0) {
+        recall_want(&eviction->recall);
+    }
+}
+
+enum rd_err eviction_take(struct eviction *eviction, uint16_t member, const struct wire_msg *msg) {
+    const enum rd_err err = reports_take(&eviction->reports, member, msg);
+    return err != RD_OK ? err
+                        : recall_take(&eviction->recall, member, msg, eviction->census.is_complete);
 }
 
 /* ---- evicting -------------------------------------------------------------------------------- */
@@ -110,10 +134,13 @@ static void on_outcome(void *arg, struct resp_slice key, uint64_t digest,
  * only its share of a large excess, and looks again. */
 static bool may_begin(const struct eviction *eviction) {
     const struct memory_limit *limit = &eviction->core->limit;
-    if (!is_over(limit) || eviction->open_count >= MOST_OPEN) {
+    const uint64_t allowed =
+        limit->bytes + (recall_is_learning(&eviction->recall) ? limit->bytes / LEARNING_SHARE : 0);
+    if (limit->usage.bytes - limit->usage.leaving_bytes <= allowed ||
+        eviction->open_count >= MOST_OPEN) {
         return false;
     }
-    const uint64_t share = (limit->usage.bytes - limit->bytes) / eviction->core->conf.n;
+    const uint64_t share = (limit->usage.bytes - allowed) / eviction->core->conf.n;
     return limit->usage.leaving_bytes <= most(share, limit->bytes / SMALL_SHARE);
 }
 
@@ -155,8 +182,14 @@ void eviction_run(struct eviction *eviction, bool may_evict) {
     struct core *core = eviction->core;
     struct census *census = &eviction->census;
     eviction->due_us = UINT64_MAX;
+    if (eviction->started_ms == 0) {
+        eviction->started_ms = core->now.wall_us / 1000;
+    }
     if (core->limit.bytes != 0) {
         census_run(census);
+        if (census->is_complete) {
+            recall_run(&eviction->recall);
+        }
         if (!census->is_complete) {
             eviction->due_us = census->ask_us;
         } else if (core->limit.policy == POLICY_NOEVICTION) {

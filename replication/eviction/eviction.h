@@ -1,7 +1,7 @@
 /* Holds a node to its `maxmemory`.
  *
  *     census.h --> core/key_usage.h --> victims.h --> owners_evict
- *     reports.h ------^
+ *     reports.h, recall.h --^
  *
  * A node that stores too much chooses among its own keys, and has the owner of each one delete it.
  * That is a DEL like any other, so it reaches all replicas and no older value returns. It has one
@@ -15,6 +15,7 @@
 
 #include "replication/eviction/census.h"
 #include "replication/eviction/expired_fields.h"
+#include "replication/eviction/recall.h"
 #include "replication/eviction/reports.h"
 #include "replication/eviction/victims.h"
 #include "replication/owner/owners.h"
@@ -25,8 +26,10 @@ struct eviction {
     struct owners *owners;
     struct census census;
     struct reports reports;
+    struct recall recall;
     struct victims victims;
     struct expired_fields fields;
+    uint64_t started_ms;    /* wall time of the first eviction_run */
     uint32_t open_count;    /* evictions that owners have not answered */
     uint64_t not_before_us; /* none begins until then */
     uint64_t due_us;        /* when eviction_run has something to do; UINT64_MAX: at a tick */
@@ -48,6 +51,12 @@ void eviction_note_writes(struct eviction *eviction, size_t first);
 /* A page of a scan with SCAN_CENSUS. */
 void eviction_scanned(struct eviction *eviction, uint64_t token, enum rd_err err,
                       const struct scanned_row *rows, size_t count, bool end);
+
+/* `member` has just been linked to. */
+void eviction_met(struct eviction *eviction, uint16_t member);
+
+/* A USAGE of `member`. Error: RD_EPROTO. */
+enum rd_err eviction_take(struct eviction *eviction, uint16_t member, const struct wire_msg *msg);
 
 /* Does what is due. To be called about each PEERS_TICK_US, and when eviction_due_us has come.
  * `may_evict`: this node is a member of a founded cluster, and serves. */

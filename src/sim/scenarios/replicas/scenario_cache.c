@@ -107,6 +107,97 @@ static void replica_misses_evictions(struct cluster *none) {
     cluster_stop(&c);
 }
 
+#define SESSIONS 8
+
+/* The sessions are the keys that were written first. */
+static void fill_with_sessions(struct cluster *c) {
+    char key[32];
+    char value[VALUE_BYTES + 1];
+    set_limits(c, 3, LIMIT, POLICY_ALLKEYS_LRU);
+    for (unsigned i = 0; i < 34; i++) {
+        snprintf(key, sizeof key, "key%u", i);
+        cluster_set(c, 1, key, value_of('s', value));
+        cluster_elapse_ms(c, 20);
+    }
+    cluster_elapse_ms(c, 10000);
+}
+
+static void read_sessions(struct cluster *c, unsigned node) {
+    char key[32];
+    for (unsigned i = 0; i < SESSIONS; i++) {
+        snprintf(key, sizeof key, "key%u", i);
+        note_read(c, node, key);
+    }
+    cluster_elapse_ms(c, 100);
+}
+
+/* Some keys have to go for them. */
+static void add_keys(struct cluster *c) {
+    char key[32];
+    char value[VALUE_BYTES + 1];
+    for (unsigned i = 0; i < 10; i++) {
+        snprintf(key, sizeof key, "new%u", i);
+        cluster_set(c, 3, key, value_of('n', value));
+        cluster_elapse_ms(c, 200);
+    }
+}
+
+static void expect_sessions(struct cluster *c) {
+    char key[32];
+    char value[VALUE_BYTES + 1];
+    for (unsigned i = 0; i < SESSIONS; i++) {
+        snprintf(key, sizeof key, "key%u", i);
+        cluster_expect_everywhere(c, key, value_of('s', value));
+    }
+    for (unsigned node = 1; node <= 3; node++) {
+        expect_nearly_full(c, node);
+    }
+}
+
+static void restart_with_limit(struct cluster *c, unsigned node) {
+    cluster_restart(c, node);
+    node_set_limit(node_of(c, node), LIMIT, POLICY_ALLKEYS_LRU);
+}
+
+static void restarts_keep_keys_in_use(struct cluster *c) {
+    fill_with_sessions(c);
+    read_sessions(c, 1);
+    for (unsigned node = 1; node <= 3; node++) {
+        cluster_crash(c, node);
+        restart_with_limit(c, node);
+        cluster_await_up(c, node);
+        cluster_elapse_ms(c, 3000);
+    }
+    add_keys(c);
+    expect_sessions(c);
+}
+
+static void cut_off_cache_keeps_keys_in_use(struct cluster *c) {
+    fill_with_sessions(c);
+    cluster_isolate(c, 3);
+    cluster_elapse_ms(c, 15000);
+    read_sessions(c, 1);
+    cluster_heal_all(c);
+    cluster_await_up(c, 3);
+    add_keys(c);
+    expect_sessions(c);
+}
+
+static void restarted_cluster_watches_reads(struct cluster *c) {
+    fill_with_sessions(c);
+    for (unsigned node = 1; node <= 3; node++) {
+        cluster_crash(c, node);
+    }
+    for (unsigned node = 1; node <= 3; node++) {
+        restart_with_limit(c, node);
+    }
+    cluster_elapse_ms(c, 5000);
+    add_keys(c);
+    read_sessions(c, 1);
+    cluster_elapse_ms(c, 30000);
+    expect_sessions(c);
+}
+
 /* n3 has not heard that the key has lost its TTL, and chooses it. */
 static void eviction_by_a_stale_replica(struct cluster *c) {
     char key[32];
@@ -179,6 +270,12 @@ static const struct scenario scenarios[] = {
      key_is_read_elsewhere},
     {"replica_misses_evictions", "a replica that was down brings no evicted value back", 0,
      replica_misses_evictions},
+    {"restarts_keep_keys_in_use", "nodes that restart in turn learn the reads from each other", 3,
+     restarts_keep_keys_in_use},
+    {"cut_off_cache_keeps_keys_in_use", "a node learns the reads that it has missed", 3,
+     cut_off_cache_keeps_keys_in_use},
+    {"restarted_cluster_watches_reads", "where nobody knows the reads, evictions wait for some", 3,
+     restarted_cluster_watches_reads},
     {"eviction_by_a_stale_replica", "a key that has lost its TTL is not evicted as volatile", 3,
      eviction_by_a_stale_replica},
     {"evicted_keys_count_once", "replicas that choose the same keys announce each once", 3,

@@ -78,7 +78,7 @@ static const struct {
     [WIRE_SUBSCRIBERS_ACK] = {"SUBSCRIBERS-ACK", "n"},
     [WIRE_DISK] = {"DISK", "nn"},
     [WIRE_OWNERS] = {"OWNERS", "b"},
-    [WIRE_USAGE] = {"USAGE", "nb"},
+    [WIRE_USAGE] = {"USAGE", "nbnnnnb"},
     [WIRE_PULL] = {"PULL", "nbbbn"},
     [WIRE_PULL_ANSWER] = {"PULL-ANSWER", "nnbb"},
     [WIRE_STRICT] = {"STRICT", "nn"},
