@@ -280,6 +280,7 @@ START_TEST(expired_fields_give_their_room_back) {
     set_fields("whole", 20);
     if (_i == 1) {
         node_kill(&cluster->nodes[2]);
+        cluster_wait(cluster);
     }
     expire_fields("large", 100, 300);
     expire_fields("small", 2, 300);
@@ -295,13 +296,13 @@ START_TEST(expired_fields_give_their_room_back) {
 }
 END_TEST
 
-/* MEMORY USAGE shows what is stored, and writes nothing. */
+/* The clock of the hash counts its writes: two of the test, and two for the removal. */
 START_TEST(expired_fields_go_without_a_limit_too) {
     start(1, "noeviction", "maxmemory 0\ntombstone-grace 1\n");
-    set_fields("small", 3);
-    const long long before = number_of(&client, "MEMORY USAGE small");
-    expire_fields("small", 2, 100);
-    WAIT_FOR(number_of(&client, "MEMORY USAGE small") < before / 2);
+    expect(&client, ":2", "HSET hash field0 1 field1 2");
+    expire_fields("hash", 1, 100);
+    expect_soon(&client, "*\"clock\", \"*:4\"*", "DYNREPLICAS hash");
+    expect(&client, "[\"field1\"]", "HKEYS hash");
     stop();
 }
 END_TEST
@@ -315,7 +316,7 @@ static long long disk_bytes(const struct node *node) {
 }
 
 /* The values do not compress. */
-START_TEST(the_disk_holds_at_most_twice_the_limit) {
+START_TEST(disk_and_memory_follow_the_limit) {
     enum { LIMIT_BYTES = 20 << 20, BYTES = 20000, COUNT = 6 * LIMIT_BYTES / BYTES };
     static char value[BYTES];
     char key[32];
@@ -330,6 +331,24 @@ START_TEST(the_disk_holds_at_most_twice_the_limit) {
     }
     WAIT_FOR(count_evicted() + count_keys() == COUNT && used_bytes(0) <= LIMIT_BYTES);
     WAIT_FOR(disk_bytes(&cluster->nodes[0]) <= 2LL * LIMIT_BYTES);
+    WAIT_FOR(client_info(&client, "store_memtable_bytes") +
+                 client_info(&client, "store_cache_bytes") <=
+             5LL * LIMIT_BYTES / 2);
+    stop();
+}
+END_TEST
+
+START_TEST(the_cache_follows_the_limit_unless_it_is_set) {
+    start(1, "allkeys-lru", _i == 0 ? "maxmemory 0\n" : "maxmemory 0\ncache-size 100mb\n");
+    const long long usual = client_info(&client, "cache_size");
+    expect(&client, "+OK", "CONFIG SET maxmemory 20mb");
+    if (_i == 0) {
+        ck_assert_int_le(client_info(&client, "cache_size"), 20 << 20);
+    } else {
+        ck_assert_int_eq(client_info(&client, "cache_size"), 100 << 20);
+    }
+    expect(&client, "+OK", "CONFIG SET maxmemory 0");
+    ck_assert_int_eq(client_info(&client, "cache_size"), usual);
     stop();
 }
 END_TEST
@@ -392,8 +411,9 @@ int main(void) {
     tcase_add_test(own, a_large_collection_goes_as_a_whole);
     tcase_add_loop_test(own, expired_fields_give_their_room_back, 0, 3);
     tcase_add_test(own, expired_fields_go_without_a_limit_too);
-    tcase_add_test(own, the_disk_holds_at_most_twice_the_limit);
+    tcase_add_test(own, disk_and_memory_follow_the_limit);
     tcase_add_loop_test(own, a_restart_evicts_nothing_that_is_in_use, 0, 2);
+    tcase_add_loop_test(own, the_cache_follows_the_limit_unless_it_is_set, 0, 2);
     tcase_add_test(own, object_counts_reads_at_any_node);
     return run_tests(suite);
 }

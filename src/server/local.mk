@@ -177,6 +177,7 @@ src_server_libserver_a_SOURCES = \
 	src/server/driver.c src/server/driver.h \
 	src/server/expiry.c src/server/expiry.h \
 	src/server/heap.c src/server/heap.h \
+	src/server/memory_plan.c src/server/memory_plan.h \
 	src/server/histogram.c src/server/histogram.h \
 	src/server/large_share.c src/server/large_share.h \
 	src/server/links.c src/server/links.h \
@@ -295,6 +296,9 @@ tests_unit_server_clients_check_pace_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += tests/unit/server/check_unreached
 tests_unit_server_check_unreached_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+
+check_PROGRAMS += tests/unit/server/check_memory_plan
+tests_unit_server_check_memory_plan_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += tests/unit/server/check_histogram
 tests_unit_server_check_histogram_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)

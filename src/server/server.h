@@ -12,6 +12,7 @@
 #include "exec/table/command_table.h"
 #include "replication/cluster/broadcast/subscriber_counts.h"
 #include "server/config/config.h"
+#include "server/memory_plan.h"
 
 #define SERVER_RUN_ID_HEX 40
 
@@ -65,6 +66,7 @@ struct server {
     struct shelf sent_texts;    /* and of those that it has been sent as an owner */
     struct script_copies *script_copies; /* owned: the libraries of functions */
     struct server_counters counters;
+    struct memory_plan memory_plan; /* as it was last applied */
     char run_id[SERVER_RUN_ID_HEX + 1];
     uint64_t started_mono_us;
     uint64_t started_wall_us;
@@ -82,7 +84,7 @@ struct server {
      * where that is 0. */
     struct listener *listeners[6];
     struct web *web; /* owned; NULL without metrics-port */
-    struct event *sigterm, *sigint, *stop_deadline, *sentinel_timer;
+    struct event *sigterm, *sigint, *stop_deadline, *tick;
     uint64_t
         waiting_until_us; /* monotonic: clients are let in then, or when the other members have been met; 0: they are */
     bool stopping; /* no new connections; what is in flight is finished */

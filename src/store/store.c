@@ -634,6 +634,12 @@ void store_set_limit(struct store *store, uint64_t bytes) {
     store->reserve.limit_bytes = bytes;
 }
 
+void store_fit_memory(struct store *store, uint64_t cache_bytes, uint64_t memtable_bytes) {
+    if (checked(store)->ops->fit_memory != NULL) {
+        store->ops->fit_memory(store, cache_bytes, memtable_bytes);
+    }
+}
+
 bool store_sync_behind(struct store *store, uint64_t *ticket) {
     if (*ticket == 0) {
         *ticket = ++store->last_ticket;

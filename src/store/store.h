@@ -172,6 +172,10 @@ enum rd_err store_set_fsync(struct store *store, enum store_fsync mode);
  * journals, its reserve and the room for the next merge in proportion. */
 void store_set_limit(struct store *store, uint64_t bytes);
 
+/* Gives the caches another size, and each memtable at most `memtable_bytes`. A cache shrinks by a
+ * few MB with each call, so the caller repeats it. */
+void store_fit_memory(struct store *store, uint64_t cache_bytes, uint64_t memtable_bytes);
+
 /* Brings all that was committed to disk, whatever the mode, and waits for that. May be called from
  * a handler of store_poll. Error: RD_EIO. */
 enum rd_err store_sync(struct store *store);

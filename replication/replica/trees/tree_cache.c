@@ -140,9 +140,17 @@ void tree_user_free(struct tree_cache *cache, struct tree_user *user) {
     release_fetched(cache, user);
 }
 
+/* `maxmemory` may have been set since the start. */
+static uint64_t most_bytes(const struct core *core) {
+    const uint64_t wanted = core->conf.tree_cache_bytes;
+    const uint64_t usual = wanted != 0 ? wanted : TREE_CACHE_DEFAULT_BYTES;
+    return core->limit.bytes == 0
+               ? usual
+               : least(usual, most(core->limit.bytes / 6, TREE_CACHE_DEFAULT_BYTES / 16));
+}
+
 void tree_cache_evict(struct tree_cache *cache) {
-    const uint64_t wanted = cache->core->conf.tree_cache_bytes;
-    while (cache->idle != NULL && cache->bytes > (wanted != 0 ? wanted : TREE_CACHE_DEFAULT_BYTES))
+    while (cache->idle != NULL && cache->bytes > most_bytes(cache->core))
         evict(cache, cache->idle);
 }
 

@@ -131,6 +131,9 @@ static const char *check_all(const struct config *config) {
     if ((partitions & (partitions - 1)) != 0) {
         return "'partitions' must be a power of two";
     }
+    if (config->cache_bytes != 0 && config->cache_bytes < (1U << 20)) {
+        return "'cache-size' must be at least 1mb, or 0";
+    }
     if (config->cluster_port > 65535) {
         return config->port != 0
                    ? "'port' above 55535 leaves no default for 'cluster-port': set it"

@@ -348,8 +348,9 @@ static const struct config_directive directives[] = {
      policies, NULL,
      "Which keys are deleted on all replicas while a node is above maxmemory. With noeviction,\n"
      "or if there are no such keys, writes that add data are refused."},
-    {"cache-size", CONFIG_BYTES, CONFIG_AT_START, AT(cache_bytes), "256mb", 1 * MB, 1024 * GB, NULL,
-     NULL, "Memory for hot objects; the data may be far larger."},
+    {"cache-size", CONFIG_BYTES, CONFIG_AT_START, AT(cache_bytes), "0", 0, 1024 * GB, NULL, NULL,
+     "Memory for hot objects; the data may be far larger. 0: 256mb, or less where maxmemory\n"
+     "or the memory of the machine or container is small."},
     {"huge-pages", CONFIG_BOOL, CONFIG_AT_START, AT(huge_pages), "no", 0, 0, NULL, NULL,
      "yes: from 1 GB on, memory in use is brought into pages of 2 MB, a piece at a time.\n"
      "Commands on millions of keys may take less processor time; some wait for it."},

@@ -56,7 +56,7 @@
 #define USERS_MS 2000 /* unless none has been heard yet: users may have changed meanwhile */
 #define TELL_US 10000000
 #define STOP_SECONDS 5
-#define SENTINEL_TICK_US 100000
+#define TICK_US 100000
 #define LISTENERS (sizeof((struct server *)0)->listeners / sizeof(struct listener *))
 
 /* ---- clients come --------------------------------------------------------------------------------- */
@@ -228,17 +228,18 @@ static void on_signal(evutil_socket_t number, short what, void *arg) {
     server_stop(server);
 }
 
-static void on_sentinel_timer(evutil_socket_t fd, short what, void *arg) {
+static void on_tick(evutil_socket_t fd, short what, void *arg) {
     (void)fd;
     (void)what;
     sentinel_tick(arg);
     sentinel_failover_tick(arg);
+    settings_fit_memory(arg);
 }
 
 /* ---- life ----------------------------------------------------------------------------------------- */
 
 static enum rd_err make_loop(struct server *server) {
-    static const struct timeval sentinel_period = {0, SENTINEL_TICK_US};
+    static const struct timeval period = {0, TICK_US};
     server->base = event_base_new();
     if (server->base == NULL || volley_new(&server->volley) != RD_OK) {
         return RD_ENOMEM;
@@ -246,11 +247,11 @@ static enum rd_err make_loop(struct server *server) {
     server->sigterm = evsignal_new(server->base, SIGTERM, on_signal, server);
     server->sigint = evsignal_new(server->base, SIGINT, on_signal, server);
     server->stop_deadline = evtimer_new(server->base, on_stop_deadline, server);
-    server->sentinel_timer = event_new(server->base, -1, EV_PERSIST, on_sentinel_timer, server);
+    server->tick = event_new(server->base, -1, EV_PERSIST, on_tick, server);
     bool fine = server->sigterm != NULL && server->sigint != NULL &&
                 server->stop_deadline != NULL && event_add(server->sigterm, NULL) == 0 &&
-                event_add(server->sigint, NULL) == 0 && server->sentinel_timer != NULL &&
-                event_add(server->sentinel_timer, &sentinel_period) == 0;
+                event_add(server->sigint, NULL) == 0 && server->tick != NULL &&
+                event_add(server->tick, &period) == 0;
     return fine ? RD_OK : RD_ENOMEM;
 }
 
@@ -324,11 +325,13 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
     char why[STORE_REASON_BYTES] = "";
     struct node_conf node;
     setup_node_conf(config, &node);
+    server->memory_plan = settings_plan_memory(server, 0);
+    node.tree_cache_bytes = server->memory_plan.tree_cache_bytes;
     struct store_conf store = {.dir = config->dir,
                                .engine = (enum store_engine)config->storage_engine,
                                .compression = (enum store_compression)config->storage_compression,
                                .fsync = setup_fsync(config),
-                               .cache_bytes = config->cache_bytes,
+                               .cache_bytes = server->memory_plan.cache_bytes,
                                .limit_bytes = (uint64_t)config->max_data_bytes,
                                .watch = {on_store_work, server}};
     server->told_us = clock_now().mono_us;
@@ -526,7 +529,7 @@ void server_free(struct server **server) {
     expiry_free(&s->expiry);
     buf_free(&s->doors);
     driver_free(&s->driver);
-    struct event *const events[] = {s->sigterm, s->sigint, s->stop_deadline, s->sentinel_timer};
+    struct event *const events[] = {s->sigterm, s->sigint, s->stop_deadline, s->tick};
     for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {
         if (events[i] != NULL) {
             event_free(events[i]);

@@ -101,12 +101,29 @@ static void take_grace(struct server *server) {
     configure(server, &settings);
 }
 
+struct memory_plan settings_plan_memory(const struct server *server, uint64_t record_count) {
+    const struct memory_limits limits = {.maxmemory_bytes =
+                                             (uint64_t)server->config->max_data_bytes,
+                                         .machine_bytes = server->clients->machine_bytes,
+                                         .cache_bytes = server->config->cache_bytes,
+                                         .record_count = record_count};
+    return memory_plan_make(&limits);
+}
+
+void settings_fit_memory(struct server *server) {
+    const struct memory_limit *limit = node_live(driver_node(server->driver))->limit;
+    server->memory_plan = settings_plan_memory(server, limit->usage.count);
+    store_fit_memory(server->store, server->memory_plan.cache_bytes,
+                     server->memory_plan.memtable_bytes);
+}
+
 static void take_limit(struct server *server) {
     store_set_limit(server->store, (uint64_t)server->config->max_data_bytes);
     struct node_settings settings = current_settings(server);
     settings.limit_bytes = (uint64_t)server->config->max_data_bytes;
     settings.limit_policy = (enum eviction_policy)server->config->eviction_policy;
     configure(server, &settings);
+    settings_fit_memory(server);
 }
 
 static void take_loglevel(struct server *server) {

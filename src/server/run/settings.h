@@ -6,6 +6,8 @@
 #ifndef RD_SERVER_RUN_SETTINGS_H
 #define RD_SERVER_RUN_SETTINGS_H
 
+#include "server/memory_plan.h"
+
 struct server;
 
 /* Has `server`, which is complete, take every change of its configuration from now on. */
@@ -13,5 +15,11 @@ void settings_follow(struct server *server);
 
 /* Logs the doors (config/doors.h) that have opened since the last call. */
 void settings_tell_doors(struct server *server);
+
+/* Divides the memory by the configuration, for a node with so many key records. */
+struct memory_plan settings_plan_memory(const struct server *server, uint64_t record_count);
+
+/* Brings the store's cache and memtables closer to that. To be called periodically. */
+void settings_fit_memory(struct server *server);
 
 #endif

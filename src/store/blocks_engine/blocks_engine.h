@@ -67,6 +67,7 @@ struct store_blocks {
     unsigned format_level;   /* the level that the folder's format has */
     uint64_t seq;            /* of the newest commit */
     uint64_t usual_limit;    /* of a memtable, where the disk has space for it */
+    uint64_t allowed_limit;  /* by store_fit_memory; 0: any */
     uint64_t memtable_limit; /* now; see engine_scale */
     bool reclaims;           /* see engine_reclaim */
     uint64_t helped_errors;  /* of the merger, when it last got a part of the reserve */
@@ -176,8 +177,11 @@ bool engine_may_shrink(struct store_blocks *engine);
 /* Then: has the merger give back a part of what the last merge has freed. False: all is back. */
 bool engine_shrink_step(struct store_blocks *engine);
 
-/* Fits the limits of memtables and journals to the free space of the disk. */
+/* Fits the limits of memtables and journals to the free space of the disk, and to the memory. */
 void engine_scale(struct store_blocks *engine);
+
+/* As store_fit_memory. */
+void engine_fit_memory(struct store *store, uint64_t cache_bytes, uint64_t memtable_bytes);
 
 /* Sets how much the active side may have. What a start has found there is no reason to hold up the
  * first commits. */

@@ -27,7 +27,8 @@ static uint64_t spare_bytes(const struct store_blocks *engine) {
     const uint64_t lent = engine->loan.active_bytes, size = cache->limit_bytes + lent;
     const uint64_t most = least(size / 4 * 3, MOST_MEMTABLES * engine->memtable_limit);
     const uint64_t kept = cache->bytes + cache->limit_bytes / 8;
-    return kept < cache->limit_bytes ? least(cache->limit_bytes - kept, most - lent) : 0;
+    return kept < cache->limit_bytes ? least(cache->limit_bytes - kept, most - least(most, lent))
+                                     : 0;
 }
 
 /* Memory that was kept for rows to be copied into is not needed where most rows are shared. */

@@ -121,9 +121,12 @@ void engine_settle(struct store_blocks *engine) {
     if (engine->frozen && full >= KEPT) {
         engine_let_go(engine);
     }
-    if (!engine->frozen && !engine->prepared && full >= PREPARED && full < 1 &&
-        merger_state(engine->merger) == MERGE_IDLE && needs_chunks(engine) &&
-        memtable_is_short(&engine_other(engine)->mem)) {
+    if (engine->frozen || engine->prepared || full < PREPARED || full >= 1 ||
+        merger_state(engine->merger) != MERGE_IDLE || !needs_chunks(engine)) {
+        return;
+    }
+    engine_other(engine)->mem.spare_limit = engine->memtable_limit;
+    if (memtable_is_short(&engine_other(engine)->mem)) {
         engine->prepared = true;
         engine->frozen_memory = engine->memtable_limit;
         merger_prepare(engine->merger, engine_other(engine));

@@ -19,7 +19,18 @@ void engine_scale(struct store_blocks *engine) {
     const struct reserve *reserve = &engine->store.reserve;
     const uint64_t fitted = most(reserve_fit(reserve, engine->usual_limit), LEAST_FITTED_BYTES);
     engine->memtable_limit = least(reserve_scale(reserve, engine->usual_limit), fitted);
+    if (engine->allowed_limit != 0) {
+        engine->memtable_limit = least(engine->memtable_limit, engine->allowed_limit);
+    }
     engine->journal_limit = engine->memtable_limit * JOURNAL_PER_MEMTABLE;
+}
+
+/* What the cache has lent stays with the memtables until they are merged. */
+void engine_fit_memory(struct store *store, uint64_t cache_bytes, uint64_t memtable_bytes) {
+    struct store_blocks *engine = (struct store_blocks *)store;
+    const uint64_t lent = engine->loan.active_bytes + engine->loan.frozen_bytes;
+    engine->allowed_limit = memtable_bytes;
+    cache_resize(&engine->cache, most(cache_bytes - least(cache_bytes, lent), cache_bytes / 4));
 }
 
 void engine_set_most(struct store_blocks *engine) {

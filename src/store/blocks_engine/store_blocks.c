@@ -79,6 +79,7 @@ static void hand_over(struct store_blocks *engine) {
     engine->frozen = true;
     engine->prepared = false;
     engine->moved = 0;
+    side->mem.spare_limit = engine->memtable_limit;
     engine->writer.may_begin_runs = !engine->stays_flat;
     engine->writer.spare_bytes = engine->memtable_limit;
     engine->writer.policy.reclaims = engine->store.reserve.state != DISK_OK;
@@ -526,7 +527,7 @@ static enum rd_err make_sides(struct store_blocks *engine, uint64_t secret) {
             memtable_init(&side->mem, secret) != RD_OK) {
             return RD_ENOMEM;
         }
-        side->mem.spare_limit = engine->usual_limit;
+        side->mem.spare_limit = engine->memtable_limit;
     }
     return RD_OK;
 }
@@ -775,6 +776,7 @@ static const struct store_ops blocks_ops = {
     .fetch = engine_fetch,
     .collect = engine_collect,
     .tidy = blocks_tidy,
+    .fit_memory = engine_fit_memory,
     .demand = engine_demand,
     .drain = blocks_drain,
     .peek = engine_peek,

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/prefetch.h"
 #include "replication/values/ring/key_order.h"
 #include "store/common/row.h"
@@ -22,6 +23,7 @@
 
 #define BUCKET_BYTES sizeof(uint64_t)
 #define ASKED_MOST 3
+#define SHRINK_STEP_BYTES ((uint64_t)2 << 20)
 
 /* An entry lies behind its value in one piece of memory: that is less, and closer. The piece is the value's: whoever has a reference to that keeps all of it. */
 struct cache_entry {
@@ -354,6 +356,23 @@ void cache_free(struct cache *cache) {
     hash_index_free(&cache->index);
     free(cache->marks);
     *cache = (struct cache){0};
+}
+
+/* The index does not shrink. Where it would take most of the room the cache begins anew. */
+void cache_resize(struct cache *cache, uint64_t limit_bytes) {
+    const bool shrinks = limit_bytes < cache->limit_bytes;
+    cache->limit_bytes = most(limit_bytes, cache->bytes - least(cache->bytes, SHRINK_STEP_BYTES));
+    make_room(cache);
+    if (shrinks && cache->index.count * BUCKET_BYTES > cache->limit_bytes / 2) {
+        const struct cache old = *cache;
+        cache_free(cache);
+        *cache =
+            (struct cache){.index = {.factor = old.index.factor, .hash_mask = old.index.hash_mask},
+                           .limit_bytes = limit_bytes,
+                           .pushed_out_bytes = old.pushed_out_bytes,
+                           .hits = old.hits,
+                           .misses = old.misses};
+    }
 }
 
 void cache_check(const struct cache *cache) {

@@ -39,6 +39,9 @@ static inline uint64_t cache_most_row_bytes(const struct cache *cache) {
     return cache->limit_bytes / 8;
 }
 
+/* Changes the limit. It falls at most a few MB below `bytes`, so that no call takes long. */
+void cache_resize(struct cache *cache, uint64_t limit_bytes);
+
 /* Frees everything. A zeroed struct is fine. */
 void cache_free(struct cache *cache);
 

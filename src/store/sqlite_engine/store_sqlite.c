@@ -450,10 +450,22 @@ static void sqlite_close(struct store *store) {
     free(engine);
 }
 
+/* The part of the caches that is for SQLite's pages. */
+static uint64_t page_cache_bytes(uint64_t cache_bytes) {
+    return cache_bytes / 16 < PAGE_CACHE_BYTES ? cache_bytes / 16 : PAGE_CACHE_BYTES;
+}
+
+static void sqlite_fit_memory(struct store *store, uint64_t cache_bytes, uint64_t memtable_bytes) {
+    (void)memtable_bytes;
+    cache_resize(&((struct store_sqlite *)store)->cache,
+                 cache_bytes - page_cache_bytes(cache_bytes));
+}
+
 static const struct store_ops sqlite_ops = {
     .engine = STORE_ENGINE_SQLITE,
     .get = sqlite_get,
     .tidy = end_reading,
+    .fit_memory = sqlite_fit_memory,
     .demand = sqlite_demand,
     .drain = sqlite_drain,
     .peek = sqlite_peek,
@@ -493,8 +505,7 @@ static enum rd_err set_up(struct store_sqlite *engine, const struct store_conf *
                           char *reason) {
     sqlite3 *db = engine->rows.db;
     uint64_t log_bytes = conf->journal_bytes == 0 ? LOG_BYTES : conf->journal_bytes;
-    uint64_t page_bytes =
-        conf->cache_bytes / 16 < PAGE_CACHE_BYTES ? conf->cache_bytes / 16 : PAGE_CACHE_BYTES;
+    uint64_t page_bytes = page_cache_bytes(conf->cache_bytes);
     char sql[160];
     int format = ROWS_FIRST_FORMAT;
     engine->store.batch.secret = engine->store.under_way.secret = conf->secret;

@@ -52,6 +52,27 @@ START_TEST(it_grows_by_little) {
 }
 END_TEST
 
+START_TEST(it_shrinks_in_steps_and_stays_of_use) {
+    enum { SMALL_BYTES = 100000 };
+    unsigned steps = 0;
+    cache_init(&cache, UINT64_MAX / 2, 7);
+    uint32_t count = 0;
+    while (cache.bytes < 8U << 20) {
+        add(count++);
+    }
+    for (; cache.limit_bytes > SMALL_BYTES; steps++) {
+        ck_assert_uint_lt(steps, 1000);
+        cache_resize(&cache, SMALL_BYTES);
+        cache_check(&cache);
+    }
+    ck_assert_uint_gt(steps, 1);
+    ck_assert_uint_le(cache.bytes, SMALL_BYTES);
+    add(count);
+    add(count + 1);
+    ck_assert(is_there(count) && is_there(count + 1));
+}
+END_TEST
+
 /* A full one keeps within its limit, and takes in what is missed twice. */
 START_TEST(it_stays_within_its_limit) {
     cache_init(&cache, 100000, 7);
@@ -83,6 +104,7 @@ int main(void) {
     TCase *tcase = tcase_create("cache");
     tcase_add_checked_fixture(tcase, NULL, teardown);
     tcase_add_test(tcase, it_grows_by_little);
+    tcase_add_test(tcase, it_shrinks_in_steps_and_stays_of_use);
     tcase_add_test(tcase, it_stays_within_its_limit);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

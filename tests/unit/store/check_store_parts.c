@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/prng.h"
@@ -403,6 +404,46 @@ START_TEST(there_is_memory_for_files) {
 }
 END_TEST
 
+static const struct {
+    const char *list, *file, *text;
+    uint64_t bytes;
+} groups[] = {
+    {"0::/\n", "memory.max", "1000\n", 1000},
+    {"0::/a\n", "a/memory.max", "max\n", UINT64_MAX},
+    {"0::/a/b\n", "a/memory.max", "2000\n", 2000},
+    {"5:cpu:/\n4:memory:/a\n0::/\n", "memory/a/memory.limit_in_bytes", "3000\n", 3000},
+    {"4:memory:/docker/1f\n", "memory/memory.limit_in_bytes", "4000\n", 4000},
+    {"", "memory.max", "1000\n", UINT64_MAX},
+};
+
+static void write_text(const char *path, const char *text) {
+    FILE *file = fopen(path, "we");
+    ck_assert(file != NULL && fputs(text, file) >= 0 && fclose(file) == 0);
+}
+
+START_TEST(the_limit_of_a_container_is_found) {
+    static const char *const folders[] = {"a", "memory", "memory/a"};
+    char top[] = "/tmp/redynamo-groups-XXXXXX", list[64], path[128];
+    ck_assert_ptr_nonnull(mkdtemp(top));
+    for (size_t i = 0; i < 3; i++) {
+        snprintf(path, sizeof path, "%s/%s", top, folders[i]);
+        ck_assert_int_eq(mkdir(path, 0700), 0);
+    }
+    snprintf(list, sizeof list, "%s/list", top);
+    snprintf(path, sizeof path, "%s/%s", top, groups[_i].file);
+    write_text(list, groups[_i].list);
+    write_text(path, groups[_i].text);
+    const uint64_t bytes = spare_memory_of_groups(list, top);
+    ck_assert(unlink(list) == 0 && unlink(path) == 0);
+    for (size_t i = 3; i > 0; i--) {
+        snprintf(path, sizeof path, "%s/%s", top, folders[i - 1]);
+        ck_assert_int_eq(rmdir(path), 0);
+    }
+    ck_assert_int_eq(rmdir(top), 0);
+    ck_assert_uint_eq(bytes, groups[_i].bytes);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("store parts");
     TCase *tcase = tcase_create("parts");
@@ -417,6 +458,8 @@ int main(void) {
     tcase_add_test(tcase, what_is_asked_for_once_leaves_the_cache_alone);
     tcase_add_test(tcase, what_becomes_hot_gets_into_a_full_cache);
     tcase_add_test(tcase, there_is_memory_for_files);
+    tcase_add_loop_test(tcase, the_limit_of_a_container_is_found, 0,
+                        sizeof groups / sizeof *groups);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

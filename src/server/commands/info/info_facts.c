@@ -115,7 +115,7 @@ static void gather_memory(struct server *server, struct info_facts *facts) {
     vitals_memory(server->vitals, server->clients->memory_bytes, &facts->memory);
     uint64_t data = m->used > m->startup ? m->used - m->startup : 0;
     facts->heap.allocator = allocator_name();
-    facts->heap.cache_bytes = server->config->cache_bytes;
+    facts->heap.cache_bytes = server->memory_plan.cache_bytes;
     facts->heap.peak_percent = 100 * ratio(m->used, m->peak);
     facts->heap.dataset_percent = 100 * ratio(least(m->dataset, data), data);
     facts->heap.frag_ratio = ratio(m->active, m->allocated);

@@ -156,7 +156,8 @@ static const struct info_field memory_fields[] = {
     SHOWN("mem_fragmentation_ratio", heap.total_ratio, PLAIN,
           "`used_memory_rss` divided by `used_memory`.", .decimals = 2),
     SHOWN("mem_allocator", heap.allocator, PLAIN, "The name of the allocator."),
-    GAUGE("cache_size", heap.cache_bytes, BYTES, "The setting `cache-size`."),
+    GAUGE("cache_size", heap.cache_bytes, BYTES,
+          "The setting `cache-size`, or what it comes to if that is 0."),
 };
 
 static const struct info_field persistence_fields[] = {

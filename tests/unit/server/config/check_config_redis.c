@@ -186,7 +186,7 @@ static const struct {
     {"save", "", "save", ""},
     {"appendonly", "yes", "appendonly", "yes"},
     {"databases", "16", "databases", "16"},
-    {"cache-size", "262144kb", "cache-size", "268435456"},
+    {"max-object-size", "65536kb", "max-object-size", "67108864"},
     {"bind", "127.0.0.1 -::1", "bind", "127.0.0.1 -::1"},
     {"lua-time-limit", "7", "busy-reply-threshold", "7"},
     {"busy-reply-threshold", "7", "lua-time-limit", "7"},

@@ -1,0 +1,27 @@
+/* How large the object cache, the memtables and the cache of tree nodes may be.
+ *
+ * They have their usual sizes unless `maxmemory`, or the machine's or container's memory, is small.
+ * Then the process aims at 1.5 times `maxmemory` and 30 MB, and at no more than three fifths of
+ * that memory: the rest is for clients, and for the system's page cache. */
+#ifndef RD_SERVER_MEMORY_PLAN_H
+#define RD_SERVER_MEMORY_PLAN_H
+
+#include <stdint.h>
+
+struct memory_limits {
+    uint64_t maxmemory_bytes; /* 0: none */
+    uint64_t machine_bytes;   /* or what the container may have; 0: not known */
+    uint64_t cache_bytes;     /* `cache-size`; 0: it is not set */
+    uint64_t record_count;    /* keys of which eviction keeps a record */
+};
+
+struct memory_plan {
+    uint64_t cache_bytes;
+    uint64_t memtable_bytes; /* at most, for each of the two */
+    uint64_t tree_cache_bytes;
+};
+
+/* Divides the memory. */
+struct memory_plan memory_plan_make(const struct memory_limits *limits);
+
+#endif
