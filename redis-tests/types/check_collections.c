@@ -254,7 +254,8 @@ static void write_claims(const struct pair *pair, struct buf *out, const struct 
     ck_assert(texts != NULL);
     for (const struct resp_value *at = root; at < root + root->span;) {
         struct buf text = {0};
-        const bool is_entry = at != root && at->count == 4 && at[at->span - 1].marker == ':';
+        const bool is_entry =
+            at != root && at->count == 4 && at[1].marker == '$' && at[at->span - 1].marker == ':';
         if (is_entry || at->count == 0) {
             write_timeless(pair, &text, at);
             texts[count++] = strdup(show_text(&text));
