@@ -60,17 +60,15 @@
     X(COPY_LOST, "a replica that had lost its copy counted for a quorum", "doc/operate/backup.md", \
       "counts as a replica at once, though it lacks the writes")                                   \
     X(SET_READ_EARLY, "a SET was read and replaced before it was acknowledged",                    \
-      "doc/reference/corner-cases.md",                                                             \
-      "the value may appear once more beside the one that replaced it")                            \
+      "doc/reference/corner-cases.md", "Its value may then appear again as a sibling")             \
     X(LAST_WRITE_WINS, "last-write-wins: the newer value was being deleted",                       \
-      "doc/reference/corner-cases.md", "the older value can be read once more")                    \
+      "doc/reference/corner-cases.md", "can show the value from before the last")                  \
     X(CONTEXT_UNKNOWN, "its context came from a write that only offline nodes may know",           \
-      "doc/reference/corner-cases.md",                                                             \
-      "is refused with `-NOQUORUM` while a node that may know it is offline")                      \
+      "doc/reference/corner-cases.md", "and one that may know it is offline")                      \
     X(STORES_REFUSED, "a node had no room for hints, or its disk failed", "doc/operate/sizing.md", \
       "Writes that need it get `-NOQUORUM` or `-UNKNOWN`")                                         \
     X(STILL_JOINING, "its node had only begun to join", "doc/reference/corner-cases.md",           \
-      "needs the home replicas for every write")                                                   \
+      "writes through it fail while their home replicas are offline")                              \
     X(TIME_RAN_OUT, "its time ran out while it waited for a node or a disk",                       \
       "doc/operate/health.md", "had not begun when `request-timeout` ran out, may be refused")     \
     X(COUNTER_JOINED,                                                                              \
