@@ -181,6 +181,9 @@ redis_tests_upgrades_check_formats_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/upgrades/check_conversion
 redis_tests_upgrades_check_conversion_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/upgrades/check_strict_upgrade
+redis_tests_upgrades_check_strict_upgrade_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/upgrades/check_releases
 redis_tests_upgrades_check_releases_LDADD = $(REDIS_TEST_LIBS)
 

@@ -196,6 +196,7 @@ FUZZED_DECODERS = \
 	replication/core/scan_page.c replication/core/wire.c \
 	replication/collection/ormap_slice_codec.c \
 	replication/owner/common/command.c replication/owner/common/entry.c replication/owner/common/message.c replication/owner/common/sessions.c \
+	replication/owner/common/roster.c replication/owner/log/vote_record.c \
 	replication/reap/reap_pack.c \
 	replication/collection/btree_node.c replication/values/context.c replication/values/hint.c replication/values/object_codec.c
 
@@ -207,6 +208,7 @@ EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_owners/forward_after_the_deadline \
 	tests/fuzz/corpus/fuzz_owners/owner_of_an_older_epoch \
 	tests/fuzz/corpus/fuzz_owners/peer_ends_the_own_epoch \
+	tests/fuzz/corpus/fuzz_vote_record/move_and_proposal \
 	tests/fuzz/corpus/fuzz_wire/born \
 	tests/fuzz/corpus/fuzz_wire/reap_answer \
 	tests/fuzz/corpus/fuzz_wire/reap_check \
@@ -278,6 +280,10 @@ tests_unit_replication_owner_check_strict_votes_LDADD = $(TEST_LIBS) $(UP_TO_REP
 check_PROGRAMS += tests/unit/replication/owner/check_owner_messages
 tests_unit_replication_owner_check_owner_messages_SOURCES = tests/unit/replication/owner/check_owner_messages.c $(NODE_RIG) $(RIG_CLUSTER)
 tests_unit_replication_owner_check_owner_messages_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+
+EXTRA_PROGRAMS += tests/fuzz/fuzz_vote_record
+tests_fuzz_fuzz_vote_record_LDADD = $(UP_TO_REPLICATION)
+tests_fuzz_fuzz_vote_record_LDFLAGS = $(FUZZ_LDFLAGS)
 
 EXTRA_PROGRAMS += tests/fuzz/fuzz_owners
 tests_fuzz_fuzz_owners_SOURCES = tests/fuzz/fuzz_owners.c tests/lib/node_rig.c tests/lib/node_rig.h $(RIG_CLUSTER)

@@ -61,7 +61,7 @@ static void init_background(struct node *node, const struct cluster *cluster,
     node->strict_switch =
         (struct strict_switch){.co = &node->co, .owners = node->owners, .hints = &node->hints};
     leftovers_init(&node->leftovers, cluster, copies);
-    husks_init(&node->husks, cluster, copies);
+    husks_init(&node->husks, cluster, copies, node->owners);
     expirations_init(&node->expirations, cluster->core, cluster->placement, copies->own,
                      &node->notices);
     eviction_init(&node->eviction, &node->co, node->owners);

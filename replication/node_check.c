@@ -60,3 +60,11 @@ void node_check(const struct node *node) {
     birth_check(&node->birth);
     assert(node->claim.count <= CLAIM_WAITERS && node->removals.count <= REMOVALS_MAX);
 }
+
+void node_check_owners(const struct node *node) {
+    owners_check(node->owners);
+}
+
+struct voter_view node_view_voter(const struct node *node, uint32_t database) {
+    return owners_view_voter(node->owners, database);
+}

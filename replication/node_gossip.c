@@ -39,6 +39,7 @@ void node_greet(struct node *node, uint16_t member, struct link *link) {
     messages_met(&node->messages, member);
     subscribers_met(&node->subscribers, link);
     notices_met(&node->notices, member);
+    owners_on_met(node->owners);
     eviction_met(&node->eviction, member);
 }
 
@@ -84,6 +85,7 @@ void node_gossip(struct node *node) {
 void node_note_same_layout(struct node *node, uint16_t member) {
     transfer_note_same(&node->transfer, member);
     compared_note_same(&node->replace.compared, member);
+    hidden_moves_note_same(&node->replace.hidden_moves, member);
 }
 
 void node_on_gossip(struct node *node, uint16_t member, uint64_t hash) {

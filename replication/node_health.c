@@ -27,6 +27,25 @@ static bool has_quorum(const struct coordinator *co, uint16_t partition) {
     return complete > 0 && counted >= needed;
 }
 
+/* Says so if a strict database has no majority. */
+static void check_strict_databases(const struct node *node, struct readiness *out) {
+    const struct database_set *strict = &node->core.strictness.strict;
+    for (uint32_t at = database_set_next(strict, 0);
+         at < DATABASE_MOST && placement_is_known(&node->placement);
+         at = database_set_next(strict, at + 1)) {
+        const struct vote_count count = owners_count_votes(node->owners, at, MEMBER_NONE);
+        out->strict_failing += count.votes < count.needed;
+        if (count.votes >= count.needed || out->err != RD_OK)
+            continue;
+        out->err = RD_ENOQUORUM;
+        snprintf(
+            out->reason, sizeof out->reason,
+            "strict database %u has no majority: this node reaches %u of its replicas, %u with "
+            "a vote, and %u are needed",
+            at, count.replicas, count.votes, count.needed);
+    }
+}
+
 static void check_readiness(const struct node *node, struct readiness *out) {
     const struct core *core = &node->core;
     const uint32_t partitions = core->conf.partitions;
@@ -56,7 +75,12 @@ static void check_readiness(const struct node *node, struct readiness *out) {
         out->err = core->store_err;
         snprintf(out->reason, sizeof out->reason, "the disk of this node rejects writes (%s)",
                  rd_err_text(core->store_err));
+    } else if (member_is_filling(&node->members.items[MEMBER_SELF])) {
+        out->err = RD_ELOADING;
+        snprintf(out->reason, sizeof out->reason,
+                 "this node is being rebuilt from the other replicas");
     }
+    check_strict_databases(node, out);
 }
 
 void node_health(const struct node *node, struct instant now, struct node_health *out) {

@@ -57,6 +57,12 @@ static bool accepts_loss(const struct node *node, uint16_t member,
     return false;
 }
 
+/* True if the home replicas of strict databases are to go on without a majority of their voters
+ * (owner/strict/election.h). That can be said of a member that is gone already. */
+static bool overrules_voters(const struct node *node, const struct client_request *client) {
+    return client->forced && node->core.strictness.marked.count > 0;
+}
+
 /* Whom an operator may say this of; MEMBER_NONE: nobody, as `why` says. `*done`: it was said
  * already. */
 static uint16_t find_removable(const struct node *node, struct resp_slice text,
@@ -70,7 +76,9 @@ static uint16_t find_removable(const struct node *node, struct resp_slice text,
     if (member == MEMBER_NONE)
         return member;
     struct node_id id = node->members.items[member].id, estate = estate_of(&id);
-    *done = certificate_names(&node->birth.certificate, &estate);
+    *done = certificate_names(&node->birth.certificate, &estate) ||
+            (overrules_voters(node, client) &&
+             successors_is_gone(&node->birth.certificate.successors, &id));
     if (member == MEMBER_SELF && !*done) {
         snprintf(why, REPLACE_REASON_BYTES,
                  "this is the node that you are asking: use DYNCLUSTER LEAVE, which first hands "
@@ -124,6 +132,8 @@ void node_remove(struct node *node, const struct client_request *client) {
     enum rd_err err = done ? RD_OK : birth_replace(&node->birth, &gone, &estate);
     if (err == RD_OK && !done && client->losing > 0)
         err = await_disk(node, &gone, &estate);
+    if (err == RD_OK && overrules_voters(node, client))
+        err = birth_raise(&node->birth, &gone, LAYOUT_LEFT);
     if (err != RD_OK) {
         answer(node, client->tag, err, rd_err_text(err));
         return;

@@ -3,6 +3,7 @@
 #define RD_REPLICATION_NODE_TESTING_H
 
 #include "replication/node.h"
+#include "replication/owner/common/owner_ports.h"
 
 /* Single fields of the views in node.h. */
 struct node_id node_self(const struct node *node);
@@ -42,5 +43,11 @@ bool node_has_dirty_rows(const struct node *node);
 
 /* Asserts the node's invariants. */
 void node_check(const struct node *node);
+
+/* Those of its terms, logs, votes and senders alone, which is quick. */
+void node_check_owners(const struct node *node);
+
+/* As owners_view_voter. */
+struct voter_view node_view_voter(const struct node *node, uint32_t database);
 
 #endif

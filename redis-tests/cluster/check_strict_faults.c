@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "redis-tests/lib/bank.h"
 #include "redis-tests/lib/cluster.h"
@@ -161,6 +162,100 @@ START_TEST(the_network_is_cut) {
 }
 END_TEST
 
+/* ---- no second majority ---------------------------------------------------------------------- */
+
+#define ONE_PARTITION                                                                              \
+    SETTINGS "partitions 1\npartitioner database\nstrict-databases 0\nfailure-timeout 1500\n"
+
+/* The next id; 0: the node gives none. */
+static long long draw_id(const struct lab *lab, size_t node) {
+    redisContext *redis = redisConnect(lab->addresses[node].host, lab->addresses[node].port);
+    redisReply *reply = redis != NULL && redis->err == 0 ? redisCommand(redis, "INCR id") : NULL;
+    const long long id = reply != NULL && reply->type == REDIS_REPLY_INTEGER ? reply->integer : 0;
+    freeReplyObject(reply);
+    redisFree(redis);
+    return id;
+}
+
+static bool has_logged(const struct lab *lab, size_t node, const char *text) {
+    return proc_run(NULL, "grep -q '%s' '%s'", text, lab->nodes[node].log) == 0;
+}
+
+/* Two nodes are cut off from the other three. With `waits`, until all have noticed. */
+static void cut_off(struct lab *lab, size_t one, size_t other, bool waits) {
+    int side[LAB_NODES] = {1, 1, 1, 1, 1};
+    side[one] = side[other] = 2;
+    lab_heal_all(lab);
+    lab_divide(lab, side);
+    for (size_t node = 0; node < LAB_NODES && waits; node++) {
+        WAIT_FOR(lab_info(lab, node, "members_up") == (side[node] == 2 ? 2 : 3));
+    }
+}
+
+static void restart_empty(struct lab *lab, size_t node) {
+    lab_kill(lab, node);
+    lab_empty(lab, node);
+    lab_start(lab, node);
+}
+
+/* A is to leave while it is cut off with those who can take its place. It loses its disk, and is
+ * rebuilt from B and C. Then A and C are cut from B and the others. */
+START_TEST(a_place_has_one_voter) {
+    struct lab *lab = lab_open(ONE_PARTITION);
+    size_t homes[HOMES];
+    int side[LAB_NODES] = {2, 2, 2, 2, 2};
+    WAIT_FOR(draw_id(lab, 0) > 0);
+    find_homes(lab->addresses, LAB_NODES, 0, homes);
+    cut_off(lab, homes[1], homes[2], true);
+    ck_assert(lab_says(lab, homes[0], "DYNCLUSTER LEAVE", "OK"));
+    for (int i = 0; i < 4; i++) { /* time enough for the place to move, if it could */
+        ck_assert_int_eq(draw_id(lab, homes[0]), 0);
+        usleep(300000);
+    }
+    lab_kill(lab, homes[0]);
+    lab_empty(lab, homes[0]);
+    side[homes[0]] = side[homes[1]] = side[homes[2]] = 1;
+    lab_divide(lab, side);
+    for (size_t i = 1; i < HOMES; i++) {
+        lab_heal(lab, homes[0], homes[i]);
+        lab_heal(lab, homes[i], homes[0]);
+    }
+    ck_assert_int_eq(truncate(lab->nodes[homes[0]].log, 0), 0);
+    lab_start(lab, homes[0]);
+    WAIT_FOR(has_logged(lab, homes[0], "counts for its majority"));
+    WAIT_FOR(has_logged(lab, homes[0], "has been rebuilt"));
+    cut_off(lab, homes[0], homes[2], true);
+    for (int i = 0; i < 3; i++) {
+        WAIT_FOR(draw_id(lab, homes[2]) > 0);
+        ck_assert_int_eq(draw_id(lab, homes[1]), 0);
+    }
+    const long long id = draw_id(lab, homes[2]);
+    lab_heal_all(lab);
+    lab_wait(lab);
+    WAIT_FOR(draw_id(lab, homes[1]) > id);
+    lab_close(&lab);
+}
+END_TEST
+
+START_TEST(empty_nodes_found_no_second_cluster) {
+    struct lab *lab = lab_open(ONE_PARTITION);
+    size_t homes[HOMES];
+    WAIT_FOR(draw_id(lab, 0) > 0);
+    find_homes(lab->addresses, LAB_NODES, 0, homes);
+    const size_t one = find_other(homes);
+    const size_t other = 0 + 1 + 2 + 3 + 4 - homes[0] - homes[1] - homes[2] - one;
+    cut_off(lab, one, other, false);
+    restart_empty(lab, one);
+    restart_empty(lab, other);
+    WAIT_FOR(has_logged(lab, one, "a new one needs 3 of the 5 seeds") || draw_id(lab, one) > 0);
+    ck_assert(lab_says(lab, one, "INCR id", "CLUSTERDOWN"));
+    lab_heal_all(lab);
+    lab_wait(lab);
+    WAIT_FOR(draw_id(lab, other) > 1);
+    lab_close(&lab);
+}
+END_TEST
+
 int main(void) {
     char why[200] = "they are left out with sanitizers";
     const bool has_lab = !test_is_slow() && lab_enter(why);
@@ -173,6 +268,8 @@ int main(void) {
     tcase_add_test(own, nodes_are_killed_and_paused);
     if (has_lab) {
         tcase_add_test(own, the_network_is_cut);
+        tcase_add_test(own, a_place_has_one_voter);
+        tcase_add_test(own, empty_nodes_found_no_second_cluster);
     } else {
         printf("no partitions: %s\n", why);
     }

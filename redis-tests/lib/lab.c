@@ -266,8 +266,9 @@ void lab_close(struct lab **handle) {
     }
     for (size_t i = 0; i < LAB_NODES; i++) {
         ck_assert_int_eq(proc_wait(lab->nodes[i].pid), 0);
-        kill(lab->nodes[i].holder,
-             SIGKILL); /* and so its end of the pair is gone, and with it ours */
+        /* The end of a namespace would take the pair along, but too late for the next lab. */
+        proc_run(NULL, "ip link del n%zu", i);
+        kill(lab->nodes[i].holder, SIGKILL);
         proc_wait(lab->nodes[i].holder);
         proc_run(NULL, "rm -rf '%s'", lab->nodes[i].dir);
     }

@@ -55,6 +55,21 @@ bool certificate_awaits_any(const struct certificate *certificate) {
     return false;
 }
 
+/* The mark may be on one that came for its places since. */
+bool certificate_is_forced_out(const struct certificate *certificate, const struct node_id *id) {
+    const struct successors *all = &certificate->successors;
+    if (!successors_is_gone(all, id))
+        return false;
+    const struct node_id holder = successors_holder(all, id);
+    for (size_t i = 0; i < all->count; i++) {
+        const struct node_id *gone = &all->items[i].gone;
+        if (layout_status(&certificate->layout, gone) == LAYOUT_LEFT &&
+            (node_id_compare(gone, id) == 0 || node_id_compare(&all->items[i].by, &holder) == 0))
+            return true;
+    }
+    return false;
+}
+
 bool certificate_awaits(const struct certificate *certificate, const struct node_id *id) {
     struct node_id holder = successors_holder(&certificate->successors, id);
     return node_id_is_estate(&holder) &&

@@ -33,6 +33,7 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/peers/peers_secrets.c \
 	replication/cluster/peers/probe.c \
 	replication/cluster/peers/secrets.c replication/cluster/peers/secrets.h \
+	replication/cluster/peers/seeds.c \
 	replication/cluster/peers/synced_answers.c replication/cluster/peers/synced_answers.h
 
 check_PROGRAMS += tests/unit/replication/cluster/check_clocks

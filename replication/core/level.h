@@ -32,7 +32,8 @@ enum level {
     LEVEL_OWNERS = 2,   /* each partition has an owner that computes its commands */
     LEVEL_TREES = 3,    /* collections lie in trees, and travel as slices */
     LEVEL_STRICT = 4,   /* strict databases */
-    LEVEL_VOTERS = 5,   /* what came with release 0.5.0 */
+    LEVEL_VOTERS =
+        5, /* the voters of strict databases are elected; the commands of release 0.5.0 */
     LEVELS
 };
 

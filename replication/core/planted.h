@@ -58,6 +58,12 @@
     X(GIVER_AND_TAKER_BOTH_COUNT, "a replica goes on voting when it has passed its vote on")       \
     X(LOG_STAYS_BEHIND, "the taker of a place gets the right to vote without the log")             \
     X(REBUILT_FROM_ONE, "a replica without a vote gets one from any other")                        \
+    X(TWO_VOTERS_FOR_ONE_PLACE, "a vote passes between two nodes, and the others are not asked")   \
+    X(TWO_HOLDERS_FOR_ONE_PLACE,                                                                   \
+      "a successor does not ask who was to get the places of a lost node")                         \
+    X(SECOND_CLUSTER, "any two nodes found a cluster when they have waited for their seeds")       \
+    X(FREED_BEHIND_THE_LOG, "each replica of a strict database frees what has expired")            \
+    X(SENDER_IS_DROPPED, "a log with many senders drops them in a takeover, and keeps its id")     \
     X(STRICT_BEFORE_A_HINT, "a database becomes strict while hints wait")                          \
     X(REPAIR_RAISES_THE_WHOLE_CLOCK,                                                               \
       "the first piece of a repair brings the sender's whole clock")                               \

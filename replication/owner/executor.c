@@ -72,7 +72,7 @@ static bool allow_for_keys(const struct batch *batch, struct running *running) {
 
 void executor_allow_for(struct owners *owners, struct partition *partition, uint64_t for_us) {
     struct homes homes;
-    homes_find(owners->co, partition->number, &homes);
+    homes_find(&owners->liveness, partition->number, &homes);
     partition->route.busy_us = owners_now_us(owners);
     cargo_lasts(&owners->core->cargo, owners_now_us(owners), for_us);
     (void)announce(owners, partition, &homes);

@@ -83,7 +83,8 @@ enum rd_err intake_on_commands(struct owners *owners, struct partition *partitio
         return RD_OK;
     }
     struct session *session =
-        sessions_open(&partition->log.sessions, message->sender, owners_now_us(owners));
+        sessions_open(&partition->log.sessions, message->sender,
+                      sessions_limit(&owners->core->conf), owners_now_us(owners));
     if (session == NULL)
         return RD_OK;
     session->member = member;

@@ -6,6 +6,7 @@ replication_owner_libowner_a_SOURCES = \
 	compat/owner/conversions.c compat/owner/conversions.h \
 	replication/owner/executor.c replication/owner/executor.h \
 	replication/owner/intake.c replication/owner/intake.h \
+	replication/owner/invariants.c \
 	replication/owner/owners.c replication/owner/owners.h \
 	replication/owner/refresh.c replication/owner/refresh.h \
 	replication/owner/route.c replication/owner/route.h \
@@ -19,6 +20,7 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/common/outbox.c replication/owner/common/outbox.h \
 	replication/owner/common/owner_ports.h \
 	replication/owner/common/partition_number.h \
+	replication/owner/common/roster.c replication/owner/common/roster.h \
 	replication/owner/common/sender.c replication/owner/common/sender.h \
 	replication/owner/common/sessions.c replication/owner/common/sessions.h \
 	replication/owner/common/state.c replication/owner/common/state.h \
@@ -40,6 +42,8 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/log/vote.c replication/owner/log/vote.h \
 	replication/owner/log/vote_record.c replication/owner/log/vote_record.h \
 	replication/owner/strict/barrier.c replication/owner/strict/barrier.h \
+	replication/owner/strict/election.c replication/owner/strict/election.h \
 	replication/owner/strict/strict_logs.c replication/owner/strict/strict_logs.h \
 	replication/owner/strict/vote_recovery.c replication/owner/strict/vote_recovery.h \
+	replication/owner/strict/vote_reports.c replication/owner/strict/vote_reports.h \
 	replication/owner/strict/vote_transfer.c replication/owner/strict/vote_transfer.h

@@ -23,8 +23,7 @@
 #include "replication/owner/route.h"
 #include "replication/owner/strict/barrier.h"
 #include "replication/owner/strict/strict_logs.h"
-#include "replication/owner/strict/vote_recovery.h"
-#include "replication/owner/strict/vote_transfer.h"
+#include "replication/owner/strict/vote_reports.h"
 
 #define MANY_FRESH 64      /* commands: what they need is still in the processor's cache */
 #define MESSAGES_AT_ONCE 8 /* their partitions come from memory together */
@@ -180,6 +179,9 @@ static void on_part(void *arg, const struct requester *from, struct client_reply
     case PART_BARRIER:
         barrier_on_part(owners, from->subject, reply);
         break;
+    case PART_EXPIRY:
+        owners->expired(owners->expired_arg, from->tag, reply != NULL ? reply->err : RD_ENOMEM);
+        break;
     }
 }
 
@@ -276,16 +278,6 @@ static enum rd_err dispatch(struct owners *owners, struct partition *partition, 
     case MESSAGE_DOUBT:
         liveness_probe(&owners->liveness, partition->following.leader);
         return RD_OK;
-    case MESSAGE_RECOVER:
-    case MESSAGE_VOTE:
-        return partition->vote == NULL
-                   ? RD_EPROTO
-                   : vote_recovery_on_message(owners, partition, member, message);
-    case MESSAGE_GIVE:
-    case MESSAGE_GIVEN:
-        return partition->vote == NULL
-                   ? RD_EPROTO
-                   : vote_transfer_on_message(owners, partition, member, message);
     default:
         return takeover_on_message(owners, partition, member, message);
     }
@@ -305,7 +297,11 @@ static enum rd_err take_message(struct owners *owners, uint16_t member,
         return RD_OK; /* gossip brings the news, and the message is repeated */
     struct partition *partition = partition_open(owners, number);
     owners->highest_epoch = most(owners->highest_epoch, message->epoch);
-    if (partition == NULL || (partition->vote != NULL && !vote_load(owners, partition->vote)))
+    if (partition == NULL)
+        return RD_OK;
+    if (message->kind >= MESSAGE_RECOVER)
+        return strict_logs_on_message(owners, partition, member, message);
+    if (partition->vote != NULL && !vote_load(owners, partition->vote))
         return RD_OK;
     return dispatch(owners, partition, member, message);
 }
@@ -378,6 +374,10 @@ static struct partition *next_partition(const struct owners *owners,
     return owners->votes.all != NULL ? owners->votes.all->partition : NULL;
 }
 
+void owners_on_met(struct owners *owners) {
+    strict_logs_on_met(owners);
+}
+
 void owners_on_lost(struct owners *owners, uint16_t member) {
     if (peers_reachable(owners->co->peers, member))
         return; /* it has another link, and polls find out what was lost with this one */
@@ -428,7 +428,7 @@ void owners_tick_background(struct owners *owners) {
 
 static void run_partition(struct owners *owners, struct partition *partition) {
     struct homes homes;
-    homes_find(owners->co, partition->number, &homes);
+    homes_find(&owners->liveness, partition->number, &homes);
     if (homes.is_strict && !strict_log_prepare(owners, partition, &homes))
         return;
     if (partition->candidacy != NULL || partition->following.owes_promise)
@@ -501,7 +501,7 @@ static void tick_partition(struct owners *owners, struct partition *partition) {
         takeover_tick(owners, partition);
     if (partition->term == NULL)
         return;
-    homes_find(owners->co, partition->number, &homes);
+    homes_find(&owners->liveness, partition->number, &homes);
     term_review(owners, partition, &homes);
 }
 
@@ -545,7 +545,7 @@ static bool is_orphan(const struct owners *owners, const struct partition *parti
 static void settle_orphan(struct owners *owners, struct partition *partition) {
     struct oplog *log = &partition->log;
     struct homes homes;
-    homes_find(owners->co, partition->number, &homes);
+    homes_find(&owners->liveness, partition->number, &homes);
     if ((log->head.homes == 1 && !homes.is_strict) || !partition_has_log(owners, &homes))
         oplog_settle(&owners->keys, log, log->last);
     else
@@ -559,6 +559,7 @@ static bool tidy(struct owners *owners, struct partition *partition) {
     const bool is_restless = partition->term != NULL && !term_is_as_planned(partition->term);
     if (is_restless)
         tick_partition(owners, partition);
+    const bool has_absent = partition->term != NULL && term_forget_senders(owners, partition);
     /* The next command says the same for nothing. Followers wait twice as long for it. */
     const uint64_t active_us =
         most(route->heard_us, partition->term != NULL ? partition->term->active_us : 0);
@@ -572,7 +573,8 @@ static bool tidy(struct owners *owners, struct partition *partition) {
     else if (partition->log.entries != NULL && is_orphan(owners, partition))
         settle_orphan(owners, partition);
     const bool has_results = sessions_expire(&partition->log.sessions, now_us);
-    return is_restless || has_results || partition->log.entries != NULL || route->sent != NULL;
+    return is_restless || has_absent || has_results || partition->log.entries != NULL ||
+           route->sent != NULL;
 }
 
 static void sweep(struct owners *owners) {
@@ -652,22 +654,6 @@ static void touch(void *arg) {
         oplog_touch(owners->core, &at->log);
 }
 
-void owners_check(const struct owners *owners) {
-    uint32_t open = 0;
-    for (const struct command *at = owners->commands.oldest; at != NULL; at = at->newer) {
-        const enum command_state state = at->sending.state;
-        open += state != COMMAND_FOREIGN && state != COMMAND_PAUSED;
-        assert(state != COMMAND_HELD || at->sending.predecessor != NULL);
-    }
-    assert(open == owners->open_count);
-    for (const struct partition *at = owners->awaited; at != NULL; at = at->next_awaited) {
-        assert(at->term == NULL ||
-               (at->candidacy == NULL && at->log.head.epoch == at->term->epoch));
-        assert(at->term != NULL || at->queue.first == NULL);
-        oplog_check(&at->log);
-    }
-}
-
 /* ---- beginning and end ----------------------------------------------------------------------- */
 
 struct owners *owners_new(struct coordinator *co) {
@@ -676,7 +662,10 @@ struct owners *owners_new(struct coordinator *co) {
         return NULL;
     owners->partitions = calloc(partition_count(&co->core->conf), sizeof(*owners->partitions));
     owners->liveness.refusals = calloc(partition_count(&co->core->conf), sizeof(struct refusals));
-    if (owners->partitions == NULL || owners->liveness.refusals == NULL) {
+    owners->liveness.rosters = calloc(DATABASE_MOST, sizeof(*owners->liveness.rosters));
+    if (owners->partitions == NULL || owners->liveness.refusals == NULL ||
+        owners->liveness.rosters == NULL) {
+        free(owners->liveness.rosters);
         free(owners->liveness.refusals);
         free(owners->partitions);
         free(owners);
@@ -720,6 +709,7 @@ void owners_free(struct owners *owners) {
     working_set_free(&owners->keys);
     outbox_free(&owners->outbox);
     pool_free(&owners->spare_drafts);
+    free(owners->liveness.rosters);
     free(owners->liveness.refusals);
     free(owners->partitions);
     free(owners);
@@ -763,6 +753,24 @@ uint64_t owners_syncing_since_us(const struct owners *owners) {
 
 void owners_on_got(struct owners *owners, uint64_t token, enum rd_err err, const struct blob *row) {
     vote_on_loaded(owners, owners->partitions[token & ~OWNERS_STORE_TOKEN]->vote, err, row);
+}
+
+struct vote_count owners_count_votes(const struct owners *owners, uint32_t database,
+                                     uint16_t without) {
+    return vote_reports_count(owners, database, without);
+}
+
+void owners_set_expired(struct owners *owners, owners_expired_fn *expired, void *arg) {
+    owners->expired = expired;
+    owners->expired_arg = arg;
+}
+
+void owners_expire(struct owners *owners, struct blob *key, uint64_t token) {
+    duties_expire(owners, key, token);
+}
+
+bool owners_may_give_votes(struct owners *owners, const struct place_gift *gift) {
+    return strict_logs_may_give_votes(owners, gift);
 }
 
 bool owners_give_votes(struct owners *owners, const struct place_gift *gift) {

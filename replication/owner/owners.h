@@ -80,6 +80,9 @@ void owners_on_replica_answer(struct owners *owners, const struct replica_answer
 /* A commit has ended with `err`. */
 void owners_on_commit(struct owners *owners, enum rd_err err);
 
+/* A link to a peer has come up. */
+void owners_on_met(struct owners *owners);
+
 /* A link to `member` has ended. */
 void owners_on_lost(struct owners *owners, uint16_t member);
 
@@ -117,8 +120,23 @@ bool owners_use_database(const struct owners *owners, uint32_t database);
 /* Copies the port, before the first step. */
 void owners_set_vote_port(struct owners *owners, const struct vote_port *port);
 
+/* True if the voters of the strict databases there have agreed that this node's votes go to the
+ * taker. Else sees to that. */
+bool owners_may_give_votes(struct owners *owners, const struct place_gift *gift);
+
 /* True if the taker has this node's votes in the strict databases there. Else sees to that. */
 bool owners_give_votes(struct owners *owners, const struct place_gift *gift);
+
+/* Counts the votes in strict `database`, but for that of `without`, which may be MEMBER_NONE. */
+struct vote_count owners_count_votes(const struct owners *owners, uint32_t database,
+                                     uint16_t without);
+
+/* Says who is told how owners_expire ends, before its first call. Borrows `arg`. */
+void owners_set_expired(struct owners *owners, owners_expired_fn *expired, void *arg);
+
+/* Has the owner of a strict database remove `key` (borrowed) if it has expired. The outcome is told
+ * once, with `token`, perhaps before this returns. */
+void owners_expire(struct owners *owners, struct blob *key, uint64_t token);
 
 /* True if there are votes for the next batch; and their rows, of which the number is returned. They
  * are to be emitted behind the replica's. */
@@ -142,7 +160,10 @@ bool owners_depend_on(const struct owners *owners, uint16_t member);
 /* True if a follower has yet to store an entry that was acknowledged by `until_us`. */
 bool owners_is_unsettled(const struct owners *owners, uint64_t until_us);
 
-/* Asserts the invariants. */
+/* Asserts the invariants (invariants.c). */
 void owners_check(const struct owners *owners);
+
+/* What a checker compares between the replicas of a strict database. */
+struct voter_view owners_view_voter(const struct owners *owners, uint32_t database);
 
 #endif

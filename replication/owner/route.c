@@ -48,11 +48,12 @@ static void queue_own(struct owners *owners, struct partition *partition, struct
     if (!is_own_term(partition, route->epoch))
         return; /* its ENDED is on its way */
     struct session *session =
-        sessions_open(&partition->log.sessions, owners->core->process, owners_now_us(owners));
-    if (session != NULL) {
-        session->is_present = true;
-        session_confirm(session, floor_of(route));
-    }
+        sessions_open(&partition->log.sessions, owners->core->process,
+                      sessions_limit(&owners->core->conf), owners_now_us(owners));
+    if (session == NULL)
+        return; /* they are sent again to the next epoch, or time out */
+    session->is_present = true;
+    session_confirm(session, floor_of(route));
     for (struct command *command = first; command != NULL; command = command->sending.next)
         queue_add(owners, partition, command, command->sending.from.member, false);
 }
@@ -323,7 +324,7 @@ static void spread_doubt(struct owners *owners, struct partition *partition, uin
         owners_now_us(owners) - partition->route.doubted_us < patience_us)
         return;
     partition->route.doubted_us = owners_now_us(owners);
-    homes_find(owners->co, partition->number, &homes);
+    homes_find(&owners->liveness, partition->number, &homes);
     for (uint8_t place = 0; place < homes.count; place++)
         if (homes.members[place] != late)
             outbox_send(&owners->outbox, homes.members[place], &doubt);
@@ -532,7 +533,7 @@ static void on_status(struct owners *owners, struct partition *partition,
 static void on_decline(struct owners *owners, struct partition *partition, uint16_t member) {
     struct route *route = &partition->route;
     struct homes homes;
-    homes_find(owners->co, partition->number, &homes);
+    homes_find(&owners->liveness, partition->number, &homes);
     if (route->declined == 0)
         route->declined_us = owners_now_us(owners);
     route->declined |= UINT32_C(1) << homes_place(&homes, member);

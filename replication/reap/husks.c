@@ -15,10 +15,15 @@
 #define PAGE_ROWS 64 /* in a slice that comes in time */
 #define PATIENCE_US 60000000
 
-void husks_init(struct husks *husks, const struct cluster *cluster, const struct copies *copies) {
+static owners_expired_fn on_expired;
+
+void husks_init(struct husks *husks, const struct cluster *cluster, const struct copies *copies,
+                struct owners *owners) {
+    owners_set_expired(owners, on_expired, husks);
     *husks = (struct husks){.core = cluster->core,
                             .placement = cluster->placement,
                             .replica = copies->own,
+                            .owners = owners,
                             .budget = cluster->core->budget,
                             .walk = {.user = SCAN_HUSKS},
                             .ahead_ms = INT64_MIN};
@@ -70,6 +75,12 @@ static void look_at_clocks(struct husks *husks) {
 static void end_pass(struct husks *husks) {
     husks->walk.walking = husks->ready = husks->core->tombstones.changing = false;
     due_walk_rewind(&husks->walk, 0);
+    if (husks->is_unanswered && husks->again_us == 0)
+        husks->again_ms = husks->from_ms;
+    if (husks->is_unanswered && (husks->again_us == 0 || husks->from_ms <= husks->again_ms))
+        husks->again_us = now_us(husks) + REST_US;
+    else if (!husks->failed && husks->from_ms <= husks->again_ms)
+        husks->again_us = 0;
     if (husks->failed)
         husks->next_us = now_us(husks) + REST_US;
     else
@@ -78,10 +89,12 @@ static void end_pass(struct husks *husks) {
 
 static void begin_pass(struct husks *husks) {
     husks->until_ms = husks->core->husks_ms - COMMIT_MS;
-    husks->failed = husks->at_end = false;
+    const bool is_again = husks->again_us != 0 && husks->again_us <= now_us(husks);
+    husks->from_ms = is_again ? least(husks->again_ms, husks->done_ms) : husks->done_ms;
+    husks->failed = husks->at_end = husks->is_unanswered = false;
     husks->walk.walking = husks->ready = husks->core->tombstones.changing = true;
     husks->slice_us = husks->asked_us = now_us(husks);
-    due_walk_rewind(&husks->walk, husks->done_ms);
+    due_walk_rewind(&husks->walk, husks->from_ms);
 }
 
 void husks_tick(struct husks *husks) {
@@ -119,12 +132,41 @@ static void go_on(struct husks *husks) {
         husks->ready = true;
 }
 
+static void end_row(struct husks *husks) {
+    if (--husks->open == 0)
+        go_on(husks);
+}
+
+static void on_expired(void *arg, uint64_t token, enum rd_err err) {
+    struct husks *husks = arg;
+    if (token != husks->walk.token || husks->open == 0)
+        return; /* it was given up */
+    husks->is_unanswered |= err != RD_OK;
+    end_row(husks);
+}
+
+/* Without a majority the other keys of the pass are not to wait for each of these. */
+static void ask_owner(struct husks *husks, struct blob *key, uint32_t database) {
+    const struct vote_count count = owners_count_votes(husks->owners, database, MEMBER_NONE);
+    husks->is_unanswered |= count.votes < count.needed;
+    if (count.votes < count.needed)
+        return;
+    husks->open++;
+    owners_expire(husks->owners, key, husks->walk.token);
+}
+
 static void take_row(struct husks *husks, const struct scanned_row *row) {
     const struct asker asker = {.kind = ASKER_HUSKS, .id = husks->walk.token};
     struct blob *key;
     if (row->err != RD_OK || !row->is_live)
         return;
     enum rd_err err = blob_new(row->key.data, row->key.len, &key);
+    if (err == RD_OK && strictness_has_key(&husks->core->strictness, row->key) &&
+        !RD_PLANTED(husks->core, FREED_BEHIND_THE_LOG)) {
+        ask_owner(husks, key, database_of(row->key));
+        blob_unref(key);
+        return;
+    }
     if (err == RD_OK) {
         err = replica_make_husks(husks->replica, key, &asker);
         blob_unref(key);
@@ -137,21 +179,20 @@ void husks_scanned(struct husks *husks, uint64_t token, enum rd_err err,
                    const struct scanned_row *rows, size_t count, bool end) {
     if (!due_walk_is_answered(&husks->walk, token))
         return;
+    husks->open++; /* so that no answer ends the page meanwhile */
     for (size_t i = 0; i < count; i++)
         take_row(husks, &rows[i]);
     husks->at_end = end || count == 0;
     if (err != RD_OK || (count > 0 && !due_walk_pass(&husks->walk, &rows[count - 1])))
         husks->at_end = husks->failed = true;
-    if (husks->open == 0)
-        go_on(husks);
+    end_row(husks);
 }
 
 void husks_answer(struct husks *husks, const struct replica_answer *answer) {
     if (answer->asker.id != husks->walk.token || husks->open == 0)
         return; /* it was given up */
     husks->failed |= answer->err != RD_OK;
-    if (--husks->open == 0)
-        go_on(husks);
+    end_row(husks);
 }
 
 void husks_check(const struct husks *husks) {

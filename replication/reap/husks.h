@@ -5,6 +5,9 @@
  * A value goes for good, so no single clock may decide that: it has expired by the clock of this node and by those of most members, and a minute ago.
  * core->husks_ms is that time. Until then others may still show the value, renew it, or let it live for ever. Clocks that are all set ahead, or begin so, as after a start
  * from a battery clock that shows local time, have the same minute to be set right.
+ *
+ * In a strict database a replica frees nothing by itself. It asks the owner, which writes the
+ * removal. If that fails, a later pass begins at the same time again.
  */
 #ifndef RD_REPLICATION_REAP_HUSKS_H
 #define RD_REPLICATION_REAP_HUSKS_H
@@ -14,6 +17,7 @@
 #include "replication/cluster/placement.h"
 #include "replication/core/due_walk.h"
 #include "replication/core/pacing/budget.h"
+#include "replication/owner/owners.h"
 #include "replication/replica/copies.h"
 #include "replication/replica/replica.h"
 
@@ -21,6 +25,7 @@ struct husks {
     struct core *core; /* all borrowed */
     struct placement *placement;
     struct replica *replica;
+    struct owners *owners;
     struct budget *budget;
     struct clocks clocks; /* of the other members; told by who hears their gossip */
     int64_t
@@ -32,18 +37,23 @@ struct husks {
     struct due_walk walk;
     uint64_t
         done_ms; /* all values that expired until then are husks by now; the next pass begins there */
-    uint64_t until_ms; /* this pass ends there */
-    uint32_t open;     /* rows of the last page that are being stored */
-    bool at_end;       /* that page was the last one */
-    bool failed;       /* a row of this pass was not stored */
-    uint64_t asked_us; /* when the page was asked for */
-    uint64_t next_us;  /* the next pass is not before this */
-    bool ready;        /* the next page can be asked for, */
-    uint64_t slice_us; /* but not before this */
+    uint64_t from_ms;   /* this pass has begun there, */
+    uint64_t until_ms;  /* and ends there */
+    bool is_unanswered; /* an owner has not removed a key of this pass */
+    uint64_t again_ms;  /* where the first pass began of which that is so, */
+    uint64_t again_us;  /* and when the next one is to begin there; 0: there was none */
+    uint32_t open;      /* rows of the last page that are being stored */
+    bool at_end;        /* that page was the last one */
+    bool failed;        /* a row of this pass was not stored */
+    uint64_t asked_us;  /* when the page was asked for */
+    uint64_t next_us;   /* the next pass is not before this */
+    bool ready;         /* the next page can be asked for, */
+    uint64_t slice_us;  /* but not before this */
 };
 
-/* Starts; configuration and placement are read later. */
-void husks_init(struct husks *husks, const struct cluster *cluster, const struct copies *copies);
+/* Starts; configuration and placement are read later. Borrows `owners` for its life. */
+void husks_init(struct husks *husks, const struct cluster *cluster, const struct copies *copies,
+                struct owners *owners);
 
 /* Frees all. */
 void husks_free(struct husks *husks);

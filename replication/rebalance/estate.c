@@ -58,7 +58,8 @@ bool estates_covered(struct estates *estates, uint16_t partition) {
         others++;
         done += has_compared(estates, partition, homes[i]);
     }
-    return done >= count - replace_w(estates->replace, count) || done == others;
+    return (done >= count - replace_w(estates->replace, count) || done == others) &&
+           hidden_moves_are_none(&estates->replace->hidden_moves, false);
 }
 
 bool estates_all_covered(struct estates *estates, uint16_t partition) {

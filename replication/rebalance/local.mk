@@ -8,6 +8,7 @@ replication_rebalance_librebalance_a_SOURCES = \
 	replication/rebalance/compared.h \
 	replication/rebalance/estate.c \
 	replication/rebalance/estate.h \
+	replication/rebalance/hidden_moves.c replication/rebalance/hidden_moves.h \
 	replication/rebalance/leftovers.c \
 	replication/rebalance/leftovers.h \
 	replication/rebalance/outlook.c \

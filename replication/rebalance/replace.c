@@ -10,13 +10,15 @@
 
 void replace_init(struct replace *replace, const struct cluster *cluster,
                   struct exchange *exchange) {
-    *replace = (struct replace){.core = cluster->core,
-                                .members = cluster->members,
-                                .peers = cluster->peers,
-                                .placement = cluster->placement,
-                                .exchange = exchange,
-                                .birth = cluster->birth,
-                                .compared = {.birth = cluster->birth, .exchange = exchange}};
+    *replace = (struct replace){
+        .core = cluster->core,
+        .members = cluster->members,
+        .peers = cluster->peers,
+        .placement = cluster->placement,
+        .exchange = exchange,
+        .birth = cluster->birth,
+        .compared = {.birth = cluster->birth, .exchange = exchange},
+        .hidden_moves = {.birth = cluster->birth, .placement = cluster->placement}};
 }
 
 /* ---- may it? --------------------------------------------------------------------------------------- */
@@ -88,12 +90,24 @@ struct replace_loss replace_loss(const struct replace *replace, uint16_t gone) {
     return loss;
 }
 
-static bool has_strict_database(const struct core *core, uint32_t partition) {
-    const struct database_set *marked = &core->strictness.marked;
+/* Looks for a strict database of `gone` that would have no majority to elect other voters. Where
+ * nobody has a vote, as after a restore, the replicas that are online will get one. */
+static bool find_outvoted(const struct replace *replace, uint16_t gone, uint32_t *database,
+                          struct vote_count *count) {
+    const struct database_set *marked = &replace->core->strictness.marked;
     for (uint32_t at = database_set_next(marked, 0); at < DATABASE_MOST;
-         at = database_set_next(marked, at + 1))
-        if (slot_partition(strictness_slot(at), core->conf.partitions) == partition)
+         at = database_set_next(marked, at + 1)) {
+        uint16_t homes[PREFLIST_MAX_N];
+        const uint16_t partition =
+            slot_partition(strictness_slot(at), replace->core->conf.partitions);
+        if (!preflist_contains(homes, placement_homes(replace->placement, partition, homes), gone))
+            continue;
+        *database = at;
+        *count = owners_count_votes(replace->owners, at, gone);
+        count->votes = count->has_voters ? count->votes : count->replicas;
+        if (count->votes < count->needed)
             return true;
+    }
     return false;
 }
 
@@ -107,10 +121,6 @@ static bool find_short(const struct replace *replace, uint16_t gone, enum replac
         if (!count_kept(replace, p, gone, by, &count, &here))
             continue;
         *needed = least_homes(replace_w(replace, count), (uint32_t)count, by);
-        if (by < REPLACE_FORCED && has_strict_database(replace->core, p)) /* whatever W is */
-            *needed = (uint32_t)most(*needed,
-                                     least_homes((uint32_t)least(node_conf_majority(conf), count),
-                                                 (uint32_t)count, REPLACE_BY_NOBODY));
         *kept = here;
         *partition = p;
         if (here < *needed)
@@ -161,6 +171,15 @@ bool replace_may(const struct replace *replace, uint16_t gone, enum replace_for 
                  by == REPLACE_BY_NOBODY && kept > 0 ? " (FORCE removes it nevertheless)" : "");
         return false;
     }
+    struct vote_count count;
+    uint32_t database;
+    if (by < REPLACE_FORCED && find_outvoted(replace, gone, &database, &count)) {
+        snprintf(reason, REPLACE_REASON_BYTES,
+                 "without node %.8s strict database %u has %u votes online, %u are needed. If the "
+                 "node is off for good: DYNCLUSTER REMOVE %.8s FORCE",
+                 hex, database, count.votes, count.needed, hex);
+        return false;
+    }
     return true;
 }
 
@@ -183,9 +202,19 @@ static void count_sources(struct replace *replace, uint16_t partition, const uin
     }
 }
 
+/* True if the partition's homes are not those that it is to have. */
+static bool is_to_move(const struct replace *replace, uint16_t partition, const uint16_t *homes,
+                       size_t count) {
+    uint16_t wanted[PREFLIST_MAX_N];
+    for (size_t i = placement_wanted(replace->placement, partition, wanted); i > 0; i--)
+        if (!preflist_contains(homes, count, wanted[i - 1]))
+            return true;
+    return false;
+}
+
 /* True if enough homes of each own partition have given all they have. */
 static bool has_enough(struct replace *replace) {
-    bool enough = true;
+    bool enough = true, is_moving = false;
     const struct node_conf *conf = &replace->core->conf;
     for (uint32_t p = 0; p < conf->partitions; p++) {
         uint16_t homes[PREFLIST_MAX_N];
@@ -196,8 +225,9 @@ static bool has_enough(struct replace *replace) {
         count_sources(replace, (uint16_t)p, homes, count, &sources, &done);
         uint32_t needed = (uint32_t)count - replace_w(replace, count) + 1;
         enough &= done >= needed || done == sources; /* goes on, so that all are asked at once */
+        is_moving |= is_to_move(replace, (uint16_t)p, homes, count);
     }
-    return enough;
+    return hidden_moves_are_none(&replace->hidden_moves, is_moving) && enough;
 }
 
 bool replace_tick(struct replace *replace) {

@@ -20,7 +20,9 @@
 #define RD_REPLICATION_REBALANCE_REPLACE_H
 
 #include "replication/cluster/bootstrap/birth.h"
+#include "replication/owner/owners.h"
 #include "replication/rebalance/compared.h"
+#include "replication/rebalance/hidden_moves.h"
 #include "replication/repair/exchange.h"
 
 #define REPLACE_REASON_BYTES 180
@@ -35,7 +37,9 @@ struct replace {
     struct placement *placement;
     struct exchange *exchange;
     struct birth *birth;
+    struct owners *owners;
     struct compared compared;
+    struct hidden_moves hidden_moves;
     uint64_t sync;    /* the ticket of core_is_synced, once it has enough */
     uint64_t next_us; /* when the node looks again whether it is filled */
 };

@@ -245,6 +245,7 @@ static void begin_giving(struct transfer *transfer, uint16_t partition, uint16_t
     struct passage passage;
     assert(member != MEMBER_SELF);
     if (passing->giving == GIVING_OPEN && mirror_to(&transfer->mirror, partition) == member) {
+        passing->is_filled = false; /* it has begun again */
         note(boxes, member, TRANSFER_OPEN, passing->number, partition);
         return;
     }
@@ -259,6 +260,7 @@ static void begin_giving(struct transfer *transfer, uint16_t partition, uint16_t
     }
     find_passage(transfer, partition, member, &passage);
     passing->giving = GIVING_BEGUN;
+    passing->is_filled = false;
     passing->number = transfer->next_number;
     passing->until = transfer->core->flushed;
     passing->place = place_of(transfer->placement, partition, passage.holder);
@@ -273,6 +275,10 @@ static uint64_t grace_us(const struct transfer *transfer) {
 /* The taker has all. The last read-modify-writes end here, so that none runs at two homes that do not ask each other. */
 static void close(struct transfer *transfer, uint16_t partition) {
     assert(transfer->passing[partition].giving == GIVING_OPEN);
+    transfer->passing[partition].is_filled = true;
+    if (!hidden_moves_may_close(&transfer->estates.replace->hidden_moves, partition) ||
+        !transfer_may_give_votes(transfer, partition))
+        return;
     transfer->passing[partition].giving = GIVING_CLOSING;
     transfer->passing[partition].until = now_us(transfer) + grace_us(transfer);
     transfer->mirror.flags[partition] |= MIRROR_CLOSING;
@@ -342,8 +348,11 @@ static bool give_on(struct transfer *transfer, uint16_t partition, struct outbox
         if (passing->until <= now_us(transfer))
             end_giving(transfer, partition);
         return false;
-    case GIVING_NOT:
     case GIVING_OPEN:
+        if (passing->is_filled)
+            close(transfer, partition);
+        return false;
+    case GIVING_NOT:
         return false;
     }
     return false;
@@ -679,6 +688,10 @@ enum rd_err transfer_message(struct transfer *transfer, uint16_t member,
     struct resp_slice partitions = msg->transfer.partitions;
     struct resp_slice keys = msg->transfer.keys;
     struct outboxes boxes = {0};
+    if (msg->transfer.step == TRANSFER_MEMBERS || msg->transfer.step == TRANSFER_MEMBERS_STORED) {
+        hidden_moves_on_message(&transfer->estates.replace->hidden_moves, member, msg);
+        return RD_OK;
+    }
     if (msg->transfer.step > TRANSFER_NO || partitions.len % 2 != 0 ||
         (keys.len > 0 && keys.len != 4 * partitions.len))
         return RD_EPROTO;

@@ -11,6 +11,7 @@
  * where the exchange finds it; what it acknowledged later, the taker has acknowledged before. So whenever the place changes hands the taker has all that the place stands for in anybody's quorum.
  * Whoever does not know yet asks the old holder, and hears from it about the new one before its answer comes (over the same link), so it can tell that the answer is of no use, and asks the new one.
  * Should the news have been lost the old holder says them again, and what it has stored is no answer (node_answers_for).
+ * A giver that loses its disk before its news have spread is the business of hidden_moves.h.
  * Any node may fail at any time: until the place has changed hands the giver simply goes on, and the taker asks again.
  *
  * Where a cluster has fewer members than N a place may be made, by the first home, or end, at another home: it is given in the same way.
@@ -50,6 +51,7 @@ struct passing {        /* by partition */
     uint64_t until;     /* BEGUN: a batch, PROMISED: a row of the birth, else a time in us */
     uint64_t number;    /* names the beginning of it */
     uint32_t place;     /* as layout.h names it */
+    bool is_filled;     /* OPEN: the taker has said so, and others have yet to agree */
     enum taking taking; /* a place, from mirror_from */
     bool ends;          /* this node is a home already: there is to be one less */
     uint64_t
@@ -157,6 +159,10 @@ bool transfer_look(const struct transfer *transfer, uint16_t partition, struct t
 void transfer_check(const struct transfer *transfer);
 
 /* ---- transfer_votes.c ------------------------------------------------------------------------ */
+
+/* The taker has all. True if the voters of the strict databases there let the place close; else sees
+ * to that. */
+bool transfer_may_give_votes(struct transfer *transfer, uint16_t partition);
 
 /* A place is closing. True if its taker has this node's votes there; else sees to that. */
 bool transfer_give_votes(struct transfer *transfer, uint16_t partition);

@@ -15,9 +15,20 @@ static bool has_compared(void *arg, uint16_t partition, uint16_t member, uint64_
     return compared_is_done(&transfer->estates.replace->compared, partition, member, *pass);
 }
 
+/* The giver may have given the place already, so it still counts as one that was filled. */
+static void take_again(void *arg, uint16_t partition) {
+    struct transfer *transfer = arg;
+    if (mirror_from(&transfer->mirror, partition) == MEMBER_NONE)
+        return;
+    transfer->passing[partition].taking = TAKING_ASKED;
+    transfer->passing[partition].taken = 0;
+    transfer->mirror.filled_us = transfer->core->now.mono_us;
+}
+
 void transfer_serve_votes(struct transfer *transfer, struct owners *owners) {
-    transfer->owners = owners;
-    owners_set_vote_port(owners, &(struct vote_port){transfer, is_taking, has_compared});
+    transfer->owners = transfer->estates.replace->owners = owners;
+    owners_set_vote_port(owners,
+                         &(struct vote_port){transfer, is_taking, has_compared, take_again});
 }
 
 /* It may give the place of a removed member, a new one, or one of two. */
@@ -30,10 +41,19 @@ static bool stays_home(const struct transfer *transfer, uint16_t partition) {
     return false;
 }
 
+static struct place_gift describe_gift(const struct transfer *transfer, uint16_t partition) {
+    return (struct place_gift){.partition = partition,
+                               .taker = mirror_to(&transfer->mirror, partition),
+                               .attempt = transfer->passing[partition].number,
+                               .giver_stays = stays_home(transfer, partition)};
+}
+
+bool transfer_may_give_votes(struct transfer *transfer, uint16_t partition) {
+    const struct place_gift gift = describe_gift(transfer, partition);
+    return owners_may_give_votes(transfer->owners, &gift);
+}
+
 bool transfer_give_votes(struct transfer *transfer, uint16_t partition) {
-    const struct place_gift gift = {.partition = partition,
-                                    .taker = mirror_to(&transfer->mirror, partition),
-                                    .attempt = transfer->passing[partition].number,
-                                    .giver_stays = stays_home(transfer, partition)};
+    const struct place_gift gift = describe_gift(transfer, partition);
     return owners_give_votes(transfer->owners, &gift);
 }

@@ -295,6 +295,8 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
     }
     hlc_seen(&core->hlc, object_newest_stamp(&waiter->sent));
     bool lost = entry->load_err == RD_ECORRUPT && !object_is_empty(&entry->held);
+    if (lost)
+        replica_replace_lost(replica, entry);
     uint64_t digest = object_digest(&entry->held);
     /* A hint may be the last good copy, and the row damaged behind what memory has of it. */
     const bool takes_hints_place = entry->hint == NULL && replica_is_delivery(&waiter->asker) &&

@@ -297,6 +297,15 @@ static inline void replica_renew_names(struct replica *replica, const struct rep
     core_begin_incarnation(core);
 }
 
+/* The entry's damaged row is being replaced, perhaps by an older one. Until now the hash of its slot
+ * has counted the row that was, so a vote that this node has got back meanwhile rests on a
+ * comparison that could not show the loss. */
+static inline void replica_replace_lost(struct replica *replica,
+                                        const struct replica_entry *entry) {
+    if (entry->hint == NULL && !RD_PLANTED(replica->core, DAMAGE_KEEPS_THE_VOTE))
+        core_note_loss(replica->core, database_of(replica_name(entry).key));
+}
+
 /* The row of a hint is damaged: nobody knows to whom it was owed. */
 void replica_hint_lost(struct replica *replica);
 

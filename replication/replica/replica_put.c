@@ -233,6 +233,8 @@ static enum rd_err replace(struct replica *replica, struct replica_entry *entry,
     uint32_t siblings = next->count;
     replica_settle(replica, next);
     bool lost = entry->load_err == RD_ECORRUPT && !object_is_empty(next);
+    if (lost)
+        replica_replace_lost(replica, entry);
     digest = next->count == siblings ? digest : 0;
     bool same = (digest != 0 ? digest == entry->digest : object_equal(next, &entry->held)) && !lost;
 #ifdef RD_PLANTED_BUGS

@@ -199,13 +199,20 @@ static uint64_t flush_nodes(struct replica *replica, struct replica_entry *entry
     return bytes;
 }
 
+/* Only the log changes a row of a strict database: an entry that takes the TTL away may be
+ * committed, and wait there for a majority. */
+static bool is_left_to_owner(const struct replica *replica, const struct replica_entry *entry) {
+    return strictness_has_key(&replica->core->strictness, replica_name(entry).key) &&
+           !RD_PLANTED(replica->core, FREED_BEHIND_THE_LOG);
+}
+
 /* Emits one entry's row. */
 static enum rd_err flush_entry(struct replica *replica, struct replica_entry *entry, uint64_t batch,
                                uint64_t *bytes) {
     struct blob *value = NULL;
     uint64_t due = entry->hint != NULL ? 0 : due_ms(replica, entry);
     assert(entry->loaded && batch > entry->last_batch);
-    if (replica_wants_husks(replica, due)) {
+    if (replica_wants_husks(replica, due) && !is_left_to_owner(replica, entry)) {
         replica_husk(replica, entry);
         due = due_ms(replica, entry);
     }

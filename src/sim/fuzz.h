@@ -64,6 +64,9 @@
     X(MOVED, "a place went from one node to another")                                              \
     X(UNREADABLE, "all that was left of a key was damaged")                                        \
     X(MADE_STRICT, "a database of a running cluster was made strict")                              \
+    X(MOVE_IN_A_CUT, "a vote was to move during a partition")                                      \
+    X(EMPTY_NODES, "two seeds ran with empty disks behind a partition")                            \
+    X(OUTAGE, "a TTL that was taken away ended while there was no majority")                       \
     X(BEYOND, "faults went beyond the promise")
 
 #define FUZZ_ENUM(name, text) SOMETIMES_##name,

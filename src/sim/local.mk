@@ -105,7 +105,9 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenarios/owners/scenario_strict.c \
 	src/sim/scenarios/owners/scenario_strict_logs.c \
 	src/sim/scenarios/owners/scenario_strict_members.c \
+	src/sim/scenarios/owners/scenario_strict_outages.c \
 	src/sim/scenarios/owners/scenario_strict_switch.c \
+	src/sim/scenarios/owners/scenario_strict_voters.c \
 	src/sim/scenarios/owners/scenario_takeovers.c \
 	src/sim/scenarios/owners/scenario_turns.c \
 	src/sim/scenarios/replicas/scenario_amnesia.c \
@@ -150,12 +152,14 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/workload/faults.c src/sim/workload/faults.h \
 	src/sim/workload/faults_basics.c \
 	src/sim/workload/faults_disk.c \
+	src/sim/workload/faults_episodes.c \
 	src/sim/workload/faults_internal.h \
 	src/sim/workload/faults_members.c \
 	src/sim/workload/faults_strict.c \
 	src/sim/workload/losses.c src/sim/workload/losses.h \
 	src/sim/workload/plan.c src/sim/workload/plan.h \
 	src/sim/workload/workload.c src/sim/workload/workload.h \
+	src/sim/world/agreement.c src/sim/world/agreement.h \
 	src/sim/world/clock.c src/sim/world/clock.h \
 	src/sim/world/commands.c src/sim/world/commands.h \
 	src/sim/world/disk.c src/sim/world/disk.h \
@@ -235,7 +239,9 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/owner/common/liveness.c replication/owner/strict/strict_logs.c replication/owner/log/vote.c \
 	replication/owner/strict/vote_recovery.c replication/owner/strict/vote_transfer.c replication/strict_switch.c \
 	replication/replica/replica_pin.c replication/replica/joins/replica_trees.c replication/replica/joins/replica_join.c \
-	replication/replica/joins/replica_resume.c replication/replica/replica_table.c
+	replication/replica/joins/replica_resume.c replication/replica/replica_table.c \
+	replication/owner/strict/election.c replication/reap/husks.c replication/cluster/peers/seeds.c \
+	replication/rebalance/hidden_moves.c
 tests_cluster_check_planted_CPPFLAGS = $(AM_CPPFLAGS) -DRD_PLANTED_BUGS
 tests_cluster_check_planted_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 endif

@@ -613,6 +613,18 @@ bool store_mem_corrupt_row(struct store *store, const struct store_key *at) {
     return true;
 }
 
+bool store_mem_flip_row(struct store *store, const struct store_key *at) {
+    struct row *row = row_list_find(&mem_of(store)->rows, at);
+    struct blob *flipped;
+    if (row == NULL || blob_new(row->now.value->bytes, row->now.value->len, &flipped) != RD_OK) {
+        return false;
+    }
+    flipped->bytes[flipped->len - 1] ^= 1;
+    blob_unref(row->now.value);
+    row->now.value = flipped;
+    return true;
+}
+
 void store_mem_drift_leaf(struct store *store, const struct store_key *at) {
     store_counts_change(&mem_of(store)->store, at, row_hash(at), false, false, 0, 1);
 }

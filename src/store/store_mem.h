@@ -80,6 +80,9 @@ bool store_mem_erase_row(struct store *store, const struct store_key *at);
 /* The row is damaged until it is written again: reads of it give RD_ECORRUPT. Returns false if there is none. */
 bool store_mem_corrupt_row(struct store *store, const struct store_key *at);
 
+/* The row's last byte changes, and the store does not notice. Returns false if there is none. */
+bool store_mem_flip_row(struct store *store, const struct store_key *at);
+
 /* The leaf of an object row's address is no longer what its rows give. */
 void store_mem_drift_leaf(struct store *store, const struct store_key *at);
 

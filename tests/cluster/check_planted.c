@@ -34,6 +34,7 @@ struct finder {
     { PLANTED_##bug, NULL, PLAN_##mode, seed, verdict }
 
 #define NOT_UNKNOWN "expected 'the outcome is unknown', got 'ok'"
+#define TWO_ROSTERS "roster_compare(ours.roster, theirs.roster) == 0"
 
 static const struct finder finders[] = {
     BY_SEEDS(WRONG_QUORUM_COUNT, AS_DRAWN, 1, "hollow:"),
@@ -98,6 +99,15 @@ static const struct finder finders[] = {
                 "A and B are no majority"),
     BY_SCENARIO(LOG_STAYS_BEHIND, "log_stays_behind", "expected '0a 0a', got '0 0'"),
     BY_SCENARIO(REBUILT_FROM_ONE, "rebuilt_from_one", "A and C are no majority"),
+    BY_SCENARIO(TWO_VOTERS_FOR_ONE_PLACE, "two_voters_for_one_place", "one side serves at most"),
+    BY_SEEDS(TWO_VOTERS_FOR_ONE_PLACE, STRICT, 14, "not strict:"),
+    BY_SCENARIO(TWO_HOLDERS_FOR_ONE_PLACE, "two_holders_for_one_place", "two quorums overlap"),
+    BY_SCENARIO(SECOND_CLUSTER, "second_cluster", TWO_ROSTERS),
+    BY_SEEDS(SECOND_CLUSTER, STRICT, 13, "not strict:"),
+    BY_SCENARIO(FREED_BEHIND_THE_LOG, "freed_behind_the_log", "expected '12 job3', got '0 (nil)'"),
+    BY_SEEDS(FREED_BEHIND_THE_LOG, STRICT, 29, "not strict:"),
+    BY_SCENARIO(SENDER_IS_DROPPED, "sender_is_dropped", "expected '1', got '2'"),
+    BY_SEEDS(SENDER_IS_DROPPED, STRICT, 1, "not strict:"),
     BY_SCENARIO(STRICT_BEFORE_A_HINT, "strict_before_a_hint", NOT_UNKNOWN),
     BY_SCENARIO(REPAIR_RAISES_THE_WHOLE_CLOCK, "repair_raises_the_whole_clock",
                 "equal clocks mean equal elements"),

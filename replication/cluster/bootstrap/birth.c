@@ -315,7 +315,8 @@ static void ask_all(struct birth *birth) {
         present += birth->awaited[i];
     }
     buf_free(&strict);
-    if (present * 2 * NODE_ID_BYTES > buf_len(&birth->view))
+    if (present * 2 * NODE_ID_BYTES > buf_len(&birth->view) &&
+        peers_are_most_seeds(birth->peers, birth->awaited))
         complete_if_all_said_yes(birth);
     else
         withdraw(birth); /* a minority cut off must not found a cluster of its own */
@@ -557,6 +558,7 @@ void birth_tick(struct birth *birth) {
             level_release(LEVEL_LOWEST));
     birth->raised_at_load = false;
     birth_tell_again(birth);
+    peers_warn_of_seeds(birth->peers);
     bool cast_out = birth->state == BIRTH_UNBORN && birth->peers->outcast && !birth->outcast_stored;
     if (cast_out)
         birth_store(birth);

@@ -18,7 +18,6 @@
 
 #define FIRST_PAUSE_US 50000
 #define LONGEST_PAUSE_US 1000000
-#define MEET_PATIENCE_US 10000000
 #define SAID_US 10000000 /* in so long no more than SAID_MOST refusals are worth a line */
 #define SAID_MOST 20
 
@@ -603,55 +602,6 @@ void peers_tick(struct peers *peers) {
         return;
     dial_members(peers);
     dial_seeds(peers);
-}
-
-static uint32_t seeds_missing(const struct peers *peers) {
-    uint32_t missing = 0;
-    for (uint32_t i = 0; i < peers->seed_count; i++)
-        missing += !peers->seeds[i].met;
-    return missing;
-}
-
-/* True if some seed has turned out to be `member`. */
-static bool is_seed(const struct peers *peers, uint16_t member) {
-    for (uint32_t i = 0; i < peers->seed_count; i++)
-        if (peers->seeds[i].is_self ? member == MEMBER_SELF : peers->seeds[i].member == member)
-            return true;
-    return false;
-}
-
-uint32_t peers_seeds_outside(const struct peers *peers, uint32_t founders) {
-    uint32_t nodes = seeds_missing(peers); /* two seeds that were met may name one node */
-    for (uint16_t i = 0; i < peers->members->count; i++)
-        nodes += is_seed(peers, i);
-    return nodes > founders ? nodes - founders : 0;
-}
-
-const char *peers_unmet(const struct peers *peers) {
-    const struct seed *first = NULL;
-    uint32_t missing = seeds_missing(peers);
-    int len = snprintf(peers->unmet, PEERS_UNMET_BYTES, "this node has not reached its seeds yet");
-    for (uint32_t i = 0; i < peers->seed_count && first == NULL; i++)
-        if (!peers->seeds[i].met && peers->seeds[i].why[0] != 0)
-            first = &peers->seeds[i];
-    if (first == NULL)
-        return peers->unmet;
-    char others[32] = "";
-    if (missing > 1)
-        snprintf(others, sizeof(others), " (and %u more)", (unsigned)missing - 1);
-    snprintf(peers->unmet + len, PEERS_UNMET_BYTES - (size_t)len, ": %.60s:%u%s: %s",
-             first->address.host, (unsigned)first->address.port, others, first->why);
-    return peers->unmet;
-}
-
-bool peers_met_enough(const struct peers *peers) {
-    uint32_t met = 0, others = 0;
-    for (uint32_t i = 0; i < peers->seed_count; i++) {
-        met += peers->seeds[i].met;
-        others += peers->seeds[i].met && !peers->seeds[i].is_self;
-    }
-    bool waited = peers->started_us > 0 && now_us(peers) >= peers->started_us + MEET_PATIENCE_US;
-    return met == peers->seed_count || (others > 0 && waited && !peers->was_outcast);
 }
 
 static void check_link(const struct peers *peers, const struct link *link) {

@@ -140,6 +140,7 @@ struct peers {
     uint32_t seed_count;
     uint64_t next_dial;
     uint64_t started_us;
+    uint64_t warn_us;      /* before this the log is not told again for which seeds it waits */
     uint64_t first_met_us; /* when its first link was ready; 0: none has been */
     uint64_t tended_us;    /* when links were last looked at */
     uint64_t closed_turn;  /* the last in which this node itself closed a link */
@@ -393,8 +394,16 @@ uint32_t peers_seeds_outside(const struct peers *peers, uint32_t founders);
  * and why. Borrowed until the next call. */
 const char *peers_unmet(const struct peers *peers);
 
-/* True once every seed has been met, or one other node has and 10 s have passed; at once without seeds. */
+/* True if a majority of the seeds is in reach, or there are none. Unless `is_present` is NULL, only
+ * the peers count for which it is not 0; it has an item for each member. */
+bool peers_are_most_seeds(const struct peers *peers, const uint8_t *is_present);
+
+/* True once every seed has been met, or after 10 s if a majority of them is in reach. */
 bool peers_met_enough(const struct peers *peers);
+
+/* Logs now and then for which seeds a node without a cluster waits. To be called about each
+ * PEERS_TICK_US. */
+void peers_warn_of_seeds(struct peers *peers);
 
 /* How many members are reachable. */
 uint16_t peers_reachable_count(const struct peers *peers);

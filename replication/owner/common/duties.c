@@ -15,7 +15,7 @@ static enum duty duty_of(const struct owners *owners, uint16_t number) {
     const struct partition *state = owners->partitions[number];
     const bool has_owned = state != NULL && state->owned_epoch != 0;
     struct homes homes;
-    homes_find(co, number, &homes);
+    homes_find(&owners->liveness, number, &homes);
     const uint8_t place = homes_place(&homes, MEMBER_SELF);
     if (place == homes.count || (place > 0 && !has_owned))
         return DUTY_NONE;
@@ -75,6 +75,20 @@ void duties_evict(struct owners *owners, struct resp_slice key, uint64_t digest)
     }
     command->if_digest = digest;
     command->r = command->w; /* as a DEL */
+    sender_submit(owners, command);
+}
+
+/* A barrier that meets an expired value writes its removal. */
+void duties_expire(struct owners *owners, struct blob *key, uint64_t token) {
+    struct command *command = duties_new_command(owners, key, TASK_BARRIER);
+    if (command == NULL) {
+        owners->expired(owners->expired_arg, token, RD_ENOMEM);
+        return;
+    }
+    command->only_reads = true;
+    command->sending.from = part_requester(PART_EXPIRY, NULL);
+    command->sending.from.tag = token;
+    command->sending.is_counted = true;
     sender_submit(owners, command);
 }
 

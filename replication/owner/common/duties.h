@@ -1,6 +1,6 @@
 /* Commands that a node gives itself, as the first home replica of a key, while all are online:
- * renewals (core/renewals.h). Evictions
- * (owners_evict) are begun here too, by any home replica. */
+ * renewals (core/renewals.h). Evictions (owners_evict) and the removal of what has expired in a
+ * strict database (owners_expire) are begun here too, by any home replica. */
 #ifndef RD_REPLICATION_OWNER_COMMON_DUTIES_H
 #define RD_REPLICATION_OWNER_COMMON_DUTIES_H
 
@@ -18,5 +18,8 @@ bool duties_renew(struct owners *owners, struct blob *key);
 
 /* Does owners_evict (owners.h). */
 void duties_evict(struct owners *owners, struct resp_slice key, uint64_t digest);
+
+/* Does owners_expire (owners.h). */
+void duties_expire(struct owners *owners, struct blob *key, uint64_t token);
 
 #endif

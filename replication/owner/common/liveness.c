@@ -25,8 +25,46 @@ static struct peer *peer_of(const struct liveness *liveness, uint16_t member) {
     return member != MEMBER_SELF && member < peers->peer_count ? &peers->peers[member] : NULL;
 }
 
-/* A strict majority does not shrink with the number of places: an old one and a new one overlap. */
-void homes_find(const struct coordinator *co, uint16_t number, struct homes *out) {
+/* NULL: none is known. Only the home replicas hear of each new one. */
+static const struct roster *find_roster(const struct liveness *liveness, uint16_t number) {
+    const struct node_conf *conf = &liveness->co->core->conf;
+    const struct roster *roster = liveness->rosters[partition_database(conf, number)];
+    return roster != NULL && roster->version != 0 &&
+                   placement_is_home(liveness->co->placement, partition_in_ring(conf, number))
+               ? roster
+               : NULL;
+}
+
+static bool is_home(const struct liveness *liveness, const struct homes *homes,
+                    const struct node_id *id) {
+    return homes_place(homes, members_find(liveness->co->members, id)) < homes->count;
+}
+
+/* A place that was to end at another voter may have been taken from its giver instead. */
+bool homes_have_moved(const struct liveness *liveness, const struct homes *homes,
+                      const struct roster *roster) {
+    return roster->has_move && !is_home(liveness, homes, &roster->giver) &&
+           is_home(liveness, homes, &roster->taker) &&
+           !(voter_set_has(&roster->voters, &roster->taker) &&
+             successors_is_gone(&liveness->co->birth->certificate.successors, &roster->giver));
+}
+
+/* It does not shrink with the number of voters: an old majority and a new one overlap. */
+static uint8_t majority_of(const struct liveness *liveness, uint8_t voters) {
+    return (uint8_t)least(most(voters, 1), node_conf_majority(&liveness->co->core->conf));
+}
+
+uint8_t homes_electing_majority(const struct liveness *liveness, const struct homes *homes) {
+    const struct roster *roster = find_roster(liveness, homes->number);
+    if (roster == NULL)
+        return majority_of(liveness, homes->count);
+    return majority_of(liveness, homes_have_moved(liveness, homes, roster)
+                                     ? roster_after_move(roster).count
+                                     : roster->voters.count);
+}
+
+void homes_find(const struct liveness *liveness, uint16_t number, struct homes *out) {
+    const struct coordinator *co = liveness->co;
     const struct node_conf *conf = &co->core->conf;
     out->number = number;
     out->partition = partition_in_ring(conf, number);
@@ -34,7 +72,8 @@ void homes_find(const struct coordinator *co, uint16_t number, struct homes *out
     out->count = placement_is_known(co->placement)
                      ? (uint8_t)placement_homes(co->placement, out->partition, out->members)
                      : 0;
-    out->majority = (uint8_t)(out->is_strict ? least(most(out->count, 1), node_conf_majority(conf))
+    out->majority = (uint8_t)(out->is_strict ? most(majority_of(liveness, out->count),
+                                                    homes_electing_majority(liveness, out))
                                              : out->count / 2u + 1);
 }
 
@@ -131,6 +170,13 @@ static bool may_vote(const struct coordinator *co, uint16_t number) {
              RD_PLANTED(co->core, GIVER_AND_TAKER_BOTH_COUNT)));
 }
 
+bool liveness_is_voter(const struct liveness *liveness, uint16_t number, uint16_t member) {
+    const struct roster *roster = partition_is_strict(&liveness->co->core->conf, number)
+                                      ? find_roster(liveness, number)
+                                      : NULL;
+    return roster == NULL || roster_admits(roster, &liveness->co->members->items[member].id);
+}
+
 bool liveness_is_fit(const struct liveness *liveness, uint16_t number, uint16_t member) {
     const struct coordinator *co = liveness->co;
     const struct refusals *refusals = &liveness->refusals[number];
@@ -142,6 +188,7 @@ bool liveness_is_fit(const struct liveness *liveness, uint16_t number, uint16_t 
         return coordinator_is_home(co, partition) && co->core->store_err == RD_OK &&
                !mirror_is_broken(co->mirror, partition) && may_vote(co, number);
     return !member_is_filling(&co->members->items[member]) &&
+           liveness_is_voter(liveness, number, member) &&
            (refusals->until_us <= now_us(liveness) || (refusals->members >> member % 64 & 1) == 0);
 }
 

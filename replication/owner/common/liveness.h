@@ -12,6 +12,7 @@
 #define RD_REPLICATION_OWNER_COMMON_LIVENESS_H
 
 #include "replication/owner/common/partition_number.h"
+#include "replication/owner/common/roster.h"
 #include "replication/requests/common/coordinator.h"
 
 /* Who has lately refused to follow in one partition. */
@@ -20,14 +21,15 @@ struct refusals {
     uint64_t until_us;
 };
 
-/* Zeroed but for `co` and `refusals`: nothing has happened yet. */
+/* Zeroed but for its pointers: nothing has happened yet. */
 struct liveness {
-    struct coordinator *co;    /* borrowed */
-    uint64_t late_us;          /* when this node's own timer last came late */
-    uint64_t strike_us;        /* when `strikes` last changed */
-    uint32_t strikes;          /* recent takeovers from a silent owner */
-    bool is_stopping;          /* this node is (node_stop.c) */
-    struct refusals *refusals; /* owned, by partition */
+    struct coordinator *co;        /* borrowed */
+    uint64_t late_us;              /* when this node's own timer last came late */
+    uint64_t strike_us;            /* when `strikes` last changed */
+    uint32_t strikes;              /* recent takeovers from a silent owner */
+    bool is_stopping;              /* this node is (node_stop.c) */
+    struct refusals *refusals;     /* owned, by partition */
+    const struct roster **rosters; /* owned, by strict database: borrowed, or NULL */
 };
 
 /* The home replicas of a partition, in order of preference. An index is called a place. */
@@ -40,7 +42,15 @@ struct homes {
 };
 
 /* Looks them up, as they are now. */
-void homes_find(const struct coordinator *co, uint16_t number, struct homes *out);
+void homes_find(const struct liveness *liveness, uint16_t number, struct homes *out);
+
+/* So many voters of a strict database elect the next roster. Its `majority` is as large, or larger
+ * while there are more home replicas than voters. */
+uint8_t homes_electing_majority(const struct liveness *liveness, const struct homes *homes);
+
+/* True if the roster permits a move, and that place has changed hands. */
+bool homes_have_moved(const struct liveness *liveness, const struct homes *homes,
+                      const struct roster *roster);
 
 /* The place of `member`, or `count` if it has none. */
 uint8_t homes_place(const struct homes *homes, uint16_t member);
@@ -67,6 +77,9 @@ bool liveness_confirm(const struct liveness *liveness, uint16_t member);
 
 /* True if it has come back lately, so that it may have writes which it took on its own. */
 bool liveness_is_just_back(const struct liveness *liveness, uint16_t member);
+
+/* False if the partition is of a strict database whose roster does not have `member`. */
+bool liveness_is_voter(const struct liveness *liveness, uint16_t number, uint16_t member);
 
 /* True if this home replica can store the partition's entries, as far as this node knows. */
 bool liveness_is_fit(const struct liveness *liveness, uint16_t number, uint16_t member);

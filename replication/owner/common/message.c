@@ -35,6 +35,9 @@ static const struct {
     [MESSAGE_VOTE] = {"VOTE", 2, 0},
     [MESSAGE_GIVE] = {"GIVE", 1, 0},
     [MESSAGE_GIVEN] = {"GIVEN", 1, 0},
+    [MESSAGE_BALLOT] = {"BALLOT", 1, 0},
+    [MESSAGE_ELECTOR] = {"ELECTOR", 3, 0},
+    [MESSAGE_REPORT] = {"REPORT", 2, 0},
 };
 
 void pack_raw(struct packer *packer, struct resp_slice bytes) {

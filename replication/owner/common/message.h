@@ -41,8 +41,14 @@ enum owner_message_kind {
     MESSAGE_VOTE,    /* answers that, with a vote_record */
     MESSAGE_GIVE,    /* a vote_record, from who gives a place away */
     MESSAGE_GIVEN,   /* answers that */
+    /* Who votes there, from ROSTER_PROTOCOL on (election.h, vote_reports.h) */
+    MESSAGE_BALLOT,  /* a roster_state, whose ballot and proposal the receiver is to take over */
+    MESSAGE_ELECTOR, /* a roster_state: answers that, or tells the roster */
+    MESSAGE_REPORT,  /* whether the speaker has its vote */
     MESSAGE_KINDS
 };
+
+#define ROSTER_PROTOCOL 19
 
 #define MESSAGE_MOST_NUMBERS 6
 
@@ -113,6 +119,15 @@ struct owner_message {
         struct {
             uint64_t attempt;
         } give; /* GIVE, GIVEN */
+        struct {
+            uint64_t homes_hash;
+            uint64_t takes_part; /* the speaker has synced this state, as a home replica, */
+            uint64_t has_vote;   /* and counts for a majority */
+        } elector;               /* ELECTOR; BALLOT has the first */
+        struct {
+            uint64_t has_vote;
+            uint64_t version; /* of the speaker's roster */
+        } report;
     };
     struct resp_slice payload; /* borrowed */
 };

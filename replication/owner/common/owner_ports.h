@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/err.h"
+#include "replication/owner/common/roster.h"
 #include "resp/slice.h"
 
 enum eviction_outcome {
@@ -26,6 +28,8 @@ struct vote_port {
     /* True if this node has all that `member` had at the first call, at which `*pass` is 0. Else
      * sees to that. */
     bool (*has_compared)(void *arg, uint16_t partition, uint16_t member, uint64_t *pass);
+    /* If this node is taking a place of the partition, it begins that anew. */
+    void (*take_again)(void *arg, uint16_t partition);
 };
 
 /* A place that this node is about to give away. */
@@ -34,6 +38,24 @@ struct place_gift {
     uint64_t attempt; /* another one each time that the transfer begins */
     bool giver_stays; /* a home replica of the partition */
 };
+
+/* The home replicas of a strict database that are online, as one node has last heard of them. */
+struct vote_count {
+    uint8_t replicas;
+    uint8_t votes;   /* of these */
+    uint8_t needed;  /* for a majority */
+    bool has_voters; /* some home replica has a vote, online or not */
+};
+
+/* Zeroed: the node knows nothing of the database. */
+struct voter_view {
+    const struct roster *roster; /* borrowed until the next step */
+    uint64_t epoch, log_id;      /* of its log in memory */
+    bool is_owner;
+};
+
+/* Is told how owners_expire has ended. */
+typedef void owners_expired_fn(void *arg, uint64_t token, enum rd_err err);
 
 /* Marks the token of a read of the store as one for owners_on_got. */
 #define OWNERS_STORE_TOKEN (UINT64_C(1) << 61)

@@ -17,14 +17,6 @@ struct session *sessions_find(const struct sessions *sessions, uint64_t sender) 
 }
 
 static struct session *add_session(struct sessions *sessions) {
-    if (sessions->count == SESSIONS_MOST) {
-        struct session *oldest = sessions->items;
-        for (uint32_t i = 1; i < sessions->count; i++)
-            if (sessions->items[i].used_us < oldest->used_us)
-                oldest = &sessions->items[i];
-        buf_free(&oldest->results);
-        return oldest;
-    }
     struct session *items = realloc(sessions->items, (sessions->count + 1) * sizeof(*items));
     if (items == NULL)
         return NULL;
@@ -32,10 +24,11 @@ static struct session *add_session(struct sessions *sessions) {
     return &items[sessions->count++];
 }
 
-struct session *sessions_open(struct sessions *sessions, uint64_t sender, uint64_t now_us) {
+struct session *sessions_open(struct sessions *sessions, uint64_t sender, uint32_t limit,
+                              uint64_t now_us) {
     struct session *session = sessions_find(sessions, sender);
     if (session == NULL) {
-        session = add_session(sessions);
+        session = sessions->count < limit ? add_session(sessions) : NULL;
         if (session == NULL)
             return NULL;
         *session = (struct session){.sender = sender};
@@ -154,7 +147,7 @@ static enum rd_err take_update(struct sessions *sessions, struct resp_slice upda
         const struct resp_slice results = unpack_bytes(&unpacker);
         struct session *session = NULL;
         if (sessions != NULL) {
-            session = sessions_open(sessions, sender, now_us);
+            session = sessions_open(sessions, sender, SESSIONS_MOST, now_us);
             if (session == NULL)
                 return RD_ENOMEM;
             session_confirm(session, floor);

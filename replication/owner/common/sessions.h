@@ -2,7 +2,11 @@
  *
  * A sender's commands are computed in the order of their ids. So the highest id tells which ones
  * have run, and their results are kept until the sender confirms them. Sessions are part of the
- * log: entries carry their changes, and a takeover all of them. */
+ * log: entries carry their changes, and a takeover all of them.
+ *
+ * A log never drops one, since nothing proves that its sender will not ask again. When the senders
+ * of several have gone, the owner answers all that is open and begins a log with another id and no
+ * sessions (term_forget_senders). No sender repeats a command in another log than its first. */
 #ifndef RD_REPLICATION_OWNER_COMMON_SESSIONS_H
 #define RD_REPLICATION_OWNER_COMMON_SESSIONS_H
 
@@ -11,7 +15,7 @@
 #define SESSION_REPLY_BYTES (1U << 20) /* a longer reply is not kept */
 #define SESSION_BYTES (16U << 20)      /* of one sender's replies; the oldest make room */
 #define SESSION_KEEP_US UINT64_C(60000000)
-#define SESSIONS_MOST (2 * RING_MAX_MEMBERS) /* the one that has been idle longest makes room */
+#define SESSIONS_MOST (2 * RING_MAX_MEMBERS) /* further senders wait for the next log */
 
 struct session {
     uint64_t sender;
@@ -32,11 +36,17 @@ struct sessions {
     uint32_t count;
 };
 
+/* So many sessions an owner opens. */
+static inline uint32_t sessions_limit(const struct node_conf *conf) {
+    return conf->most_senders != 0 ? conf->most_senders : SESSIONS_MOST;
+}
+
 /* The session of a sender, or NULL. It is borrowed until another one is opened. */
 struct session *sessions_find(const struct sessions *sessions, uint64_t sender);
 
-/* The same, but it is made if need be. NULL without memory. */
-struct session *sessions_open(struct sessions *sessions, uint64_t sender, uint64_t now_us);
+/* The same, but it is made if need be. NULL without memory, or if there are `limit`. */
+struct session *sessions_open(struct sessions *sessions, uint64_t sender, uint32_t limit,
+                              uint64_t now_us);
 
 /* Drops the results up to `floor`. */
 void session_confirm(struct session *session, uint64_t floor);
@@ -56,7 +66,7 @@ void sessions_pack(struct packer *packer, const struct sessions *sessions, bool 
 /* True if these bytes are an update. */
 bool sessions_can_apply(struct resp_slice update);
 
-/* Applies one. Error: RD_ENOMEM, and a part of it is missing. */
+/* Applies one. Error: RD_ENOMEM, also for too many sessions, and a part of it is missing. */
 enum rd_err sessions_apply(struct sessions *sessions, struct resp_slice update, uint64_t now_us);
 
 /* Drops results that nobody has asked for in SESSION_KEEP_US. True if some are left. */

@@ -18,6 +18,7 @@ static enum rd_err add_vote(struct owners *owners, struct partition *partition) 
         return RD_ENOMEM;
     }
     vote->partition = partition;
+    owners->liveness.rosters[vote->database] = &vote->roster.decided;
     vote->next = owners->votes.all;
     owners->votes.all = partition->vote = vote;
     owners->votes.count++;

@@ -23,7 +23,15 @@ struct refresh;
 #define CONNECTION_BUCKETS 4096 /* a power of two */
 
 /* What a request that this folder has opened is for: `id` of its requester. `subject` is that. */
-enum part { PART_READ, PART_WRITE, PART_SEARCH, PART_FORWARD, PART_REFRESH, PART_BARRIER };
+enum part {
+    PART_READ,
+    PART_WRITE,
+    PART_SEARCH,
+    PART_FORWARD,
+    PART_REFRESH,
+    PART_BARRIER,
+    PART_EXPIRY
+};
 
 /* A home replica, as the owner sees it. */
 struct follower {
@@ -45,6 +53,7 @@ struct term {
     struct homes homes;
     uint8_t place;            /* the owner's */
     bool is_draining;         /* it computes nothing more, and ends when all is answered */
+    bool forgets_senders;     /* it drains so that a log without their sessions can begin */
     uint16_t successor;       /* who is asked to take over then; MEMBER_NONE: nobody */
     struct entry *unreleased; /* the first entry whose commands have not been answered, */
     struct entry *unspread;   /* and the first of which a home replica has not even a hint */
@@ -122,9 +131,10 @@ struct partition {
     struct term *term;          /* owned; NULL: this node is not the owner */
     struct oplog log;
     struct following following;
-    struct vote *vote;              /* owned; NULL: it is not of a strict database */
-    struct candidacy *candidacy;    /* owned; NULL: it is not trying to become that */
-    uint64_t owned_epoch;           /* the last one that it had */
+    struct vote *vote;           /* owned; NULL: it is not of a strict database */
+    struct candidacy *candidacy; /* owned; NULL: it is not trying to become that */
+    uint64_t owned_epoch;        /* the last one that it had */
+    uint64_t drained_epoch; /* the last one that has answered all, and whose senders are to go */
     struct command_queue unfenced;  /* commands to run without an owner */
     struct entry *unfenced_entries; /* list, owned: what these have written, until W have it */
 };
@@ -156,6 +166,8 @@ struct owners {
     struct votes votes;
     owners_evicted_fn *evicted;
     void *evicted_arg;
+    owners_expired_fn *expired;
+    void *expired_arg;
     /* conversions_on_step */
     void (*on_converted)(struct owners *owners, const struct command *command,
                          struct resp_slice progress);

@@ -4,11 +4,13 @@
 
 #include "replication/owner/common/oplog.h"
 #include "replication/owner/common/owner_ports.h"
+#include "replication/owner/common/roster.h"
 
 /* How far a vote had got when it was written. */
 struct vote_marks {
     uint64_t promised;
     bool may_vote;
+    uint64_t changes; /* as in struct vote */
     struct log_summary log;
     uint64_t applied_epoch, applied; /* the rows had the entries of that log up to this index */
 };
@@ -35,6 +37,25 @@ struct vote_gift {
     uint64_t attempt; /* as in struct place_gift */
 };
 
+/* A replica's part in electing the next roster (election.h). Zeroed: it has none. */
+struct election {
+    bool is_due;             /* it is to look whether it has something to propose */
+    uint16_t taker;          /* who was last about to get its place; MEMBER_SELF: nobody */
+    uint16_t asker;          /* who is answered after the next sync; MEMBER_SELF: nobody */
+    uint8_t yields;          /* to other nodes' ballots */
+    uint64_t begin_us;       /* it proposes nothing before; 0: that is not planned yet */
+    uint64_t highest_ballot; /* of others */
+    uint64_t ballot;         /* its own; 0: it proposes nothing, and the rest means nothing */
+    uint64_t next_ask_us;
+    struct voter_set nodes;    /* the home replicas */
+    struct voter_set answered; /* in this round, */
+    struct voter_set counted;  /* and those of them that are voters */
+    struct roster wanted;
+    uint64_t wanted_ballot; /* with which an elector has accepted that; 0: it is this node's idea */
+};
+
+enum vote_report { REPORT_NONE, REPORT_NO_VOTE, REPORT_VOTE };
+
 struct vote {
     struct partition *partition; /* which owns it */
     struct vote *next;           /* of all */
@@ -42,7 +63,7 @@ struct vote {
     uint32_t database;
     struct blob *name; /* a reference: of its row */
     bool is_loading, is_loaded, is_due;
-    bool has_lost_rows;     /* since this process began, or last got its vote back */
+    bool has_lost_rows;     /* or its own row, since this process began or got a vote */
     struct log_summary log; /* the stored one, */
     struct buf packed;      /* and its content */
     struct buf packed_next; /* of the open batch; empty: that has the same log */
@@ -50,6 +71,12 @@ struct vote {
     struct recovery recovery;
     uint64_t answered[PREFLIST_MAX_N]; /* by place: the last attempt of others' recoveries */
     struct vote_gift given, taken;
+    struct roster_state roster;
+    bool may_elect;   /* it has forgotten nothing of that, whatever rows it has lost */
+    uint64_t changes; /* counts those of the two */
+    struct election election;
+    uint64_t next_report_us;
+    uint8_t reports[RING_MAX_MEMBERS]; /* by member: its last enum vote_report (vote_reports.h) */
 };
 
 struct votes {

@@ -127,7 +127,7 @@ bool queue_defers_read(struct owners *owners, struct resp_slice name, const stru
     struct homes homes;
     if (reading == NULL || reading->unfenced == 0)
         return false;
-    homes_find(owners->co, key->partition, &homes);
+    homes_find(&owners->liveness, key->partition, &homes);
     if (homes_place(&homes, asker->member) < homes_place(&homes, MEMBER_SELF)) {
         reading->least_serial = ++owners->serial; /* the next one finds what the asker writes */
         partition_make_due(owners, owners->partitions[key->partition]);

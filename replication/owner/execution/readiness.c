@@ -241,7 +241,7 @@ static enum rd_err take_object(struct key_reading *reading, const struct working
 void readiness_on_read(struct owners *owners, struct working_key *key, struct client_reply *reply) {
     struct key_reading *reading = key->reading;
     struct homes homes;
-    homes_find(owners->co, key->partition, &homes);
+    homes_find(&owners->liveness, key->partition, &homes);
     free(reading->text);
     reading->text = reply != NULL && reply->err != RD_OK ? strdup(reply->text) : NULL;
     reading->err = reply != NULL ? reply->err : RD_ENOMEM;

@@ -138,19 +138,23 @@ static enum rd_err adopt(struct owners *owners, struct partition *partition,
     struct candidacy *candidacy = partition->candidacy;
     struct oplog *log = &partition->log;
     const bool keeps_dots = is_own && goes_on && log->own_dots > log->applied;
+    const bool keeps_id = goes_on && best->head.epoch != partition->drained_epoch;
     struct entry *entry = candidacy->first;
     candidacy->first = NULL;
     entry->index = best->last + 1;
-    entry->resets = (struct log_head){goes_on ? best->head.id : prng_u64(&owners->core->prng) | 1,
+    entry->resets = (struct log_head){keeps_id ? best->head.id : prng_u64(&owners->core->prng) | 1,
                                       candidacy->epoch, candidacy->homes.count};
     follower_promise(owners, partition, candidacy->epoch, MEMBER_NONE);
     log->own_dots = keeps_dots ? 0 : log->own_dots;
     oplog_reset(&owners->keys, log, entry);
     log->own_dots = keeps_dots ? entry->index : 0;
     const enum rd_err err =
-        goes_on
+        keeps_id
             ? sessions_apply(&log->sessions, resp_slice_of(&entry->sessions), owners_now_us(owners))
             : RD_OK;
+    if (RD_PLANTED(owners->core, SENDER_IS_DROPPED) &&
+        log->sessions.count > sessions_limit(&owners->core->conf) / 2)
+        sessions_free(&log->sessions);
     buf_free(&entry->sessions);
     if (err != RD_OK)
         oplog_forget(&owners->keys, log);
@@ -270,7 +274,7 @@ static void add_asker(struct candidacy *candidacy, uint16_t member) {
 static bool stand(struct owners *owners, struct partition *partition, uint16_t asker,
                   bool is_invited) {
     struct homes homes;
-    homes_find(owners->co, partition->number, &homes);
+    homes_find(&owners->liveness, partition->number, &homes);
     if (!may_own(owners, &homes)) {
         takeover_abandon(owners, partition);
         return false;
@@ -306,7 +310,7 @@ void takeover_begin(struct owners *owners, struct partition *partition) {
 static bool is_outdated(const struct owners *owners, const struct candidacy *candidacy) {
     const struct homes *old = &candidacy->homes;
     struct homes homes;
-    homes_find(owners->co, old->number, &homes);
+    homes_find(&owners->liveness, old->number, &homes);
     if (homes.count != old->count || !may_own(owners, &homes))
         return true;
     for (uint8_t place = 0; place < homes.count; place++)
@@ -470,6 +474,8 @@ bool takeover_admits(struct owners *owners, struct partition *partition, uint16_
         say(owners, partition, member, MESSAGE_REFUSE, epoch, 0);
         return false;
     }
+    if (!liveness_is_voter(&owners->liveness, partition->number, member))
+        return false; /* one of the two has an old roster, and is told the new one */
     if (is_deposed &&
         (partition->term != NULL || !RD_PLANTED(owners->core, DEPOSED_OWNER_WRITES))) {
         say(owners, partition, member, MESSAGE_REFUSE, epoch, following->promised);

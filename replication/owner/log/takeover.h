@@ -27,7 +27,7 @@ enum rd_err takeover_on_message(struct owners *owners, struct partition *partiti
                                 const struct owner_message *message);
 
 /* `member` sends a round of `epoch`. True if this node follows it from now on; otherwise it has
- * been told why not. */
+ * been told why not, unless it is no voter. */
 bool takeover_admits(struct owners *owners, struct partition *partition, uint16_t member,
                      uint64_t epoch);
 

@@ -19,6 +19,11 @@
 
 #define REENROLL_US 1000000
 
+/* A log is replaced when so many of its senders are out of reach, and have been silent for so many
+ * times request-timeout. */
+#define GONE_SENDERS 8
+#define GONE_TIMEOUTS 4
+
 /* An earlier home replica gets its partition back when it has followed for so long and has all
  * rows; else after the second time, in which it must not have been catching up, or busy. */
 #define HANDOVER_US 2000000
@@ -263,6 +268,8 @@ void term_end(struct owners *owners, struct partition *partition) {
     core_trace(owners->core, "partition %u: epoch %llu ends", partition->number,
                (unsigned long long)term->epoch);
     say_ended(owners, partition);
+    if (term->forgets_senders && term->unreleased == NULL)
+        partition->drained_epoch = term->epoch;
     if (term->successor != MEMBER_NONE) {
         const struct owner_message handover =
             partition_message(partition, MESSAGE_HANDOVER, term->epoch);
@@ -456,6 +463,30 @@ static void drain(struct owners *owners, struct partition *partition, uint16_t s
     term->is_draining = true;
     term->successor = successor;
     partition_make_due(owners, partition);
+}
+
+bool term_forget_senders(struct owners *owners, struct partition *partition) {
+    const struct sessions *sessions = &partition->log.sessions;
+    const uint32_t room = sessions_limit(&owners->core->conf);
+    const uint32_t limit = (uint32_t)least(GONE_SENDERS, room / 4);
+    uint32_t absent = 0, gone = 0;
+    if (sessions->count <= limit || partition->term->is_draining ||
+        RD_PLANTED(owners->core, SENDER_IS_DROPPED))
+        return false;
+    for (uint32_t i = 0; i < sessions->count; i++) {
+        const struct session *session = &sessions->items[i];
+        const uint16_t member = liveness_find_process(&owners->liveness, session->sender);
+        if (member == MEMBER_SELF || peers_reachable(owners->co->peers, member))
+            continue;
+        absent++;
+        gone +=
+            owners_now_us(owners) - session->used_us >= GONE_TIMEOUTS * owners_timeout_us(owners);
+    }
+    if (gone < limit && sessions->count < room)
+        return absent >= limit;
+    partition->term->forgets_senders = true;
+    drain(owners, partition, MEMBER_SELF);
+    return false;
 }
 
 static bool is_drained(const struct owners *owners, const struct term *term) {

@@ -44,6 +44,10 @@ bool term_is_as_planned(const struct term *term);
 /* Tells the followers what they may drop. */
 void term_tidy(struct owners *owners, struct partition *partition);
 
+/* Has a log without sessions follow this one if many of its senders have gone (sessions.h). True if
+ * it is to be called again soon. */
+bool term_forget_senders(struct owners *owners, struct partition *partition);
+
 /* Takes an ACK or a REFUSE of this epoch. May end the term. */
 void term_on_answer(struct owners *owners, struct partition *partition, uint16_t member,
                     const struct owner_message *message);

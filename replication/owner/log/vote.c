@@ -25,11 +25,20 @@ bool vote_is_held(const struct owners *owners, const struct vote *vote) {
     return database_set_has(&owners->core->rights.held, vote->database);
 }
 
-void vote_set_held(struct owners *owners, const struct vote *vote, bool is_held) {
-    if (is_held)
+void vote_set_right(struct owners *owners, struct vote *vote, enum vote_right right) {
+    vote->changes += vote->may_elect != (right >= RIGHT_TO_ELECT);
+    vote->may_elect = right >= RIGHT_TO_ELECT;
+    if (right == RIGHT_TO_VOTE)
         (void)database_set_add(&owners->core->rights.held, vote->database);
     else
         database_set_remove(&owners->core->rights.held, vote->database);
+}
+
+/* The right that a taker has to elect would become one to vote by itself. */
+void vote_give_up(struct owners *owners, struct vote *vote) {
+    const bool elects =
+        vote->may_elect && roster_admits(&vote->roster.decided, &owners->core->self);
+    vote_set_right(owners, vote, elects ? RIGHT_TO_ELECT : RIGHT_TO_NOTHING);
 }
 
 /* ---- the stored log -------------------------------------------------------------------------- */
@@ -38,6 +47,8 @@ struct vote_record vote_as_stored(const struct owners *owners, const struct part
     const struct vote *vote = partition->vote;
     return (struct vote_record){.promised = partition->following.promised,
                                 .may_vote = vote_is_held(owners, vote),
+                                .may_elect = vote->may_elect,
+                                .roster = vote->roster,
                                 .log = vote->log,
                                 .packed = resp_slice_of(&vote->packed)};
 }
@@ -117,6 +128,7 @@ void vote_on_loaded(struct owners *owners, struct vote *vote, enum rd_err err,
                     "all other replicas are online",
                     vote->database);
         record = (struct vote_record){0};
+        vote->has_lost_rows = true;
     } else if ((err != RD_OK && err != RD_ENOTFOUND) || vote_replace_log(vote, &record) != RD_OK) {
         return;
     }
@@ -126,9 +138,12 @@ void vote_on_loaded(struct owners *owners, struct vote *vote, enum rd_err err,
         .promised = record.promised, .may_vote = record.may_vote, .log = record.log};
     partition->following.promised = record.promised;
     partition->following.heard_us = owners_now_us(owners);
-    vote_set_held(owners, vote,
-                  record.may_vote && !vote->has_lost_rows &&
-                      !identity_waits(owners->core->generation));
+    vote->roster = record.roster;
+    vote->may_elect = record.may_elect;
+    if (vote->has_lost_rows || identity_waits(owners->core->generation))
+        vote_give_up(owners, vote);
+    else if (record.may_vote)
+        vote_set_right(owners, vote, RIGHT_TO_VOTE);
     partition_make_due(owners, partition);
 }
 
@@ -151,7 +166,7 @@ uint64_t vote_synced_rows(const struct partition *partition) {
 bool vote_is_synced(const struct owners *owners, const struct partition *partition) {
     const struct vote *vote = partition->vote;
     uint64_t synced;
-    return vote->is_loaded && vote_has_promised(partition) &&
+    return vote->is_loaded && vote_has_promised(partition) && vote_has_roster_synced(vote) &&
            vote->synced.may_vote == vote_is_held(owners, vote) &&
            !log_summary_is_newer(&vote->log, &vote->synced.log) &&
            (!is_newest_in_memory(partition) || vote_accepted(partition) == partition->log.last) &&
@@ -205,6 +220,7 @@ static enum rd_err flush_one(struct owners *owners, struct vote *vote) {
     cargo_add(&owners->core->cargo, owners_now_us(owners), row->len);
     vote->written = (struct vote_marks){.promised = record.promised,
                                         .may_vote = record.may_vote,
+                                        .changes = vote->changes,
                                         .log = record.log,
                                         .applied_epoch = partition->log.head.epoch,
                                         .applied = RD_PLANTED(owners->core, TRIMMED_BEFORE_THE_SYNC)

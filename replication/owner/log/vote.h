@@ -11,7 +11,8 @@
  * candidates, until an owner sends a new one.
  *
  * A replica that may have forgotten a promise, an entry or a row has no right to vote, until
- * vote_recovery.h has got it back. vote_transfer.h passes it on with a place. */
+ * vote_recovery.h has got it back. vote_transfer.h passes it on with a place. Either needs a roster
+ * that allows it (election.h), which is stored in the same row. */
 #ifndef RD_REPLICATION_OWNER_LOG_VOTE_H
 #define RD_REPLICATION_OWNER_LOG_VOTE_H
 
@@ -28,9 +29,23 @@ bool vote_load(struct owners *owners, struct vote *vote);
 void vote_on_loaded(struct owners *owners, struct vote *vote, enum rd_err err,
                     const struct blob *row);
 
-/* Whether this replica has the right to vote, and a change of that. */
+/* What a replica may take part in. Each includes the one before. */
+enum vote_right { RIGHT_TO_NOTHING, RIGHT_TO_ELECT, RIGHT_TO_VOTE };
+
+/* True if this replica has the right to vote. */
 bool vote_is_held(const struct owners *owners, const struct vote *vote);
-void vote_set_held(struct owners *owners, const struct vote *vote, bool is_held);
+
+/* Changes its right. */
+void vote_set_right(struct owners *owners, struct vote *vote, enum vote_right right);
+
+/* Its rows cannot be relied on: it loses the right to vote, and goes on electing if it is a
+ * voter. */
+void vote_give_up(struct owners *owners, struct vote *vote);
+
+/* True if others may rely on what it knows of rosters, and on its right to elect. */
+static inline bool vote_has_roster_synced(const struct vote *vote) {
+    return vote->synced.changes == vote->changes;
+}
 
 /* The promise, and the log that belongs to the committed rows. Borrowed until the next step. */
 struct vote_record vote_as_stored(const struct owners *owners, const struct partition *partition);

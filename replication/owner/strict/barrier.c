@@ -15,8 +15,9 @@ enum barrier_step { AT_OWNER, SCANNING, DELETING };
 struct barrier {
     struct barrier *prev, *next; /* in `barriers` or `passed_barriers` of struct owners */
     enum barrier_step step;
-    uint64_t since_us;            /* when the client asked */
-    uint32_t open;                /* parts */
+    uint64_t since_us; /* when the client asked */
+    uint32_t open;     /* parts */
+    bool may_have_deleted;
     struct client_request client; /* its key is that of `key` */
     struct blob *key;             /* a reference; or NULL */
     struct client_reply outcome;  /* the first error, or else the page of a flush */
@@ -91,6 +92,8 @@ void barrier_read(struct owners *owners, const struct client_request *client, ui
 }
 
 void barrier_on_part(struct owners *owners, struct barrier *barrier, struct client_reply *reply) {
+    barrier->may_have_deleted |=
+        barrier->step == DELETING && (reply == NULL || reply->err != RD_ENOQUORUM);
     if (reply == NULL) {
         note_error(barrier, RD_ENOMEM);
     } else if (barrier->outcome.err == RD_OK &&
@@ -126,6 +129,8 @@ static void answer(struct owners *owners, struct barrier *barrier) {
         snprintf(barrier->outcome.text, sizeof(barrier->outcome.text),
                  "the database is strict, but does not serve yet; send the command again");
     }
+    if (barrier->may_have_deleted && barrier->outcome.err != RD_OK)
+        barrier->outcome.err = RD_EUNKNOWN;
     if (reply != NULL) {
         *reply = barrier->outcome;
         client_reply_init(&barrier->outcome);

@@ -4,7 +4,9 @@
 #include "replication/owner/log/follower.h"
 #include "replication/owner/log/takeover.h"
 #include "replication/owner/log/term.h"
+#include "replication/owner/strict/election.h"
 #include "replication/owner/strict/vote_recovery.h"
+#include "replication/owner/strict/vote_reports.h"
 #include "replication/owner/strict/vote_transfer.h"
 
 /* False without memory. */
@@ -41,6 +43,7 @@ bool strict_log_prepare(struct owners *owners, struct partition *partition,
                         const struct homes *homes) {
     if (!vote_load(owners, partition->vote))
         return false;
+    election_advance(owners, partition, homes);
     vote_recovery_advance(owners, partition, homes);
     return true;
 }
@@ -58,6 +61,8 @@ static void tidy(struct owners *owners, struct partition *partition) {
         vote_transfer_forget(owners, partition);
         return;
     }
+    election_tick(owners, partition);
+    vote_reports_tick(owners, partition);
     if (partition->log.entries != NULL || !vote_has_changes(partition->vote))
         return;
     if (partition->log.head.id != 0) {
@@ -94,6 +99,48 @@ void strict_logs_touch(const struct owners *owners) {
     for (const struct vote *vote = owners->votes.all; vote != NULL; vote = vote->next)
         if (is_home(owners, vote->partition) && !RD_PLANTED(owners->core, LOG_OUTLIVES_TOMBSTONE))
             vote_touch(owners->core, vote);
+}
+
+enum rd_err strict_logs_on_message(struct owners *owners, struct partition *partition,
+                                   uint16_t member, const struct owner_message *message) {
+    if (partition->vote == NULL)
+        return RD_EPROTO;
+    if (message->kind == MESSAGE_REPORT) {
+        vote_reports_on_message(owners, partition, member, message);
+        return RD_OK;
+    }
+    if (!vote_load(owners, partition->vote))
+        return RD_OK; /* the message is repeated */
+    if (message->kind == MESSAGE_RECOVER || message->kind == MESSAGE_VOTE)
+        return vote_recovery_on_message(owners, partition, member, message);
+    if (message->kind == MESSAGE_GIVE || message->kind == MESSAGE_GIVEN)
+        return vote_transfer_on_message(owners, partition, member, message);
+    return election_on_message(owners, partition, member, message);
+}
+
+void strict_logs_on_met(const struct owners *owners) {
+    for (struct vote *vote = owners->votes.all; vote != NULL; vote = vote->next)
+        vote->next_report_us = 0;
+}
+
+/* All givers ask in the order of the databases, and give back the permits behind one that they
+ * lack. Otherwise two could wait for each other's. */
+bool strict_logs_may_give_votes(struct owners *owners, const struct place_gift *gift) {
+    const struct node_conf *conf = &owners->core->conf;
+    const struct database_set *strict = &owners->core->strictness.strict;
+    bool may = true;
+    if (!open_all(owners))
+        return false;
+    for (uint32_t at = database_set_next(strict, 0); at < DATABASE_MOST && !gift->giver_stays;
+         at = database_set_next(strict, at + 1)) {
+        struct partition *partition = owners->partitions[partition_of_database(conf, at)];
+        if (partition_in_ring(conf, partition->number) != gift->partition)
+            continue;
+        partition->vote->election.taker = MEMBER_SELF;
+        may = may && partition->vote->is_loaded &&
+              election_permits_move(owners, partition, gift->taker);
+    }
+    return may;
 }
 
 bool strict_logs_give_votes(struct owners *owners, const struct place_gift *gift) {

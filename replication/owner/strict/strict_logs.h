@@ -23,6 +23,16 @@ void strict_logs_on_commit(struct owners *owners, enum rd_err err);
 /* Counts the keys of the stored logs as touched (watched.h). */
 void strict_logs_touch(const struct owners *owners);
 
+/* Takes a message of MESSAGE_RECOVER or a later kind. Error: RD_EPROTO. */
+enum rd_err strict_logs_on_message(struct owners *owners, struct partition *partition,
+                                   uint16_t member, const struct owner_message *message);
+
+/* A link to a peer has come up. */
+void strict_logs_on_met(const struct owners *owners);
+
+/* Does owners_may_give_votes (owners.h). */
+bool strict_logs_may_give_votes(struct owners *owners, const struct place_gift *gift);
+
 /* Does owners_give_votes (owners.h). */
 bool strict_logs_give_votes(struct owners *owners, const struct place_gift *gift);
 

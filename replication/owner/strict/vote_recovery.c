@@ -3,11 +3,12 @@
 
 #include "base/hash.h"
 #include "replication/owner/log/follower.h"
-#include "replication/owner/log/takeover.h"
-#include "replication/owner/log/term.h"
+#include "replication/owner/strict/election.h"
 
-static uint64_t hash_homes(const struct owners *owners, const struct homes *homes) {
-    uint64_t hash = 0;
+/* Of the home replicas and the version of the roster, on which all must agree. */
+static uint64_t hash_homes(const struct owners *owners, const struct vote *vote,
+                           const struct homes *homes) {
+    uint64_t hash = vote->roster.decided.version;
     for (uint8_t place = 0; place < homes->count; place++) {
         const struct node_id *id = &owners->co->members->items[homes->members[place]].id;
         hash = hash_xxh64(id->bytes, NODE_ID_BYTES, hash);
@@ -15,15 +16,11 @@ static uint64_t hash_homes(const struct owners *owners, const struct homes *home
     return hash;
 }
 
-static void step_down(struct owners *owners, struct partition *partition) {
-    term_end(owners, partition);
-    takeover_abandon(owners, partition);
-}
-
 enum rd_err vote_recovery_merge(struct owners *owners, struct partition *partition,
                                 const struct vote_record *record) {
     const struct log_summary own = vote_newest_log(partition);
-    step_down(owners, partition);
+    election_step_down(owners, partition);
+    election_merge(owners, partition, &record->roster);
     follower_promise(owners, partition, most(partition->following.promised, record->promised),
                      MEMBER_NONE);
     partition_make_due(owners, partition);
@@ -37,15 +34,18 @@ enum rd_err vote_recovery_merge(struct owners *owners, struct partition *partiti
 
 void vote_recovery_on_loss(struct owners *owners, struct partition *partition) {
     struct vote *vote = partition->vote;
+    const struct vote_port *port = &owners->votes.port;
     if (vote_is_held(owners, vote))
         effects_log(owners->core->effects, LOG_WARNING,
                     "This node has lost data of strict database %u. It counts for no majority "
                     "there until it has compared its copy with all other replicas",
                     vote->database);
-    vote_set_held(owners, vote, false);
+    vote_give_up(owners, vote);
     vote->has_lost_rows = true;
     vote->recovery = (struct recovery){0};
-    step_down(owners, partition);
+    vote->taken = (struct vote_gift){0};
+    port->take_again(port->arg, partition_in_ring(&owners->core->conf, partition->number));
+    election_step_down(owners, partition);
     follower_fail(owners, partition);
     votes_interrupt(owners); /* no repaired row may be stored before this is */
     partition_make_due(owners, partition);
@@ -80,8 +80,20 @@ static void conclude(struct owners *owners, struct partition *partition) {
                     vote->database);
     vote->recovery = (struct recovery){0};
     vote->has_lost_rows = false;
-    vote_set_held(owners, vote, true);
+    vote_set_right(owners, vote,
+                   roster_admits(&vote->roster.decided, &owners->core->self) ? RIGHT_TO_VOTE
+                                                                             : RIGHT_TO_ELECT);
+    vote->election.is_due = true;
     partition->route.declined = 0;
+}
+
+/* A taker that has the giver's vote only waits for the next roster. */
+static bool may_recover(struct owners *owners, const struct partition *partition,
+                        const struct homes *homes) {
+    const struct vote *vote = partition->vote;
+    return !election_is_in_use(owners) ||
+           (election_permits_recovery(owners, partition, homes) &&
+            (!vote->may_elect || roster_admits(&vote->roster.decided, &owners->core->self)));
 }
 
 void vote_recovery_advance(struct owners *owners, struct partition *partition,
@@ -91,7 +103,11 @@ void vote_recovery_advance(struct owners *owners, struct partition *partition,
     if (vote_is_held(owners, vote) || homes_place(homes, MEMBER_SELF) == homes->count ||
         peers_disowned(owners->co->peers))
         return;
-    const uint64_t homes_hash = hash_homes(owners, homes);
+    if (!may_recover(owners, partition, homes)) {
+        *recovery = (struct recovery){0};
+        return;
+    }
+    const uint64_t homes_hash = hash_homes(owners, vote, homes);
     if (recovery->attempt == 0 || recovery->homes_hash != homes_hash)
         *recovery = (struct recovery){.attempt = prng_u64(&owners->core->prng) | 1,
                                       .homes_hash = homes_hash};
@@ -121,7 +137,8 @@ static enum rd_err on_vote(struct owners *owners, struct partition *partition, u
     if (!vote_record_unpack(message->payload, &record))
         return RD_EPROTO;
     if (recovery->attempt == 0 || message->vote.attempt != recovery->attempt ||
-        recovery->homes_hash != hash_homes(owners, homes) || recovery->sources[place].has_answered)
+        recovery->homes_hash != hash_homes(owners, partition->vote, homes) ||
+        recovery->sources[place].has_answered)
         return RD_OK;
     if (vote_recovery_merge(owners, partition, &record) == RD_OK)
         recovery->sources[place] =
@@ -135,12 +152,13 @@ static void on_recover(struct owners *owners, struct partition *partition, uint1
                        const struct owner_message *message, const struct homes *homes) {
     struct vote *vote = partition->vote;
     uint64_t *answered = &vote->answered[homes_place(homes, member)];
-    if (message->recover.homes_hash != hash_homes(owners, homes))
+    if (message->recover.homes_hash != hash_homes(owners, vote, homes) ||
+        !vote_has_roster_synced(vote))
         return;
     if (*answered != message->recover.attempt) {
         if (partition->term != NULL)
             partition->term->successor = MEMBER_SELF;
-        step_down(owners, partition);
+        election_step_down(owners, partition);
     }
     *answered = message->recover.attempt;
     const struct vote_record record = vote_as_stored(owners, partition);
@@ -154,7 +172,7 @@ static void on_recover(struct owners *owners, struct partition *partition, uint1
 enum rd_err vote_recovery_on_message(struct owners *owners, struct partition *partition,
                                      uint16_t member, const struct owner_message *message) {
     struct homes homes;
-    homes_find(owners->co, partition->number, &homes);
+    homes_find(&owners->liveness, partition->number, &homes);
     if (homes_place(&homes, member) == homes.count ||
         homes_place(&homes, MEMBER_SELF) == homes.count)
         return RD_OK;

@@ -3,12 +3,13 @@
  * It has none at first, nor after it has lost its disk or found a row damaged. Whatever it had
  * promised, accepted or stored, another home replica knows of. So it asks all of them:
  *
- *     RECOVER --> the other one ends its term and its candidacy, which may count the lost votes
+ *     RECOVER --> the other one ends its term, candidacy and election, which may count lost votes
  *             <-- VOTE: its promise and its log, and the hash of its rows
  *     compares rows with each one whose hash differs, in an exchange that begins afterwards
  *     votes, with the highest promise and the newest log
  *
- * All must agree on who the home replicas are. Only members that were removed are not asked.
+ * All must agree on who the home replicas are, and have the same roster on disk (election.h). That
+ * must have this replica, and no voter that is not asked.
  * tests/models/strict_votes.py checks these rules. */
 #ifndef RD_REPLICATION_OWNER_STRICT_VOTE_RECOVERY_H
 #define RD_REPLICATION_OWNER_STRICT_VOTE_RECOVERY_H

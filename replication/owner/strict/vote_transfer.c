@@ -17,7 +17,7 @@ static bool has_stopped(struct owners *owners, struct partition *partition) {
     struct homes homes;
     takeover_abandon(owners, partition);
     if (partition->term != NULL) {
-        homes_find(owners->co, partition->number, &homes);
+        homes_find(&owners->liveness, partition->number, &homes);
         term_review(owners, partition, &homes);
         return false;
     }
@@ -51,11 +51,25 @@ void vote_transfer_forget(struct owners *owners, struct partition *partition) {
         return;
     vote->given = (struct vote_gift){0};
     (void)vote_replace_log(vote, &(struct vote_record){0});
-    vote_set_held(owners, vote, false);
+    vote_set_right(owners, vote, RIGHT_TO_NOTHING);
     vote_save(owners, partition, true);
 }
 
 /* ---- the taker ------------------------------------------------------------------------------- */
+
+static enum vote_right right_that_comes(const struct owners *owners, const struct vote *vote,
+                                        const struct vote_record *record) {
+    const struct roster *roster = &vote->roster.decided;
+    if (!record->may_vote)
+        return RIGHT_TO_NOTHING;
+    if (roster->version == 0)
+        return RIGHT_TO_VOTE;
+    const struct node_id *self = &owners->core->self;
+    return roster_compare(roster, &record->roster.decided) == 0 && roster->has_move &&
+                   node_id_compare(&roster->taker, self) == 0 && !roster_admits(roster, self)
+               ? RIGHT_TO_ELECT
+               : RIGHT_TO_NOTHING;
+}
 
 /* A home replica that takes a second place keeps its right to vote, or the lack of it. */
 static enum rd_err on_give(struct owners *owners, struct partition *partition, uint16_t member,
@@ -74,7 +88,7 @@ static enum rd_err on_give(struct owners *owners, struct partition *partition, u
             vote_recovery_merge(owners, partition, &record) != RD_OK)
             return RD_OK;
         if (!placement_is_home(owners->co->placement, in_ring)) {
-            vote_set_held(owners, vote, record.may_vote && !vote->has_lost_rows);
+            vote_set_right(owners, vote, right_that_comes(owners, vote, &record));
             vote->recovery = (struct recovery){0}; /* of an earlier place */
         }
         vote->given = (struct vote_gift){0};

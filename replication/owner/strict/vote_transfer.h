@@ -1,8 +1,9 @@
 /* How the vote in a strict database goes with a place that changes hands (rebalance/transfer.h).
  *
- * When the taker has all rows, the giver stops voting and sends its promise and its log. It gives
- * the place away only when the taker has synced these. So a place has one voter at a time, who
- * knows all that was ever promised or accepted there.
+ * When the taker has all rows, the giver has a roster elected that permits the move (election.h).
+ * Then it stops voting and sends its promise and its log. It gives the place away only when the
+ * taker has synced these. With them the taker helps to elect the next roster, and votes if that has
+ * it. So a place has one voter at a time, who knows all that was ever promised or accepted there.
  *
  * A giver that stays a home replica, or has no vote itself, says so. The taker then gets one as
  * vote_recovery.h says. */

@@ -94,15 +94,21 @@ enum member_status places_status(struct cluster *c, unsigned node, unsigned othe
     return places_view(c, node, other, &view) ? view.status : MEMBER_REMOVED;
 }
 
-void places_remove(struct cluster *c, unsigned node, const struct node_id *dead, bool forced) {
+struct op *places_remove_later(struct cluster *c, unsigned node, const struct node_id *dead,
+                               bool forced) {
     char id[NODE_ID_HEX + 1];
     text_hex(dead->bytes, NODE_ID_BYTES, id);
     struct op request = {.kind = CLIENT_REMOVE,
                          .node = node - 1,
                          .key = mem_blob(id, NODE_ID_HEX),
                          .forced = forced};
-    cluster_expect_outcome(c, cluster_ask(c, &request), RD_OK);
+    struct op *op = cluster_ask(c, &request);
     blob_unref(request.key);
+    return op;
+}
+
+void places_remove(struct cluster *c, unsigned node, const struct node_id *dead, bool forced) {
+    cluster_expect_outcome(c, places_remove_later(c, node, dead, forced), RD_OK);
 }
 
 bool places_runs(struct cluster *c, unsigned node) {

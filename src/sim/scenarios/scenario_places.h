@@ -35,6 +35,10 @@ void places_leave(struct cluster *c, unsigned node);
 /* Tells `node` to remove a dead member. Expects that it may. */
 void places_remove(struct cluster *c, unsigned node, const struct node_id *dead, bool forced);
 
+/* The same without waiting for the answer. */
+struct op *places_remove_later(struct cluster *c, unsigned node, const struct node_id *dead,
+                               bool forced);
+
 /* True if the process of `node` runs. */
 bool places_runs(struct cluster *c, unsigned node);
 

@@ -76,7 +76,9 @@ void faults_start(struct faults *faults) {
     }
     memcpy(faults->weights, faults->plan->fault_weights, sizeof faults->weights);
     begin_phase(faults, faults->plan->fault_mean_us, faults->plan->fault_length_us);
-    if (faults->plan->members_us > 0) {
+    if (faults->plan->has_episodes) {
+        world_at(faults->world, world_now_us(faults->world), FAULTS_EPISODE, 0, faults->phase);
+    } else if (faults->plan->members_us > 0) {
         world_at(faults->world, world_now_us(faults->world) + faults->plan->members_us / 2,
                  FAULTS_MEMBERS, 0, faults->phase);
     }
@@ -348,6 +350,10 @@ void faults_event(struct faults *faults, const struct sim_event *event) {
     }
     if (event->kind == FAULTS_MEMBERS) {
         faults_change_members(faults);
+        return;
+    }
+    if (event->kind == FAULTS_EPISODE) {
+        faults_step_episode(faults);
         return;
     }
     if (event->kind == FAULTS_END) {

@@ -14,7 +14,16 @@ enum {
     FAULTS_END,
     FAULTS_START,
     FAULTS_OPERATOR,
-    FAULTS_MEMBERS
+    FAULTS_MEMBERS,
+    FAULTS_EPISODE
+};
+
+/* Several faults that meet at a strict database (faults_episodes.c). */
+enum episode_kind {
+    EPISODE_MOVE,        /* a place moves during a partition, and its giver loses its disk */
+    EPISODE_EMPTY_NODES, /* two seeds run with empty disks behind a partition */
+    EPISODE_OUTAGE,      /* a TTL that was taken away ends while there is no majority */
+    EPISODE_KINDS
 };
 
 struct faults;
@@ -52,6 +61,9 @@ bool faults_rejoin(struct faults *faults);
 /* How many machines have joined later, and were told to leave. */
 uint64_t faults_joins(const struct faults *faults);
 uint64_t faults_leaves(const struct faults *faults);
+
+/* How many episodes of a kind have begun. */
+uint64_t faults_episodes(const struct faults *faults, enum episode_kind kind);
 
 /* How many came, by kind. */
 const uint64_t *faults_counts(const struct faults *faults);

@@ -243,6 +243,15 @@ static void note_filled(struct faults *faults) {
     }
 }
 
+void faults_unmount(struct faults *faults, uint32_t node, bool elsewhere) {
+    turn_off(faults, node);
+    mem_must(store_mem_snapshot(store_of(faults, node), &faults->unmounted[node]));
+    store_mem_wipe(store_of(faults, node));
+    world_node_conf(faults->world, node)->cluster_port += elsewhere;
+    faults->elsewhere |= (uint32_t)elsewhere << node;
+    faults_start_if_off(faults, node);
+}
+
 /* The machine starts with an empty disk, so under another name. Within the promise only one does
  * at a time, and not the only one there is: two might found a cluster of their own. */
 static bool unmount(struct faults *faults, uint32_t node) {
@@ -252,11 +261,7 @@ static bool unmount(struct faults *faults, uint32_t node) {
     if (faults->unmounted[node] != NULL || (lonely && !may_split)) {
         return false;
     }
-    turn_off(faults, node);
-    mem_must(store_mem_snapshot(store_of(faults, node), &faults->unmounted[node]));
-    store_mem_wipe(store_of(faults, node));
-    world_node_conf(faults->world, node)->cluster_port++;
-    faults_start_if_off(faults, node);
+    faults_unmount(faults, node, true);
     return true;
 }
 
@@ -265,7 +270,8 @@ static void mount(struct faults *faults, uint32_t node) {
         turn_off(faults, node);
         mem_must(store_mem_restore(store_of(faults, node), faults->unmounted[node]));
         store_mem_image_free(&faults->unmounted[node]);
-        world_node_conf(faults->world, node)->cluster_port--;
+        world_node_conf(faults->world, node)->cluster_port -= faults->elsewhere >> node & 1;
+        faults->elsewhere &= ~(UINT32_C(1) << node);
     }
 }
 
@@ -324,7 +330,7 @@ static void empty_wholly(struct faults *faults, uint32_t node) {
     const struct node_conf *conf = &faults->plan->world.node;
     uint32_t nodes = world_nodes(faults->world);
     note_filled(faults);
-    if (faults->emptied != 0 || any_unmounted(faults) || !faults_may_destroy(faults) ||
+    if (faults->emptied != 0 || any_unmounted(faults) || !faults_may_replace(faults) ||
         (faults->plan->members_us > 0 &&
          (world_state(faults->world, node) != NODE_RUNNING || faults_any_unborn(faults))) ||
         conf->w >= (conf->n < nodes ? conf->n : nodes)) {
@@ -334,6 +340,10 @@ static void empty_wholly(struct faults *faults, uint32_t node) {
         faults->dead[node] == NULL && world_state(faults->world, node) == NODE_RUNNING) {
         move_away(faults, node);
     }
+    faults_lose_disk(faults, node);
+}
+
+void faults_lose_disk(struct faults *faults, uint32_t node) {
     turn_off(faults, node);
     struct rows before = rows_of(faults, node);
     store_mem_wipe(store_of(faults, node));

@@ -12,6 +12,18 @@ struct lasting {
     uint32_t left; /* repetitions */
 };
 
+/* The one that is on, or was last. Sets of machines have a bit for each. */
+struct episode {
+    bool is_on;
+    enum episode_kind kind;
+    uint32_t number, step;
+    bool repeats;            /* that step comes again, */
+    uint32_t waits;          /* and has so often */
+    uint32_t members, homes; /* as it began */
+    uint32_t node, other;    /* the two machines that it is about */
+    const struct op *op;     /* its last command; borrowed */
+};
+
 struct faults {
     struct world *world;
     const struct plan *plan;
@@ -36,6 +48,9 @@ struct faults {
     bool shrinks;        /* with that one a replica of each key ends */
     uint32_t fresh;      /* or was born nowhere when it was last looked at */
     uint64_t joins, leaves;
+    struct episode episode;
+    uint64_t episode_counts[EPISODE_KINDS];
+    uint32_t elsewhere; /* bit i: machine i runs without its disk, at another port */
     struct blob *dead
         [NETWORK_MAX_NODES]; /* owned; whose places the machine, which came back empty at another address, is to take by command; or NULL */
     struct op *command[NETWORK_MAX_NODES]; /* the last one that said so; or NULL */
@@ -76,8 +91,8 @@ void faults_isolate(struct faults *faults, uint32_t node, bool heals);
 /* True if the machine is fresh and waits to be let in; it may stand still, or be off. */
 bool faults_is_unborn(struct faults *faults, uint32_t i);
 
-/* True if any is. Two that wait and cannot reach the cluster would found one of their own, as fresh
- * nodes do when a seed stays away. */
+/* True if any is. Two that wait and cannot reach the cluster would found one of their own, if they
+ * are most of the seeds. */
 bool faults_any_unborn(struct faults *faults);
 
 /* Starts the machine if it is off. A start whose disk fails is tried again, as by a supervisor. */
@@ -88,6 +103,16 @@ void faults_start_if_off(struct faults *faults, uint32_t node);
 /* Somebody is to join or to leave. */
 void faults_change_members(struct faults *faults);
 
+/* Starts the first machine that is to join later, and returns it; UINT32_MAX: all have run. */
+uint32_t faults_join_next(struct faults *faults);
+
+/* Tells a machine to leave, if it runs and may. */
+void faults_tell_to_leave(struct faults *faults, uint32_t node);
+
+/* True if each machine that has joined runs and has its places, and the strict database lacks
+ * nothing. */
+bool faults_is_whole(struct faults *faults);
+
 /* Corrects the seeds where machines have moved to other addresses. A fresh machine that knows the
  * address of no other would wait for ever: it is started again. */
 void faults_update_seeds(struct faults *faults);
@@ -97,6 +122,9 @@ void faults_update_seeds(struct faults *faults);
 /* True if one more machine may lose its data now: the plan has no strict database, or that has
  * several home replicas that stay and none of them lacks anything. */
 bool faults_may_destroy(const struct faults *faults);
+
+/* The same if it comes back under another name: the other voters must be a majority. */
+bool faults_may_replace(const struct faults *faults);
 
 /* True if a member may leave `staying` others now: it cannot take the last good copy of a row of
  * the strict database with it. */
@@ -111,6 +139,11 @@ void faults_erase_vote(struct faults *faults, uint32_t node);
 /* Now and then damages the row that has the machine's vote, if the promise allows that. */
 void faults_damage_vote(struct faults *faults, uint32_t node);
 
+/* ---- faults_episodes.c ----------------------------------------------------------------------- */
+
+/* FAULTS_EPISODE: the next step. */
+void faults_step_episode(struct faults *faults);
+
 /* ---- faults_disk.c --------------------------------------------------------------------------- */
 
 /* Begins a fault of a disk or a clock: kinds from FAULT_DISK_FULL on. */
@@ -118,6 +151,12 @@ void faults_begin_disk(struct faults *faults, enum plan_fault kind);
 
 /* Empties the disk of the machine wholly: it is off. */
 void faults_empty(struct faults *faults, uint32_t node);
+
+/* The machine loses its disk for good, and is started again later, under another name. */
+void faults_lose_disk(struct faults *faults, uint32_t node);
+
+/* The machine runs with an empty disk until faults_mend; `elsewhere`: at another port. */
+void faults_unmount(struct faults *faults, uint32_t node, bool elsewhere);
 
 /* Ends one that lasted. */
 void faults_end_disk(struct faults *faults, const struct lasting *lasting);

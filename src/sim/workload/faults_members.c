@@ -110,28 +110,52 @@ bool faults_rejoin(struct faults *faults) {
     return all;
 }
 
-void faults_change_members(struct faults *faults) {
-    uint32_t nodes = world_nodes(faults->world);
-    uint32_t node = (uint32_t)prng_below(&faults->members, nodes);
-    (void)faults_rejoin(faults);
-    for (uint32_t i = 0; i < nodes; i++) {
-        if (!has_run(faults, i)) {
-            node = i;
-            break;
+uint32_t faults_join_next(struct faults *faults) {
+    for (uint32_t node = 0; node < world_nodes(faults->world); node++) {
+        if (!has_run(faults, node)) {
+            faults->joined |= UINT32_C(1) << node;
+            faults->fresh |= UINT32_C(1) << node;
+            faults->joins++;
+            faults_start_if_off(faults, node);
+            return node;
         }
     }
-    if (!has_run(faults, node) && (faults->emptied == 0 || !faults_any_unborn(faults))) {
-        faults->joined |= UINT32_C(1) << node;
-        faults->fresh |= UINT32_C(1) << node;
-        faults->joins++;
-        faults_start_if_off(faults, node);
-    } else if (world_state(faults->world, node) == NODE_RUNNING && faults->leaving == 0 &&
-               faults_may_leave(faults, count_staying(faults, node)) &&
-               node_start_leaving(world_node(faults->world, node)) == RD_OK) {
+    return UINT32_MAX;
+}
+
+void faults_tell_to_leave(struct faults *faults, uint32_t node) {
+    if (world_state(faults->world, node) == NODE_RUNNING && faults->leaving == 0 &&
+        faults_may_leave(faults, count_staying(faults, node)) &&
+        node_start_leaving(world_node(faults->world, node)) == RD_OK) {
         faults->leaving |= UINT32_C(1) << node;
         faults->leaving_us = world_now_us(faults->world);
         note_shrinking(faults, node);
         faults->leaves++;
+    }
+}
+
+bool faults_is_whole(struct faults *faults) {
+    for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
+        if (has_run(faults, i) &&
+            (world_state(faults->world, i) != NODE_RUNNING ||
+             !faults_is_filled(world_node(faults->world, i), world_instant(faults->world, i)))) {
+            return false;
+        }
+    }
+    return faults_may_replace(faults);
+}
+
+void faults_change_members(struct faults *faults) {
+    const uint32_t node = (uint32_t)prng_below(&faults->members, world_nodes(faults->world));
+    bool all_have_run = true;
+    (void)faults_rejoin(faults);
+    for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
+        all_have_run &= has_run(faults, i);
+    }
+    if (all_have_run) {
+        faults_tell_to_leave(faults, node);
+    } else if (faults->emptied == 0 || !faults_any_unborn(faults)) {
+        (void)faults_join_next(faults);
     }
     world_at(faults->world,
              world_now_us(faults->world) + 1 +

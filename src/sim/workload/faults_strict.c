@@ -34,6 +34,13 @@ bool faults_may_destroy(const struct faults *faults) {
             !has_damaged_row(faults->world));
 }
 
+bool faults_may_replace(const struct faults *faults) {
+    const size_t majority = node_conf_majority(&faults->plan->world.node);
+    return faults->plan->strict_percent == 0 ||
+           (faults_may_destroy(faults) &&
+            votes_count_if_all(faults->world, PLAN_STRICT_DATABASE) > majority);
+}
+
 bool faults_may_leave(const struct faults *faults, uint32_t staying) {
     return faults->plan->strict_percent == 0 || staying >= 2 || !has_damaged_row(faults->world);
 }

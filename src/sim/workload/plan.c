@@ -527,6 +527,29 @@ static void shake_owners(struct plan *plan, bool keeps_quorums) {
     }
 }
 
+/* Five seeds, and beside the episodes only processes fail. What has expired is freed soon. */
+static void line_faults_up(struct plan *plan) {
+    struct node_conf *node = &plan->world.node;
+    plan->has_episodes = true;
+    plan->late = plan->seed % 7 % 3;
+    plan->world.nodes = 5 + plan->late;
+    plan->skew_us = (int64_t)least((uint64_t)plan->skew_us, 100000);
+    for (int i = FAULT_CUT; i < FAULT_KINDS; i++) {
+        plan->fault_weights[i] = 0;
+    }
+    plan->fault_mean_us *= 3;
+    if (plan->seed % 3 != 0) { /* so that more episodes go as they are meant to */
+        plan->world.network.drop_ppm = plan->world.network.tail_ppm = plan->world.disk.stall_ppm =
+            0;
+    }
+    node->tombstone_grace_ms = plan->seed % 1000;
+    node->failure_timeout_ms = (uint32_t)least(node->failure_timeout_ms, 5000);
+    if (plan->strict_after_us > 0) {
+        plan->strict_after_us = 0;
+        database_set_add(&node->strict_databases, PLAN_STRICT_DATABASE);
+    }
+}
+
 /* A strict database in a quarter of the plans, without the faults that its promise leaves out
  * (see also faults_strict.c). By a generator of its own, so that the others are what they were. */
 static void draw_strict(struct plan *plan, enum plan_mode mode) {
@@ -550,7 +573,7 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
                                               PLAN_MEMBERS,    PLAN_COUNTING, PLAN_TIGHT,
                                               PLAN_CONDITIONAL};
     static const enum plan_mode strict[] = {PLAN_STRICT, PLAN_STRICT, PLAN_MEMBERS};
-    if (mode == PLAN_STRICT && seed % 4 < 3) {
+    if (mode == PLAN_STRICT && seed % 4 < 3 && seed % 8 < 5) {
         draw_all(plan, seed, strict[seed % 4]);
     } else if (mode == PLAN_UNSYNCED) {
         draw_all(plan, seed, unsynced[seed % (sizeof unsynced / sizeof *unsynced)]);
@@ -562,9 +585,15 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
         draw_all(plan, seed, mode);
     }
     if (mode == PLAN_STRICT) {
-        shake_owners(plan, seed % 4 == 3);
+        shake_owners(plan, seed % 4 == 3 || seed % 8 >= 5);
     }
     draw_strict(plan, mode);
+    if (mode == PLAN_STRICT) {
+        plan->world.node.most_senders = plan->world.nodes + 1 + (uint32_t)(seed % 7);
+    }
+    if (mode == PLAN_STRICT && seed % 8 >= 5) {
+        line_faults_up(plan);
+    }
     fit_apps(plan);
 }
 
@@ -581,7 +610,9 @@ static void faults_text(const struct plan *plan, struct buf *out) {
     if (plan->stop_percent > 0) {
         mem_printf(out, "  %u%% of the kills are clean stops\n", plan->stop_percent);
     }
-    if (plan->members_us > 0) {
+    if (plan->has_episodes) {
+        mem_printf(out, "  %u nodes join later; faults meet in episodes\n", plan->late);
+    } else if (plan->members_us > 0) {
         mem_printf(out, "  %u nodes join later; one joins or leaves each %llu ms\n", plan->late,
                    (unsigned long long)(plan->members_us / 1000));
     }

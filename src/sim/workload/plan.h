@@ -158,6 +158,7 @@ struct plan {
     uint64_t night_us;       /* so long; 0: there is none */
     uint32_t late;           /* so many machines, the last ones, join later */
     uint64_t members_us;     /* mean time between two that join or leave; 0: none does */
+    bool has_episodes;       /* members change only in these (faults_episodes.c) */
     int64_t skew_us;         /* wall clocks are wrong by up to this */
     uint32_t sticky_percent; /* so many clients stay with one node while it answers */
 };

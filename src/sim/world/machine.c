@@ -7,6 +7,8 @@
  */
 #include "sim/world/machine.h"
 
+#include "sim/world/agreement.h"
+
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -335,6 +337,11 @@ static void step(struct world *world, uint32_t i, const struct event *event) {
     node_step(machine->node, clock_read(&machine->clock, world->now_us), event, &machine->effects);
     if (world->conf.check_every > 0 && machine->steps % world->conf.check_every == 0) {
         node_check(machine->node);
+    } else if (world->conf.check_every > 0) {
+        node_check_owners(machine->node);
+    }
+    for (uint32_t k = 0; world->conf.check_every > 0 && k < world->conf.nodes; k++) {
+        agreement_check(machine->node, world->machines[k].node);
     }
     for (size_t k = 0; k < machine->effects.count && machine->node != NULL; k++) {
         bool silent =

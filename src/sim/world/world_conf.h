@@ -26,7 +26,7 @@ struct world_conf {
     bool
         memory; /* nodes find half of their rows in memory (store_peek); else all reads take the disk's time */
     bool resident;        /* with `memory`: they find all of their rows there */
-    uint32_t check_every; /* node_check after every so many steps of a node; 0: never */
+    uint32_t check_every; /* node_check after so many steps, its quick part after each; 0: never */
     uint64_t answer_us;   /* a request without an answer for so long is a fault of the node */
 };
 

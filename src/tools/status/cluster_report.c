@@ -15,6 +15,7 @@ const char *cluster_report_figure_name(enum report_figure figure) {
         [FIGURE_CLUSTER_OPEN] = "cluster_open",
         [FIGURE_PARTITIONS] = "partitions",
         [FIGURE_PARTITIONS_WITHOUT_QUORUM] = "partitions_without_quorum",
+        [FIGURE_STRICT_WITHOUT_MAJORITY] = "strict_databases_without_majority",
         [FIGURE_MEMBERS_UP] = "members_up",
         [FIGURE_DISK_TOTAL_BYTES] = "disk_total_bytes",
         [FIGURE_DISK_FREE_BYTES] = "disk_free_bytes",

@@ -57,6 +57,12 @@ static void advise_on_service(struct advice *advice, int64_t members_up) {
             "has no quorum in %" PRId64 " partitions, whose requests fail. Bring members back.",
             figures[FIGURE_PARTITIONS_WITHOUT_QUORUM]);
     }
+    if (figures[FIGURE_STRICT_WITHOUT_MAJORITY] > 0) {
+        say(advice,
+            "has no majority in %" PRId64 " of the strict databases, whose requests fail. Bring "
+            "members back.",
+            figures[FIGURE_STRICT_WITHOUT_MAJORITY]);
+    }
     if (figures[FIGURE_MEMBERS_UP] < members_up) {
         say(advice,
             "reaches only %" PRId64 " of the %" PRId64 " members that are up. Check the network "

@@ -6,7 +6,7 @@
 static enum call_progress raised(struct call *call, uint32_t part, struct client_reply *reply) {
     (void)part;
     if (reply->err == RD_ENOQUORUM) /* the level rises before the write is sent */
-        return call_fail(call, reply->err,
+        return call_fail(call, RD_EUNKNOWN,
                          "too few nodes have confirmed it, but the level may have risen: look at "
                          "cluster_level in INFO, and repeat the command when they are back");
     return reply->err == RD_OK ? call_ok(call) : call_fail(call, reply->err, reply->text);

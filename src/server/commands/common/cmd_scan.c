@@ -462,7 +462,8 @@ struct flush {
     bool all;      /* FLUSHALL: all databases */
     unsigned open; /* pages on their way */
     uint64_t deleted;
-    enum rd_err err; /* the first that was final */
+    bool may_have_deleted; /* more than these */
+    enum rd_err err;       /* the first that was final */
     char text[sizeof(((struct client_reply *)0)->text)];
 };
 
@@ -545,7 +546,8 @@ static enum call_progress flush_conclude(struct call *call, const struct flush *
         text, sizeof(text),
         "%s; %llu keys were deleted so far (%u of %u parts of the cluster done): send it again",
         flush->text, (unsigned long long)flush->deleted, done, LANES);
-    return call_fail(call, flush->err, text);
+    return call_fail(call, flush->deleted > 0 || flush->may_have_deleted ? RD_EUNKNOWN : flush->err,
+                     text);
 }
 
 /* Has the lane begin with a whole database, or end if that is DATABASE_MOST. */
@@ -574,6 +576,7 @@ static enum call_progress on_flushed(struct call *call, uint32_t part, struct cl
     struct flush *flush = call->state;
     struct flush_lane *lane = &flush->lanes[part];
     flush->open--;
+    flush->may_have_deleted |= reply->err == RD_EUNKNOWN;
     if (reply->err == RD_OK) {
         flush->deleted += reply->number;
         lane->cursor = reply->cursor;

@@ -245,6 +245,7 @@ static void gather_members(const struct server *server, struct info_facts *facts
     node_health(node, now, &health);
     facts->cluster.ready = health.readiness.err == RD_OK && !server->clients->access->loading;
     facts->cluster.partitions_failing = health.readiness.partitions_failing;
+    facts->cluster.strict_failing = health.readiness.strict_failing;
 }
 
 static void gather_limit(const struct server *server, struct info_facts *facts) {

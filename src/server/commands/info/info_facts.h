@@ -83,7 +83,7 @@ struct info_facts {
         uint64_t max_hint_bytes, oldest_hint_ms, clocks_wrong, clock_waits_ms;
         int64_t clock_ahead_ms;
         bool ready;
-        uint32_t partitions_failing;
+        uint32_t partitions_failing, strict_failing;
     } cluster;
     struct info_databases strict, voteless;
 };

@@ -15,7 +15,8 @@ struct sweep {
     uint64_t cursor;        /* of the next page; 0: there is none */
     struct blob *after_key; /* owned; NULL: none */
     size_t open;            /* deletions under way */
-    enum rd_err err;        /* of the first that failed */
+    bool may_have_deleted;
+    enum rd_err err; /* of the first that failed */
 };
 
 static void free_sweep(void *arg) {
@@ -29,9 +30,15 @@ static enum call_progress forget_here(struct call *call) {
     return call_ok(call);
 }
 
+/* Any other error would say that nothing was written. */
+static enum call_progress fail(struct call *call, enum rd_err err, const char *text) {
+    const struct sweep *sweep = call->state;
+    return call_fail(call, sweep->may_have_deleted ? RD_EUNKNOWN : err, text);
+}
+
 static enum call_progress on_marked(struct call *call, uint32_t part, struct client_reply *reply) {
     (void)part;
-    return reply->err != RD_OK ? call_fail(call, reply->err, reply->text)
+    return reply->err != RD_OK ? fail(call, reply->err, reply->text)
                                : lease_outlast(call, &script_flush_mark, forget_here);
 }
 
@@ -44,7 +51,7 @@ static enum call_progress write_mark(struct call *call) {
     enum rd_err err = blob_new("1", 1, &request.value);
     err = err != RD_OK ? err : call_submit(call, 0, &request);
     blob_unref(request.value);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+    return err != RD_OK ? fail(call, err, rd_err_text(err)) : CALL_WAITS;
 }
 
 static enum call_progress on_page(struct call *call, uint32_t part, struct client_reply *reply);
@@ -56,7 +63,7 @@ static enum call_progress go_on(struct call *call) {
         return CALL_WAITS;
     }
     if (sweep->err != RD_OK) {
-        return call_fail(call, sweep->err, "not all scripts were deleted: send SCRIPT FLUSH again");
+        return fail(call, sweep->err, "not all scripts were deleted: send SCRIPT FLUSH again");
     }
     if (sweep->cursor == 0) {
         return write_mark(call);
@@ -73,13 +80,14 @@ static enum call_progress go_on(struct call *call) {
     }
     call->on_reply = on_page;
     enum rd_err err = call_submit(call, 0, &request);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+    return err != RD_OK ? fail(call, err, rd_err_text(err)) : CALL_WAITS;
 }
 
 static enum call_progress on_deleted(struct call *call, uint32_t part, struct client_reply *reply) {
     struct sweep *sweep = call->state;
     (void)part;
     sweep->open--;
+    sweep->may_have_deleted |= reply->err == RD_OK || reply->err == RD_EUNKNOWN;
     sweep->err = sweep->err != RD_OK ? sweep->err : reply->err;
     return go_on(call);
 }
@@ -89,7 +97,7 @@ static enum call_progress on_page(struct call *call, uint32_t part, struct clien
     struct resp_slice key;
     (void)part;
     if (reply->err != RD_OK) {
-        return call_fail(call, reply->err, reply->text);
+        return fail(call, reply->err, reply->text);
     }
     blob_unref(sweep->after_key);
     sweep->after_key = blob_ref(reply->after_key);

@@ -41,11 +41,14 @@ static struct cluster *give_twice(bool first_leaves) {
     while (places_status(c, 1, 4) == MEMBER_REMOVED || places_status(c, 4, 1) == MEMBER_REMOVED) {
         cluster_elapse_ms(c, 1);
     }
-    lose_from(c, 1, WIRE_LAYOUT);
-    lose_from(c, 1, WIRE_BORN); /* it has the places too */
     if (first_leaves) {
         places_leave(c, 1);
+        while (!places_all_say(c, 1, MEMBER_LEAVING)) {
+            cluster_elapse_ms(c, 1);
+        }
     }
+    lose_from(c, 1, WIRE_LAYOUT);
+    lose_from(c, 1, WIRE_BORN); /* it has the places too */
     for (unsigned tick = 0; places_held(c, 1, 4) == places_held(c, 4, 4) || tick < 50; tick++) {
         cluster_expect_true(c, tick < 600, "n1 gives places away within a minute");
         cluster_elapse_ms(c, 100);
@@ -69,17 +72,25 @@ static void await_homes(struct cluster *c, size_t count) {
     }
 }
 
+/* Of two that leave, the first does not hear that the second has. */
+static void await_left(struct cluster *c, unsigned node) {
+    for (unsigned tick = 0; places_status(c, node, node) != MEMBER_REMOVED; tick++) {
+        cluster_expect_true(c, tick < 600, "the node leaves within a minute");
+        cluster_elapse_ms(c, 100);
+    }
+}
+
 /* It counts once, and hands one of the two to the member that has none: n1, or, if that has left
  * too, one that joins later. */
 void scenario_two_places_for_one_member(struct cluster *c) {
     assert(c == NULL);
     for (size_t staying = 3; staying >= 2; staying--) {
         c = give_twice(staying == 2);
-        places_await(c, 2, MEMBER_REMOVED);
+        await_left(c, 2);
         cluster_crash(c, 2);
         await_homes(c, staying);
         if (staying == 2) {
-            places_await(c, 1, MEMBER_REMOVED);
+            await_left(c, 1);
             cluster_crash(c, 1);
             cluster_elapse_ms(c, 30000);
             cluster_wipe(c, 2);

@@ -8,6 +8,7 @@
 #include "sim/scenarios/scenario_shown.h"
 #include "sim/scenarios/scenario_trees.h"
 #include "sim/scenarios/stage.h"
+#include "store/store_mem.h"
 
 #define APPEND_BOTH "APPEND {k}x a\nAPPEND {k}y a"
 #define GET_BOTH "GET {k}x\nGET {k}y"
@@ -283,8 +284,8 @@ static void tell_read_without_a_barrier(struct cluster *model) {
 
 /* ---- damage ---------------------------------------------------------------------------------- */
 
-/* Only A and B have a transaction, and B's row of {k}x is damaged. */
-static struct stage begin_damaged(struct cluster *model) {
+/* Only A and B have a transaction. */
+static struct stage begin_with_c_behind(struct cluster *model) {
     struct world_conf conf = stage_conf_strict(model);
     conf.memory = conf.resident = false;
     struct stage s = stage_begin(&conf);
@@ -292,6 +293,12 @@ static struct stage begin_damaged(struct cluster *model) {
     stage_ask(&s, s.d, APPEND_BOTH, "2 2");
     cluster_elapse_ms(s.cluster, TRIMMED_MS);
     (void)cluster_release(s.cluster);
+    return s;
+}
+
+/* And B's row of {k}x is damaged. */
+static struct stage begin_damaged(struct cluster *model) {
+    struct stage s = begin_with_c_behind(model);
     cluster_damage(s.cluster, s.b, "{k}x");
     return s;
 }
@@ -326,6 +333,28 @@ static void end_without_a_vote(struct stage *s) {
 static void tell_damage_keeps_the_vote(struct cluster *model) {
     struct stage s = begin_damaged(model);
     cluster_crash(s.cluster, s.a);
+    await_old_row(&s, false);
+    end_without_a_vote(&s);
+}
+
+/* B's store does not see the damage, so its hash still equals that of A. A dies when it has
+ * answered B's question for a vote. */
+static void tell_damage_behind_an_equal_hash(struct cluster *model) {
+    struct stage s = begin_with_c_behind(model);
+    const uint16_t slot = node_slot(world_node(cluster_world(s.cluster), s.b - 1), "{k}x", 4);
+    const struct store_key row = {
+        .space = STORE_OBJECTS, .slot = slot, .key = "{k}x", .key_len = 4};
+    struct store *store = world_disk(cluster_world(s.cluster), s.b - 1)->store;
+    cluster_expect_true(s.cluster, store_mem_flip_row(store, &row), "there is a row to damage");
+    cluster_lose_writes(s.cluster, s.a, s.c);
+    cluster_keep(s.cluster, s.c, s.b, WIRE_READ_ANSWER, UINT32_MAX);
+    node_repair(world_node(cluster_world(s.cluster), s.b - 1), UINT32_MAX);
+    cluster_await_message(s.cluster, s.b, MESSAGE_RECOVER);
+    cluster_elapse_ms(s.cluster, 20);
+    cluster_crash(s.cluster, s.a);
+    (void)cluster_release(s.cluster);
+    cluster_expect_true(s.cluster, cluster_run_to_message(s.cluster, s.b, MESSAGE_RECOVER, 5),
+                        "B asks again when it takes C's row, and not only after a scrub");
     await_old_row(&s, false);
     end_without_a_vote(&s);
 }
@@ -385,6 +414,8 @@ static const struct scenario scenarios[] = {
      0, tell_read_without_a_barrier},
     {"damage_keeps_the_vote", "a replica that is repaired from one that lags has no vote", 0,
      tell_damage_keeps_the_vote},
+    {"damage_behind_an_equal_hash", "nor does it get its vote back with that row", 0,
+     tell_damage_behind_an_equal_hash},
     {"damage_during_a_commit", "its disk has that before it has the older row", 0,
      tell_damage_during_a_commit},
 };

@@ -222,41 +222,22 @@ static void tell_grows_and_shrinks(struct cluster *model) {
     cluster_stop(&c);
 }
 
-/* n3 joins behind the first home replica, `*first`, and loses its new place to n4 before it has a
- * vote. NULL: with this seed the places are others. */
-static struct cluster *lose_place_without_a_vote(const struct world_conf *conf, unsigned *first) {
-    struct cluster *c = begin_with_members(conf, 2);
-    cluster_lose_messages(c, CLUSTER_ANY, 3, MESSAGE_VOTE);
-    cluster_restart(c, 3);
-    places_await(c, 3, MEMBER_MEMBER);
-    (void)cluster_homes(c, "{k}x", first, 1);
-    cluster_restart(c, 4);
-    places_await(c, 4, MEMBER_MEMBER);
-    if (*first == 3 || is_home(c, 3))
-        cluster_stop(&c);
-    return c;
-}
-
-/* It gets the place back with n4's vote, and must then answer candidates. */
-static void tell_vote_overtakes_a_recovery(struct cluster *model) {
+/* n2 is the second of two voters, has no vote yet, and is told to leave. If it did, n1 would be no
+ * majority for a roster without it. */
+static void tell_place_waits_for_its_vote(struct cluster *model) {
     struct world_conf conf = conf_for(model, 3);
-    struct cluster *c;
-    unsigned first;
-    conf.nodes = 4;
-    while ((c = lose_place_without_a_vote(&conf, &first)) == NULL)
-        conf.seed++;
+    conf.nodes = 2;
+    struct cluster *c = begin_with_members(&conf, 1);
+    cluster_lose_messages(c, CLUSTER_ANY, 2, MESSAGE_VOTE);
+    cluster_restart(c, 2);
+    places_await(c, 2, MEMBER_MEMBER);
+    places_leave(c, 2);
+    cluster_elapse_ms(c, 5000);
+    cluster_expect_true(c, is_home(c, 2), "the place stays");
     (void)cluster_release(c);
-    cluster_await_votes(c, 0);
-    places_leave(c, 4);
-    await_home(c, 3, true);
-    cluster_elapse_ms(c, 3000);
-    cluster_crash(c, 1);
+    places_await(c, 2, MEMBER_REMOVED);
     cluster_crash(c, 2);
-    cluster_restart(c, first);
-    cluster_await_up(c, first);
-    struct op *op = cluster_command_later(c, first, "INCR {k}id");
-    cluster_await_message(c, 3, MESSAGE_PROMISE);
-    cluster_expect_reply(c, op, "2");
+    cluster_expect_reply(c, cluster_command_later(c, 1, "INCR {k}id"), "2");
     cluster_stop(&c);
 }
 
@@ -338,8 +319,8 @@ static const struct scenario scenarios[] = {
      tell_promise_of_a_lost_disk},
     {"strict_cluster_grows_and_shrinks", "from one node to three and back, no command fails", 0,
      tell_grows_and_shrinks},
-    {"vote_overtakes_a_recovery", "a node that is given a vote stops asking for one", 0,
-     tell_vote_overtakes_a_recovery},
+    {"place_waits_for_its_vote", "a replica without a vote gives its place to nobody", 0,
+     tell_place_waits_for_its_vote},
     {"strict_join_is_interrupted", "no write is lost at any step of passing a vote to a new node",
      0, tell_join_is_interrupted},
     {"strict_leave_is_interrupted", "nor of passing it on from a node that leaves", 0,

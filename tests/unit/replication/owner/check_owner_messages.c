@@ -163,8 +163,9 @@ START_TEST(sessions_and_their_replies_are_bounded) {
     struct result result;
     struct resp_slice bytes;
     for (uint64_t sender = 1; sender <= SESSIONS_MOST + 1; sender++)
-        (void)sessions_open(&sessions, sender, sender);
-    ck_assert(sessions.count == SESSIONS_MOST && sessions_find(&sessions, 1) == NULL);
+        (void)sessions_open(&sessions, sender, SESSIONS_MOST, sender);
+    ck_assert(sessions.count == SESSIONS_MOST && sessions_find(&sessions, 1) != NULL &&
+              sessions_find(&sessions, SESSIONS_MOST + 1) == NULL);
     struct session *session = sessions_find(&sessions, 2);
     ck_assert_int_eq(buf_append(&command.result.bytes, reply, sizeof(reply)), RD_OK);
     command.id = 1;

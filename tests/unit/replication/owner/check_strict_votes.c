@@ -69,6 +69,57 @@ START_TEST(a_vote_comes_back_and_no_part_of_it_does) {
 }
 END_TEST
 
+/* These are the bytes of release 0.4.0, which a node must be able to go back to. */
+START_TEST(a_vote_without_a_roster_has_the_old_form) {
+    const struct resp_slice old = SLICE("\11\1\7\10\3\24\23\0\1\2\1k\5");
+    struct vote_record vote;
+    struct buf bytes = {0};
+    ck_assert(vote_record_unpack(old, &vote));
+    ck_assert(vote.may_vote && vote.may_elect && roster_state_is_empty(&vote.roster));
+    vote_record_pack(&(struct packer){.out = &bytes}, &vote);
+    ck_assert(resp_slice_equal(resp_slice_of(&bytes), old));
+    buf_free(&bytes);
+}
+END_TEST
+
+static bool comes_back(const struct roster_state *state) {
+    struct buf bytes = {0};
+    struct vote_record read;
+    vote_record_pack(&(struct packer){.out = &bytes},
+                     &(struct vote_record){.may_elect = true, .roster = *state});
+    const bool is_read = vote_record_unpack(resp_slice_of(&bytes), &read);
+    ck_assert(!is_read ||
+              (read.may_elect && !read.may_vote && read.roster.ballot == state->ballot &&
+               roster_compare(&read.roster.decided, &state->decided) == 0 &&
+               roster_compare(&read.roster.proposed, &state->proposed) == 0));
+    for (size_t len = 0; len < buf_len(&bytes); len++)
+        ck_assert(!vote_record_unpack((struct resp_slice){buf_data(&bytes), len}, &read));
+    buf_free(&bytes);
+    return is_read;
+}
+
+START_TEST(only_sound_rosters_come_back) {
+    const struct node_id ids[] = {{{1}}, {{2}}, {{3}}, {{4}}};
+    struct roster_state good = {
+        .decided = {.version = 2, .has_move = true, .giver = ids[0], .taker = ids[3]},
+        .ballot = 9,
+        .proposed_ballot = 8};
+    for (size_t i = 3; i > 0; i--)
+        voter_set_add(&good.decided.voters, &ids[i - 1]);
+    good.proposed = (struct roster){.version = 3, .voters = roster_after_move(&good.decided)};
+    ck_assert(voter_set_has(&good.proposed.voters, &ids[3]) && good.proposed.voters.count == 3);
+    ck_assert(comes_back(&good));
+    struct roster_state bad[] = {good, good, good, good, good};
+    bad[0].decided.giver = ids[3];
+    bad[1].decided.voters.ids[1] = ids[0];
+    bad[2].proposed.version = 4;
+    bad[3].proposed.voters.count = 0;
+    bad[4].proposed_ballot = 10;
+    for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++)
+        ck_assert(!comes_back(&bad[i]));
+}
+END_TEST
+
 /* ---- whole nodes ----------------------------------------------------------------------------- */
 
 static struct rig_cluster cluster;
@@ -157,6 +208,9 @@ START_TEST(a_minority_refuses_reads_and_writes_whatever_the_quorum) {
     expect_error(rig, rig_command(rig, (struct client_request){.r = 1, .w = 1}, KEY, NULL, "b"),
                  RD_ENOQUORUM);
     expect_error(rig, rig_set(rig, KEY, "v"), RD_ENOQUORUM);
+    struct node_health health;
+    node_health(rig->node, rig->node->core.now, &health);
+    ck_assert(health.readiness.err == RD_ENOQUORUM && health.readiness.strict_failing == 1);
     expect_error(rig, rig_get(rig, KEY, 1), RD_ENOQUORUM);
     expect_error(rig, rig_ask(rig, (struct client_request){.op = CLIENT_COUNT}), RD_ENOQUORUM);
     cluster.is_cut_off[home(2)] = false;
@@ -239,6 +293,8 @@ int main(void) {
     tcase_add_test(tcase, a_set_of_databases_comes_back);
     tcase_add_test(tcase, what_is_no_strictness_is_refused);
     tcase_add_test(tcase, a_vote_comes_back_and_no_part_of_it_does);
+    tcase_add_test(tcase, a_vote_without_a_roster_has_the_old_form);
+    tcase_add_test(tcase, only_sound_rosters_come_back);
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("live nodes");
     tcase_add_checked_fixture(tcase, NULL, teardown);

@@ -679,7 +679,15 @@ START_TEST(a_page_that_fails_is_tried_again) {
     fake->hold = false;
     fake_settle(fake);
     ck_assert_str_eq(fake_received(fd, NULL), "+OK\r\n");
+    set_many(fake, fd, 10);
+    fake->hold = true;
+    fake_send_words(fd, "FLUSHALL");
+    fake_settle(fake);
+    fake_answer(fake, 0);
     fake->fail_with = RD_ENOQUORUM;
+    fake->hold = false;
+    fake_settle(fake);
+    ck_assert_ptr_nonnull(strstr(fake_received(fd, NULL), "-UNKNOWN the fake says RD_ENOQUORUM; "));
     ck_assert_str_eq(fake_ask(fake, fd, "FLUSHALL"),
                      "-NOQUORUM the fake says RD_ENOQUORUM; 0 keys were deleted so far (0 of 4 "
                      "parts of the cluster done): send it again\r\n");

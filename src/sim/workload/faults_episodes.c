@@ -1,0 +1,212 @@
+/* sim/faults: episodes, in which several faults meet at a strict database. Single faults that are
+ * drawn at random hardly ever line up so. Who takes part, and when each step comes, is drawn.
+ *
+ * One episode follows the other. Between and beside them only processes fail, so that the cuts and
+ * the lost disks of an episode stay within the promise. */
+#include "sim/workload/faults_internal.h"
+#include "sim/world/mem.h"
+#include "sim/world/votes.h"
+
+#define MS UINT64_C(1000)
+#define SEEDS_WAIT_US (10000 * MS) /* a fresh node waits so long for all its seeds */
+#define NEXT_US (200 * MS)
+
+/* Each returns the time until the next step. */
+typedef uint64_t step_fn(struct faults *faults, struct episode *episode);
+
+static uint64_t between(struct faults *faults, uint64_t least_us, uint64_t most_us) {
+    return least_us + prng_below(&faults->prng, most_us - least_us + 1);
+}
+
+static uint32_t bit(uint32_t node) {
+    return UINT32_C(1) << node;
+}
+
+/* One of the machines in `set`, which is not empty. */
+static uint32_t draw_from(struct faults *faults, uint32_t set) {
+    uint32_t node = faults_draw_node(faults);
+    while ((set & bit(node)) == 0)
+        node = faults_draw_node(faults);
+    return node;
+}
+
+/* The only partition from now on is that between `side` and the others. */
+static void part(struct faults *faults, uint32_t side) {
+    for (uint32_t node = 0; node < world_nodes(faults->world); node++)
+        faults_isolate(faults, node, true);
+    faults_split(faults, side, UINT32_MAX, false);
+}
+
+static uint64_t heal(struct faults *faults, struct episode *episode) {
+    (void)episode;
+    part(faults, 0);
+    return between(faults, 500 * MS, 2000 * MS);
+}
+
+/* ---- members change during a partition, and a disk is lost ----------------------------------- */
+
+/* A machine joins, or a home replica leaves. `node` may give its place to `other`. */
+static uint64_t change_members(struct faults *faults, struct episode *episode) {
+    episode->node = draw_from(faults, episode->homes);
+    episode->other = faults_join_next(faults);
+    if (episode->other == UINT32_MAX) {
+        episode->other = draw_from(faults, episode->members & ~episode->homes);
+        faults_tell_to_leave(faults, episode->node);
+    }
+    episode->waits = 0;
+    return MS;
+}
+
+/* The two are cut off from the others while the place is on its way, mostly as it closes. */
+static uint64_t cut_movers_off(struct faults *faults, struct episode *episode) {
+    struct place_move move = {episode->node, episode->other, false};
+    const bool moves = votes_find_move(faults->world, PLAN_STRICT_DATABASE, &move);
+    episode->repeats = ++episode->waits < 200 && !move.is_closing &&
+                       (!moves || prng_chance(&faults->prng, 99, 100));
+    if (episode->repeats)
+        return 10 * MS;
+    episode->node = move.giver;
+    episode->other = move.taker;
+    part(faults, bit(episode->node) | bit(episode->other));
+    return between(faults, 500 * MS, 3000 * MS);
+}
+
+static uint64_t lose_giver(struct faults *faults, struct episode *episode) {
+    if (prng_chance(&faults->prng, 1, 4))
+        return MS;
+    faults_lose_disk(faults, episode->node);
+    part(faults, bit(episode->other));
+    return between(faults, 1000 * MS, 5000 * MS);
+}
+
+static uint64_t change_sides(struct faults *faults, struct episode *episode) {
+    part(faults,
+         bit(episode->other) | bit(draw_from(faults, episode->homes & ~bit(episode->node))));
+    return between(faults, 3000 * MS, 8000 * MS);
+}
+
+/* ---- empty nodes behind a partition ---------------------------------------------------------- */
+
+/* Two of the first five machines, which are seeds of all, run without their disks. */
+static uint64_t start_empty_nodes(struct faults *faults, struct episode *episode) {
+    const uint32_t seeds = episode->members & (bit(5) - 1);
+    episode->node = draw_from(faults, seeds);
+    episode->other = draw_from(faults, seeds & ~bit(episode->node));
+    part(faults, bit(episode->node) | bit(episode->other));
+    faults_unmount(faults, episode->node, false);
+    faults_unmount(faults, episode->other, false);
+    return between(faults, SEEDS_WAIT_US + 500 * MS, SEEDS_WAIT_US + 3000 * MS);
+}
+
+static uint64_t mount_disks(struct faults *faults, struct episode *episode) {
+    faults_mend(faults, episode->node);
+    faults_mend(faults, episode->other);
+    faults_start_if_off(faults, episode->node);
+    faults_start_if_off(faults, episode->other);
+    return between(faults, MS, 500 * MS);
+}
+
+/* ---- a TTL ends while there is no majority --------------------------------------------------- */
+
+static void ask(struct faults *faults, struct episode *episode, const char *command,
+                const char *arguments) {
+    struct buf words = {0};
+    mem_printf(&words, "%s {outage}%u %s", command, episode->number, arguments);
+    const struct op request = {.node = draw_from(faults, episode->members),
+                               .client = UINT32_MAX,
+                               .command = mem_blob(buf_data(&words), buf_len(&words)),
+                               .database = PLAN_STRICT_DATABASE};
+    episode->op = world_ask(faults->world, &request);
+    blob_unref(request.command);
+    buf_free(&words);
+}
+
+static uint64_t fill_list(struct faults *faults, struct episode *episode) {
+    ask(faults, episode, "RPUSH", "a b c d e f g h i");
+    return 100 * MS;
+}
+
+static uint64_t set_ttl(struct faults *faults, struct episode *episode) {
+    ask(faults, episode, "PEXPIRE", "1500");
+    return between(faults, 100 * MS, 1000 * MS);
+}
+
+static uint64_t take_ttl_away(struct faults *faults, struct episode *episode) {
+    ask(faults, episode, "PERSIST", "");
+    return 1;
+}
+
+/* As the reply arrives the home replicas lose power. They come back, each without the others. */
+static uint64_t lose_majority(struct faults *faults, struct episode *episode) {
+    episode->repeats = !episode->op->answered;
+    if (episode->repeats)
+        return 100;
+    for (uint32_t node = 0; node < world_nodes(faults->world); node++) {
+        if ((episode->homes & bit(node)) == 0)
+            continue;
+        world_crash(faults->world, node, CRASH_POWER_WORST);
+        for (uint32_t other = 0; other < node; other++)
+            if ((episode->homes & bit(other)) != 0)
+                faults_cut(faults, node, other);
+        faults_start_if_off(faults, node);
+    }
+    return between(faults, 4000 * MS, 7000 * MS);
+}
+
+static uint64_t regain_majority(struct faults *faults, struct episode *episode) {
+    episode->node = draw_from(faults, episode->homes);
+    episode->members &= ~bit(episode->node);
+    part(faults, bit(episode->node));
+    return between(faults, 1000 * MS, 2000 * MS);
+}
+
+static uint64_t read_list(struct faults *faults, struct episode *episode) {
+    ask(faults, episode, "LRANGE", "0 -1");
+    return 200 * MS;
+}
+
+/* ---- one after the other --------------------------------------------------------------------- */
+
+static step_fn *const *steps_of(enum episode_kind kind) {
+    static step_fn *const move[] = {change_members, cut_movers_off, lose_giver,
+                                    change_sides,   heal,           NULL};
+    static step_fn *const empty_nodes[] = {start_empty_nodes, mount_disks, heal, NULL};
+    static step_fn *const outage[] = {fill_list,       set_ttl,   take_ttl_away, lose_majority,
+                                      regain_majority, read_list, heal,          NULL};
+    return kind == EPISODE_MOVE ? move : kind == EPISODE_EMPTY_NODES ? empty_nodes : outage;
+}
+
+/* False while the cluster has not got over the last one. */
+static bool begin(struct faults *faults, struct episode *episode) {
+    static const enum episode_kind kinds[] = {EPISODE_OUTAGE, EPISODE_MOVE, EPISODE_OUTAGE,
+                                              EPISODE_MOVE, EPISODE_EMPTY_NODES};
+    if (!faults_rejoin(faults) || !faults_is_whole(faults))
+        return false;
+    *episode = (struct episode){
+        .number = episode->number + 1,
+        .kind = kinds[(faults->plan->seed + episode->number) % (sizeof kinds / sizeof *kinds)],
+        .is_on = true,
+        .homes = votes_homes(faults->world, PLAN_STRICT_DATABASE)};
+    for (uint32_t node = 0; node < world_nodes(faults->world); node++)
+        episode->members |= world_state(faults->world, node) != NODE_OFF ? bit(node) : 0;
+    faults->episode_counts[episode->kind]++;
+    return true;
+}
+
+void faults_step_episode(struct faults *faults) {
+    struct episode *episode = &faults->episode;
+    uint64_t next_us = NEXT_US;
+    if (episode->is_on || begin(faults, episode)) {
+        step_fn *const *steps = steps_of(episode->kind);
+        next_us = steps[episode->step](faults, episode);
+        episode->step += !episode->repeats;
+        episode->is_on = steps[episode->step] != NULL;
+        faults_note_time(faults, FAULT_HALVES, next_us);
+    }
+    world_at(faults->world, world_now_us(faults->world) + next_us, FAULTS_EPISODE, 0,
+             faults->phase);
+}
+
+uint64_t faults_episodes(const struct faults *faults, enum episode_kind kind) {
+    return faults->episode_counts[kind];
+}
