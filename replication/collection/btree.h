@@ -117,11 +117,22 @@ struct btree_edit {
     struct resp_slice mark;
 };
 
+/* The node that a new one replaces, and how many entries both begin and end with. */
+struct btree_change {
+    struct btree_child child;
+    struct btree_node node;
+    uint32_t head, tail;
+};
+
 /* Computes summaries. */
 struct btree_summarizer {
     /* Writes that of a node with at least one entry below it, and returns its length. */
     size_t (*summarize)(const void *arg, const struct btree_node *node,
                         uint8_t out[BTREE_SUMMARY_MAX_BYTES]);
+    /* The same from the summary of the node before, and the entries that differ. Returns 0 if that
+     * does not tell. May be NULL. */
+    size_t (*revise)(const void *arg, const struct btree_node *node,
+                     const struct btree_change *change, uint8_t out[BTREE_SUMMARY_MAX_BYTES]);
     const void *arg;
     /* The marks of nodes that are written are cut down to this, so that they lose the actors that
      * were forgotten. Empty: they stay as they are. */

@@ -32,6 +32,7 @@ struct run {
     bool is_open; /* it has taken a subtree */
     struct resp_slice low, mark;
     uint64_t number; /* of a row that it has taken, for the first one that it writes; or 0 */
+    struct btree_change change; /* its child has no entries unless the run was made of it alone */
 };
 
 void btree_update_free(struct btree_update *update) {
@@ -103,6 +104,15 @@ struct made {
     uint8_t summary[BTREE_SUMMARY_MAX_BYTES];
 };
 
+static size_t summarize(const struct btree_summarizer *summarizer, const struct run *run,
+                        const struct btree_node *node, uint8_t out[BTREE_SUMMARY_MAX_BYTES]) {
+    const bool is_revised = summarizer->revise != NULL && run->change.child.count > 0 &&
+                            node->count == run->draft.count;
+    const size_t len =
+        is_revised ? summarizer->revise(summarizer->arg, node, &run->change, out) : 0;
+    return len > 0 ? len : summarizer->summarize(summarizer->arg, node, out);
+}
+
 static enum rd_err make_node(const struct writer *writer, const struct run *run, uint32_t first,
                              uint32_t end, struct made *out) {
     const struct btree_node all = btree_draft_node(&run->draft);
@@ -119,8 +129,7 @@ static enum rd_err make_node(const struct writer *writer, const struct run *run,
     out->child.bytes = (uint32_t)btree_node_bytes(&all, first, end);
     if (writer->summarizer != NULL) {
         const struct btree_node node = btree_node_of(row);
-        const size_t len =
-            writer->summarizer->summarize(writer->summarizer->arg, &node, out->summary);
+        const size_t len = summarize(writer->summarizer, run, &node, out->summary);
         out->child.summary = (struct resp_slice){out->summary, len};
     }
     return RD_OK;
@@ -202,19 +211,32 @@ static enum rd_err take_left(struct writer *writer, struct run *run,
     return err;
 }
 
-static enum rd_err edit_leaf(const struct btree_node *leaf, struct btree_range range,
-                             struct edits edits, struct btree_draft *out) {
+/* As btree_node_before_end, of a range that begins at entry `first`. Most have one entry or none. */
+static uint32_t end_of_range(const struct btree_node *leaf, uint32_t first,
+                             struct resp_slice high) {
+    for (uint32_t end = first; end <= first + 1; end++)
+        if (end == leaf->count || !btree_is_below(btree_node_entry(leaf, end).key, high))
+            return end;
+    return btree_node_before_end(leaf, high);
+}
+
+static enum rd_err edit_leaf(struct run *run, struct btree_range range, struct edits edits) {
+    const struct btree_node *leaf = &run->change.node;
+    struct btree_draft *out = &run->draft;
     enum rd_err err = btree_draft_expect(out, leaf);
     uint32_t at = 0;
     for (size_t i = 0; i < edits.count && err == RD_OK; i++) {
         const struct btree_edit *edit = &edits.first[i];
         size_t count = edit->count;
         const struct btree_entry *entries = btree_entries_within(edit->entries, &count, range);
-        err = btree_draft_copy(out, leaf, at, btree_node_before(leaf, edit->range.low));
+        const uint32_t first = btree_node_before(leaf, edit->range.low);
+        run->change.head = i == 0 ? first : run->change.head;
+        err = btree_draft_copy(out, leaf, at, first);
         for (size_t k = 0; k < count && err == RD_OK; k++)
             err = btree_draft_add(out, &entries[k]);
-        at = btree_node_before_end(leaf, edit->range.high);
+        at = end_of_range(leaf, first, edit->range.high);
     }
+    run->change.tail = leaf->count - at;
     return err == RD_OK ? btree_draft_copy(out, leaf, at, leaf->count) : err;
 }
 
@@ -232,9 +254,10 @@ static struct edits edits_before(struct edits *rest, struct resp_slice high) {
 }
 
 /* Makes one run of the child at `*at`, which has edits, and of as many neighbours as it needs, and
- * writes it to `out`. The last `unchanged` children in `out` are those before `*at`. */
+ * writes it to `out`. The last `*unchanged` children in `out` are those before `*at`; afterwards
+ * that is how many of them the run has left alone. */
 static enum rd_err edit_run(struct writer *writer, const struct btree_node *node, uint32_t *at,
-                            uint32_t unchanged, struct edits *edits, struct btree_draft *out) {
+                            uint32_t *unchanged, struct edits *edits, struct btree_draft *out) {
     const struct btree_shape *shape = &writer->tree->shape;
     struct run run = {.draft.height = node->height - 1};
     const uint32_t first = *at;
@@ -246,7 +269,7 @@ static enum rd_err edit_run(struct writer *writer, const struct btree_node *node
             break;
         err = take(writer, &run, &child, own);
     } while (++*at < node->count && err == RD_OK && is_small(shape, &run));
-    for (uint32_t i = 1; i <= unchanged && err == RD_OK; i++) {
+    for (uint32_t i = 1; *unchanged > 0 && err == RD_OK; i++, --*unchanged) {
         const struct btree_child left = btree_node_child(node, first - i);
         if (!attracts(shape, &run, &left))
             break;
@@ -259,17 +282,21 @@ static enum rd_err edit_run(struct writer *writer, const struct btree_node *node
     return err;
 }
 
-static enum rd_err edit_children(struct writer *writer, const struct btree_node *node,
-                                 struct edits edits, struct btree_draft *out) {
+static enum rd_err edit_children(struct writer *writer, struct run *run, struct edits edits) {
+    const struct btree_node *node = &run->change.node;
+    struct btree_draft *out = &run->draft;
     enum rd_err err = btree_draft_expect(out, node);
     uint32_t at = 0;
     while (err == RD_OK && edits.count > 0 && at < node->count) {
         const uint32_t from = at;
         at = (uint32_t)most(at, btree_node_child_for(node, edits.first->range.low));
+        uint32_t unchanged = at - from;
         err = btree_draft_copy(out, node, from, at);
         if (err == RD_OK)
-            err = edit_run(writer, node, &at, at - from, &edits, out);
+            err = edit_run(writer, node, &at, &unchanged, &edits, out);
+        run->change.head = from == 0 ? unchanged : run->change.head;
     }
+    run->change.tail = node->count - at;
     return err == RD_OK ? btree_draft_copy(out, node, at, node->count) : err;
 }
 
@@ -288,7 +315,7 @@ static enum rd_err raise_mark(struct writer *writer, struct run *run, struct res
                               struct edits edits) {
     enum rd_err err = vector_join(&writer->marks, mark, run->mark, &run->mark);
     for (size_t i = 0; i < edits.count && err == RD_OK; i++)
-        err = vector_join(&writer->marks, run->mark, edits.first[i].mark, &run->mark);
+        err = vector_join(&writer->marks, edits.first[i].mark, run->mark, &run->mark);
     if (err == RD_OK && writer->summarizer != NULL && writer->summarizer->highest_mark.len > 0)
         err = vector_meet(&writer->marks, run->mark, writer->summarizer->highest_mark, &run->mark);
     return err;
@@ -298,8 +325,8 @@ static enum rd_err raise_mark(struct writer *writer, struct run *run, struct res
 static enum rd_err take(struct writer *writer, struct run *run, const struct btree_child *child,
                         struct edits edits) {
     struct btree_child old = *child;
-    struct btree_node node;
-    run->low = run->is_open ? run->low : old.range.low;
+    const bool is_first = !run->is_open;
+    run->low = is_first ? old.range.low : run->low;
     run->is_open = true;
     enum rd_err err = raise_mark(writer, run, old.mark, edits);
     if (err == RD_OK && old.number != 0 && edits.count == 1 &&
@@ -308,16 +335,18 @@ static enum rd_err take(struct writer *writer, struct run *run, const struct btr
         old.number = old.count = 0;
     }
     if (err == RD_OK)
-        err = btree_open(writer->tree, &old, &node);
+        err = btree_open(writer->tree, &old, &run->change.node);
     if (err == RD_OK && run->number != 0)
         err = note(writer, BTREE_ERASE, old.number, NULL);
     if (err != RD_OK)
         return err;
     run->number = run->number != 0 ? run->number : old.number;
+    run->change.child = old;
+    run->change.child.count = is_first ? old.count : 0;
     if (run->draft.height == 0)
-        return edit_leaf(&node, old.range, edits, &run->draft);
+        return edit_leaf(run, old.range, edits);
     return old.count == 0 ? edit_empty(writer, &old, edits, &run->draft)
-                          : edit_children(writer, &node, edits, &run->draft);
+                          : edit_children(writer, run, edits);
 }
 
 /* ---- the root -------------------------------------------------------------------------------- */
@@ -352,6 +381,7 @@ static enum rd_err lower_root(struct writer *writer, struct run *root) {
     blob_unref(written);
     btree_draft_free(&root->draft);
     root->draft = lower;
+    root->change.child.count = 0;
     return err;
 }
 

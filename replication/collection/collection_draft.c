@@ -50,8 +50,11 @@ static enum rd_err highest_vector(struct arena *arena, const struct ormap_slices
 /* btree_apply stops at the first node that it lacks, which would take one attempt for each. */
 static void ask_for_paths(const struct btree *tree, const struct btree_edit *edits, size_t count) {
     struct resp_slice unused;
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         (void)btree_find(tree, edits[i].range.low, &unused);
+        if (edits[i].range.high.len > 0)
+            (void)btree_find(tree, edits[i].range.high, &unused);
+    }
 }
 
 /* The summary of a backlog is how many bytes it has, as a word. */
@@ -71,7 +74,9 @@ enum rd_err version_draft_edit(struct version_draft *draft, enum collection_tree
                                const struct btree_edit *edits, size_t count) {
     struct collection *version = &draft->version;
     struct btree_summarizer summarizer = {
-        tree == TREE_BACKLOG ? summarize_backlog : ormap_summary_write, &version->clock, {0}};
+        .summarize = tree == TREE_BACKLOG ? summarize_backlog : ormap_summary_write,
+        .revise = tree == TREE_BACKLOG ? NULL : ormap_summary_revise,
+        .arg = &version->clock};
     struct collection_reader reader;
     struct btree_update update = {0};
     if (count == 0)
@@ -81,7 +86,7 @@ enum rd_err version_draft_edit(struct version_draft *draft, enum collection_tree
     if (err == RD_OK)
         err = btree_apply(&reader.trees[tree], edits, count,
                           tree != TREE_SCORES ? &summarizer : NULL, &update);
-    if (err == RD_EAGAIN && tree == TREE_SCORES)
+    if (err == RD_EAGAIN)
         ask_for_paths(&reader.trees[tree], edits, count);
     if (err == RD_OK)
         err = add_rows(version, update.rows, update.count);

@@ -159,14 +159,73 @@ static void add_child(struct ormap_summary *sum, const struct ormap_slices *cloc
     add(sum, &one);
 }
 
-size_t ormap_summary_write(const void *clock, const struct btree_node *node,
-                           uint8_t out[BTREE_SUMMARY_MAX_BYTES]) {
+/* Of the entries first..end-1. */
+static struct ormap_summary sum_of(const struct ormap_slices *clock, const struct btree_node *node,
+                                   uint32_t first, uint32_t end) {
     struct ormap_summary sum = nothing;
-    for (uint32_t i = 0; i < node->count; i++) {
+    for (uint32_t i = first; i < end; i++) {
         if (node->height == 0)
             add_element(&sum, clock, btree_node_entry(node, i));
         else
             add_child(&sum, clock, node, i);
     }
+    return sum;
+}
+
+size_t ormap_summary_write(const void *clock, const struct btree_node *node,
+                           uint8_t out[BTREE_SUMMARY_MAX_BYTES]) {
+    const struct ormap_summary sum = sum_of(clock, node, 0, node->count);
     return ormap_summary_encode(&sum, out);
+}
+
+/* ---- from one summary to the next ------------------------------------------------------------ */
+
+/* The summaries of a node, of what leaves it, and of what comes instead. Some element stays. */
+struct revision {
+    struct ormap_summary old, gone, come;
+};
+
+/* A single bit is that of the elements that stay, too. */
+static bool keeps_bits(uint64_t old, uint64_t gone, uint64_t come) {
+    return (gone & ~come) == 0 || (old & (old - 1)) == 0;
+}
+
+static bool keeps_times(struct ormap_times old, struct ormap_times gone, struct ormap_times come) {
+    return old.first_ms == old.last_ms ||
+           ((gone.first_ms > old.first_ms || come.first_ms <= old.first_ms) &&
+            (gone.last_ms < old.last_ms || come.last_ms >= old.last_ms));
+}
+
+/* An EXPIRE changes no node, so the old times may be of siblings that go by one now. */
+static bool keeps_inherited(const struct ormap_slices *clock, const struct revision *it) {
+    for (size_t i = 0; i < clock->count; i++)
+        if (clock->items[i].context.expiries.len > 0)
+            return !widens(&it->come.inherited, it->old.inherited);
+    return keeps_times(it->old.inherited, it->gone.inherited, it->come.inherited);
+}
+
+/* True if what goes takes no extreme and no bit along, except where what comes makes up for it. */
+static bool keeps_all(const struct ormap_slices *clock, const struct revision *it) {
+    return it->gone.bytes < it->old.bytes &&
+           (is_newer(&it->old, &it->gone) || !is_newer(&it->old, &it->come)) &&
+           keeps_bits(it->old.actors, it->gone.actors, it->come.actors) &&
+           keeps_bits(it->old.kinds, it->gone.kinds, it->come.kinds) &&
+           keeps_times(it->old.own, it->gone.own, it->come.own) && keeps_inherited(clock, it);
+}
+
+size_t ormap_summary_revise(const void *clock, const struct btree_node *node,
+                            const struct btree_change *change,
+                            uint8_t out[BTREE_SUMMARY_MAX_BYTES]) {
+    const uint32_t gone = change->node.count - change->head - change->tail;
+    if (gone >= change->head + change->tail) /* those that stay are fewer to read */
+        return 0;
+    struct revision it = {ormap_summary_read(change->child.summary),
+                          sum_of(clock, &change->node, change->head, change->head + gone),
+                          sum_of(clock, node, change->head, node->count - change->tail)};
+    if (!keeps_all(clock, &it))
+        return 0;
+    it.old.digest -= it.gone.digest;
+    it.old.bytes -= it.gone.bytes;
+    add(&it.old, &it.come);
+    return ormap_summary_encode(&it.old, out);
 }

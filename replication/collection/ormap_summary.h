@@ -2,6 +2,7 @@
 #ifndef RD_REPLICATION_COLLECTION_ORMAP_SUMMARY_H
 #define RD_REPLICATION_COLLECTION_ORMAP_SUMMARY_H
 
+#include "replication/collection/btree.h"
 #include "replication/collection/ormap_slice.h"
 
 /* The earliest and the latest of some times, in wall ms. Here UINT64_MAX is never. */
@@ -39,6 +40,11 @@ size_t ormap_summary_encode(const struct ormap_summary *summary,
 /* For btree_summarizer. `clock`: the ormap_slices that the node is stored with. */
 size_t ormap_summary_write(const void *clock, const struct btree_node *node,
                            uint8_t out[BTREE_SUMMARY_MAX_BYTES]);
+
+/* For btree_summarizer likewise. Where it tells, it gives the same bytes. */
+size_t ormap_summary_revise(const void *clock, const struct btree_node *node,
+                            const struct btree_change *change,
+                            uint8_t out[BTREE_SUMMARY_MAX_BYTES]);
 
 /* Between which times the siblings of a subtree expire, as far as their names have `context`. */
 struct ormap_times ormap_summary_expiry(const struct btree_child *child,

@@ -207,11 +207,32 @@ static void check_scores(struct rig *rig, const struct btree *elements,
     MUST(btree_top(scores).count == members);
 }
 
+/* Each summary is what counting its node gives. Only inherited times may be of before an EXPIRE. */
+static void check_summaries(const struct btree *tree, const struct ormap_slices *clock) {
+    struct btree_walk walk;
+    for (btree_walk_begin(&walk, tree, (struct btree_range){0}); btree_walk_next(&walk);) {
+        uint8_t bytes[BTREE_SUMMARY_MAX_BYTES];
+        struct btree_node node;
+        MUST(btree_open(tree, &walk.child, &node) == RD_OK && btree_walk_enter(&walk) == RD_OK);
+        if (walk.child.count == 0)
+            continue;
+        const struct ormap_summary stored = ormap_summary_read(walk.child.summary);
+        struct ormap_summary counted = ormap_summary_read(
+            (struct resp_slice){bytes, ormap_summary_write(clock, &node, bytes)});
+        if (ormap_slices_at(clock, walk.child.range.low).context.expiries.len > 0 ||
+            clock->count > 1)
+            counted.inherited = stored.inherited;
+        MUST(resp_slice_equal(walk.child.summary,
+                              (struct resp_slice){bytes, ormap_summary_encode(&counted, bytes)}));
+    }
+}
+
 void replica_check(struct replica *replica) {
     const struct btree *elements = replica_tree(replica, TREE_ELEMENTS);
     const struct btree *scores = replica_tree(replica, TREE_SCORES);
     MUST(replica->row_count == count_rows(elements) + count_rows(scores) +
                                    count_rows(replica_tree(replica, TREE_BACKLOG)));
+    check_summaries(elements, &replica_copy(replica)->clock);
     if (btree_top(elements).height > 0)
         check_scores(replica->rig, elements, scores);
     else
