@@ -167,8 +167,8 @@ static enum rd_err decode_head(struct collection *head, bool is_trusted) {
     struct resp_slice rest = collection_parts(head);
     if (!take_string(&rest, &head->encoded_clock))
         return RD_EPROTO;
-    enum rd_err err = ormap_slices_decode_near(&head->arena, head->encoded_clock, &head->only_range,
-                                               &head->clock);
+    enum rd_err err = ormap_slices_read(&head->arena, head->encoded_clock, is_trusted,
+                                        &head->only_range, &head->clock);
     if (err != RD_OK)
         return err;
     if (head->form != COLLECTION_COPY) {

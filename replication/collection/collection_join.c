@@ -159,9 +159,10 @@ static bool has_stopped(const struct joining *joining) {
     return joining->policy == GAP_STOPS && joining->lack != LACKS_NOTHING;
 }
 
+/* collection_decode has checked it. */
 static enum rd_err join_encoded(struct joining *joining, struct resp_slice encoded) {
     struct ormap_slices slices;
-    const enum rd_err err = ormap_slices_decode(&joining->arena, encoded, &slices);
+    const enum rd_err err = ormap_slices_read(&joining->arena, encoded, true, NULL, &slices);
     return err == RD_OK ? join_part(joining, &slices) : err;
 }
 

@@ -185,7 +185,7 @@ bool collection_covers(const struct collection *copy, const struct collection *o
     struct ormap_slices slices;
     bool covers = true;
     while (covers && rest.len > 0 && take_string(&rest, &part))
-        covers = ormap_slices_decode(&arena, part, &slices) == RD_OK &&
+        covers = ormap_slices_read(&arena, part, true, NULL, &slices) == RD_OK &&
                  ormap_slices_cover(&copy->clock, &slices);
     arena_free(&arena);
     return covers;

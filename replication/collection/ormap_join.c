@@ -11,6 +11,9 @@ struct join {
     struct arena *arena;
     struct ormap_update update; /* so far */
     bool lacks_nodes;           /* it goes on, so that one attempt asks for all of them */
+    /* Of the range before, since most ranges of a delta have the same contexts: */
+    struct ormap_context mine, theirs, joined;
+    bool is_outdated;
 };
 
 static enum rd_err add_edit(struct join *join, const struct ormap_slice *slice) {
@@ -80,10 +83,26 @@ static enum rd_err join_leaf(struct join *join, const struct btree_walk *walk,
     return err;
 }
 
+/* True if the join is the slice itself, whatever this copy has of its names: the slice has seen all
+ * of that, and has only siblings that are news. So it is of most writes. */
+static bool replaces_all(const struct ormap_slice *slice, struct resp_slice mine) {
+    struct ormap_sibling sibling;
+    if (!vector_covers(slice->context.vector, mine) || vector_covers(mine, slice->mark))
+        return false;
+    for (size_t i = 0; i < slice->count; i++)
+        for (struct resp_slice rest = slice->elements[i].value;
+             rest.len > 0 && ormap_sibling_next(&rest, &sibling);)
+            if (vector_has(mine, &sibling.dot))
+                return false;
+    return true;
+}
+
 static enum rd_err join_elements(struct join *join, const struct ormap_context *mine,
                                  const struct ormap_slice *slice) {
     struct btree_walk walk;
     enum rd_err err = RD_OK;
+    if (replaces_all(slice, mine->vector))
+        return add_edit(join, slice);
     btree_walk_begin(&walk, &join->map->tree, slice->range);
     while (err == RD_OK && btree_walk_next(&walk)) {
         const struct ormap_slice theirs = ormap_slice_cut(slice, walk.part);
@@ -145,21 +164,32 @@ static bool is_outdated(const struct join *join, const struct ormap_context *min
            btree_top(&join->map->tree).height > 0;
 }
 
+/* Makes `joined` and `is_outdated` those of the two. */
+static enum rd_err join_contexts(struct join *join, const struct ormap_context *mine,
+                                 const struct ormap_context *theirs) {
+    if (ormap_context_equal(mine, &join->mine) && ormap_context_equal(theirs, &join->theirs))
+        return RD_OK;
+    join->mine = join->joined = *mine;
+    join->theirs = *theirs;
+    join->is_outdated = is_outdated(join, mine, theirs);
+    return join->is_outdated ? RD_OK : ormap_context_join(join->arena, mine, theirs, &join->joined);
+}
+
 static enum rd_err join_range(struct join *join, const struct ormap_slice *mine,
                               const struct ormap_slice *theirs) {
-    struct ormap_context context = mine->context;
     struct resp_slice saw;
-    enum rd_err err = RD_OK;
-    if (!ormap_slice_fits(theirs, context.vector)) {
+    if (!ormap_slice_fits(theirs, mine->context.vector)) {
         join->update.has_gap = true;
-    } else if (!is_outdated(join, &mine->context, &theirs->context)) {
-        err = ormap_context_join(join->arena, &mine->context, &theirs->context, &context);
-        if (err == RD_OK && theirs->is_full)
+        return add_to_clock(join, mine, &mine->context);
+    }
+    enum rd_err err = join_contexts(join, &mine->context, &theirs->context);
+    if (err == RD_OK && !join->is_outdated) {
+        if (theirs->is_full)
             err = join_elements(join, &mine->context, theirs);
-        else if (err == RD_OK && brings_concurrent_expiry(&mine->context, &theirs->context, &saw))
+        else if (brings_concurrent_expiry(&mine->context, &theirs->context, &saw))
             err = refresh_summaries(join, mine, saw);
     }
-    return err == RD_OK ? add_to_clock(join, mine, &context) : err;
+    return err == RD_OK ? add_to_clock(join, mine, &join->joined) : err;
 }
 
 bool ormap_fits(const struct ormap_slices *clock, const struct ormap_slices *slices) {

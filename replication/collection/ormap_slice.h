@@ -90,8 +90,10 @@ enum rd_err ormap_slices_encode(const struct ormap_slices *list, struct buf *out
 enum rd_err ormap_slices_decode(struct arena *arena, struct resp_slice bytes,
                                 struct ormap_slices *out);
 
-/* The same; but a single slice is put into `*room`, and takes nothing of the arena. */
-enum rd_err ormap_slices_decode_near(struct arena *arena, struct resp_slice bytes,
-                                     struct ormap_slice *room, struct ormap_slices *out);
+/* The same; but if the bytes `are_trusted`, since they were encoded or decoded here before, their
+ * contents are not checked. A single slice is put into `*room`, unless that is NULL, and then takes
+ * nothing of the arena. */
+enum rd_err ormap_slices_read(struct arena *arena, struct resp_slice bytes, bool are_trusted,
+                              struct ormap_slice *room, struct ormap_slices *out);
 
 #endif

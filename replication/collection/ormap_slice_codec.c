@@ -134,15 +134,13 @@ static bool take_vectors(struct resp_slice *rest, uint64_t flags, struct earlier
                          struct ormap_slice *out) {
     struct ormap_context *context = &earlier->context;
     if (!(flags & SAME_CONTEXT) &&
-        !(take_string(rest, &context->vector) && take_string(rest, &context->expiries) &&
-          ormap_context_is_valid(context)))
+        !(take_string(rest, &context->vector) && take_string(rest, &context->expiries)))
         return false;
-    if (!(flags & (MARK_IS_VECTOR | SAME_MARK)) &&
-        !(take_string(rest, &earlier->mark) && vector_is_valid(earlier->mark)))
+    if (!(flags & (MARK_IS_VECTOR | SAME_MARK)) && !take_string(rest, &earlier->mark))
         return false;
     out->context = *context;
     out->mark = flags & MARK_IS_VECTOR ? context->vector : earlier->mark;
-    return vector_covers(context->vector, out->mark);
+    return true;
 }
 
 static enum rd_err take_elements(struct arena *arena, struct resp_slice *rest, uint64_t flags,
@@ -157,9 +155,7 @@ static enum rd_err take_elements(struct arena *arena, struct resp_slice *rest, u
         struct btree_entry *element = &elements[i];
         element->key = slice->range.low;
         if (!((flags & IS_ONE_NAME) || take_string(rest, &element->key)) ||
-            (i > 0 && resp_slice_compare(elements[i - 1].key, element->key) >= 0) ||
-            !is_canonical_key(element->key) || !take_string(rest, &element->value) ||
-            !ormap_siblings_are_valid(element->value, slice->mark))
+            !take_string(rest, &element->value))
             return RD_EPROTO;
     }
     slice->is_full = true;
@@ -168,11 +164,25 @@ static enum rd_err take_elements(struct arena *arena, struct resp_slice *rest, u
     return RD_OK;
 }
 
-/* The elements are sorted, so the first and the last one tell. */
+/* True if the elements are well-formed, in order, and within the range. */
 static bool has_its_elements(const struct ormap_slice *slice) {
+    for (size_t i = 0; i < slice->count; i++) {
+        const struct btree_entry *element = &slice->elements[i];
+        if ((i > 0 && resp_slice_compare(element[-1].key, element->key) >= 0) ||
+            !is_canonical_key(element->key) ||
+            !ormap_siblings_are_valid(element->value, slice->mark))
+            return false;
+    }
     return slice->count == 0 ||
            (resp_slice_compare(slice->range.low, slice->elements[0].key) <= 0 &&
             btree_is_below(slice->elements[slice->count - 1].key, slice->range.high));
+}
+
+/* Only what the slice has written is new: the rest was checked with the slices before. */
+static bool has_valid_vectors(const struct ormap_slice *slice, uint64_t flags) {
+    return ((flags & SAME_CONTEXT) || ormap_context_is_valid(&slice->context)) &&
+           ((flags & (MARK_IS_VECTOR | SAME_MARK)) || vector_is_valid(slice->mark)) &&
+           vector_covers(slice->context.vector, slice->mark);
 }
 
 /* True if each range has a name, has its elements, and lies behind the one before. */
@@ -188,11 +198,11 @@ static bool are_in_order(const struct ormap_slices *list) {
 
 enum rd_err ormap_slices_decode(struct arena *arena, struct resp_slice bytes,
                                 struct ormap_slices *out) {
-    return ormap_slices_decode_near(arena, bytes, NULL, out);
+    return ormap_slices_read(arena, bytes, false, NULL, out);
 }
 
-enum rd_err ormap_slices_decode_near(struct arena *arena, struct resp_slice bytes,
-                                     struct ormap_slice *room, struct ormap_slices *out) {
+enum rd_err ormap_slices_read(struct arena *arena, struct resp_slice bytes, bool are_trusted,
+                              struct ormap_slice *room, struct ormap_slices *out) {
     struct ormap_slices list = {0};
     struct earlier earlier = {0};
     uint64_t flags = 0;
@@ -202,7 +212,8 @@ enum rd_err ormap_slices_decode_near(struct arena *arena, struct resp_slice byte
         if (!take_number(&bytes, &flags) || flags > ALL_FLAGS ||
             (ends_last && !(flags & IS_ONE_NAME)) ||
             !take_range(&bytes, flags, &earlier, &slice.range) ||
-            !take_vectors(&bytes, flags, &earlier, &slice))
+            !take_vectors(&bytes, flags, &earlier, &slice) ||
+            !(are_trusted || has_valid_vectors(&slice, flags)))
             return RD_EPROTO;
         const enum rd_err err =
             flags & IS_FULL ? take_elements(arena, &bytes, flags, &slice) : RD_OK;
@@ -217,7 +228,7 @@ enum rd_err ormap_slices_decode_near(struct arena *arena, struct resp_slice byte
         list.items[list.count++] = slice;
         earlier.high = slice.range.high;
     }
-    if ((flags & MEETS_ONE_NAME) || !are_in_order(&list))
+    if ((flags & MEETS_ONE_NAME) || !(are_trusted || are_in_order(&list)))
         return RD_EPROTO;
     *out = list;
     return RD_OK;
