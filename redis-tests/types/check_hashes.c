@@ -27,9 +27,28 @@ START_TEST(a_large_hash) {
 }
 END_TEST
 
+static size_t scan_two_fields(struct client *client) {
+    redisReply *step = redisCommand(client->redis, "HSCAN few 0 COUNT 2 NOVALUES");
+    const size_t count = step->element[1]->elements;
+    freeReplyObject(step);
+    return count;
+}
+
+START_TEST(a_long_value_makes_hscan_heed_count) {
+    struct client client;
+    client_open(&client, cluster->nodes[0].port);
+    expect(&client, ":5", "HSET few a 1 b 2 c 3 d 4 e %064d", 5);
+    ck_assert_uint_eq(scan_two_fields(&client), 5);
+    expect(&client, ":0", "HSET few e %065d", 5);
+    ck_assert_uint_eq(scan_two_fields(&client), 2);
+    client_close(&client);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("hashes");
     TCase *tcase = run_group(suite, start, stop);
     tcase_add_test(tcase, a_large_hash);
+    tcase_add_test(tcase, a_long_value_makes_hscan_heed_count);
     return run_tests(suite);
 }

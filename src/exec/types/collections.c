@@ -302,7 +302,9 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
 
 /* A cursor is the hash from which on the walk goes on: so whatever comes and goes meanwhile,
  * what is there all the time is met. */
-#define AT_ONCE 128 /* elements, as in Redis */
+/* A small collection has so many elements at most, and no longer name or value; as in Redis. */
+#define AT_ONCE 128
+#define AT_ONCE_BYTES 64
 
 /* How long matching may hold up everybody else, as of SCAN. */
 #define MATCH_STEPS 2000000
@@ -411,13 +413,26 @@ static uint64_t finish_step(const struct elements *elements, uint32_t *end) {
     return 0;
 }
 
+static bool is_small(const struct elements *elements) {
+    const uint32_t total = elements_count(elements);
+    if (total > AT_ONCE || !elements_have_all(elements))
+        return false;
+    for (uint32_t i = 0; i < total; i++) {
+        const struct element *element = elements_at(elements, i);
+        if (most(element->name.len, element->value.len) > AT_ONCE_BYTES)
+            return false;
+    }
+    return true;
+}
+
 /* A small collection is replied whole, whatever the cursor is. */
 static void scan_step(struct value_op *op, const struct scan *scan, value_writer *write_value) {
     const struct elements *elements = op->elements;
     const uint32_t total = elements_count(elements);
-    const uint32_t first = total <= AT_ONCE ? 0 : elements_index_of_hash(elements, scan->cursor);
+    const bool is_at_once = is_small(elements);
+    const uint32_t first = is_at_once ? 0 : elements_index_of_hash(elements, scan->cursor);
     uint32_t end =
-        first + (uint32_t)least(total - first, total <= AT_ONCE ? total : (uint64_t)scan->count);
+        first + (uint32_t)least(total - first, is_at_once ? total : (uint64_t)scan->count);
     struct shown_order order;
     struct resp_deferred found;
     size_t steps = MATCH_STEPS;
