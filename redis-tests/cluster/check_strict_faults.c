@@ -181,12 +181,23 @@ static bool has_logged(const struct lab *lab, size_t node, const char *text) {
     return proc_run(NULL, "grep -q '%s' '%s'", text, lab->nodes[node].log) == 0;
 }
 
+/* The new cuts come first, so that no news pass in between. */
+static void change_sides(struct lab *lab, const int side[LAB_NODES]) {
+    lab_divide(lab, side);
+    for (size_t from = 0; from < LAB_NODES; from++) {
+        for (size_t to = 0; to < LAB_NODES; to++) {
+            if (from != to && side[from] == side[to]) {
+                lab_heal(lab, from, to);
+            }
+        }
+    }
+}
+
 /* Two nodes are cut off from the other three. With `waits`, until all have noticed. */
 static void cut_off(struct lab *lab, size_t one, size_t other, bool waits) {
     int side[LAB_NODES] = {1, 1, 1, 1, 1};
     side[one] = side[other] = 2;
-    lab_heal_all(lab);
-    lab_divide(lab, side);
+    change_sides(lab, side);
     for (size_t node = 0; node < LAB_NODES && waits; node++) {
         WAIT_FOR(lab_info(lab, node, "members_up") == (side[node] == 2 ? 2 : 3));
     }
@@ -215,11 +226,7 @@ START_TEST(a_place_has_one_voter) {
     lab_kill(lab, homes[0]);
     lab_empty(lab, homes[0]);
     side[homes[0]] = side[homes[1]] = side[homes[2]] = 1;
-    lab_divide(lab, side);
-    for (size_t i = 1; i < HOMES; i++) {
-        lab_heal(lab, homes[0], homes[i]);
-        lab_heal(lab, homes[i], homes[0]);
-    }
+    change_sides(lab, side);
     ck_assert_int_eq(truncate(lab->nodes[homes[0]].log, 0), 0);
     lab_start(lab, homes[0]);
     WAIT_FOR(has_logged(lab, homes[0], "counts for its majority"));
