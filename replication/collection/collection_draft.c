@@ -47,13 +47,16 @@ static enum rd_err highest_vector(struct arena *arena, const struct ormap_slices
     return err;
 }
 
-/* btree_apply stops at the first node that it lacks, which would take one attempt for each. */
+/* btree_apply stops at the first node that it lacks, which would take one attempt for each. The
+ * range of one key ends in the leaf in which it begins. */
 static void ask_for_paths(const struct btree *tree, const struct btree_edit *edits, size_t count) {
     struct resp_slice unused;
     for (size_t i = 0; i < count; i++) {
-        (void)btree_find(tree, edits[i].range.low, &unused);
-        if (edits[i].range.high.len > 0)
-            (void)btree_find(tree, edits[i].range.high, &unused);
+        const struct btree_range *range = &edits[i].range;
+        if (i > 0)
+            (void)btree_find(tree, range->low, &unused);
+        if (range->high.len > 0 && !range_is_one_key(range->low, range->high))
+            (void)btree_find(tree, range->high, &unused);
     }
 }
 

@@ -62,6 +62,12 @@ static inline bool is_canonical_key(struct resp_slice key) {
     return memcmp(key.data + 1, hash + sizeof hash - ELEMENT_HASH_BYTES, ELEMENT_HASH_BYTES) == 0;
 }
 
+/* True if it ends at its first key with a zero byte appended. */
+static inline bool range_is_one_key(struct resp_slice low, struct resp_slice high) {
+    return high.len == low.len + 1 && high.data[low.len] == 0 &&
+           resp_slice_equal(low, (struct resp_slice){high.data, low.len});
+}
+
 /* As take_bytes reads them. */
 static inline uint8_t *put_bytes(uint8_t *at, struct resp_slice bytes) {
     if (bytes.len > 0)

@@ -35,22 +35,16 @@ struct earlier {
 
 /* ---- encoding -------------------------------------------------------------------------------- */
 
-static bool is_one_name(const struct ormap_slice *slice) {
-    const struct resp_slice low = slice->range.low, high = slice->range.high;
-    return high.len == low.len + 1 && high.data[low.len] == 0 &&
-           resp_slice_equal(low, (struct resp_slice){high.data, low.len});
-}
-
 /* `next`: NULL behind the last one. */
 static unsigned flags_of(const struct ormap_slice *slice, const struct ormap_slice *next,
                          const struct earlier *earlier) {
     unsigned flags = slice->is_full ? IS_FULL : 0;
-    if (is_one_name(slice)) {
+    if (range_is_one_key(slice->range.low, slice->range.high)) {
         flags |= IS_ONE_NAME;
     } else {
         if (resp_slice_equal(slice->range.low, earlier->high))
             flags |= FOLLOWS;
-        if (next != NULL && is_one_name(next) &&
+        if (next != NULL && range_is_one_key(next->range.low, next->range.high) &&
             resp_slice_equal(slice->range.high, next->range.low))
             flags |= MEETS_ONE_NAME;
     }
