@@ -34,6 +34,8 @@ struct finder {
     { PLANTED_##bug, NULL, PLAN_##mode, seed, verdict }
 
 #define NOT_UNKNOWN "expected 'the outcome is unknown', got 'ok'"
+/* Invariants, which fail before any client is given a wrong reply. */
+#define MINORITY_COMMITS "with_commit >= term->homes.majority"
 #define TWO_ROSTERS "roster_compare(ours.roster, theirs.roster) == 0"
 
 static const struct finder finders[] = {
@@ -47,11 +49,11 @@ static const struct finder finders[] = {
     BY_SEEDS(LWW_BY_WALL_CLOCK, AS_DRAWN, 1, "stale:"),
     BY_SEEDS(LONE_SIBLING_SENT, AS_DRAWN, 1, "returned:"),
     BY_SEEDS(SUSPECT_NEVER_CLEARED, AS_DRAWN, 1, "not alive:"),
-    BY_SEEDS(HINT_BLIND_PUT, AS_DRAWN, 11, "lost:"),
+    BY_SEEDS(HINT_BLIND_PUT, AS_DRAWN, 56, "lost:"),
     BY_SEEDS(HINT_DROPPED_AT_CAP, TIGHT, 2, "hollow:"),
     BY_SEEDS(FALLBACK_COUNTED_TWICE, AS_DRAWN, 1, "hollow:"),
     BY_SEEDS(EMPTY_FALLBACK_NIL, AS_DRAWN, 2, "stale:"),
-    BY_SEEDS(LONE_DOT_JOINED, AS_DRAWN, 3, "lost:"),
+    BY_SEEDS(LONE_DOT_JOINED, AS_DRAWN, 7, "lost:"),
     BY_SEEDS(DOTS_NOT_BURNT, AS_DRAWN, 95, "clash:"),
     BY_SEEDS(EARLY_REAP, REAPING, 8, "returned:"),
     BY_SEEDS(REAP_UNCHECKED, REAPING, 14, "returned:"),
@@ -60,10 +62,12 @@ static const struct finder finders[] = {
     BY_SCENARIO(FLOORS_FORGOTTEN, "floors_forgotten", "expected '10', got '15'"),
     BY_SEEDS(OTHER_PARTS_DROPPED, COUNTING, 1, "lost:"),
     BY_SCENARIO(LOST_DOTS_NOT_BURNT, "lost_dots_not_burnt", "expected '3', got '1'"),
-    BY_SCENARIO(OPEN_ROWS_SPREAD, "open_rows_spread", "expected '0b 0', got '0b 0a'"),
-    BY_SCENARIO(OPEN_ROWS_SPREAD, "strict_open_rows_spread", NOT_UNKNOWN),
-    BY_SCENARIO(DEPOSED_OWNER_WRITES, "deposed_owner_writes", "no id is given twice"),
-    BY_SCENARIO(DEPOSED_OWNER_WRITES, "strict_deposed_owner_writes", "not strict:"),
+    BY_SCENARIO(OPEN_ROWS_SPREAD, "open_rows_spread", MINORITY_COMMITS),
+    BY_SCENARIO(OPEN_ROWS_SPREAD, "strict_open_rows_spread", MINORITY_COMMITS),
+    BY_SCENARIO(DEPOSED_OWNER_WRITES, "deposed_owner_writes",
+                "log->head.epoch <= following->promised"),
+    BY_SCENARIO(DEPOSED_OWNER_WRITES, "strict_deposed_owner_writes",
+                "vote->synced.promised <= following->promised"),
     BY_SCENARIO(READ_WITHOUT_A_ROUND, "read_without_a_round", "it does not answer alone"),
     BY_SCENARIO(READ_WITHOUT_A_ROUND, "strict_read_without_a_round", "it does not answer alone"),
     BY_SCENARIO(APPLIED_WITHOUT_A_MAJORITY, "applied_without_a_majority",
@@ -83,14 +87,13 @@ static const struct finder finders[] = {
     BY_SCENARIO(PIPELINE_OVERTAKES, "strict_pipeline_overtakes", "they have run in their order"),
     BY_SCENARIO(REPEAT_IN_A_NEW_LOG, "repeat_after_restarts", NOT_UNKNOWN),
     BY_SCENARIO(RESTART_KEEPS_ITS_VOTE, "restart_keeps_its_vote", NOT_UNKNOWN),
-    BY_SCENARIO(RECOVERED_IS_NOT_COMMITTED, "recovered_is_not_committed",
-                "expected '0b 0', got '0b 0a'"),
+    BY_SCENARIO(RECOVERED_IS_NOT_COMMITTED, "recovered_is_not_committed", MINORITY_COMMITS),
     BY_SCENARIO(DELTA_WITHOUT_ITS_BASE, "delta_without_its_base", "got '0a (nil) 0 1 (nil) 12'"),
     BY_SCENARIO(EXPIRED_LOCK_RETURNS, "expired_lock_returns", "expected '(nil)', got 'ann'"),
     BY_SCENARIO(POWER_FAILURE_FORGETS_A_VOTE, "power_failure_forgets_a_vote",
                 "expected '0a 0a', got '0 0'"),
     BY_SCENARIO(CANDIDATE_FORGETS_ITS_PROMISE, "candidate_forgets_its_promise",
-                "expected '0a 0a', got '0 0'"),
+                "vote->synced.promised == term->epoch"),
     BY_SCENARIO(TRIMMED_BEFORE_THE_SYNC, "trimmed_before_the_sync", "expected '0a 0a', got '0 0'"),
     BY_SCENARIO(LOG_OUTLIVES_TOMBSTONE, "log_outlives_tombstone", "expected '{}', got 'nothing'"),
     BY_SCENARIO(READ_WITHOUT_A_BARRIER, "read_without_a_barrier", "expected 'v', got '(nil)'"),

@@ -84,8 +84,9 @@ static enum rd_err on_give(struct owners *owners, struct partition *partition, u
         mirror_is_closing(owners->co->mirror, in_ring))
         return RD_OK;
     if (!is_same_gift(&vote->taken, member, message->give.attempt)) {
-        if (!RD_PLANTED(owners->core, LOG_STAYS_BEHIND) &&
-            vote_recovery_merge(owners, partition, &record) != RD_OK)
+        if (RD_PLANTED(owners->core, LOG_STAYS_BEHIND))
+            record.log = (struct log_summary){0};
+        if (vote_recovery_merge(owners, partition, &record) != RD_OK)
             return RD_OK;
         if (!placement_is_home(owners->co->placement, in_ring)) {
             vote_set_right(owners, vote, right_that_comes(owners, vote, &record));
