@@ -232,7 +232,8 @@ void replica_check(struct replica *replica) {
     const struct btree *scores = replica_tree(replica, TREE_SCORES);
     MUST(replica->row_count == count_rows(elements) + count_rows(scores) +
                                    count_rows(replica_tree(replica, TREE_BACKLOG)));
-    check_summaries(elements, &replica_copy(replica)->clock);
+    if (replica->object.collection != NULL)
+        check_summaries(elements, &replica->object.collection->clock);
     if (btree_top(elements).height > 0)
         check_scores(replica->rig, elements, scores);
     else

@@ -287,13 +287,24 @@ START_TEST(a_missing_seed_is_named) {
 }
 END_TEST
 
-START_TEST(one_other_and_ten_seconds_are_enough) {
+START_TEST(most_seeds_and_ten_seconds_are_enough) {
+    start_with_seeds(3);
+    meet_self(take_dial(1));
+    uint64_t second = take_dial(2);
+    rig_elapse(&rig, 11000);
+    ck_assert(!rig_stats(&rig).open);
+    rig_accept(&rig, second, 2, false);
+    expect_open_with_clock(2);
+}
+END_TEST
+
+START_TEST(half_of_the_seeds_are_not_enough) {
     start_with_seeds(2);
     uint64_t second = take_dial(2);
     rig_elapse(&rig, 11000);
-    ck_assert(!rig_stats(&rig).open); /* nobody at all is not enough */
     rig_accept(&rig, second, 2, false);
-    expect_open_with_clock(2);
+    rig_tell_clock(&rig, 2);
+    ck_assert(!rig_stats(&rig).open);
 }
 END_TEST
 
@@ -607,7 +618,8 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, the_node_itself_may_be_a_seed);
     tcase_add_test(tcase, all_seeds_must_be_met);
     tcase_add_test(tcase, a_missing_seed_is_named);
-    tcase_add_test(tcase, one_other_and_ten_seconds_are_enough);
+    tcase_add_test(tcase, most_seeds_and_ten_seconds_are_enough);
+    tcase_add_test(tcase, half_of_the_seeds_are_not_enough);
     tcase_add_test(tcase, oneself_and_ten_seconds_are_not_enough);
     tcase_add_test(tcase, seeds_are_redialled_when_their_node_is_out_of_reach);
     tcase_add_test(tcase, a_node_learns_its_address_from_the_first_peer);

@@ -76,12 +76,21 @@ static void find_place(void) {
     ck_abort_msg("it has no such place");
 }
 
+/* The other home has stored that this node leaves. */
+static void confirm_members(void) {
+    struct wire_msg msg = {.kind = WIRE_TRANSFER};
+    msg.transfer.step = TRANSFER_MEMBERS_STORED;
+    msg.transfer.number = rig.node->transfer.birth->certificate.layout.member_hash;
+    rig_say(&rig, other, &msg);
+}
+
 /* The node leaves, and the taker has asked for a place. Returns the number of the beginning. */
 static uint64_t begin_giving(void) {
     struct wire_msg told;
     ck_assert_int_eq(transfer_leave(&rig.node->transfer), RD_OK);
     rig_play(&rig, 200);
     find_place();
+    confirm_members();
     rig_drop_frames(&rig);
     say(taker, TRANSFER_TAKE, 0);
     rig_play(&rig, 200);
@@ -230,7 +239,7 @@ START_TEST(malformed_ones_are_refused) {
     static const struct {
         uint64_t step;
         size_t from, len, keys;
-    } cases[] = {{TRANSFER_NO + 1, 0, 2, 0},
+    } cases[] = {{TRANSFER_MEMBERS_STORED + 1, 0, 2, 0},
                  {TRANSFER_TAKE, 0, 3, 0},
                  {TRANSFER_TAKE, 2, 2, 0},
                  {TRANSFER_OPEN, 0, 2, 7}};

@@ -693,6 +693,7 @@ START_TEST(a_page_that_fails_is_tried_again) {
                      "parts of the cluster done): send it again\r\n");
     ck_assert_str_eq(fake_ask(fake, fd, "KEYS *"), "-NOQUORUM the fake says RD_ENOQUORUM\r\n");
     fake->fail_with = RD_OK;
+    ck_assert_str_eq(fake_ask(fake, fd, "FLUSHALL"), "+OK\r\n");
     ck_assert_str_eq(fake_ask(fake, fd, "KEYS *"), "*0\r\n");
     close(fd);
     fake_free(fake);
