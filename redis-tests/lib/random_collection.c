@@ -337,7 +337,8 @@ static const char *const valkey_templates[] = {
 };
 
 /* Of random_stream. %k: a recent id; %a: the next one; %G: a group; %c: a consumer; %u: a time in
- * 1970 that no other command has. The idle times are none, an hour or years, so that no reply depends on the clock. */
+ * 1970 that no other command has. The idle times are none, an hour or years, so that no reply
+ * depends on the clock. */
 static const char *const stream_templates[] = {
     "XADD {s}t %a %f %v",
     "XADD {s}t %a %f %v",

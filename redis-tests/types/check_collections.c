@@ -2,7 +2,8 @@
  * a redis-server, in RESP2 and RESP3 by turns, replies equal byte for byte.
  *
  * REDYNAMO_SEED and REDYNAMO_COMMANDS choose other commands, and more; REDIS_SERVER another
- * redis-server, of which 8.8 gets the most commands. VALKEY_SERVER names Valkey 9.1, for its own. */
+ * redis-server, of which 8.8 gets the most commands. VALKEY_SERVER names Valkey 9.1, for its
+ * own. */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>

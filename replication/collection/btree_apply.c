@@ -211,7 +211,7 @@ static enum rd_err take_left(struct writer *writer, struct run *run,
     return err;
 }
 
-/* As btree_node_before_end, of a range that begins at entry `first`. Most have one entry or none. */
+/* As btree_node_before_end, of a range that begins at entry `first`. Most have at most one. */
 static uint32_t end_of_range(const struct btree_node *leaf, uint32_t first,
                              struct resp_slice high) {
     for (uint32_t end = first; end <= first + 1; end++)

@@ -123,11 +123,11 @@ static void warn(struct hidden_moves *moves, uint16_t member) {
 bool hidden_moves_are_none(struct hidden_moves *moves, bool is_moving) {
     const struct layout *layout = layout_of(moves);
     uint16_t awaited = MEMBER_NONE;
+    if (RD_PLANTED(moves->birth->core, TWO_HOLDERS_FOR_ONE_PLACE))
+        return true;
     for (size_t i = 0; i < layout->member_count && !is_moving; i++)
         is_moving = is_changing(moves, &layout->members[i]);
-    if (RD_PLANTED(moves->birth->core, TWO_VOTERS_FOR_ONE_PLACE) ||
-        RD_PLANTED(moves->birth->core, TWO_HOLDERS_FOR_ONE_PLACE))
-        return true;
+    is_moving = is_moving && !RD_PLANTED(moves->birth->core, TWO_VOTERS_FOR_ONE_PLACE);
     for (size_t i = 0; is_moving && i < moves->placement->count; i++) {
         const uint16_t member = moves->placement->to_member[i];
         if (!is_awaited(moves, member))

@@ -1,7 +1,7 @@
 /* No place has two holders, although it changes hands between two nodes alone (transfer.h).
  *
- * A giver may be cut off with its taker, and then lose its disk. Whoever makes up for it (replace.h,
- * estate.h) has not heard of the move, and would count in quorums beside the taker. So:
+ * A giver may be cut off with its taker, and then lose its disk. Whoever makes up for it
+ * (replace.h, estate.h) has not heard of the move, and would count in quorums beside the taker. So:
  *
  * 1. A place closes only when W-1 other home replicas, and one at least, have stored who is joining
  *    and leaving. One of them is among those that the giver's successor compares with.

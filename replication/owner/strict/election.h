@@ -5,7 +5,7 @@
  * the version before, beside the log, which goes on meanwhile:
  *
  *     BALLOT              --> each home replica promises it, syncs, and answers ELECTOR
- *     a majority has      --> the proposal is the newest that one of them has accepted, else its own
+ *     a majority has      --> it proposes the newest that one of them has accepted, else its own
  *     BALLOT with that    --> each accepts it, syncs, and answers ELECTOR
  *     a majority has      --> it is decided, and all are told
  *

@@ -352,10 +352,8 @@ static bool parse_scan(struct value_op *op, struct scan *scan) {
         } else if (value_arg_is(op, i, "match") && more) {
             scan->pattern = op->argv[i + 1];
             scan->match = true;
-        } else if (value_arg_is(op, i, "novalues") && op->name[0] == 'h') {
-            scan->names = true;
-            i--;
-        } else if (value_arg_is(op, i, "noscores") && op->name[0] == 'z') {
+        } else if ((value_arg_is(op, i, "novalues") && op->name[0] == 'h') ||
+                   (value_arg_is(op, i, "noscores") && op->name[0] == 'z')) {
             scan->names = true;
             i--;
         } else {

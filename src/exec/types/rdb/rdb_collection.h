@@ -15,8 +15,8 @@
 /* True if the payload says that it holds a collection, whatever else it says. */
 bool rdb_collects(struct resp_slice payload);
 
-/* Appends the payload of a collection. That of a hash whose fields expire needs Redis 7.4; for a stream
- * see rdb_stream_type. Error: RD_ENOMEM. */
+/* Appends the payload of a collection. That of a hash whose fields expire needs Redis 7.4; for a
+ * stream see rdb_stream_type. Error: RD_ENOMEM. */
 enum rd_err rdb_dump_elements(struct elements *elements, struct buf *out);
 
 /* Reads a payload into `elements`, which must be empty and gets its kind. On an error what is in
