@@ -133,12 +133,7 @@ static bool is_news_to(const struct coordinator *co, uint16_t member,
         return false;
     }
     const uint16_t partition = node_conf_partition(&co->core->conf, key_record_name(record));
-    for (size_t i = placement_homes(co->placement, partition, homes); i > 0; i--) {
-        if (homes[i - 1] == member) {
-            return true;
-        }
-    }
-    return false;
+    return preflist_contains(homes, placement_homes(co->placement, partition, homes), member);
 }
 
 static enum rd_err add_bucket(const struct coordinator *co, uint16_t member,

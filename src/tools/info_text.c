@@ -25,5 +25,5 @@ int64_t info_text_number(const char *info, const char *name) {
 
 bool info_text_is(const char *info, const char *name, const char *value) {
     const struct resp_slice found = info_text_value(info, name);
-    return found.data != NULL && resp_slice_compare(found, resp_slice_text(value)) == 0;
+    return found.data != NULL && resp_slice_equal(found, resp_slice_text(value));
 }

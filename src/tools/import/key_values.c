@@ -23,8 +23,7 @@ bool key_values_remove(struct key_values *values, struct source_key key) {
     const size_t count = values->count;
     values->count = 0;
     for (size_t i = 0; i < count; i++) {
-        if (values->keys[i].db != key.db ||
-            resp_slice_compare(values->keys[i].name, key.name) != 0) {
+        if (values->keys[i].db != key.db || !resp_slice_equal(values->keys[i].name, key.name)) {
             values->keys[values->count++] = values->keys[i];
         }
     }

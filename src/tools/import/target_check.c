@@ -16,8 +16,8 @@ static bool is_redynamo(const struct reply *reply) {
 
 static bool is_same_member(const struct reply *a, const struct reply *b) {
     return a->count > ADDRESS_ITEM && b->count > ADDRESS_ITEM &&
-           resp_slice_compare(a->items[ID_ITEM].text, b->items[ID_ITEM].text) == 0 &&
-           resp_slice_compare(a->items[ADDRESS_ITEM].text, b->items[ADDRESS_ITEM].text) == 0;
+           resp_slice_equal(a->items[ID_ITEM].text, b->items[ID_ITEM].text) &&
+           resp_slice_equal(a->items[ADDRESS_ITEM].text, b->items[ADDRESS_ITEM].text);
 }
 
 static bool share_a_member(const struct reply *a, const struct reply *b) {
