@@ -57,8 +57,8 @@ bool certificate_has_holder(const struct certificate *certificate, const struct 
 /* True if `id` was a member: somebody else has its places, or it has left. */
 bool certificate_is_gone(const struct certificate *certificate, const struct node_id *id);
 
-/* True if an operator has said with FORCE that `id` is gone, in a cluster with strict databases. It is
- * then both replaced or removed, and marked as having left. */
+/* True if an operator has said with FORCE that `id` is gone, in a cluster with strict databases. It
+ * is then both replaced or removed, and marked as having left. */
 bool certificate_is_forced_out(const struct certificate *certificate, const struct node_id *id);
 
 /* True if `id` was removed together with all replicas of some partitions, and its disk may still be

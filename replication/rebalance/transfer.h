@@ -160,8 +160,8 @@ void transfer_check(const struct transfer *transfer);
 
 /* ---- transfer_votes.c ------------------------------------------------------------------------ */
 
-/* The taker has all. True if the voters of the strict databases there let the place close; else sees
- * to that. */
+/* The taker has all. True if the voters of the strict databases there let the place close; else
+ * sees to that. */
 bool transfer_may_give_votes(struct transfer *transfer, uint16_t partition);
 
 /* A place is closing. True if its taker has this node's votes there; else sees to that. */

@@ -297,8 +297,8 @@ static inline void replica_renew_names(struct replica *replica, const struct rep
     core_begin_incarnation(core);
 }
 
-/* The entry's damaged row is being replaced, perhaps by an older one. Until now the hash of its slot
- * has counted the row that was, so a vote that this node has got back meanwhile rests on a
+/* The entry's damaged row is being replaced, perhaps by an older one. Until now the hash of its
+ * slot has counted the row that was, so a vote that this node has got back meanwhile rests on a
  * comparison that could not show the loss. */
 static inline void replica_replace_lost(struct replica *replica,
                                         const struct replica_entry *entry) {

@@ -9,9 +9,10 @@
  * Unborn nodes meet and merge freely. The first accepted write makes its coordinator propose the
  * members it knows (its view). Every member of the view that it can reach must promise to be born
  * with exactly that view, on disk, before anything is acknowledged, and these must be a majority of
- * it and of the proposer's seeds; a node promises one view at a time. So two births with different members cannot both complete
- * among nodes that reach each other, and the same view gives the same certificate whoever proposes
- * it. A node bound by a proposer that went away finishes that view itself at its next write.
+ * it and of the proposer's seeds; a node promises one view at a time. So two births with different
+ * members cannot both complete among nodes that reach each other, and the same view gives the same
+ * certificate whoever proposes it. A node bound by a proposer that went away finishes that view
+ * itself at its next write.
  * Members of the view out of reach are told when they come. Two born clusters never merge.
  *
  * What changes after the birth is who holds the places of the certificate (successors.h): BORN says that too, over each link first of

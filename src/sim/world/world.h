@@ -128,7 +128,9 @@ void world_discount_outages(struct world *world);
 /* When the machine last began to run: its start, or the end of its last pause. */
 uint64_t world_resumed_us(const struct world *world, uint32_t node);
 
-/* How long the op may go without an answer: world_conf.answer_us, and longer for a page of a scan or a flush that looks for its place first, for a REPLACE or a STRICT, while a disk is slow, and until the end of long work that its node has been told of. */
+/* How long the op may go without an answer: world_conf.answer_us, and longer for a page of a
+ * scan or a flush that looks for its place first, for a REPLACE or a STRICT, while a disk is slow,
+ * and until the end of long work that its node has been told of. */
 uint64_t world_answer_us(const struct world *world, const struct op *op);
 
 /* A request that has been without an answer for too long; NULL: there is none. */

@@ -1,4 +1,5 @@
-/* How much memory there is for files; see spare_memory.h. Both sources are texts of the kernel: proc(5), and the files of control groups. */
+/* How much memory there is for files; see spare_memory.h. Both sources are texts of the kernel:
+ * proc(5), and the files of control groups. */
 #include "store/common/spare_memory.h"
 
 #include <fcntl.h>

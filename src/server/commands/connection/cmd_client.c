@@ -177,7 +177,7 @@ enum call_progress cmd_client_list(struct call *call) {
     return CALL_DONE;
 }
 
-/* ---- KILL ------------------------------------------------------------------------------------------- */
+/* ---- KILL ------------------------------------------------------------------------------------ */
 
 /* Closes them at the end of the turn; this connection when it has the reply. Returns how many. */
 static int64_t kill_all(struct call *call, const struct client_filter *filter) {
