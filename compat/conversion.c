@@ -175,7 +175,7 @@ static struct ormap_sibling add_up(struct btree_entry entry, uint8_t room[AMOUNT
         *has_increments |= sibling.increments > 0;
     }
     newest.increments = 0;
-    newest.value = ormap_siblings_value(entry.value, entry.key.data[0] == KIND_ZSET, room);
+    newest.value = ormap_siblings_value(entry.value, (enum kind)entry.key.data[0], room);
     return newest;
 }
 

@@ -61,8 +61,8 @@ static bool take_head(struct resp_slice *rest, struct old_bundle *out) {
         if (!take_number(rest, &numbers[i]))
             return false;
     if (!take_word(rest, &passed) || !kind_is_collection(kind.data[0]) ||
-        numbers[HEAD_COUNT] == 0 || numbers[HEAD_COUNT] > OLD_MOST_SIBLINGS ||
-        numbers[HEAD_TTL_COUNT] > MOST_TTLS)
+        kind.data[0] > KIND_STREAM || numbers[HEAD_COUNT] == 0 ||
+        numbers[HEAD_COUNT] > OLD_MOST_SIBLINGS || numbers[HEAD_TTL_COUNT] > MOST_TTLS)
         return false;
     const uint8_t *ttls = rest->data;
     for (uint64_t i = 0; i < numbers[HEAD_TTL_COUNT]; i++)

@@ -23,7 +23,7 @@ static bool is_consistent(const struct old_sibling *sibling) {
                (!sibling->is_husk || sibling->expires_ms != 0 || sibling->is_part);
     if (sibling->kind == OLD_KIND_TTL)
         return sibling->expires_ms == 0 && !sibling->is_part && !sibling->is_husk;
-    return kind_is_collection(sibling->kind);
+    return kind_is_collection(sibling->kind) && sibling->kind <= KIND_STREAM;
 }
 
 /* `version`: as for old_take_dot. */

@@ -97,3 +97,29 @@ size_t double_text(double value, char out[DOUBLE_TEXT_BYTES]) {
     }
     return sign + write_digits(&decimal, out + sign, DOUBLE_TEXT_BYTES - sign);
 }
+
+static int write_json_digits(const struct decimal *in, char *out, size_t room) {
+    const int before = in->shift + in->count; /* digits before the point */
+    const char *digits = in->digits;
+    if (before > 16 || before < -4) {
+        return snprintf(out, room, "%c%s%.*se%d", digits[0], in->count > 1 ? "." : "",
+                        in->count - 1, digits + 1, before - 1);
+    }
+    if (in->shift >= 0) {
+        return snprintf(out, room, "%.*s%.*s.0", in->count, digits, in->shift, "000000000000000");
+    }
+    return before > 0
+               ? snprintf(out, room, "%.*s.%.*s", before, digits, -in->shift, digits + before)
+               : snprintf(out, room, "0.%.*s%.*s", -before, "0000", in->count, digits);
+}
+
+size_t double_text_json(double value, char out[DOUBLE_TEXT_BYTES]) {
+    struct decimal decimal;
+    const size_t sign = signbit(value) != 0;
+    assert(isfinite(value));
+    out[0] = '-';
+    if (!find_short(fabs(value), &decimal)) {
+        find_digits(fabs(value), &decimal);
+    }
+    return sign + (size_t)write_json_digits(&decimal, out + sign, DOUBLE_TEXT_BYTES - sign);
+}

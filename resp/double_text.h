@@ -11,4 +11,8 @@
  * "1.5e+300", "inf", "-inf", "nan", "-0". Returns their length. */
 size_t double_text(double value, char out[DOUBLE_TEXT_BYTES]);
 
+/* The same for a finite number, as RedisJSON spells one that is no integer: "3.0", "0.00001",
+ * "1e-7", "1.5e300". */
+size_t double_text_json(double value, char out[DOUBLE_TEXT_BYTES]);
+
 #endif

@@ -12,7 +12,7 @@ struct score_changes {
 
 double element_score(struct resp_slice siblings) {
     uint8_t room[AMOUNT_TEXT_BYTES];
-    const struct resp_slice value = ormap_siblings_value(siblings, true, room);
+    const struct resp_slice value = ormap_siblings_value(siblings, KIND_ZSET, room);
     const double score = value.len == SCORE_BYTES ? score_get(value.data) : 0;
     return isnan(score) ? 0 : score + 0.0;
 }

@@ -4,11 +4,11 @@
 /* Puts the removals of other kinds around the changes of `*write`. */
 static enum rd_err remove_other_kinds(struct arena *arena, unsigned others, unsigned kind,
                                       struct ormap_write *write) {
-    struct ormap_change *all = arena_alloc(arena, (write->count + KIND_HIDDEN) * sizeof *all);
+    struct ormap_change *all = arena_alloc(arena, (write->count + KIND_LAST) * sizeof *all);
     size_t count = 0, taken = 0;
     if (all == NULL)
         return RD_ENOMEM;
-    for (unsigned at = KIND_HASH; at <= KIND_HIDDEN; at++) {
+    for (unsigned at = KIND_HASH; at <= KIND_LAST; at++) {
         const struct btree_range range = element_kind_range(at);
         if (at != kind && (others & 1u << at) != 0)
             all[count++] = (struct ormap_change){
@@ -30,7 +30,7 @@ enum rd_err collection_write(struct collection *copy, enum kind kind,
     struct collection_reader reader;
     struct arena arena = {0};
     struct ormap_slices slices;
-    whole.has_scores = kind == KIND_ZSET;
+    whole.kind = kind;
     whole.clears |= copy->form == COLLECTION_HUSK;
     collection_read(copy, access, &reader);
     const struct ormap map = {copy->clock, reader.trees[TREE_ELEMENTS]};

@@ -76,8 +76,8 @@ static inline struct resp_slice element_key_name(struct resp_slice key) {
 
 /* The keys of all elements of a kind. Static storage. */
 static inline struct btree_range element_kind_range(unsigned kind) {
-    static const uint8_t bytes[] = {0, 1, 2, 3, 4, 5, 6, 7, 8};
-    assert(kind <= KIND_HIDDEN);
+    static const uint8_t bytes[] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10};
+    assert(kind <= KIND_LAST);
     return (struct btree_range){{bytes + kind, 1}, {bytes + kind + 1, 1}};
 }
 

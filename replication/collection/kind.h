@@ -5,7 +5,21 @@
 #include <stdbool.h>
 
 /* The numbers stand in rows and frames. 5 is KIND_TTL (values/object.h), which is no collection. */
-enum kind { KIND_STRING, KIND_HASH, KIND_SET, KIND_ZSET, KIND_LIST, KIND_STREAM = 6 };
+enum kind {
+    KIND_STRING,
+    KIND_HASH,
+    KIND_SET,
+    KIND_ZSET,
+    KIND_LIST,
+    KIND_STREAM = 6,
+    KIND_JSON = 8, /* this and the next need LEVEL_VOTERS */
+    KIND_BLOOM
+};
+
+#define KIND_LAST KIND_BLOOM
+
+/* The length of an element that has bits of a Bloom filter. */
+#define BLOOM_CHUNK_BYTES 128
 
 /* Entries of a collection that belong to no type, and that no command sees. They are what compat/
  * has to remember of a key whose conversion has not ended. The name of each begins with the kind
@@ -14,7 +28,8 @@ enum kind { KIND_STRING, KIND_HASH, KIND_SET, KIND_ZSET, KIND_LIST, KIND_STREAM 
 
 /* True if that number is the kind of a collection. */
 static inline bool kind_is_collection(unsigned kind) {
-    return (kind >= KIND_HASH && kind <= KIND_LIST) || kind == KIND_STREAM;
+    return (kind >= KIND_HASH && kind <= KIND_LIST) || kind == KIND_STREAM || kind == KIND_JSON ||
+           kind == KIND_BLOOM;
 }
 
 #endif

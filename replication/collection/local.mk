@@ -18,6 +18,7 @@ replication_collection_libcollection_a_SOURCES = \
 	replication/collection/collection_settle.c \
 	replication/collection/collection_write.c \
 	replication/collection/element_key.h \
+	replication/collection/json_element.h \
 	replication/collection/kind.h \
 	replication/collection/ormap.h \
 	replication/collection/ormap_bytes.h \
@@ -30,6 +31,7 @@ replication_collection_libcollection_a_SOURCES = \
 	replication/collection/ormap_slice.c replication/collection/ormap_slice.h \
 	replication/collection/ormap_slice_codec.c \
 	replication/collection/ormap_summary.c replication/collection/ormap_summary.h \
+	replication/collection/ormap_value.c \
 	replication/collection/ormap_write.c \
 	replication/collection/score.h
 

@@ -72,8 +72,8 @@ struct ormap_write {
     uint64_t key_expires_ms; /* what new siblings inherit */
 
     /* Only for increments: */
-    bool has_scores; /* values are scores (score.h), and no texts */
-    bool is_agreed;  /* all home replicas have just this copy */
+    enum kind kind; /* of the elements */
+    bool is_agreed; /* all home replicas have just this copy */
     /* They all have stored the actor's writes up to this counter, and nothing that this copy
      * lacks. 0: that is not known. */
     uint64_t stable_counter;

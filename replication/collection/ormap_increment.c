@@ -110,10 +110,7 @@ static enum rd_err make_value(const struct counter *counter, struct ormap_siblin
 static enum rd_err make_written_base(const struct counter *counter, const struct amount *step,
                                      struct ormap_sibling put, struct resp_slice *siblings) {
     uint8_t room[AMOUNT_TEXT_BYTES];
-    struct amount base = {0};
-    (void)amount_parse(put.value, counter->write->has_scores, &base);
-    amount_subtract(&base, step);
-    put.value = (struct resp_slice){room, amount_print(&base, counter->write->has_scores, room)};
+    put.value = ormap_value_before(put.value, step, counter->write->kind, room);
     return make_value(counter, put, siblings);
 }
 
@@ -136,7 +133,7 @@ static enum rd_err compact(const struct counter *counter, struct ormap_sibling p
     if (foreign <= ORMAP_FOREIGN_INCREMENTS)
         return RD_OK;
     put.stamp = least(base_stamp + increments, put.stamp);
-    put.value = ormap_siblings_value(*siblings, counter->write->has_scores, room);
+    put.value = ormap_siblings_compact(*siblings, counter->write->kind, room);
     return make_value(counter, put, siblings);
 }
 
@@ -158,13 +155,13 @@ static enum rd_err find_old(const struct counter *counter, const struct ormap *m
 /* Encodes the siblings, so that they show `shown`. `increment`: the new one among them. */
 static enum rd_err encode_showing(const struct counter *counter, struct ormap_sibling *increment,
                                   struct resp_slice shown, struct resp_slice *out) {
-    const bool is_score = counter->write->has_scores;
+    const enum kind kind = counter->write->kind;
     uint8_t room[AMOUNT_TEXT_BYTES];
     struct amount sum;
     const enum rd_err err =
         ormap_siblings_encode(counter->arena, counter->siblings, counter->count, out);
-    if (err != RD_OK || resp_slice_equal(ormap_siblings_value(*out, is_score, room), shown) ||
-        !ormap_siblings_sum(*out, is_score, &sum))
+    if (err != RD_OK || resp_slice_equal(ormap_siblings_value(*out, kind, room), shown) ||
+        !ormap_siblings_sum(*out, kind, &sum))
         return err;
     uint8_t *first = arena_alloc(counter->arena, increment->value.len + sizeof sum + shown.len);
     if (first == NULL)

@@ -131,56 +131,14 @@ enum rd_err ormap_siblings_join(struct arena *arena, struct resp_slice a,
 
 /* ---- for readers ----------------------------------------------------------------------------- */
 
-/* What the siblings of a name come to. */
-struct total {
-    struct ormap_sibling base, newest; /* the newest value, and the newest of all */
-    struct amount sum;
-    bool is_sum;
-};
-
-static struct total total_of(struct resp_slice siblings, bool is_score) {
-    struct total total = {0};
-    struct ormap_sibling sibling;
-    struct amount based;
-    while (ormap_sibling_next(&siblings, &sibling)) { /* of equal stamps the last dot wins */
-        total.newest = sibling.stamp >= total.newest.stamp ? sibling : total.newest;
-        if (sibling.increments > 0) {
-            const struct amount step = ormap_sibling_step(&sibling);
-            amount_add(&total.sum, &step);
-            total.is_sum = true;
-        } else if (sibling.stamp >= total.base.stamp) {
-            total.base = sibling;
-        }
-    }
-    if (total.is_sum && total.base.value.len > 0 &&
-        amount_parse(total.base.value, is_score, &based))
-        amount_add(&total.sum, &based);
-    else
-        total.is_sum = total.newest.increments > 0;
-    return total;
-}
-
-bool ormap_siblings_sum(struct resp_slice siblings, bool is_score, struct amount *out) {
-    const struct total total = total_of(siblings, is_score);
-    *out = total.sum;
-    return total.is_sum;
-}
-
-struct resp_slice ormap_siblings_value(struct resp_slice siblings, bool is_score,
-                                       uint8_t room[AMOUNT_TEXT_BYTES]) {
-    struct resp_slice rest = siblings;
-    struct ormap_sibling only;
-    if (ormap_sibling_next(&rest, &only) && rest.len == 0 && only.increments == 0)
-        return only.value;
-    const struct total total = total_of(siblings, is_score);
+struct resp_slice ormap_sibling_reply(const struct ormap_sibling *sibling,
+                                      const struct amount *sum) {
     struct amount step;
+    struct resp_slice rest;
     uint64_t hash = 0;
-    if (!total.is_sum)
-        return total.base.value;
-    if (total.newest.increments > 0 && read_step(total.newest.value, &step, &rest) &&
-        take_word(&rest, &hash) && hash == amount_hash(&total.sum))
-        return rest;
-    return (struct resp_slice){room, amount_print(&total.sum, is_score, room)};
+    const bool fits = sibling->increments > 0 && read_step(sibling->value, &step, &rest) &&
+                      take_word(&rest, &hash) && hash == amount_hash(sum);
+    return fits ? rest : (struct resp_slice){0};
 }
 
 uint64_t ormap_siblings_own_expiry(struct resp_slice siblings) {

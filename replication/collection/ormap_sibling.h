@@ -17,6 +17,7 @@
 #define RD_REPLICATION_COLLECTION_ORMAP_SIBLING_H
 
 #include "replication/collection/amount.h"
+#include "replication/collection/kind.h"
 #include "replication/collection/ormap_context.h"
 
 struct ormap_sibling {
@@ -38,6 +39,10 @@ uint64_t ormap_sibling_expires_ms(const struct ormap_sibling *sibling,
 /* What it adds, if it is an increment. */
 struct amount ormap_sibling_step(const struct ormap_sibling *sibling);
 
+/* What the writer of an increment has replied, if it has noted that for this sum; else empty. */
+struct resp_slice ormap_sibling_reply(const struct ormap_sibling *sibling,
+                                      const struct amount *sum);
+
 /* True if these bytes, which may come from anywhere, are at least one sibling, and `vector` covers
  * them all. */
 bool ormap_siblings_are_valid(struct resp_slice siblings, struct resp_slice vector);
@@ -51,16 +56,30 @@ enum rd_err ormap_siblings_join(struct arena *arena, struct resp_slice a,
                                 struct resp_slice a_vector, struct resp_slice b,
                                 struct resp_slice b_vector, struct resp_slice *out);
 
-/* The number that a reader sees, before it is rounded. False: it is no sum. */
-bool ormap_siblings_sum(struct resp_slice siblings, bool is_score, struct amount *out);
-
-/* What a reader sees: the newest value plus all increments. A value that is no number hides the
- * increments if it is newer than all of them, and counts as 0 otherwise. `is_score`: values are
- * scores (values/score.h), and no texts. Borrowed from the siblings, or written into `room`. */
-struct resp_slice ormap_siblings_value(struct resp_slice siblings, bool is_score,
-                                       uint8_t room[AMOUNT_TEXT_BYTES]);
-
 /* The expiry of its own that a reader sees of an element: that of its newest sibling. */
 uint64_t ormap_siblings_own_expiry(struct resp_slice siblings);
+
+/* ---- ormap_value.c: what the siblings of an element of each kind come to --------------------- */
+
+/* The sibling that is no increment, and wins: the newest. In a document a default loses to all
+ * others. Zeroed if there is none. */
+struct ormap_sibling ormap_siblings_base(struct resp_slice siblings, enum kind kind);
+
+/* The number that a reader sees, before it is rounded. False: it is no sum. */
+bool ormap_siblings_sum(struct resp_slice siblings, enum kind kind, struct amount *out);
+
+/* What a reader sees: the base plus all increments. A base that is no number hides the increments
+ * if it is newer than all of them, and in a document always; otherwise it counts as 0. The bits of
+ * a Bloom filter are ORed. Borrowed from the siblings, or written into `room`. */
+struct resp_slice ormap_siblings_value(struct resp_slice siblings, enum kind kind,
+                                       uint8_t room[AMOUNT_TEXT_BYTES]);
+
+/* The same, for a value that takes the place of all these siblings: it is no default. */
+struct resp_slice ormap_siblings_compact(struct resp_slice siblings, enum kind kind,
+                                         uint8_t room[AMOUNT_TEXT_BYTES]);
+
+/* What the number `value` was before `step` was added to it. Written into `room`. */
+struct resp_slice ormap_value_before(struct resp_slice value, const struct amount *step,
+                                     enum kind kind, uint8_t room[AMOUNT_TEXT_BYTES]);
 
 #endif

@@ -1,8 +1,8 @@
 /* Summaries of subtrees. See ormap_summary.h.
  *
  * Encoding (ormap_bytes.h): digest, actors and stamp as words; the newest kind and the kinds, a
- * byte each; the bytes and the five times as numbers. Those of ormap_times are written plus 1,
- * which makes 0 of never. */
+ * byte each; with MORE_KINDS a byte of the kinds from 8 on; the bytes and the five times as
+ * numbers. Those of ormap_times are written plus 1, which makes 0 of never. */
 #include "replication/collection/ormap_summary.h"
 
 #include "base/bounds.h"
@@ -12,6 +12,7 @@
 #include "replication/collection/ormap_sibling.h"
 
 #define NEVER UINT64_MAX
+#define MORE_KINDS 1 /* the bit of KIND_STRING, which has no elements */
 
 static const struct ormap_summary nothing = {.own.first_ms = NEVER, .inherited.first_ms = NEVER};
 
@@ -64,14 +65,15 @@ static uint8_t *put_times(uint8_t *at, struct ormap_times times) {
 
 struct ormap_summary ormap_summary_read(struct resp_slice bytes) {
     struct ormap_summary read;
-    struct resp_slice kinds;
+    struct resp_slice kinds, more = {(const uint8_t *)"", 1};
     if (!take_word(&bytes, &read.digest) || !take_word(&bytes, &read.actors) ||
         !take_word(&bytes, &read.newest_stamp) || !take_bytes(&bytes, 2, &kinds) ||
+        ((kinds.data[1] & MORE_KINDS) != 0 && !take_bytes(&bytes, 1, &more)) ||
         !take_number(&bytes, &read.bytes) || !take_number(&bytes, &read.newest_key_expires_ms) ||
         !take_times(&bytes, &read.own) || !take_times(&bytes, &read.inherited))
         return nothing;
     read.newest_kind = kinds.data[0];
-    read.kinds = kinds.data[1];
+    read.kinds = (uint16_t)((kinds.data[1] & ~MORE_KINDS) | more.data[0] << 8);
     return read;
 }
 
@@ -80,7 +82,9 @@ size_t ormap_summary_encode(const struct ormap_summary *summary,
     uint8_t *at = put_word(put_word(out, summary->digest), summary->actors);
     at = put_word(at, summary->newest_stamp);
     *at++ = summary->newest_kind;
-    *at++ = summary->kinds;
+    *at++ = (uint8_t)((summary->kinds & ~MORE_KINDS) | (summary->kinds > UINT8_MAX));
+    if (summary->kinds > UINT8_MAX)
+        *at++ = (uint8_t)(summary->kinds >> 8);
     at = put_number(put_number(at, summary->bytes), summary->newest_key_expires_ms);
     return (size_t)(put_times(put_times(at, summary->own), summary->inherited) - out);
 }
@@ -134,13 +138,13 @@ static void add_sibling(struct ormap_summary *sum, const struct ormap_slices *cl
 
 static void add_element(struct ormap_summary *sum, const struct ormap_slices *clock,
                         struct btree_entry element) {
-    const uint8_t kind = element.key.len > 0 ? element.key.data[0] & KIND_HIDDEN : 0;
+    const uint8_t kind = element.key.len > 0 ? element.key.data[0] % 16 : 0;
     struct ormap_sibling sibling;
     sum->digest +=
         hash_xxh64(element.key.data, element.key.len + element.value.len, element.key.len);
     sum->bytes += element.key.len + element.value.len;
     while (element.value.len > 0 && ormap_sibling_next(&element.value, &sibling)) {
-        sum->kinds |= (uint8_t)(1u << kind);
+        sum->kinds |= (uint16_t)(1u << kind);
         add_sibling(sum, clock, element.key, &sibling);
     }
 }

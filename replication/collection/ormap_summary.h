@@ -16,7 +16,7 @@ struct ormap_summary {
     uint64_t actors; /* ormap_actor_bit of each sibling: an actor whose bit is clear has none */
     uint64_t newest_stamp, newest_key_expires_ms; /* of the newest sibling */
     uint8_t newest_kind;
-    uint8_t kinds;          /* bit 1 << kind for each kind that has an element */
+    uint16_t kinds;         /* bit 1 << kind for each kind that has an element */
     struct ormap_times own; /* the siblings' own expiries */
 
     /* Those that they have inherited, but for siblings that go by an EXPIRE, as they will for

@@ -95,11 +95,11 @@ static const struct sibling *winner_of_mixed(const struct object *object, uint64
 
 static const struct sibling *winner_beside_collection(const struct object *object,
                                                       uint64_t wall_ms) {
-    static const struct sibling of_kind[] = {[KIND_HASH].kind = KIND_HASH,
-                                             [KIND_SET].kind = KIND_SET,
-                                             [KIND_ZSET].kind = KIND_ZSET,
-                                             [KIND_LIST].kind = KIND_LIST,
-                                             [KIND_STREAM].kind = KIND_STREAM};
+    static const struct sibling of_kind[] = {
+        [KIND_HASH].kind = KIND_HASH,     [KIND_SET].kind = KIND_SET,
+        [KIND_ZSET].kind = KIND_ZSET,     [KIND_LIST].kind = KIND_LIST,
+        [KIND_STREAM].kind = KIND_STREAM, [KIND_JSON].kind = KIND_JSON,
+        [KIND_BLOOM].kind = KIND_BLOOM};
     const struct collection *collection = object->collection;
     const struct sibling *string = object->count > 0 ? winner_of_mixed(object, wall_ms) : NULL;
     if (!collection_is_alive(collection, wall_ms) ||

@@ -64,7 +64,7 @@ static void read_all(const struct object *object) {
     enum rd_err err = collection_show(&reader, &shown);
     for (uint64_t i = 0; err == RD_OK && i < shown.count; i++)
         if ((err = btree_at(reader.trees, &cursor, shown.first_rank + i, &element)) == RD_OK)
-            (void)ormap_siblings_value(element.value, i % 2, room);
+            (void)ormap_siblings_value(element.value, element_key_kind(element.key), room);
     assert(err == RD_OK || err == RD_ECORRUPT);
 }
 

@@ -428,7 +428,7 @@ struct resp_slice replica_add(struct replica *replica, const char *name, int64_t
     uint8_t room[AMOUNT_TEXT_BYTES];
     if (btree_find(replica_tree(replica, TREE_ELEMENTS), rig_key(replica->rig, KIND_LIST, name),
                    &siblings) == RD_OK)
-        MUST(amount_parse(ormap_siblings_value(siblings, false, room), false, &sum));
+        MUST(amount_parse(ormap_siblings_value(siblings, KIND_LIST, room), false, &sum));
     amount_add(&sum, &increment.step);
     return change_one(replica, name,
                       (struct ormap_change){.kind = ORMAP_INCREMENT,
@@ -535,7 +535,7 @@ const char *replica_show(struct replica *replica) {
         uint8_t room[AMOUNT_TEXT_BYTES];
         MUST(btree_at(tree, &cursor, rank, &element) == RD_OK);
         const struct resp_slice name = element_key_name(element.key);
-        const struct resp_slice value = ormap_siblings_value(element.value, false, room);
+        const struct resp_slice value = ormap_siblings_value(element.value, KIND_LIST, room);
         MUST(buf_printf(&text, "%s%.*s=%.*s", rank > 0 ? " " : "", (int)name.len,
                         (const char *)name.data, (int)value.len,
                         (const char *)value.data) == RD_OK);

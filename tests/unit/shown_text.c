@@ -35,9 +35,8 @@ static void add_all(const struct btree *tree, const struct collection_shown *sho
         MUST(btree_at(tree, &cursor, shown->first_rank + i, &entries[i]) == RD_OK);
     qsort(entries, shown->count, sizeof *entries, by_name);
     for (const struct btree_entry *at = entries; at < entries + shown->count; at++) {
-        const struct btree_entry element = {
-            element_key_name(at->key),
-            ormap_siblings_value(at->value, shown->kind == KIND_ZSET, room)};
+        const struct btree_entry element = {element_key_name(at->key),
+                                            ormap_siblings_value(at->value, shown->kind, room)};
         shown_text_add(out, shown->kind, element, ormap_siblings_own_expiry(at->value));
     }
     free(entries);

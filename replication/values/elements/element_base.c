@@ -45,7 +45,7 @@ static enum rd_err decode_value(const struct element_base *base, struct resp_sli
                                 struct element *out) {
     static const uint8_t zero_score[SCORE_BYTES];
     uint8_t room[AMOUNT_TEXT_BYTES];
-    struct resp_slice value = ormap_siblings_value(siblings, base->kind == KIND_ZSET, room);
+    struct resp_slice value = ormap_siblings_value(siblings, base->kind, room);
     if (base->kind == KIND_ZSET && (value.len != SCORE_BYTES || isnan(score_get(value.data))))
         value = (struct resp_slice){zero_score, SCORE_BYTES}; /* as element_score has it */
     if (value.data == room && (value.data = arena_copy(base->arena, room, value.len)) == NULL)

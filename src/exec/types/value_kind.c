@@ -14,8 +14,9 @@
 
 const char *value_kind_name(enum kind kind) {
     static const char *const names[] = {
-        [KIND_STRING] = "string", [KIND_HASH] = "hash", [KIND_SET] = "set",
-        [KIND_ZSET] = "zset",     [KIND_LIST] = "list", [KIND_STREAM] = "stream"};
+        [KIND_STRING] = "string",  [KIND_HASH] = "hash",      [KIND_SET] = "set",
+        [KIND_ZSET] = "zset",      [KIND_LIST] = "list",      [KIND_STREAM] = "stream",
+        [KIND_JSON] = "ReJSON-RL", [KIND_BLOOM] = "MBbloom--"};
     return names[kind];
 }
 

@@ -149,7 +149,7 @@ static int by_element_name(const void *left, const void *right) {
 static void element_text(enum kind kind, struct btree_entry element, struct buf *out) {
     uint8_t room[AMOUNT_TEXT_BYTES];
     const struct resp_slice name = element_key_name(element.key);
-    const struct resp_slice value = ormap_siblings_value(element.value, false, room);
+    const struct resp_slice value = ormap_siblings_value(element.value, kind, room);
     if (kind != KIND_LIST) {
         mem_append(out, name.data, name.len);
         mem_append(out, "=", kind != KIND_SET);

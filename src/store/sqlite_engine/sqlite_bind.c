@@ -37,8 +37,9 @@ static int bind_bytes(sqlite3_stmt *stmt, int index, struct resp_slice bytes) {
 
 const char *shown_type_name(enum kind kind) {
     static const char *const names[] = {
-        [KIND_STRING] = "string", [KIND_HASH] = "hash", [KIND_SET] = "set",
-        [KIND_ZSET] = "zset",     [KIND_LIST] = "list", [KIND_STREAM] = "stream"};
+        [KIND_STRING] = "string",  [KIND_HASH] = "hash",      [KIND_SET] = "set",
+        [KIND_ZSET] = "zset",      [KIND_LIST] = "list",      [KIND_STREAM] = "stream",
+        [KIND_JSON] = "ReJSON-RL", [KIND_BLOOM] = "MBbloom--"};
     return names[kind];
 }
 

@@ -100,8 +100,7 @@ static enum rd_err put_element(struct shown_tables *tables, struct btree_entry e
     const enum kind kind = element_key_kind(entry.key);
     uint8_t room[AMOUNT_TEXT_BYTES];
     const struct element element = {.name = element_key_name(entry.key),
-                                    .value =
-                                        ormap_siblings_value(entry.value, kind == KIND_ZSET, room)};
+                                    .value = ormap_siblings_value(entry.value, kind, room)};
     sqlite3_bind_int64(put, 3, checksum_of(entry));
     sqlite_file_bind_time(put, 4, ormap_siblings_own_expiry(entry.value));
     return shown_put_part(tables, put, kind, entry.key, &element);

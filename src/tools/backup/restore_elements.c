@@ -28,8 +28,7 @@ enum rd_err element_parts_open(struct collection *collection, struct tree_reader
 static enum rd_err add_element(struct elements *elements, struct btree_entry entry) {
     uint8_t room[AMOUNT_TEXT_BYTES];
     const struct resp_slice name = element_key_name(entry.key);
-    const struct resp_slice value =
-        ormap_siblings_value(entry.value, elements->kind == KIND_ZSET, room);
+    const struct resp_slice value = ormap_siblings_value(entry.value, elements->kind, room);
     return elements_put(elements, elements_keep(elements, name.data, name.len),
                         elements_keep(elements, value.data, value.len),
                         ormap_siblings_own_expiry(entry.value));

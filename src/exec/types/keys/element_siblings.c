@@ -28,14 +28,13 @@ static enum rd_err put_sibling(struct resp_slice key, const struct ormap_sibling
 static enum rd_err put_entry(const struct collection *copy, struct btree_entry entry,
                              struct buf *out) {
     const struct ormap_context context = ormap_slices_at(&copy->clock, entry.key).context;
-    const bool is_score = element_key_kind(entry.key) == KIND_ZSET;
-    struct ormap_sibling sibling, newest = {0}, base = {0};
+    const enum kind kind = element_key_kind(entry.key);
+    const struct ormap_sibling base = ormap_siblings_base(entry.value, kind);
+    struct ormap_sibling sibling, newest = {0};
     struct amount sum;
-    const bool is_sum = ormap_siblings_sum(entry.value, is_score, &sum);
-    for (struct resp_slice rest = entry.value; ormap_sibling_next(&rest, &sibling);) {
+    const bool is_sum = ormap_siblings_sum(entry.value, kind, &sum);
+    for (struct resp_slice rest = entry.value; ormap_sibling_next(&rest, &sibling);)
         newest = sibling.stamp >= newest.stamp ? sibling : newest;
-        base = sibling.increments == 0 && sibling.stamp >= base.stamp ? sibling : base;
-    }
     enum rd_err err = RD_OK;
     for (struct resp_slice rest = entry.value; err == RD_OK && ormap_sibling_next(&rest, &sibling);)
         if (sibling.increments == 0 && !(is_sum && dot_compare(&sibling.dot, &base.dot) == 0))
@@ -43,7 +42,7 @@ static enum rd_err put_entry(const struct collection *copy, struct btree_entry e
     if (err != RD_OK || !is_sum)
         return err;
     uint8_t room[AMOUNT_TEXT_BYTES];
-    newest.value = ormap_siblings_value(entry.value, is_score, room);
+    newest.value = ormap_siblings_value(entry.value, kind, room);
     return put_sibling(entry.key, &newest, &context, out);
 }
 
@@ -100,7 +99,7 @@ bool element_siblings_next(struct resp_slice list, size_t *at, struct element_si
     for (size_t i = 0; i < FACTS && count == PARTS && parts[PART_FACTS].len == sizeof numbers; i++)
         numbers[i] = bytes_get_u64(parts[PART_FACTS].data + i * sizeof *numbers);
     const bool is_valid =
-        numbers[FACT_KIND] < KIND_HIDDEN && kind_is_collection((unsigned)numbers[FACT_KIND]);
+        numbers[FACT_KIND] <= KIND_LAST && kind_is_collection((unsigned)numbers[FACT_KIND]);
     if (is_valid)
         *out = (struct element_sibling){
             .kind = (enum kind)numbers[FACT_KIND],

@@ -128,6 +128,27 @@ START_TEST(a_write_removes_the_elements_of_other_kinds) {
 }
 END_TEST
 
+/* Kinds from 8 on have a byte of their own in a summary. */
+START_TEST(kind_eight_is_a_string) {
+    const enum kind kind = _i == 0 ? KIND_JSON : KIND_BLOOM;
+    const struct ormap_change change = {ORMAP_PUT, rig_key(rig, kind, "x"),
+                                        .value = resp_slice_text("1")};
+    struct collection_reader reader;
+    struct collection_shown shown;
+    put_each(one, "abcdef");
+    two->clock_stamp = 100;
+    replica_write(two, kind, (struct ormap_write){.changes = &change, .count = 1});
+    both_come_to(SIX " x=1");
+    ck_assert_uint_eq(replica_copy(one)->summary.kinds, 1U << KIND_LIST | 1U << kind);
+    collection_read(replica_copy(one), replica_access(one), &reader);
+    ck_assert_int_eq(collection_show(&reader, &shown), RD_OK);
+    ck_assert(shown.kind == kind && shown.first_rank == 6 && shown.count == 1);
+    ck_assert_int_eq(object_winner(&one->object, 1)->kind, kind);
+    replica_put(one, "a", "0");
+    both_come_to(SIX);
+}
+END_TEST
+
 /* As objects of the older layout do, where a removal took no dot. */
 START_TEST(a_tombstone_without_a_dot_removes_from_one_leaf) {
     struct object tombstone = {0};
@@ -322,6 +343,7 @@ int main(void) {
     tcase_add_loop_test(tcase, versions_are_stored_in_any_steps, 0, test_long() ? 200 : 6);
     tcase_add_test(tcase, a_version_that_a_repair_has_overtaken_is_joined_as_a_delta);
     tcase_add_loop_test(tcase, a_write_removes_the_elements_of_other_kinds, 0, 2);
+    tcase_add_loop_test(tcase, kind_eight_is_a_string, 0, 2);
     tcase_add_test(tcase, a_tombstone_without_a_dot_removes_from_one_leaf);
     tcase_add_loop_test(tcase, a_hint_keeps_what_does_not_fit, 0, 2);
     tcase_add_test(tcase, each_piece_of_a_backlog_has_something);
