@@ -25,12 +25,14 @@ static struct resp_slice row_of(struct resp_slice root) {
     return (struct resp_slice){root.data + at, root.len - at};
 }
 
+static bool has_description(struct resp_slice root) {
+    return root.len >= LENGTH_BYTES && description_of(root).len <= root.len - LENGTH_BYTES &&
+           btree_child_is_valid(description_of(root));
+}
+
 bool btree_root_is_valid(struct resp_slice root) {
-    if (root.len == 0)
-        return true;
-    if (root.len < LENGTH_BYTES || description_of(root).len > root.len - LENGTH_BYTES ||
-        !btree_child_is_valid(description_of(root)))
-        return false;
+    if (root.len == 0 || !has_description(root))
+        return root.len == 0;
     const struct btree_child top = btree_child_read(description_of(root));
     const struct resp_slice row = row_of(root);
     if (top.number != 0 || top.count == 0)
@@ -41,6 +43,16 @@ bool btree_root_is_valid(struct resp_slice root) {
     return top.checksum == btree_node_checksum(row) &&
            top.count == btree_node_total(&node, 0, node.count) &&
            (node.height == 0 || btree_node_entry(&node, 0).key.len == 0);
+}
+
+bool btree_root_is_readable_leaf(struct resp_slice root) {
+    if (root.len == 0 || !has_description(root))
+        return root.len == 0;
+    const struct btree_child top = btree_child_read(description_of(root));
+    const struct resp_slice row = row_of(root);
+    if (top.number != 0 || top.count == 0)
+        return top.number == 0 && row.len == 0;
+    return btree_leaf_is_readable(row) && top.count == btree_node_of(row).count;
 }
 
 struct btree_child btree_top(const struct btree *tree) {

@@ -97,13 +97,6 @@ static struct resp_slice separator(const struct btree_node *all, uint32_t first)
     return key;
 }
 
-/* A node that has been made. */
-struct made {
-    struct btree_child child; /* without range and number */
-    struct blob *row;         /* a reference; NULL: it is empty */
-    uint8_t summary[BTREE_SUMMARY_MAX_BYTES];
-};
-
 static size_t summarize(const struct btree_summarizer *summarizer, const struct run *run,
                         const struct btree_node *node, uint8_t out[BTREE_SUMMARY_MAX_BYTES]) {
     const bool is_revised = summarizer->revise != NULL && run->change.child.count > 0 &&
@@ -113,43 +106,42 @@ static size_t summarize(const struct btree_summarizer *summarizer, const struct 
     return len > 0 ? len : summarizer->summarize(summarizer->arg, node, out);
 }
 
-static enum rd_err make_node(const struct writer *writer, const struct run *run, uint32_t first,
-                             uint32_t end, struct made *out) {
-    const struct btree_node all = btree_draft_node(&run->draft);
-    out->child =
-        (struct btree_child){.count = btree_node_total(&all, first, end), .mark = run->mark};
-    out->row = NULL;
-    if (out->child.count == 0)
-        return RD_OK;
-    const enum rd_err err = btree_node_encode(&all, first, end, &out->row);
-    if (err != RD_OK)
-        return err;
-    const struct resp_slice row = {out->row->bytes, out->row->len};
-    out->child.checksum = btree_node_checksum(row);
-    out->child.bytes = (uint32_t)btree_node_bytes(&all, first, end);
-    if (writer->summarizer != NULL) {
-        const struct btree_node node = btree_node_of(row);
-        const size_t len = summarize(writer->summarizer, run, &node, out->summary);
-        out->child.summary = (struct resp_slice){out->summary, len};
-    }
-    return RD_OK;
+/* What its parent knows of a node that is cut from the run, but for range, number and checksum. */
+static struct btree_child describe(const struct writer *writer, const struct run *run,
+                                   const struct btree_node *node,
+                                   uint8_t summary[BTREE_SUMMARY_MAX_BYTES]) {
+    struct btree_child child = {.count = btree_node_total(node, 0, node->count), .mark = run->mark};
+    if (child.count == 0)
+        return child;
+    child.bytes = (uint32_t)btree_node_bytes(node, 0, node->count);
+    if (writer->summarizer != NULL)
+        child.summary =
+            (struct resp_slice){summary, summarize(writer->summarizer, run, node, summary)};
+    return child;
 }
 
 static enum rd_err write_node(struct writer *writer, struct run *run, uint32_t first, uint32_t end,
                               struct btree_draft *parent) {
     const struct btree_node all = btree_draft_node(&run->draft);
-    struct made made;
-    enum rd_err err = make_node(writer, run, first, end, &made);
+    const struct resp_slice low = first == 0 ? run->low : separator(&all, first);
+    uint8_t summary[BTREE_SUMMARY_MAX_BYTES];
+    struct blob *row = NULL;
+    if (btree_node_total(&all, first, end) == 0)
+        return btree_draft_add_child(parent,
+                                     &(struct btree_child){.range.low = low, .mark = run->mark});
+    enum rd_err err = btree_node_encode(&all, first, end, &row);
     if (err != RD_OK)
         return err;
-    made.child.range.low = first == 0 ? run->low : separator(&all, first);
-    if (made.row != NULL) {
-        made.child.number = run->number != 0 ? run->number : ++writer->update.last_number;
-        run->number = 0;
-        err = note(writer, BTREE_WRITE, made.child.number, made.row);
-        blob_unref(made.row);
-    }
-    return err == RD_OK ? btree_draft_add_child(parent, &made.child) : err;
+    const struct resp_slice bytes = {row->bytes, row->len};
+    const struct btree_node node = btree_node_of(bytes);
+    struct btree_child child = describe(writer, run, &node, summary);
+    child.range.low = low;
+    child.checksum = btree_node_checksum(bytes);
+    child.number = run->number != 0 ? run->number : ++writer->update.last_number;
+    run->number = 0;
+    err = note(writer, BTREE_WRITE, child.number, row);
+    blob_unref(row);
+    return err == RD_OK ? btree_draft_add_child(parent, &child) : err;
 }
 
 /* Writes the run as one or more children of `parent`. It is empty afterwards. */
@@ -402,22 +394,22 @@ static bool is_one_node(const struct btree_shape *shape, const struct run *run) 
 
 /* See btree.c for the encoding. */
 static enum rd_err write_root(struct writer *writer, const struct run *root) {
-    struct made made;
-    enum rd_err err = make_node(writer, root, 0, root->draft.count, &made);
+    const struct btree_node all = btree_draft_node(&root->draft);
+    uint8_t summary[BTREE_SUMMARY_MAX_BYTES];
+    struct btree_child top = describe(writer, root, &all, summary);
+    const uint32_t len = (uint32_t)btree_child_len(&top);
+    const size_t row_len = top.count > 0 ? btree_node_row_len(&all, 0, all.count) : 0;
+    const enum rd_err err = blob_alloc(sizeof len + len + row_len, &writer->update.root);
     if (err != RD_OK)
         return err;
-    const uint32_t len = (uint32_t)btree_child_len(&made.child);
-    const size_t row_at = sizeof len + len;
-    err = blob_alloc(row_at + (made.row != NULL ? made.row->len : 0), &writer->update.root);
-    if (err == RD_OK) {
-        uint8_t *bytes = writer->update.root->bytes;
-        bytes_put_le32(bytes, len);
-        btree_child_write(&made.child, bytes + sizeof len);
-        if (made.row != NULL)
-            memcpy(bytes + row_at, made.row->bytes, made.row->len);
+    uint8_t *bytes = writer->update.root->bytes, *row = bytes + sizeof len + len;
+    if (row_len > 0) {
+        btree_node_write(&all, 0, all.count, row);
+        top.checksum = btree_node_checksum((struct resp_slice){row, row_len});
     }
-    blob_unref(made.row);
-    return err;
+    bytes_put_le32(bytes, len);
+    btree_child_write(&top, bytes + sizeof len);
+    return RD_OK;
 }
 
 enum rd_err btree_apply(const struct btree *tree, const struct btree_edit *edits, size_t count,

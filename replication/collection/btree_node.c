@@ -198,6 +198,26 @@ static bool entry_is_valid(const struct btree_node *node, uint32_t index, size_t
     return (child.count == 0) == (child.number == 0);
 }
 
+bool btree_leaf_is_readable(struct resp_slice row) {
+    if (row.len < HEADER_BYTES + CHECKSUM_BYTES || row.data[0] != 0)
+        return false;
+    const size_t room = row.len - HEADER_BYTES - CHECKSUM_BYTES;
+    if (bytes_get_le32(row.data + 1) > room / OFFSET_BYTES)
+        return false;
+    const struct btree_node node = btree_node_of(row);
+    const size_t len = room - (size_t)node.count * OFFSET_BYTES;
+    size_t at = 0;
+    for (uint32_t i = 1; i <= node.count; i++) {
+        const size_t end = offset_of(&node, i);
+        uint64_t key_len = 0;
+        if (at >= end || end > len || varint_get(node.entries, end, &at, &key_len) != RD_OK ||
+            key_len == 0 || key_len > end - at)
+            return false;
+        at = end;
+    }
+    return node.count > 0 && at == len;
+}
+
 bool btree_node_is_valid(struct resp_slice row) {
     if (row.len < HEADER_BYTES + CHECKSUM_BYTES ||
         btree_node_checksum(row) != hash_xxh64(row.data, row.len - CHECKSUM_BYTES, 0))
@@ -311,7 +331,10 @@ static void copy_run(const struct btree_node *node, uint32_t first, uint32_t end
                      uint8_t *index, uint8_t *entries) {
     const uint32_t from = offset_of(node, first);
     const uint8_t *ends = node->index + (size_t)first * OFFSET_BYTES;
-    for (size_t at = 0; at < (size_t)(end - first) * OFFSET_BYTES; at += OFFSET_BYTES)
+    const size_t index_len = (size_t)(end - first) * OFFSET_BYTES;
+    if (from == before)
+        memcpy(index, ends, index_len);
+    for (size_t at = 0; from != before && at < index_len; at += OFFSET_BYTES)
         bytes_put_le32(index + at, bytes_get_le32(ends + at) - from + before);
     memcpy(entries, node->entries + from, offset_of(node, end) - from);
 }
@@ -337,17 +360,24 @@ void btree_draft_pop(struct btree_draft *draft) {
     buf_truncate(&draft->index, (size_t)draft->count * OFFSET_BYTES);
 }
 
-enum rd_err btree_node_encode(const struct btree_node *node, uint32_t first, uint32_t end,
-                              struct blob **out) {
+size_t btree_node_row_len(const struct btree_node *node, uint32_t first, uint32_t end) {
+    return HEADER_BYTES + btree_node_bytes(node, first, end) + CHECKSUM_BYTES;
+}
+
+void btree_node_write(const struct btree_node *node, uint32_t first, uint32_t end, uint8_t *row) {
     assert(first < end && end <= node->count);
     const size_t len = HEADER_BYTES + btree_node_bytes(node, first, end);
-    const enum rd_err err = blob_alloc(len + CHECKSUM_BYTES, out);
-    if (err != RD_OK)
-        return err;
-    uint8_t *row = (*out)->bytes, *index = row + HEADER_BYTES;
+    uint8_t *index = row + HEADER_BYTES;
     row[0] = (uint8_t)node->height;
     bytes_put_le32(row + 1, end - first);
     copy_run(node, first, end, 0, index, index + (size_t)(end - first) * OFFSET_BYTES);
     bytes_put_u64(row + len, hash_xxh64(row, len, 0));
-    return RD_OK;
+}
+
+enum rd_err btree_node_encode(const struct btree_node *node, uint32_t first, uint32_t end,
+                              struct blob **out) {
+    const enum rd_err err = blob_alloc(btree_node_row_len(node, first, end), out);
+    if (err == RD_OK)
+        btree_node_write(node, first, end, (*out)->bytes);
+    return err;
 }

@@ -73,6 +73,9 @@ const struct btree_entry *btree_entries_within(const struct btree_entry *entries
 /* True if these bytes, which may come from anywhere, are a node with the right checksum. */
 bool btree_node_is_valid(struct resp_slice row);
 
+/* True if they are a leaf whose entries lie within them. Order and checksum are not looked at. */
+bool btree_leaf_is_readable(struct resp_slice row);
+
 /* The view of a valid row, and its checksum. */
 struct btree_node btree_node_of(struct resp_slice row);
 uint64_t btree_node_checksum(struct resp_slice row);
@@ -132,7 +135,11 @@ enum rd_err btree_draft_copy(struct btree_draft *draft, const struct btree_node 
 /* Removes its last entry. */
 void btree_draft_pop(struct btree_draft *draft);
 
-/* Encodes the entries first..end-1, one at least, as a new row. */
+/* How long the row of the entries first..end-1 is; and writes it, of one entry at least. */
+size_t btree_node_row_len(const struct btree_node *node, uint32_t first, uint32_t end);
+void btree_node_write(const struct btree_node *node, uint32_t first, uint32_t end, uint8_t *row);
+
+/* Encodes them as a new row. */
 enum rd_err btree_node_encode(const struct btree_node *node, uint32_t first, uint32_t end,
                               struct blob **out);
 

@@ -13,6 +13,9 @@
 
 #define NEVER UINT64_MAX
 
+/* Who has encoded it, and so how much of it is checked. */
+enum origin { OF_THIS_NODE, OF_A_REPLICA, OF_ANYBODY };
+
 void collection_forget_changes(struct collection *version) {
     for (size_t i = 0; i < version->row_count; i++)
         blob_unref(version->rows[i].row);
@@ -81,6 +84,13 @@ static bool are_valid_roots(const struct collection *copy) {
            (collection_top(copy, TREE_ELEMENTS).height > 0 || copy->roots[TREE_SCORES].len == 0);
 }
 
+/* True if no reader leaves its bytes. */
+static bool is_readable_leaf(const struct collection *copy) {
+    if (copy->last_number != 0 || copy->roots[TREE_SCORES].len + copy->roots[TREE_BACKLOG].len > 0)
+        return false;
+    return btree_root_is_readable_leaf(copy->roots[TREE_ELEMENTS]);
+}
+
 static enum rd_err check_slices(struct resp_slice encoded) {
     struct arena arena = {0};
     struct ormap_slices slices;
@@ -97,14 +107,14 @@ static enum rd_err check_delta(const struct collection *delta) {
     return err;
 }
 
-static enum rd_err check_contents(const struct collection *collection) {
+static enum rd_err check_contents(const struct collection *collection, enum origin origin) {
     const struct ormap_summary *summary = &collection->summary;
     if (!is_clock(&collection->clock) ||
         (summary->kinds != 0 ? !kind_is_collection(summary->newest_kind)
                              : summary->newest_kind != KIND_STRING) ||
         summary->newest_stamp > HLC_MAX_STAMP)
         return RD_EPROTO;
-    if (collection->form != COLLECTION_COPY)
+    if (collection->form != COLLECTION_COPY || origin == OF_A_REPLICA)
         return RD_OK;
     if (collection_top(collection, TREE_ELEMENTS).height == 0 && !is_valid_leaf(collection))
         return RD_EPROTO;
@@ -139,18 +149,17 @@ static struct ormap_times times_of_leaf(const struct collection *copy) {
 
 /* The summary may count an EXPIRE that no element goes by any more, and does not say which element
  * has which expiry of its own. In one leaf that is cheap to find out. */
-static struct ormap_times times_of(const struct collection *copy) {
-    const struct btree_child top = collection_top(copy, TREE_ELEMENTS);
+static struct ormap_times times_of(const struct collection *copy, const struct btree_child *top) {
     struct ormap_times times = {NEVER, 0};
     bool has_expiries = copy->summary.own.first_ms != NEVER;
-    for (size_t i = 0; top.count > 0 && i < copy->clock.count; i++) {
+    for (size_t i = 0; top->count > 0 && i < copy->clock.count; i++) {
         const struct ormap_context *context = &copy->clock.items[i].context;
-        const struct ormap_times some = ormap_summary_expiry(&top, context);
+        const struct ormap_times some = ormap_summary_times(&copy->summary, top->mark, context);
         widen(&times, some.first_ms, some.last_ms);
         has_expiries |= context->expiries.len > 0;
     }
-    return has_expiries && times.first_ms != times.last_ms && top.height == 0 ? times_of_leaf(copy)
-                                                                              : times;
+    return has_expiries && times.first_ms != times.last_ms && top->height == 0 ? times_of_leaf(copy)
+                                                                               : times;
 }
 
 static bool take_roots(struct resp_slice rest, struct collection *copy) {
@@ -163,12 +172,12 @@ static bool take_roots(struct resp_slice rest, struct collection *copy) {
     return true;
 }
 
-static enum rd_err decode_head(struct collection *head, bool is_trusted) {
+static enum rd_err decode_head(struct collection *head, enum origin origin) {
     struct resp_slice rest = collection_parts(head);
     if (!take_string(&rest, &head->encoded_clock))
         return RD_EPROTO;
-    enum rd_err err = ormap_slices_read(&head->arena, head->encoded_clock, is_trusted,
-                                        &head->only_range, &head->clock);
+    const enum rd_err err = ormap_slices_read(
+        &head->arena, head->encoded_clock, origin == OF_THIS_NODE, &head->only_range, &head->clock);
     if (err != RD_OK)
         return err;
     if (head->form != COLLECTION_COPY) {
@@ -177,17 +186,19 @@ static enum rd_err decode_head(struct collection *head, bool is_trusted) {
             return RD_EPROTO;
         head->expiry.first_ms = head->expiry.last_ms;
         head->summary = ormap_summary_read(rest);
-        return is_trusted ? RD_OK : check_contents(head);
+    } else {
+        if (!take_roots(rest, head) || (origin == OF_ANYBODY && !are_valid_roots(head)) ||
+            (origin == OF_A_REPLICA && !is_readable_leaf(head)))
+            return RD_EPROTO;
+        const struct btree_child top = collection_top(head, TREE_ELEMENTS);
+        head->summary = ormap_summary_read(top.summary);
+        head->expiry = times_of(head, &top);
     }
-    if (!take_roots(rest, head) || (!is_trusted && !are_valid_roots(head)))
-        return RD_EPROTO;
-    head->summary = ormap_summary_read(collection_top(head, TREE_ELEMENTS).summary);
-    head->expiry = times_of(head);
-    return is_trusted ? RD_OK : check_contents(head);
+    return origin == OF_THIS_NODE ? RD_OK : check_contents(head, origin);
 }
 
-enum rd_err collection_decode(struct blob *bytes, struct resp_slice encoded, bool is_trusted,
-                              struct collection **out) {
+static enum rd_err decode(struct blob *bytes, struct resp_slice encoded, enum origin origin,
+                          struct collection **out) {
     if (encoded.len == 0 || encoded.data[0] >= COLLECTION_FORMS)
         return RD_EPROTO;
     struct collection *collection = malloc(sizeof *collection);
@@ -200,14 +211,51 @@ enum rd_err collection_decode(struct blob *bytes, struct resp_slice encoded, boo
                                       .expiry.first_ms = NEVER};
     enum rd_err err = RD_OK;
     if (collection->form != COLLECTION_DELTA)
-        err = decode_head(collection, is_trusted);
-    else if (!is_trusted)
+        err = decode_head(collection, origin);
+    else if (origin != OF_THIS_NODE)
         err = check_delta(collection);
     if (err == RD_OK)
         *out = collection;
     else
         collection_unref(collection);
     return err;
+}
+
+enum rd_err collection_decode(struct blob *bytes, struct resp_slice encoded, bool is_trusted,
+                              struct collection **out) {
+    return decode(bytes, encoded, is_trusted ? OF_THIS_NODE : OF_ANYBODY, out);
+}
+
+enum rd_err collection_decode_replicated(struct blob *bytes, struct resp_slice encoded,
+                                         struct collection **out) {
+    return encoded.len > 0 && encoded.data[0] == COLLECTION_COPY
+               ? decode(bytes, encoded, OF_A_REPLICA, out)
+               : RD_EPROTO;
+}
+
+static void move_slice(struct resp_slice *slice, const uint8_t *from, const uint8_t *to) {
+    if (slice->data != NULL)
+        slice->data = to + (slice->data - from);
+}
+
+void collection_move(struct collection *collection, struct blob *bytes, const uint8_t *to) {
+    const uint8_t *from = collection->encoded.data;
+    assert(collection->refs == 1);
+    for (size_t i = 0; i < collection->clock.count; i++) {
+        struct ormap_slice *range = &collection->clock.items[i];
+        move_slice(&range->range.low, from, to);
+        move_slice(&range->range.high, from, to);
+        move_slice(&range->context.vector, from, to);
+        move_slice(&range->context.expiries, from, to);
+        move_slice(&range->mark, from, to);
+    }
+    for (unsigned tree = 0; tree < COLLECTION_TREES; tree++)
+        move_slice(&collection->roots[tree], from, to);
+    move_slice(&collection->encoded_clock, from, to);
+    collection->encoded.data = to;
+    blob_ref(bytes);
+    blob_unref(collection->bytes);
+    collection->bytes = bytes;
 }
 
 /* ---- encoding -------------------------------------------------------------------------------- */
@@ -223,7 +271,8 @@ static uint8_t *put_roots(uint8_t *at, const struct collection *fields) {
 enum rd_err collection_encode(const struct collection *fields, struct collection **out) {
     struct buf clock = {0};
     struct blob *bytes = NULL;
-    size_t room = 1 + 5 * (size_t)VARINT_MAX_BYTES + BTREE_SUMMARY_MAX_BYTES;
+    const bool is_copy = fields->form == COLLECTION_COPY;
+    size_t room = 1 + 5 * (size_t)VARINT_MAX_BYTES + (is_copy ? 0 : BTREE_SUMMARY_MAX_BYTES);
     for (unsigned tree = 0; tree < COLLECTION_TREES; tree++)
         room += fields->roots[tree].len;
     enum rd_err err = ormap_slices_encode(&fields->clock, &clock);
@@ -232,14 +281,14 @@ enum rd_err collection_encode(const struct collection *fields, struct collection
     if (err == RD_OK) {
         bytes->bytes[0] = (uint8_t)fields->form;
         uint8_t *at = put_string(bytes->bytes + 1, resp_slice_of(&clock));
-        if (fields->form != COLLECTION_COPY) {
+        if (is_copy) {
+            at = put_roots(at, fields);
+        } else {
             at = put_number(at, fields->expiry.last_ms);
             at += ormap_summary_encode(&fields->summary, at);
-        } else {
-            at = put_roots(at, fields);
         }
         blob_shorten(bytes, (size_t)(at - bytes->bytes));
-        err = collection_decode(bytes, (struct resp_slice){bytes->bytes, bytes->len}, true, out);
+        err = decode(bytes, (struct resp_slice){bytes->bytes, bytes->len}, OF_THIS_NODE, out);
     }
     blob_unref(bytes);
     buf_free(&clock);
@@ -301,7 +350,8 @@ static bool find_newest_expiry(const struct collection *collection, struct ormap
     bool is_found = false;
     for (size_t i = 0; i < collection->clock.count; i++) {
         struct resp_slice rest = collection->clock.items[i].context.expiries;
-        if (ormap_expiry_next(&rest, &expiry) && (!is_found || expiry.stamp >= out->stamp)) {
+        if (rest.len > 0 && ormap_expiry_next(&rest, &expiry) &&
+            (!is_found || expiry.stamp >= out->stamp)) {
             *out = expiry;
             is_found = true;
         }

@@ -10,9 +10,10 @@
  * the head can: it tells another replica that it is behind, which then asks for collection_diff.
  *
  * Each change makes a new *version*, which points to its `base`, and holds the nodes in which it
- * differs from that. So an owner can compute on changes that are not committed. The replica stores
- * a version with collection_settle; from then on its nodes come from the `tree_source`. Versions
- * that were made of an older one must not be read any more: see collection_follows.
+ * differs from that. So an owner can compute on changes that are not committed. A version without
+ * nodes has all of itself, and no base. The replica stores a version with collection_settle; from
+ * then on its nodes come from the `tree_source`. Versions that were made of an older one must not be
+ * read any more: see collection_follows.
  *
  * Times are wall times in ms, where 0 is never. Errors of all functions that take a `tree_access`:
  * RD_ENOMEM, RD_ETOOBIG, and those of its source. */
@@ -52,6 +53,8 @@ struct tree_access {
     struct btree_shape shape;
     /* For a collection that gets its first node. 0: none may, and new versions have no base. */
     uint64_t unused_id;
+    /* For tests: each write is compared with the join of its delta, which it keeps with its base. */
+    bool checks_writes;
 };
 
 #define COLLECTION_NODE_BYTES 4096
@@ -73,7 +76,7 @@ struct collection {
     struct ormap_times expiry;    /* no element expires before or after these */
     /* Until it is settled: */
     struct collection *base; /* a reference; NULL: it was made of nothing, or is settled */
-    struct blob *slices;     /* a reference: what was joined into `base`, encoded; or NULL */
+    struct blob *slices;     /* a reference: what leads from `base` to it, encoded; or NULL */
     struct btree_row *rows;  /* owned, by number */
     size_t row_count;
     /* Private: the clock lies in one of these. */
@@ -97,6 +100,15 @@ void collection_unref(struct collection *collection);
  * it may come from anywhere, and all of it is checked. Errors: RD_ENOMEM, RD_EPROTO. */
 enum rd_err collection_decode(struct blob *bytes, struct resp_slice encoded, bool is_trusted,
                               struct collection **out);
+
+/* The same of a copy without nodes, for bytes that another replica has encoded, as a checksum has
+ * shown. Only what tells where its elements lie is checked. */
+enum rd_err collection_decode_replicated(struct blob *bytes, struct resp_slice encoded,
+                                         struct collection **out);
+
+/* Has it use the copy of its `encoded` at `to`, which lies in `bytes`, and takes a reference to
+ * that. Nobody else may have a reference to the collection. */
+void collection_move(struct collection *collection, struct blob *bytes, const uint8_t *to);
 
 /* Makes a copy without elements that has `vector` for all names. Error: RD_ENOMEM. */
 enum rd_err collection_new_blank(struct resp_slice vector, struct collection **out);

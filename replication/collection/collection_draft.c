@@ -115,13 +115,22 @@ enum rd_err version_draft_drop_tree(struct version_draft *draft, enum collection
     return err;
 }
 
+static bool has_nodes(const struct collection *version) {
+    for (unsigned tree = 0; tree < COLLECTION_TREES; tree++)
+        if (version->roots[tree].len > 0 && collection_top(version, tree).height > 0)
+            return true;
+    return false;
+}
+
+bool version_draft_keeps_base(const struct version_draft *draft) {
+    const struct tree_access *access = draft->access;
+    return access->unused_id != 0 && (access->checks_writes || has_nodes(&draft->version));
+}
+
 /* A tree that has shrunk to one leaf is dropped as a whole when the version is settled. */
 static void name_tree(struct version_draft *draft) {
     struct collection *version = &draft->version;
-    bool has_nodes = false;
-    for (unsigned tree = 0; tree < COLLECTION_TREES; tree++)
-        has_nodes |= collection_top(version, tree).height > 0;
-    if (has_nodes) {
+    if (has_nodes(version)) {
         version->tree_id = version->tree_id != 0 ? version->tree_id : draft->access->unused_id;
         assert(version->tree_id != 0);
         return;
@@ -139,7 +148,7 @@ enum rd_err version_draft_finish(struct version_draft *draft, enum rd_err err,
         name_tree(draft);
         err = collection_encode(version, out);
     }
-    if (err == RD_OK && draft->access->unused_id != 0) {
+    if (err == RD_OK && version_draft_keeps_base(draft)) {
         (*out)->base = collection_ref(version->base);
         (*out)->slices = version->slices;
         (*out)->rows = version->rows;

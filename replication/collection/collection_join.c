@@ -18,8 +18,6 @@ struct joining {
 
 static enum rd_err remember_slices(struct version_draft *draft, const struct ormap_slices *slices) {
     struct buf encoded = {0};
-    if (draft->access->unused_id == 0)
-        return RD_OK;
     enum rd_err err = ormap_slices_encode(slices, &encoded);
     if (err == RD_OK)
         err = blob_new(buf_data(&encoded), buf_len(&encoded), &draft->version.slices);
@@ -27,27 +25,47 @@ static enum rd_err remember_slices(struct version_draft *draft, const struct orm
     return err;
 }
 
+static enum rd_err remember_write(struct version_draft *draft, const struct ormap_update *update) {
+    const struct collection *base = draft->version.base;
+    struct ormap_slices delta;
+    const enum rd_err err = ormap_delta(draft->arena, &base->clock, update, &delta);
+    if (err == RD_OK && draft->access->checks_writes) {
+        struct collection_reader reader;
+        collection_read(base, draft->access, &reader);
+        const struct ormap map = {base->clock, reader.trees[TREE_ELEMENTS]};
+        ormap_check_delta(draft->arena, &map, update, &delta);
+    }
+    return err == RD_OK ? remember_slices(draft, &delta) : err;
+}
+
+enum rd_err collection_update(struct arena *arena, struct collection *copy,
+                              const struct ormap_update *update, const struct ormap_slices *slices,
+                              const struct tree_access *access, struct collection **out) {
+    struct version_draft draft;
+    if (!update->has_new_clock && update->edit_count == 0 && !scores_are_missing(copy)) {
+        *out = collection_ref(copy);
+        return RD_OK;
+    }
+    version_draft_begin(&draft, copy, access, arena);
+    draft.version.clock = update->clock;
+    enum rd_err err = version_draft_edit(&draft, TREE_ELEMENTS, update->edits, update->edit_count);
+    if (err == RD_OK)
+        err = scores_update(&draft, update->edits, update->edit_count);
+    if (err == RD_OK && version_draft_keeps_base(&draft))
+        err = slices != NULL ? remember_slices(&draft, slices) : remember_write(&draft, update);
+    return version_draft_finish(&draft, err, out);
+}
+
 static enum rd_err join_into_copy(struct collection *into, const struct ormap_slices *slices,
                                   const struct tree_access *access, struct collection **out) {
     struct arena arena = {0};
     struct collection_reader reader;
     struct ormap_update update;
-    struct version_draft draft;
     collection_read(into, access, &reader);
     const struct ormap map = {into->clock, reader.trees[TREE_ELEMENTS]};
     enum rd_err err = ormap_join(&arena, &map, slices, &update);
-    if (err == RD_OK && !update.has_new_clock && update.edit_count == 0 &&
-        !scores_are_missing(into)) {
-        *out = collection_ref(into);
-    } else if (err == RD_OK) {
-        version_draft_begin(&draft, into, access, &arena);
-        draft.version.clock = update.clock;
-        err = version_draft_edit(&draft, TREE_ELEMENTS, update.edits, update.edit_count);
-        if (err == RD_OK)
-            err = scores_update(&draft, update.edits, update.edit_count);
-        err =
-            version_draft_finish(&draft, err == RD_OK ? remember_slices(&draft, slices) : err, out);
-    }
+    if (err == RD_OK)
+        err = collection_update(&arena, into, &update, slices, access, out);
     arena_free(&arena);
     return err;
 }

@@ -46,6 +46,9 @@ enum rd_err version_draft_edit(struct version_draft *draft, enum collection_tree
 /* Empties a tree without reading it. */
 enum rd_err version_draft_drop_tree(struct version_draft *draft, enum collection_tree tree);
 
+/* True if the version, as its trees are now, is going to have a base. */
+bool version_draft_keeps_base(const struct version_draft *draft);
+
 /* Frees the draft. Unless `err` is one already, `*out` is the version. */
 enum rd_err version_draft_finish(struct version_draft *draft, enum rd_err err,
                                  struct collection **out);
@@ -54,6 +57,14 @@ enum rd_err version_draft_finish(struct version_draft *draft, enum rd_err err,
 static inline struct btree_row row_that_drops(const struct btree_child *child) {
     return (struct btree_row){child->height > 0 ? BTREE_DROP : BTREE_ERASE, child->number, NULL};
 }
+
+/* ---- collection_join.c ----------------------------------------------------------------------- */
+
+/* Makes the version that `update` makes of a copy. `slices`: what was joined for that; NULL: it is
+ * a write. `*out` is a new reference, to `copy` itself if nothing changes. */
+enum rd_err collection_update(struct arena *arena, struct collection *copy,
+                              const struct ormap_update *update, const struct ormap_slices *slices,
+                              const struct tree_access *access, struct collection **out);
 
 /* ---- collection_write.c, collection_send.c --------------------------------------------------- */
 

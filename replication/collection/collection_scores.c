@@ -145,6 +145,8 @@ static enum rd_err build(struct version_draft *draft) {
 enum rd_err scores_update(struct version_draft *draft, const struct btree_edit *edits,
                           size_t count) {
     const struct collection *version = &draft->version;
+    if (version->roots[TREE_SCORES].len == 0)
+        return wants_scores(version) ? build(draft) : RD_OK;
     const uint64_t before = collection_top(version, TREE_SCORES).count;
     const bool is_wanted = wants_scores(version);
     if (is_wanted && before > 0 && before <= 2 * collection_top(version, TREE_ELEMENTS).count)

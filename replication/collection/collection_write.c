@@ -22,25 +22,38 @@ static enum rd_err remove_other_kinds(struct arena *arena, unsigned others, unsi
     return RD_OK;
 }
 
+static enum rd_err write_copy(struct collection *copy, struct ormap_write *write,
+                              const struct tree_access *access, struct collection **out) {
+    const unsigned others = copy->summary.kinds & ~(1u << write->kind | 1u << KIND_HIDDEN);
+    struct collection_reader reader;
+    struct arena arena = {0};
+    struct ormap_update update;
+    collection_read(copy, access, &reader);
+    const struct ormap map = {copy->clock, reader.trees[TREE_ELEMENTS]};
+    enum rd_err err = others != 0 && !write->clears
+                          ? remove_other_kinds(&arena, others, write->kind, write)
+                          : RD_OK;
+    if (err == RD_OK)
+        err = ormap_write(&arena, &map, write, &update);
+    if (err == RD_OK)
+        err = collection_update(&arena, copy, &update, NULL, access, out);
+    arena_free(&arena);
+    return err;
+}
+
 enum rd_err collection_write(struct collection *copy, enum kind kind,
                              const struct ormap_write *write, const struct tree_access *access,
                              struct collection **out) {
-    const unsigned others = copy->summary.kinds & ~(1u << kind | 1u << KIND_HIDDEN);
     struct ormap_write whole = *write;
-    struct collection_reader reader;
-    struct arena arena = {0};
-    struct ormap_slices slices;
+    struct collection *emptied = NULL;
     whole.kind = kind;
-    whole.clears |= copy->form == COLLECTION_HUSK;
-    collection_read(copy, access, &reader);
-    const struct ormap map = {copy->clock, reader.trees[TREE_ELEMENTS]};
-    enum rd_err err =
-        others != 0 && !whole.clears ? remove_other_kinds(&arena, others, kind, &whole) : RD_OK;
+    if (copy->form != COLLECTION_HUSK)
+        return write_copy(copy, &whole, access, out);
+    whole.clears = true;
+    enum rd_err err = collection_drop_elements(copy, &emptied);
     if (err == RD_OK)
-        err = ormap_write(&arena, &map, &whole, &slices);
-    if (err == RD_OK)
-        err = collection_join_slices(copy, &slices, access, out);
-    arena_free(&arena);
+        err = write_copy(emptied, &whole, access, out);
+    collection_unref(emptied);
     return err;
 }
 
@@ -48,15 +61,15 @@ enum rd_err collection_purge(struct collection *copy, const struct dot *dot, uin
                              const struct tree_access *access, struct collection **out) {
     struct collection_reader reader;
     struct arena arena = {0};
-    struct ormap_slices slices;
+    struct ormap_update update;
     if (copy->form == COLLECTION_HUSK)
         return collection_write(copy, KIND_STRING, &(const struct ormap_write){.dot = *dot}, access,
                                 out);
     collection_read(copy, access, &reader);
     const struct ormap map = {copy->clock, reader.trees[TREE_ELEMENTS]};
-    enum rd_err err = ormap_purge(&arena, &map, dot, now_ms, &slices);
+    enum rd_err err = ormap_purge(&arena, &map, dot, now_ms, &update);
     if (err == RD_OK)
-        err = collection_join_slices(copy, &slices, access, out);
+        err = collection_update(&arena, copy, &update, NULL, access, out);
     arena_free(&arena);
     return err;
 }

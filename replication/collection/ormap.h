@@ -8,10 +8,12 @@
  *   writes this copy has for these names. It has one range, unless a write or a repair has arrived
  *   in part. How the tree is cut into nodes has nothing to do with it.
  *
- * Replicas exchange only *slices* (ormap_slice.h), and ormap_join is the only way in for them:
+ * A write is an *update* of the writer's copy: a new clock, and edits of the tree. Replicas exchange
+ * only *slices* (ormap_slice.h), and ormap_join is the only way in for them:
  *
- *     ormap_write, ormap_purge  -> a delta ---+
- *     ormap_slices_merge        -> a hint ----+->  ormap_join  ->  a new clock, and edits
+ *     ormap_write, ormap_purge  -> an update
+ *     ormap_delta, of that      -> a delta ---+
+ *     ormap_slices_merge        -> a hint ----+->  ormap_join  ->  an update
  *     ormap_diff                -> a repair --+
  *
  * Invariants:
@@ -36,7 +38,17 @@ struct ormap {
     struct btree tree;
 };
 
-/* ---- ormap_write.c: from a command to a delta ------------------------------------------------ */
+/* What a write or a join makes of a map. The edits are for btree_apply, with
+ * ormap_summary_write. */
+struct ormap_update {
+    struct ormap_slices clock;
+    struct btree_edit *edits;
+    size_t edit_count;
+    bool has_new_clock;
+    bool has_gap; /* an outline was passed over, since this copy lacks a write that came before */
+};
+
+/* ---- ormap_write.c: from a command to edits, and to a delta ---------------------------------- */
 
 struct ormap_change {
     enum ormap_change_kind {
@@ -79,28 +91,28 @@ struct ormap_write {
     uint64_t stable_counter;
 };
 
-/* Makes the delta of a write: a slice for each change, and outlines of all other names, whose mark
- * is the writer's vector before it. The map is not changed: the writer joins it as all do.
- * A command that removes the last element must set `clears`, or the key keeps its expiry. */
+/* Makes the update of a write. A command that removes the last element must set `clears`, or the
+ * key keeps its expiry. */
 enum rd_err ormap_write(struct arena *arena, const struct ormap *map,
-                        const struct ormap_write *write, struct ormap_slices *out);
+                        const struct ormap_write *write, struct ormap_update *out);
 
-/* Makes the delta of a write that removes the siblings and EXPIREs that have expired at `now_ms`.
- * `*out` is empty if there are none. Subtrees in which nothing has expired, or everything, are not
- * read. A command does this first, so that counts and ranks are of what is alive. */
+/* Makes the update of a write that removes the siblings and EXPIREs that have expired at `now_ms`.
+ * It changes nothing if there are none. Subtrees in which nothing has expired, or everything, are
+ * not read. A command does this first, so that counts and ranks are of what is alive. */
 enum rd_err ormap_purge(struct arena *arena, const struct ormap *map, const struct dot *dot,
-                        uint64_t now_ms, struct ormap_slices *out);
+                        uint64_t now_ms, struct ormap_update *out);
+
+/* Makes the delta of an update that one of these two has made of a map with `clock`: a slice for
+ * each edit, and outlines of all other names, whose mark is the writer's vector before it. */
+enum rd_err ormap_delta(struct arena *arena, const struct ormap_slices *clock,
+                        const struct ormap_update *update, struct ormap_slices *out);
+
+/* Asserts that a replica with the same map makes the same update of that delta, unless the join
+ * fails. */
+void ormap_check_delta(struct arena *arena, const struct ormap *map,
+                       const struct ormap_update *update, const struct ormap_slices *delta);
 
 /* ---- ormap_join.c: from slices to edits ------------------------------------------------------ */
-
-/* What a join makes of a map. The edits are for btree_apply, with ormap_summary_write. */
-struct ormap_update {
-    struct ormap_slices clock;
-    struct btree_edit *edits;
-    size_t edit_count;
-    bool has_new_clock;
-    bool has_gap; /* an outline was passed over, since this copy lacks a write that came before */
-};
 
 /* True if ormap_join would meet no gap. */
 bool ormap_fits(const struct ormap_slices *clock, const struct ormap_slices *slices);

@@ -52,7 +52,7 @@ static void add(struct ormap_summary *sum, const struct ormap_summary *more) {
     widen(&sum->inherited, more->inherited);
 }
 
-static bool take_times(struct resp_slice *rest, struct ormap_times *out) {
+static inline bool take_times(struct resp_slice *rest, struct ormap_times *out) {
     if (!take_number(rest, &out->first_ms) || !take_number(rest, &out->last_ms))
         return false;
     *out = (struct ormap_times){out->first_ms - 1, out->last_ms - 1};
@@ -91,30 +91,50 @@ size_t ormap_summary_encode(const struct ormap_summary *summary,
 
 /* Widens `*times` by those of the EXPIREs that siblings of the subtree may go by. True: all of
  * them go by one. */
-static bool goes_by_expiries(const struct btree_child *child, const struct ormap_context *context,
+static bool goes_by_expiries(struct resp_slice mark, const struct ormap_context *context,
                              struct ormap_times *times) {
     struct ormap_expiry expiry;
-    for (struct resp_slice rest = context->expiries; ormap_expiry_next(&rest, &expiry);) {
+    for (struct resp_slice rest = context->expiries;
+         rest.len > 0 && ormap_expiry_next(&rest, &expiry);) {
         widen(times, times_of(expiry.expires_ms));
-        if (vector_covers_meet(expiry.saw, child->mark, context->vector))
+        if (vector_covers_meet(expiry.saw, mark, context->vector))
             return true;
     }
     return false;
 }
 
+struct ormap_times ormap_summary_times(const struct ormap_summary *summary, struct resp_slice mark,
+                                       const struct ormap_context *context) {
+    struct ormap_times key = nothing.inherited;
+    if (!goes_by_expiries(mark, context, &key))
+        widen(&key, summary->inherited);
+    return (struct ormap_times){least(key.first_ms, summary->own.first_ms),
+                                least(key.last_ms, summary->own.last_ms)};
+}
+
 struct ormap_times ormap_summary_expiry(const struct btree_child *child,
                                         const struct ormap_context *context) {
     const struct ormap_summary summary = ormap_summary_read(child->summary);
-    struct ormap_times key = nothing.inherited;
-    if (!goes_by_expiries(child, context, &key))
-        widen(&key, summary.inherited);
-    return (struct ormap_times){least(key.first_ms, summary.own.first_ms),
-                                least(key.last_ms, summary.own.last_ms)};
+    return ormap_summary_times(&summary, child->mark, context);
 }
 
 /* True if adding `times` would change `sum`. */
 static bool widens(const struct ormap_times *sum, struct ormap_times times) {
     return times.first_ms < sum->first_ms || times.last_ms > sum->last_ms;
+}
+
+static bool has_expiries(const struct ormap_slices *clock) {
+    for (size_t i = 0; i < clock->count; i++)
+        if (clock->items[i].context.expiries.len > 0)
+            return true;
+    return false;
+}
+
+static bool goes_by_an_expiry(const struct ormap_slices *clock, struct resp_slice key,
+                              const struct dot *dot) {
+    const struct ormap_slice range = ormap_slices_at(clock, key);
+    struct ormap_expiry expiry;
+    return ormap_expiry_of(&range.context, dot, &expiry);
 }
 
 static void add_sibling(struct ormap_summary *sum, const struct ormap_slices *clock,
@@ -128,12 +148,9 @@ static void add_sibling(struct ormap_summary *sum, const struct ormap_slices *cl
                                           .newest_kind = (uint8_t)element_key_kind(key)};
         take_if_newer(sum, &one);
     }
-    if (widens(&sum->inherited, inherited)) {
-        const struct ormap_slice range = ormap_slices_at(clock, key);
-        struct ormap_expiry expiry;
-        if (!ormap_expiry_of(&range.context, &sibling->dot, &expiry))
-            widen(&sum->inherited, inherited);
-    }
+    if (widens(&sum->inherited, inherited) &&
+        !(has_expiries(clock) && goes_by_an_expiry(clock, key, &sibling->dot)))
+        widen(&sum->inherited, inherited);
 }
 
 static void add_element(struct ormap_summary *sum, const struct ormap_slices *clock,
@@ -152,12 +169,12 @@ static void add_element(struct ormap_summary *sum, const struct ormap_slices *cl
 static void add_child(struct ormap_summary *sum, const struct ormap_slices *clock,
                       const struct btree_node *node, uint32_t index) {
     struct ormap_summary one = ormap_summary_read(btree_node_summary(node, index));
-    if (widens(&sum->inherited, one.inherited)) {
+    if (widens(&sum->inherited, one.inherited) && has_expiries(clock)) {
         const struct btree_child child = btree_node_child(node, index);
         const struct ormap_slice range = ormap_slices_at(clock, child.range.low);
         struct ormap_times unused = {0};
         if (btree_range_contains(range.range, child.range) &&
-            goes_by_expiries(&child, &range.context, &unused))
+            goes_by_expiries(child.mark, &range.context, &unused))
             one.inherited = nothing.inherited;
     }
     add(sum, &one);
@@ -202,10 +219,9 @@ static bool keeps_times(struct ormap_times old, struct ormap_times gone, struct 
 
 /* An EXPIRE changes no node, so the old times may be of siblings that go by one now. */
 static bool keeps_inherited(const struct ormap_slices *clock, const struct revision *it) {
-    for (size_t i = 0; i < clock->count; i++)
-        if (clock->items[i].context.expiries.len > 0)
-            return !widens(&it->come.inherited, it->old.inherited);
-    return keeps_times(it->old.inherited, it->gone.inherited, it->come.inherited);
+    return has_expiries(clock)
+               ? !widens(&it->come.inherited, it->old.inherited)
+               : keeps_times(it->old.inherited, it->gone.inherited, it->come.inherited);
 }
 
 /* True if what goes takes no extreme and no bit along, except where what comes makes up for it. */

@@ -50,4 +50,8 @@ size_t ormap_summary_revise(const void *clock, const struct btree_node *node,
 struct ormap_times ormap_summary_expiry(const struct btree_child *child,
                                         const struct ormap_context *context);
 
+/* The same for who has decoded its summary. `mark`: of the subtree. */
+struct ormap_times ormap_summary_times(const struct ormap_summary *summary, struct resp_slice mark,
+                                       const struct ormap_context *context);
+
 #endif

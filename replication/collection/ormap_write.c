@@ -1,8 +1,8 @@
-/* From a command to a delta. See ormap.h.
+/* From a command to edits, and to a delta. See ormap.h.
  *
- * First the changed names are listed, as slices without a context. Then these are cut where the
- * clock changes, and each part gets the context of its own range with the new dot. So a removal
- * takes of each name exactly what this copy has of it. */
+ * A write has seen all that its own copy has, so each change is an edit as it stands. Each range of
+ * the clock gets the new dot. In the delta the edits are cut where the clock changes, and each part
+ * has the context of its own range. So a removal takes of each name exactly what this copy has. */
 #include "replication/collection/ormap.h"
 
 #include "replication/collection/ormap_bytes.h"
@@ -13,30 +13,56 @@ struct writer {
     struct arena *arena;
     const struct ormap *map;
     const struct ormap_write *write;
-    uint64_t purge_ms; /* EXPIREs whose time has passed by then go; 0: none do */
-    struct ormap_slices changed;
+    uint64_t purge_ms;          /* EXPIREs whose time has passed by then go; 0: none do */
+    struct ormap_update update; /* so far */
 };
 
+/* ---- edits ----------------------------------------------------------------------------------- */
+
+static struct btree_edit *last_edit(const struct writer *writer) {
+    const struct ormap_update *update = &writer->update;
+    return update->edit_count > 0 ? &update->edits[update->edit_count - 1] : NULL;
+}
+
+/* True if one edit can stand for both. Entries are not copied for that. */
+static bool continues(const struct btree_edit *last, const struct btree_edit *next) {
+    return (last->count == 0 || next->count == 0 || last->entries + last->count == next->entries) &&
+           resp_slice_equal(last->range.high, next->range.low);
+}
+
+static enum rd_err add_edit(struct writer *writer, const struct btree_edit *edit) {
+    struct ormap_update *update = &writer->update;
+    struct btree_edit *last = last_edit(writer);
+    if (last != NULL && continues(last, edit)) {
+        last->range.high = edit->range.high;
+        last->entries = last->count > 0 ? last->entries : edit->entries;
+        last->count += edit->count;
+        return RD_OK;
+    }
+    update->edits = array_with_room(writer->arena, update->edits, update->edit_count, sizeof *edit);
+    if (update->edits == NULL)
+        return RD_ENOMEM;
+    update->edits[update->edit_count++] = *edit;
+    return RD_OK;
+}
+
 static enum rd_err change_range(struct writer *writer, struct btree_range range) {
-    const struct ormap_slice slice = {.range = range, .is_full = true};
-    return ormap_slices_add(writer->arena, &writer->changed, &slice);
+    return add_edit(writer, &(const struct btree_edit){.range = range});
 }
 
 /* Borrows `*element`. If it has no siblings, the name is removed. `adjoins`: as in a change; then
- * it becomes one slice with the one before. */
+ * it becomes one edit with the one before. */
 static enum rd_err change_name(struct writer *writer, const struct btree_entry *element,
                                bool adjoins) {
-    const struct ormap_slices *changed = &writer->changed;
     const uint8_t *name = arena_copy(writer->arena, element->key.data, element->key.len);
     if (name == NULL)
         return RD_ENOMEM;
-    struct ormap_slice slice = {.range = {element->key, {name, element->key.len + 1}},
-                                .is_full = true,
-                                .elements = element,
-                                .count = element->value.len > 0};
-    if (adjoins && changed->count > 0)
-        slice.range.low = changed->items[changed->count - 1].range.high;
-    return ormap_slices_add(writer->arena, &writer->changed, &slice);
+    struct btree_edit edit = {.range = {element->key, {name, element->key.len + 1}},
+                              .entries = element,
+                              .count = element->value.len > 0};
+    if (adjoins && last_edit(writer) != NULL)
+        edit.range.low = last_edit(writer)->range.high;
+    return add_edit(writer, &edit);
 }
 
 /* ---- contexts -------------------------------------------------------------------------------- */
@@ -59,25 +85,27 @@ static enum rd_err context_after(const struct writer *writer, const struct ormap
     return RD_OK;
 }
 
-static enum rd_err make_delta(const struct writer *writer, struct ormap_slices *out) {
-    struct ormap_overlay at = {.left_list = &writer->map->clock, .right_list = &writer->changed};
-    struct ormap_context before = {0}, after = {0};
-    struct ormap_slices delta = {0};
+/* Makes the clock, and gives the edits their mark. */
+static enum rd_err finish(struct writer *writer, struct ormap_update *out) {
+    const struct ormap_slices none = {0};
+    struct ormap_overlay at = {.left_list = &writer->map->clock, .right_list = &none};
+    struct ormap_update *update = &writer->update;
+    struct resp_slice mark = {0};
     enum rd_err err = RD_OK;
     while (err == RD_OK && ormap_overlay_next(&at)) {
-        if (after.vector.len == 0 || !ormap_context_equal(&before, &at.left.context)) {
-            before = at.left.context;
-            err = context_after(writer, &before, &after);
-        }
-        struct ormap_slice *slice = &at.right;
-        slice->is_full |= writer->write->clears;
-        slice->context = after;
-        slice->mark = slice->is_full ? after.vector : before.vector;
+        struct ormap_slice range = {.range = at.left.range};
+        err = context_after(writer, &at.left.context, &range.context);
+        range.mark = range.context.vector;
         if (err == RD_OK)
-            err = ormap_slices_add(writer->arena, &delta, slice);
+            err = vector_join(writer->arena, range.mark, mark, &mark);
+        if (err == RD_OK)
+            err = ormap_slices_add(writer->arena, &update->clock, &range);
     }
+    for (size_t i = 0; i < update->edit_count; i++)
+        update->edits[i].mark = mark;
+    update->has_new_clock = true;
     if (err == RD_OK)
-        *out = delta;
+        *out = *update;
     return err;
 }
 
@@ -95,26 +123,34 @@ static enum rd_err siblings_after(const struct writer *writer, const struct orma
     return ormap_increment_add(writer->arena, writer->map, writer->write, change, &sibling, out);
 }
 
+static enum rd_err add_change(struct writer *writer, const struct ormap_change *change,
+                              const struct btree_entry *element) {
+    assert(last_edit(writer) == NULL ||
+           !btree_is_below(change->name, last_edit(writer)->range.high));
+    return change->kind == ORMAP_REMOVE_RANGE
+               ? change_range(writer, (struct btree_range){change->name, change->high})
+               : change_name(writer, element, change->adjoins);
+}
+
 enum rd_err ormap_write(struct arena *arena, const struct ormap *map,
-                        const struct ormap_write *write, struct ormap_slices *out) {
+                        const struct ormap_write *write, struct ormap_update *out) {
     struct writer writer = {.arena = arena, .map = map, .write = write};
-    struct btree_entry *element = arena_alloc(arena, write->count * sizeof *element);
-    enum rd_err err = element != NULL ? RD_OK : RD_ENOMEM;
+    struct btree_entry *elements = arena_alloc(arena, write->count * sizeof *elements);
+    size_t count = 0;
+    enum rd_err err = elements != NULL ? RD_OK : RD_ENOMEM;
     for (size_t i = 0; i < write->count && err == RD_OK; i++) {
         const struct ormap_change *change = &write->changes[i];
-        const struct ormap_slices *changed = &writer.changed;
-        assert(i == 0 ||
-               !btree_is_below(change->name, changed->items[changed->count - 1].range.high));
+        struct btree_entry *element = &elements[count];
         *element = (struct btree_entry){.key = change->name};
         if (change->kind == ORMAP_PUT || change->kind == ORMAP_INCREMENT)
             err = siblings_after(&writer, change, &element->value);
-        if (err == RD_OK)
-            err = change->kind == ORMAP_REMOVE_RANGE
-                      ? change_range(&writer, (struct btree_range){change->name, change->high})
-                      : change_name(&writer, element, change->adjoins || write->clears);
-        element += element->value.len > 0;
+        if (err == RD_OK && !write->clears)
+            err = add_change(&writer, change, element);
+        count += element->value.len > 0;
     }
-    return err == RD_OK ? make_delta(&writer, out) : err;
+    if (err == RD_OK && write->clears)
+        err = add_edit(&writer, &(const struct btree_edit){.entries = elements, .count = count});
+    return err == RD_OK ? finish(&writer, out) : err;
 }
 
 /* ---- what has expired ------------------------------------------------------------------------ */
@@ -170,7 +206,7 @@ static bool has_passed_expiry(const struct ormap_context *context, uint64_t now_
 }
 
 enum rd_err ormap_purge(struct arena *arena, const struct ormap *map, const struct dot *dot,
-                        uint64_t now_ms, struct ormap_slices *out) {
+                        uint64_t now_ms, struct ormap_update *out) {
     const struct ormap_write write = {.dot = *dot};
     struct writer writer = {.arena = arena, .map = map, .write = &write};
     bool drops_expiry = false;
@@ -181,8 +217,68 @@ enum rd_err ormap_purge(struct arena *arena, const struct ormap *map, const stru
             return err;
         drops_expiry |= has_passed_expiry(&map->clock.items[i].context, now_ms);
     }
-    if (writer.changed.count > 0 || drops_expiry)
-        return make_delta(&writer, out);
-    *out = (struct ormap_slices){0};
+    if (writer.update.edit_count > 0 || drops_expiry)
+        return finish(&writer, out);
+    *out = (struct ormap_update){.clock = map->clock};
     return RD_OK;
+}
+
+/* ---- for other replicas ---------------------------------------------------------------------- */
+
+/* The edits as slices without a context. */
+static enum rd_err list_edits(struct arena *arena, const struct ormap_update *update,
+                              struct ormap_slices *out) {
+    out->items = arena_alloc(arena, update->edit_count * sizeof *out->items);
+    if (out->items == NULL)
+        return RD_ENOMEM;
+    out->count = update->edit_count;
+    for (size_t i = 0; i < out->count; i++) {
+        const struct btree_edit *edit = &update->edits[i];
+        out->items[i] = (struct ormap_slice){
+            .range = edit->range, .is_full = true, .elements = edit->entries, .count = edit->count};
+    }
+    return RD_OK;
+}
+
+enum rd_err ormap_delta(struct arena *arena, const struct ormap_slices *clock,
+                        const struct ormap_update *update, struct ormap_slices *out) {
+    struct ormap_slices edits = {0}, delta = {0};
+    struct ormap_overlay at = {.left_list = clock, .right_list = &edits};
+    const struct ormap_slice *after = update->clock.items; /* they have all names */
+    enum rd_err err = list_edits(arena, update, &edits);
+    while (err == RD_OK && update->has_new_clock && ormap_overlay_next(&at)) {
+        struct ormap_slice *slice = &at.right;
+        while (!btree_is_below(slice->range.low, after->range.high))
+            after++;
+        slice->context = after->context;
+        slice->mark = slice->is_full ? after->context.vector : at.left.context.vector;
+        err = ormap_slices_add(arena, &delta, slice);
+    }
+    if (err == RD_OK)
+        *out = delta;
+    return err;
+}
+
+static void check_equal(const struct ormap_slices *a, const struct ormap_slices *b) {
+    struct ormap_overlay at = {.left_list = a, .right_list = b};
+    while (ormap_overlay_next(&at)) {
+        assert(ormap_context_equal(&at.left.context, &at.right.context));
+        assert(at.left.is_full == at.right.is_full && at.left.count == at.right.count);
+        for (size_t i = 0; i < at.left.count; i++)
+            assert(resp_slice_equal(at.left.elements[i].key, at.right.elements[i].key) &&
+                   resp_slice_equal(at.left.elements[i].value, at.right.elements[i].value));
+    }
+}
+
+void ormap_check_delta(struct arena *arena, const struct ormap *map,
+                       const struct ormap_update *update, const struct ormap_slices *delta) {
+    struct ormap_update joined;
+    struct ormap_slices own_edits, joined_edits;
+    if (ormap_join(arena, map, delta, &joined) != RD_OK ||
+        list_edits(arena, update, &own_edits) != RD_OK ||
+        list_edits(arena, &joined, &joined_edits) != RD_OK)
+        return;
+    assert(!joined.has_gap && joined.has_new_clock == update->has_new_clock);
+    check_equal(&update->clock, &joined.clock);
+    check_equal(&own_edits, &joined_edits);
 }

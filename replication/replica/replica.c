@@ -132,7 +132,7 @@ void replica_loaded(struct replica *replica, struct replica_entry *entry, enum r
 /* The store has such a row under another digest than its translation has. It is written anew with
  * its next merge, so that the Merkle trees of two replicas become equal again. */
 void replica_note_old_row(struct replica_entry *entry, struct resp_slice row) {
-    if (entry->hint != NULL || !compat_is_old_row(row))
+    if (entry->hint != NULL || entry->held.collection == NULL || !compat_is_old_row(row))
         return;
     entry->digest = object_digest(&entry->held);
     entry->is_old = compat_digest_row(row, &entry->stored_digest) == RD_OK;

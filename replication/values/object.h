@@ -253,6 +253,12 @@ enum rd_err object_encode(const struct object *object, struct buf *out);
 /* The same, into a new blob. Errors: RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err object_encode_blob(const struct object *object, struct blob **out);
 
+/* The same of an object that has just been made. Its collection lies in that row from then on. */
+enum rd_err object_encode_row(struct object *object, struct blob **out);
+
+/* The row in which the object's collection lies, borrowed; NULL: there is none. */
+const struct blob *object_collection_row(const struct object *object);
+
 /* Decodes all of `bytes` into `*out` (overwritten); values are copied. Errors: RD_ECORRUPT
  * (checksum), RD_EPROTO (not canonical, trailing bytes, a sibling outside the vector), RD_ETOOBIG,
  * RD_ENOMEM. */
@@ -277,6 +283,10 @@ enum rd_err object_decode_blob(struct blob *row, bool known_whole, struct object
 /* The same for a row of this node's store. Its checksum is verified, but the elements of a
  * collection are not: they were, before it was stored. */
 enum rd_err object_decode_stored(struct blob *row, struct object *out);
+
+/* The same for a row that another replica has encoded, of a collection without nodes. Its checksum
+ * is verified, and what collection_decode_replicated verifies. */
+enum rd_err object_decode_replicated(struct blob *row, struct object *out);
 
 /* Decodes what a write needs that replaces all siblings: `*out` (overwritten) has the vector and the deletion stamp, but no
  * siblings; `*siblings` is how many there are, `*stamp` object_newest_stamp of the whole. For bytes that are known to be whole, and no husks.

@@ -169,12 +169,33 @@ enum rd_err object_encode_blob(const struct object *object, struct blob **out) {
     return RD_OK;
 }
 
+enum rd_err object_encode_row(struct object *object, struct blob **out) {
+    struct collection *collection = object->collection;
+    const enum rd_err err = object_encode_blob(object, out);
+    if (err == RD_OK && collection != NULL && collection->refs == 1) {
+        const uint8_t *end = (*out)->bytes + (*out)->len - CHECKSUM_BYTES;
+        collection_move(collection, *out, end - collection->encoded.len);
+    }
+    return err;
+}
+
+const struct blob *object_collection_row(const struct object *object) {
+    const struct collection *collection = object->collection;
+    if (collection == NULL) {
+        return NULL;
+    }
+    const struct blob *row = collection->bytes;
+    const size_t end = (size_t)(collection->encoded.data - row->bytes) + collection->encoded.len;
+    return row->bytes[0] == FORMAT_COLLECTION && end + CHECKSUM_BYTES == row->len ? row : NULL;
+}
+
 /* ---- decode ---------------------------------------------------------------------------------- */
 
 /* How the values of an object are to be read. */
 struct manner {
-    bool bare;       /* they get no bytes */
-    bool is_trusted; /* this program has encoded it */
+    bool bare;          /* they get no bytes */
+    bool is_trusted;    /* this program has encoded it */
+    bool is_replicated; /* another replica has: see object_decode_replicated */
     uint8_t format;
     struct blob *whole; /* that has the bytes, if large values may be parts of it */
 };
@@ -307,23 +328,32 @@ static bool is_format_of(const struct object *object, uint8_t format) {
 /* True if the object's vector covers the clock of its collection. */
 static bool covers_clock(const struct object *object) {
     const struct ormap_slices *clock = &object->collection->clock;
-    struct vector_room room;
-    bool covers = vector_of(&object->version, &room) == RD_OK && room.vector.len > 0;
+    bool covers = object->version.count > 0;
     for (size_t i = 0; covers && i < clock->count; i++) {
-        covers = vector_covers(room.vector, clock->items[i].context.vector);
+        covers = vector_is_within(clock->items[i].context.vector, &object->version);
     }
-    vector_room_free(&room);
     return covers;
 }
 
-static enum rd_err read_collection(struct resp_slice encoded, struct manner manner,
+/* `row`: without its checksum, which follows. The collection begins at `at`. If the bytes have to
+ * be copied, all are, so that object_collection_row finds them; but no strings. */
+static enum rd_err read_collection(struct resp_slice row, size_t at, struct manner manner,
                                    struct object *object) {
+    const size_t first = object->count == 0 ? 0 : at;
+    struct resp_slice encoded = {row.data + at, row.len - at};
     struct blob *bytes = blob_ref(manner.whole);
-    enum rd_err err = bytes != NULL ? RD_OK : blob_new(encoded.data, encoded.len, &bytes);
-    if (err == RD_OK) {
-        encoded.data = manner.whole != NULL ? encoded.data : bytes->bytes;
-        err = collection_decode(bytes, encoded, manner.is_trusted, &object->collection);
+    if (bytes == NULL) {
+        const enum rd_err err =
+            blob_new(row.data + first, row.len - first + CHECKSUM_BYTES, &bytes);
+        if (err != RD_OK) {
+            return err;
+        }
+        encoded.data = bytes->bytes + (at - first);
     }
+    const enum rd_err err =
+        manner.is_replicated
+            ? collection_decode_replicated(bytes, encoded, &object->collection)
+            : collection_decode(bytes, encoded, manner.is_trusted, &object->collection);
     blob_unref(bytes);
     return err == RD_OK && !manner.is_trusted && !covers_clock(object) ? RD_EPROTO : err;
 }
@@ -358,7 +388,7 @@ static enum rd_err read_siblings(const uint8_t *bytes, size_t len, size_t at, st
     }
     if (manner.format == FORMAT_COLLECTION) {
         const enum rd_err err =
-            read_collection((struct resp_slice){bytes + at, len - at}, manner, object);
+            read_collection((struct resp_slice){bytes, len}, at, manner, object);
         return err == RD_OK ? refuse_double_dots(object) : err;
     }
     if (at != len || (manner.format != FORMAT && !is_format_of(object, manner.format))) {
@@ -406,12 +436,14 @@ static bool is_old(const uint8_t *bytes, size_t len) {
            compat_is_old_row((struct resp_slice){bytes, len});
 }
 
+/* An old row has a format or a sibling that today's decoder refuses. */
 static enum rd_err decode(const void *bytes, size_t len, struct manner manner, struct object *out) {
     struct blob *row = NULL;
-    if (!is_old(bytes, len)) {
-        return decode_current(bytes, len, manner, out);
+    enum rd_err err = decode_current(bytes, len, manner, out);
+    if (err == RD_OK || !is_old(bytes, len)) {
+        return err;
     }
-    enum rd_err err = compat_translate_row((struct resp_slice){bytes, len}, &row);
+    err = compat_translate_row((struct resp_slice){bytes, len}, &row);
     if (err == RD_OK) {
         manner = (struct manner){.bare = manner.bare, .is_trusted = true, .whole = row};
         err = decode_current(row->bytes, row->len, manner, out);
@@ -482,6 +514,15 @@ enum rd_err object_decode_blob(struct blob *row, bool known_whole, struct object
 
 enum rd_err object_decode_stored(struct blob *row, struct object *out) {
     return is_whole(row->bytes, row->len) ? object_decode_blob(row, true, out) : RD_ECORRUPT;
+}
+
+enum rd_err object_decode_replicated(struct blob *row, struct object *out) {
+    if (!object_row_has_collection((struct resp_slice){row->bytes, row->len})) {
+        return RD_EPROTO;
+    }
+    const struct manner manner = {.is_replicated = true, .whole = row};
+    return is_whole(row->bytes, row->len) ? decode_current(row->bytes, row->len, manner, out)
+                                          : RD_ECORRUPT;
 }
 
 enum rd_err object_decode_past(const void *bytes, size_t len, struct object *out,

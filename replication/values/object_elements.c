@@ -12,13 +12,11 @@ bool object_row_has_nodes(struct resp_slice row) {
 }
 
 bool object_has_gaps(const struct object *object) {
-    struct vector_room room;
-    if (object->collection == NULL)
-        return false;
-    const bool has_gaps = vector_of(&object->version, &room) != RD_OK ||
-                          !collection_has_vector(object->collection, room.vector);
-    vector_room_free(&room);
-    return has_gaps;
+    const struct collection *collection = object->collection;
+    if (collection == NULL || collection->clock.count == 0)
+        return collection != NULL && object->version.count > 0;
+    const struct resp_slice vector = collection->clock.items[0].context.vector;
+    return !vector_is_of(vector, &object->version) || !collection_has_vector(collection, vector);
 }
 
 enum rd_err object_collection(const struct object *object, struct collection **out) {

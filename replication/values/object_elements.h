@@ -28,7 +28,7 @@ static inline bool object_is_delta(const struct object *object) {
     return object->collection != NULL && object->collection->form == COLLECTION_DELTA;
 }
 
-/* True if the object knows of writes whose elements it lacks, or has lost. Also without memory. */
+/* True if the object knows of writes whose elements it lacks, or has lost. */
 bool object_has_gaps(const struct object *object);
 
 /* A new reference to its collection, or to the one that it stands for. Error: RD_ENOMEM. */

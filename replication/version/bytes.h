@@ -36,9 +36,18 @@ static inline uint32_t bytes_get_le32(const uint8_t *at) {
 /* How many bytes are the same at the beginning of both, `len` at most. */
 static inline size_t bytes_common_len(const uint8_t *a, const uint8_t *b, size_t len) {
     size_t at = 0;
-    for (size_t step = 32768; step >= 128; step /= 16) {
+    for (size_t step = 16384; step >= 256; step /= 8) {
         while (len - at >= step && memcmp(a + at, b + at, step) == 0) {
             at += step;
+        }
+    }
+    for (; len - at >= 32; at += 32) {
+        uint64_t left[4], right[4];
+        memcpy(left, a + at, sizeof left);
+        memcpy(right, b + at, sizeof right);
+        if (((left[0] ^ right[0]) | (left[1] ^ right[1]) | (left[2] ^ right[2]) |
+             (left[3] ^ right[3])) != 0) {
+            break;
         }
     }
     while (len - at >= 8 && memcmp(a + at, b + at, 8) == 0) {

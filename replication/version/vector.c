@@ -9,13 +9,13 @@ struct reader {
     struct dot entry; /* its counter is 0 behind the last one */
 };
 
-static void advance(struct reader *reader) {
+static inline void advance(struct reader *reader) {
     if (reader->at == reader->bytes.len ||
         dot_read(reader->bytes.data, reader->bytes.len, &reader->at, &reader->entry) != RD_OK)
         reader->entry.counter = 0;
 }
 
-static struct reader reader_of(struct resp_slice bytes) {
+static inline struct reader reader_of(struct resp_slice bytes) {
     struct reader reader = {.bytes = bytes};
     advance(&reader);
     return reader;
@@ -40,6 +40,22 @@ bool vector_is_valid(struct resp_slice bytes) {
             return false;
     }
     return reader.at == bytes.len;
+}
+
+bool vector_is_of(struct resp_slice vector, const struct version *version) {
+    struct reader reader = reader_of(vector);
+    for (uint32_t i = 0; i < version->count; i++, advance(&reader))
+        if (reader.entry.counter != version->entries[i].counter ||
+            actor_compare(&reader.entry.actor, &version->entries[i].actor) != 0)
+            return false;
+    return reader.entry.counter == 0;
+}
+
+bool vector_is_within(struct resp_slice vector, const struct version *version) {
+    for (struct reader at = reader_of(vector); at.entry.counter > 0; advance(&at))
+        if (!version_covers(version, &at.entry))
+            return false;
+    return true;
 }
 
 uint64_t vector_get(struct resp_slice vector, const struct actor *actor) {

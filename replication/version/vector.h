@@ -29,6 +29,12 @@ static inline void vector_room_free(struct vector_room *room) {
 /* True if these bytes, which may come from anywhere, are a vector. */
 bool vector_is_valid(struct resp_slice bytes);
 
+/* True if it is what vector_of makes of `version`. */
+bool vector_is_of(struct resp_slice vector, const struct version *version);
+
+/* True if `version` covers all that it covers. */
+bool vector_is_within(struct resp_slice vector, const struct version *version);
+
 /* How many dots of `actor` it covers. */
 uint64_t vector_get(struct resp_slice vector, const struct actor *actor);
 

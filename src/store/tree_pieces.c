@@ -49,8 +49,9 @@ struct tree_reader tree_reader_of_store(struct store *store, uint16_t slot) {
 
 struct tree_access tree_reader_access(struct tree_reader *reader) {
     reader->source = (struct tree_source){load, on_damage};
-    return (struct tree_access){
-        &reader->source, {COLLECTION_NODE_BYTES, UINT32_MAX}, UNSTORED_TREE_ID};
+    return (struct tree_access){.source = &reader->source,
+                                .shape = {COLLECTION_NODE_BYTES, UINT32_MAX},
+                                .unused_id = UNSTORED_TREE_ID};
 }
 
 void tree_reader_release(struct tree_reader *reader) {

@@ -14,7 +14,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 #define FORMAT_COLLECTION 7
 
 /* Nothing is ever settled: each version has its nodes from its bases. */
-static const struct tree_access access = {.shape = {COLLECTION_NODE_BYTES, 2}, .unused_id = 1};
+static const struct tree_access access = {
+    .shape = {COLLECTION_NODE_BYTES, 2}, .unused_id = 1, .checks_writes = true};
 
 static void must(enum rd_err err) {
     assert(err == RD_OK);

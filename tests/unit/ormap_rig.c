@@ -143,7 +143,7 @@ void replica_store_version(struct replica *replica, struct collection *version) 
 const struct tree_access *replica_access(struct replica *replica) {
     struct rig *rig = replica->rig;
     struct tree_access *access = rig_alloc(rig, sizeof *access);
-    *access = (struct tree_access){&replica->source, rig->shape, ++rig->tree_ids};
+    *access = (struct tree_access){&replica->source, rig->shape, ++rig->tree_ids, true};
     return access;
 }
 

@@ -187,7 +187,8 @@ struct tree_access tree_cache_access(struct tree_cache *cache, struct tree_sourc
     return (struct tree_access){
         .source = source,
         .shape = {COLLECTION_NODE_BYTES, entries != 0 ? entries : UINT32_MAX},
-        .unused_id = most(id, 1) | (is_hint ? TREE_OF_HINT : 0)};
+        .unused_id = most(id, 1) | (is_hint ? TREE_OF_HINT : 0),
+        .checks_writes = cache->core->conf.checks_writes};
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */

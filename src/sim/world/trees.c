@@ -105,7 +105,8 @@ const struct stored_head *trees_find(const struct trees *trees, struct resp_slic
 
 struct tree_access trees_access(struct trees *trees, const struct stored_head *head) {
     trees->slot = head->slot;
-    return (struct tree_access){&trees->source, {COLLECTION_NODE_BYTES, UINT32_MAX}, 1};
+    return (struct tree_access){
+        .source = &trees->source, .shape = {COLLECTION_NODE_BYTES, UINT32_MAX}, .unused_id = 1};
 }
 
 bool trees_hurt_row(struct disk *disk, const struct store_key *at, bool erases) {

@@ -30,7 +30,8 @@ struct side {
 };
 
 /* One leaf, but versions know their bases, so that they have deltas. */
-static const struct tree_access one_leaf = {.shape = {UINT32_MAX, UINT32_MAX}, .unused_id = 1};
+static const struct tree_access one_leaf = {
+    .shape = {UINT32_MAX, UINT32_MAX}, .unused_id = 1, .checks_writes = true};
 
 static void free_side(struct side *side) {
     object_free(&side->object);
