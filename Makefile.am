@@ -87,7 +87,7 @@ include bench/local.mk
 base/%.o resp/%.o compat/%.o replication/%.o src/exec/%.o src/net/%.o src/server/%.o src/store/%.o: CFLAGS += $(LTO_CFLAGS)
 
 # In a link -fno-lto wins even against a later -flto=auto. tests/linked checks the result.
-%/redynamo-server: NO_LTO =
+%/redynamo-server %/hotpath: NO_LTO =
 
 # For scripts/quickstart: the same server, but its objects lack the ordinary code that only other programs link.
 only-server: LTO_CFLAGS := $(LTO_CFLAGS:-ffat-lto-objects=)

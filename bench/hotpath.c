@@ -5,7 +5,7 @@
  * on the machine. The counts of a path are dumped under its name and number
  * of operations ("set_1 400").
  *
- * usage: hotpath DIR     an empty folder, the current one afterwards
+ * usage: hotpath DIR [PATH...]     DIR: an empty folder, the current one afterwards; PATH: only these are measured
  */
 #include <arpa/inet.h>
 #include <event2/event.h>
@@ -54,6 +54,7 @@ struct rig {
     size_t count;
     int fds[NODES_MAX]; /* a client of each */
     int fd;             /* the one that asks */
+    char **wanted;      /* the names of paths, up to a NULL; none: all */
 };
 
 static void die(const char *what) {
@@ -64,6 +65,15 @@ static void die(const char *what) {
 static void ignore_libevent(int severity, const char *text) {
     (void)severity;
     (void)text; /* each of the loops wants the process's signals */
+}
+
+static bool wants(const struct rig *rig, const char *name) {
+    for (char **at = rig->wanted; *at != NULL; at++) {
+        if (strcmp(*at, name) == 0) {
+            return true;
+        }
+    }
+    return rig->wanted[0] == NULL;
 }
 
 /* ---- servers ------------------------------------------------------------------------------------- */
@@ -150,7 +160,7 @@ static void rig_start(struct rig *rig, const char *dir, size_t count) {
     uint16_t ports[NODES_MAX], client_ports[NODES_MAX];
     int holders[NODES_MAX], client_holder;
     CALLGRIND_STOP_INSTRUMENTATION;
-    *rig = (struct rig){.count = count};
+    *rig = (struct rig){.count = count, .wanted = rig->wanted};
     if (mkdir(dir, 0700) != 0) {
         die("cannot make a folder");
     }
@@ -287,8 +297,15 @@ static void rest(struct rig *rig) {
  * which is a key's first home. */
 static void measure(struct rig *rig, const char *name, const char *command, unsigned depth) {
     struct requests requests;
+    if (!wants(rig, name) && strncmp(command, "SET ", 4) != 0) { /* GET needs the keys */
+        return;
+    }
     make_requests(&requests, command, 0);
     repeat(rig, &requests, depth);
+    if (!wants(rig, name)) {
+        free(requests.bytes);
+        return;
+    }
     rest(rig);
     CALLGRIND_START_INSTRUMENTATION;
     CALLGRIND_ZERO_STATS;
@@ -496,13 +513,13 @@ static void measure_runs(const char *dir) {
 }
 
 int main(int argc, char **argv) {
-    if (argc != 2 || chdir(argv[1]) != 0) {
-        die("usage: bench/hotpath DIR");
+    if (argc < 2 || chdir(argv[1]) != 0) {
+        die("usage: bench/hotpath DIR [PATH...]");
     }
     signal(SIGPIPE, SIG_IGN);
     event_set_log_callback(ignore_libevent);
     char dir[400];
-    struct rig rig;
+    struct rig rig = {.wanted = argv + 2};
     if (getcwd(dir, 256) == NULL) {
         die("no folder");
     }
@@ -541,8 +558,12 @@ int main(int argc, char **argv) {
     rig_stop(&rig);
 
     snprintf(dir + len, sizeof dir - len, "/store");
-    measure_commit(dir);
+    if (wants(&rig, "commit_50")) {
+        measure_commit(dir);
+    }
     snprintf(dir + len, sizeof dir - len, "/runs");
-    measure_runs(dir);
+    if (wants(&rig, "read_from_runs")) {
+        measure_runs(dir);
+    }
     return 0;
 }

@@ -26,8 +26,8 @@ bench_limits_LDADD = $(BENCH_LIBS)
 # Instruction counts of the hot paths, compared with committed ones. Sanitized they would say nothing.
 EXTRA_PROGRAMS += bench/hotpath
 bench_hotpath_SOURCES = bench/hotpath.c bench/stepped_clock.c bench/stepped_clock.h
-bench_hotpath_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=timerfd_settime
-bench_hotpath_LDADD = bench/libbench.a $(UP_TO_SERVER)
+bench_hotpath_LDFLAGS = $(LTO_LDFLAGS) -Wl,--wrap=timerfd_settime
+bench_hotpath_LDADD = bench/libbench.a $(UP_TO_SERVER) $(JEMALLOC_LIBS)
 if PLAIN
 check_DATA += bench/hotpath
 TESTS += bench/regress
