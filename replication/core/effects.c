@@ -80,6 +80,7 @@ static void effect_release(struct effects *effects, struct effect *effect) {
     case EFF_STORE_PUT:
         blob_unref(effect->store_put.at.key);
         blob_unref(effect->store_put.value);
+        blob_unref(effect->store_put.patch);
         break;
     case EFF_STORE_SCAN:
         blob_unref(effect->store_scan.after_key);

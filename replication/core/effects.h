@@ -83,6 +83,7 @@ struct effect {
         struct {
             struct row_key at;
             struct blob *value; /* owned reference; NULL: erase */
+            struct blob *patch; /* owned reference: as in struct store_put */
             uint64_t old_digest, new_digest;
             uint64_t due_ms;
             uint64_t first_field_ms; /* object_first_field_expiry_ms; not for the store */

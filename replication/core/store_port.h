@@ -70,6 +70,8 @@ struct store_view {
     uint64_t (*above_count)(void *arg, uint16_t first_slot, uint16_t last_slot);
     /* The leaves of the slots first..last, leaves_per_slot for each, in order. */
     void (*leaves)(void *arg, uint16_t first_slot, uint16_t last_slot, uint64_t *out);
+    /* Their sum, modulo 2^64. NULL: it cannot be told. */
+    uint64_t (*sum_of_leaves)(void *arg, uint16_t first_slot, uint16_t last_slot);
     /* The first one of the slots first..last of which not all leaves are 0; last + 1: there is none. Cheap, and so asked first; what a
      * commit that is still under way brings it may not know yet. */
     uint16_t (*next_leafy)(void *arg, uint16_t first_slot, uint16_t last_slot);

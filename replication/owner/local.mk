@@ -29,12 +29,14 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/execution/batch.c replication/owner/execution/batch.h \
 	replication/owner/execution/batch_state.h \
 	replication/owner/execution/chores.c replication/owner/execution/chores.h \
+	replication/owner/execution/comparison.c replication/owner/execution/comparison.h \
 	replication/owner/execution/context_put.c replication/owner/execution/context_put.h \
 	replication/owner/execution/draft.c replication/owner/execution/draft.h \
 	replication/owner/execution/fan_out.c replication/owner/execution/fan_out.h \
 	replication/owner/execution/long_command.c replication/owner/execution/long_command.h \
 	replication/owner/execution/queue.c replication/owner/execution/queue.h \
 	replication/owner/execution/readiness.c replication/owner/execution/readiness.h \
+	replication/owner/execution/repeated_adds.c replication/owner/execution/repeated_adds.h \
 	replication/owner/execution/room.c replication/owner/execution/room.h \
 	replication/owner/log/follower.c replication/owner/log/follower.h \
 	replication/owner/log/takeover.c replication/owner/log/takeover.h \

@@ -10,6 +10,7 @@
 #include "replication/owner/common/duties.h"
 #include "replication/owner/common/sender.h"
 #include "replication/owner/execution/batch_state.h"
+#include "replication/owner/execution/comparison.h"
 #include "replication/owner/execution/fan_out.h"
 #include "replication/owner/execution/long_command.h"
 #include "replication/owner/execution/queue.h"
@@ -272,6 +273,13 @@ static enum rd_err dispatch(struct owners *owners, struct partition *partition, 
         return message->kind == MESSAGE_ACK
                    ? RD_OK
                    : takeover_on_message(owners, partition, member, message);
+    case MESSAGE_COMPARE:
+        follower_on_compare(owners, partition, member, message);
+        return RD_OK;
+    case MESSAGE_HASH:
+        if (is_of_term)
+            comparison_on_hash(owners, partition, member, message);
+        return RD_OK;
     case MESSAGE_BUSY:
         on_busy(owners, partition, member, message->busy.ms);
         return RD_OK;
@@ -299,7 +307,7 @@ static enum rd_err take_message(struct owners *owners, uint16_t member,
     owners->highest_epoch = most(owners->highest_epoch, message->epoch);
     if (partition == NULL)
         return RD_OK;
-    if (message->kind >= MESSAGE_RECOVER)
+    if (message->kind >= MESSAGE_RECOVER && message->kind <= MESSAGE_REPORT)
         return strict_logs_on_message(owners, partition, member, message);
     if (partition->vote != NULL && !vote_load(owners, partition->vote))
         return RD_OK;

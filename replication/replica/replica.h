@@ -210,9 +210,16 @@ bool replica_has_unlogged_write(const struct replica_entry *entry);
  * collection lacks a part of the writes that it knows of. */
 bool replica_is_damaged(const struct replica_entry *entry);
 
-/* As replica_replace, for who knows the digest of `next`. */
+/* What is known of an object beside itself. All is borrowed. */
+struct encoded_object {
+    struct blob *row;   /* its encoding; or NULL */
+    struct blob *patch; /* that leads to `row` from an earlier one (row_patch.h); or NULL */
+    uint64_t digest;    /* 0: it is not at hand */
+};
+
+/* As replica_replace, for who knows more of `next`. */
 enum rd_err replica_replace_as(struct replica *replica, struct replica_entry *entry,
-                               struct object *next, struct blob *row, uint64_t digest,
+                               struct object *next, const struct encoded_object *known,
                                const struct asker *asker);
 
 /* What a write goes on from that replaces all that a copy holds. */

@@ -71,7 +71,8 @@ struct replica_entry {
     uint64_t mirroring;  /* to whom it was sent up to this one; 0: to nobody */
     uint32_t pins;       /* answers that name it */
     struct object held;
-    struct blob *row; /* of a dirty one: the encoding of `held`; NULL: not at hand */
+    struct blob *row;   /* of a dirty one: the encoding of `held`; NULL: not at hand */
+    struct blob *patch; /* of a dirty one: leads to `row`; or NULL */
     bool packed; /* `held` is empty, and what it should be only in `row`: an object with a value */
     uint64_t packed_due_ms; /* shrink_due_ms of that */
     uint64_t digest;        /* of `held` */
@@ -91,6 +92,13 @@ struct replica_entry {
     struct object durable; /* what `held` was when it was last all in the store */
 #endif
 };
+
+/* Gives up `row` and `patch`. */
+static inline void replica_drop_row(struct replica_entry *entry) {
+    blob_unref(entry->row);
+    blob_unref(entry->patch);
+    entry->row = entry->patch = NULL;
+}
 
 /* True if all of `held` is in the store. */
 static inline bool replica_is_durable(const struct replica_entry *entry) {

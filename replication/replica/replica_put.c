@@ -217,10 +217,9 @@ enum rd_err replica_take(struct replica *replica, struct blob *key, uint16_t slo
 
 /* ---- a loaded copy is replaced by an object that was made of it ------------------------------ */
 
-/* Makes `next` the newest object; `digest`: its own, or 0. `owed`: what is owed with it has changed
- * too. */
+/* Makes `next` the newest object; `owed`: what is owed with it has changed too. */
 static enum rd_err replace(struct replica *replica, struct replica_entry *entry,
-                           struct object *next, struct blob *row, uint64_t digest, bool owed,
+                           struct object *next, const struct encoded_object *known, bool owed,
                            const struct asker *asker) {
     assert(version_descends(&next->version, &entry->held.version) ||
            RD_PLANTED(replica->core, DOT_TWICE_IN_FLIGHT) ||
@@ -235,7 +234,7 @@ static enum rd_err replace(struct replica *replica, struct replica_entry *entry,
     bool lost = entry->load_err == RD_ECORRUPT && !object_is_empty(next);
     if (lost)
         replica_replace_lost(replica, entry);
-    digest = next->count == siblings ? digest : 0;
+    const uint64_t digest = next->count == siblings ? known->digest : 0;
     bool same = (digest != 0 ? digest == entry->digest : object_equal(next, &entry->held)) && !lost;
 #ifdef RD_PLANTED_BUGS
     if (replica_is_durable(entry) && !same) {
@@ -255,8 +254,10 @@ static enum rd_err replace(struct replica *replica, struct replica_entry *entry,
     if (!same || owed) {
         entry->load_err = RD_OK;
         replica_mark_changed(replica, entry, digest != 0 ? digest : object_digest(&entry->held));
-        if (row != NULL && entry->held.count == siblings)
-            entry->row = blob_ref(row);
+        if (known->row != NULL && entry->held.count == siblings) {
+            entry->row = blob_ref(known->row);
+            entry->patch = blob_ref(known->patch);
+        }
     }
     replica_admit(replica, entry, waiter);
     return RD_OK;
@@ -265,14 +266,14 @@ static enum rd_err replace(struct replica *replica, struct replica_entry *entry,
 enum rd_err replica_replace(struct replica *replica, struct replica_entry *entry,
                             struct object *next, struct blob *row, const struct asker *asker) {
     assert(entry->loaded && entry->hint == NULL);
-    return replace(replica, entry, next, row, 0, false, asker);
+    return replace(replica, entry, next, &(struct encoded_object){.row = row}, false, asker);
 }
 
 enum rd_err replica_replace_as(struct replica *replica, struct replica_entry *entry,
-                               struct object *next, struct blob *row, uint64_t digest,
+                               struct object *next, const struct encoded_object *known,
                                const struct asker *asker) {
     assert(entry->loaded && entry->hint == NULL);
-    return replace(replica, entry, next, row, digest, false, asker);
+    return replace(replica, entry, next, known, false, asker);
 }
 
 enum rd_err replica_replace_owing(struct replica *replica, struct replica_entry *entry,
@@ -288,7 +289,7 @@ enum rd_err replica_replace_owing(struct replica *replica, struct replica_entry 
     }
     struct hint_owed before = entry->hint->owed;
     bool changed = replica_hint_join(replica, entry, &brought);
-    err = replace(replica, entry, next, NULL, 0, changed, asker);
+    err = replace(replica, entry, next, &(struct encoded_object){0}, changed, asker);
     if (err != RD_OK)
         entry->hint->owed = before;
     return err;

@@ -26,7 +26,7 @@ void replica_husk(struct replica *replica, struct replica_entry *entry) {
         return;
     }
     object_free(&entry->held);
-    blob_unref(entry->row);
+    replica_drop_row(entry);
     entry->held = copy;
     entry->row = row;
     entry->packed = false;

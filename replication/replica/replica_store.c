@@ -229,6 +229,8 @@ static enum rd_err flush_entry(struct replica *replica, struct replica_entry *en
     struct effect *effect = effects_push(replica->core->effects, EFF_STORE_PUT);
     effect->store_put.at = (struct row_key){replica->space, entry->slot, blob_ref(entry->key)};
     effect->store_put.value = value;
+    effect->store_put.patch = entry->patch;
+    entry->patch = NULL;
     if (entry->hint == NULL)
         describe_row(replica, entry, due, effect);
     *bytes += entry->key->len + (value == NULL ? 0 : value->len);
@@ -276,8 +278,7 @@ static void fail_entry(struct replica *replica, struct replica_entry *entry, enu
     replica->core->tombstones.known = false;
     entry->dirty = entry->packed = entry->bound = false;
     entry->last_batch = entry->stored = entry->mirroring = 0;
-    blob_unref(entry->row);
-    entry->row = NULL;
+    replica_drop_row(entry);
     object_free(&entry->held);
     replica_trees_fail(replica, entry);
     entry->digest = 0;

@@ -136,7 +136,7 @@ static void entry_free(struct replica *replica, struct replica_entry *entry) {
     object_free(&entry->durable);
 #endif
     blob_unref(entry->key);
-    blob_unref(entry->row);
+    replica_drop_row(entry);
     if (entry->hint != NULL)
         free(entry->hint);
     pool_give(&replica->spare_entries, entry);
@@ -209,8 +209,7 @@ void replica_mark_changed(struct replica *replica, struct replica_entry *entry, 
         (void)replica_trees_settle(replica, entry); /* without memory the flush tries again */
     entry->digest = digest;
     entry->logged = entry->is_old = false;
-    blob_unref(entry->row);
-    entry->row = NULL;
+    replica_drop_row(entry);
     if (entry->dirty)
         return;
     replica_note_birth(replica, entry);

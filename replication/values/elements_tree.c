@@ -109,6 +109,15 @@ bool elements_have_additions(const struct elements *elements) {
     return false;
 }
 
+bool elements_have_only_repeated_members(const struct elements *elements) {
+    const struct collection *set = elements_collection(elements);
+    if (elements->kind != KIND_SET || set == NULL || elements->replaced ||
+        set->summary.kinds != 1U << KIND_SET || set->expiry.first_ms != set->expiry.last_ms)
+        return false;
+    const struct edit_sums sums = edit_list_sums(&elements->state->by_name.edits);
+    return sums.edits > 0 && sums.puts == sums.edits && sums.removed == sums.edits;
+}
+
 struct lister {
     struct elements_state *state;
     struct arena *arena;

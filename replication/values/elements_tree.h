@@ -23,6 +23,10 @@ const struct collection_reader *elements_reader(const struct elements *elements)
 /* True if an element has been put, other than to give one that was there an expiry. */
 bool elements_have_additions(const struct elements *elements);
 
+/* True if all that has changed is that members were put into a set which has them, and all of
+ * whose members expire together. */
+bool elements_have_only_repeated_members(const struct elements *elements);
+
 /* Lists what has changed, for collection_write. All lies in `arena`, or is borrowed until
  * elements_free. After elements_clear (`replaced`) these are all elements. Only elements
  * that were opened have removals of ranges, of which the two ends are read. Errors: as in

@@ -22,6 +22,9 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/object_life.c \
 	replication/values/quorum.c replication/values/quorum.h \
 	replication/values/roster.c replication/values/roster.h \
+	replication/values/patch/patch_steps.h \
+	replication/values/patch/row_patch.c replication/values/patch/row_patch.h \
+	replication/values/patch/tree_patch.c replication/values/patch/tree_patch.h \
 	replication/values/elements/edit_list.c replication/values/elements/edit_list.h \
 	replication/values/elements/element.h \
 	replication/values/elements/element_base.c replication/values/elements/element_base.h \

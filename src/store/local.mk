@@ -66,10 +66,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/directory/peek.c src/store/directory/peek.h \
 	src/store/directory/staging.c src/store/directory/staging.h \
 	src/store/journal/journal.c src/store/journal/journal.h \
-	src/store/journal/patch_steps.h \
 	src/store/journal/record.c src/store/journal/record.h \
-	src/store/journal/row_patch.c src/store/journal/row_patch.h \
-	src/store/journal/tree_patch.c src/store/journal/tree_patch.h \
 	src/store/memtable/mem_row.c src/store/memtable/mem_row.h \
 	src/store/memtable/mem_tree.c src/store/memtable/mem_tree.h \
 	src/store/memtable/memtable.c src/store/memtable/memtable.h \

@@ -24,6 +24,7 @@ void port_get(struct store *store, const struct effect *effect) {
 enum rd_err port_put(struct store *store, const struct effect *effect) {
     const struct store_put row = {.at = key_of(&effect->store_put.at),
                                   .value = effect->store_put.value,
+                                  .patch = effect->store_put.patch,
                                   .old_digest = effect->store_put.old_digest,
                                   .new_digest = effect->store_put.new_digest,
                                   .due_ms = effect->store_put.due_ms,
@@ -72,6 +73,10 @@ static uint64_t above_count(void *arg, uint16_t first_slot, uint16_t last_slot) 
 
 static void leaves(void *arg, uint16_t first_slot, uint16_t last_slot, uint64_t *out) {
     store_leaves(arg, first_slot, last_slot, out);
+}
+
+static uint64_t sum_of_leaves(void *arg, uint16_t first_slot, uint16_t last_slot) {
+    return store_sum_of_leaves(arg, first_slot, last_slot);
 }
 
 static uint16_t next_leafy(void *arg, uint16_t first_slot, uint16_t last_slot) {
@@ -150,6 +155,7 @@ struct store_view port_view(struct store *store) {
                                .live_count = live_count,
                                .above_count = above_count,
                                .leaves = leaves,
+                               .sum_of_leaves = sum_of_leaves,
                                .next_leafy = next_leafy,
                                .leaf_of = leaf_of,
                                .leaf_share = leaf_share,

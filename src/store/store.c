@@ -186,10 +186,18 @@ static bool is_leafy(const struct store *store, size_t slot) {
     return (store->leafy[slot / 64] >> (slot % 64) & 1) != 0;
 }
 
-uint64_t *store_leaves_of(struct store *store, uint16_t slot) {
+static void change_leaf(struct store *store, uint16_t slot, unsigned number, uint64_t change) {
     assert(slot < SLOT_COUNT);
+    uint64_t *leaf = leaves_of(store, slot) + number;
     store->leafy[slot / 64] |= UINT64_C(1) << slot % 64;
-    return leaves_of(store, slot);
+    store->sums[slot] += (*leaf ^ change) - *leaf;
+    *leaf ^= change;
+}
+
+void store_set_leaves(struct store *store, uint16_t slot, const uint64_t *leaves) {
+    for (unsigned i = 0; i < STORE_LEAVES_PER_SLOT; i++) {
+        change_leaf(store, slot, i, leaves_of(store, slot)[i] ^ leaves[i]);
+    }
 }
 
 void store_counts_reset(struct store *store) {
@@ -198,6 +206,7 @@ void store_counts_reset(struct store *store) {
     for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
         if (is_leafy(store, slot)) { /* else the page may stay untouched */
             memset(leaves_of(store, slot), 0, STORE_LEAVES_PER_SLOT * sizeof *store->leaves);
+            store->sums[slot] = 0;
         }
     }
     memset(store->leafy, 0, sizeof store->leafy);
@@ -248,8 +257,8 @@ void store_counts_change(struct store *store, const struct store_key *at, uint64
         }
     }
     if (old_digest != new_digest) {
-        store_leaves_of(store, at->slot)[leaf_of(hash)] ^=
-            leaf_share(hash, old_digest) ^ leaf_share(hash, new_digest);
+        change_leaf(store, at->slot, leaf_of(hash),
+                    leaf_share(hash, old_digest) ^ leaf_share(hash, new_digest));
     }
 }
 
@@ -263,7 +272,7 @@ bool store_leaf_mend(struct store *store, const struct store_key *at) {
     for (unsigned i = 1; i < STORE_LEAF_MEND_BYTES; i++) {
         change = change << 8 | key[i];
     }
-    store_leaves_of(store, at->slot)[key[0]] ^= change;
+    change_leaf(store, at->slot, key[0], change);
     return true;
 }
 
@@ -277,6 +286,7 @@ void store_doubt_and_clear(struct store *store, uint16_t slot) {
     store->stats.live_keys -= store->live[slot];
     store->stats.above_keys -= store->above[slot];
     store->live[slot] = store->above[slot] = 0;
+    store->sums[slot] = 0;
     memset(leaves_of(store, slot), 0, STORE_LEAVES_PER_SLOT * sizeof *store->leaves);
 }
 
@@ -304,6 +314,7 @@ static void fetch_counts(const struct store *store, size_t first, size_t end) {
     for (size_t i = first; i < end && i < store->under_way.count; i++) {
         const struct batch_row *row = &store->under_way.rows[i];
         prefetch_to_write(leaves_of(store, row->at.slot) + leaf_of(row->hash));
+        prefetch_to_write(&store->sums[row->at.slot]);
     }
 }
 
@@ -327,6 +338,15 @@ void store_leaves(struct store *store, uint16_t first_slot, uint16_t last_slot, 
     assert(first_slot <= last_slot && last_slot < SLOT_COUNT);
     size_t slots = (size_t)last_slot - first_slot + 1;
     memcpy(out, leaves_of(store, first_slot), slots * STORE_LEAVES_PER_SLOT * sizeof *out);
+}
+
+uint64_t store_sum_of_leaves(const struct store *store, uint16_t first_slot, uint16_t last_slot) {
+    assert(first_slot <= last_slot && last_slot < SLOT_COUNT);
+    uint64_t sum = 0;
+    for (size_t slot = first_slot; slot <= last_slot; slot++) {
+        sum += store->sums[slot];
+    }
+    return sum;
 }
 
 static bool has_leaf(const struct store *store, size_t slot) {

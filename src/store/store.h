@@ -160,6 +160,9 @@ uint64_t store_leaf_share(const struct store_key *at, uint64_t digest);
 /* Copies the leaves of slots first..last, as of the last commit, to `out`: STORE_LEAVES_PER_SLOT for each, in order. */
 void store_leaves(struct store *store, uint16_t first_slot, uint16_t last_slot, uint64_t *out);
 
+/* Their sum, modulo 2^64. */
+uint64_t store_sum_of_leaves(const struct store *store, uint16_t first_slot, uint16_t last_slot);
+
 /* The first one of the slots first..last of which not all leaves are 0, but for what a commit that is still under way will change; last + 1: there
  * is none. Takes next to no time for slots without rows. */
 uint16_t store_next_leafy(const struct store *store, uint16_t first_slot, uint16_t last_slot);

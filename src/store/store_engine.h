@@ -124,6 +124,7 @@ struct store {
     uint32_t live[SLOT_COUNT];
     uint32_t above[SLOT_COUNT]; /* so many of them are of the database above 0 that lies there */
     uint64_t *leaves;           /* owned; STORE_LEAVES_PER_SLOT for each slot */
+    uint64_t sums[SLOT_COUNT];  /* of the leaves of each slot */
     uint64_t leafy[SLOT_COUNT / 64]; /* a bit per slot; clear: its leaves are all 0 */
     uint8_t doubted[SLOT_COUNT / 8]; /* a bit per slot: see store_doubt */
     bool doubting;                   /* there is one */
@@ -201,8 +202,8 @@ void store_doubt_nothing(struct store *store);
 /* Adds to the live keys of one slot: for engines that count their rows. */
 void store_live_add(struct store *store, uint16_t slot, uint32_t count);
 
-/* The leaves of a slot, to be changed: from now on they count as ones that may not be 0. */
-uint64_t *store_leaves_of(struct store *store, uint16_t slot);
+/* Replaces the STORE_LEAVES_PER_SLOT leaves of a slot. */
+void store_set_leaves(struct store *store, uint16_t slot, const uint64_t *leaves);
 
 /* If `at` is the address of a leaf's correction (see store.h), carries it out and returns true. */
 bool store_leaf_mend(struct store *store, const struct store_key *at);

@@ -58,6 +58,14 @@ static void read_leaves(void *arg, uint16_t first_slot, uint16_t last_slot, uint
     rig_each_object(arg, hash_row, &hashing);
 }
 
+static uint64_t sum_of_leaves(void *arg, uint16_t first_slot, uint16_t last_slot) {
+    uint64_t leaves[SLOT_COUNT], sum = 0;
+    read_leaves(arg, first_slot, last_slot, leaves);
+    for (int i = 0; i <= last_slot - first_slot; i++)
+        sum += leaves[i];
+    return sum;
+}
+
 /* ---- links ----------------------------------------------------------------------------------- */
 
 static bool is_online(const struct rig_cluster *cluster, unsigned node) {
@@ -216,6 +224,7 @@ void rig_cluster_restart(struct rig_cluster *cluster, unsigned node) {
     if (!cluster->has_cold_stores) {
         rig_show_rows(rig);
         rig->node->core.view.leaves = read_leaves;
+        rig->node->core.view.sum_of_leaves = sum_of_leaves;
         rig->node->core.view.next_leafy = next_leafy;
         rig->node->core.view.leaf_of = leaf_of;
         rig->node->core.view.leaf_share = leaf_share;

@@ -80,12 +80,14 @@ struct running {
     struct working_key **keys; /* references: those that it names, then those that it has found */
     struct working_key *first_keys[2]; /* `keys` while there are no more */
     uint32_t key_count, key_room, named_count;
-    uint32_t loading;         /* the key whose row was last found not to be here yet */
-    uint32_t announced_keys;  /* peers know that it has so many */
-    uint64_t serial;          /* reads of its keys count if they began at this one or later, */
-    uint64_t index;           /* and so do acknowledgements of this entry */
-    uint64_t wall_us;         /* when it was queued, by the node's time */
-    uint64_t queued_us;       /* and monotonic */
+    uint32_t loading;        /* the key whose row was last found not to be here yet */
+    uint32_t announced_keys; /* peers know that it has so many */
+    uint64_t serial;         /* reads of its keys count if they began at this one or later, */
+    uint64_t index;          /* and so do acknowledgements of this entry */
+    uint64_t wall_us;        /* when it was queued, by the node's time */
+    uint64_t queued_us;      /* and monotonic */
+    uint64_t
+        asks_all_until_us;    /* so long it waits for the hashes of all followers; 0: it has not */
     uint16_t member;          /* its sender, or the relay of that */
     uint8_t attempts;         /* that lacked keys */
     uint32_t node_attempts;   /* so often it has lacked nodes of a collection */

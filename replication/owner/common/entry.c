@@ -8,6 +8,8 @@
 #include "replication/owner/common/sessions.h"
 #include "replication/values/delta.h"
 #include "replication/values/object_elements.h"
+#include "replication/values/patch/row_patch.h"
+#include "replication/values/patch/tree_patch.h"
 
 static struct resp_slice bytes_of(const struct blob *blob) {
     return (struct resp_slice){blob->bytes, blob->len};
@@ -31,15 +33,20 @@ void key_change_let_go(struct working_set *keys, struct key_change *change) {
     change->key = NULL;
 }
 
+void key_change_free_bytes(struct key_change *change) {
+    blob_unref(change->name);
+    blob_unref(change->row);
+    blob_unref(change->delta);
+    blob_unref(change->patch);
+}
+
 void entry_free(struct working_set *keys, struct entry *entry) {
     if (entry == NULL)
         return;
     for (uint32_t i = 0; i < entry->count; i++) {
         struct key_change *change = &entry->changes[i];
         key_change_let_go(keys, change);
-        blob_unref(change->name);
-        blob_unref(change->row);
-        blob_unref(change->delta);
+        key_change_free_bytes(change);
     }
     buf_free(&entry->sessions);
     free(entry->text);
@@ -50,10 +57,17 @@ void entry_free(struct working_set *keys, struct entry *entry) {
 
 enum rd_err key_change_describe(struct key_change *change) {
     blob_unref(change->row);
-    change->row = NULL;
+    blob_unref(change->patch);
+    change->row = change->patch = NULL;
     change->digest = object_digest(&change->object);
     change->has_nodes = object_has_nodes(&change->object);
-    return object_encode_blob(&change->object, &change->row);
+    return object_encode_row(&change->object, &change->row);
+}
+
+void key_change_find_patch(struct key_change *change, const struct object *base) {
+    const struct blob *old = object_has_nodes(base) ? NULL : object_collection_row(base);
+    if (old != NULL && change->row->len >= ROW_PATCH_LEAST_BYTES)
+        change->patch = tree_patch_make(TREE_ROW_OBJECT, old, change->row);
 }
 
 enum rd_err key_change_export(const struct key_change *change, const struct collection *since,
@@ -90,20 +104,28 @@ void key_change_pack(struct packer *packer, const struct key_change *change, enu
     pack_number(packer, form == FORM_DIGEST ? change->digest : change->base_digest);
     if (form == FORM_DELTA)
         pack_bytes(packer, bytes_of(change->delta));
+    else if (form == FORM_PATCH)
+        pack_bytes(packer, bytes_of(change->patch));
     else if (form == FORM_WHOLE)
         pack_whole(packer, change);
 }
 
-void entry_pack(struct packer *packer, const struct entry *entry, uint64_t whole) {
+void entry_pack(struct packer *packer, const struct entry *entry, uint64_t protocol,
+                uint64_t whole) {
     pack_bytes(packer, resp_slice_of(&entry->sessions));
     pack_number(packer, entry->count);
-    for (uint32_t i = 0; i < entry->count; i++)
-        key_change_pack(packer, &entry->changes[i], entry->changes[i].form, whole);
+    for (uint32_t i = 0; i < entry->count; i++) {
+        const struct key_change *change = &entry->changes[i];
+        const bool is_patched = change->patch != NULL && protocol >= PATCH_PROTOCOL;
+        key_change_pack(packer, change, is_patched ? FORM_PATCH : change->form, whole);
+    }
 }
 
 /* ---- unpacking ------------------------------------------------------------------------------- */
 
 static enum rd_err unpack_object(struct key_change *change, struct resp_slice bytes) {
+    if (change->form == FORM_PATCH)
+        return blob_new(bytes.data, bytes.len, &change->patch);
     if (change->form == FORM_DELTA && !object_row_has_collection(bytes))
         return delta_is(bytes) ? blob_new(bytes.data, bytes.len, &change->delta) : RD_EPROTO;
     enum rd_err err = blob_new(bytes.data, bytes.len, &change->row);
@@ -217,9 +239,27 @@ static enum rd_err join_sent(const struct working_set *keys, struct key_change *
     return err == RD_ELOADING ? RD_EREFUSED : err;
 }
 
-static enum rd_err patch(struct key_change *change, const struct object *view) {
+static enum rd_err apply_delta(struct key_change *change, const struct object *view) {
     const enum rd_err err = delta_patch(view, bytes_of(change->delta), &change->object);
     return err == RD_OK || err == RD_ENOMEM ? err : RD_EREFUSED;
+}
+
+/* The result is the owner's row, byte for byte, so the change counts as sent whole from then on.
+ * Equal digests do not promise equal bytes. Errors: RD_ENOMEM; any other: it does not fit. */
+static enum rd_err apply_patch(struct key_change *change) {
+    const struct working_key *key = change->key;
+    const struct blob *old =
+        object_collection_row(key->overlay != NULL ? key->overlay : replica_held(key->row));
+    if (old == NULL)
+        return RD_EREFUSED;
+    enum rd_err err = row_patch_apply(old, bytes_of(change->patch), &change->row);
+    if (err == RD_OK)
+        err = object_decode_replicated(change->row, &change->object);
+    if (err != RD_OK)
+        return err == RD_ENOMEM ? err : RD_EREFUSED;
+    change->digest = object_digest(&change->object);
+    change->form = FORM_WHOLE;
+    return RD_OK;
 }
 
 /* Errors: RD_ENOMEM; replica_lacks_nodes; any other: it does not fit. */
@@ -227,6 +267,8 @@ static enum rd_err resolve_change(const struct working_set *keys, bool resets,
                                   struct key_change *change) {
     struct object view;
     uint64_t digest;
+    if (change->form == FORM_PATCH)
+        return apply_patch(change);
     /* What only the log has that is being replaced must not get into a collection. */
     const bool with_overlay = !resets || change->sent.collection == NULL;
     enum rd_err err = working_set_view(keys, change->key, with_overlay, &view, &digest);
@@ -249,7 +291,7 @@ static enum rd_err resolve_change(const struct working_set *keys, bool resets,
                 : RD_EREFUSED;
     } else {
         const bool is_collection = change->sent.collection != NULL;
-        err = is_collection ? join_sent(keys, change, &view) : patch(change, &view);
+        err = is_collection ? join_sent(keys, change, &view) : apply_delta(change, &view);
         change->base_digest = is_collection ? digest : change->base_digest;
         object_free(&view);
     }

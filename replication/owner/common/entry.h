@@ -1,7 +1,7 @@
 /* An entry of a log: what one batch of commands has changed, and its encoding.
  *
  * A packed entry is an update of sessions (sessions.h) and a list of changes. Each change is the
- * key, the digest of the object that it was made of, and the new object in one of three forms. */
+ * key, the digest of the object that it was made of, and the new object in one of four forms. */
 #ifndef RD_REPLICATION_OWNER_COMMON_ENTRY_H
 #define RD_REPLICATION_OWNER_COMMON_ENTRY_H
 
@@ -12,8 +12,11 @@ enum change_form {
     FORM_WHOLE,  /* the encoded object */
     FORM_DELTA,  /* what differs from the object before (delta.h, object_export) */
     FORM_DIGEST, /* nothing: the receiver is expected to have the object */
+    FORM_PATCH,  /* what differs from the row before (row_patch.h); from PATCH_PROTOCOL on */
     FORMS
 };
+
+#define PATCH_PROTOCOL 19
 
 enum change_wakes { WAKES_NOBODY, WAKES_ONE, WAKES_ALL };
 
@@ -26,6 +29,7 @@ struct key_change {
     struct replica_join join; /* of that */
     struct blob *row;         /* the encoding of the object */
     struct blob *delta;
+    struct blob *patch; /* leads to `row`, of a collection without nodes */
     uint64_t base_digest, digest;
     struct dot dot;         /* the last one that it has taken; zeroed: none */
     uint64_t first_counter; /* of the dots that it has taken of a collection; 0: not known */
@@ -55,6 +59,7 @@ struct entry {
     uint64_t depends;         /* the last entry with changes, up to this one */
     uint64_t store_batch;     /* they have seen what is stored with this batch; 0: nothing such */
     uint64_t stored_us;       /* since when a majority has stored that one; 0: not yet */
+    bool is_confirmed;        /* it has no changes, and its commands need no round (comparison.h) */
     bool is_barrier;          /* one of its commands is a TASK_BARRIER */
     bool has_refreshed;       /* it had no owner, and one has been looked for since (refresh.h) */
     uint8_t w;
@@ -73,12 +78,19 @@ struct entry *entry_new(uint16_t partition, size_t room);
 /* Releases the key and the object of a change, and ends its overlay. */
 void key_change_let_go(struct working_set *keys, struct key_change *change);
 
+/* Releases the blobs of a change. */
+void key_change_free_bytes(struct key_change *change);
+
 /* Frees an entry that has no commands any more. NULL is ignored. */
 void entry_free(struct working_set *keys, struct entry *entry);
 
 /* Makes `row`, `digest` and `has_nodes` those of the change's object. Errors: RD_ENOMEM,
  * RD_ETOOBIG. */
 enum rd_err key_change_describe(struct key_change *change);
+
+/* Gives a change whose `row` has a collection without nodes its patch, if that is short. `base`:
+ * the object that it was made of. */
+void key_change_find_patch(struct key_change *change, const struct object *base);
 
 /* Encodes object_export of the change's object. Errors likewise. */
 enum rd_err key_change_export(const struct key_change *change, const struct collection *since,
@@ -91,8 +103,9 @@ uint64_t key_change_bit(const struct key_change *change);
 void key_change_pack(struct packer *packer, const struct key_change *change, enum change_form form,
                      uint64_t whole);
 
-/* Appends an entry, with each change in its shortest form. */
-void entry_pack(struct packer *packer, const struct entry *entry, uint64_t whole);
+/* Appends an entry, with each change in the shortest form that `protocol` has. */
+void entry_pack(struct packer *packer, const struct entry *entry, uint64_t protocol,
+                uint64_t whole);
 
 /* Makes an entry of `payload`, and acquires its keys. Errors: RD_EPROTO, RD_ENOMEM. */
 enum rd_err entry_unpack(struct working_set *keys, uint16_t partition, struct resp_slice payload,

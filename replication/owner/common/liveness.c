@@ -161,6 +161,15 @@ bool liveness_is_just_back(const struct liveness *liveness, uint16_t member) {
     return now_us(liveness) - peer->watch.up_us < JUST_BACK_US;
 }
 
+bool liveness_has_all_members(const struct liveness *liveness) {
+    const struct coordinator *co = liveness->co;
+    for (uint16_t member = MEMBER_SELF + 1; member < co->members->count; member++)
+        if ((!peers_healthy(co->peers, member) || liveness_is_just_back(liveness, member)) &&
+            !certificate_is_gone(&co->birth->certificate, &co->members->items[member].id))
+            return false;
+    return true;
+}
+
 /* Who is about to give its place away has passed its vote on, or is going to (vote_transfer.h). */
 static bool may_vote(const struct coordinator *co, uint16_t number) {
     const struct node_conf *conf = &co->core->conf;

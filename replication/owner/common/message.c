@@ -38,6 +38,8 @@ static const struct {
     [MESSAGE_BALLOT] = {"BALLOT", 1, 0},
     [MESSAGE_ELECTOR] = {"ELECTOR", 3, 0},
     [MESSAGE_REPORT] = {"REPORT", 2, 0},
+    [MESSAGE_COMPARE] = {"COMPARE", 1, 0},
+    [MESSAGE_HASH] = {"HASH", 2, 0},
 };
 
 void pack_raw(struct packer *packer, struct resp_slice bytes) {

@@ -45,10 +45,14 @@ enum owner_message_kind {
     MESSAGE_BALLOT,  /* a roster_state, whose ballot and proposal the receiver is to take over */
     MESSAGE_ELECTOR, /* a roster_state: answers that, or tells the roster */
     MESSAGE_REPORT,  /* whether the speaker has its vote */
+    /* Before a command is computed, from COMPARE_PROTOCOL on (comparison.h) */
+    MESSAGE_COMPARE, /* asks a follower for the hash of its rows */
+    MESSAGE_HASH,    /* answers that */
     MESSAGE_KINDS
 };
 
 #define ROSTER_PROTOCOL 19
+#define COMPARE_PROTOCOL 19
 
 #define MESSAGE_MOST_NUMBERS 6
 
@@ -128,6 +132,10 @@ struct owner_message {
             uint64_t has_vote;
             uint64_t version; /* of the speaker's roster */
         } report;
+        struct {
+            uint64_t serial; /* the owner's, when it asked */
+            uint64_t hash;   /* HASH only; 0: the speaker does not follow this epoch */
+        } compare;           /* COMPARE, HASH */
     };
     struct resp_slice payload; /* borrowed */
 };

@@ -133,8 +133,8 @@ static enum rd_err apply_change(struct replica *replica, struct entry *entry,
     hlc_seen(&replica->core->hlc, object_newest_stamp(&change->object));
     if (key->is_covered && key->covered_digest == before)
         key->covered_digest = change->digest;
-    return replica_replace_as(replica, key->row, &change->object, change->row, change->digest,
-                              &asker);
+    const struct encoded_object known = {change->row, change->patch, change->digest};
+    return replica_replace_as(replica, key->row, &change->object, &known, &asker);
 }
 
 static enum rd_err apply_entry(struct working_set *keys, struct entry *entry) {

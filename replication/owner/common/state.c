@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define LEAVES_AT_ONCE 256
-
 static enum rd_err add_vote(struct owners *owners, struct partition *partition) {
     struct vote *vote = calloc(1, sizeof(*vote));
     char name[sizeof("vote.4294967295")];
@@ -78,22 +76,10 @@ uint64_t partition_hash(const struct owners *owners, uint16_t number) {
     const struct store_view *view = &owners->core->view;
     const struct node_conf *conf = &owners->core->conf;
     const bool is_strict = partition_is_strict(conf, number);
-    uint64_t leaves[LEAVES_AT_ONCE];
-    uint64_t hash = 0;
-    if (view->leaves == NULL || view->leaves_per_slot > LEAVES_AT_ONCE)
+    if (view->sum_of_leaves == NULL)
         return 0;
     const uint32_t first = is_strict ? strictness_slot(partition_database(conf, number))
                                      : slot_first(number, conf->partitions);
-    const uint32_t end = first + (is_strict ? 1 : SLOT_COUNT / conf->partitions);
-    const uint32_t step = LEAVES_AT_ONCE / view->leaves_per_slot;
-    for (uint32_t slot = first; slot < end; slot += step) {
-        if (end - slot > step && view->next_leafy != NULL)
-            slot = view->next_leafy(view->arg, (uint16_t)slot, (uint16_t)(end - 1));
-        const uint32_t count = (uint32_t)least(step, end - slot);
-        if (count > 0)
-            view->leaves(view->arg, (uint16_t)slot, (uint16_t)(slot + count - 1), leaves);
-        for (uint32_t i = 0; i < count * view->leaves_per_slot; i++)
-            hash += leaves[i];
-    }
-    return hash | 1;
+    const uint32_t last = first + (is_strict ? 0 : SLOT_COUNT / conf->partitions - 1);
+    return view->sum_of_leaves(view->arg, (uint16_t)first, (uint16_t)last) | 1;
 }

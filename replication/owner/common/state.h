@@ -39,12 +39,14 @@ struct follower {
     bool is_enrolled;  /* it is sent the entries */
     bool has_promised; /* it has answered in this epoch */
     uint64_t accepted, stored;
-    uint64_t hash;      /* of its rows, when it had accepted that much */
-    uint64_t equal;     /* what it had accepted when its hash was last the owner's; 0: never */
-    uint64_t attempt;   /* as in struct owner_message */
-    uint64_t whole;     /* bits of the keys that it needs whole */
-    uint64_t since_us;  /* when it was last enrolled or dropped */
-    uint64_t polled_us; /* when it last was, had everything, or got further */
+    uint64_t hash;       /* of its rows, when it had accepted that much */
+    uint64_t equal;      /* what it had accepted when its hash was last the owner's; 0: never */
+    uint64_t equal_hash; /* that hash */
+    uint64_t answered_serial, equal_serial; /* of the last COMPARE that it answered; and so */
+    uint64_t attempt;                       /* as in struct owner_message */
+    uint64_t whole;                         /* bits of the keys that it needs whole */
+    uint64_t since_us;                      /* when it was last enrolled or dropped */
+    uint64_t polled_us;                     /* when it last was, had everything, or got further */
 };
 
 /* One epoch, at its owner. */
@@ -60,9 +62,10 @@ struct term {
     uint64_t settled;         /* entries up to this one have left the log */
     uint64_t told_commit, told_settled, told_floors; /* the followers have been sent that */
     uint64_t drain_us;                               /* when it began to drain */
-    uint64_t trust_index;  /* a follower's `equal` counts from this entry on, */
-    uint64_t trust_serial; /* and a reading from this serial on */
-    uint64_t active_us;    /* when the last entry was appended */
+    uint64_t trust_index;            /* a follower's `equal` counts from this entry on, */
+    uint64_t trust_serial;           /* and a reading from this serial on */
+    uint64_t asked_serial, asked_us; /* of the last COMPARE */
+    uint64_t active_us;              /* when the last entry was appended */
     struct {
         uint64_t sender, connection;
         uint64_t until_us;

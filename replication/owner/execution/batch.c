@@ -10,9 +10,11 @@
 #include "compat/owner/conversion_step.h"
 #include "compat/owner/conversions.h"
 #include "replication/owner/execution/chores.h"
+#include "replication/owner/execution/comparison.h"
 #include "replication/owner/execution/context_put.h"
 #include "replication/owner/execution/long_command.h"
 #include "replication/owner/execution/readiness.h"
+#include "replication/owner/execution/repeated_adds.h"
 #include "replication/owner/execution/room.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/write/together.h"
@@ -459,6 +461,20 @@ static bool may_change(const struct batch *batch) {
     return batch->spoiled == batch->count && (batch->w != 0 || core_of(batch)->store_err == RD_OK);
 }
 
+/* True if a majority has said, since its commands came, that this is the owner and has all. */
+static bool is_confirmed(const struct batch *batch) {
+    const struct term *term = batch->term;
+    if (term == NULL || term->homes.count == 1 || term->homes.is_strict)
+        return false;
+    for (uint32_t i = 0; i < batch->count; i++) {
+        const struct command *command = batch->commands[i];
+        if (command->running.is_skipped || command->result.verdict != VERDICT_DONE ||
+            comparison_count_confirming(batch->owners, term, command) < term->homes.majority)
+            return false;
+    }
+    return true;
+}
+
 static enum rd_err make_entry(struct batch *batch, struct entry **out) {
     const struct core *core = core_of(batch);
     uint32_t count = 0;
@@ -490,6 +506,7 @@ static enum rd_err make_entry(struct batch *batch, struct entry **out) {
     if (is_unstored)
         entry->store_batch = core->flushed + replica_dirty(working_set_replica(&batch->owners->keys,
                                                                                batch->drafts->key));
+    entry->is_confirmed = entry->count == 0 && !is_unstored && is_confirmed(batch);
     *out = entry;
     return RD_OK;
 }
@@ -547,7 +564,7 @@ static enum rd_err conclude(struct batch *batch, struct entry **out) {
     if (err != RD_OK || batch->must_repeat ||
         (batch->spoiled < batch->count && repeats_spoiled(batch)))
         return err;
-    return make_entry(batch, out);
+    return repeated_adds_settle(batch) ? make_entry(batch, out) : RD_OK;
 }
 
 /* Error: as of working_key_await. */

@@ -10,8 +10,6 @@
 #include "replication/values/lifetime.h"
 #include "replication/values/stream/stream.h"
 
-#define SHORT_ROW_BYTES 400 /* about twice the shortest delta of a collection */
-
 /* ---- opening --------------------------------------------------------------------------------- */
 
 static void show_string(struct draft *draft, const struct object *object,
@@ -199,8 +197,7 @@ void draft_close(struct draft *draft) {
         object_free(&draft->adopted);
     if (draft->made != NULL) {
         object_free(&draft->made->object);
-        blob_unref(draft->made->row);
-        blob_unref(draft->made->delta);
+        key_change_free_bytes(draft->made);
         free(draft->made);
     }
 }
@@ -396,22 +393,11 @@ static enum rd_err change_object(const struct draft *draft, const struct draft_m
 }
 
 /* A collection that has just got nodes is sent with all that it had before, and so is one that
- * other replicas' answers have gone into: neither need be in this node's row. A short one is sent
- * whole unless that is much longer, since a follower need not join it then. */
+ * other replicas' answers have gone into: neither need be in this node's row. */
 static enum rd_err make_collection_delta(const struct draft *draft, struct key_change *out) {
     const struct collection *since = draft->basis.collection;
-    if (out->has_nodes && (!collection_has_nodes(since) || draft->setting.has_seen))
-        since = NULL;
-    if (!out->has_nodes &&
-        (since == NULL || collection_has_nodes(since) || out->object.collection->base == NULL ||
-         out->row->len < SHORT_ROW_BYTES))
-        return RD_OK;
-    const enum rd_err err = key_change_export(out, since, &out->delta);
-    if (err == RD_OK && !out->has_nodes && 2 * (size_t)out->delta->len > out->row->len) {
-        blob_unref(out->delta);
-        out->delta = NULL;
-    }
-    return err;
+    const bool is_known = collection_has_nodes(since) && !draft->setting.has_seen;
+    return key_change_export(out, is_known ? since : NULL, &out->delta);
 }
 
 /* Fills all of a zeroed `*out` but its key. */
@@ -429,8 +415,10 @@ static enum rd_err build(struct draft *draft, const struct draft_making *making,
     draft->lacks_nodes = replica_lacks_nodes(err);
     if (err != RD_OK || !writes || draft->setting.is_alone)
         return err;
-    if (out->object.collection != NULL)
+    if (out->has_nodes)
         err = make_collection_delta(draft, out);
+    else if (out->object.collection != NULL && making->is_logged)
+        key_change_find_patch(out, &draft->basis);
     else if (!draft->adopts && out->digest != draft->digest)
         out->delta = delta_make(&draft->basis, &out->object);
     if (out->delta != NULL)

@@ -2,6 +2,7 @@
 #include "replication/owner/execution/readiness.h"
 
 #include "replication/owner/common/sender.h"
+#include "replication/owner/execution/comparison.h"
 #include "replication/owner/execution/long_command.h"
 
 #include <assert.h>
@@ -42,18 +43,10 @@ void readiness_note_pages(struct owners *owners, struct command *command) {
 
 /* ---- hashes ---------------------------------------------------------------------------------- */
 
-void readiness_compare(const struct owners *owners, struct term *term) {
-    const uint64_t hash = partition_hash(owners, term->homes.number);
-    for (uint8_t place = 0; hash != 0 && place < term->homes.count; place++) {
-        struct follower *follower = &term->followers[place];
-        if (follower->is_enrolled && follower->hash == hash)
-            follower->equal = follower->accepted;
-    }
-}
-
 /* What a command asks of the followers. */
 struct demand {
     uint64_t index;  /* their hashes count from this entry on */
+    uint64_t serial; /* or from this COMPARE on; UINT64_MAX: none counts */
     uint64_t stored; /* and if they have stored this one */
     uint8_t count;   /* of replicas, with the owner */
     bool is_fresh;   /* what was found before it came does not count */
@@ -80,15 +73,19 @@ static struct demand demand_of(const struct owners *owners, const struct term *t
     const uint8_t majority = term->homes.majority;
     const bool is_chore = !command_is_of_client(command);
     const bool has_small_w = command_may_write(command) && command->w < majority;
+    const bool asks_all = running->asks_all_until_us > owners_now_us(owners);
     struct demand demand = {
         .count = (uint8_t)most(majority, least(command->r, term->homes.count)),
         .stored = running->has_pages || is_chore ? last_change(owners, term) : 0,
-        .wants_all = running->has_pages || is_chore || has_small_w ||
+        .wants_all = running->has_pages || is_chore || has_small_w || asks_all ||
                      (owners->core->conf.w < majority && !term->homes.is_strict)};
-    demand.is_fresh = running->has_pages || is_chore || has_small_w || demand.count > majority ||
-                      !readiness_is_whole(owners->core, key_of(command)) ||
-                      !has_majority_answered(owners, term);
+    demand.is_fresh =
+        running->has_pages || is_chore || has_small_w || asks_all || demand.count > majority ||
+        !readiness_is_whole(owners->core, key_of(command)) || !has_majority_answered(owners, term);
     demand.index = demand.is_fresh ? most(running->index, term->trust_index) : term->trust_index;
+    demand.serial = demand.is_fresh && !running->has_pages && !is_chore
+                        ? most(running->serial, term->trust_serial)
+                        : UINT64_MAX;
     if (!demand.is_fresh && RD_PLANTED(owners->core, OWNER_TRUSTS_ITS_COPY))
         demand.index = 0;
     return demand;
@@ -110,7 +107,8 @@ static bool is_verified(const struct owners *owners, const struct term *term,
         const struct follower *follower = &term->followers[place];
         if (place == term->place)
             continue;
-        if (follower->is_enrolled && follower->equal >= demand->index &&
+        if (follower->is_enrolled &&
+            (follower->equal >= demand->index || follower->equal_serial >= demand->serial) &&
             follower->stored >= demand->stored) {
             count++;
             out->is_agreed &= follower->stored >= last_change(owners, term);
@@ -370,6 +368,16 @@ static enum readiness judge_readings(struct owners *owners, const struct term *t
     return NEEDS_READS;
 }
 
+static enum readiness ask_followers(struct owners *owners, const struct command *command,
+                                    const struct demand *demand) {
+    const struct partition *partition = owners->partitions[command->partition];
+    return partition->log.last >= demand->index ||
+                   (demand->serial != UINT64_MAX &&
+                    comparison_ask(owners, partition, demand->serial))
+               ? AWAITS_ANSWERS
+               : NEEDS_ENTRY;
+}
+
 static enum readiness judge_as_owner(struct owners *owners, struct term *term,
                                      struct command *command, struct clearance *out) {
     const struct demand demand = demand_of(owners, term, command);
@@ -377,7 +385,7 @@ static enum readiness judge_as_owner(struct owners *owners, struct term *term,
     out->r = demand.count;
     out->is_verified = is_verified(owners, term, &demand, &out->standing);
     if (!out->is_verified && term->homes.count > 1) {
-        readiness_compare(owners, term);
+        comparison_check_acks(owners, term);
         out->is_verified = is_verified(owners, term, &demand, &out->standing);
     }
     out->standing.is_scarce = command->w > term->homes.majority && !out->standing.is_agreed;
@@ -386,8 +394,7 @@ static enum readiness judge_as_owner(struct owners *owners, struct term *term,
     const enum readiness readings = judge_readings(owners, term, command, out);
     if (readings != NEEDS_READS || out->is_verified || is_compared(owners, term, &demand))
         return readings;
-    return owners->partitions[command->partition]->log.last < demand.index ? NEEDS_ENTRY
-                                                                           : AWAITS_ANSWERS;
+    return ask_followers(owners, command, &demand);
 }
 
 enum readiness readiness_judge(struct owners *owners, const struct homes *homes, struct term *term,
@@ -398,12 +405,12 @@ enum readiness readiness_judge(struct owners *owners, const struct homes *homes,
     *out = (struct clearance){.serial = command->running.serial, .r = command->r};
     if (command->running.hints == HINTS_AWAITED)
         return AWAITS_ANSWERS;
-    if (rows != READY) /* the followers can answer while the disk does */
-        return term != NULL && homes->count > 1 &&
-                       owners->partitions[command->partition]->log.last <
-                           demand_of(owners, term, command).index
-                   ? NEEDS_ENTRY
-                   : AWAITS_ANSWERS;
+    if (rows != READY && (term == NULL || homes->count == 1))
+        return AWAITS_ANSWERS;
+    if (rows != READY) { /* the followers can answer while the disk does */
+        const struct demand demand = demand_of(owners, term, command);
+        return ask_followers(owners, command, &demand);
+    }
     return term != NULL ? judge_as_owner(owners, term, command, out)
                         : judge_readings(owners, NULL, command, out);
 }

@@ -1,8 +1,8 @@
 /* When a command may be computed: its rows are in memory, and its keys lack no acknowledged write.
  *
- * Plain writes go around the owner, and a new owner may have missed entries. So each
- * acknowledgement carries a hash of the follower's rows. Where that equals the owner's, the owner
- * has all that this follower has. A command needs that of a majority:
+ * Plain writes go around the owner, and a new owner may have missed entries. So followers tell a
+ * hash of their rows (comparison.h). Where that equals the owner's, the owner has all that this
+ * follower has. A command needs that of a majority:
  *
  *   - once in the epoch, in a whole database, since all its writes go through the log;
  *   - since the command came, in the spread database 0, and for pages.
@@ -38,7 +38,7 @@ void readiness_begin(struct owners *owners, const struct partition *partition,
 /* Notes that pages have been added to its keys. */
 void readiness_note_pages(struct owners *owners, struct command *command);
 
-/* `term`: NULL if it is to run without an owner. */
+/* `term`: NULL if it is to run without an owner. May ask the followers for their hashes. */
 enum readiness readiness_judge(struct owners *owners, const struct homes *homes, struct term *term,
                                struct command *command, struct clearance *out);
 
@@ -54,9 +54,6 @@ bool readiness_allows(const struct working_key *key, const struct clearance *cle
 struct key_standing readiness_standing(const struct working_key *key,
                                        const struct clearance *clearance, uint64_t digest,
                                        uint8_t w);
-
-/* Compares the followers' hashes with this node's. */
-void readiness_compare(const struct owners *owners, struct term *term);
 
 /* Has all members asked whether they keep hints in the command's slot (hint_search.h). */
 void readiness_search(struct owners *owners, struct command *command);

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "replication/owner/common/sender.h"
+#include "replication/owner/execution/comparison.h"
 #include "replication/owner/execution/fan_out.h"
 #include "replication/owner/execution/queue.h"
-#include "replication/owner/execution/readiness.h"
 #include "replication/owner/log/vote.h"
 
 /* Shares of request-timeout: how far a follower may lag behind a majority, and how long a term may
@@ -47,7 +47,9 @@ static struct packer *open_round(struct owners *owners, const struct partition *
 
 static void send_entry(struct owners *owners, const struct partition *partition, uint8_t place,
                        const struct entry *entry, uint64_t whole) {
-    entry_pack(open_round(owners, partition, place, MESSAGE_ENTRY, entry->index), entry, whole);
+    const uint16_t member = partition->term->homes.members[place];
+    entry_pack(open_round(owners, partition, place, MESSAGE_ENTRY, entry->index), entry,
+               peers_protocol(owners->co->peers, member), whole);
     outbox_close(&owners->outbox);
 }
 
@@ -120,7 +122,7 @@ bool term_is_as_planned(const struct term *term) {
 static void enroll(struct owners *owners, struct partition *partition, uint8_t place) {
     struct follower *follower = &partition->term->followers[place];
     follower->is_enrolled = true;
-    follower->equal = follower->hash = follower->whole = 0;
+    follower->equal = follower->equal_serial = follower->hash = follower->whole = 0;
     follower->attempt++;
     follower->since_us = follower->polled_us = owners_now_us(owners);
     send_log(owners, partition, place);
@@ -424,7 +426,7 @@ static bool release_next(struct owners *owners, struct partition *partition, uin
     const struct term *term = partition->term;
     const struct core *core = owners->core;
     struct entry *entry = term->unreleased;
-    const bool is_confirmed = entry->index <= partition->log.commit ||
+    const bool is_confirmed = entry->index <= partition->log.commit || entry->is_confirmed ||
                               (entry->count == 0 && RD_PLANTED(core, READ_WITHOUT_A_ROUND));
     if (!is_confirmed || entry->depends > most(stored, term->settled))
         return false;
@@ -626,7 +628,7 @@ static void review_ownership(struct owners *owners, struct partition *partition)
         if (earlier == MEMBER_NONE)
             return;
         const struct follower *follower = &term->followers[homes_place(&term->homes, earlier)];
-        readiness_compare(owners, term);
+        comparison_check_acks(owners, term);
         const uint64_t since_us =
             most(follower->since_us, liveness_busy_until_us(liveness, earlier));
         if (follower->equal != 0 || owners_now_us(owners) >= since_us + HANDOVER_ANYWAY_US)

@@ -23,7 +23,7 @@ void strict_logs_on_commit(struct owners *owners, enum rd_err err);
 /* Counts the keys of the stored logs as touched (watched.h). */
 void strict_logs_touch(const struct owners *owners);
 
-/* Takes a message of MESSAGE_RECOVER or a later kind. Error: RD_EPROTO. */
+/* Takes a message of a kind from MESSAGE_RECOVER to MESSAGE_REPORT. Error: RD_EPROTO. */
 enum rd_err strict_logs_on_message(struct owners *owners, struct partition *partition,
                                    uint16_t member, const struct owner_message *message);
 

@@ -71,7 +71,7 @@ static void count_anew(struct store_blocks *engine, uint16_t slot) {
     store_doubt_and_clear(store, slot);
     store_live_add(store, slot, recount.live);
     store_above_add(store, slot, recount.above);
-    memcpy(store_leaves_of(store, slot), recount.leaves, sizeof recount.leaves);
+    store_set_leaves(store, slot, recount.leaves);
     store->losses++;
 }
 

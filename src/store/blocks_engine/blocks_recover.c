@@ -13,9 +13,9 @@
 #include <string.h>
 
 #include "compat/compat.h"
+#include "replication/values/patch/row_patch.h"
 #include "store/blocks_engine/blocks_engine.h"
 #include "store/journal/record.h"
-#include "store/journal/row_patch.h"
 
 struct replay {
     struct memtable *mem;
@@ -180,7 +180,7 @@ static void load_slot(void *arg, uint16_t slot, const struct catalogue_slot *dat
     struct store *store = arg;
     store_live_add(store, slot, data->live);
     store_above_add(store, slot, data->above);
-    memcpy(store_leaves_of(store, slot), data->leaves, sizeof data->leaves);
+    store_set_leaves(store, slot, data->leaves);
 }
 
 enum rd_err recovery_counts(struct catalogue *catalogue, struct store *store) {

@@ -101,6 +101,8 @@ enum rd_err batch_put(struct batch *batch, const struct store_put *put) {
     }
     blob_unref(row->now.value);
     row->now = (struct row_value){.value = blob_ref(put->value)};
+    blob_unref(row->known_patch);
+    row->known_patch = blob_ref(put->patch);
     if (at->space == STORE_OBJECTS && put->value != NULL) {
         row->now.digest = put->new_digest;
         row->now.due_ms = put->due_ms > INT64_MAX ? INT64_MAX : put->due_ms;
@@ -121,6 +123,7 @@ void batch_clear(struct batch *batch) {
     for (size_t i = 0; i < batch->count; i++) {
         blob_unref(batch->rows[i].now.value);
         blob_unref(batch->rows[i].patch);
+        blob_unref(batch->rows[i].known_patch);
     }
     if (batch->count > 0) {
         memset(batch->places, 0, 2 * batch->cap * sizeof *batch->places);
@@ -134,6 +137,7 @@ void batch_free(struct batch *batch) {
     for (size_t i = 0; i < batch->count; i++) {
         blob_unref(batch->rows[i].now.value);
         blob_unref(batch->rows[i].patch);
+        blob_unref(batch->rows[i].known_patch);
     }
     free(batch->rows);
     free(batch->places);

@@ -16,9 +16,10 @@
 #include "store/common/row.h"
 
 struct batch_row {
-    struct store_key at;  /* points into the arena */
-    struct row_value now; /* now.value NULL: erase */
-    struct blob *patch;   /* a reference, for the engine to set: it stores that (row_patch.h) */
+    struct store_key at;      /* points into the arena */
+    struct row_value now;     /* now.value NULL: erase */
+    struct blob *patch;       /* a reference, for the engine to set: it stores that (row_patch.h) */
+    struct blob *known_patch; /* a reference: the `patch` of its last put */
     uint64_t old_digest;
     uint64_t hash; /* row_hash */
     bool was_live;

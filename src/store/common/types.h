@@ -51,6 +51,7 @@ struct store_key {
 struct store_put {
     struct store_key at; /* copied */
     struct blob *value;  /* one reference is taken by the store itself; NULL erases the row */
+    struct blob *patch;  /* likewise: leads from an earlier value to this (row_patch.h); or NULL */
     uint64_t old_digest; /* objects: of what the row held before; 0: nothing */
     uint64_t new_digest; /* objects: of what it holds now; 0: nothing */
     uint64_t

@@ -1,6 +1,6 @@
 /* store/row_patch: a journal has only what has changed in a large row, and a start makes the row of
  * it again. */
-#include "store/journal/row_patch.h"
+#include "replication/values/patch/row_patch.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -10,9 +10,9 @@
 
 #include "base/prng.h"
 #include "replication/values/object.h"
+#include "replication/values/patch/patch_steps.h"
 #include "store/blocks_engine/store_blocks.h"
 #include "store/common/shared_values.h"
-#include "store/journal/patch_steps.h"
 #include "tests/lib/run.h"
 #include "tests/lib/shim_vfs.h"
 #include "tests/lib/store_rig.h"

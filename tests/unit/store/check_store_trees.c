@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 #include "base/prng.h"
+#include "replication/values/patch/row_patch.h"
+#include "replication/values/patch/tree_patch.h"
 #include "replication/version/bytes.h"
 #include "store/backup/feed.h"
 #include "store/common/disk.h"
-#include "store/journal/row_patch.h"
-#include "store/journal/tree_patch.h"
 #include "store/tree_pieces.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
@@ -243,7 +243,7 @@ START_TEST(a_patch_of_any_bytes_is_right) {
     }
     for (int i = 0; i < 5000; i++) {
         struct blob *old = altered(rows[i % 2]), *now = altered(rows[1 - i % 2]);
-        struct blob *patch = tree_patch_make(at.space, old, now);
+        struct blob *patch = tree_patch_make(_i == 0 ? TREE_ROW_OBJECT : TREE_ROW_NODE, old, now);
         if (patch != NULL) {
             MUST(row_patch_apply(old, (struct resp_slice){patch->bytes, patch->len}, &made) ==
                  RD_OK);

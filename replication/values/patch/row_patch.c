@@ -9,7 +9,7 @@
  *     SHIFT  so many stay, as numbers of 4 bytes, little-endian; each grows by the number that
  *            follows, modulo 2^32. That is what a new element does to the index of a node
  * The steps go through all of the old value, from its beginning. */
-#include "store/journal/row_patch.h"
+#include "replication/values/patch/row_patch.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -17,8 +17,8 @@
 
 #include "base/bounds.h"
 #include "replication/values/object.h"
+#include "replication/values/patch/patch_steps.h"
 #include "replication/version/bytes.h"
-#include "store/journal/patch_steps.h"
 
 #define GRAIN 32 /* new bytes of a string are found in such pieces */
 #define SAMPLES 16
@@ -98,7 +98,7 @@ struct step {
 };
 
 /* Reads the step at *at, and moves *at behind it. False: there is no whole step. */
-static bool read_step(struct resp_slice patch, size_t *at, struct step *out) {
+static inline bool read_step(struct resp_slice patch, size_t *at, struct step *out) {
     uint64_t number;
     if (varint_get(patch.data, patch.len, at, &number) != RD_OK ||
         number / KINDS_OF_STEPS > BLOB_MAX_BYTES) {
@@ -118,13 +118,16 @@ static bool read_step(struct resp_slice patch, size_t *at, struct step *out) {
     return true;
 }
 
+bool row_patch_is_of(const struct blob *old, struct resp_slice patch) {
+    return patch.len >= PATCH_CHECKSUM_BYTES && old->len >= PATCH_CHECKSUM_BYTES &&
+           bytes_get_u64(patch.data) == bytes_get_u64(old->bytes + old->len - PATCH_CHECKSUM_BYTES);
+}
+
 /* Adds up how long the new value is. False: the steps are not those of a patch of `old`. */
 static bool measure(const struct blob *old, struct resp_slice patch, size_t *new_len) {
     size_t at = PATCH_CHECKSUM_BYTES, passed = 0;
     struct step step;
-    if (patch.len < PATCH_CHECKSUM_BYTES || old->len < PATCH_CHECKSUM_BYTES ||
-        memcmp(patch.data, old->bytes + old->len - PATCH_CHECKSUM_BYTES, PATCH_CHECKSUM_BYTES) !=
-            0) {
+    if (!row_patch_is_of(old, patch)) {
         return false;
     }
     for (*new_len = 0; at < patch.len && passed <= old->len;) {

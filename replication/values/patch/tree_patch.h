@@ -2,18 +2,19 @@
  *
  * A write of one element changes an entry or two of each node on its path. Entries are compared
  * where they lie, so finding a patch costs less than copying the row to the journal. */
-#ifndef RD_STORE_JOURNAL_TREE_PATCH_H
-#define RD_STORE_JOURNAL_TREE_PATCH_H
+#ifndef RD_REPLICATION_VALUES_PATCH_TREE_PATCH_H
+#define RD_REPLICATION_VALUES_PATCH_TREE_PATCH_H
 
 #include "base/blob.h"
-#include "store/common/types.h"
+
+/* What a row has. */
+enum tree_row { TREE_ROW_OBJECT, TREE_ROW_HINT, TREE_ROW_NODE };
 
 /* True of a node, and of an object or hint that has a collection. */
-bool tree_patch_applies(enum store_space space, const struct blob *row);
+bool tree_patch_applies(enum tree_row kind, const struct blob *row);
 
 /* The patch from `old` to `now`, which may be any bytes. The caller owns the reference. NULL: it
  * would be longer than half of `now`, or memory has run out. */
-struct blob *tree_patch_make(enum store_space space, const struct blob *old,
-                             const struct blob *now);
+struct blob *tree_patch_make(enum tree_row kind, const struct blob *old, const struct blob *now);
 
 #endif

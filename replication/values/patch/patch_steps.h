@@ -1,7 +1,7 @@
 /* Writes the steps of a patch; row_patch.c has their encoding. Private to those who find
  * patches. */
-#ifndef RD_STORE_JOURNAL_PATCH_STEPS_H
-#define RD_STORE_JOURNAL_PATCH_STEPS_H
+#ifndef RD_REPLICATION_VALUES_PATCH_PATCH_STEPS_H
+#define RD_REPLICATION_VALUES_PATCH_PATCH_STEPS_H
 
 #include <assert.h>
 #include <string.h>
@@ -62,17 +62,12 @@ static inline void replace(struct walk *walk, size_t old_len, size_t new_len) {
     walk->now += new_len;
 }
 
-/* Passes `count` numbers, all of which should have grown by as much as the first one. */
-static inline void shift(struct walk *walk, size_t count) {
-    const size_t len = count * PATCH_NUMBER_BYTES;
-    const uint32_t more = bytes_get_le32(walk->now) - bytes_get_le32(walk->old);
-    uint32_t differs = 0;
-    for (size_t at = 0; at < len; at += PATCH_NUMBER_BYTES) {
-        differs |= bytes_get_le32(walk->now + at) ^ (bytes_get_le32(walk->old + at) + more);
+/* Only for `len` bytes of numbers that have been found to have grown by `more`. */
+static inline void shift(struct walk *walk, size_t len, uint32_t more) {
+    note(walk, more != 0 ? SHIFT : KEEP, len);
+    if (len > 0 && more != 0) {
+        note_number(walk, more);
     }
-    note(walk, SHIFT, len);
-    note_number(walk, more);
-    walk->failed |= differs != 0;
     walk->old += len;
     walk->now += len;
 }

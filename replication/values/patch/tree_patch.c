@@ -2,12 +2,12 @@
  *
  * This knows where nodes lie in a row, and entries in a node. Should that be wrong, patches get
  * longer or are not found: only bytes that were compared are kept. */
-#include "store/journal/tree_patch.h"
+#include "replication/values/patch/tree_patch.h"
 
 #include "base/bounds.h"
 #include "replication/collection/ormap_bytes.h"
 #include "replication/values/hint.h"
-#include "store/journal/patch_steps.h"
+#include "replication/values/patch/patch_steps.h"
 
 #define NODE_HEADER_BYTES 5
 #define ROOM_BYTES (COLLECTION_NODE_BYTES * 2)
@@ -27,7 +27,7 @@ static uint32_t end_of(const struct node_cursor *node, uint32_t entry) {
     return bytes_get_le32(node->index + (size_t)entry * PATCH_NUMBER_BYTES);
 }
 
-/* Checks that the index ascends, and stays within the row. */
+/* Checks that index and entries lie within the row. */
 static struct node_cursor open_node(struct resp_slice row) {
     struct resp_slice header, index;
     if (!take_bytes(&row, NODE_HEADER_BYTES, &header)) {
@@ -37,13 +37,9 @@ static struct node_cursor open_node(struct resp_slice row) {
     if (!take_bytes(&row, (uint64_t)node.count * PATCH_NUMBER_BYTES, &index) || node.count == 0) {
         return (struct node_cursor){0};
     }
-    unsigned descends = 0;
-    for (uint32_t i = 1; i < node.count; i++) {
-        descends |= end_of(&node, i) < end_of(&node, i - 1);
-    }
     node.entries = row.data;
     node.bytes = end_of(&node, node.count - 1);
-    return descends == 0 && node.bytes <= row.len ? node : (struct node_cursor){0};
+    return node.bytes <= row.len ? node : (struct node_cursor){0};
 }
 
 static struct node_cursor open_root(struct resp_slice root) {
@@ -79,27 +75,33 @@ static void open_head(struct resp_slice rest, struct node_cursor nodes[HEAD_ROOT
 }
 
 /* The object in a row; empty if there is none. */
-static struct resp_slice object_in(enum store_space space, const struct blob *row) {
+static struct resp_slice object_in(enum tree_row kind, const struct blob *row) {
     struct resp_slice object = {row->bytes, row->len};
-    const bool is_found = space == STORE_OBJECTS ||
-                          (space == STORE_HINTS && hint_object_bytes(row, &object) == RD_OK);
+    const bool is_found = kind == TREE_ROW_OBJECT ||
+                          (kind == TREE_ROW_HINT && hint_object_bytes(row, &object) == RD_OK);
     return is_found ? object : (struct resp_slice){0};
 }
 
-bool tree_patch_applies(enum store_space space, const struct blob *row) {
-    return space == STORE_NODES || object_row_has_collection(object_in(space, row));
+bool tree_patch_applies(enum tree_row kind, const struct blob *row) {
+    return kind == TREE_ROW_NODE || object_row_has_collection(object_in(kind, row));
 }
 
-static void open_row(enum store_space space, const struct blob *row,
+static void open_row(enum tree_row kind, const struct blob *row,
                      struct node_cursor nodes[HEAD_ROOTS]) {
-    if (space == STORE_NODES) {
+    if (kind == TREE_ROW_NODE) {
         nodes[0] = open_node((struct resp_slice){row->bytes, row->len});
     } else {
-        open_head(object_in(space, row), nodes);
+        open_head(object_in(kind, row), nodes);
     }
 }
 
 /* ---- comparing ------------------------------------------------------------------------------- */
+
+/* False if the index says that the next entry, if there is one, is not among the entries. */
+static bool is_in_place(const struct node_cursor *node) {
+    return node->next == node->count ||
+           (end_of(node, node->next) >= node->offset && end_of(node, node->next) <= node->bytes);
+}
 
 /* Passes the next entry, and returns its length. */
 static uint32_t pass_entry(struct node_cursor *node) {
@@ -116,33 +118,48 @@ static struct resp_slice next_key(const struct node_cursor *node) {
     return key;
 }
 
+/* How many bytes the entries that are left begin with in both. Mostly one entry has changed, and
+ * all behind it are the same. */
+static size_t count_common(const struct walk *entries, const struct node_cursor *old,
+                           const struct node_cursor *now) {
+    const size_t old_len = old->bytes - old->offset, new_len = now->bytes - now->offset;
+    if (old->next + now->next > 0 && old_len == new_len &&
+        memcmp(entries->old, entries->now, old_len) == 0) {
+        return old_len;
+    }
+    return bytes_common_len(entries->old, entries->now, least(old_len, new_len));
+}
+
 /* Keeps the entries up to the next one that differs. */
 static void keep_equal(struct walk *index, struct walk *entries, struct node_cursor *old,
                        struct node_cursor *now) {
-    const size_t common = bytes_common_len(
-        entries->old, entries->now, least(old->bytes - old->offset, now->bytes - now->offset));
-    const uint32_t most = (uint32_t)least(old->count - old->next, now->count - now->next);
-    uint32_t count = 0, len = 0;
-    for (; count < most; count++) {
-        const uint32_t end = end_of(old, old->next + count) - old->offset;
-        if (end > common || end != end_of(now, now->next + count) - now->offset) {
+    const uint32_t limit = old->offset + (uint32_t)count_common(entries, old, now);
+    const uint32_t more = now->offset - old->offset;
+    const size_t most = least(old->count - old->next, now->count - now->next) * PATCH_NUMBER_BYTES;
+    size_t len = 0;
+    uint32_t end = old->offset;
+    for (; len < most; len += PATCH_NUMBER_BYTES) {
+        const uint32_t next = bytes_get_le32(index->old + len);
+        if (next > limit || next < end || next + more != bytes_get_le32(index->now + len)) {
             break;
         }
-        len = end;
+        end = next;
     }
-    if (count > 0) {
-        shift(index, count);
-        keep(entries, len);
-    }
-    old->next += count;
-    now->next += count;
-    old->offset += len;
-    now->offset += len;
+    shift(index, len, more);
+    keep(entries, end - old->offset);
+    old->next += (uint32_t)(len / PATCH_NUMBER_BYTES);
+    now->next += (uint32_t)(len / PATCH_NUMBER_BYTES);
+    old->offset = end;
+    now->offset = end + more;
 }
 
 /* Drops, adds or replaces one entry. */
 static void change_entry(struct walk *index, struct walk *entries, struct node_cursor *old,
                          struct node_cursor *now) {
+    if (!is_in_place(old) || !is_in_place(now)) {
+        index->failed = true;
+        return;
+    }
     const int order = old->next == old->count   ? 1
                       : now->next == now->count ? -1
                                                 : resp_slice_compare(next_key(old), next_key(now));
@@ -170,16 +187,15 @@ static void walk_nodes(struct walk *walk, struct node_cursor old, struct node_cu
     walk->now = entries.now;
 }
 
-struct blob *tree_patch_make(enum store_space space, const struct blob *old,
-                             const struct blob *now) {
+struct blob *tree_patch_make(enum tree_row kind, const struct blob *old, const struct blob *now) {
     uint8_t steps[ROOM_BYTES];
     struct node_cursor before[HEAD_ROOTS] = {0}, after[HEAD_ROOTS] = {0};
     if (old->len < PATCH_CHECKSUM_BYTES) {
         return NULL;
     }
     struct walk walk = walk_begin(old, now, steps, least(now->len / 2, sizeof steps));
-    open_row(space, old, before);
-    open_row(space, now, after);
+    open_row(kind, old, before);
+    open_row(kind, now, after);
     for (size_t i = 0; i < HEAD_ROOTS && !walk.failed; i++) {
         if (before[i].index != NULL && after[i].index != NULL) {
             walk_nodes(&walk, before[i], after[i]);

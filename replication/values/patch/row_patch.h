@@ -1,10 +1,11 @@
 /* A row's new value as the changes to its old one, which is what a journal keeps where a few bytes
- * of a long string have changed, or one element of a collection (tree_patch.h).
+ * of a long string have changed, or one element of a collection (tree_patch.h). Followers are sent
+ * the patches of collections without nodes.
  *
  * A patch only says which bytes stay, go and come. What the bytes mean is used to find a short
  * patch, never to apply one. */
-#ifndef RD_STORE_JOURNAL_ROW_PATCH_H
-#define RD_STORE_JOURNAL_ROW_PATCH_H
+#ifndef RD_REPLICATION_VALUES_PATCH_ROW_PATCH_H
+#define RD_REPLICATION_VALUES_PATCH_ROW_PATCH_H
 
 #include "base/blob.h"
 #include "base/err.h"
@@ -23,6 +24,9 @@ static inline bool row_patch_pays(const struct blob *value) {
  * the reference. NULL: one is something else, the patch would be longer than half of `now`, or
  * memory has run out. */
 struct blob *row_patch_make(const struct blob *old, const struct blob *now);
+
+/* True if `patch` names `old` as the value that it changes. */
+bool row_patch_is_of(const struct blob *old, struct resp_slice patch);
 
 /* Makes `*out`, a new reference, of `old` what the patch says. Errors: RD_ECORRUPT (it is no patch,
  * or one of another value), RD_ENOMEM. */
