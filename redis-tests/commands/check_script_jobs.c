@@ -137,6 +137,45 @@ START_TEST(the_owner_kills_a_script_and_serves_others_meanwhile) {
 }
 END_TEST
 
+/* Sends commands on {j}held until one has no reply while many on another key of its slot get
+ * theirs. */
+static void hold_up_a_command(struct raw *waiting, struct client *other) {
+    for (;;) {
+        raw_command(waiting, "INCR {j}held");
+        for (int i = 0; i < 20; i++)
+            expect(other, ":*", "INCR {j}other");
+        if (raw_is_quiet(waiting, 0))
+            return;
+        raw_expect(waiting, ":*");
+    }
+}
+
+/* The script has its keys until it is killed, whichever node its client has asked. */
+START_TEST(a_job_holds_up_only_its_keys_and_its_connection) {
+    struct client owner, other;
+    struct raw endless, waiting;
+    const size_t at = find_owner();
+    const uint16_t port = cluster->nodes[(at + (size_t)_i) % NODES].port;
+    client_open(&owner, cluster->nodes[at].port);
+    client_open(&other, port);
+    raw_open(&endless, port);
+    raw_open(&waiting, port);
+    expect(&other, ":*", "DEL {j}next");
+    raw_command(&endless, "EVAL \"while true do end\" 2 {j}list {j}held");
+    raw_command(&endless, "INCR {j}next");
+    hold_up_a_command(&waiting, &other);
+    expect(&other, ":0", "EXISTS {j}next");
+    WAIT_FOR(strcmp(ask(&owner, "SCRIPT KILL"), "+OK") == 0);
+    raw_expect(&endless, "-ERR *");
+    raw_expect(&endless, ":1");
+    raw_expect(&waiting, ":*");
+    raw_close(&waiting);
+    raw_close(&endless);
+    client_close(&other);
+    client_close(&owner);
+}
+END_TEST
+
 START_TEST(a_script_outlasts_the_request_timeout) {
     struct client c;
     client_open(&c, cluster->nodes[(find_owner() + 1) % NODES].port);
@@ -154,6 +193,7 @@ int main(void) {
     tcase_add_loop_test(group, a_script_finds_keys_that_it_has_not_named, 0, 2);
     tcase_add_test(group, a_script_publishes_once);
     tcase_add_loop_test(group, the_owner_kills_a_script_and_serves_others_meanwhile, 0, 2);
+    tcase_add_loop_test(group, a_job_holds_up_only_its_keys_and_its_connection, 0, 2);
     tcase_add_test(run_group(suite, start_impatient, stop), a_script_outlasts_the_request_timeout);
     return run_tests(suite);
 }

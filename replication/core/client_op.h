@@ -77,7 +77,7 @@ struct client_request {
 
     /* RMW: a reply may say that the command `is_paused`. The connection's later commands then wait
      * for one that `resumes` it, or for CLIENT_CONTINUE. One that `reserves_ms` always pauses, and
-     * for so long at most no other connection may write in its partition. */
+     * for so long at most no other connection may write its keys. */
     bool may_pause, resumes;
     uint32_t reserves_ms;
 

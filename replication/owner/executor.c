@@ -9,8 +9,10 @@
 #include "replication/owner/common/sender.h"
 #include "replication/owner/execution/batch.h"
 #include "replication/owner/execution/fan_out.h"
+#include "replication/owner/execution/parking.h"
 #include "replication/owner/execution/queue.h"
 #include "replication/owner/execution/readiness.h"
+#include "replication/owner/execution/reservation.h"
 #include "replication/owner/log/term.h"
 #include "replication/owner/refresh.h"
 #include "replication/replica/joins/tree_job.h"
@@ -118,6 +120,7 @@ static void begin_batch(struct batch *batch, struct owners *owners, struct parti
     batch->count = batch->computed_count = 0;
     batch->order_bytes = 0;
     batch->w = 0;
+    batch->has_returned = false;
 }
 
 static bool has_room(const struct batch *batch) {
@@ -137,8 +140,10 @@ static bool fits(const struct batch *batch, const struct command *command) {
 static void add(struct batch *batch, struct command *command, bool is_skipped) {
     command->running.is_skipped = is_skipped;
     batch->commands[batch->count++] = command;
-    if (is_skipped)
+    if (is_skipped) {
+        batch->has_returned |= command->result.verdict == VERDICT_RETURNED;
         return;
+    }
     batch->computed_count++;
     batch->order_bytes += command->order != NULL ? command->order->len : 0;
     if (command_may_write(command))
@@ -190,12 +195,21 @@ static bool follows_an_open_one(const struct session *session, const struct comm
             result.verdict == VERDICT_PAUSED || result.verdict == VERDICT_RETURNED);
 }
 
-static bool is_locked_out(const struct owners *owners, struct term *term,
-                          const struct command *command) {
-    if (term->reserved.until_us <= owners_now_us(owners) || command->only_reads)
-        return false;
-    return term->reserved.sender != command->sender ||
-           term->reserved.connection != command->connection;
+/* The session knows nothing of the batch yet. */
+static bool follows_a_returned_one(const struct batch *batch, const struct command *command) {
+    for (uint32_t i = batch->count; batch->has_returned && command->after != 0 && i > 0; i--) {
+        const struct command *before = batch->commands[i - 1];
+        if (before->id == command->after && before->sender == command->sender)
+            return before->running.is_skipped && before->result.verdict == VERDICT_RETURNED;
+    }
+    return false;
+}
+
+static bool is_locked_out(const struct batch *batch, const struct command *command) {
+    for (uint32_t i = 0; batch->term->reservations != NULL && i < command->running.key_count; i++)
+        if (reservation_excludes(batch->owners, command->running.keys[i], command))
+            return true;
+    return false;
 }
 
 /* True if it has its result without being computed. */
@@ -210,11 +224,12 @@ static bool is_decided(const struct batch *batch, struct command *command) {
     command->running.is_repeat = is_repeated(batch, session, command);
     if (command->running.is_repeat)
         return true;
-    if (follows_an_open_one(session, command)) {
+    if (command->running.is_lost || follows_an_open_one(session, command) ||
+        follows_a_returned_one(batch, command)) {
         command_decide(command, VERDICT_RETURNED, RD_OK);
     } else if (command->task == TASK_REFRESH) {
         command_decide(command, VERDICT_DONE, RD_OK);
-    } else if (is_locked_out(owners, term, command)) {
+    } else if (is_locked_out(batch, command)) {
         command_decide(command, VERDICT_RETURNED, RD_EAGAIN);
     } else if (conversions_hold_up(&owners->conversions, command)) {
         command_decide(command, VERDICT_RETURNED, RD_ELOADING);
@@ -234,42 +249,46 @@ static void read_ahead(const struct batch *batch, struct command *command) {
             readiness_read(batch->owners, batch->homes, batch->term, command, &clearance);
 }
 
+/* Gives a command that is not ready its result, if others would have to wait for it. `*passer`: the
+ * next of those, or NULL if it has not been looked for. The commands before it must be decided:
+ * its predecessor might pause, and one that is chosen again must not find it in line. */
+static bool makes_way(const struct batch *batch, struct command *command,
+                      const struct command **passer) {
+    if (batch->computed_count > 0 || !parking_is_due(batch->owners, command))
+        return false;
+    if (*passer == NULL)
+        *passer = parking_find_passer(batch->partition, command);
+    if (*passer != NULL)
+        parking_decide(batch->owners, command);
+    return *passer != NULL;
+}
+
 /* Fills the batch from the front of the queue. True if an entry is wanted even if it stays
  * empty. */
 static bool choose_in_order(struct batch *batch) {
+    const struct command *passer = NULL;
     for (struct command *command = batch->partition->queue.first;
          command != NULL && has_room(batch); command = command->running.next) {
+        passer = passer != command ? passer : NULL;
         if (is_decided(batch, command)) {
             add(batch, command, true);
-            if (!command->running.is_repeat && command->result.verdict == VERDICT_RETURNED)
-                break; /* its successors must find that in the session */
             continue;
         }
         if (!fits(batch, command) || allow_for_keys(batch, &command->running))
             break;
-        const enum readiness readiness = readiness_judge(batch->owners, batch->homes, batch->term,
+        const enum readiness readiness =
+            parking_is_behind(command) ? AWAITS_ANSWERS
+                                       : readiness_judge(batch->owners, batch->homes, batch->term,
                                                          command, &batch->clearances[batch->count]);
-        if (readiness == NEEDS_READS && batch->count == 0)
-            read_ahead(batch, command);
-        if (readiness != READY && readiness != FAILS)
+        if (readiness == NEEDS_ENTRY || (readiness == NEEDS_READS && batch->count > 0))
             return readiness == NEEDS_ENTRY;
-        add(batch, command, readiness == FAILS);
+        if (readiness == NEEDS_READS)
+            read_ahead(batch, command);
+        if (readiness != READY && readiness != FAILS && !makes_way(batch, command, &passer))
+            break;
+        add(batch, command, readiness != READY);
     }
     return false;
-}
-
-static void note_reservation(struct owners *owners, struct term *term,
-                             const struct command *command) {
-    const bool reserves = command->reserves_ms != 0 && command->result.verdict == VERDICT_PAUSED;
-    if (reserves) {
-        term->reserved.sender = command->sender;
-        term->reserved.connection = command->connection;
-        term->reserved.until_us = owners_now_us(owners) + (uint64_t)command->reserves_ms * 1000;
-        owners->reserved_us = most(owners->reserved_us, term->reserved.until_us);
-    } else if (command->resumes && term->reserved.sender == command->sender &&
-               term->reserved.connection == command->connection) {
-        term->reserved.until_us = 0;
-    }
 }
 
 /* Nobody will ask the only replica for the result of its own command again. */
@@ -286,8 +305,16 @@ static void note_result(const struct batch *batch, const struct command *command
     else
         session_add(session, command, command->keeps_reply || !is_done,
                     has_followers ? update : NULL);
+}
+
+/* Keeps what is to outlast the command's place in the queue. */
+static void keep_keys(const struct batch *batch, struct command *command) {
+    if (command->running.is_repeat)
+        return;
     if (command->reserves_ms != 0 || command->resumes)
-        note_reservation(owners, batch->term, command);
+        reservation_note(batch->owners, batch->term, command);
+    if (result_is_parked(&command->result))
+        parking_keep(batch->owners, batch->term, command);
 }
 
 /* Moves the commands of the batch from the queue to its entry, and appends that. */
@@ -295,6 +322,7 @@ static void append(const struct batch *batch, struct entry *entry) {
     struct packer update = {.out = &entry->sessions};
     struct command **end = &entry->commands;
     for (uint32_t i = 0; i < batch->count; i++) {
+        keep_keys(batch, batch->commands[i]);
         struct command *command = queue_take(batch->owners, batch->partition);
         assert(command == batch->commands[i]);
         note_result(batch, command, &update);

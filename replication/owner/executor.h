@@ -1,8 +1,10 @@
 /* Takes commands from their queues as they become ready, and has them computed in batches.
  *
  * An owner computes its queue in order, without waiting for earlier entries, and each batch becomes
- * an entry of its log. Without an owner the commands that wait are of different connections, so any
- * may go first; each batch is stored here and sent as plain writes. */
+ * an entry of its log. A command that would hold up others is parked (parking.h).
+ *
+ * Without an owner the commands that wait are of different connections, so any may go first; each
+ * batch is stored here and sent as plain writes. */
 #ifndef RD_REPLICATION_OWNER_EXECUTOR_H
 #define RD_REPLICATION_OWNER_EXECUTOR_H
 

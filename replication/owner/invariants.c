@@ -24,7 +24,7 @@ static void check_log(const struct partition *partition) {
     assert(log->unstored == NULL ? log->unapplied == NULL : log->unstored->index > log->stored);
     assert(following->leader != MEMBER_SELF);
     assert(following->leader != MEMBER_NONE ||
-           (following->arrived == NULL && !following->owes_promise));
+           (following->arrived == NULL && following->previews == NULL && !following->owes_promise));
     for (const struct entry *entry = following->arrived; entry != NULL; entry = entry->next) {
         assert(entry->resets.id == 0 ||
                (entry == following->arrived && entry->resets.epoch == following->promised));

@@ -34,9 +34,12 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/execution/draft.c replication/owner/execution/draft.h \
 	replication/owner/execution/fan_out.c replication/owner/execution/fan_out.h \
 	replication/owner/execution/long_command.c replication/owner/execution/long_command.h \
+	replication/owner/execution/parking.c replication/owner/execution/parking.h \
+	replication/owner/execution/preview.c replication/owner/execution/preview.h \
 	replication/owner/execution/queue.c replication/owner/execution/queue.h \
 	replication/owner/execution/readiness.c replication/owner/execution/readiness.h \
 	replication/owner/execution/repeated_adds.c replication/owner/execution/repeated_adds.h \
+	replication/owner/execution/reservation.c replication/owner/execution/reservation.h \
 	replication/owner/execution/room.c replication/owner/execution/room.h \
 	replication/owner/log/follower.c replication/owner/log/follower.h \
 	replication/owner/log/takeover.c replication/owner/log/takeover.h \

@@ -13,8 +13,11 @@
 #include "replication/owner/execution/comparison.h"
 #include "replication/owner/execution/fan_out.h"
 #include "replication/owner/execution/long_command.h"
+#include "replication/owner/execution/parking.h"
+#include "replication/owner/execution/preview.h"
 #include "replication/owner/execution/queue.h"
 #include "replication/owner/execution/readiness.h"
+#include "replication/owner/execution/reservation.h"
 #include "replication/owner/executor.h"
 #include "replication/owner/intake.h"
 #include "replication/owner/log/follower.h"
@@ -193,10 +196,8 @@ static bool delays_reply(void *arg, const struct request *request, struct client
 static bool is_reserved(const struct owners *owners, const struct client_request *client) {
     if (owners->reserved_us <= owners_now_us(owners))
         return false;
-    const struct partition *partition =
-        owners->partitions[partition_of_name(owners->core, key_of(client))];
-    return partition != NULL && partition->term != NULL &&
-           partition->term->reserved.until_us > owners_now_us(owners);
+    const struct working_key *key = working_set_find(&owners->keys, key_of(client), false);
+    return key != NULL && reservation_has(owners, key);
 }
 
 /* On a single node a SET waits for a long script, like any command. */
@@ -224,7 +225,9 @@ static void on_busy(struct owners *owners, struct partition *partition, uint16_t
                     uint64_t ms) {
     note_delay(owners, member, owners_now_us(owners), ms);
     partition->route.busy_us = owners_now_us(owners);
-    if (partition->term != NULL && partition->term->unreleased != NULL)
+    const struct term *term = partition->term;
+    if (term != NULL &&
+        (term->unreleased != NULL || term->parked != NULL || partition->queue.first != NULL))
         executor_allow_for(owners, partition, least(ms, CARGO_MOST_US / 1000) * 1000);
 }
 
@@ -280,6 +283,9 @@ static enum rd_err dispatch(struct owners *owners, struct partition *partition, 
         if (is_of_term)
             comparison_on_hash(owners, partition, member, message);
         return RD_OK;
+    case MESSAGE_PREVIEW:
+    case MESSAGE_PREVIEWED:
+        return preview_on_message(owners, partition, member, message);
     case MESSAGE_BUSY:
         on_busy(owners, partition, member, message->busy.ms);
         return RD_OK;
@@ -447,6 +453,8 @@ static void run_partition(struct owners *owners, struct partition *partition) {
     else if (partition->log.entries != NULL || partition->term->homes.count > 1 ||
              partition->term->is_draining || homes.count != 1 || homes.members[0] != MEMBER_SELF)
         term_advance(owners, partition, &homes);
+    if (partition->following.previews != NULL)
+        previews_advance(owners, partition);
     while (partition->term != NULL && executor_run(owners, partition, &homes) &&
            partition->term != NULL)
         term_advance(owners, partition, &homes);
@@ -497,9 +505,10 @@ static bool awaits_something(const struct partition *partition) {
     return partition->route.ready != NULL || partition->route.sent != NULL ||
            partition->queue.first != NULL || partition->unfenced.first != NULL ||
            partition->unfenced_entries != NULL || partition->candidacy != NULL ||
-           partition->following.arrived != NULL ||
+           partition->following.arrived != NULL || partition->following.previews != NULL ||
            (partition->term != NULL &&
-            (partition->log.entries != NULL || partition->term->is_draining));
+            (partition->log.entries != NULL || partition->term->is_draining ||
+             partition->term->parked != NULL || partition->term->reservations != NULL));
 }
 
 static void tick_partition(struct owners *owners, struct partition *partition) {
@@ -509,6 +518,8 @@ static void tick_partition(struct owners *owners, struct partition *partition) {
         takeover_tick(owners, partition);
     if (partition->term == NULL)
         return;
+    parking_tick(owners, partition->term);
+    reservations_tick(owners, partition->term);
     homes_find(&owners->liveness, partition->number, &homes);
     term_review(owners, partition, &homes);
 }
@@ -698,6 +709,8 @@ static void free_partition(struct owners *owners, struct partition *partition) {
     DL_FOREACH_SAFE(partition->unfenced_entries, entry, next) {
         entry_free(&owners->keys, entry);
     }
+    if (partition->term != NULL)
+        reservations_end(owners, partition->term, 0);
     vote_free(partition->vote);
     free(partition->term);
     free(partition);

@@ -61,6 +61,9 @@ static void queue_own(struct owners *owners, struct partition *partition, struct
 /* Sends the open commands from `first` on. */
 static void transmit(struct owners *owners, struct partition *partition, struct command *first) {
     struct route *route = &partition->route;
+    for (struct command *command = first; command != NULL; command = command->sending.next)
+        if (command->sending.parked_epoch != route->epoch)
+            command->parked_id = 0;
     if (route->via == MEMBER_SELF) {
         queue_own(owners, partition, first);
         return;
@@ -78,9 +81,17 @@ static void transmit(struct owners *owners, struct partition *partition, struct 
         liveness_note_asked(&owners->liveness, route->via);
 }
 
+static void send_poll(struct owners *owners, struct partition *partition, bool is_poll) {
+    (void)open_message(owners, partition, last_open(&partition->route), is_poll);
+    outbox_close(&owners->outbox);
+}
+
+/* A parked command is never open for long enough to be polled for, but its sender must hear of the
+ * owner's delays. */
 static void send_ready(struct owners *owners, struct partition *partition) {
     struct route *route = &partition->route;
     struct command *first = route->ready;
+    bool has_parked = false;
     if (route->sent == NULL)
         route->heard_us = route->polled_us = owners_now_us(owners);
     while (route->ready != NULL) {
@@ -93,18 +104,16 @@ static void send_ready(struct owners *owners, struct partition *partition) {
                              : 0;
         command->sending.log_id = route->log_id;
         command->sending.epoch = route->epoch;
+        has_parked |= command->parked_id != 0;
         sender_move(owners, command, COMMAND_SENT);
     }
     owners->core->stats.requests_forwarded +=
         route->via != MEMBER_SELF ? route->last_id - first->id + 1 : 0;
     transmit(owners, partition, first);
+    if (has_parked && route->via != MEMBER_SELF)
+        send_poll(owners, partition, true);
     if (route->via != MEMBER_SELF || partition->log.head.homes > 1)
         partition_make_untidy(owners, partition);
-}
-
-static void send_poll(struct owners *owners, struct partition *partition, bool is_poll) {
-    (void)open_message(owners, partition, last_open(&partition->route), is_poll);
-    outbox_close(&owners->outbox);
 }
 
 void route_confirm(struct owners *owners, struct partition *partition) {
@@ -219,7 +228,8 @@ static void release_impatient(struct owners *owners, struct partition *partition
                               const struct homes *homes) {
     for (struct command *command = partition->route.ready, *next; command != NULL; command = next) {
         next = command->sending.next;
-        if (!sender_is_impatient(owners, command) || !has_other_way(homes, command))
+        if (!sender_is_impatient(owners, command) || !has_other_way(homes, command) ||
+            (command->parked_id != 0 && partition->route.is_valid))
             continue;
         sender_hold_successors(owners, command);
         if (can_serve_alone(owners, homes, command))

@@ -210,6 +210,9 @@ bool replica_has_unlogged_write(const struct replica_entry *entry);
  * collection lacks a part of the writes that it knows of. */
 bool replica_is_damaged(const struct replica_entry *entry);
 
+/* True while a merge into the entry waits for nodes, a pull or a job. */
+bool replica_is_catching_up(const struct replica_entry *entry);
+
 /* What is known of an object beside itself. All is borrowed. */
 struct encoded_object {
     struct blob *row;   /* its encoding; or NULL */

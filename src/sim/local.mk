@@ -97,6 +97,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenarios/owners/scenario_around_owners.c \
 	src/sim/scenarios/owners/scenario_confirmed.c \
 	src/sim/scenarios/owners/scenario_jobs.c \
+	src/sim/scenarios/owners/scenario_parking.c \
 	src/sim/scenarios/owners/scenario_multi.c \
 	src/sim/scenarios/owners/scenario_pauses.c \
 	src/sim/scenarios/owners/scenario_reads.c \

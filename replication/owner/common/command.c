@@ -16,7 +16,8 @@
 #define KEEPS_REPLY 8U
 #define RESUMES 16U
 #define HAS_OPTIONS 32U /* numbers follow that are mostly 0 */
-#define ALL_FLAGS 63U
+#define IS_PARKED 64U   /* the id of that stands for its order and its other keys */
+#define ALL_FLAGS 127U
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
@@ -86,10 +87,53 @@ struct working_key *command_add_key(struct command_set *commands, struct command
     return key;
 }
 
+static void leave_lines(struct running *running) {
+    for (uint32_t i = 0; i < running->turn_count; i++)
+        DL_DELETE(running->keys[i]->line, &running->turns[i]);
+    free(running->turns);
+    running->turns = NULL;
+    running->turn_count = 0;
+}
+
+static void enter_line(struct working_key *key, struct key_turn *turn) {
+    struct key_turn *before = key->line != NULL ? key->line->prev : NULL;
+    while (before != NULL && before->ticket > turn->ticket)
+        before = before != key->line ? before->prev : NULL;
+    DL_APPEND_ELEM(key->line, before, turn);
+}
+
+void command_line_up(struct command *command) {
+    struct running *running = &command->running;
+    if (running->turn_count == running->key_count)
+        return;
+    leave_lines(running);
+    running->turns = malloc(running->key_count * sizeof(*running->turns));
+    for (uint32_t i = 0; running->turns != NULL && i < running->key_count; i++) {
+        running->turns[running->turn_count++] = (struct key_turn){.ticket = running->ticket};
+        enter_line(running->keys[i], &running->turns[i]);
+    }
+}
+
+void command_move_running(struct command *from, struct command *to) {
+    struct running *running = &from->running;
+    struct command *next = to->running.next;
+    assert(to->running.keys == NULL);
+    to->running = *running;
+    to->running.next = next;
+    if (running->keys == running->first_keys)
+        to->running.keys = to->running.first_keys;
+    running->keys = NULL;
+    running->job = NULL;
+    running->turns = NULL;
+    running->key_count = running->named_count = running->turn_count = 0;
+}
+
 void command_drop_keys(struct command_set *commands, struct command *command, uint32_t count) {
     struct running *running = &command->running;
     if (running->job != NULL)
         commands->end_job(command);
+    if (running->turn_count > count)
+        leave_lines(running);
     while (running->key_count > count)
         working_set_release(commands->keys, running->keys[--running->key_count]);
     if (count > 0)
@@ -102,13 +146,15 @@ void command_drop_keys(struct command_set *commands, struct command *command, ui
 /* ---- encoding -------------------------------------------------------------------------------- */
 
 void command_pack(struct packer *packer, const struct command *command) {
-    const struct blob *order = command->order;
+    const bool is_parked = command->parked_id != 0;
+    const struct blob *order = is_parked ? NULL : command->order;
     const bool has_options = (command->expires_ms | command->waits_us | command->behind_us |
                               command->reserves_ms | command->awaited_at | command->if_digest) != 0;
     pack_number(packer, (order != NULL ? HAS_ORDER : 0) | (command->only_reads ? ONLY_READS : 0) |
                             (command->monotonic ? MONOTONIC : 0) |
                             (command->keeps_reply ? KEEPS_REPLY : 0) |
-                            (command->resumes ? RESUMES : 0) | (has_options ? HAS_OPTIONS : 0));
+                            (command->resumes ? RESUMES : 0) | (has_options ? HAS_OPTIONS : 0) |
+                            (is_parked ? IS_PARKED : 0));
     pack_number(packer, command->task);
     pack_number(packer, command->id);
     pack_number(packer, command->after == 0 ? 0 : command->id - command->after);
@@ -116,7 +162,10 @@ void command_pack(struct packer *packer, const struct command *command) {
     pack_number(packer, command->r);
     pack_number(packer, command->w);
     pack_bytes(packer, (struct resp_slice){command->key->bytes, command->key->len});
-    pack_bytes(packer, resp_slice_of(&command->others));
+    if (is_parked)
+        pack_number(packer, command->parked_id);
+    else
+        pack_bytes(packer, resp_slice_of(&command->others));
     if (order != NULL)
         pack_bytes(packer, (struct resp_slice){order->bytes, order->len});
     if (!has_options)
@@ -141,7 +190,8 @@ static void unpack_options(struct unpacker *unpacker, struct command *out) {
 }
 
 static bool is_well_formed(const struct command *command, bool has_order) {
-    const bool needs_order = command->task == TASK_ORDER || command->task == TASK_ADOPT;
+    const bool needs_order =
+        (command->task == TASK_ORDER || command->task == TASK_ADOPT) && command->parked_id == 0;
     return command->id != 0 && command->r != 0 && command->w != 0 && (has_order || !needs_order) &&
            (command->task == TASK_ORDER ||
             (command->only_reads == (command->task == TASK_BARRIER) &&
@@ -165,7 +215,9 @@ enum rd_err command_unpack(struct unpacker *unpacker, const struct core *core,
     out->r = (uint8_t)unpack_number(unpacker, PREFLIST_MAX_N);
     out->w = (uint8_t)unpack_number(unpacker, PREFLIST_MAX_N);
     const struct resp_slice key = unpack_bytes(unpacker);
-    const struct resp_slice others = unpack_bytes(unpacker);
+    const bool is_parked = (flags & IS_PARKED) != 0;
+    out->parked_id = is_parked ? unpack_number(unpacker, INT64_MAX) : 0;
+    const struct resp_slice others = is_parked ? (struct resp_slice){0} : unpack_bytes(unpacker);
     const bool has_order = (flags & HAS_ORDER) != 0;
     const struct resp_slice order = has_order ? unpack_bytes(unpacker) : (struct resp_slice){0};
     if ((flags & HAS_OPTIONS) != 0)

@@ -32,6 +32,9 @@ enum verdict {
     VERDICTS
 };
 
+/* The `err` of a returned command that its owner keeps (parking.h). */
+#define RESULT_PARKED RD_EINCOMPLETE
+
 struct result {
     enum verdict verdict;
     enum rd_err err;
@@ -64,6 +67,7 @@ struct sending {
     uint64_t started_us;          /* from when request-timeout counts */
     uint64_t log_id;              /* of the log that may have it; 0: none may */
     uint64_t epoch;               /* for which it was first sent */
+    uint64_t parked_epoch;        /* in which its `parked_id` holds */
     bool has_result;              /* which waits for those of earlier commands */
     bool is_stale;    /* a predecessor was returned or has paused, so it must be sent again */
     bool is_chosen;   /* a peer has chosen this node to compute it if there is no owner */
@@ -95,9 +99,13 @@ struct running {
     uint8_t lost_jobs;        /* whose keys changed meanwhile */
     bool is_long;             /* it is to get a job, */
     bool stays_inline;        /* or none any more */
-    uint8_t rereads;          /* since pages were last added */
+    uint64_t ticket;          /* orders parked commands; 0: it has never been one */
+    struct key_turn *turns;   /* owned: its places in the lines of its first keys; or NULL */
+    uint32_t turn_count;
+    uint8_t rereads; /* since pages were last added */
     enum hints_found hints;
     enum rd_err err; /* of acquiring its keys: then it has none */
+    bool is_lost;    /* it was parked, and nothing is kept of it: then it has none either */
     bool is_alone;   /* it shares no batch */
     bool is_computed;
     bool is_skipped; /* it has its result without being computed */
@@ -122,10 +130,11 @@ struct command {
     uint8_t awaited_at;
     bool only_reads, monotonic, resumes;
 
-    uint64_t sender;  /* the process number of that node */
-    uint64_t id;      /* rises with each command that this node sends */
-    uint64_t after;   /* the id of its predecessor, if that was open; else 0 */
-    bool keeps_reply; /* its result goes into the log */
+    uint64_t sender;    /* the process number of that node */
+    uint64_t id;        /* rises with each command that this node sends */
+    uint64_t after;     /* the id of its predecessor, if that was open; else 0 */
+    uint64_t parked_id; /* not 0: the owner keeps its order under this id (parking.h) */
+    bool keeps_reply;   /* its result goes into the log */
     struct result result;
     struct sending sending;
     struct running running;
@@ -156,6 +165,18 @@ struct working_key *command_add_key(struct command_set *commands, struct command
 
 /* Releases all its keys but the first `count`. */
 void command_drop_keys(struct command_set *commands, struct command *command, uint32_t count);
+
+/* Puts it into the lines of all its keys, by its ticket. Without memory it is in none. */
+void command_line_up(struct command *command);
+
+/* Moves the keys, the job and all else in `running` to a command that has no keys. Both stay in
+ * their lists. */
+void command_move_running(struct command *from, struct command *to);
+
+/* True if the result is that of a parked command. */
+static inline bool result_is_parked(const struct result *result) {
+    return result->verdict == VERDICT_RETURNED && result->err == RESULT_PARKED;
+}
 
 /* True if it may change a key, or must make sure that W replicas have what it has read. */
 static inline bool command_may_write(const struct command *command) {

@@ -48,11 +48,15 @@ enum owner_message_kind {
     /* Before a command is computed, from COMPARE_PROTOCOL on (comparison.h) */
     MESSAGE_COMPARE, /* asks a follower for the hash of its rows */
     MESSAGE_HASH,    /* answers that */
+    /* Long commands, from PARKING_PROTOCOL on (preview.h) */
+    MESSAGE_PREVIEW,   /* changes that a later entry is going to have */
+    MESSAGE_PREVIEWED, /* answers that, when the follower has joined them */
     MESSAGE_KINDS
 };
 
 #define ROSTER_PROTOCOL 19
 #define COMPARE_PROTOCOL 19
+#define PARKING_PROTOCOL 19 /* also for senders whose commands may be parked (parking.h) */
 
 #define MESSAGE_MOST_NUMBERS 6
 
@@ -136,6 +140,9 @@ struct owner_message {
             uint64_t serial; /* the owner's, when it asked */
             uint64_t hash;   /* HASH only; 0: the speaker does not follow this epoch */
         } compare;           /* COMPARE, HASH */
+        struct {
+            uint64_t serial; /* rises with each one that the owner sends */
+        } preview;           /* PREVIEW, PREVIEWED */
     };
     struct resp_slice payload; /* borrowed */
 };

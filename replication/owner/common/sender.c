@@ -136,7 +136,8 @@ static bool may_go(const struct owners *owners, const struct command *command) {
     if (before == NULL || RD_PLANTED(owners->core, PIPELINE_OVERTAKES))
         return true;
     const enum command_state state = before->sending.state;
-    if (before->sending.is_stale || (state != COMMAND_READY && state != COMMAND_SENT))
+    if (before->sending.is_stale || before->parked_id != 0 ||
+        (state != COMMAND_READY && state != COMMAND_SENT))
         return false;
     if (before->partition != command->partition)
         return state == COMMAND_SENT && before->running.is_computed &&
@@ -243,7 +244,7 @@ void sender_hold_successors(struct owners *owners, const struct command *command
 void sender_take_back(struct owners *owners, struct command *command, bool rests) {
     struct sending *sending = &command->sending;
     sender_hold_successors(owners, command);
-    sending->log_id = sending->epoch = 0;
+    sending->log_id = sending->epoch = command->parked_id = 0;
     sending->has_result = sending->is_stale = false;
     command->keeps_reply = !command->only_reads;
     command->running.is_computed = false;
@@ -337,15 +338,20 @@ static void finish_returned(struct owners *owners, struct command *command) {
     const enum rd_err err = command->result.err;
     const bool is_spent = owners_now_us(owners) - sending->created_us >= LIFE_US ||
                           (sending->from.kind != FROM_CLIENT && err == RD_ELOADING);
-    if (err != RD_OK && is_spent) {
+    const uint64_t epoch = sending->epoch;
+    if (err != RD_OK && err != RESULT_PARKED && is_spent) {
         command_fail(command, err == RD_ELOADING ? err : RD_ENOQUORUM, "%s",
                      err == RD_ELOADING ? "" : "a long script holds the keys; nothing was written");
         answer(owners, command);
         return;
     }
-    if (err != RD_OK && sending->from.kind == FROM_CLIENT)
+    if (err != RD_OK && err != RESULT_PARKED && sending->from.kind == FROM_CLIENT)
         sending->started_us = 0;
     sender_take_back(owners, command, err != RD_OK);
+    if (err == RESULT_PARKED) {
+        command->parked_id = command->id;
+        sending->parked_epoch = epoch;
+    }
 }
 
 void sender_finish(struct owners *owners, struct command *command) {
@@ -372,7 +378,7 @@ void sender_take_results(struct owners *owners, struct route *route) {
 bool sender_is_overdue(const struct owners *owners, const struct command *command) {
     const struct sending *sending = &command->sending;
     const uint64_t now_us = owners_now_us(owners);
-    const uint16_t via = sending->state == COMMAND_SENT
+    const uint16_t via = sending->state == COMMAND_SENT || command->parked_id != 0
                              ? owners->partitions[command->partition]->route.via
                              : MEMBER_NONE;
     uint64_t since_us = sending->started_us;
@@ -421,7 +427,7 @@ static void expire(struct owners *owners, struct command *command) {
     else if (may_have_run(owners, command) && !command->only_reads)
         command_fail(command, RD_EUNKNOWN,
                      "the replicas did not answer in time: the write may have happened");
-    else if (command->sending.state == COMMAND_READY &&
+    else if (command->sending.state == COMMAND_READY && command->parked_id == 0 &&
              partition_is_strict(&owners->core->conf, command->partition))
         command_fail(command, RD_ENOQUORUM,
                      "this strict database has no majority: a replica that is new or has lost data "

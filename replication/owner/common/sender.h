@@ -1,7 +1,7 @@
 /* A node as the sender of its clients' commands.
  *
  *   submitted --> HELD --> READY --an owner is known--> SENT --its result--> answered
- *                  ^         |                            | returned: it has not run
+ *                  ^         |                            | returned or parked: it has not run
  *                  |         |                            +--> HELD, or RESTING first
  *                  |         +--none can be--> FORWARDED --another node computes it--> answered
  *                  +-- an owner is back ----------+  +--this one does--> UNFENCED --> answered

@@ -47,6 +47,7 @@ struct follower {
     uint64_t whole;                         /* bits of the keys that it needs whole */
     uint64_t since_us;                      /* when it was last enrolled or dropped */
     uint64_t polled_us;                     /* when it last was, had everything, or got further */
+    uint64_t previewed, previewed_us;       /* the last preview that it has joined, and when */
 };
 
 /* One epoch, at its owner. */
@@ -62,15 +63,13 @@ struct term {
     uint64_t settled;         /* entries up to this one have left the log */
     uint64_t told_commit, told_settled, told_floors; /* the followers have been sent that */
     uint64_t drain_us;                               /* when it began to drain */
-    uint64_t trust_index;            /* a follower's `equal` counts from this entry on, */
-    uint64_t trust_serial;           /* and a reading from this serial on */
-    uint64_t asked_serial, asked_us; /* of the last COMPARE */
-    uint64_t active_us;              /* when the last entry was appended */
-    struct {
-        uint64_t sender, connection;
-        uint64_t until_us;
-    } reserved;                  /* only this connection may write: see `reserves_ms` */
-    struct follower followers[]; /* by place; the owner's is not used */
+    uint64_t trust_index;             /* a follower's `equal` counts from this entry on, */
+    uint64_t trust_serial;            /* and a reading from this serial on */
+    uint64_t asked_serial, asked_us;  /* of the last COMPARE */
+    uint64_t active_us;               /* when the last entry was appended */
+    struct command *parked;           /* list, owned (parking.h) */
+    struct reservation *reservations; /* list, owned (reservation.h) */
+    struct follower followers[];      /* by place; the owner's is not used */
 };
 
 /* With the owner. */
@@ -90,6 +89,7 @@ struct following {
     uint64_t attempt, commit, settled; /* as the leader has last said */
     struct entry *arrived;             /* list, owned: entries that wait for their rows */
     uint64_t arrived_bytes;
+    struct entry *previews;       /* list, owned (preview.h): `index` is the serial of each */
     uint64_t acked, acked_stored; /* as this replica has last said */
     uint64_t rejected, whole;     /* for the next acknowledgement, as in struct owner_message */
     bool owes_ack;
@@ -152,7 +152,7 @@ struct owners {
     uint64_t tick_us, sweep_us;       /* when the next ones are due; UINT64_MAX: they are not */
     uint64_t busy_us;                 /* for how long this step has computed */
     uint64_t announced_us;            /* peers know that it is busy until then */
-    uint64_t reserved_us;             /* no partition is reserved beyond then */
+    uint64_t reserved_us;             /* no key is reserved beyond then */
     uint64_t serial;                  /* counts up: orders commands and readings */
     uint64_t last_id;                 /* of the commands that this node has sent */
     uint64_t seen_version;  /* birth_version, when logs were last checked against the ring */

@@ -11,6 +11,13 @@
 #include "replication/requests/common/coordinator.h"
 
 struct draft;
+struct reservation;
+
+/* A command's place in the line of one key (parking.h). */
+struct key_turn {
+    struct key_turn *prev, *next;
+    uint64_t ticket;
+};
 
 /* A read of a key at the other replicas (readiness.h). */
 struct key_reading {
@@ -50,6 +57,8 @@ struct working_key {
     struct key_rebase *rebase;              /* owned: the last one of this overlay; or NULL */
     struct draft *draft;                    /* of the batch that is being computed, or NULL */
     const struct long_command *reserved_by; /* other commands wait for it; or NULL */
+    const struct reservation *reservation;  /* of a script (reservation.h); or NULL */
+    struct key_turn *line;                  /* list, by rising ticket; borrowed from commands */
     struct key_reading *reading;            /* owned; NULL: it has never been read */
 };
 

@@ -15,6 +15,7 @@
 #include "replication/owner/execution/long_command.h"
 #include "replication/owner/execution/readiness.h"
 #include "replication/owner/execution/repeated_adds.h"
+#include "replication/owner/execution/reservation.h"
 #include "replication/owner/execution/room.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/write/together.h"
@@ -162,7 +163,8 @@ static enum rd_err find_place(void *arg, struct resp_slice name, struct rmw_plac
     const bool is_new = key != NULL && key->draft == NULL;
     if (key == NULL || (is_new && add_draft(batch, key) == NULL))
         return RD_ENOMEM;
-    bool is_ready = readiness_allows(key, clearance);
+    bool is_ready = readiness_allows(key, clearance) &&
+                    (batch->term == NULL || !reservation_excludes(batch->owners, key, command));
     if (is_new && is_ready) {
         const enum rd_err err = open_draft(batch, key->draft, clearance);
         if (err != RD_OK)

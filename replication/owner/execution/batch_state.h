@@ -30,7 +30,8 @@ struct batch {
     uint32_t count;
     uint32_t computed_count; /* of them: those that are not skipped */
     size_t order_bytes;
-    uint8_t w; /* of those that may write; 0: none may */
+    bool has_returned; /* one of those that are skipped */
+    uint8_t w;         /* of those that may write; 0: none may */
 
     struct node_meter meter; /* of the command that runs */
     /* Of one attempt: */

@@ -1,8 +1,10 @@
 /* See long_command.h. */
 #include "replication/owner/execution/long_command.h"
 
+#include "replication/owner/execution/preview.h"
 #include "replication/owner/execution/room.h"
 #include "replication/replica/joins/tree_job.h"
+#include "replication/values/object_elements.h"
 
 /* Plain writes and repair do not wait for a job, and may spoil it. */
 #define MOST_LOST_JOBS 3
@@ -32,6 +34,7 @@ struct long_command {
     uint64_t after_stamp; /* as of its drafts */
     struct draft_making making;
     struct rmw_output out;
+    struct preview preview;
     uint32_t count, named_count;
     struct draft_start starts[];
 };
@@ -125,9 +128,35 @@ static enum rd_err work(struct tree_job *job, rmw_fn *rmw, void *rmw_arg) {
 
 /* ---- on the node's thread -------------------------------------------------------------------- */
 
+/* True if followers may need a job for the draft's change: see long_join_is_due. */
+static bool has_long_join(const struct long_command *run, const struct draft *draft) {
+    const uint64_t nodes = run->core.conf.long_work_nodes;
+    const struct key_change *made = draft->made;
+    return made != NULL && made->has_nodes && made->delta != NULL &&
+           (made->delta->len >= nodes * BACKGROUND_BYTES_PER_NODE ||
+            (elements_change_count(&draft->elements) >= nodes &&
+             object_node_bytes(&draft->basis) >= nodes * BACKGROUND_BYTES_PER_NODE));
+}
+
+static void send_preview(struct long_command *run, const struct partition *partition) {
+    struct entry *entry = entry_new(partition->number, run->count);
+    for (uint32_t i = 0; entry != NULL && i < run->count; i++) {
+        if (!has_long_join(run, run->starts[i].draft))
+            continue;
+        entry->changes[entry->count] = *run->starts[i].draft->made;
+        entry->changes[entry->count++].name = run->starts[i].key->name;
+    }
+    if (entry != NULL && entry->count > 0)
+        run->preview = preview_send(run->owners, partition, entry);
+    free(entry); /* its changes are borrowed */
+}
+
 static void on_end(struct tree_job *job) {
     struct long_command *run = (struct long_command *)job;
-    partition_make_due(run->owners, run->owners->partitions[run->partition]);
+    struct partition *partition = run->owners->partitions[run->partition];
+    if (job->err == RD_OK && !run->is_unfenced && partition->term != NULL)
+        send_preview(run, partition);
+    partition_make_due(run->owners, partition);
 }
 
 static void free_run(struct tree_job *job) {
@@ -208,8 +237,11 @@ enum rd_err long_command_start(struct batch *batch, const struct draft_making *m
 
 bool long_command_holds_up(const struct command *command) {
     const struct running *running = &command->running;
-    if (running->job != NULL)
-        return !running->job->job.has_ended;
+    const struct long_command *run = running->job;
+    if (run != NULL)
+        return !run->job.has_ended ||
+               preview_is_awaited(run->owners, run->owners->partitions[run->partition],
+                                  &run->preview);
     for (uint32_t i = 0; i < running->key_count; i++)
         if (running->keys[i]->reserved_by != NULL)
             return true;

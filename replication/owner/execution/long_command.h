@@ -2,8 +2,8 @@
  * (replica/joins/tree_job.h), so that the node serves other keys meanwhile.
  *
  * It runs on the same drafts as any other, but on private copies of its keys' views. Other commands
- * on these keys wait. When it has ended, a batch takes the drafts over, if the views are still the
- * same, and makes the entry. */
+ * on these keys wait. When it has ended, followers join its changes ahead (preview.h). Then a batch
+ * takes the drafts over, if the views are still the same, and makes the entry. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_LONG_COMMAND_H
 #define RD_REPLICATION_OWNER_EXECUTION_LONG_COMMAND_H
 

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "replication/owner/execution/parking.h"
 #include "replication/owner/execution/readiness.h"
 
 #define MOST_DEFERRED 32 /* reads of one key */
@@ -45,16 +46,13 @@ static bool is_misdirected(const struct owners *owners, const struct partition *
             command->task == TASK_CONTEXT_PUT);
 }
 
-void queue_add(struct owners *owners, struct partition *partition, struct command *command,
-               uint16_t member, bool is_unfenced) {
+static void begin(struct owners *owners, struct partition *partition, struct command *command,
+                  bool is_unfenced) {
     struct running *running = &command->running;
     const bool is_hint =
         is_unfenced && !placement_is_home(owners->co->placement, partition->number);
-    assert(running->keys == NULL);
-    *running =
-        (struct running){.member = member,
-                         .is_alone = command->reserves_ms != 0 || !command_is_of_client(command) ||
-                                     command->task == TASK_CONTEXT_PUT};
+    running->is_alone = command->reserves_ms != 0 || !command_is_of_client(command) ||
+                        command->task == TASK_CONTEXT_PUT;
     running->err = is_misdirected(owners, partition, command)
                        ? RD_ENOQUORUM
                        : acquire_keys(owners, command, is_hint);
@@ -64,6 +62,17 @@ void queue_add(struct owners *owners, struct partition *partition, struct comman
         command_drop_keys(&owners->commands, command, 0);
     running->named_count = running->key_count;
     readiness_begin(owners, partition, command);
+}
+
+void queue_add(struct owners *owners, struct partition *partition, struct command *command,
+               uint16_t member, bool is_unfenced) {
+    assert(command->running.keys == NULL);
+    command->running = (struct running){0};
+    if (command->parked_id == 0 || is_unfenced)
+        begin(owners, partition, command, is_unfenced);
+    else if (!parking_resume(owners, partition->term, command))
+        command->running.is_lost = true;
+    command->running.member = member;
     struct command_queue *queue = is_unfenced ? &partition->unfenced : &partition->queue;
     if (queue->first == NULL)
         queue->first = command;

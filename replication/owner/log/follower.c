@@ -15,7 +15,10 @@ void follower_drop_arrived(struct owners *owners, struct partition *partition) {
     DL_FOREACH_SAFE(following->arrived, entry, next) {
         entry_free(&owners->keys, entry);
     }
-    following->arrived = NULL;
+    DL_FOREACH_SAFE(following->previews, entry, next) {
+        entry_free(&owners->keys, entry);
+    }
+    following->arrived = following->previews = NULL;
     following->arrived_bytes = 0;
 }
 

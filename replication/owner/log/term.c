@@ -9,7 +9,9 @@
 #include "replication/owner/common/sender.h"
 #include "replication/owner/execution/comparison.h"
 #include "replication/owner/execution/fan_out.h"
+#include "replication/owner/execution/parking.h"
 #include "replication/owner/execution/queue.h"
+#include "replication/owner/execution/reservation.h"
 #include "replication/owner/log/vote.h"
 
 /* Shares of request-timeout: how far a follower may lag behind a majority, and how long a term may
@@ -143,8 +145,11 @@ void term_on_lost(struct owners *owners, struct partition *partition, uint16_t m
     const uint8_t place = homes_place(&term->homes, member);
     if (place < term->homes.count && term->followers[place].is_enrolled)
         drop(owners, partition, place);
-    if (term->reserved.sender == liveness_process(&owners->liveness, member))
-        term->reserved.until_us = 0;
+    const uint64_t sender = liveness_process(&owners->liveness, member);
+    if (sender != 0) {
+        reservations_end(owners, term, sender);
+        parking_forget(owners, term, sender);
+    }
 }
 
 /* It gets the entries behind those that it has, the first with the keys that it asks for whole. */
@@ -279,6 +284,8 @@ void term_end(struct owners *owners, struct partition *partition) {
     }
     while (partition->queue.first != NULL)
         command_unref(&owners->commands, queue_take(owners, partition));
+    parking_forget(owners, term, 0);
+    reservations_end(owners, term, 0);
     for (struct entry *entry = term->unreleased; entry != NULL; entry = entry->next) {
         while (entry->commands != NULL) {
             struct command *command = entry->commands;

@@ -217,6 +217,10 @@ bool replica_awaits_nodes(const struct replica_entry *entry) {
     return entry->trees != NULL && entry->trees->stalled != NULL && entry->trees->user.loading > 0;
 }
 
+bool replica_is_catching_up(const struct replica_entry *entry) {
+    return entry->trees != NULL && (entry->trees->stalled != NULL || entry->trees->is_pulling);
+}
+
 void replica_on_pulled(struct replica *replica, struct replica_entry *entry, bool is_complete) {
     struct entry_trees *trees = entry->trees;
     assert(trees->replica == replica && trees->is_pulling);

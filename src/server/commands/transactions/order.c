@@ -6,7 +6,7 @@
  *
  * An order that needs more than busy-reply-threshold is given up at the owner. It waits in the
  * server's list of long ones, of which a node runs one at a time, and then goes through these
- * stages, in which other connections' commands do not write in its partition:
+ * stages, in which other connections' commands do not write its keys:
  *
  *     STAGE_SNAPSHOT --> STAGE_BACKGROUND --> STAGE_APPLY --> reply
  *           ^              | more keys          | a plain write has changed a key meanwhile
@@ -504,7 +504,7 @@ static enum call_progress compute_here(struct call *call) {
     return progress;
 }
 
-/* For how long the partition is to be held. A script that only reads need not hold it, but the
+/* For how long its keys are to be held. A script that only reads need not hold them, but the
  * connection's later commands must wait for it too. */
 static uint32_t reserved_ms(const struct call *call, const struct transaction_keys *keys) {
     const struct config *config = call_server(call)->config;

@@ -274,8 +274,8 @@ static void tell_row_changes_under_entry(struct cluster *model) {
     struct tree_stage s = begin_patient(model);
     struct op *op = shown_send(s.c, 1, s.key, "HSET $k x %0*d", LONG_VALUE, 1);
     await_a_run(&s, 2);
-    cluster_keep(s.c, 2, 1, WIRE_OWNERS, UINT32_MAX);
-    cluster_keep(s.c, 3, 1, WIRE_OWNERS, UINT32_MAX);
+    cluster_keep_messages(s.c, 2, 1, MESSAGE_ACK);
+    cluster_keep_messages(s.c, 3, 1, MESSAGE_ACK);
     cluster_elapse_ms(s.c, 1000);
     (void)cluster_get_r_later(s.c, 2, s.key, HOMES);
     cluster_elapse_ms(s.c, 1000);

@@ -243,8 +243,15 @@ void scenario_owner_far_behind(struct cluster *model) {
     cluster_expect_true(s.c, is_owner(&s, 1), "n1 has its partition back");
     struct op *op = shown_send(s.c, 3, s.key, "SADD $k new");
     unsigned pieces = 0;
-    while (pass_a_piece(&s, 400))
-        pieces++;
+    while (pass_a_piece(&s, 400)) {
+        struct op *other = shown_send(s.c, 3, s.key, "SADD {$k}other %u", pieces++);
+        if (pieces > 2)
+            continue;
+        cluster_keep(s.c, 2, 1, WIRE_PULL_ANSWER, UINT32_MAX);
+        cluster_keep(s.c, 3, 1, WIRE_PULL_ANSWER, UINT32_MAX);
+        cluster_expect_reply(s.c, other, "1");
+        cluster_expect_true(s.c, !op->answered, "another key has not waited for the pull");
+    }
     cluster_expect_reply(s.c, op, "1");
     cluster_expect_true(s.c, pieces > 3, "n1 has pulled for long");
     expect_count(&s, 1, 2 * MEMBERS + 1);

@@ -1,0 +1,168 @@
+/* Parked commands. See parking.h.
+ *
+ * What is kept of one is a command of its own, in the term's list. `sending.prev` and
+ * `sending.next` link it, and `sending.started_us` is when it was last asked for. */
+#include "replication/owner/execution/parking.h"
+
+#include <utlist.h>
+
+#include "replication/owner/execution/long_command.h"
+
+/* A parked command loses up to a tick. So one that waits for a row is given some time first. */
+#define BRIEF_WAIT_US (2 * (uint64_t)OWNERS_TICK_US)
+
+#define ABSENCE_SHARE 4 /* of request-timeout: for so long a sender need not ask */
+
+/* ---- what a command waits for ---------------------------------------------------------------- */
+
+bool parking_is_behind(const struct command *command) {
+    const struct running *running = &command->running;
+    for (uint32_t i = 0; running->job == NULL && i < running->key_count; i++) {
+        const struct key_turn *first = running->keys[i]->line;
+        if (first != NULL && (running->ticket == 0 || first->ticket < running->ticket))
+            return true;
+    }
+    return false;
+}
+
+static bool lacks_rows(const struct command *command) {
+    for (uint32_t i = command->running.key_count; i > 0; i--) {
+        const struct working_key *key = command->running.keys[i - 1];
+        if (replica_pin_state(key->row) == PIN_LOADING ||
+            (key->reading != NULL && key->reading->open_serial != 0 &&
+             replica_is_catching_up(key->row)))
+            return true;
+    }
+    return false;
+}
+
+static bool is_stalled(const struct command *command) {
+    return long_command_holds_up(command) || lacks_rows(command);
+}
+
+static bool waits_for_another(const struct command *command) {
+    return command->running.job == NULL &&
+           (long_command_holds_up(command) || parking_is_behind(command));
+}
+
+static bool has_queued_predecessor(const struct partition *partition,
+                                   const struct command *command) {
+    const struct session *session = sessions_find(&partition->log.sessions, command->sender);
+    return command->after > most(session->last, session->floor);
+}
+
+const struct command *parking_find_passer(const struct partition *partition,
+                                          const struct command *command) {
+    const struct command *at = command->running.next;
+    while (at != NULL &&
+           (has_queued_predecessor(partition, at) || parking_is_behind(at) || is_stalled(at)))
+        at = at->running.next;
+    return at;
+}
+
+/* ---- making way ------------------------------------------------------------------------------ */
+
+/* An older sender would send the command anew. A search for hints refers to its command. */
+static bool can_be_kept(const struct owners *owners, const struct command *command) {
+    return command->running.hints != HINTS_AWAITED &&
+           (command->sender == owners->core->process ||
+            liveness_protocol(&owners->liveness, command->sender) >= PARKING_PROTOCOL);
+}
+
+bool parking_is_due(const struct owners *owners, const struct command *command) {
+    if (waits_for_another(command))
+        return true;
+    return can_be_kept(owners, command) &&
+           (long_command_holds_up(command) ||
+            (owners_now_us(owners) - command->running.queued_us >= BRIEF_WAIT_US &&
+             lacks_rows(command)));
+}
+
+void parking_decide(struct owners *owners, struct command *command) {
+    if (!can_be_kept(owners, command)) {
+        command_decide(command, VERDICT_RETURNED, RD_OK); /* a rest would renew its deadline */
+        return;
+    }
+    command_decide(command, VERDICT_RETURNED, RESULT_PARKED);
+    if (command->running.ticket == 0)
+        command->running.ticket = ++owners->serial;
+    if (is_stalled(command))
+        command_line_up(command);
+}
+
+/* ---- what is kept ---------------------------------------------------------------------------- */
+
+void parking_keep(struct owners *owners, struct term *term, struct command *command) {
+    struct command *kept = command_new(&owners->commands);
+    if (kept == NULL)
+        return;
+    if (command->task == TASK_CONTEXT_PUT && /* of other tasks, they only name its keys */
+        buf_append(&kept->others, buf_data(&command->others), buf_len(&command->others)) != RD_OK) {
+        command_unref(&owners->commands, kept);
+        return;
+    }
+    kept->task = command->task;
+    kept->slot = command->slot;
+    kept->partition = command->partition;
+    kept->key = blob_ref(command->key);
+    kept->order = blob_ref(command->order);
+    kept->sender = command->sender;
+    kept->id = command->id;
+    kept->sending.started_us = owners_now_us(owners);
+    command_move_running(command, kept);
+    DL_APPEND2(term->parked, kept, sending.prev, sending.next);
+}
+
+static void forget(struct owners *owners, struct term *term, struct command *kept) {
+    DL_DELETE2(term->parked, kept, sending.prev, sending.next);
+    command_unref(&owners->commands, kept);
+}
+
+/* Senders ask in the order in which their commands were returned, so the search is short. */
+bool parking_resume(struct owners *owners, struct term *term, struct command *command) {
+    struct command *kept = term->parked;
+    while (kept != NULL && (kept->id != command->parked_id || kept->sender != command->sender))
+        kept = kept->sending.next;
+    if (kept == NULL || kept->task != command->task ||
+        !resp_slice_equal((struct resp_slice){kept->key->bytes, kept->key->len},
+                          (struct resp_slice){command->key->bytes, command->key->len}))
+        return false;
+    blob_unref(command->order);
+    command->order = blob_ref(kept->order);
+    if (command->task == TASK_CONTEXT_PUT) {
+        buf_free(&command->others);
+        command->others = kept->others;
+        kept->others = (struct buf){0};
+    }
+    command_move_running(kept, command);
+    forget(owners, term, kept);
+    return true;
+}
+
+/* A job is worth waiting for a sender that is busy. */
+static bool is_abandoned(const struct owners *owners, const struct command *kept) {
+    const struct liveness *liveness = &owners->liveness;
+    const uint64_t since_us = most(kept->sending.started_us, liveness->late_us);
+    const uint16_t member = kept->running.member;
+    uint64_t limit_us =
+        owners_timeout_us(owners) / ABSENCE_SHARE + 2 * liveness_distance_us(liveness, member);
+    if (kept->running.job != NULL)
+        limit_us += owners_timeout_us(owners) + liveness_delay_us(liveness, member, since_us);
+    return owners_now_us(owners) - since_us >= limit_us;
+}
+
+void parking_tick(struct owners *owners, struct term *term) {
+    for (struct command *kept = term->parked, *next; kept != NULL; kept = next) {
+        next = kept->sending.next;
+        if (is_abandoned(owners, kept))
+            forget(owners, term, kept);
+    }
+}
+
+void parking_forget(struct owners *owners, struct term *term, uint64_t sender) {
+    for (struct command *kept = term->parked, *next; kept != NULL; kept = next) {
+        next = kept->sending.next;
+        if (sender == 0 || kept->sender == sender)
+            forget(owners, term, kept);
+    }
+}

@@ -1,0 +1,91 @@
+/* Keys that are reserved for long scripts. See reservation.h. */
+#include "replication/owner/execution/reservation.h"
+
+#include <stdlib.h>
+
+struct reservation {
+    struct reservation *next;
+    uint64_t sender, connection;
+    uint64_t until_us;
+    uint32_t count;
+    struct working_key *keys[]; /* references */
+};
+
+static bool is_of(const struct reservation *reservation, const struct command *command) {
+    return reservation->sender == command->sender && reservation->connection == command->connection;
+}
+
+static void end(struct owners *owners, struct reservation **link) {
+    struct reservation *reservation = *link;
+    *link = reservation->next;
+    for (uint32_t i = 0; i < reservation->count; i++) {
+        struct working_key *key = reservation->keys[i];
+        if (key->reservation == reservation)
+            key->reservation = NULL;
+        working_set_release(&owners->keys, key);
+    }
+    free(reservation);
+}
+
+/* Of two scripts, the one whose time ends later gets all keys that they share. So they never wait
+ * for each other. Without memory nothing is reserved. */
+static void begin(struct owners *owners, struct term *term, const struct command *command) {
+    const struct running *running = &command->running;
+    struct reservation *reservation =
+        malloc(sizeof(*reservation) + running->key_count * sizeof(struct working_key *));
+    if (reservation == NULL)
+        return;
+    *reservation = (struct reservation){.next = term->reservations,
+                                        .sender = command->sender,
+                                        .connection = command->connection,
+                                        .until_us = owners_now_us(owners) +
+                                                    (uint64_t)command->reserves_ms * 1000,
+                                        .count = running->key_count};
+    term->reservations = reservation;
+    owners->reserved_us = most(owners->reserved_us, reservation->until_us);
+    for (uint32_t i = 0; i < running->key_count; i++) {
+        struct working_key *key = reservation->keys[i] = running->keys[i];
+        key->refs++;
+        if (key->reservation == NULL || key->reservation->until_us <= reservation->until_us)
+            key->reservation = reservation;
+    }
+}
+
+void reservation_note(struct owners *owners, struct term *term, const struct command *command) {
+    struct reservation **link = &term->reservations;
+    const bool reserves = command->reserves_ms != 0 && command->result.verdict == VERDICT_PAUSED;
+    while (*link != NULL && !is_of(*link, command))
+        link = &(*link)->next;
+    if (*link != NULL && (reserves || command->result.verdict != VERDICT_RETURNED))
+        end(owners, link);
+    if (reserves)
+        begin(owners, term, command);
+}
+
+bool reservation_has(const struct owners *owners, const struct working_key *key) {
+    return key->reservation != NULL && key->reservation->until_us > owners_now_us(owners);
+}
+
+bool reservation_excludes(const struct owners *owners, const struct working_key *key,
+                          const struct command *command) {
+    return reservation_has(owners, key) && !command->only_reads &&
+           !is_of(key->reservation, command);
+}
+
+void reservations_tick(struct owners *owners, struct term *term) {
+    for (struct reservation **link = &term->reservations; *link != NULL;) {
+        if ((*link)->until_us <= owners_now_us(owners))
+            end(owners, link);
+        else
+            link = &(*link)->next;
+    }
+}
+
+void reservations_end(struct owners *owners, struct term *term, uint64_t sender) {
+    for (struct reservation **link = &term->reservations; *link != NULL;) {
+        if (sender == 0 || (*link)->sender == sender)
+            end(owners, link);
+        else
+            link = &(*link)->next;
+    }
+}

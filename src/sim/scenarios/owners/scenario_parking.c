@@ -1,0 +1,225 @@
+/* Scenarios: a command that has to wait holds up only its own keys and its own connection
+ * (replication/owner/execution/parking.h). The stage is that of stage.h, with one whole database,
+ * which is strict in every second run. */
+#include "sim/scenarios/scenario.h"
+#include "sim/scenarios/scenario_trees.h"
+#include "sim/scenarios/stage.h"
+
+/* It reads all leaves, and would show if it were applied twice. */
+#define LONG_COMMAND "HVALS {k}h\nHINCRBY {k}h n 1"
+#define LONG_REPLY "0 0 0 0 0 0 0 0 0 0 0 0 1"
+
+enum { NODES = 5, LONG_NODES = 4, RUN_MS = 200, LONG_VALUE = 4000, PATIENCE_MS = 600000 };
+
+static struct stage begin(struct cluster *model, bool is_strict) {
+    struct world_conf conf = is_strict ? stage_conf_strict(model) : stage_conf(model, true);
+    conf.node.long_work_nodes = LONG_NODES;
+    conf.node.tree_node_entries = 2;
+    conf.answer_us = (uint64_t)PATIENCE_MS * 1000;
+    struct stage s = stage_begin(&conf);
+    stage_ask(&s, s.a, "HSET {k}h " TREE_PAIRS("0"), "12");
+    cluster_elapse_ms(s.cluster, 1000);
+    world_set_job_us(cluster_world(s.cluster), (uint64_t)RUN_MS * 1000);
+    return s;
+}
+
+static uint64_t runs_at(struct stage *s, unsigned node) {
+    return world_job_runs(cluster_world(s->cluster), node - 1);
+}
+
+static void await_a_run(struct stage *s, unsigned node) {
+    const uint64_t before = runs_at(s, node);
+    for (unsigned ms = 0; runs_at(s, node) == before; ms++) {
+        cluster_expect_true(s->cluster, ms < PATIENCE_MS, "a job runs");
+        cluster_elapse_ms(s->cluster, 1);
+    }
+}
+
+/* Sends a command on that connection, and gives it time to get to the owner. */
+static struct op *send_on(struct stage *s, unsigned node, uint64_t connection, const char *words) {
+    s->connection = connection;
+    struct op *op = stage_send(s, node, "%s", words);
+    s->connection = 0;
+    cluster_elapse_ms(s->cluster, 5);
+    return op;
+}
+
+/* Through each node, another key is written and read while `waiting` has no reply. */
+static void expect_others_served(struct stage *s, const struct op *waiting) {
+    for (unsigned node = 1; node <= NODES; node++) {
+        stage_ask(s, node, "SET {k}y 0\nGET {k}y", "OK 0");
+        cluster_expect_true(s->cluster, !waiting->answered, "another key has not waited");
+    }
+}
+
+/* Through the owner, a follower, or a node that has no copy. */
+static unsigned sender_of(const struct stage *s, unsigned run) {
+    const unsigned senders[] = {s->a, s->b, s->d};
+    return senders[run % 3];
+}
+
+static void tell_other_keys(struct cluster *model) {
+    for (unsigned run = 0; run < 6; run++) {
+        struct stage s = begin(model, run % 2 != 0);
+        const unsigned node = sender_of(&s, run);
+        struct op *op = send_on(&s, node, 1, LONG_COMMAND);
+        struct op *next = send_on(&s, node, 1, "APPEND {k}x a");
+        struct op *first = send_on(&s, s.e, 2, "HINCRBY {k}h n 10");
+        struct op *second = send_on(&s, node, 3, "HINCRBY {k}h n 100");
+        expect_others_served(&s, op);
+        stage_ask(&s, node, "GET {k}x\n", "0");
+        struct op *third = send_on(&s, s.c, 4, "HGET {k}h n\n");
+        cluster_expect_true(s.cluster, !next->answered && !first->answered, "these wait");
+        cluster_expect_reply(s.cluster, op, LONG_REPLY);
+        cluster_expect_reply(s.cluster, next, "2");
+        cluster_expect_reply(s.cluster, first, "11");
+        cluster_expect_reply(s.cluster, second, "111");
+        cluster_expect_reply(s.cluster, third, "111");
+        stage_end(&s, "0a 0", NULL);
+    }
+}
+
+/* The second command waits for the job, and the third shares only {k}x with the second. */
+static void tell_order_on_shared_keys(struct cluster *model) {
+    for (unsigned run = 0; run < 3; run++) {
+        struct stage s = begin(model, false);
+        struct op *op = send_on(&s, s.e, 1, LONG_COMMAND);
+        struct op *both = send_on(&s, sender_of(&s, run), 2, "HGET {k}h n\nAPPEND {k}x a");
+        struct op *later = send_on(&s, s.b, 3, "APPEND {k}x b");
+        expect_others_served(&s, op);
+        cluster_expect_reply(s.cluster, both, "1 2");
+        cluster_expect_reply(s.cluster, later, "3");
+        stage_end(&s, "0ab 0", NULL);
+    }
+}
+
+/* The owner dies at any moment, while others keep it busy. */
+static void tell_takeover(struct cluster *model) {
+    for (unsigned run = 0; run < 12; run++) {
+        struct stage s = begin(model, run % 2 != 0);
+        world_set_job_us(cluster_world(s.cluster), 20000);
+        struct op *op = send_on(&s, s.d, 1, LONG_COMMAND);
+        struct op *next = send_on(&s, s.d, 1, "HINCRBY {k}h n 10\nAPPEND {k}x a");
+        for (unsigned sent = 0; sent <= 2 * run; sent++)
+            (void)send_on(&s, s.d, 0, "SET {k}y 0");
+        cluster_crash(s.cluster, s.a);
+        cluster_expect_reply(s.cluster, op, LONG_REPLY);
+        cluster_expect_reply(s.cluster, next, "11 2");
+        stage_ask(&s, s.e, "HGET {k}h n\n", "11");
+        stage_end(&s, "0a 0", NULL);
+    }
+}
+
+/* It is cut off while its command is parked, and the owner's link to it stays. */
+static void tell_sender_is_gone(struct cluster *model) {
+    struct stage s = begin(model, false);
+    struct op *op = send_on(&s, s.d, 1, LONG_COMMAND);
+    expect_others_served(&s, op);
+    stage_silence(&s, s.d);
+    cluster_elapse_ms(s.cluster, 5000);
+    stage_ask(&s, s.e, "HSET {k}h a 1", "0");
+    stage_end(&s, "0 0", NULL);
+}
+
+/* Far longer than a command may be returned for. */
+static void tell_minutes(struct cluster *model) {
+    enum { SLOW_RUN_MS = 40000, MINUTE_US = 61000000 };
+    struct stage s = begin(model, false);
+    world_set_job_us(cluster_world(s.cluster), (uint64_t)SLOW_RUN_MS * 1000);
+    struct op *op = send_on(&s, s.d, 1, LONG_COMMAND);
+    struct op *behind = send_on(&s, s.e, 2, "HGET {k}h n\n");
+    while (!op->answered) {
+        stage_ask(&s, s.d, "GET {k}y\n", "0");
+        cluster_elapse_ms(s.cluster, 10);
+    }
+    cluster_expect_reply(s.cluster, op, LONG_REPLY);
+    cluster_expect_reply(s.cluster, behind, "1");
+    cluster_expect_true(s.cluster, op->answered_us - op->asked_us > MINUTE_US, "it has taken long");
+    stage_end(&s, "0 0", NULL);
+}
+
+static void tell_followers_join(struct cluster *model) {
+    for (unsigned run = 0; run < 6; run++) {
+        struct stage s = begin(model, run % 2 != 0);
+        struct op *op = stage_send(&s, sender_of(&s, run), "HSET {k}h n %0*d", LONG_VALUE, 1);
+        await_a_run(&s, s.b);
+        expect_others_served(&s, op);
+        const uint64_t runs = runs_at(&s, s.b);
+        while (!op->answered) {
+            const struct op *other = cluster_await(s.cluster, stage_send(&s, s.d, "SET {k}y 0"));
+            cluster_expect_true(s.cluster, other->answered_us - other->asked_us < RUN_MS * 1000 / 2,
+                                "no write waits for a follower's job");
+        }
+        cluster_expect_reply(s.cluster, op, "1");
+        cluster_expect_true(s.cluster, runs_at(&s, s.b) - runs < 8, "the join is done once");
+        stage_end(&s, "0 0", NULL);
+    }
+}
+
+/* The owner's disk takes long for the nodes of {k}h, which no cache keeps. */
+static void tell_slow_disk(struct cluster *model) {
+    enum { READ_US = 400000, HANGS_US = 20000000 };
+    for (unsigned hangs = 0; hangs < 2; hangs++) {
+        struct world_conf conf = stage_conf(model, true);
+        conf.node.tree_node_entries = 2;
+        conf.node.tree_cache_bytes = 1;
+        struct stage s = stage_begin(&conf);
+        struct disk_conf *disks = world_disk_conf(cluster_world(s.cluster));
+        const struct disk_conf usual = *disks;
+        stage_ask(&s, s.a, "HSET {k}h " TREE_PAIRS("0"), "12");
+        cluster_elapse_ms(s.cluster, 3000);
+        struct store *store = world_disk(cluster_world(s.cluster), s.a - 1)->store;
+        store_mem_set_resident(store, false);
+        disks->get_min_us = hangs != 0 ? HANGS_US : READ_US;
+        struct op *op = send_on(&s, s.d, 1, "HINCRBY {k}h a 1");
+        *disks = usual;
+        store_mem_set_resident(store, true);
+        expect_others_served(&s, op);
+        cluster_elapse_ms(s.cluster, 2 * (uint64_t)conf.node.request_timeout_ms + READ_US / 100);
+        cluster_expect_true(
+            s.cluster, op->answered && (op->err == RD_OK) == (hangs == 0),
+            "it is answered when the disk has brought its rows, or its time is over");
+        cluster_elapse_ms(s.cluster, HANGS_US / 1000);
+        stage_end(&s, "0 0", NULL);
+    }
+}
+
+/* A long script runs at D, on a snapshot of {k}x. */
+static void tell_script(struct cluster *model) {
+    struct stage s = begin(model, false);
+    s.connection = 1;
+    struct op *snapshot = stage_send(&s, s.d, "GET {k}x\n");
+    snapshot->reserves_ms = 5000;
+    cluster_expect_reply(s.cluster, snapshot, "0");
+    struct op *write = send_on(&s, s.e, 2, "APPEND {k}x b");
+    expect_others_served(&s, write);
+    s.connection = 1;
+    struct op *result = stage_send(&s, s.d, "APPEND {k}x a");
+    result->resumes = true;
+    cluster_expect_reply(s.cluster, result, "2");
+    cluster_expect_reply(s.cluster, write, "3");
+    stage_end(&s, "0ab 0", NULL);
+}
+
+static const struct scenario scenarios[] = {
+    {"job_holds_up_only_its_keys", "and its connection; commands on its keys keep their order", 0,
+     tell_other_keys},
+    {"parked_command_keeps_its_place", "a later command on one of its keys does not pass it", 0,
+     tell_order_on_shared_keys},
+    {"takeover_with_parked_commands", "each runs once, in the order of its connection", 0,
+     tell_takeover},
+    {"sender_of_a_parked_command_is_gone", "its keys become free again", 0, tell_sender_is_gone},
+    {"parked_for_minutes", "a parked command is awaited for as long as a job runs", 0,
+     tell_minutes},
+    {"long_join_holds_up_only_its_keys", "followers join a long delta before it is in the log", 0,
+     tell_followers_join},
+    {"slow_row_holds_up_only_its_key", "and its command fails in time if the disk hangs", 0,
+     tell_slow_disk},
+    {"script_reserves_only_its_keys", "other keys are written during a long script", 0,
+     tell_script},
+};
+
+const struct scenario *scenario_list_parking(size_t *count) {
+    *count = sizeof scenarios / sizeof *scenarios;
+    return scenarios;
+}
