@@ -35,6 +35,9 @@ enum rd_err node_on_scan(struct node *node, uint16_t member, const struct wire_m
                                    .round = msg->scan.round,
                                    .tombstones = (msg->scan.flags & WIRE_SCAN_TOMBSTONES) != 0,
                                    .hints = (msg->scan.flags & WIRE_SCAN_HINTS) != 0,
+                                   .with_key = (msg->scan.flags & WIRE_SCAN_WITH_KEY) != 0,
+                                   .is_of_database_0 =
+                                       (msg->scan.flags & WIRE_SCAN_DATABASE_0) != 0,
                                    .place = msg->scan.place};
     if (msg->scan.slot >= SLOT_COUNT || msg->scan.last_slot >= SLOT_COUNT)
         return RD_EPROTO;

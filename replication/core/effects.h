@@ -47,7 +47,9 @@ struct store_scan_order {
     uint64_t token;
     uint8_t space;
     uint16_t first_slot, last_slot; /* both included */
-    bool places; /* where many rows have just been erased a page may end with a place */
+    bool places;          /* where many rows have just been erased a page may end with a place */
+    bool only_live;       /* with `places`: tombstones are passed like erased rows */
+    uint64_t first_place; /* without after_key: in first_slot, rows before it are left out */
     bool due; /* objects only: rows whose due_ms is in 1..due_before_ms, in order of (due_ms, slot,
                * key); the range means nothing then */
     uint64_t due_before_ms;

@@ -7,6 +7,7 @@
 #include <assert.h>
 
 #include "replication/values/hint.h"
+#include "replication/values/ring/key_order.h"
 
 #define SPACE_OBJECTS 0
 #define SPACE_HINTS 1
@@ -71,8 +72,11 @@ static void answer(struct scan_jobs *jobs, struct scan_job *job, enum rd_err err
 static bool is_any_wanted(const struct scan_jobs *jobs, const struct scan_job *job, uint16_t first,
                           uint16_t last) {
     const struct store_view *view = &jobs->core->view;
-    return job->order.tombstones || job->order.hints || view->live_count == NULL ||
-           view->live_count(view->arg, first, last) > 0;
+    if (job->order.tombstones || job->order.hints || view->live_count == NULL)
+        return true;
+    const bool skips_others = job->order.is_of_database_0 && view->above_count != NULL;
+    return view->live_count(view->arg, first, last) >
+           (skips_others ? view->above_count(view->arg, first, last) : 0);
 }
 
 static bool is_wanted(const struct scan_jobs *jobs, const struct scan_job *job, uint16_t slot) {
@@ -112,16 +116,23 @@ static void go_on(struct scan_jobs *jobs, struct scan_job *job) {
     assert(slot <= job->run_last && job->run_last <= job->order.last_slot);
     struct effect *effect = effects_push(jobs->core->effects, EFF_STORE_SCAN);
     uint64_t number = (uint64_t)job->run * SCAN_JOBS + (uint64_t)(job - jobs->jobs);
-    effect->store_scan =
-        (struct store_scan_order){.token = SCAN_TOKEN(SCAN_KEYS, number),
-                                  .space = job->order.hints ? SPACE_HINTS : SPACE_OBJECTS,
-                                  .first_slot = slot,
-                                  .last_slot = job->run_last,
-                                  .places = true,
-                                  .after_slot = slot,
-                                  .after_key = blob_ref(job->at.key),
-                                  .max_rows = rows,
-                                  .max_bytes = PAGE_BYTES};
+    effect->store_scan = (struct store_scan_order){
+        .token = SCAN_TOKEN(SCAN_KEYS, number),
+        .space = job->order.hints ? SPACE_HINTS : SPACE_OBJECTS,
+        .first_slot = slot,
+        .last_slot = job->run_last,
+        .places = true,
+        .only_live = !job->order.tombstones && !job->order.hints && job->order.place == 0,
+        .after_slot = slot,
+        .after_key = blob_ref(job->at.key),
+        .max_rows = rows,
+        .max_bytes = PAGE_BYTES};
+    if (job->order.with_key && job->looked == 0 && job->at.key != NULL) {
+        const struct resp_slice key = {job->at.key->bytes, job->at.key->len};
+        effect->store_scan.first_place = key_place(slot, key);
+        effect->store_scan.after_key = NULL;
+        blob_unref(job->at.key);
+    }
 }
 
 /* True if this very order is being looked into: asked for again, since nobody knows whether it has arrived. */
@@ -149,6 +160,8 @@ enum rd_err scan_jobs_start(struct scan_jobs *jobs, const struct scan_order_for 
     jobs->used++;
     job->order = *order;
     job->order.from = (struct scan_position){0};
+    if (order->with_key)
+        scan_position_copy(&job->order.from, &order->from);
     if (job->order.max_rows < 1 || job->order.max_rows > SCAN_ANSWER_ROWS)
         job->order.max_rows = SCAN_ANSWER_ROWS;
     scan_position_copy(&job->at, &order->from);
@@ -165,12 +178,20 @@ static enum rd_err add(struct scan_job *job, const struct scanned_row *row) {
     return scan_page_add(&job->page, row->key, value, samples);
 }
 
+/* Other keys may share the place of the first one that is wanted, and come before it. */
+static bool is_too_early(const struct scan_job *job, const struct scanned_row *row) {
+    const struct scan_position *from = &job->order.from;
+    return from->key != NULL &&
+           key_order(row->slot, row->key, from->slot,
+                     (struct resp_slice){from->key->bytes, from->key->len}) < 0;
+}
+
 /* Takes a row; true if the answer is complete with it. */
 static bool take(struct scan_job *job, const struct scanned_row *row, enum rd_err *err) {
     bool wanted = row->value != NULL && (row->is_live || job->order.tombstones || job->order.hints);
     bool found = job->order.place != 0 && scan_place(row->key) == job->order.place;
     *err = RD_OK;
-    if (job->order.place == 0 && wanted) {
+    if (job->order.place == 0 && wanted && !is_too_early(job, row)) {
         *err = add(job, row);
         job->rows += *err == RD_OK;
         if (*err == RD_ECORRUPT)

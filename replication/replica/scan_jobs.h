@@ -25,9 +25,11 @@ struct scan_order_for {
     struct scan_position from;
     uint16_t last_slot; /* included */
     uint32_t max_rows;
-    bool tombstones; /* keys without a value too */
-    bool hints;      /* what is kept for others, with or without a value; else own rows */
-    uint64_t place;  /* not 0: no page, but where the first key of the slot with this place is */
+    bool tombstones;       /* keys without a value too */
+    bool hints;            /* what is kept for others, with or without a value; else own rows */
+    bool with_key;         /* the key of `from` is listed too */
+    bool is_of_database_0; /* slots that have only keys of other ones may be left out */
+    uint64_t place; /* not 0: no page, but where the first key of the slot with this place is */
 };
 
 /* An answer. Free with scan_answer_free. */

@@ -3,6 +3,7 @@
 noinst_LIBRARIES += src/store/libstore.a
 src_store_libstore_a_SOURCES = \
 	src/store/adoption_orders.c src/store/adoption_orders.h \
+	src/store/live_index.c src/store/live_index.h \
 	src/store/page.c src/store/page.h \
 	src/store/port.c src/store/port.h \
 	src/store/reserve.c src/store/reserve.h \
@@ -44,6 +45,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/common/conf.h \
 	src/store/common/disk.c src/store/common/disk.h \
 	src/store/common/hash_index.c src/store/common/hash_index.h \
+	src/store/common/place_set.c src/store/common/place_set.h \
 	src/store/common/row.c src/store/common/row.h \
 	src/store/common/shared_values.c src/store/common/shared_values.h \
 	src/store/common/spare_memory.c src/store/common/spare_memory.h \
@@ -187,6 +189,11 @@ check_PROGRAMS += tests/unit/store/check_store_collisions
 tests_unit_store_check_store_collisions_SOURCES = tests/unit/store/check_store_collisions.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_collisions_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+
+check_PROGRAMS += tests/unit/store/check_store_live
+tests_unit_store_check_store_live_SOURCES = tests/unit/store/check_store_live.c \
+	tests/lib/store_rig.c tests/lib/store_rig.h
+tests_unit_store_check_store_live_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
 check_PROGRAMS += tests/unit/store/check_store_due
 tests_unit_store_check_store_due_SOURCES = tests/unit/store/check_store_due.c \

@@ -35,8 +35,12 @@ enum rd_err port_put(struct store *store, const struct effect *effect) {
 
 void port_scan(struct store *store, const struct store_scan_order *order) {
     assert(order->max_rows >= 1 && order->max_rows <= SCAN_MAX_ROWS);
-    const struct store_range range = {(enum store_space)order->space, order->first_slot,
-                                      order->last_slot, order->places};
+    const struct store_range range = {.space = (enum store_space)order->space,
+                                      .first_slot = order->first_slot,
+                                      .last_slot = order->last_slot,
+                                      .places = order->places,
+                                      .only_live = order->only_live,
+                                      .first_place = order->first_place};
     struct store_cursor after = {.slot = order->after_slot};
     if (order->after_key != NULL) {
         after.key = order->after_key->bytes;

@@ -93,10 +93,10 @@ struct row *row_list_from(const struct row_list *list, const struct store_key *a
     return from(list, at, row_hash(at), or_equal);
 }
 
-/* Nothing comes before hash 0 and no key. */
-struct row *row_list_first(const struct row_list *list, enum store_space space, uint16_t slot) {
-    const struct store_key start = {.space = space, .slot = slot};
-    return from(list, &start, 0, true);
+/* Nothing comes before the least hash of a place and no key. */
+struct row *row_list_first(const struct row_list *list, enum store_space space, uint64_t place) {
+    const struct store_key start = {.space = space, .slot = key_place_slot(place)};
+    return from(list, &start, place << (64 - KEY_PLACE_BITS), true);
 }
 
 struct row *row_list_find(const struct row_list *list, const struct store_key *at) {

@@ -50,8 +50,8 @@ struct row *row_list_find(const struct row_list *list, const struct store_key *a
 /* Are there KEY_PLACE_MOST rows or more at the place of `at`? */
 bool row_list_is_crowded(const struct row_list *list, const struct store_key *at);
 
-/* The first row of a space in `slot` or behind it; NULL if there is none. */
-struct row *row_list_first(const struct row_list *list, enum store_space space, uint16_t slot);
+/* The first row of a space at `place` or behind it; NULL if there is none. */
+struct row *row_list_first(const struct row_list *list, enum store_space space, uint64_t place);
 
 /* The first row at or behind `at`, or only behind it; NULL if there is none. The following one is row->next[0]. */
 struct row *row_list_from(const struct row_list *list, const struct store_key *at, bool or_equal);

@@ -29,6 +29,13 @@ static struct store *checked(struct store *store) {
     return store;
 }
 
+static enum rd_err scan_engine(void *arg, const struct store_range *range,
+                               const struct store_key *behind, size_t max_rows, size_t max_bytes,
+                               struct page *page) {
+    struct store *store = arg;
+    return store->ops->scan(store, range, behind, max_rows, max_bytes, page);
+}
+
 enum rd_err store_init(struct store *store, const struct store_ops *ops) {
     store->ring = calloc(STORE_PENDING_RESERVED, sizeof *store->ring);
     if (store->ring == NULL) {
@@ -45,6 +52,9 @@ enum rd_err store_init(struct store *store, const struct store_ops *ops) {
     store->ops = ops;
     store->wake_fd = store->sync_fd = -1;
     store->stats.writable = true;
+    store->live_index.scan = scan_engine;
+    store->live_index.scan_arg = store;
+    store->live_index.live = store->live;
     reserve_init(&store->reserve);
     return RD_OK;
 }
@@ -169,6 +179,7 @@ void store_fini(struct store *store) {
     store_forget(store);
     batch_free(&store->batch);
     batch_free(&store->under_way);
+    live_index_clear(&store->live_index);
     free(store->ring);
     free(store->leaves);
     store->ring = NULL;
@@ -201,6 +212,7 @@ void store_set_leaves(struct store *store, uint16_t slot, const uint64_t *leaves
 }
 
 void store_counts_reset(struct store *store) {
+    live_index_clear(&store->live_index);
     memset(store->live, 0, sizeof store->live);
     memset(store->above, 0, sizeof store->above);
     for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
@@ -279,6 +291,7 @@ bool store_leaf_mend(struct store *store, const struct store_key *at) {
 void store_doubt(struct store *store, uint16_t slot) {
     store->doubted[slot / 8] |= (uint8_t)(1u << slot % 8);
     store->doubting = true;
+    live_index_distrust(&store->live_index, slot);
 }
 
 void store_doubt_and_clear(struct store *store, uint16_t slot) {
@@ -328,6 +341,9 @@ static void counts_update(struct store *store) {
         if (row->at.space == STORE_OBJECTS) {
             store_counts_change(store, &row->at, row->hash, row->was_live, row->now.live,
                                 row->old_digest, row->now.digest);
+            if (live_index_cares(row)) {
+                live_index_note(&store->live_index, row);
+            }
         } else {
             (void)store_leaf_mend(store, &row->at);
         }
@@ -501,6 +517,7 @@ static void conclude(struct store *store, uint64_t token, enum rd_err err) {
     struct completion done = {.kind = COMPLETION_COMMIT, .token = token, .err = err};
     if (err == RD_OK) {
         counts_update(store);
+        live_index_build(&store->live_index);
         done.commit = ++store->stats.commits;
         if (store->on_commit != NULL) {
             store->on_commit(store->on_commit_arg, &store->under_way);
@@ -618,6 +635,7 @@ void store_scan(struct store *store, const struct store_range *range,
     checked(store);
     assert((unsigned)range->space < STORE_SPACES && range->last_slot < SLOT_COUNT);
     assert(range->first_slot <= range->last_slot && max_rows > 0);
+    assert(!range->only_live || (range->places && range->space == STORE_OBJECTS));
     struct scan_order order = {
         .token = token, .max_rows = max_rows, .max_bytes = max_bytes, .range = *range};
     order.from_start = cursor == NULL || cursor->key == NULL || cursor->slot < range->first_slot;

@@ -16,6 +16,7 @@
 #include "store/common/batch.h"
 #include "store/common/conf.h"
 #include "store/common/types.h"
+#include "store/live_index.h"
 #include "store/page.h"
 #include "store/reserve.h"
 #include "store/scan_order.h"
@@ -56,7 +57,7 @@ struct store_ops {
     bool (*waits)(const struct store *store, const struct batch *batch);
     /* As store_commits_cheaply; NULL: no. */
     bool (*is_cheap)(const struct store *store);
-    /* Fills an empty page, behind `behind` (NULL: from the start), at least one row if there is one. On error
+    /* Adds to a page, behind `behind` (NULL: from the start), at least one row if there is one. On error
      * the page holds whatever it holds. With page->huge also RD_EINCOMPLETE: it has only the
      * address of its first row, and page->huge the block. */
     enum rd_err (*scan)(struct store *store, const struct store_range *range,
@@ -128,6 +129,7 @@ struct store {
     uint64_t leafy[SLOT_COUNT / 64]; /* a bit per slot; clear: its leaves are all 0 */
     uint8_t doubted[SLOT_COUNT / 8]; /* a bit per slot: see store_doubt */
     bool doubting;                   /* there is one */
+    struct live_index live_index;
     /* Is shown the rows of each commit that has succeeded (feed.h); NULL: nobody is. */
     void (*on_commit)(void *arg, const struct batch *batch);
     void *on_commit_arg;

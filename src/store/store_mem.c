@@ -177,8 +177,8 @@ static const struct store_key *place_ahead(const struct store_mem *mem,
                                            const struct store_range *range,
                                            const struct store_key *behind) {
     const struct row *row = range->places ? mem->erased[range->space] : NULL;
-    const bool is_ahead = row != NULL && row->at.slot >= range->first_slot &&
-                          row->at.slot <= range->last_slot &&
+    const bool is_ahead = row != NULL && row_place(&row->at) >= store_range_first(range) &&
+                          row_place(&row->at) < store_range_end(range) &&
                           (behind == NULL || row_compare(behind, &row->at) < 0);
     return is_ahead && row_list_find(&mem->rows, &row->at) == NULL ? &row->at : NULL;
 }
@@ -188,22 +188,28 @@ static enum rd_err mem_scan(struct store *store, const struct store_range *range
                             struct page *page) {
     struct store_mem *mem = mem_of(store);
     enum rd_err err = fault_take(mem, STORE_MEM_SCAN);
-    struct row *row = behind == NULL ? row_list_first(&mem->rows, range->space, range->first_slot)
-                                     : row_list_from(&mem->rows, behind, false);
+    struct row *row = behind == NULL
+                          ? row_list_first(&mem->rows, range->space, store_range_first(range))
+                          : row_list_from(&mem->rows, behind, false);
     const struct store_key *place = place_ahead(mem, range, behind);
-    for (; err == RD_OK; row = row->next[0]) {
+    for (unsigned passed = 0; err == RD_OK; row = row->next[0]) {
         if (place != NULL && page->count < max_rows &&
             (row == NULL || row_compare(place, &row->at) < 0)) {
             return page_add_place(page, place, 0, RD_ENOTFOUND);
         }
-        if (row == NULL || row->at.space != range->space || row->at.slot > range->last_slot) {
+        if (row == NULL || row->at.space != range->space ||
+            key_place_of(row->at.slot, row->hash) >= store_range_end(range)) {
             page->end = true;
             break;
         }
         if (page->count > 0 && (page->count >= max_rows || page->bytes >= max_bytes)) {
             break;
         }
-        err = add_to_page(mem, page, row);
+        if (!range->only_live || row->now.live || row->damaged) {
+            err = add_to_page(mem, page, row);
+        } else if (++passed > SCAN_PASSED_ROWS) {
+            return page_add_place(page, &row->at, 0, RD_ENOTFOUND);
+        }
     }
     return err;
 }

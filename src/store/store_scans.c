@@ -29,8 +29,12 @@ static enum rd_err fill(struct store *store, const struct scan_order *order, str
         return store->ops->scan_due(store, order->before_ms, behind, order->max_rows,
                                     order->max_bytes, page);
     }
-    return store->ops->scan(store, &order->range, behind == NULL ? NULL : &behind->at,
-                            order->max_rows, order->max_bytes, page);
+    const struct store_key *at = behind == NULL ? NULL : &behind->at;
+    if (order->range.only_live) {
+        return live_index_scan(&store->live_index, &order->range, at, order->max_rows,
+                               order->max_bytes, page);
+    }
+    return store->ops->scan(store, &order->range, at, order->max_rows, order->max_bytes, page);
 }
 
 /* Lets a copy of the order wait for the row that the page names. False: out of memory. */

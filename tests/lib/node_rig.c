@@ -179,6 +179,7 @@ static size_t collect(struct rig *rig, const struct store_scan_order *order,
         if (row->value == NULL || row->key[0] != order->space ||
             (order->due && (found.due_ms == 0 || found.due_ms > order->due_before_ms)) ||
             found.slot < order->first_slot || found.slot > order->last_slot ||
+            key_place(found.slot, found.key) < order->first_place ||
             (order->after_key != NULL && compare_rows(&found, &after) <= 0))
             continue;
         *(struct scanned_row *)append(rows, &count, sizeof(found)) = found;

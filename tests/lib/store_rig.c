@@ -301,7 +301,7 @@ void rig_expect_error(struct rig *rig, struct store_key at, enum rd_err err) {
 
 struct rig_rows rig_scan(struct rig *rig, enum store_space space, uint16_t first, uint16_t last,
                          const struct store_cursor *cursor, size_t max_rows, size_t max_bytes) {
-    struct store_range range = {space, first, last, false};
+    struct store_range range = {.space = space, .first_slot = first, .last_slot = last};
     store_scan(rig->store, &range, cursor, max_rows, max_bytes, RIG_TOKEN);
     return wait_answer(rig).rows;
 }

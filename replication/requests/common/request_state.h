@@ -287,14 +287,15 @@ struct op_scan {
     struct scan_position at;      /* all before it is done */
     uint64_t began_cursor, place; /* where the request began; LOCATING: what is looked for */
     uint64_t round;
-    uint16_t wave_last;          /* the last slot of the wave under way */
-    uint32_t wave_partitions;    /* how many the next one is to have */
-    uint32_t in_slot;            /* keys looked at in the slot of `at` */
-    bool tombstones;             /* the wave under way lists them too, */
-    uint32_t disputes;           /* and has settled so many */
-    bool falls_short;            /* the last one with tombstones has ended before its dispute */
-    uint32_t most_rows;          /* of a wave: few behind a dispute, then more and more; 0: any */
-    struct scan_source *sources; /* owned */
+    uint16_t wave_last;            /* the last slot of the wave under way */
+    uint32_t wave_partitions;      /* how many the next one is to have */
+    uint32_t in_slot;              /* keys looked at in the slot of `at` */
+    bool tombstones;               /* the wave under way lists them too, */
+    uint32_t disputes;             /* and has settled so many */
+    struct scan_position disputed; /* behind the key at which the last wave has stopped, if any */
+    bool falls_short;              /* the last one with tombstones has ended before its dispute */
+    uint32_t most_rows;            /* of a wave: few behind a dispute, then more and more; 0: any */
+    struct scan_source *sources;   /* owned */
     uint32_t source_count, source_cap, awaited;
     uint8_t failed[RING_MAX_MEMBERS / 8];       /* bit by member: it said no; not asked again */
     uint8_t silent[RING_MAX_MEMBERS / 8];       /* the same: it let this request wait; asked last */

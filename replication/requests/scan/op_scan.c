@@ -27,6 +27,7 @@ void op_scan_release(struct request *request) {
     scan_wave_forget(op);
     free(op->sources);
     scan_position_free(&op->at);
+    scan_position_free(&op->disputed);
     buf_free(&op->keys);
     buf_free(&op->kinds);
     op_flush_free(&op->deletion);
@@ -309,6 +310,16 @@ static bool may_end(const struct op_scan *op, bool slot_is_done) {
 
 enum merged { MERGED_ALL, MERGED_ENOUGH, MERGED_TO_DISPUTE, MERGED_NO_MEMORY };
 
+/* No list has a key between `at` and this one. */
+static enum merged note_dispute(struct op_scan *op, uint16_t slot, struct resp_slice key) {
+    if (slot != op->at.slot) {
+        scan_position_slot(&op->at, slot);
+        op->in_slot = 0;
+    }
+    return scan_position_key(&op->disputed, slot, key) == RD_OK ? MERGED_TO_DISPUTE
+                                                                : MERGED_NO_MEMORY;
+}
+
 /* Merges the lists as far as they all reach, or until the page is full. */
 static enum merged merge(struct coordinator *co, struct request *request) {
     struct op_scan *op = &request->scan;
@@ -328,7 +339,7 @@ static enum merged merge(struct coordinator *co, struct request *request) {
         if (err != RD_OK)
             return MERGED_NO_MEMORY;
         if (disputed)
-            return MERGED_TO_DISPUTE;
+            return note_dispute(op, slot, key);
         for (uint32_t i = 0; i < op->source_count; i++)
             if (&op->sources[i] != first && lists(&op->sources[i], slot, key))
                 advance(co, &op->sources[i]);
@@ -351,6 +362,7 @@ static void on_wave(struct coordinator *co, struct request *request) {
     for (uint32_t i = 0; i < op->source_count; i++)
         advance(co, &op->sources[i]);
     op->disputes = 0;
+    scan_position_free(&op->disputed);
     enum merged merged = merge(co, request);
     if (merged == MERGED_NO_MEMORY) {
         fail_memory(co, request);

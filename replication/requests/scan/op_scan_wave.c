@@ -222,39 +222,57 @@ static uint32_t rows_wanted(const struct op_scan *op) {
                            op->most_rows != 0 ? op->most_rows : SCAN_ANSWER_ROWS);
 }
 
-static bool ask_self(struct coordinator *co, const struct request *request, bool hints) {
-    const struct op_scan *op = &request->scan;
-    const struct scan_order_for order = {.member = MEMBER_SELF,
-                                         .id = request_id(request),
-                                         .round = scan_wave_word(op, hints),
-                                         .from = op->at,
-                                         .last_slot = op->wave_last,
-                                         .max_rows = rows_wanted(op),
-                                         .tombstones = op->tombstones,
-                                         .hints = hints,
-                                         .place = op->place};
-    /* A flush needs these hints: op_scan_hedge asks again. */
-    return scan_jobs_start(co->scan_jobs, &order) == RD_OK || (op->flush && hints);
+static bool is_recent(const struct coordinator *co, uint16_t member) {
+    return member == MEMBER_SELF || peers_protocol(co->peers, member) >= WIRE_SCAN_PROTOCOL;
+}
+
+/* All sources must begin at the same key. Older ones list the tombstones before it too. */
+static bool begins_with_dispute(const struct coordinator *co, const struct op_scan *op) {
+    for (uint32_t i = 0; op->disputed.key != NULL && i < op->source_count; i++)
+        if (!is_recent(co, op->sources[i].member))
+            return false;
+    return op->disputed.key != NULL;
+}
+
+static bool ask_peer(struct coordinator *co, const struct op_scan *op, uint16_t member,
+                     const struct scan_order_for *order) {
+    const struct blob *key = order->from.key;
+    struct wire_msg msg = {.kind = WIRE_SCAN};
+    msg.scan.id = order->id;
+    msg.scan.round = order->round;
+    msg.scan.flags = (key != NULL ? WIRE_SCAN_BEHIND_KEY : 0) |
+                     (order->tombstones ? WIRE_SCAN_TOMBSTONES : 0) |
+                     (order->hints ? WIRE_SCAN_HINTS : 0) | (op->is_strict ? WIRE_SCAN_STRICT : 0) |
+                     (order->with_key ? WIRE_SCAN_WITH_KEY : 0) |
+                     (order->is_of_database_0 && is_recent(co, member) ? WIRE_SCAN_DATABASE_0 : 0);
+    msg.scan.slot = order->from.slot;
+    if (key != NULL)
+        msg.scan.key = (struct resp_slice){key->bytes, key->len};
+    msg.scan.last_slot = order->last_slot;
+    msg.scan.max_rows = order->max_rows;
+    msg.scan.place = order->place;
+    return peers_say(co->peers, member, &msg);
 }
 
 static bool ask(struct coordinator *co, const struct request *request,
-                const struct scan_source *source) {
+                const struct scan_source *source, bool with_key) {
     const struct op_scan *op = &request->scan;
-    if (source->member == MEMBER_SELF)
-        return ask_self(co, request, source->hints);
-    struct wire_msg msg = {.kind = WIRE_SCAN};
-    msg.scan.id = request_id(request);
-    msg.scan.round = scan_wave_word(op, source->hints);
-    msg.scan.flags = (op->at.key != NULL ? WIRE_SCAN_BEHIND_KEY : 0) |
-                     (op->tombstones ? WIRE_SCAN_TOMBSTONES : 0) |
-                     (source->hints ? WIRE_SCAN_HINTS : 0) | (op->is_strict ? WIRE_SCAN_STRICT : 0);
-    msg.scan.slot = op->at.slot;
-    if (op->at.key != NULL)
-        msg.scan.key = (struct resp_slice){op->at.key->bytes, op->at.key->len};
-    msg.scan.last_slot = op->wave_last;
-    msg.scan.max_rows = rows_wanted(op);
-    msg.scan.place = op->place;
-    return peers_say(co->peers, source->member, &msg);
+    const struct scan_order_for order = {.member = MEMBER_SELF,
+                                         .id = request_id(request),
+                                         .round = scan_wave_word(op, source->hints),
+                                         .from = with_key ? op->disputed : op->at,
+                                         .last_slot = op->wave_last,
+                                         .max_rows = rows_wanted(op),
+                                         .tombstones = op->tombstones,
+                                         .hints = source->hints,
+                                         .with_key = with_key,
+                                         .is_of_database_0 =
+                                             !op->all_databases && op->database == 0,
+                                         .place = op->place};
+    if (source->member != MEMBER_SELF)
+        return ask_peer(co, op, source->member, &order);
+    /* A flush needs these hints: op_scan_hedge asks again. */
+    return scan_jobs_start(co->scan_jobs, &order) == RD_OK || (op->flush && source->hints);
 }
 
 void scan_wave_leave_out(struct op_scan *op, const struct scan_source *source) {
@@ -273,10 +291,11 @@ bool scan_wave_awaits_hints(const struct op_scan *op) {
 bool scan_wave_ask(struct coordinator *co, struct request *request) {
     struct op_scan *op = &request->scan;
     const bool only_hints = scan_wave_awaits_hints(op);
+    const bool with_key = begins_with_dispute(co, op);
     bool all = true;
     for (uint32_t i = 0; i < op->source_count; i++) {
         if (op->sources[i].answered || (only_hints && !op->sources[i].hints) ||
-            ask(co, request, &op->sources[i]))
+            ask(co, request, &op->sources[i], with_key))
             continue;
         scan_wave_leave_out(op, &op->sources[i]);
         all = false;

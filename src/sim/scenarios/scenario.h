@@ -271,6 +271,7 @@ void scenario_tree_moves_under_exchange(struct cluster *c);
 void scenario_cost_of_exchange(struct cluster *c);
 void scenario_cost_in_a_large_slot(struct cluster *c);
 void scenario_large_slot_repaired_slowly(struct cluster *c);
+void scenario_scan_among_tombstones(struct cluster *c);
 void scenario_cursor_restart(struct cluster *c);
 
 /* scenario_disks.c: disks that are cut short, put back, or not there for a while. */

@@ -233,6 +233,8 @@ static const struct scenario scenarios[] = {
      scenario_cost_in_a_large_slot},
     {"large_slot_repaired_slowly", "a large slot is repaired on a small budget, and between cuts",
      0, scenario_large_slot_repaired_slowly},
+    {"scan_among_tombstones", "a deletion that one replica lacks costs a scan few tombstones", 0,
+     scenario_scan_among_tombstones},
     {"deleted_leaves_nothing", "a deleted key leaves no row, no leaf and no clock", 0,
      scenario_deleted_leaves_nothing},
     {"deleted_with_a_long_name", "however long its name is", 0, scenario_deleted_with_a_long_name},

@@ -205,7 +205,10 @@ static enum rd_err give_page(struct store_feed *feed) {
 
 /* Reads a page of the run of wanted slots that the scan stands in. */
 static enum rd_err scan_page(struct store_feed *feed) {
-    struct store_range range = {feed->space, (uint16_t)feed->slot, (uint16_t)feed->slot, true};
+    struct store_range range = {.space = feed->space,
+                                .first_slot = (uint16_t)feed->slot,
+                                .last_slot = (uint16_t)feed->slot,
+                                .places = true};
     struct store_key behind = {0};
     struct page page = {0};
     bool goes_on = feed->page.count > 0;

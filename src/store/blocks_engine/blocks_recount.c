@@ -20,7 +20,8 @@ static void add(struct recount *recount, const struct store_key *at, bool live, 
 
 /* Rows of the table that memory does not know better; damaged blocks count for nothing. */
 static enum rd_err add_table(struct recount *recount, uint16_t slot) {
-    const struct store_range range = {STORE_OBJECTS, slot, slot, false};
+    const struct store_range range = {
+        .space = STORE_OBJECTS, .first_slot = slot, .last_slot = slot};
     struct table_scan scan;
     struct block_row row;
     uint16_t last;

@@ -43,8 +43,9 @@ static void walk_begin(struct scan *scan, struct memtable *mem, const struct sto
     walk->mem = mem;
     walk->slot = behind == NULL ? scan->range->first_slot : behind->slot;
     if (walk->slot <= scan->range->last_slot) { /* a cursor may be behind the range */
-        walk->row = behind == NULL ? memtable_first(mem, scan->range->space, (uint16_t)walk->slot)
-                                   : memtable_behind(mem, behind);
+        walk->row = behind == NULL
+                        ? memtable_from(mem, scan->range->space, store_range_first(scan->range))
+                        : memtable_behind(mem, behind);
     }
 }
 
@@ -54,7 +55,8 @@ static const struct mem_row *walk_peek(const struct scan *scan, struct walk *wal
         walk->slot++;
         walk->row = memtable_first(walk->mem, scan->range->space, (uint16_t)walk->slot);
     }
-    return walk->row;
+    return walk->row != NULL && walk->row->node.hash < store_range_end(scan->range) ? walk->row
+                                                                                    : NULL;
 }
 
 static void walk_on(struct walk *walk) {
@@ -277,7 +279,7 @@ static bool scan_one(struct scan *scan, enum rd_err *err) {
     if (mem != NULL && scan->have_row) {
         order = mem_row_compare(mem, &scan->row.at, scan->place);
     }
-    if (order > 0 && scan->row.erased) {
+    if (order > 0 && (scan->row.erased || (scan->range->only_live && !scan->row.live))) {
         scan->have_row = false;
         return pass_erased(scan, &scan->row.at, err);
     }
@@ -289,10 +291,11 @@ static bool scan_one(struct scan *scan, enum rd_err *err) {
         scan->have_row = false;
         return *err == RD_OK;
     }
-    if (mem->value != NULL && page_full(scan)) {
+    const bool is_passed = mem->value == NULL || (scan->range->only_live && !mem->live);
+    if (!is_passed && page_full(scan)) {
         return false;
     }
-    if (mem->value == NULL) {
+    if (is_passed) {
         const struct store_key at = mem_row_key(mem);
         if (!pass_erased(scan, &at, err)) {
             return false;
@@ -302,7 +305,7 @@ static bool scan_one(struct scan *scan, enum rd_err *err) {
         scan->have_row = false;
     }
     walk_on(from);
-    *err = mem->value == NULL ? RD_OK : add_memory(scan->page, mem);
+    *err = is_passed ? RD_OK : add_memory(scan->page, mem);
     return *err == RD_OK;
 }
 
@@ -462,7 +465,7 @@ static bool due_one(struct scan *scan, uint64_t before_ms, enum rd_err *err) {
 
 enum rd_err engine_scan_due(struct store *store, uint64_t before_ms, const struct store_due *behind,
                             size_t max_rows, size_t max_bytes, struct page *page) {
-    static const struct store_range objects = {STORE_OBJECTS, 0, SLOT_COUNT - 1, false};
+    static const struct store_range objects = {.space = STORE_OBJECTS, .last_slot = SLOT_COUNT - 1};
     struct store_blocks *engine = (struct store_blocks *)store;
     struct store_due passed;
     enum rd_err err;

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "base/blob.h"
+#include "replication/values/ring/key_order.h"
 #include "store/common/types.h"
 
 /* What a row holds beside its key. */
@@ -42,5 +43,14 @@ uint64_t row_hash(const struct store_key *at);
 
 /* What the table finds a row by: slot and hash as one number of 63 bits (key_order.h). */
 uint64_t row_place(const struct store_key *at);
+
+/* The first place of a range, and the one behind its last. */
+static inline uint64_t store_range_first(const struct store_range *range) {
+    return range->first_place != 0 ? range->first_place : key_place_of(range->first_slot, 0);
+}
+static inline uint64_t store_range_end(const struct store_range *range) {
+    return range->end_place != 0 ? range->end_place
+                                 : key_place_of(range->last_slot, UINT64_MAX) + 1;
+}
 
 #endif

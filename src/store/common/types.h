@@ -90,8 +90,10 @@ struct store_due_cursor {
 
 struct store_range {
     enum store_space space;
-    uint16_t first_slot, last_slot; /* both included */
-    bool places;                    /* see store_scan */
+    uint16_t first_slot, last_slot;  /* both included */
+    bool places;                     /* see store_scan */
+    bool only_live;                  /* with `places`: other rows are passed like erased ones */
+    uint64_t first_place, end_place; /* narrow it within its first and last slot; 0: they do not */
 };
 
 struct store_stats {

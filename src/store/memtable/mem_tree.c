@@ -89,6 +89,16 @@ const struct mem_row *mem_tree_next(const struct mem_row *root, enum mem_order o
     return found;
 }
 
+const struct mem_row *mem_tree_from(const struct mem_row *root, uint64_t place) {
+    const struct mem_row *found = NULL;
+    while (root != NULL) {
+        const bool is_behind = root->node.hash >= place;
+        found = is_behind ? root : found;
+        root = is_behind ? root->links[MEM_BY_ADDRESS].left : root->links[MEM_BY_ADDRESS].right;
+    }
+    return found;
+}
+
 const struct mem_row *mem_tree_behind(const struct mem_row *root, const struct store_key *at) {
     const struct mem_row *found = NULL;
     uint64_t place = row_place(at);

@@ -24,7 +24,10 @@ const struct mem_row *mem_tree_first(const struct mem_row *root, enum mem_order 
 const struct mem_row *mem_tree_next(const struct mem_row *root, enum mem_order order,
                                     const struct mem_row *row);
 
-/* In the order by address, the first row behind `at`; NULL: none. */
+/* In the order by address, the first row at `place` or behind it; NULL: none. */
+const struct mem_row *mem_tree_from(const struct mem_row *root, uint64_t place);
+
+/* In that order, the first row behind `at`; NULL: none. */
 const struct mem_row *mem_tree_behind(const struct mem_row *root, const struct store_key *at);
 
 /* The same in the order by due time. */

@@ -486,6 +486,10 @@ const struct mem_row *memtable_first(struct memtable *mem, enum store_space spac
     return mem_tree_first(tree_at(mem, list_of(space, slot)), MEM_BY_ADDRESS);
 }
 
+const struct mem_row *memtable_from(struct memtable *mem, enum store_space space, uint64_t place) {
+    return mem_tree_from(tree_at(mem, list_of(space, key_place_slot(place))), place);
+}
+
 const struct mem_row *memtable_behind(struct memtable *mem, const struct store_key *at) {
     return mem_tree_behind(tree_at(mem, list_of(at->space, at->slot)), at);
 }

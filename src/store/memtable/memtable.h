@@ -161,6 +161,9 @@ bool memtable_has(const struct memtable *mem, enum store_space space, uint16_t s
  * off. While a memtable is frozen one thread may call these, and another one memtable_sorted, memtable_find, memtable_has and memtable_used. */
 const struct mem_row *memtable_first(struct memtable *mem, enum store_space space, uint16_t slot);
 
+/* The same, but at `place` or behind it, in the slot of that. */
+const struct mem_row *memtable_from(struct memtable *mem, enum store_space space, uint64_t place);
+
 /* The first row behind `at` in its space and slot, NULL if there is none. O(log rows of it). */
 const struct mem_row *memtable_behind(struct memtable *mem, const struct store_key *at);
 

@@ -82,12 +82,12 @@ static enum rd_err note_error(struct store_sqlite *engine, enum rd_err err) {
     return err == RD_EEXIST ? RD_ELOCKED : err;
 }
 
-/* ROWS_BEHIND for whole slots. To SQLite a number is less than any key. */
-static void bind_slots(sqlite3_stmt *stmt, uint16_t first, uint16_t last) {
-    sqlite3_bind_int64(stmt, 1, (int64_t)key_place_of(first, 0));
+/* ROWS_BEHIND for a whole range. To SQLite a number is less than any key. */
+static void bind_range(sqlite3_stmt *stmt, const struct store_range *range) {
+    sqlite3_bind_int64(stmt, 1, (int64_t)store_range_first(range));
     sqlite3_bind_int(stmt, 2, 0);
     sqlite3_bind_int(stmt, 3, 0);
-    sqlite3_bind_int64(stmt, 4, (int64_t)key_place_of(last, UINT64_MAX));
+    sqlite3_bind_int64(stmt, 4, (int64_t)(store_range_end(range) - 1));
 }
 
 /* Counts the sound objects of a slot, so that its leaves tell the other replicas what is missing.
@@ -96,7 +96,7 @@ static void count_anew(struct store_sqlite *engine, uint16_t slot) {
     sqlite3_stmt *stmt = engine->rows.stmts[STORE_OBJECTS][ROWS_BEHIND];
     struct sqlite_row row;
     enum rd_err err = RD_ENOTFOUND;
-    bind_slots(stmt, slot, slot);
+    bind_range(stmt, &(const struct store_range){.first_slot = slot, .last_slot = slot});
     for (int round = 0; round < 2 && err == RD_ENOTFOUND; round++) {
         if (round == 1) {
             store_doubt_and_clear(&engine->store, slot);
@@ -197,13 +197,23 @@ static void sqlite_look(struct store *store, const struct store_key *at, uint64_
 
 /* Fills a page from a statement whose parameters were bound with the result `rc`. */
 static enum rd_err fill(struct store_sqlite *engine, sqlite3_stmt *stmt, int rc,
-                        enum store_space space, size_t max_rows, size_t max_bytes,
+                        const struct store_range *range, size_t max_rows, size_t max_bytes,
                         struct page *page) {
+    const enum store_space space = range->space;
     struct sqlite_row row;
+    unsigned passed = 0;
     enum rd_err err = sqlite_file_error(engine->rows.db, rc);
     while (err == RD_OK && (err = rows_next(stmt, space, &row)) == RD_OK) {
         if (page->count > 0 && (page->count >= max_rows || page->bytes >= max_bytes)) {
             blob_unref(row.now.value);
+            break;
+        }
+        if (range->only_live && !row.now.live && row.now.value != NULL) {
+            blob_unref(row.now.value);
+            if (++passed <= SCAN_PASSED_ROWS) {
+                continue;
+            }
+            err = page_add_place(page, &row.at, 0, RD_ENOTFOUND);
             break;
         }
         const struct store_row found = {row.at.slot,
@@ -232,21 +242,22 @@ static enum rd_err sqlite_scan(struct store *store, const struct store_range *ra
                                struct page *page) {
     struct store_sqlite *engine = (struct store_sqlite *)store;
     sqlite3_stmt *stmt = engine->rows.stmts[range->space][ROWS_BEHIND];
-    bind_slots(stmt, range->first_slot, range->last_slot);
+    bind_range(stmt, range);
     int rc = behind == NULL ? SQLITE_OK : rows_bind(stmt, behind);
-    return fill(engine, stmt, rc, range->space, max_rows, max_bytes, page);
+    return fill(engine, stmt, rc, range, max_rows, max_bytes, page);
 }
 
 static enum rd_err sqlite_scan_due(struct store *store, uint64_t before_ms,
                                    const struct store_due *behind, size_t max_rows,
                                    size_t max_bytes, struct page *page) {
     struct store_sqlite *engine = (struct store_sqlite *)store;
+    const struct store_range objects = {.space = STORE_OBJECTS};
     const struct store_due start = {0};
     sqlite3_stmt *stmt = engine->rows.due;
     behind = behind == NULL ? &start : behind;
     sqlite3_bind_int64(stmt, 4, behind->due_ms > INT64_MAX ? INT64_MAX : (int64_t)behind->due_ms);
     sqlite3_bind_int64(stmt, 5, (int64_t)before_ms);
-    return fill(engine, stmt, rows_bind(stmt, &behind->at), STORE_OBJECTS, max_rows,
+    return fill(engine, stmt, rows_bind(stmt, &behind->at), &objects, max_rows,
                 max_bytes == 0 ? SIZE_MAX : max_bytes, page);
 }
 

@@ -278,10 +278,9 @@ enum rd_err table_scan_next(struct table_scan *scan, struct block_row *out, uint
 enum rd_err table_scan_begin(struct table *table, const struct store_range *range,
                              const struct store_key *behind, bool leaves_huge,
                              struct table_scan *scan) {
-    uint64_t place = behind == NULL ? key_place_of(range->first_slot, 0) : row_place(behind);
-    *scan = (struct table_scan){.table = table,
-                                .last_place = key_place_of(range->last_slot, UINT64_MAX),
-                                .next_section = SIZE_MAX};
+    uint64_t place = behind == NULL ? store_range_first(range) : row_place(behind);
+    *scan = (struct table_scan){
+        .table = table, .last_place = store_range_end(range) - 1, .next_section = SIZE_MAX};
     table->scanned.fd = table->fd;
     table->scanned.leaves_huge = leaves_huge;
     if (is_flat(table, range->space)) {

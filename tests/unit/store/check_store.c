@@ -223,7 +223,7 @@ static void log_scan(void *arg, uint64_t token, enum rd_err err, const struct st
 START_TEST(completions_come_in_order_when_polled) {
     static const struct store_handler handler = {log_get, log_commit, log_scan};
     struct store_key a = obj("a");
-    struct store_range all = {STORE_OBJECTS, 0, 16383, false};
+    struct store_range all = {.space = STORE_OBJECTS, .last_slot = 16383};
     struct log log = {.resubmit = 0};
     rig_open(&rig, (enum rig_engine)_i);
     ck_assert_int_eq(store_wake_fd(rig.store) < 0, _i == RIG_MEM);
@@ -675,7 +675,7 @@ START_TEST(memory_runs_out_in_scans) {
     static const char all[] = "0:z 7:b|x 7:b 7: 7:ba 7:a|y 9:a 16383:m";
     static const char due[] = "16383:m 7:a|y 7: 7:ba 7:b 7:b|x 0:z 9:a";
     for (unsigned n = 1; fired; n++) {
-        struct store_range range = {STORE_OBJECTS, 0, 16383, false};
+        struct store_range range = {.space = STORE_OBJECTS, .last_slot = 16383};
         oom_fail_at(n);
         store_scan(rig.store, &range, NULL, 100, 10000, RIG_TOKEN);
         fired = oom_stop();

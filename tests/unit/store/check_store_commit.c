@@ -183,7 +183,8 @@ static void on_page(void *arg, uint64_t token, enum rd_err err, const struct sto
 /* They see the commit, and nobody is held up by that: behind an address that is gone when they begin, and by due time. */
 START_TEST(scans_are_put_off) {
     static const struct store_handler handler = {on_get, on_commit_first, on_page};
-    static const struct store_range range = {STORE_OBJECTS, 7, 7, false};
+    static const struct store_range range = {
+        .space = STORE_OBJECTS, .first_slot = 7, .last_slot = 7};
     struct scanned seen = {0};
     const unsigned first = 0;
     struct store_cursor behind = {.slot = 7, .key = malloc(sizeof first), .key_len = sizeof first};
@@ -208,7 +209,7 @@ END_TEST
 
 /* Those that nobody has been answered go with the store. */
 START_TEST(a_scan_is_put_off_as_the_store_closes) {
-    static const struct store_range range = {STORE_OBJECTS, 0, 100, false};
+    static const struct store_range range = {.space = STORE_OBJECTS, .last_slot = 100};
     store_scan(rig.store, &range, NULL, 10, 1 << 20, 1);
     stuck = false;
     rig_reopen(&rig);

@@ -130,7 +130,7 @@ END_TEST
 
 /* A scan by address that asks for places stops as well; one that does not gets no row that is none. */
 START_TEST(a_scan_by_address_stops_among_them_if_it_may) {
-    struct store_range range = {STORE_OBJECTS, 0, 16383, _i == 1};
+    struct store_range range = {.space = STORE_OBJECTS, .last_slot = 16383, .places = _i == 1};
     struct rig rig = {0};
     char key[16];
     rig_open(&rig, RIG_BLOCKS);

@@ -471,7 +471,8 @@ static void expect_huge_first(struct rig_rows rows, uint8_t version) {
 }
 
 static void ask_from_huge(void) {
-    const struct store_range range = {STORE_OBJECTS, HUGE_ROW * 50, ROWS * 50, false};
+    const struct store_range range = {
+        .space = STORE_OBJECTS, .first_slot = HUGE_ROW * 50, .last_slot = ROWS * 50};
     store_scan(rig.store, &range, NULL, ROWS, SIZE_MAX, RIG_TOKEN);
 }
 

@@ -235,7 +235,7 @@ START_TEST(faults_strike_so_many_times) {
     ck_assert_int_eq(store_meta_get(store, "identity", &value), RD_ENOTFOUND);
     ck_assert_ptr_null(value);
     store_mem_fail(store, STORE_MEM_SCAN, RD_EIO, 2);
-    struct store_range all = {STORE_OBJECTS, 0, 16383, false};
+    struct store_range all = {.space = STORE_OBJECTS, .last_slot = 16383};
     store_scan(store, &all, NULL, 9, 9, 5);
     store_scan_due(store, 9, NULL, 9, 9, 6);
     store_scan(store, &all, NULL, 9, 9, 7);
@@ -317,7 +317,7 @@ START_TEST(rows_are_lost_and_damaged) {
     ck_assert_uint_eq(store_live_count(store, 0, 16383), 1);
     get("a", 2);
     get("b", 3);
-    struct store_range all = {STORE_OBJECTS, 0, 16383, false};
+    struct store_range all = {.space = STORE_OBJECTS, .last_slot = 16383};
     store_scan(store, &all, NULL, 9, 9, 4);
     ck_assert_str_eq(listen(), "c1=RD_OK g2!RD_ENOTFOUND g3!RD_ECORRUPT s4=RD_OK,1,end");
     struct store_stats stats;
@@ -524,7 +524,7 @@ START_TEST(the_same_calls_give_the_same_answers) {
         for (uint64_t i = 1; i <= 30; i++) {
             commit_random(&prng, &state, i);
         }
-        struct store_range all = {STORE_OBJECTS, 0, 16383, false};
+        struct store_range all = {.space = STORE_OBJECTS, .last_slot = 16383};
         for (uint64_t i = 1; i < 12; i++) {
             store_scan(store, &all, NULL, i, 1000, i);
         }

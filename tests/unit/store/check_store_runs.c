@@ -174,7 +174,8 @@ END_TEST
 
 /* Else the loop would pass over millions of them at a stretch. */
 START_TEST(a_page_ends_among_many_erasures) {
-    const struct store_range range = {STORE_OBJECTS, 1, 1, true};
+    const struct store_range range = {
+        .space = STORE_OBJECTS, .first_slot = 1, .last_slot = 1, .places = true};
     struct page page = {0};
     fill(1, 10);
     (void)merge_batch(1, 3, true);

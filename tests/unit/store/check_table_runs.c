@@ -410,7 +410,8 @@ static void ignore_moment(void *arg) {
 
 /* The rows that a backup gets. */
 static size_t snapshot_rows(void) {
-    const struct store_range range = {STORE_OBJECTS, 0, SLOT_COUNT - 1, true};
+    const struct store_range range = {
+        .space = STORE_OBJECTS, .last_slot = SLOT_COUNT - 1, .places = true};
     struct page page = {0};
     size_t rows = 0;
     MUST(table_snapshot_scan(&writer.snapshot, &range, NULL, SIZE_MAX, SIZE_MAX, &page) == RD_OK);

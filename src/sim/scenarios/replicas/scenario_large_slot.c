@@ -1,8 +1,10 @@
-/* Scenarios: anti-entropy in a slot of many keys, where the tree goes below the store's leaves. */
+/* Scenarios: a slot of many keys. Anti-entropy goes below the store's leaves there, and scans do
+ * not list its tombstones. */
 #include <assert.h>
 #include <stdio.h>
 
 #include "sim/scenarios/scenario.h"
+#include "sim/scenarios/scenario_trees.h"
 
 static const char *name_of(unsigned number, char key[32]) {
     snprintf(key, 32, "{s}%u", number);
@@ -96,4 +98,45 @@ void scenario_large_slot_repaired_slowly(struct cluster *c) {
     }
     cluster_expect_true(c, totals(c).antientropy_keys_repaired == wanted, "between the cuts too");
     cluster_stop(&c);
+}
+
+/* n2 has missed the last deletions, so each of these keys is disputed. */
+void scenario_scan_among_tombstones(struct cluster *c) {
+    enum { ROWS = 3000, LIVE = 2, MISSED = 3 };
+    struct world_conf conf;
+    char key[32];
+    assert(c == NULL);
+    cluster_conf(&conf, 2);
+    conf.node.r = conf.node.w = 1;
+    conf.node.anti_entropy = false;
+    struct tree_stage s = {.c = make_slot(&conf, ROWS)};
+    for (unsigned i = ROWS - 1; i >= LIVE; i--) {
+        if (i == LIVE + MISSED - 1) {
+            cluster_elapse_ms(s.c, 1000);
+            tree_isolate(&s, 2);
+        }
+        struct op *op = cluster_del_later(s.c, 1, name_of(i, key));
+        if (i % 64 == 0 || i < LIVE + MISSED) {
+            cluster_await(s.c, op);
+        }
+    }
+    cluster_elapse_ms(s.c, 3000);
+    cluster_heal_all(s.c);
+    cluster_await_up(s.c, 2);
+    cluster_elapse_ms(s.c, 3000);
+    for (unsigned node = 0; node < 2; node++) {
+        const struct op request = {.kind = CLIENT_SCAN, .node = node, .count = 10, .r = 2};
+        const uint64_t before = tree_bytes_sent(&s);
+        struct op *scan = cluster_ask(s.c, &request);
+        cluster_expect_outcome(s.c, scan, RD_OK);
+        unsigned count = 0;
+        struct resp_slice name;
+        for (size_t at = 0; client_reply_next_key(&scan->keys, &at, &name);) {
+            count++;
+        }
+        const uint64_t bytes = tree_bytes_sent(&s) - before;
+        cluster_expect_true(s.c, count == LIVE && scan->next_cursor == 0, "they are hidden");
+        cluster_expect_true(s.c, bytes > 2000 && bytes < 20000, "only a few tombstones are sent");
+    }
+    cluster_stop(&s.c);
 }

@@ -82,7 +82,8 @@ static struct wire_msg answer(unsigned peer, const struct held *held) {
         uint16_t slot = slot_of_key(rig.conf.partitioner, sorted[i].key, strlen(sorted[i].key));
         if (slot >= order.scan.slot && slot <= order.scan.last_slot &&
             (order.scan.key.len == 0 || slot > order.scan.slot ||
-             key_order(slot, rig_slice(sorted[i].key), slot, order.scan.key) > 0))
+             key_order(slot, rig_slice(sorted[i].key), slot, order.scan.key) >=
+                 ((order.scan.flags & WIRE_SCAN_WITH_KEY) != 0 ? 0 : 1)))
             add_to_page(&page, &sorted[i]);
     }
     msg.scan_answer.id = order.scan.id;
@@ -177,7 +178,7 @@ START_TEST(replicas_that_agree_are_asked_once) {
     while (!rig_replied(&rig, tag)) {
         own_pages();
         order = answer(asked_peer(), held);
-        ck_assert_uint_eq(order.scan.flags, 0);
+        ck_assert_uint_eq(order.scan.flags, WIRE_SCAN_DATABASE_0);
     }
     expect_page(tag, held, "a b c");
     ck_assert_uint_eq(order.scan.last_slot, SLOT_COUNT - 1);
@@ -212,7 +213,7 @@ START_TEST(a_key_that_one_replica_knows_to_be_deleted_is_not) {
     while (!rig_replied(&rig, tag)) {
         own_pages();
         struct wire_msg order = answer(asked_peer(), old);
-        tombstones = tombstones || order.scan.flags == WIRE_SCAN_TOMBSTONES;
+        tombstones = tombstones || (order.scan.flags & WIRE_SCAN_TOMBSTONES) != 0;
     }
     ck_assert(tombstones);
     expect_page(tag, old, "b");
@@ -250,7 +251,7 @@ START_TEST(what_has_expired_is_not_asked_about_again) {
     while (!rig_replied(&rig, tag)) {
         own_pages();
         struct wire_msg order = answer(asked_peer(), whole);
-        ck_assert_uint_eq(order.scan.flags, 0);
+        ck_assert_uint_eq(order.scan.flags, WIRE_SCAN_DATABASE_0);
     }
     expect_page(tag, whole, "b");
 }

@@ -63,7 +63,8 @@ static void answer(unsigned peer, const struct wire_msg *order) {
     struct buf page = {0};
     (hints ? hint_orders : own_orders)[peer]++;
     if (text != NULL && slot_of(listed_key) >= order->scan.slot &&
-        slot_of(listed_key) <= order->scan.last_slot && order->scan.key.len == 0) {
+        slot_of(listed_key) <= order->scan.last_slot &&
+        (order->scan.key.len == 0 || (order->scan.flags & WIRE_SCAN_WITH_KEY) != 0)) {
         struct object object = object_of(text);
         struct buf bytes = {0};
         ck_assert_int_eq(object_encode(&object, &bytes), RD_OK);
