@@ -121,8 +121,8 @@ def main() -> int:
         commands, options = missing_here(client, theirs)
         wrong = [f"the error of {name} does not point to {PAGE}" for name in commands if not points_to_list(client, name)]
     wrong += [f"{name} is missing, and not listed in {PAGE}" for name in (commands | options) - listed]
-    if all(named):  # a name with * stands for the commands of a module
-        wrong += [f"{name} is listed, but is not missing" for name in listed - commands - options if "*" not in name]
+    if all(named):  # these servers have no modules, whose commands have a dot
+        wrong += [f"{name} is listed, but is not missing" for name in listed - commands - options if "." not in name.split()[0]]
     print(*sorted(wrong), sep="\n")
     print(f"{len(theirs)} commands compared; {len(commands)} of them and {len(options)} options are missing")
     return 1 if wrong else 0

@@ -51,6 +51,9 @@ redis_tests_types_check_counters_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/types/check_hashes
 redis_tests_types_check_hashes_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/types/check_documents
+redis_tests_types_check_documents_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/types/check_lists
 redis_tests_types_check_lists_LDADD = $(REDIS_TEST_LIBS)
 

@@ -135,6 +135,17 @@ async function nodeRedisInfo(createClient, port) {
   return text;
 }
 
+async function documentsAndFilters(client) {
+  assert.equal(await client.json.set('doc', '$', { name: 'Zoë', n: 1 }), 'OK');
+  assert.equal(await client.json.merge('doc', '$', { tags: ['a'], n: null }), 'OK');
+  assert.deepEqual(await client.json.arrAppend('doc', '$.tags', 2), [2]);
+  assert.deepEqual(await client.json.get('doc'), { name: 'Zoë', tags: ['a', 2] });
+  assert.deepEqual(await client.json.mGet(['doc', 'nosuch'], '$.name'), [['Zoë'], null]);
+  assert.deepEqual(await client.bf.mAdd('seen', ['a', 'a']), [true, false]);
+  assert.equal((await client.bf.info('seen'))['Number of items inserted'], 1);
+  assert.equal(await client.del(['doc', 'seen']), 2);
+}
+
 async function nodeRedis({ createClient, createCluster, RESP_TYPES }) {
   const quiet = () => {};
   const urls = ports.map((port) => ({ url: 'redis://127.0.0.1:' + port }));
@@ -169,6 +180,7 @@ async function nodeRedis({ createClient, createCluster, RESP_TYPES }) {
     for await (const keys of plain.scanIterator({ MATCH: 'node*', COUNT: 20 })) found.push(...[keys].flat());
     expectKeys(found, 'node', 100);
     expectKeys(await plain.keys('pipe*'), 'pipe', 100);
+    await documentsAndFilters(plain);
     await plain.close();
   }
   const plain = createClient(urls[0]);

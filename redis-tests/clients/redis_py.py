@@ -144,6 +144,22 @@ def transactions(ports):
         client.close()
 
 
+def documents_and_filters(ports):
+    client = redis.Redis(port=ports[0], decode_responses=True)
+    json, bloom = client.json(), client.bf()
+    check("json set", json.set("doc", "$", {"name": "Zoë", "n": 1, "tags": []}, nx=True), True)
+    check("json append", json.arrappend("doc", "$.tags", "a", {"b": None}), [2])
+    check("json increment", json.numincrby("doc", ".n", 0.5), 1.5)
+    check("json pop", json.arrpop("doc", ".tags"), {"b": None})
+    check("json get", json.get("doc"), {"name": "Zoë", "n": 1.5, "tags": ["a"]})
+    check("json mget", json.mget(["doc", "nosuch"], "$.n"), [[1.5], None])
+    check("bloom reserve", bloom.create("seen", 0.001, 100), True)
+    check("bloom add", bloom.madd("seen", "a", "a"), [1, 0])
+    check("bloom info", bloom.info("seen").insertedNum, 1)
+    check("delete", client.delete("doc", "seen"), 2)
+    client.close()
+
+
 def reconnect(folder, ports):
     plain = redis.Redis(port=ports[0], retry_on_error=[redis.ConnectionError],
                         retry=redis.retry.Retry(redis.backoff.ConstantBackoff(0.1), 100))
@@ -189,6 +205,7 @@ def main():
     cluster_client(ports)
     plain_client(ports)
     transactions(ports)
+    documents_and_filters(ports)
     reconnect(folder, ports)
     flush(ports)
 

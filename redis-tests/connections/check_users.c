@@ -286,10 +286,10 @@ END_TEST
 
 START_TEST(rules_may_name_what_only_redis_or_valkey_has) {
     struct cluster *c = cluster_start(1, "user ann on nopass alldbs +@all -@array -commandlog "
-                                         "-clusterscan -script|debug -@json +json.get -flushall\n");
+                                         "-clusterscan -script|debug -@topk +topk.add -flushall\n");
     struct client client;
     client_open(&client, c->nodes[0].port);
-    expect(&client, "*\"+@all -commandlog -clusterscan -script|debug +json.get -flushall\"*",
+    expect(&client, "*\"+@all -commandlog -clusterscan -script|debug +topk.add -flushall\"*",
            "ACL GETUSER ann");
     expect(&client, "-ERR *Unknown command or category*", "ACL SETUSER ann -@arrays");
     client_close(&client);

@@ -234,13 +234,13 @@ END_TEST
 /* Redis passes a command on under the name by which it was called. */
 START_TEST(a_new_command_is_carried_and_that_of_a_module_stops_it) {
     struct scene s;
-    start(&s, 1, "--rename-command APPEND JSON.SET --rename-command SETNX BRANDNEW");
+    start(&s, 1, "--rename-command APPEND TS.ADD --rename-command SETNX BRANDNEW");
     follow(&s);
     expect(&s.redis.client, ":1", "BRANDNEW key value");
     wait_until_applied(&s);
     expect(&s.client, "\"value\"", "GET key");
-    expect(&s.redis.client, ":2", "JSON.SET profile:7 {}");
-    expect_end(&s, FAILED, "db 0 key \"profile:7\": JSON.SET is a command of a module");
+    expect(&s.redis.client, ":2", "TS.ADD profile:7 {}");
+    expect_end(&s, FAILED, "db 0 key \"profile:7\": TS.ADD is a command of a module");
     finish(&s);
 }
 END_TEST
@@ -383,6 +383,11 @@ START_TEST(append_only_files_are_replayed) {
 }
 END_TEST
 
+#define JSON_WRITES                                                                                \
+    "*7\\r\\n$9\\r\\nJSON.MSET\\r\\n$1\\r\\nd\\r\\n$1\\r\\n$\\r\\n$2\\r\\n[]\\r\\n"                \
+    "$1\\r\\ne\\r\\n$1\\r\\n$\\r\\n$1\\r\\n1\\r\\n"                                                \
+    "*4\\r\\n$14\\r\\nJSON.ARRAPPEND\\r\\n$1\\r\\nd\\r\\n$1\\r\\n$\\r\\n$1\\r\\n7\\r\\n"           \
+    "*4\\r\\n$14\\r\\nJSON.NUMINCRBY\\r\\n$1\\r\\ne\\r\\n$1\\r\\n$\\r\\n$1\\r\\n1\\r\\n"
 #define INCR_A "*2\\r\\n$4\\r\\nINCR\\r\\n$1\\r\\na\\r\\n"
 #define MULTI "*1\\r\\n$5\\r\\nMULTI\\r\\n"
 #define LISTS_BOTH "file 1.aof seq 1 type i\\nfile 2.aof seq 2 type i\\n"
@@ -399,8 +404,8 @@ START_TEST(only_the_end_of_append_only_files_may_be_missing) {
         {LISTS_BOTH, INCR_A, INCR_A "garbage\\r\\n", FAILED, "at byte 21", "nil"},
         {LISTS_BOTH "file 3.aof seq 3 type i", INCR_A, INCR_A, FAILED, "3.aof: No such", "nil"},
         {"file ../1.aof seq 1 type i", INCR_A, INCR_A, FAILED, "is damaged", "nil"},
-        {LISTS_BOTH, INCR_A, "*3\\r\\n$6\\r\\nBF.ADD\\r\\n$4\\r\\nseen\\r\\n$1\\r\\nx\\r\\n",
-         FAILED, "db 0 key \"seen\": BF.ADD is a command of a module", "\"1\""}};
+        {LISTS_BOTH, INCR_A, "*3\\r\\n$6\\r\\nCF.ADD\\r\\n$4\\r\\nseen\\r\\n$1\\r\\nx\\r\\n",
+         FAILED, "db 0 key \"seen\": CF.ADD is a command of a module", "\"1\""}};
     struct scene s;
     start(&s, 1, "");
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -413,6 +418,11 @@ START_TEST(only_the_end_of_append_only_files_may_be_missing) {
         expect_end(&s, cases[i].status, cases[i].text);
         expect(&s.client, cases[i].value, "GETDEL a");
     }
+    ck_assert_int_eq(proc_run(NULL, "cd %s && printf '" JSON_WRITES "' >2.aof", s.redis.dir), 0);
+    start_import(&s, ".", "");
+    expect_end(&s, DONE, "Commands applied: 4.");
+    expect(&s.client, "[\"[7]\", \"2\"]", "JSON.MGET d e .");
+    expect(&s.client, ":3", "DEL a d e");
     /* Redis 6 has one file, with the commands behind the snapshot. */
     ck_assert_int_eq(proc_run(NULL, "cd %s && (cat %s && printf '" INCR_A "') >appendonly.aof",
                               s.redis.dir, proc_source("redis-tests/fixtures/rdb/redis-6.2.6.rdb")),

@@ -27,6 +27,13 @@ struct json_order {
     uint64_t stamp, number;
 };
 
+/* Below 0, 0, above 0: `a` comes before `b`, is the same, comes behind it. */
+static inline int json_order_compare(struct json_order a, struct json_order b) {
+    if (a.stamp != b.stamp)
+        return a.stamp < b.stamp ? -1 : 1;
+    return (a.number > b.number) - (a.number < b.number);
+}
+
 struct json_element {
     enum json_type type;
     bool is_default; /* it loses to any sibling that is none */

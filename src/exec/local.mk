@@ -74,6 +74,9 @@ src_exec_types_libtypes_a_SOURCES = \
 	src/exec/types/bitmap/value_bitfield.c \
 	src/exec/types/bitmap/value_bitop.c \
 	src/exec/types/bitmap/value_bits.c \
+	src/exec/types/bloom/bloom_commands.c src/exec/types/bloom/bloom_commands.h \
+	src/exec/types/bloom/bloom_filter.c src/exec/types/bloom/bloom_filter.h \
+	src/exec/types/bloom/bloom_shape.c src/exec/types/bloom/bloom_shape.h \
 	src/exec/types/geo/geo.c src/exec/types/geo/geo.h \
 	src/exec/types/geo/geo_commands.c src/exec/types/geo/geo_commands.h \
 	src/exec/types/geo/geo_value.c src/exec/types/geo/geo_value.h \
@@ -82,6 +85,21 @@ src_exec_types_libtypes_a_SOURCES = \
 	src/exec/types/hash/value_hash_expiry.c \
 	src/exec/types/hll/hll_commands.c src/exec/types/hll/hll_commands.h \
 	src/exec/types/hll/hll_count.c src/exec/types/hll/hll_count.h \
+	src/exec/types/json/document.c src/exec/types/json/document.h \
+	src/exec/types/json/document_sweep.c \
+	src/exec/types/json/document_write.c \
+	src/exec/types/json/json_call.c src/exec/types/json/json_call.h \
+	src/exec/types/json/json_commands.c src/exec/types/json/json_commands.h \
+	src/exec/types/json/json_path.c src/exec/types/json/json_path.h \
+	src/exec/types/json/json_path_match.c \
+	src/exec/types/json/json_print.c src/exec/types/json/json_print.h \
+	src/exec/types/json/json_regex.c src/exec/types/json/json_regex.h \
+	src/exec/types/json/json_text.c src/exec/types/json/json_text.h \
+	src/exec/types/json/json_values.h \
+	src/exec/types/json/value_json_arrays.c \
+	src/exec/types/json/value_json_read.c \
+	src/exec/types/json/value_json_scalars.c \
+	src/exec/types/json/value_json_set.c \
 	src/exec/types/keys/element_siblings.c src/exec/types/keys/element_siblings.h \
 	src/exec/types/keys/value_expiry.c \
 	src/exec/types/keys/value_objects.c \
@@ -89,6 +107,7 @@ src_exec_types_libtypes_a_SOURCES = \
 	src/exec/types/list/list_edit.c src/exec/types/list/list_edit.h \
 	src/exec/types/list/value_list_move.c \
 	src/exec/types/rdb/rdb_collection.c src/exec/types/rdb/rdb_collection.h \
+	src/exec/types/rdb/rdb_module.c src/exec/types/rdb/rdb_module.h \
 	src/exec/types/rdb/rdb_packed.c src/exec/types/rdb/rdb_packed.h \
 	src/exec/types/rdb/rdb_stream.h \
 	src/exec/types/rdb/rdb_stream_read.c \

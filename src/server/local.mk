@@ -67,6 +67,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/admin/cmd_dyncluster.c \
 	src/server/commands/admin/cmd_latency.c \
 	src/server/commands/admin/cmd_memory.c \
+	src/server/commands/admin/cmd_module.c \
 	src/server/commands/admin/cmd_plan.c \
 	src/server/commands/admin/cmd_sentinel.c \
 	src/server/commands/admin/cmd_server.c \
@@ -102,6 +103,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/info/info_manual.c \
 	src/server/commands/info/info_value.c \
 	src/server/commands/keys/blocking.c src/server/commands/keys/blocking.h \
+	src/server/commands/keys/cmd_documents.c \
 	src/server/commands/keys/cmd_dyn.c \
 	src/server/commands/keys/cmd_gathered.c \
 	src/server/commands/keys/cmd_inspect.c \
@@ -346,7 +348,7 @@ dist_check_SCRIPTS += redis-tests/compare_with_redis.py redis-tests/compare_comm
 TESTS += redis-tests/compare_with_redis.py redis-tests/compare_commands.py
 
 # The client side with the sockets below it: the fake stands in for driver, node and store.
-CLIENT_SIDE = $(SERVER_LIBS) $(EXEC_LIBS) src/net/libnet.a $(UP_TO_REPLICATION) $(LUA_LIBS) $(LIBEVENT_LIBS) $(SSL_LIBS) $(URING_LIBS)
+CLIENT_SIDE = $(SERVER_LIBS) $(EXEC_LIBS) src/net/libnet.a $(UP_TO_REPLICATION) $(LUA_LIBS) $(LIBEVENT_LIBS) $(SSL_LIBS) $(URING_LIBS) -lm
 
 # Configuration, loop, driver.
 check_PROGRAMS += tests/unit/server/config/check_config

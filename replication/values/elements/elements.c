@@ -136,6 +136,7 @@ static void empty_overlay(struct overlay *overlay) {
 void elements_clear(struct elements *elements) {
     struct elements_state *state = elements->state;
     elements->replaced = true;
+    elements->order_stamp = 0;
     if (state != NULL) {
         empty_overlay(&state->by_name);
         empty_overlay(&state->by_score);

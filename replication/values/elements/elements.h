@@ -18,6 +18,8 @@
  *     zset    member      its score: the 8 bytes of score.h
  *     list    position    the element; position.h says how a position sorts, and makes new ones
  *     stream  id          fields and values; and what outlives them (stream.h)
+ *     JSON    its place   one value of a document (exec/types/json/document.h)
+ *     Bloom   its number  bits of a filter, or a count (exec/types/bloom/bloom_filter.h)
  *
  * There is no empty collection: a key with no element is no key, and may become any kind.
  *
@@ -57,7 +59,8 @@ struct elements {
     bool alone;      /* likewise: there is no other node, whose removal a write could meet */
     bool has_gaps; /* likewise: the replica has only a part of some write, so some may be missing */
     bool replaced; /* elements_clear was called: the changes begin after it */
-    uint32_t seeds; /* so many have been given out */
+    uint32_t seeds;       /* so many have been given out */
+    uint64_t order_stamp; /* a JSON document keeps that of its new members here; 0 after a clear */
     struct elements_effort effort;
     /* The rest is private. */
     struct elements_state *state; /* in `bytes`; or NULL */

@@ -33,6 +33,8 @@ static const struct {
     {"connection", .acl = COMMAND_ACL_CONNECTION},
     {"transaction", .acl = COMMAND_ACL_TRANSACTION},
     {"scripting", .acl = COMMAND_ACL_SCRIPTING},
+    {"json", .acl = COMMAND_ACL_JSON},
+    {"bloom", .acl = COMMAND_ACL_BLOOM},
     {"dynamo", .group = "dynamo"},
 };
 

@@ -9,7 +9,7 @@
 /* The categories of commands whose keys have elements. */
 #define COMMAND_ACL_COLLECTIONS                                                                    \
     (COMMAND_ACL_HASH | COMMAND_ACL_SET | COMMAND_ACL_SORTED_SET | COMMAND_ACL_LIST |              \
-     COMMAND_ACL_GEO | COMMAND_ACL_STREAM)
+     COMMAND_ACL_GEO | COMMAND_ACL_STREAM | COMMAND_ACL_JSON | COMMAND_ACL_BLOOM)
 
 /* A place of a command_index. */
 struct command_place {

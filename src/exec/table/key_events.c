@@ -163,6 +163,28 @@ static bool is_positive(struct resp_slice reply) {
            (reply.data[0] == ':' && reply.data[1] != '0' && reply.data[1] != '-');
 }
 
+/* What follows the first line: the bytes of a string, or the entries of an array. */
+static struct resp_slice content_of(struct resp_slice reply) {
+    const uint8_t *end = memchr(reply.data, '\n', reply.len);
+    const size_t head = end != NULL ? (size_t)(end + 1 - reply.data) : reply.len;
+    return (struct resp_slice){reply.data + head, reply.len - head};
+}
+
+static bool has_entry(struct resp_slice reply) {
+    struct resp_slice rest = reply.data[0] == '*' ? content_of(reply) : reply;
+    while (rest.len > 1 && is_nil(rest)) {
+        rest = content_of(rest);
+    }
+    return rest.len > 1;
+}
+
+static bool has_digit(struct resp_slice bytes) {
+    while (bytes.len > 0 && !isdigit(bytes.data[bytes.len - 1])) {
+        bytes.len--;
+    }
+    return bytes.len > 0;
+}
+
 static bool differs(const struct blob *before, const struct blob *after) {
     if (before == NULL || after == NULL || before == after) {
         return before != after;
@@ -203,6 +225,9 @@ static bool holds(const struct key_watch *watch, enum event_condition condition,
     const struct key_facts *before = &state->before, *after = &state->after;
     if (condition == IF_ANSWERED) {
         return !is_nil(reply);
+    }
+    if (condition == IF_MATCHED || condition == IF_NUMBERED) {
+        return condition == IF_MATCHED ? has_entry(reply) : has_digit(content_of(reply));
     }
     if (state->repeated && watch->row->key_step != 2) { /* MSET does set a key twice */
         return false;

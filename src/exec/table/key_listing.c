@@ -60,8 +60,9 @@ static const char *parse_option(const struct value_op *op, size_t index, struct 
     }
     out->typed = true;
     out->type = KIND_STRING;
-    while (out->type <= KIND_STREAM &&
-           (out->type == KIND_TTL || !value_arg_is(op, index + 1, value_kind_name(out->type)))) {
+    while (out->type <= KIND_LAST &&
+           ((out->type != KIND_STRING && !kind_is_collection(out->type)) ||
+            !value_arg_is(op, index + 1, value_kind_name(out->type)))) {
         out->type++;
     }
     return NULL;

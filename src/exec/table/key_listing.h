@@ -19,7 +19,7 @@ struct key_listing {
     bool whole; /* KEYS: there is no cursor, and no count */
     uint64_t cursor, count;
     struct resp_slice pattern; /* borrowed from the arguments; no data: all keys */
-    bool typed;                /* only keys of `type`; above KIND_STREAM if that is unknown */
+    bool typed;                /* only keys of `type`; above KIND_LAST if that is unknown */
     enum kind type;
 };
 

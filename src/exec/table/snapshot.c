@@ -213,7 +213,7 @@ static enum rd_err take_record(struct resp_slice bytes, size_t *at, bool of_key,
     }
     if (right && of_key) {
         out->elements = parts[PART_ELEMENTS];
-        right = out->facts[AT_KIND] <= KIND_LIST || out->facts[AT_KIND] == KIND_STREAM;
+        right = out->facts[AT_KIND] == KIND_STRING || kind_is_collection(out->facts[AT_KIND]);
         bool is_string = out->facts[AT_KIND] == KIND_STRING || (out->facts[AT_FLAGS] & HAS_VALUE);
         right = right && (!is_string || out->elements.len == 0);
     }

@@ -92,6 +92,8 @@ typedef enum call_progress command_fn(struct call *call);
 #define COMMAND_ACL_STREAM (1u << 12)
 #define COMMAND_ACL_HYPERLOGLOG (1u << 13)
 #define COMMAND_ACL_ADMIN (1u << 14)
+#define COMMAND_ACL_JSON (1u << 15)
+#define COMMAND_ACL_BLOOM (1u << 16)
 
 /* How what its function replies for each of several keys makes the reply of a command. */
 enum value_joint {
@@ -110,6 +112,8 @@ enum command_route {
     ROUTE_READ,   /* its key is read from R replicas, and it is computed at the client's node */
     ROUTE_CHANGE, /* it is computed at a home replica of its key */
     ROUTE_KEYS_TOGETHER, /* the same for several keys of one slot, as a transaction */
+    ROUTE_NO_KEY,        /* it has no key, and is computed at once */
+    ROUTE_EACH_DOCUMENT, /* JSON.MGET and JSON.MSET, whose keys may be of any slots */
     /* The others are named after the commands that take them. */
     ROUTE_BITOP,
     ROUTE_BLOCKING,
@@ -128,7 +132,6 @@ enum command_route {
     ROUTE_MSETEX,
     ROUTE_MSETNX,
     ROUTE_PFCOUNT,
-    ROUTE_PFSELFTEST,
     ROUTE_PING,
     ROUTE_PUBLISH,
     ROUTE_RENAME,

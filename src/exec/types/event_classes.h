@@ -19,7 +19,7 @@ enum event_class {
     EVENTS_EXPIRED = 1 << 6,      /* x */
     EVENTS_EVICTED = 1 << 7,      /* e */
     EVENTS_STREAM = 1 << 8,       /* t */
-    EVENTS_MODULE = 1 << 9,       /* d: accepted; there are no modules */
+    EVENTS_MODULE = 1 << 9,       /* d: JSON documents and Bloom filters */
     EVENTS_NEW = 1 << 10,         /* n */
     EVENTS_KEYSPACE = 1 << 11,    /* K: published on the channel of the key */
     EVENTS_KEYEVENT = 1 << 12,    /* E: published on the channel of the event */

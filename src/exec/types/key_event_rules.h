@@ -14,6 +14,8 @@
 enum event_condition {
     IF_ANSWERED, /* the reply is not nil */
     IF_POSITIVE, /* the reply is OK, or a number above 0 */
+    IF_MATCHED,  /* the reply is not nil, and no array of only nils */
+    IF_NUMBERED, /* the string or array that is replied has a digit in it */
     IF_EXISTED,  /* the key was there before */
     IF_REMAINS,  /* the key is there afterwards, and the reply is not nil or 0 */
     IF_GONE,     /* it was there, and is not any more; no other `del` follows */

@@ -37,3 +37,17 @@ tests_unit_exec_types_check_hll_LDADD = $(TEST_LIBS) $(CLIENT_SIDE) -lm
 
 check_PROGRAMS += tests/unit/exec/types/check_geo
 tests_unit_exec_types_check_geo_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+
+# JSON documents and Bloom filters on two sides of a partition.
+check_PROGRAMS += tests/unit/exec/types/check_document_merges
+tests_unit_exec_types_check_document_merges_SOURCES = tests/unit/exec/types/check_document_merges.c $(ORMAP_RIG)
+tests_unit_exec_types_check_document_merges_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+tests_unit_exec_types_check_document_merges_LDFLAGS = $(OOM_LDFLAGS)
+
+EXTRA_PROGRAMS += tests/fuzz/fuzz_document
+tests_fuzz_fuzz_document_LDADD = src/exec/types/libtypes.a $(UP_TO_VALUES) -lm
+tests_fuzz_fuzz_document_LDFLAGS = $(FUZZ_LDFLAGS)
+EXTRA_DIST += \
+	tests/fuzz/corpus/fuzz_document/bloom \
+	tests/fuzz/corpus/fuzz_document/filter \
+	tests/fuzz/corpus/fuzz_document/slices

@@ -59,6 +59,8 @@ const char *value_collection_encoding(const struct elements *elements) {
     const char *const large = elements->kind == KIND_ZSET ? "skiplist" : "hashtable";
     if (elements->kind == KIND_STREAM)
         return "stream";
+    if (elements->kind == KIND_JSON || elements->kind == KIND_BLOOM)
+        return "raw";
     if (elements->kind == KIND_LIST)
         return is_compact_list(elements) ? "listpack" : "quicklist";
     const uint32_t count = elements_count(elements);

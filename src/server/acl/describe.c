@@ -27,16 +27,24 @@ enum rd_err acl_describe_channels(const struct acl_selector *selector, struct bu
     return err;
 }
 
-enum rd_err acl_describe_commands(const struct acl_selector *selector, struct buf *out) {
+static enum rd_err describe_commands(const struct acl_selector *selector, bool for_nodes,
+                                     struct buf *out) {
     enum rd_err err = buf_printf(out, "%c@all", selector->all_commands ? '+' : '-');
     for (size_t i = 0; i < selector->rule_count && err == RD_OK; i++) {
-        err = buf_printf(out, " %s", selector->rules[i].text);
+        const char *text = selector->rules[i].text;
+        err =
+            buf_printf(out, " %c%s", text[0], for_nodes ? acl_name_for_nodes(text + 1) : text + 1);
     }
     return err;
 }
 
+enum rd_err acl_describe_commands(const struct acl_selector *selector, struct buf *out) {
+    return describe_commands(selector, false, out);
+}
+
 /* It names the channels in any case, so that it means the same under each acl-pubsub-default. */
-static enum rd_err describe_selector(const struct acl_selector *selector, struct buf *out) {
+static enum rd_err describe_selector(const struct acl_selector *selector, bool for_nodes,
+                                     struct buf *out) {
     bool has_keys = selector->all_keys || buf_len(&selector->keys) > 0;
     const char *reset = selector->all_channels             ? ""
                         : buf_len(&selector->channels) > 0 ? "resetchannels "
@@ -44,21 +52,26 @@ static enum rd_err describe_selector(const struct acl_selector *selector, struct
     bool fine = acl_describe_keys(selector, out) == RD_OK &&
                 buf_printf(out, "%s%s", has_keys ? " " : "", reset) == RD_OK &&
                 acl_describe_channels(selector, out) == RD_OK && buf_append(out, " ", 1) == RD_OK &&
-                acl_describe_commands(selector, out) == RD_OK;
+                describe_commands(selector, for_nodes, out) == RD_OK;
     return fine ? RD_OK : RD_ENOMEM;
 }
 
-enum rd_err acl_describe_rights(const struct acl_user *user, struct buf *out) {
-    bool fine = describe_selector(&user->selectors[0], out) == RD_OK;
+static enum rd_err describe_rights(const struct acl_user *user, bool for_nodes, struct buf *out) {
+    bool fine = describe_selector(&user->selectors[0], for_nodes, out) == RD_OK;
     for (size_t i = 1; i < user->selector_count && fine; i++) {
         fine = buf_append(out, " (", 2) == RD_OK &&
-               describe_selector(&user->selectors[i], out) == RD_OK &&
+               describe_selector(&user->selectors[i], for_nodes, out) == RD_OK &&
                buf_append(out, ")", 1) == RD_OK;
     }
     return fine ? RD_OK : RD_ENOMEM;
 }
 
-static enum rd_err describe(const struct acl_user *user, bool with_passwords, struct buf *out) {
+enum rd_err acl_describe_rights(const struct acl_user *user, struct buf *out) {
+    return describe_rights(user, true, out);
+}
+
+static enum rd_err describe(const struct acl_user *user, bool for_nodes, struct buf *out) {
+    const bool with_passwords = !for_nodes || !user->by_requirepass;
     enum rd_err err = buf_printf(out, "%s %s%ssanitize-payload ", user->enabled ? "on" : "off",
                                  with_passwords && user->nopass ? "nopass " : "",
                                  user->skip_sanitize ? "skip-" : "");
@@ -68,14 +81,14 @@ static enum rd_err describe(const struct acl_user *user, bool with_passwords, st
         text_hex(buf_data(&user->passwords) + at, HASH_SHA256_BYTES, hex);
         err = buf_printf(out, "#%s ", hex);
     }
-    return err != RD_OK ? err : acl_describe_rights(user, out);
+    return err != RD_OK ? err : describe_rights(user, for_nodes, out);
 }
 
 enum rd_err acl_describe(const struct acl_user *user, struct buf *out) {
-    return describe(user, true, out);
+    return describe(user, false, out);
 }
 
 enum rd_err acl_user_pack(const struct acl_user *user, struct buf *out) {
     enum rd_err err = user->by_requirepass ? buf_printf(out, ACL_BY_REQUIREPASS " ") : RD_OK;
-    return err != RD_OK ? err : describe(user, !user->by_requirepass, out);
+    return err != RD_OK ? err : describe(user, true, out);
 }

@@ -120,6 +120,30 @@ static enum rd_err add_channels(struct acl_selector *selector, const struct acl_
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
+/* Release 0.4.0 cannot read a user with these categories, but passes over unknown commands. */
+static const struct {
+    const char *category, *for_nodes;
+} new_categories[] = {{"@json", "json.*"}, {"@bloom", "bf.*"}};
+
+const char *acl_name_for_nodes(const char *name) {
+    for (size_t i = 0; i < sizeof new_categories / sizeof *new_categories; i++) {
+        if (strcmp(name, new_categories[i].category) == 0) {
+            return new_categories[i].for_nodes;
+        }
+    }
+    return name;
+}
+
+/* The other way. */
+static struct resp_slice name_for_clients(struct resp_slice name) {
+    for (size_t i = 0; i < sizeof new_categories / sizeof *new_categories; i++) {
+        if (resp_slice_equal(name, resp_slice_text(new_categories[i].for_nodes))) {
+            return resp_slice_text(new_categories[i].category);
+        }
+    }
+    return name;
+}
+
 /* Finds what rule->text names. Returns why it names nothing, or NULL. */
 static const char *resolve(struct acl_command_rule *rule, const struct acl_syntax *syntax) {
     const char *name = rule->text + 1, *bar = strrchr(name, '|');
@@ -185,12 +209,14 @@ static enum rd_err add_commands(struct acl_selector *selector, const struct acl_
         return RD_ENOMEM;
     }
     selector->rules = rules;
-    struct acl_command_rule rule = {.text = calloc(text.len + 1, 1)};
+    const struct resp_slice name = name_for_clients(behind(text, 1));
+    struct acl_command_rule rule = {.text = calloc(name.len + 2, 1)};
     if (rule.text == NULL) {
         return RD_ENOMEM;
     }
-    for (size_t i = 0; i < text.len; i++) {
-        rule.text[i] = (char)tolower(text.data[i]);
+    rule.text[0] = (char)text.data[0];
+    for (size_t i = 0; i < name.len; i++) {
+        rule.text[i + 1] = (char)tolower(name.data[i]);
     }
     const char *wrong = resolve(&rule, syntax);
     if (wrong != NULL) {

@@ -63,4 +63,7 @@ static inline const char *acl_next_pattern(const struct buf *patterns, size_t *a
     return pattern;
 }
 
+/* How the command or category of a rule is spelled for other nodes: `name`, or static storage. */
+const char *acl_name_for_nodes(const char *name);
+
 #endif

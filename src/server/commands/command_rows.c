@@ -247,6 +247,15 @@ static const struct command memory_subcommands[] = {
      .syntax = "key [SAMPLES count]", .value = value_memory_usage},
 };
 
+static const struct command module_subcommands[] = {
+    {"module|help", cmd_module_help, 2, .flags = ANYTIME | AT_ONCE, .group = "server",
+     .since = "5.0.0", HELP_TEXT},
+    {"module|list", cmd_module_list, 2, .flags = COMMAND_ADMIN | COMMAND_NOSCRIPT,
+     .group = "server", .since = "4.0.0", .complexity = "O(1)",
+     .summary = "Names the modules of Redis whose types are built in.",
+     .tips = "nondeterministic_output_order"},
+};
+
 static const struct command object_subcommands[] = {
     {"object|encoding", cmd_value_read, 3, KEYS(2, 2, 1, "RO"), .flags = READS,
      .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "2.2.3", .complexity = "O(1)",
@@ -375,6 +384,9 @@ static const struct command rows[] = {
     {"memory", NULL, -2, .group = "server", .since = "4.0.0",
      .complexity = "Depends on subcommand.", .summary = "Holds the commands about memory.",
      SUBCOMMANDS(memory_subcommands)},
+    {"module", NULL, -2, .group = "server", .since = "4.0.0",
+     .complexity = "Depends on subcommand.", .summary = "Holds the commands about modules.",
+     SUBCOMMANDS(module_subcommands)},
     {"move", cmd_move, 3, KEYS(1, 1, 1, "RW access update"), .flags = WRITE | FAST | COMMAND_WHOLE,
      .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "1.0.0",
      .complexity = "O(N) where N is the length of the value",

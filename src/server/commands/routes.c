@@ -12,7 +12,7 @@ static enum call_progress cmd_pfcount(struct call *call) {
     return call->argc == 2 ? cmd_value_read(call) : cmd_value_places(call);
 }
 
-static enum call_progress cmd_pfselftest(struct call *call) {
+static enum call_progress cmd_without_key(struct call *call) {
     struct value_op op = {.argv = call->argv, .argc = call->argc, .name = call->row->name};
     return cmd_value_run(call, &op);
 }
@@ -21,6 +21,8 @@ command_fn *const command_routes[ROUTE_COUNT] = {
     [ROUTE_READ] = cmd_value_read,
     [ROUTE_CHANGE] = cmd_value_change,
     [ROUTE_KEYS_TOGETHER] = cmd_value_places,
+    [ROUTE_NO_KEY] = cmd_without_key,
+    [ROUTE_EACH_DOCUMENT] = cmd_each_document,
     [ROUTE_BITOP] = cmd_bitop,
     [ROUTE_BLOCKING] = cmd_blocking,
     [ROUTE_COPY] = cmd_copy,
@@ -38,7 +40,6 @@ command_fn *const command_routes[ROUTE_COUNT] = {
     [ROUTE_MSETEX] = cmd_msetex,
     [ROUTE_MSETNX] = cmd_msetnx,
     [ROUTE_PFCOUNT] = cmd_pfcount,
-    [ROUTE_PFSELFTEST] = cmd_pfselftest,
     [ROUTE_PING] = cmd_ping,
     [ROUTE_PUBLISH] = cmd_publish,
     [ROUTE_RENAME] = cmd_rename,

@@ -1,5 +1,6 @@
 /* Gives statements of the sqlite engine what is shown of keys and elements; see sqlite_shown.h. */
 #include "base/show.h"
+#include "replication/collection/json_element.h"
 #include "replication/collection/score.h"
 #include "replication/values/ring/database.h"
 #include "store/common/sqlite_file.h"
@@ -65,14 +66,44 @@ int shown_bind(sqlite3_stmt *stmt, int first, const struct store_key *at,
                                      : bind_bytes(stmt, first + 5, shown->value);
 }
 
+static enum rd_err put_hex(struct resp_slice bytes, struct buf *out) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < bytes.len && err == RD_OK; i++) {
+        err = buf_printf(out, "%02x", bytes.data[i]);
+    }
+    return err;
+}
+
+/* The name is "$", or the id of its container, a point, and its own name or position. The value is
+ * JSON text, or the id of a container in its brackets. */
+static enum rd_err json_text(const struct element *element, struct buf *name, struct buf *value) {
+    const struct json_element read = json_element_read(element->value);
+    const char *brackets = read.type == JSON_OBJECT ? "{}" : "[]";
+    struct resp_slice own = element->name;
+    struct resp_slice id = {0};
+    const bool is_root = !take_bytes(&own, JSON_ID_BYTES, &id);
+    enum rd_err err = put_hex(id, name);
+    err = err == RD_OK ? buf_append(name, is_root ? "$" : ".", 1) : err;
+    if (err == RD_OK) {
+        err = is_text(own) ? buf_append(name, own.data, own.len) : put_hex(own, name);
+    }
+    if (err != RD_OK || !json_is_container(read.type)) {
+        return err == RD_OK ? buf_append(value, read.body.data, read.body.len) : err;
+    }
+    err = buf_append(value, brackets, 1);
+    err = err == RD_OK ? put_hex(read.body, value) : err;
+    return err == RD_OK ? buf_append(value, brackets + 1, 1) : err;
+}
+
 enum rd_err shown_put_part(struct shown_tables *tables, sqlite3_stmt *stmt, enum kind kind,
                            struct resp_slice sort, const struct element *element) {
     struct resp_slice name = element->name;
     struct resp_slice value = element->value;
-    if (kind == KIND_STREAM) {
+    if (kind == KIND_STREAM || kind == KIND_JSON) {
         buf_reset(&tables->id, TEXT_KEPT_BYTES);
         buf_reset(&tables->fields, TEXT_KEPT_BYTES);
-        enum rd_err err = entry_text(element, &tables->id, &tables->fields);
+        enum rd_err err =
+            (kind == KIND_JSON ? json_text : entry_text)(element, &tables->id, &tables->fields);
         if (err != RD_OK) {
             return err == RD_ENOMEM ? err : RD_OK;
         }

@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "compat/compat.h"
 #include "compat/sqlite/old_schema.h"
+#include "replication/collection/json_element.h"
 #include "replication/core/store_port.h"
 #include "replication/values/stream/stream.h"
 #include "replication/version/bytes.h"
@@ -32,13 +33,13 @@ static uint32_t leaf_count(const struct shown *shown) {
     return shown->node.height == 0 ? shown->node.count : 0;
 }
 
-/* The newest sibling that is no increment; zeroed if there is none. */
-static struct ormap_sibling newest_value(struct resp_slice siblings) {
-    struct ormap_sibling newest = {0}, sibling;
-    while (ormap_sibling_next(&siblings, &sibling)) {
-        newest = sibling.increments == 0 && sibling.stamp >= newest.stamp ? sibling : newest;
-    }
-    return newest;
+/* The bits of a filter are all seen, and the labels in a document are no part of a value. */
+static bool is_seen(struct btree_entry entry, struct resp_slice value) {
+    const enum kind kind = element_key_kind(entry.key);
+    const struct resp_slice base = ormap_siblings_base(entry.value, kind).value;
+    return kind == KIND_JSON
+               ? resp_slice_equal(json_element_read(value).body, json_element_read(base).body)
+               : kind == KIND_BLOOM || resp_slice_equal(value, base);
 }
 
 /* Finds the next of the siblings in `*rest` that clients do not see. The same value, written twice,
@@ -47,8 +48,7 @@ static bool next_lost(const struct shown *shown, struct btree_entry entry, struc
                       struct ormap_sibling *out) {
     while (is_element(entry) && ormap_sibling_next(rest, out)) {
         if (out->increments == 0 &&
-            (!has_shown_type(shown, entry) ||
-             !resp_slice_equal(out->value, newest_value(entry.value).value))) {
+            (!has_shown_type(shown, entry) || !is_seen(entry, out->value))) {
             return true;
         }
     }

@@ -17,7 +17,7 @@
 
 static_assert(DATABASE_SCRIPTS == 16383 && KEY_PLACE_BITS == 49, "the views have these numbers");
 static_assert(KIND_HASH == 1 && KIND_SET == 2 && KIND_ZSET == 3 && KIND_LIST == 4 &&
-                  KIND_STREAM == 6,
+                  KIND_STREAM == 6 && KIND_JSON == 8 && KIND_BLOOM == 9,
               "and these");
 
 #define REST_KEPT_BYTES ((size_t)1 << 20)
@@ -85,16 +85,24 @@ static char *sql_of(enum store_space space, int statement) {
     }
 }
 
+/* Runs `sql` if the query `counts` replies 0. */
+static enum rd_err run_if_none(sqlite3 *db, const char *counts, const char *sql) {
+    sqlite3_int64 count = 0;
+    const enum rd_err err = sqlite_file_number(db, counts, &count);
+    return err != RD_OK || count > 0 ? err : sqlite_file_run(db, sql);
+}
+
 /* Runs `sql` if the database was made by a release without trees, and has not been upgraded. */
 static enum rd_err run_if_old(sqlite3 *db, const char *sql) {
-    sqlite3_int64 count = 0;
-    const enum rd_err err = sqlite_file_number(db, OLD_SCHEMA_COUNT_TREES, &count);
-    return err != RD_OK || count > 0 ? err : sqlite_file_run(db, sql);
+    return run_if_none(db, OLD_SCHEMA_COUNT_TREES, sql);
 }
 
 enum rd_err rows_put_level(struct sqlite_rows *rows, unsigned level) {
     char sql[40];
-    const enum rd_err err = level >= LEVEL_TREES ? run_if_old(rows->db, SCHEMA_UPGRADE) : RD_OK;
+    enum rd_err err = level >= LEVEL_TREES ? run_if_old(rows->db, SCHEMA_UPGRADE) : RD_OK;
+    if (err == RD_OK && level >= LEVEL_VOTERS) {
+        err = run_if_none(rows->db, SCHEMA_COUNT_NEW_VIEWS, SCHEMA_RENEW_VIEWS);
+    }
     snprintf(sql, sizeof sql, "PRAGMA user_version=%u", ROWS_FIRST_FORMAT + level);
     return err == RD_OK ? sqlite_file_run(rows->db, sql) : err;
 }

@@ -56,7 +56,8 @@
 /* The type of an element in a node (replication/collection/element_key.h). */
 #define SCHEMA_TYPE(sort)                                                                          \
     "CASE substr(" #sort ", 1, 1) WHEN x'01' THEN 'hash' WHEN x'02' THEN 'set'\n"                  \
-    "  WHEN x'03' THEN 'zset' WHEN x'04' THEN 'list' ELSE 'stream' END"
+    "  WHEN x'03' THEN 'zset' WHEN x'04' THEN 'list' WHEN x'08' THEN 'ReJSON-RL'\n"            \
+    "  WHEN x'09' THEN 'MBbloom--' ELSE 'stream' END"
 
 /* Each key, and each element in its nodes. */
 #define SCHEMA_NODE_ELEMENTS                                                                       \
@@ -107,6 +108,12 @@
 
 /* What a database of a release without trees gets when it comes to LEVEL_TREES. */
 #define SCHEMA_UPGRADE OLD_SCHEMA_DROP SCHEMA_TREE_TABLES("") SCHEMA_VIEWS
+
+/* Views that were made below LEVEL_VOTERS take documents and filters for streams. */
+#define SCHEMA_COUNT_NEW_VIEWS "SELECT count(*) FROM sqlite_master WHERE sql LIKE '%ReJSON%'"
+#define SCHEMA_RENEW_VIEWS                                                                         \
+    "DROP VIEW IF EXISTS expiring; DROP VIEW IF EXISTS conflicts; DROP VIEW IF EXISTS elements;"   \
+    "DROP VIEW IF EXISTS keys; DROP VIEW IF EXISTS key_nodes;\n" SCHEMA_VIEWS
 
 /* clang-format on */
 

@@ -266,8 +266,9 @@ static enum rd_err write_collection(struct job *job, struct element_parts *parts
         return RD_OK;
     }
     enum rd_err err = element_parts_next(parts, &elements);
-    const bool may_be_small =
-        !element_parts_remain(parts) && elements_count(&elements) <= PIECE_ELEMENTS;
+    const bool has_no_pieces = parts->kind == KIND_JSON || parts->kind == KIND_BLOOM;
+    const bool may_be_small = has_no_pieces || (!element_parts_remain(parts) &&
+                                                elements_count(&elements) <= PIECE_ELEMENTS);
     buf_reset(&job->payload, KEPT_BYTES);
     err = err == RD_OK && may_be_small ? rdb_dump_elements(&elements, &job->payload) : err;
     if (err == RD_OK && may_be_small && !pieces_are_due(resp_slice_of(&job->payload))) {

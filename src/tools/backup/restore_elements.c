@@ -79,13 +79,13 @@ static enum rd_err add_part(struct element_parts *parts, struct elements *out) {
     return err == RD_OK ? elements_error(out) : err;
 }
 
-/* Where a consumer group stands follows from all entries. */
+/* Where a consumer group stands follows from all entries. Documents and filters go in one piece. */
 enum rd_err element_parts_next(struct element_parts *parts, struct elements *out) {
     enum rd_err err;
     elements_init(out, parts->kind, 0);
     do {
         err = add_part(parts, out);
-    } while (err == RD_OK && parts->kind == KIND_STREAM && element_parts_remain(parts));
+    } while (err == RD_OK && parts->kind >= KIND_STREAM && element_parts_remain(parts));
     return err;
 }
 

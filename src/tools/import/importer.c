@@ -2,6 +2,7 @@
 #include "tools/import/importer.h"
 
 #include "exec/types/rdb/rdb_collection.h"
+#include "exec/types/rdb/rdb_module.h"
 #include "exec/types/rdb/rdb_string.h"
 #include "exec/types/rdb/rdb_types.h"
 #include "tools/transfer/rdb_file.h"
@@ -54,8 +55,16 @@ void importer_select(struct importer *importer, uint64_t db) {
 static void explain_module(struct resp_slice payload, char reason[SENDER_REASON_BYTES]) {
     char name[RDB_FILE_MODULE_BYTES];
     rdb_file_module_name((struct rdb_reader){payload.data + 1, payload.len - 1}, name);
-    snprintf(reason, SENDER_REASON_BYTES, "its type %s belongs to a module, and Redynamo has none",
-             name);
+    if (strcmp(name, "MBbloom--") == 0 || strcmp(name, "bloomfltr") == 0) {
+        snprintf(reason, SENDER_REASON_BYTES,
+                 "it is a Bloom filter, whose bits lie differently here: add its items again");
+    } else if (strcmp(name, "ReJSON-RL") == 0) {
+        snprintf(reason, SENDER_REASON_BYTES,
+                 "it is a JSON document in another encoding than that of RedisJSON 2");
+    } else {
+        snprintf(reason, SENDER_REASON_BYTES,
+                 "its type %s belongs to a module that Redynamo does not have", name);
+    }
 }
 
 static void take_pieces(struct importer *importer, const struct transfer_key *key) {
@@ -85,7 +94,7 @@ void importer_take_key(struct transfer *transfer, const struct transfer_key *key
     importer_select(importer, key->db);
     if (importer->no_db[0] != 0) {
         snprintf(reason, sizeof reason, "%s", importer->no_db);
-    } else if (key->payload.data[0] == RDB_MODULE) {
+    } else if (key->payload.data[0] == RDB_MODULE && rdb_module_kind(key->payload) == KIND_STRING) {
         explain_module(key->payload, reason);
     } else if (key->payload.data[0] == RDB_ARRAY) {
         snprintf(reason, sizeof reason, "it is an array, a type that Redynamo does not have");

@@ -81,7 +81,7 @@ static void take_restore(struct replay *replay, const struct source_command *com
 static void take_unknown(struct replay *replay, const struct source_command *command) {
     const struct resp_slice name = command->argv[0];
     if (memchr(name.data, '.', name.len) != NULL) {
-        stop_at(replay, command, "is a command of a module, and Redynamo has none");
+        stop_at(replay, command, "is a command of a module that Redynamo does not have");
         return;
     }
     struct resp_slice *words = arena_calloc(&replay->arena, command->argc + 2, sizeof *words);

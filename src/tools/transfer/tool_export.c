@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "exec/types/rdb/rdb_collection.h"
+#include "exec/types/rdb/rdb_module.h"
 #include "exec/types/rdb/rdb_packed.h"
 #include "exec/types/rdb/rdb_stream.h"
 #include "exec/types/rdb/rdb_types.h"
@@ -194,6 +195,12 @@ static enum rd_err put_stream_with_extras(struct export *export, struct transfer
 
 static void take_key(struct transfer *transfer, const struct transfer_key *key) {
     struct export *export = (struct export *)transfer;
+    if (rdb_module_kind(key->payload) == KIND_BLOOM) {
+        transfer_leave_key(transfer, key->db, key->name,
+                           "it is a Bloom filter, whose bits lie differently in Redis: add its "
+                           "items again");
+        return;
+    }
     const enum rd_err err = stream_extras_are_in(key->payload)
                                 ? put_stream_with_extras(export, *key)
                                 : put_key(export, key);

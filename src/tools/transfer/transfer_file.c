@@ -82,8 +82,8 @@ void transfer_from_rdb(struct transfer *transfer, const char *name, struct rdb_f
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < file.module_count && transfer_goes_on(transfer); i++) {
         transfer_leave_other(transfer, "module", file.modules[i],
-                             "it has data outside of keys, such as search indexes, and Redynamo "
-                             "has no modules");
+                             "it has data outside of keys, such as search indexes, which Redynamo "
+                             "does not have");
     }
     while (err == RD_OK && transfer_goes_on(transfer) &&
            (err = rdb_file_next(&file, &entry)) == RD_OK) {

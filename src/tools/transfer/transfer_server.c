@@ -137,12 +137,17 @@ static void hand_database(struct source *source) {
     }
 }
 
-/* The lines are "module:name=NAME,...". Every Redis 8 has vectorset, which has only keys. */
+/* The lines are "module:name=NAME,...". Every Redis 8 has some that have only keys. */
 static void warn_of_modules(struct source *source, const char *info) {
     static const char start[] = "\nmodule:name=";
+    static const char *const harmless[] = {"vectorset,", "ReJSON,", "json,", "bf,"};
     for (const char *name = info; (name = strstr(name, start)) != NULL;) {
+        bool warns = true;
         name += strlen(start);
-        if (strncmp(name, "vectorset,", strlen("vectorset,")) != 0) {
+        for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++) {
+            warns &= strncmp(name, harmless[i], strlen(harmless[i])) != 0;
+        }
+        if (warns) {
             transfer_say(source->transfer,
                          "Warning: what the module %.*s keeps outside of keys, such as search "
                          "indexes, is not copied.",

@@ -226,7 +226,7 @@ static const struct command rows[] = {
      .summary = "Adds the elements of HyperLogLogs to another one.",
      .syntax = "destkey [sourcekey...]", .value = value_pfmerge, .joint = VALUE_PLACES,
      EVENTS(EVENT("pfadd", STRING, IF_POSITIVE))},
-    {"pfselftest", ROUTE(PFSELFTEST), 1, .flags = COMMAND_ADMIN, HLLS, .since = "2.8.9",
+    {"pfselftest", ROUTE(NO_KEY), 1, .flags = COMMAND_ADMIN, HLLS, .since = "2.8.9",
      .complexity = "O(1)", .summary = "Checks the encodings and the accuracy of HyperLogLogs.",
      .value = value_pfselftest},
 };

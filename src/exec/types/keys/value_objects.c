@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "exec/types/rdb/rdb_collection.h"
+#include "exec/types/rdb/rdb_module.h"
 #include "exec/types/rdb/rdb_stream.h"
 #include "exec/types/rdb/rdb_string.h"
 #include "exec/types/stream/stream_text.h"
@@ -187,6 +188,8 @@ void value_restore(struct value_op *op) {
     uint64_t expires_ms;
     struct blob *next = NULL;
     bool collects = rdb_collects(op->argv[3]);
+    if (rdb_module_kind(op->argv[3]) != KIND_STRING)
+        op->level = VALUE_LEVEL_EXTENDED;
     if (!parse_options(op, &options) || value_checked(op)) {
         return;
     }

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "exec/types/collections.h"
 #include "exec/types/list/list_edit.h"
+#include "exec/types/rdb/rdb_module.h"
 #include "exec/types/rdb/rdb_packed.h"
 #include "exec/types/rdb/rdb_stream.h"
 #include "exec/types/rdb/rdb_string.h"
@@ -89,6 +90,8 @@ enum rd_err rdb_dump_elements(struct elements *elements, struct buf *out) {
         return elements_error(elements);
     if (elements->kind == KIND_STREAM)
         return rdb_dump_stream(elements, out);
+    if (elements->kind == KIND_JSON || elements->kind == KIND_BLOOM)
+        return rdb_module_dump(elements, out);
     size_t from = buf_len(out);
     uint64_t earliest = earliest_ms(elements);
     uint8_t type = earliest != 0 ? RDB_HASH_TIMED : types[elements->kind];
@@ -266,6 +269,8 @@ static enum rd_err read_type(struct restore *restore, uint8_t type) {
     if (rdb_is_stream(type))
         return rdb_read_stream(&restore->r, type, restore->limits.max_bytes,
                                restore->limits.room_bytes, restore->elements);
+    if (type == RDB_MODULE)
+        return rdb_module_read(&restore->r, restore->limits.max_bytes, restore->elements);
     if (type >= sizeof kinds || kinds[type] == KIND_STRING)
         return RD_EPROTO;
     restore->elements->kind = (enum kind)kinds[type];

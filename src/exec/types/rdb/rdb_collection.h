@@ -1,4 +1,5 @@
-/* Collections as DUMP and RESTORE carry them; rdb_stream.h and rdb_string.h have the rest.
+/* Collections as DUMP and RESTORE carry them; rdb_stream.h, rdb_module.h and rdb_string.h have the
+ * rest.
  *
  * They are written in the plain forms that every Redis reads. Read are also the packed ones in
  * which Redis writes small collections, and its long lists: listpacks, and the ziplists and intsets

@@ -13,7 +13,7 @@ enum rdb_type {
     RDB_ZSET_TEXT = 3, /* scores as text */
     RDB_HASH = 4,
     RDB_ZSET = 5,
-    RDB_MODULE = 7, /* not read here */
+    RDB_MODULE = 7, /* rdb_module.h */
     RDB_LIST_ZIPLIST = 10,
     RDB_SET_INTSET = 11,
     RDB_ZSET_ZIPLIST = 12,

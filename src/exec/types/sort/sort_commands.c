@@ -385,7 +385,7 @@ static void sort(struct value_op *op, struct sorting *sorting) {
     const struct rmw_place *from = op->places[sorting->stores];
     const struct elements *elements = from->elements;
     if (from->value != NULL || (value_collects(elements) &&
-                                (elements->kind == KIND_HASH || elements->kind == KIND_STREAM))) {
+                                (elements->kind == KIND_HASH || elements->kind >= KIND_STREAM))) {
         value_error(op, VALUE_WRONG_TYPE);
         return;
     }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "exec/types/collections.h"
+#include "exec/types/json/json_commands.h"
 #include "exec/types/places.h"
 #include "exec/types/row_words.h"
 #include "exec/types/waiting.h"
@@ -519,4 +520,4 @@ static const struct command rows[] = {
      EVENTS(OVERWRITES(IF_POSITIVE), EVENT("zunionstore", ZSET, IF_POSITIVE))},
 };
 
-const struct command_table zset_rows = {.rows = rows, .count = COUNT(rows)};
+const struct command_table zset_rows = {.rows = rows, .count = COUNT(rows), .next = &json_rows};

@@ -87,10 +87,16 @@ struct filter {
     const struct resp_slice *argument;
 };
 
+static bool is_module(const struct filter *filter, const char *name) {
+    return resp_slice_equal(*filter->argument, resp_slice_text(name));
+}
+
 static bool passes(const struct filter *filter, const struct command *row) {
     switch (filter->kind) {
     case FILTER_MODULE:
-        return false; /* there are none */
+        return (row->acl & (is_module(filter, "ReJSON") ? COMMAND_ACL_JSON
+                            : is_module(filter, "bf")   ? COMMAND_ACL_BLOOM
+                                                        : 0)) != 0;
     case FILTER_CATEGORY:
         return command_in_category(row, filter->argument->data, filter->argument->len);
     case FILTER_PATTERN:
@@ -205,6 +211,10 @@ enum call_progress cmd_latency_help(struct call *call) {
 
 enum call_progress cmd_memory_help(struct call *call) {
     return help(call, "memory");
+}
+
+enum call_progress cmd_module_help(struct call *call) {
+    return help(call, "module");
 }
 
 enum call_progress cmd_pubsub_help(struct call *call) {

@@ -373,6 +373,10 @@ enum rd_err command_markdown(const struct command_table *table, struct buf *out)
         {"stream", "Streams", ""},
         {"hyperloglog", "HyperLogLogs", ""},
         {"geo", "Places on a map", ""},
+        {"json", "JSON documents",
+         "Paths, limits, and how changes merge: [JSON and Bloom "
+         "filters](../concepts/json.md).\n\n"},
+        {"bf", "Bloom filters", ""},
         {"generic", "Keys", ""},
         {"dynamo", "Versions, replicas and the ring",
          "A context says which values a client has seen; it is opaque, printable, and good for one "

@@ -144,6 +144,9 @@ static const struct command_note notes[] = {
     {"increx", ONE_HOME " Increments on two sides add up, and together may pass a bound."},
     {"info", "Redis's sections, and `# Dynamo`. `redis_version` is the level of compatibility, "
              "`redynamo_version` its own."},
+    {"json.mget", "Keys of different slots are read each on its own."},
+    {"json.mset", "One step if the keys are in one slot, or in a database above 0. Otherwise each "
+                  "key is written on its own, and an error says how many were."},
     {"keys", "Lists the whole cluster, not the node alone" BY_MASTER
              " In the order of slots. " LONG_PATTERN},
     {"lmove", ONE_SLOT " " BOTH_SIDES},
@@ -214,7 +217,7 @@ static const struct command_note notes[] = {
                  "same time cannot "
                  "both succeed, unless a partition keeps their nodes apart."},
     {"restore", "Takes what `DUMP` of Redynamo has given, of Redis up to 8.8, or of Valkey up to "
-                "9.1; but no arrays, and no types of modules."},
+                "9.1; but no arrays, and of the types of modules only JSON."},
     {"rpop", BOTH_SIDES},
     {"rpoplpush", ONE_SLOT " " BOTH_SIDES},
     {"scan", "Lists the whole cluster, not the node alone" BY_MASTER
@@ -335,20 +338,20 @@ static const struct command_absence absences[] = {
      "cluster|slaves migrate restore-asking",
      "Slots follow from the members, by consistent hashing; nobody assigns them. `DYNCLUSTER` "
      "shows the cluster, and has nodes join, leave and replace dead ones."},
-    {"Modules and debugging",
-     "debug module module|help module|list module|load module|loadex module|unload",
-     "There are no modules, and `DEBUG` is about how Redis works inside. `DYNSIBLINGS` and "
+    {"Modules and debugging", "debug module|load module|loadex module|unload",
+     "No module can be loaded, and `DEBUG` is about how Redis works inside. `DYNSIBLINGS` and "
      "`DYNREPLICAS` show how a key is stored here."},
-    {"JSON", "json.*",
-     "There are no modules. Keep a document in a string, which a script can change with `cjson`, "
-     "or keep its fields in a hash."},
-    {"Probabilistic types", "bf.* cf.* cms.* tdigest.* topk.*",
-     "There are no modules. A set tells exactly what was added, and may be larger than memory; "
+    {"Bloom filters in chunks", "bf.debug bf.loadchunk bf.scandump",
+     "The bits of a filter lie elsewhere than in RedisBloom. `DUMP` and `RESTORE` copy a filter "
+     "between clusters of Redynamo."},
+    {"Other probabilistic types", "cf.* cms.* tdigest.* topk.*",
+     "Not built. A Bloom filter or a set tells what was added, and may be larger than memory; "
      "`PFADD` estimates how many; a sorted set ranks."},
     {"Search", "ft.*",
-     "There are no modules, and no indexes but the sets and sorted sets that you keep yourself."},
+     "There is no search, and there are no indexes but the sets and sorted sets that you keep "
+     "yourself."},
     {"Time series", "ts.*",
-     "There are no modules. A stream, or a sorted set with times as scores, comes closest."},
+     "Not built. A stream, or a sorted set with times as scores, comes closest."},
     {"Arrays, new in Redis 8.8",
      "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
      "armset arnext arop arring arscan arseek arset",

@@ -87,6 +87,10 @@ static void drop_repeated(struct call *call, struct gather_state *state) {
 /* Makes the plan's request for a key. */
 static enum rd_err ask(struct call *call, struct gather_state *state, uint32_t part) {
     const uint32_t index = part & ~PART_WHOLE;
+    if (state->plan->send != NULL) {
+        state->writes = command_writes(call->row);
+        return state->plan->send(call, index);
+    }
     const struct resp_slice *key = key_at(call, index);
     struct client_request request = {.key = key->data,
                                      .key_len = key->len,

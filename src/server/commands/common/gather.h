@@ -21,6 +21,8 @@ struct gather_plan {
     /* Fills in op and what goes with it; key is set already. A blob put into request->value is released by the
      * gatherer. Error: RD_ENOMEM. */
     enum rd_err (*request)(struct call *call, size_t index, struct client_request *request);
+    /* In place of `request`, if it is set: sends a command of its own, as part `index`. */
+    enum rd_err (*send)(struct call *call, size_t index);
     /* Notes a good answer in `*number`, or in `values` (one per key, references owned by the gatherer). */
     void (*answer)(struct call *call, size_t index, struct client_reply *reply, int64_t *number,
                    struct blob **values);

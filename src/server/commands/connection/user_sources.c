@@ -13,9 +13,8 @@ static_assert(ACL_REASON_BYTES == CONFIG_REASON_BYTES, "one is passed as the oth
 
 static bool is_absent(struct resp_slice name) {
     /* Of Redis 8 and the modules that come with it. The commands of modules have a dot. */
-    static const char *const categories[] = {"@array", "@bloom",    "@cms",     "@cuckoo",
-                                             "@json",  "@search",   "@tdigest", "@timeseries",
-                                             "@topk",  "@vectorset"};
+    static const char *const categories[] = {"@array",   "@cms",        "@cuckoo", "@search",
+                                             "@tdigest", "@timeseries", "@topk",   "@vectorset"};
     for (size_t i = 0; i < sizeof categories / sizeof categories[0]; i++) {
         if (name.len == strlen(categories[i]) &&
             strncasecmp((const char *)name.data, categories[i], name.len) == 0) {

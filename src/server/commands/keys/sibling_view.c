@@ -2,7 +2,19 @@
 #include "server/commands/keys/sibling_view.h"
 
 #include "exec/types/value_kind.h"
+#include "replication/collection/json_element.h"
 #include "replication/collection/score.h"
+
+static void view_json(const struct element_sibling *sibling, struct sibling_view *out) {
+    const struct json_element value = json_element_read(sibling->value);
+    const struct resp_slice name = sibling->name;
+    out->element = name.len < JSON_ID_BYTES
+                       ? resp_slice_text("$")
+                       : (struct resp_slice){name.data + JSON_ID_BYTES, name.len - JSON_ID_BYTES};
+    out->value = !json_is_container(value.type)
+                     ? value.body
+                     : resp_slice_text(value.type == JSON_OBJECT ? "{...}" : "[...]");
+}
 
 bool sibling_view(const struct element_sibling *sibling, struct sibling_view *out) {
     struct stream_id id;
@@ -18,6 +30,8 @@ bool sibling_view(const struct element_sibling *sibling, struct sibling_view *ou
     } else if (sibling->kind == KIND_ZSET && sibling->value.len == SCORE_BYTES) {
         size_t len = double_text(score_get(sibling->value.data), out->score);
         out->value = (struct resp_slice){(const uint8_t *)out->score, len};
+    } else if (sibling->kind == KIND_JSON) {
+        view_json(sibling, out);
     } else if (sibling->kind == KIND_STREAM) {
         out->packs = stream_id_of(sibling->name, &id);
         size_t len = out->packs ? stream_id_text(id, out->id) : 0;

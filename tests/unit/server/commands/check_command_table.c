@@ -15,15 +15,16 @@
 #include "tests/lib/reader.h"
 #include "tests/lib/run.h"
 
-static const char *const groups[] = {
-    "bitmap",       "string",    "generic", "dynamo",     "hash",        "set",
-    "sorted-set",   "list",      "geo",     "connection", "cluster",     "server",
-    "transactions", "scripting", "pubsub",  "stream",     "hyperloglog", "sentinel"};
+static const char *const groups[] = {"bitmap",       "string",     "generic",    "dynamo",
+                                     "hash",         "set",        "sorted-set", "list",
+                                     "geo",          "connection", "cluster",    "server",
+                                     "transactions", "scripting",  "pubsub",     "stream",
+                                     "hyperloglog",  "sentinel",   "json",       "bf"};
 
 static void check_row(const struct command *row, const char *after) {
     ck_assert_msg(after == NULL || strcmp(after, row->name) < 0, "%s behind %s", row->name, after);
     for (const char *at = row->name; *at != '\0'; at++) {
-        ck_assert_msg(islower((unsigned char)*at) || strchr("|_-", *at) != NULL, "%s", row->name);
+        ck_assert_msg(islower((unsigned char)*at) || strchr("|_-.", *at) != NULL, "%s", row->name);
     }
     ck_assert_msg(command_function(command_rows(), row) != NULL || row->subcommand_count > 0,
                   "%s does nothing", row->name);

@@ -1,0 +1,203 @@
+/* What the commands on documents share. See json_call.h. */
+#include "exec/types/json/json_call.h"
+
+#include "base/bounds.h"
+#include "exec/types/value_kind.h"
+
+#define QUOTED_PATH_BYTES 160
+
+bool json_call_open(struct value_op *op, const struct blob *string, struct elements *elements,
+                    struct json_call *out) {
+    if (string != NULL || (value_collects(elements) && elements->kind != KIND_JSON))
+        return false;
+    *out = (struct json_call){.op = op, .printer.document = &out->document};
+    document_open(elements, &out->document);
+    out->has_root = document_root(&out->document, &out->root);
+    return true;
+}
+
+void json_call_close(struct json_call *call) {
+    struct value_op *op = call->op;
+    if (call->document.is_exhausted && call->document.has_changed) {
+        op->err = RD_ETOOLARGE;
+    } else if (call->document.is_exhausted && !op->replied) {
+        resp_writer_cancel(&op->w);
+        value_error(op,
+                    "TOOLARGE this path takes too much work, or its reply would be too long. "
+                    "Nothing has changed: use fewer wildcards and filters, or simpler patterns");
+    }
+    buf_free(&call->printer.out);
+    buf_free(&call->found);
+    document_close(&call->document);
+}
+
+void json_call_wrong_type(struct value_op *op) {
+    value_error(op, "Existing key has wrong Redis type");
+}
+
+void json_call_run(struct value_op *op, json_command_fn *run) {
+    struct json_call call;
+    op->level = VALUE_LEVEL_EXTENDED;
+    if (value_checked(op))
+        return;
+    if (!json_call_open(op, op->value, op->elements, &call)) {
+        json_call_wrong_type(op);
+        return;
+    }
+    run(&call);
+    json_call_close(&call);
+}
+
+bool json_call_exists(const struct json_call *call) {
+    return value_collects(call->document.elements);
+}
+
+/* ---- arguments ------------------------------------------------------------------------------- */
+
+static bool is_read(struct json_call *call, enum rd_err err, const char *error) {
+    if (err == RD_ENOMEM)
+        call->op->err = err;
+    else if (err != RD_OK)
+        value_error(call->op, error);
+    return err == RD_OK;
+}
+
+bool json_call_read(struct json_call *call, size_t index, struct json_text *out) {
+    char error[JSON_ERROR_BYTES];
+    return is_read(call, json_text_read(&call->document.arena, call->op->argv[index], out, error),
+                   error);
+}
+
+bool json_call_integer(struct json_call *call, size_t index, int64_t *out) {
+    return value_arg_i64(call->op, index, "Couldn't parse as integer", out);
+}
+
+bool json_call_format(struct json_call *call, size_t index, const char *plain,
+                      enum json_format *out) {
+    const char *const names[] = {[JSON_FORMAT_TEXT] = plain,
+                                 [JSON_FORMAT_SCALARS] = "expand1",
+                                 [JSON_FORMAT_EXPAND] = "expand"};
+    if (call->op->w.proto == 2) {
+        value_error(call->op, "ERR FORMAT argument is not supported on RESP2");
+        return false;
+    }
+    for (*out = JSON_FORMAT_TEXT; *out <= JSON_FORMAT_EXPAND; ++*out)
+        if (value_arg_is(call->op, index, names[*out]))
+            return true;
+    value_error(call->op, "ERR wrong reply format");
+    return false;
+}
+
+bool json_call_parse(struct json_call *call, size_t index) {
+    char error[JSON_ERROR_BYTES];
+    const struct value_op *op = call->op;
+    const struct resp_slice given = index < op->argc ? op->argv[index] : resp_slice_text(".");
+    return is_read(call, json_path_parse(&call->document.arena, given, &call->path, error), error);
+}
+
+/* ---- matches --------------------------------------------------------------------------------- */
+
+bool json_call_match(struct json_call *call, const struct json_step *until) {
+    struct document *document = &call->document;
+    const uint64_t steps_before = document->steps_left;
+    buf_truncate(&call->found, 0);
+    json_path_match(document, &call->root, call->path.steps, until, &call->found);
+    call->op->looks += steps_before - document->steps_left;
+    call->matches = (const struct document_node *)(const void *)buf_data(&call->found);
+    call->match_count = buf_len(&call->found) / sizeof *call->matches;
+    return !document->is_exhausted && elements_error(document->elements) == RD_OK;
+}
+
+bool json_call_find(struct json_call *call, size_t index) {
+    return json_call_parse(call, index) && json_call_match(call, NULL);
+}
+
+bool json_call_find_to_change(struct json_call *call, size_t index) {
+    if (!call->has_root)
+        value_error(call->op, JSON_NO_KEY);
+    return call->has_root && json_call_find(call, index);
+}
+
+static bool is_of(const struct document_node *node, unsigned types) {
+    return (JSON_TYPE_BIT(node->value.type) & types) != 0;
+}
+
+bool json_call_may_write(struct json_call *call, const struct json_text *text, unsigned types,
+                         uint32_t below) {
+    uint64_t copies = 0;
+    for (size_t i = 0; i < call->match_count; i++) {
+        if (!is_of(&call->matches[i], types))
+            continue;
+        copies++;
+        if (call->matches[i].depth + below + text->depth > JSON_MOST_DEPTH) {
+            value_error(call->op, "recursion limit exceeded");
+            return false;
+        }
+    }
+    if (copies * text->count > JSON_MOST_VALUES || copies * text->bytes > DOCUMENT_MOST_BYTES) {
+        value_errorf(call->op,
+                     "TOOLARGE one command can write %lu values and %zu bytes into a document. "
+                     "Nothing has changed: write less at a time",
+                     (unsigned long)JSON_MOST_VALUES, DOCUMENT_MOST_BYTES);
+        return false;
+    }
+    return true;
+}
+
+bool json_call_current(struct json_call *call, size_t index, struct document_node *out) {
+    *out = call->matches[index];
+    return !call->document.has_changed || document_refresh(&call->document, out);
+}
+
+uint32_t json_call_length(struct json_call *call, const struct document_node *container) {
+    return document_range(&call->document, document_id(&container->value)).count;
+}
+
+/* ---- replies --------------------------------------------------------------------------------- */
+
+void json_call_no_path(struct json_call *call, struct resp_slice path, const char *otherwise) {
+    value_errorf(call->op, "ERR Path '%.*s' does not exist%s%s",
+                 (int)least(path.len, QUOTED_PATH_BYTES), (const char *)path.data,
+                 otherwise != NULL ? " or " : "", otherwise != NULL ? otherwise : "");
+}
+
+void json_call_unexpected(struct json_call *call, const char *expected, enum json_type found) {
+    value_errorf(call->op, "WRONGTYPE wrong type of path value - expected %s but found %s",
+                 expected, json_text_type_name(found));
+}
+
+void json_call_write_length(struct json_call *call, const struct document_node *node,
+                            const void *arg) {
+    (void)arg;
+    resp_write_int(&call->op->w, json_call_length(call, node));
+}
+
+void json_call_each(struct json_call *call, unsigned types, json_entry_fn *write, const void *arg) {
+    struct document_node node;
+    resp_write_array(&call->op->w, call->match_count);
+    for (size_t i = 0; i < call->match_count && !call->document.is_exhausted; i++) {
+        if (json_call_current(call, i, &node) && is_of(&node, types))
+            write(call, &node, arg);
+        else
+            resp_write_null(&call->op->w);
+    }
+}
+
+void json_call_change_each(struct json_call *call, unsigned types, const char *otherwise,
+                           json_entry_fn *change, const void *arg) {
+    struct document_node node;
+    bool has_entry = false;
+    if (!call->path.is_legacy) {
+        json_call_each(call, types, change, arg);
+        return;
+    }
+    for (size_t i = 0; i < call->match_count; i++) {
+        if (json_call_current(call, i, &node) && is_of(&node, types)) {
+            resp_writer_cancel(&call->op->w);
+            change(call, &node, arg);
+            has_entry = true;
+        }
+    }
+    if (!has_entry)
+        json_call_no_path(call, call->path.text, otherwise);
+}
