@@ -15,6 +15,8 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/apps/app_bank.c \
 	src/sim/apps/app_collections.c \
 	src/sim/apps/app_counters.c \
+	src/sim/apps/app_document.c \
+	src/sim/apps/app_filter.c \
 	src/sim/apps/app_lock.c \
 	src/sim/apps/app_log.c \
 	src/sim/apps/app_news.c \
@@ -138,6 +140,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenarios/types/scenario_conversion.c \
 	src/sim/scenarios/types/scenario_counters.c \
 	src/sim/scenarios/types/scenario_deltas.c \
+	src/sim/scenarios/types/scenario_documents.c \
 	src/sim/scenarios/types/scenario_large.c \
 	src/sim/scenarios/types/scenario_merged.c \
 	src/sim/scenarios/types/scenario_ordered.c \

@@ -64,9 +64,10 @@ static void for_each_key(struct audit *audit, const struct apps *apps,
 static void read_whole_key(struct audit *audit, const char *name) {
     static const struct {
         const char *type, *command, *range;
-    } reads[] = {{"string", "GET", ""},      {"hash", "HGETALL", ""},
-                 {"set", "SMEMBERS", ""},    {"zset", "ZRANGE", "0 -1 WITHSCORES"},
-                 {"list", "LRANGE", "0 -1"}, {"stream", "XRANGE", "- +"}};
+    } reads[] = {{"string", "GET", ""},         {"hash", "HGETALL", ""},
+                 {"set", "SMEMBERS", ""},       {"zset", "ZRANGE", "0 -1 WITHSCORES"},
+                 {"list", "LRANGE", "0 -1"},    {"stream", "XRANGE", "- +"},
+                 {"ReJSON-RL", "JSON.GET", ""}, {"MBbloom--", "BF.INFO", ""}};
     const struct op *type =
         audit->app->is_strict ? audit_ask(audit, name, "TYPE @%s\n", name) : NULL;
     for (size_t i = 0; type != NULL && i < sizeof reads / sizeof *reads; i++) {

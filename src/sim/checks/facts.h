@@ -26,6 +26,8 @@
     X(ZSET, "writes of sorted sets")                                                               \
     X(LIST, "writes of lists")                                                                     \
     X(STREAM, "writes of streams")                                                                 \
+    X(JSON, "writes of JSON documents")                                                            \
+    X(BLOOM, "additions to Bloom filters")                                                         \
     X(READ, "reads that must show earlier writes")                                                 \
     X(HANDED_OUT, "jobs and entries that only one client gets")                                    \
     X(LOCK, "locks with one holder")                                                               \
@@ -78,7 +80,7 @@
 #define FACTS_ENUM(name, text) FACT_##name,
 enum fact { FACTS(FACTS_ENUM) FACT_COUNT };
 #undef FACTS_ENUM
-#define FACT_LAST_WRITE FACT_STREAM
+#define FACT_LAST_WRITE FACT_BLOOM
 
 #define FACTS_EXCUSE(name, text, page, words) EXCUSE_##name,
 enum excuse { EXCUSE_NONE, EXCUSES(FACTS_EXCUSE) EXCUSE_COUNT };

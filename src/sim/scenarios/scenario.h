@@ -133,6 +133,16 @@ void scenario_an_entry_wakes_all(struct cluster *c);
 /* scenario_merged.c: what both sides have written is more than one write could have made. */
 void scenario_union_keeps_the_old_expiry(struct cluster *c);
 
+/* scenario_documents.c: JSON documents and Bloom filters. */
+void scenario_two_carts_two_ids(struct cluster *c);
+void scenario_two_documents_mix(struct cluster *c);
+void scenario_default_hides_the_document(struct cluster *c);
+void scenario_clear_replaces_the_container(struct cluster *c);
+void scenario_increment_is_a_put(struct cluster *c);
+void scenario_key_without_a_root(struct cluster *c);
+void scenario_newest_chunk_wins(struct cluster *c);
+void scenario_known_item_writes_nothing(struct cluster *c);
+
 /* scenario_rmw.c: read-modify-writes. */
 void scenario_rmw_on_a_stale_home(struct cluster *c);
 void scenario_rmw_two_coordinators(struct cluster *c);

@@ -42,7 +42,9 @@
     X(CART, cart, "shopping cart")                                                                 \
     X(TAGS, tags, "set of tags")                                                                   \
     X(COUNTERS, counters, "counters")                                                              \
-    X(NEWS, news, "pipeline that writes and then announces")
+    X(NEWS, news, "pipeline that writes and then announces")                                       \
+    X(DOCUMENT, document, "shopping cart as a JSON document")                                      \
+    X(FILTER, filter, "Bloom filter")
 #define APP_FIRST_OF_COLLECTIONS APP_QUEUE
 
 /* What goes wrong. X(name, text) */

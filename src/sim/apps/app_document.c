@@ -1,0 +1,108 @@
+/* A shopping cart as a JSON document, used as the manual advises: each addition first creates the
+ * cart with NX, and JSON.CLEAR empties it. It has items by name, and an array of notes. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "sim/apps/ledger.h"
+#include "sim/world/reply.h"
+
+enum verb { PUT, REMOVE, GET, DRAIN, OTHER };
+
+#define SHARED_NAMES 4
+#define NEVER_MS UINT64_C(9000000000000000)
+#define CREATE "JSON.SET @cart $ '{\"items\":{},\"notes\":[]}' NX\n"
+
+static struct app_call *call_by_name(struct step *step, enum verb verb) {
+    const struct app *app = step->app;
+    struct app_call *call = step_call(step, verb);
+    const char *used = app->count > 0 ? app->calls[prng_below(step->prng, app->count)]->name : "";
+    if (prng_chance(step->prng, 1, 4) || (verb != PUT && used[0] != 'i')) {
+        snprintf(call->name, sizeof call->name, "shared%" PRIu64,
+                 prng_below(step->prng, SHARED_NAMES));
+    } else if (verb == PUT) {
+        snprintf(call->name, sizeof call->name, "item%" PRIu64, call->id);
+    } else {
+        snprintf(call->name, sizeof call->name, "%s", used);
+    }
+    call->number = (int64_t)call->id;
+    return call;
+}
+
+static void begin(struct step *step) {
+    const uint64_t drawn = prng_below(step->prng, 100);
+    if (drawn < 45) {
+        const struct app_call *call = call_by_name(step, PUT);
+        step_say(step, CREATE "JSON.SET @cart $.items.%s %" PRId64, call->name, call->number);
+    } else if (drawn < 60) {
+        struct app_call *call = step_call(step, PUT);
+        call->number = (int64_t)call->id;
+        snprintf(call->name, sizeof call->name, "note%" PRIu64, call->id);
+        step_say(step, CREATE "JSON.ARRAPPEND @cart $.notes '{\"%s\":%" PRId64 "}'", call->name,
+                 call->number);
+    } else if (drawn < 73) {
+        step_say(step, "JSON.DEL @cart $.items.%s", call_by_name(step, REMOVE)->name);
+    } else if (drawn < 90) {
+        step_say(step, "JSON.GET @cart $.items.%s", call_by_name(step, GET)->name);
+    } else if (drawn < 95) {
+        step_call(step, OTHER);
+        step_say(step, "JSON.GET @cart");
+    } else if (drawn < 98) {
+        step_say(step, "PEXPIREAT @cart %" PRIu64, NEVER_MS + step_call(step, OTHER)->id);
+    } else {
+        step_call(step, DRAIN);
+        step_say(step, "JSON.GET @cart\nJSON.CLEAR @cart $.*");
+    }
+}
+
+/* The number that begins at `at` in a text; 0 if none does. */
+static int64_t number_at(struct resp_slice text, size_t at) {
+    size_t end = at;
+    while (end < text.len && text.data[end] >= '0' && text.data[end] <= '9') {
+        end++;
+    }
+    return end > at ? reply_number((struct resp_slice){text.data + at, end - at}) : 0;
+}
+
+/* Adds an entry for each member of the cart's text, at any depth, that is a number. */
+static void add_members(struct ledger *ledger, enum entry_kind kind, const struct app_call *call,
+                        struct resp_slice text) {
+    size_t name = 0;
+    for (size_t at = 0; at + 1 < text.len; at++) {
+        if (text.data[at] == '"' && text.data[at + 1] != ':') {
+            name = at + 1;
+        } else if (text.data[at] == '"' && number_at(text, at + 2) > 0) {
+            ledger_add(ledger, kind, call, (struct resp_slice){text.data + name, at - name},
+                       number_at(text, at + 2));
+        }
+    }
+}
+
+static void note(void *arg, const struct app_call *call, const struct resp_words *reply) {
+    struct ledger *ledger = arg;
+    const struct resp_slice name = resp_slice_text(call->name);
+    if (call->verb == PUT) {
+        ledger_add(ledger, ENTRY_PUT, call, name, call->number);
+    } else if (call->verb == REMOVE && reply_number(reply->items[0]) > 0) {
+        ledger_add(ledger, ENTRY_REMOVED, call, name, 0);
+    } else if (call->verb == GET) {
+        ledger_add(ledger, ENTRY_READ, call, name, number_at(reply->items[0], strlen("[")));
+    } else if (call->verb == DRAIN) {
+        add_members(ledger, ENTRY_REMOVED, call, reply->items[0]);
+        ledger_add(ledger, ENTRY_DELETED, call, name, 0);
+    }
+}
+
+static void check(struct audit *audit) {
+    struct ledger ledger = {.key = "cart", .what = "member", .fact = FACT_JSON};
+    struct resp_words words = {0};
+    app_outcomes(audit->app, note, &ledger);
+    const struct op *whole = audit_ask(audit, ledger.key, "JSON.GET @cart");
+    if (whole != NULL) {
+        reply_words(whole->result, &words);
+        add_members(&ledger, ENTRY_FOUND, NULL, words.items[0]);
+        resp_words_free(&words);
+    }
+    ledger_check(&ledger, audit, whole != NULL);
+}
+
+const struct app_type app_document = {{"cart"}, 120, begin, NULL, check};
