@@ -15,7 +15,8 @@ static struct cluster *cluster;
 static struct client client;
 
 static void start(void) {
-    cluster = cluster_start_mixed(3, SQLITE_NODE, "notify-keyspace-events KEA\n");
+    cluster =
+        cluster_start_mixed(3, SQLITE_NODE, "notify-keyspace-events KEA\nstrict-databases 2\n");
 }
 
 static void stop(void) {
@@ -214,6 +215,22 @@ static void expect_nested(const char *path, int depth, const char *reply) {
     expect(&client, reply, "JSON.SET k %s %s", path, text);
 }
 
+/* None of them matches anything. */
+static void expect_too_many_long_paths(void) {
+    enum { PATHS = 20, BYTES = 60000 };
+    const char *argv[2 + PATHS] = {"JSON.GET", "k"};
+    char *path = calloc(BYTES + 1, 1);
+    memset(path, 'a', BYTES);
+    path[0] = '$';
+    path[1] = '.';
+    for (size_t i = 0; i < PATHS; i++)
+        argv[2 + i] = path;
+    redisReply *reply = client_call(&client, 2 + PATHS, argv, NULL);
+    ck_assert(reply->type == REDIS_REPLY_ERROR && strstr(reply->str, "too much work") != NULL);
+    freeReplyObject(reply);
+    free(path);
+}
+
 START_TEST(limits) {
     expect_nested("$", 129, "-recursion limit exceeded at line 1 column 129");
     expect_nested("$", 128, "+OK");
@@ -223,6 +240,7 @@ START_TEST(limits) {
     expect(&client, "-TOOLARGE this path takes too much work*", "JSON.DEL k $..*..*..*..*");
     expect(&client, "-TOOLARGE a path can have *", "JSON.GET k $[?%s@]",
            "!!!!!!!!!!!!!!!!!!!!!!!!!!!!!!!!");
+    expect_too_many_long_paths();
     expect(&client, "[:1]", "JSON.ARRLEN k $[0][0]");
     expect(&client, "+OK", "JSON.SET k $ '[\"%0200d\"]'", 0);
     expect(&client, "\"[]\"", "JSON.GET k '$[?@ =~ \"^(0*)*(0|00)+x\"]'");
@@ -264,6 +282,20 @@ START_TEST(a_copy_gets_new_members_at_its_end) {
         {"JSON.SET {o}1 $ {}", "+OK"},  {"JSON.SET {o}1 $.z 1", "+OK"},
         {"JSON.SET {o}1 $.y 2", "+OK"}, {"COPY {o}1 {o}2", ":1"},
         {"JSON.SET {o}2 $.x 3", "+OK"}, {"JSON.OBJKEYS {o}2", "[\"z\", \"y\", \"x\"]"}};
+    PLAY(&client, table);
+}
+END_TEST
+
+START_TEST(a_strict_database_has_them_too) {
+    static const struct exchange table[] = {
+        {"SELECT 2", "+OK"},
+        {"JSON.MSET a $ [1] b $ [2]", "+OK"},
+        {"JSON.MSET a $ 0 c $.x 0", "-ERR new objects must be created at the root"},
+        {"JSON.NUMINCRBY a $[0] 2", "\"[3]\""},
+        {"JSON.MGET a b c .", "[\"[3]\", \"[2]\", nil]"},
+        {"BF.ADD f x", ":1"},
+        {"RENAME f g", "+OK"},
+        {"BF.EXISTS g x", ":1"}};
     PLAY(&client, table);
 }
 END_TEST
@@ -410,6 +442,7 @@ int main(void) {
     tcase_add_test(tcase, limits);
     tcase_add_loop_test(tcase, they_are_keys_like_all_others, 0, 2);
     tcase_add_test(tcase, a_copy_gets_new_members_at_its_end);
+    tcase_add_test(tcase, a_strict_database_has_them_too);
     tcase_add_test(tcase, users_events_and_modules);
     tcase_add_test(tcase, filters);
     tcase_add_loop_test(tcase, a_filter_has_its_error_rate, 0, 2);

@@ -5,6 +5,7 @@
 #include "exec/types/value_kind.h"
 
 #define QUOTED_PATH_BYTES 160
+#define PATH_STEP_BYTES 4 /* parsing so many is a step: the result is many times as large */
 
 bool json_call_open(struct value_op *op, const struct blob *string, struct elements *elements,
                     struct json_call *out) {
@@ -62,10 +63,22 @@ static bool is_read(struct json_call *call, enum rd_err err, const char *error) 
     return err == RD_OK;
 }
 
+static bool is_within_limits(struct json_call *call, uint64_t values, uint64_t bytes) {
+    if (values <= JSON_MOST_VALUES && bytes <= DOCUMENT_MOST_BYTES)
+        return true;
+    value_errorf(call->op,
+                 "TOOLARGE one command can write %lu values and %zu bytes into a document. "
+                 "Nothing has changed: write less at a time",
+                 (unsigned long)JSON_MOST_VALUES, DOCUMENT_MOST_BYTES);
+    return false;
+}
+
 bool json_call_read(struct json_call *call, size_t index, struct json_text *out) {
     char error[JSON_ERROR_BYTES];
-    return is_read(call, json_text_read(&call->document.arena, call->op->argv[index], out, error),
-                   error);
+    const enum rd_err err =
+        json_text_read(&call->document.arena, call->op->argv[index], out, error);
+    call->values_read += err == RD_OK ? out->count : 0;
+    return is_read(call, err, error) && is_within_limits(call, call->values_read, 0);
 }
 
 bool json_call_integer(struct json_call *call, size_t index, int64_t *out) {
@@ -92,7 +105,9 @@ bool json_call_parse(struct json_call *call, size_t index) {
     char error[JSON_ERROR_BYTES];
     const struct value_op *op = call->op;
     const struct resp_slice given = index < op->argc ? op->argv[index] : resp_slice_text(".");
-    return is_read(call, json_path_parse(&call->document.arena, given, &call->path, error), error);
+    return is_read(call, json_path_parse(&call->document.arena, given, &call->path, error),
+                   error) &&
+           document_spend(&call->document, given.len / PATH_STEP_BYTES);
 }
 
 /* ---- matches --------------------------------------------------------------------------------- */
@@ -134,14 +149,7 @@ bool json_call_may_write(struct json_call *call, const struct json_text *text, u
             return false;
         }
     }
-    if (copies * text->count > JSON_MOST_VALUES || copies * text->bytes > DOCUMENT_MOST_BYTES) {
-        value_errorf(call->op,
-                     "TOOLARGE one command can write %lu values and %zu bytes into a document. "
-                     "Nothing has changed: write less at a time",
-                     (unsigned long)JSON_MOST_VALUES, DOCUMENT_MOST_BYTES);
-        return false;
-    }
-    return true;
+    return is_within_limits(call, copies * text->count, copies * text->bytes);
 }
 
 bool json_call_current(struct json_call *call, size_t index, struct document_node *out) {

@@ -23,7 +23,9 @@ struct json_call {
     struct json_path path;
     const struct document_node *matches;
     size_t match_count;
-    struct buf found; /* private: it has the matches */
+    /* The rest is private. */
+    struct buf found; /* the matches */
+    uint64_t values_read;
 };
 
 typedef void json_command_fn(struct json_call *call);

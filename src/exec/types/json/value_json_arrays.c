@@ -120,8 +120,7 @@ static bool read_items(struct json_call *call, size_t first, struct insertion *o
         if (!json_call_read(call, first + i, &out->items[i]))
             return false;
         out->all.depth = (uint32_t)most(out->all.depth, out->items[i].depth);
-        out->all.count =
-            (uint32_t)least((uint64_t)out->all.count + out->items[i].count, UINT32_MAX);
+        out->all.count += out->items[i].count;
         out->all.bytes += out->items[i].bytes;
     }
     return out->items != NULL;
