@@ -9,7 +9,7 @@
  *    element of a container.
  * 2. A *seed* is a write where nothing is, with NX, or of only objects and empty arrays. Its ids
  *    follow from name and type, so two sides make the same container. An array with items gets a
- *    fresh id all the same, or they would be there twice.
+ *    fresh id all the same, or the items of both sides would mix.
  * 3. A seed's values are *defaults*, which lose to any other sibling.
  * 4. A seed empties the ranges of its ids. On a copy with gaps it removes and overwrites nothing.
  * 5. A removal descends through all siblings, hidden ones too.

@@ -153,19 +153,24 @@ START_TEST(merge_patches_share_their_new_objects) {
 END_TEST
 
 START_TEST(default_arrays_double) {
-    run(one, "JSON.SET k $ '{\"a\":[1,2]}' NX");
-    run(two, "JSON.SET k $ '{\"a\":[1,2]}' NX");
-    BOTH_SHOW("{\"a\":[1,2]}");
+    run(one, "JSON.SET k $ '{\"a\":[1,2],\"b\":[3,4]}' NX");
+    run(two, "JSON.SET k $ '{\"a\":[1,2],\"b\":[5]}' NX");
+    BOTH_SHOW("{\"a\":[1,2],\"b\":[5]}");
 }
 END_TEST
 
+/* The document is so large that none of these writes sweeps it. */
+#define PADDING "\"p\":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]"
+
 START_TEST(seed_shows_old_orphans) {
-    begin_with("{\"a\":{}}");
+    begin_with("{" PADDING "}");
+    run(one, "JSON.SET k $.a {}");
+    meet();
     run(one, "JSON.DEL k $.a");
     run(two, "JSON.SET k $.a.old 1");
-    BOTH_SHOW("{}");
+    BOTH_SHOW("{" PADDING "}");
     run(two, "JSON.SET k $.a {}");
-    BOTH_SHOW("{\"a\":{}}");
+    BOTH_SHOW("{" PADDING ",\"a\":{}}");
 }
 END_TEST
 
