@@ -14,7 +14,7 @@ enum rd_err acl_describe_channels(const struct acl_selector *selector, struct bu
 /* Its commands: "-@all +get". */
 enum rd_err acl_describe_commands(const struct acl_selector *selector, struct buf *out);
 
-/* All selectors of a user, and nothing of its passwords, for other nodes: acl_user_unpack reads it. */
+/* All selectors of a user, without its passwords, for other nodes: acl_user_unpack reads it. */
 enum rd_err acl_describe_rights(const struct acl_user *user, struct buf *out);
 
 /* All of a user, as ACL LIST shows it behind the name. */
