@@ -55,6 +55,10 @@ bool btree_root_is_readable_leaf(struct resp_slice root) {
     return btree_leaf_is_readable(row) && top.count == btree_node_of(row).count;
 }
 
+bool btree_has_nodes(struct resp_slice root) {
+    return root.len > 0 && row_of(root).len > 0 && btree_node_of(row_of(root)).height > 0;
+}
+
 struct btree_child btree_top(const struct btree *tree) {
     if (tree->root.len == 0)
         return (struct btree_child){0};

@@ -53,6 +53,9 @@ bool btree_root_is_valid(struct resp_slice root);
 /* True if they are one that is empty or btree_leaf_is_readable. */
 bool btree_root_is_readable_leaf(struct resp_slice root);
 
+/* True if it has more nodes than its root. */
+bool btree_has_nodes(struct resp_slice root);
+
 /* The whole tree as a subtree: its count, summary and mark. */
 struct btree_child btree_top(const struct btree *tree);
 

@@ -180,6 +180,10 @@ static enum rd_err decode_head(struct collection *head, enum origin origin) {
         &head->arena, head->encoded_clock, origin == OF_THIS_NODE, &head->only_range, &head->clock);
     if (err != RD_OK)
         return err;
+    const struct resp_slice vector =
+        head->clock.count > 0 ? head->clock.items[0].context.vector : (struct resp_slice){0};
+    head->is_even = collection_has_vector(head, vector);
+    head->dot_count = vector_count_dots(vector);
     if (head->form != COLLECTION_COPY) {
         if (!take_number(&rest, &head->expiry.last_ms) || head->expiry.last_ms == 0 ||
             (head->expiry.last_ms == NEVER && head->form == COLLECTION_HUSK))

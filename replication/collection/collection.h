@@ -69,6 +69,8 @@ struct collection {
     struct resp_slice encoded; /* the head, or the delta */
     struct ormap_slices clock;
     struct resp_slice encoded_clock;
+    bool is_even;       /* the clock has one vector for all names, */
+    uint64_t dot_count; /* which covers so many dots */
     struct resp_slice roots[COLLECTION_TREES];
     uint64_t tree_id; /* 0: it has no nodes */
     uint64_t last_number;

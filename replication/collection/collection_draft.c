@@ -117,7 +117,7 @@ enum rd_err version_draft_drop_tree(struct version_draft *draft, enum collection
 
 static bool has_nodes(const struct collection *version) {
     for (unsigned tree = 0; tree < COLLECTION_TREES; tree++)
-        if (version->roots[tree].len > 0 && collection_top(version, tree).height > 0)
+        if (btree_has_nodes(version->roots[tree]))
             return true;
     return false;
 }

@@ -18,12 +18,15 @@ double element_score(struct resp_slice siblings) {
 }
 
 static bool wants_scores(const struct collection *version) {
-    const struct btree_child top = collection_top(version, TREE_ELEMENTS);
-    return top.height > 0 && (ormap_summary_read(top.summary).kinds & 1u << KIND_ZSET) != 0;
+    return btree_has_nodes(version->roots[TREE_ELEMENTS]) &&
+           (ormap_summary_read(collection_top(version, TREE_ELEMENTS).summary).kinds &
+            1u << KIND_ZSET) != 0;
 }
 
 bool scores_are_missing(const struct collection *version) {
-    return version->roots[TREE_SCORES].len == 0 && wants_scores(version);
+    return version->roots[TREE_SCORES].len == 0 &&
+           (version->summary.kinds & 1u << KIND_ZSET) != 0 &&
+           btree_has_nodes(version->roots[TREE_ELEMENTS]);
 }
 
 static enum rd_err add_change(struct score_changes *changes, struct btree_entry element,

@@ -160,8 +160,7 @@ static bool brings_concurrent_expiry(const struct ormap_context *mine,
 static bool is_outdated(const struct join *join, const struct ormap_context *mine,
                         const struct ormap_context *theirs) {
     return vector_covers(mine->vector, theirs->vector) &&
-           !resp_slice_equal(mine->vector, theirs->vector) &&
-           btree_top(&join->map->tree).height > 0;
+           !resp_slice_equal(mine->vector, theirs->vector) && btree_has_nodes(join->map->tree.root);
 }
 
 /* Makes `joined` and `is_outdated` those of the two. */

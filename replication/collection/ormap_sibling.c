@@ -19,6 +19,24 @@ bool ormap_sibling_next(struct resp_slice *rest, struct ormap_sibling *out) {
     return true;
 }
 
+/* Where the varint ends that begins at `at`; beyond `len` if it does not. */
+static inline size_t pass_number(const uint8_t *bytes, size_t len, size_t at) {
+    while (at < len && bytes[at] >= 0x80)
+        at++;
+    return at + 1;
+}
+
+bool ormap_siblings_only_value(struct resp_slice siblings, struct resp_slice *out) {
+    const uint8_t *bytes = siblings.data;
+    const size_t len = siblings.len, word = sizeof(uint64_t);
+    size_t at = pass_number(bytes, len, pass_number(bytes, len, word)); /* the dot */
+    at = pass_number(bytes, len, pass_number(bytes, len, at + word));   /* stamp and expiries */
+    if (at >= len || bytes[at] != 0)
+        return false;
+    struct resp_slice rest = {bytes + at + 1, len - at - 1};
+    return take_string(&rest, out) && rest.len == 0;
+}
+
 static uint8_t *put_sibling(uint8_t *at, const struct ormap_sibling *sibling) {
     at = put_word(at + dot_write(&sibling->dot, at), sibling->stamp);
     at = put_number(put_number(at, sibling->expires_ms), sibling->key_expires_ms);

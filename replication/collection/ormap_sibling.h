@@ -32,6 +32,9 @@ struct ormap_sibling {
 /* Reads the first of encoded siblings, and shortens `*rest`. False: there is none. */
 bool ormap_sibling_next(struct resp_slice *rest, struct ormap_sibling *out);
 
+/* Its value, if there is one sibling only, and that is no increment. False otherwise. */
+bool ormap_siblings_only_value(struct resp_slice siblings, struct resp_slice *out);
+
 /* When it expires in the context of its name; 0: never. */
 uint64_t ormap_sibling_expires_ms(const struct ormap_sibling *sibling,
                                   const struct ormap_context *context);

@@ -119,11 +119,9 @@ static struct resp_slice value_of_several(struct resp_slice siblings, enum kind 
 
 struct resp_slice ormap_siblings_value(struct resp_slice siblings, enum kind kind,
                                        uint8_t room[AMOUNT_TEXT_BYTES]) {
-    struct resp_slice rest = siblings;
-    struct ormap_sibling only;
-    if (ormap_sibling_next(&rest, &only) && rest.len == 0 && only.increments == 0)
-        return only.value;
-    return value_of_several(siblings, kind, room);
+    struct resp_slice value;
+    return ormap_siblings_only_value(siblings, &value) ? value
+                                                       : value_of_several(siblings, kind, room);
 }
 
 struct resp_slice ormap_siblings_compact(struct resp_slice siblings, enum kind kind,

@@ -319,6 +319,8 @@ static bool is_called(const struct form *form, struct resp_slice name) {
 
 /* WIRE_KINDS if there is none. The messages of requests, which are most of all, are looked at first. */
 static size_t kind_of(struct resp_slice name) {
+    if (is_called(&forms[WIRE_OWNERS], name))
+        return WIRE_OWNERS;
     for (size_t i = 0; i < WIRE_KINDS; i++) {
         size_t kind = (WIRE_READ + i) % WIRE_KINDS;
         if (is_called(&forms[kind], name))

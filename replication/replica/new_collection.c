@@ -6,7 +6,7 @@
 
 bool new_collection_may_continue(const struct object *object, const struct dot *next) {
     const struct ormap_slices none = {0};
-    if (object->collection == NULL || next->counter == 1)
+    if (next->counter == 1 || !object_has_gaps(object))
         return true;
     struct ormap_overlay at = {.left_list = &object->collection->clock, .right_list = &none};
     while (ormap_overlay_next(&at))

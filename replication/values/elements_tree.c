@@ -15,11 +15,6 @@ static enum rd_err purge_privately(struct collection *copy, const struct tree_ac
     return collection_purge(copy, &dot, now_ms, &private_access, out);
 }
 
-static bool has_gaps(const struct collection *copy) {
-    return copy->clock.count > 0 &&
-           !collection_has_vector(copy, copy->clock.items[0].context.vector);
-}
-
 static enum rd_err open_collection(struct collection *copy, const struct tree_access *access,
                                    uint64_t now_ms, struct elements *out) {
     struct elements_state *state = elements_need_state(out);
@@ -44,7 +39,8 @@ static enum rd_err open_collection(struct collection *copy, const struct tree_ac
     base->tree = &state->reader.trees[TREE_ELEMENTS];
     base->first_rank = shown.first_rank;
     base->count = (uint32_t)shown.count;
-    out->has_gaps = has_gaps(copy);
+    base->has_expiries = shown.kind == KIND_HASH && first_expiry_ms != UINT64_MAX;
+    out->has_gaps = !copy->is_even;
     state->first_expiry_ms = first_expiry_ms != UINT64_MAX ? first_expiry_ms : 0;
     return RD_OK;
 }

@@ -11,12 +11,14 @@ bool object_row_has_nodes(struct resp_slice row) {
     return has_nodes;
 }
 
+/* The object's vector covers the clock, so they are equal if they have as many dots. */
 bool object_has_gaps(const struct object *object) {
-    const struct collection *collection = object->collection;
-    if (collection == NULL || collection->clock.count == 0)
-        return collection != NULL && object->version.count > 0;
-    const struct resp_slice vector = collection->clock.items[0].context.vector;
-    return !vector_is_of(vector, &object->version) || !collection_has_vector(collection, vector);
+    uint64_t dot_count = 0;
+    if (object->collection == NULL)
+        return false;
+    for (uint32_t i = 0; i < object->version.count; i++)
+        dot_count += object->version.entries[i].counter;
+    return !object->collection->is_even || object->collection->dot_count != dot_count;
 }
 
 enum rd_err object_collection(const struct object *object, struct collection **out) {

@@ -26,41 +26,62 @@ static uint64_t close_gaps(uint64_t word) {
     return (word & 0x000000000fffffff) | (word & 0x0fffffff00000000) >> 4;
 }
 
+/* The reverse, of the low 56 bits. */
+static uint64_t open_gaps(uint64_t value) {
+    value = (value & 0x000000000fffffff) | (value & 0x00fffffff0000000) << 4;
+    value = (value & 0x00003fff00003fff) | (value & 0x0fffc0000fffc000) << 2;
+    return (value & 0x007f007f007f007f) | (value & 0x3f803f803f803f80) << 1;
+}
+
+size_t varint_write_long(uint8_t *at, uint64_t value) {
+    const uint64_t word = htole64(open_gaps(value) | MORE_BITS);
+    assert(value >> 56 != 0);
+    memcpy(at, &word, sizeof word);
+    at[8] = (uint8_t)(value >> 56); /* the highest bit of all says that a tenth byte follows */
+    if (value >> 63 == 0) {
+        return 9;
+    }
+    at[9] = 1;
+    return 10;
+}
+
+/* The bytes behind the first eight, all of which have said that more follow. */
+static enum rd_err get_rest(const uint8_t *bytes, size_t len, size_t *at, uint64_t low,
+                            uint64_t *out) {
+    const size_t left = len - *at;
+    if (left <= 8 || bytes[*at + 8] == 0) {
+        return RD_EPROTO;
+    }
+    const uint64_t ninth = bytes[*at + 8];
+    if (ninth >= 0x80 && (left == 9 || bytes[*at + 9] != 1)) {
+        return RD_EPROTO; /* only one bit is left of 64 */
+    }
+    *out = low | ninth << 56;
+    *at += 9 + (ninth >> 7);
+    return RD_OK;
+}
+
 enum rd_err varint_get_long(const uint8_t *bytes, size_t len, size_t *at, uint64_t *out) {
+    const size_t left = len - *at;
+    uint64_t word = MORE_BITS;
     assert(*at <= len);
-    uint64_t word = MORE_BITS, value = 0;
-    if (len - *at >= sizeof word) {
+    if (left >= sizeof word) {
         memcpy(&word, bytes + *at, sizeof word);
+        word = le64toh(word);
+    } else {
+        for (size_t i = left; i-- > 0;) {
+            word = word << 8 | bytes[*at + i];
+        }
     }
-    const uint64_t ends = ~le64toh(word) & MORE_BITS;
-    if (ends != 0) { /* all bytes at once: each time of expiry has six */
-        const size_t last = (size_t)__builtin_ctzll(ends) / 8;
-        if (last > 0 && bytes[*at + last] == 0) {
-            return RD_EPROTO;
-        }
-        *out = close_gaps(le64toh(word) & (ends ^ (ends - 1)));
-        *at += last + 1;
-        return RD_OK;
+    const uint64_t ends = ~word & MORE_BITS;
+    if (ends == 0) {
+        return get_rest(bytes, len, at, close_gaps(word), out);
     }
-#pragma GCC unroll 10
-    for (unsigned i = 0; i < VARINT_MAX_BYTES; i++) {
-        if (*at + i >= len) {
-            return RD_EPROTO;
-        }
-        uint8_t byte = bytes[*at + i];
-        value |= (uint64_t)(byte & 0x7f) << (7 * i);
-        if (byte & 0x80) {
-            continue;
-        }
-        if (i > 0 && byte == 0) {
-            return RD_EPROTO; /* not the shortest form */
-        }
-        if (i == VARINT_MAX_BYTES - 1 && byte > 1) {
-            return RD_EPROTO; /* only one bit is left of 64 */
-        }
-        *at += i + 1;
-        *out = value;
-        return RD_OK;
+    const size_t last = (size_t)__builtin_ctzll(ends) / 8;
+    if (last > 0 && bytes[*at + last] == 0) {
+        return RD_EPROTO; /* not the shortest form */
     }
-    return RD_EPROTO;
+    *out = close_gaps(word & (ends ^ (ends - 1)));
+    *at += last + 1;
+    return RD_OK;
 }

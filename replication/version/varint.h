@@ -13,10 +13,16 @@
 /* Appends `value`. Error: RD_ENOMEM. */
 enum rd_err varint_put(struct buf *out, uint64_t value);
 
+/* varint_write for values of more than 56 bits: hashes, and other random numbers. */
+size_t varint_write_long(uint8_t *at, uint64_t value);
+
 /* Writes `value` at `at`, which has room for VARINT_MAX_BYTES, and returns how many bytes it
  * took. */
 static inline size_t varint_write(uint8_t *at, uint64_t value) {
     size_t len = 0;
+    if (value >= 0x80 && value >> 56 != 0) {
+        return varint_write_long(at, value);
+    }
     for (; value >= 0x80; value >>= 7) {
         at[len++] = (uint8_t)(value | 0x80);
     }

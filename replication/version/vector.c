@@ -42,13 +42,11 @@ bool vector_is_valid(struct resp_slice bytes) {
     return reader.at == bytes.len;
 }
 
-bool vector_is_of(struct resp_slice vector, const struct version *version) {
-    struct reader reader = reader_of(vector);
-    for (uint32_t i = 0; i < version->count; i++, advance(&reader))
-        if (reader.entry.counter != version->entries[i].counter ||
-            actor_compare(&reader.entry.actor, &version->entries[i].actor) != 0)
-            return false;
-    return reader.entry.counter == 0;
+uint64_t vector_count_dots(struct resp_slice vector) {
+    uint64_t count = 0;
+    for (struct reader at = reader_of(vector); at.entry.counter > 0; advance(&at))
+        count += at.entry.counter;
+    return count;
 }
 
 bool vector_is_within(struct resp_slice vector, const struct version *version) {

@@ -29,8 +29,8 @@ static inline void vector_room_free(struct vector_room *room) {
 /* True if these bytes, which may come from anywhere, are a vector. */
 bool vector_is_valid(struct resp_slice bytes);
 
-/* True if it is what vector_of makes of `version`. */
-bool vector_is_of(struct resp_slice vector, const struct version *version);
+/* How many dots it covers, modulo 2^64. */
+uint64_t vector_count_dots(struct resp_slice vector);
 
 /* True if `version` covers all that it covers. */
 bool vector_is_within(struct resp_slice vector, const struct version *version);

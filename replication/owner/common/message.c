@@ -54,7 +54,7 @@ void pack_bytes(struct packer *packer, struct resp_slice bytes) {
     pack_raw(packer, bytes);
 }
 
-static struct resp_slice unpack_raw(struct unpacker *unpacker, uint64_t len) {
+static inline struct resp_slice unpack_raw(struct unpacker *unpacker, uint64_t len) {
     unpacker->has_failed |= len > unpacker->bytes.len - unpacker->at;
     if (unpacker->has_failed)
         return (struct resp_slice){0};
@@ -72,10 +72,11 @@ size_t message_begin(struct packer *packer, const struct owner_message *message)
         packer->has_failed = true;
         return 0;
     }
+    const uint8_t count = kinds[message->kind].numbers;
     size_t len = varint_write(at, message->kind);
     len += varint_write(at + len, message->partition);
     len += varint_write(at + len, message->epoch);
-    for (uint8_t i = 0; i < kinds[message->kind].numbers; i++)
+    for (uint8_t i = 0; i < count; i++)
         len += varint_write(at + len, message->numbers[i]);
     buf_commit(packer->out, len + LENGTH_BYTES); /* message_end fills that in */
     const size_t payload_at = buf_len(packer->out);
@@ -90,19 +91,22 @@ void message_end(struct packer *packer, size_t payload_at) {
         bytes_put_le32((uint8_t *)buf_data(packer->out) + payload_at - LENGTH_BYTES, (uint32_t)len);
 }
 
+/* It works on a copy of the unpacker, which can stay in registers. */
 bool message_unpack(struct unpacker *unpacker, uint32_t partitions, struct owner_message *out) {
+    struct unpacker rest = *unpacker;
     *out = (struct owner_message){0};
-    out->kind = (enum owner_message_kind)unpack_number(unpacker, MESSAGE_KINDS - 1);
-    out->partition = unpack_number(unpacker, partitions - 1);
-    out->epoch = unpack_number(unpacker, MESSAGE_MOST_COUNTED);
-    for (uint8_t i = 0; i < kinds[out->kind].numbers; i++) {
-        const bool is_counted = (kinds[out->kind].counted >> i & 1) != 0;
-        out->numbers[i] = unpack_number(unpacker, is_counted ? MESSAGE_MOST_COUNTED : UINT64_MAX);
-    }
-    const struct resp_slice length = unpack_raw(unpacker, LENGTH_BYTES);
+    out->kind = (enum owner_message_kind)unpack_number(&rest, MESSAGE_KINDS - 1);
+    out->partition = unpack_number(&rest, partitions - 1);
+    out->epoch = unpack_number(&rest, MESSAGE_MOST_COUNTED);
+    const unsigned count = kinds[out->kind].numbers, counted = kinds[out->kind].counted;
+    for (unsigned i = 0; i < count; i++)
+        out->numbers[i] =
+            unpack_number(&rest, (counted >> i & 1) != 0 ? MESSAGE_MOST_COUNTED : UINT64_MAX);
+    const struct resp_slice length = unpack_raw(&rest, LENGTH_BYTES);
     if (length.data != NULL)
-        out->payload = unpack_raw(unpacker, bytes_get_le32(length.data));
-    return !unpacker->has_failed;
+        out->payload = unpack_raw(&rest, bytes_get_le32(length.data));
+    *unpacker = rest;
+    return !rest.has_failed;
 }
 
 const char *message_name(enum owner_message_kind kind) {

@@ -57,7 +57,9 @@ void session_confirm(struct session *session, uint64_t floor) {
     if (floor <= session->floor)
         return;
     session->floor = floor;
-    if (buf_len(&session->results) > 0)
+    if (floor >= session->last)
+        buf_reset(&session->results, SPARE_BYTES);
+    else if (buf_len(&session->results) > 0)
         trim(session);
 }
 

@@ -6,6 +6,7 @@
 #include "base/bounds.h"
 
 #define SHORT_KEY_BYTES 256
+#define FEW_ELEMENTS 128
 
 struct held_leaf {
     struct blob *row; /* a reference */
@@ -16,9 +17,32 @@ static int by_key(const void *a, const void *b) {
     return ordered_element_compare(a, b);
 }
 
+/* As many as a leaf may have. Only their places move, and the comparison costs no call. */
+static void sort_few(struct ordered_element *all, uint8_t count) {
+    uint8_t places[FEW_ELEMENTS];
+    struct ordered_element unsorted[FEW_ELEMENTS];
+    memcpy(unsorted, all, count * sizeof *all);
+    for (uint8_t i = 0; i < count; i++) {
+        unsigned low = 0, high = i;
+        while (low < high) {
+            const unsigned middle = (low + high) / 2;
+            if (ordered_element_compare(&unsorted[places[middle]], &unsorted[i]) <= 0)
+                low = middle + 1;
+            else
+                high = middle;
+        }
+        memmove(places + low + 1, places + low, i - low);
+        places[low] = i;
+    }
+    for (uint8_t i = 0; i < count; i++)
+        all[i] = unsorted[places[i]];
+}
+
 void ordered_elements_sort(struct ordered_element *all, size_t count) {
-    if (count > 1)
+    if (count > FEW_ELEMENTS)
         qsort(all, count, sizeof *all, by_key);
+    else if (count > 1)
+        sort_few(all, (uint8_t)count);
 }
 
 void element_base_free(struct element_base *base) {
@@ -41,8 +65,8 @@ struct resp_slice ordered_element_key(enum kind kind, const struct ordered_eleme
     return (struct resp_slice){at, prefix_len + name.len};
 }
 
-static enum rd_err decode_value(const struct element_base *base, struct resp_slice siblings,
-                                struct element *out) {
+static inline enum rd_err decode_value(const struct element_base *base, struct resp_slice siblings,
+                                       struct element *out) {
     static const uint8_t zero_score[SCORE_BYTES];
     uint8_t room[AMOUNT_TEXT_BYTES];
     struct resp_slice value = ormap_siblings_value(siblings, base->kind, room);
@@ -51,20 +75,24 @@ static enum rd_err decode_value(const struct element_base *base, struct resp_sli
     if (value.data == room && (value.data = arena_copy(base->arena, room, value.len)) == NULL)
         return RD_ENOMEM;
     out->value = value.len > 0 ? value : resp_slice_text("");
-    out->expires_ms = base->kind == KIND_HASH ? ormap_siblings_own_expiry(siblings) : 0;
+    out->expires_ms = base->has_expiries ? ormap_siblings_own_expiry(siblings) : 0;
     return RD_OK;
 }
 
-static enum rd_err decode(const struct element_base *base, struct btree_entry entry,
-                          struct ordered_element *out) {
+static inline enum rd_err decode(const struct element_base *base, struct btree_entry entry,
+                                 struct ordered_element *out) {
     const bool is_score = base->kind == KIND_STRING;
     const size_t prefix_len = is_score ? SCORE_BYTES : element_key_prefix_len(base->kind);
     if (entry.key.len < prefix_len)
         return RD_ECORRUPT;
     *out = (struct ordered_element){
         .element.name = {entry.key.data + prefix_len, entry.key.len - prefix_len}};
-    for (size_t i = is_score ? 0 : 1; i < prefix_len; i++)
-        out->order = out->order << 8 | entry.key.data[i];
+    if (prefix_len > 1) { /* siblings follow the key of an element, so eight bytes are there */
+        if (entry.key.len + entry.value.len < sizeof out->order)
+            return RD_ECORRUPT;
+        const uint64_t word = bytes_get_u64(entry.key.data);
+        out->order = is_score ? word : word << 8 >> 16;
+    }
     return is_score ? RD_OK : decode_value(base, entry.value, &out->element);
 }
 
@@ -197,6 +225,19 @@ enum rd_err element_base_at(struct element_base *base, uint32_t rank, struct ord
         read_ahead(base, rank);
     base->reads++;
     return err == RD_OK ? decode(base, entry, out) : err;
+}
+
+enum rd_err element_base_read(struct element_base *base, uint32_t first, uint32_t count,
+                              struct ordered_element *out) {
+    const struct btree_cursor *at = &base->leaf;
+    enum rd_err err = RD_OK;
+    for (uint32_t i = 0; i < count && err == RD_OK; i++) {
+        const uint64_t index = base->first_rank + first + i - at->first_rank;
+        err = base->array == NULL && index < at->leaf.count
+                  ? decode(base, btree_node_entry(&at->leaf, (uint32_t)index), &out[i])
+                  : element_base_at(base, first + i, &out[i]);
+    }
+    return err;
 }
 
 enum rd_err element_base_load(struct element_base *base, uint32_t first, uint32_t count) {

@@ -34,6 +34,7 @@ struct element_base {
     const struct btree *tree;
     uint64_t first_rank;
     enum kind kind;      /* of the elements; KIND_STRING: it is the tree of scores */
+    bool has_expiries;   /* some may have one of their own */
     struct arena *arena; /* for sums of increments, long keys and `held` */
     /* The rest is private. */
     struct btree_cursor leaf;        /* the one that was read last */
@@ -55,6 +56,10 @@ enum rd_err element_base_locate(struct element_base *base, const struct ordered_
  * node is missing, as many elements are asked for as have been read: so a search that stops at each
  * error needs O(log n) attempts. */
 enum rd_err element_base_at(struct element_base *base, uint32_t rank, struct ordered_element *out);
+
+/* Fills `out` with the elements first..first+count-1. */
+enum rd_err element_base_read(struct element_base *base, uint32_t first, uint32_t count,
+                              struct ordered_element *out);
 
 /* The entry of the tree that has that element. */
 enum rd_err element_base_entry(struct element_base *base, uint32_t rank, struct btree_entry *out);

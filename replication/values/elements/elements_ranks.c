@@ -3,6 +3,8 @@
 
 #include "replication/values/elements/elements_private.h"
 
+#define READ_AT_ONCE 32 /* elements, on the stack */
+
 /* Only a value can be -0, which the result of a union shows. */
 static struct zset_member member_of(const struct ordered_element *at) {
     uint8_t key[SCORE_BYTES];
@@ -23,8 +25,11 @@ static void sort_members(const struct elements *elements) {
     struct ordered_element *all = arena_alloc(state->by_score.base.arena, count * sizeof *all);
     if (!elements_check(elements, all != NULL ? RD_OK : RD_ENOMEM))
         return;
+    if (!elements_check(elements, overlay_read_range(&state->by_name, 0, count, all)))
+        return;
+    elements_mutable(elements)->effort.looks += count;
     for (uint32_t i = 0; i < count; i++)
-        all[i] = elements_ranked(elements_at(elements, i));
+        all[i].order = elements_order_of_score(zset_score(&all[i].element));
     ordered_elements_sort(all, count);
     state->by_score.base.array = all;
     state->by_score.base.count = count;
@@ -87,11 +92,17 @@ static bool read_rank(const struct elements *elements, struct overlay *by_score,
 void elements_copy_ranks(const struct elements *elements, uint32_t first, uint32_t count,
                          struct zset_member *out) {
     struct overlay *by_score = count > 0 ? load_ranks(elements, first, count) : NULL;
-    struct ordered_element at;
-    for (uint32_t i = 0; i < count; i++)
-        out[i] = by_score != NULL && read_rank(elements, by_score, first + i, &at)
-                     ? member_of(&at)
-                     : (struct zset_member){resp_slice_text(""), 0};
+    struct ordered_element some[READ_AT_ONCE];
+    for (uint32_t done = 0, run = 0; done < count; done += run) {
+        run = count - done < READ_AT_ONCE ? count - done : READ_AT_ONCE;
+        const bool is_read =
+            by_score != NULL &&
+            elements_check(elements, overlay_read_range(by_score, first + done, run, some));
+        for (uint32_t i = 0; i < run; i++)
+            out[done + i] =
+                is_read ? member_of(&some[i]) : (struct zset_member){resp_slice_text(""), 0};
+        elements_mutable(elements)->effort.looks += is_read ? run : 0;
+    }
 }
 
 /* In the order of their keys, so that each leaf is visited once. */

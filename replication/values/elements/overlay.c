@@ -39,6 +39,14 @@ struct overlay_slot overlay_slot_at(const struct overlay *overlay, uint32_t inde
     return slot;
 }
 
+/* How many elements of the base follow each other from the slot on, `most` at most. */
+static uint32_t count_untouched(const struct overlay *overlay, const struct overlay_slot *slot,
+                                uint32_t most) {
+    const struct element_edit *next = slot->position.next;
+    const uint32_t untouched = (next != NULL ? next->rank : overlay->base.count) - slot->rank;
+    return untouched < most ? untouched : most;
+}
+
 enum rd_err overlay_read(struct overlay *overlay, const struct overlay_slot *slot,
                          struct ordered_element *out) {
     assert(slot->is_there);
@@ -46,6 +54,20 @@ enum rd_err overlay_read(struct overlay *overlay, const struct overlay_slot *slo
         return element_base_at(&overlay->base, slot->rank, out);
     *out = slot->edit->put;
     return RD_OK;
+}
+
+enum rd_err overlay_read_range(struct overlay *overlay, uint32_t first, uint32_t count,
+                               struct ordered_element *out) {
+    enum rd_err err = RD_OK;
+    for (uint32_t done = 0, run = 0; done < count && err == RD_OK; done += run) {
+        const struct overlay_slot slot = overlay_slot_at(overlay, first + done);
+        run = slot.edit != NULL ? 1 : count_untouched(overlay, &slot, count - done);
+        if (slot.edit != NULL)
+            out[done] = slot.edit->put;
+        else
+            err = element_base_read(&overlay->base, slot.rank, run, &out[done]);
+    }
+    return err;
 }
 
 /* Runs of the base that are removed are passed over, since they may be long. */
@@ -56,9 +78,7 @@ enum rd_err overlay_load(struct overlay *overlay, uint32_t first, uint32_t count
         return RD_OK;
     while (first < end && (result == RD_OK || result == RD_EAGAIN)) {
         const struct overlay_slot slot = overlay_slot_at(overlay, first);
-        const struct element_edit *next = slot.position.next;
-        const uint32_t untouched = (next != NULL ? next->rank : overlay->base.count) - slot.rank;
-        const uint32_t run = untouched < end - first ? untouched : end - first;
+        const uint32_t run = count_untouched(overlay, &slot, end - first);
         const enum rd_err err = element_base_load(&overlay->base, slot.rank, run);
         result = err != RD_OK ? err : result;
         first += run > 0 ? run : 1;

@@ -46,6 +46,10 @@ struct overlay_slot overlay_slot_at(const struct overlay *overlay, uint32_t inde
 enum rd_err overlay_read(struct overlay *overlay, const struct overlay_slot *slot,
                          struct ordered_element *out);
 
+/* Fills `out` with the elements first..first+count-1. */
+enum rd_err overlay_read_range(struct overlay *overlay, uint32_t first, uint32_t count,
+                               struct ordered_element *out);
+
 /* Asks for all nodes that have the elements first..first+count-1. */
 enum rd_err overlay_load(struct overlay *overlay, uint32_t first, uint32_t count);
 

@@ -130,25 +130,57 @@ static size_t count_common(const struct walk *entries, const struct node_cursor 
     return bytes_common_len(entries->old, entries->now, least(old_len, new_len));
 }
 
-/* Keeps the entries up to the next one that differs. */
+/* How many of the next `most` entries end by `limit`, if the index ascends. */
+static uint32_t count_within(const struct node_cursor *node, uint32_t most, uint32_t limit) {
+    uint32_t low = 0;
+    while (low < most) {
+        const uint32_t middle = low + (most - low) / 2;
+        if (end_of(node, node->next + middle) <= limit) {
+            low = middle + 1;
+        } else {
+            most = middle;
+        }
+    }
+    return low;
+}
+
+/* True if the next `len` bytes are numbers that have all grown by `more`. */
+static bool have_grown(const struct walk *index, size_t len, uint32_t more) {
+    uint32_t differs = 0;
+    if (more == 0) {
+        return memcmp(index->old, index->now, len) == 0;
+    }
+    for (size_t at = 0; at < len; at += PATCH_NUMBER_BYTES) {
+        differs |= bytes_get_le32(index->now + at) ^ (bytes_get_le32(index->old + at) + more);
+    }
+    return differs == 0;
+}
+
+/* Keeps the entries up to the next one that differs. The last one whose bytes are all the same may
+ * have become longer. */
 static void keep_equal(struct walk *index, struct walk *entries, struct node_cursor *old,
                        struct node_cursor *now) {
     const uint32_t limit = old->offset + (uint32_t)count_common(entries, old, now);
     const uint32_t more = now->offset - old->offset;
-    const size_t most = least(old->count - old->next, now->count - now->next) * PATCH_NUMBER_BYTES;
-    size_t len = 0;
-    uint32_t end = old->offset;
-    for (; len < most; len += PATCH_NUMBER_BYTES) {
-        const uint32_t next = bytes_get_le32(index->old + len);
-        if (next > limit || next < end || next + more != bytes_get_le32(index->now + len)) {
-            break;
-        }
-        end = next;
+    uint32_t count =
+        count_within(old, (uint32_t)least(old->count - old->next, now->count - now->next), limit);
+    if (count > 0 &&
+        end_of(old, old->next + count - 1) + more != end_of(now, now->next + count - 1)) {
+        count--;
+    }
+    if (count == 0) {
+        return;
+    }
+    const uint32_t end = end_of(old, old->next + count - 1);
+    const size_t len = (size_t)count * PATCH_NUMBER_BYTES;
+    if (end < old->offset || end > limit || !have_grown(index, len, more)) {
+        index->failed = true;
+        return;
     }
     shift(index, len, more);
     keep(entries, end - old->offset);
-    old->next += (uint32_t)(len / PATCH_NUMBER_BYTES);
-    now->next += (uint32_t)(len / PATCH_NUMBER_BYTES);
+    old->next += count;
+    now->next += count;
     old->offset = end;
     now->offset = end + more;
 }
