@@ -272,8 +272,9 @@ static void ask(struct rig *rig, const struct requests *requests, unsigned key, 
     turn(rig); /* what comes behind the reply, such as the third node's acknowledgement */
 }
 
-static void repeat(struct rig *rig, const struct requests *requests, unsigned depth) {
-    for (unsigned key = 0; key < KEYS; key += depth) {
+static void repeat(struct rig *rig, const struct requests *requests, unsigned keys,
+                   unsigned depth) {
+    for (unsigned key = 0; key < keys; key += depth) {
         ask(rig, requests, key, depth);
     }
 }
@@ -296,24 +297,22 @@ static void rest(struct rig *rig) {
 /* Once uncounted, since first times differ, then counted: through each node, since chance says
  * which is a key's first home. */
 static void measure(struct rig *rig, const char *name, const char *command, unsigned depth) {
+    const unsigned keys = depth > 1 ? KEYS : DEPTH;
     struct requests requests;
-    if (!wants(rig, name) && strncmp(command, "SET ", 4) != 0) { /* GET needs the keys */
-        return;
-    }
     make_requests(&requests, command, 0);
-    repeat(rig, &requests, depth);
-    if (!wants(rig, name)) {
-        free(requests.bytes);
-        return;
+    if (wants(rig, name) || strcmp(command, SET) == 0) { /* GET needs the keys */
+        repeat(rig, &requests, keys, depth);
     }
-    rest(rig);
-    CALLGRIND_START_INSTRUMENTATION;
-    CALLGRIND_ZERO_STATS;
-    for (size_t round = 0; round < ROUNDS; round++) {
-        rig->fd = rig->fds[round % rig->count];
-        repeat(rig, &requests, depth);
+    if (wants(rig, name)) {
+        rest(rig);
+        CALLGRIND_START_INSTRUMENTATION;
+        CALLGRIND_ZERO_STATS;
+        for (size_t round = 0; round < ROUNDS; round++) {
+            rig->fd = rig->fds[round % rig->count];
+            repeat(rig, &requests, keys, depth);
+        }
+        dump(name, ROUNDS * keys);
     }
-    dump(name, ROUNDS * KEYS);
     free(requests.bytes);
 }
 
@@ -324,7 +323,7 @@ static void fill(struct rig *rig, const char *command) {
     for (unsigned first = 1; first <= ELEMENTS; first++) {
         struct requests requests;
         make_requests(&requests, command, first);
-        repeat(rig, &requests, KEYS);
+        repeat(rig, &requests, KEYS, KEYS);
         free(requests.bytes);
     }
 }
