@@ -388,7 +388,7 @@ bool sender_is_overdue(const struct owners *owners, const struct command *comman
     if (sending->from.kind == FROM_CLIENT) /* so long work may take any time */
         since_us = most(since_us, owners->partitions[command->partition]->route.busy_us);
     if (sending->state != COMMAND_SENT && sender_is_impatient(owners, command))
-        since_us += owners_timeout_us(owners) / 8; /* an owner may have given it back just now */
+        since_us += owners_timeout_us(owners) / 10; /* an owner may have given it back just now */
     /* The owner sends a large value on, and answers in its own time. */
     return now_us >= since_us + owners_timeout_us(owners) +
                          liveness_delay_us(&owners->liveness, via, since_us) +
