@@ -3,11 +3,13 @@
  * makes an equal copy.
  *
  * The input is two objects, each without its format byte and checksum, and a request for a piece of
- * a repair. Its first four bytes are the lengths of the objects. */
+ * a repair, which also serves as a patch. Its first four bytes are the lengths of the objects. */
 #include "base/bounds.h"
 #include "base/hash.h"
 #include "replication/collection/ormap_bytes.h"
 #include "replication/values/object_elements.h"
+#include "replication/values/patch/row_patch.h"
+#include "replication/values/patch/tree_patch.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -21,17 +23,54 @@ static void must(enum rd_err err) {
     assert(err == RD_OK);
 }
 
-static bool take_object(struct resp_slice *rest, size_t len, struct object *out) {
+static struct blob *take_row(struct resp_slice *rest, size_t len) {
     struct resp_slice body = {0};
+    struct blob *row = NULL;
     (void)take_bytes(rest, least(len, rest->len), &body);
-    uint8_t *row = malloc(1 + body.len + sizeof(uint64_t));
-    assert(row != NULL);
-    row[0] = FORMAT_COLLECTION;
-    uint8_t *end = put_bytes(row + 1, body);
-    end = put_word(end, hash_xxh64(row, 1 + body.len, 0));
-    const enum rd_err err = object_decode(row, (size_t)(end - row), out);
-    free(row);
-    return err == RD_OK;
+    must(blob_alloc(1 + body.len + sizeof(uint64_t), &row));
+    row->bytes[0] = FORMAT_COLLECTION;
+    uint8_t *end = put_bytes(row->bytes + 1, body);
+    (void)put_word(end, hash_xxh64(row->bytes, 1 + body.len, 0));
+    return row;
+}
+
+/* What a follower checks of a row is enough for reading all of it. */
+static void read_replicated(struct blob *row) {
+    struct object object;
+    struct collection_reader reader;
+    struct btree_cursor cursor = {0};
+    struct btree_entry entry;
+    uint8_t room[AMOUNT_TEXT_BYTES];
+    if (object_decode_replicated(row, &object) != RD_OK)
+        return;
+    collection_read(object.collection, &access, &reader);
+    const struct btree *tree = &reader.trees[TREE_ELEMENTS];
+    for (uint64_t rank = 0; rank < btree_top(tree).count; rank++) {
+        must(btree_at(tree, &cursor, rank, &entry));
+        (void)ormap_siblings_value(entry.value, element_key_kind(entry.key), room);
+        (void)btree_find(tree, entry.key, &entry.value);
+    }
+    object_free(&object);
+}
+
+/* A patch that is found is right, and any other does no harm. */
+static void try_patches(struct blob *old, struct blob *now, struct resp_slice steps) {
+    struct blob *patch = tree_patch_make(TREE_ROW_OBJECT, old, now), *made = NULL;
+    if (patch != NULL) {
+        must(row_patch_apply(old, (struct resp_slice){patch->bytes, patch->len}, &made));
+        assert(made->len == now->len && memcmp(made->bytes, now->bytes, now->len) == 0);
+        blob_unref(made);
+        blob_unref(patch);
+    }
+    must(blob_alloc(sizeof(uint64_t) + steps.len, &patch));
+    memcpy(patch->bytes, old->bytes + old->len - sizeof(uint64_t), sizeof(uint64_t));
+    (void)put_bytes(patch->bytes + sizeof(uint64_t), steps);
+    if (row_patch_apply(old, (struct resp_slice){patch->bytes, patch->len}, &made) == RD_OK) {
+        read_replicated(made);
+        blob_unref(made);
+    }
+    blob_unref(patch);
+    read_replicated(now);
 }
 
 /* What a peer makes of it. */
@@ -159,8 +198,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct object sides[2] = {0};
     if (!take_bytes(&rest, 4, &lengths))
         return 0;
-    bool is_any = take_object(&rest, data[0] | data[1] << 8, &sides[0]);
-    is_any |= take_object(&rest, data[2] | data[3] << 8, &sides[1]);
+    struct blob *rows[2];
+    bool is_any = false;
+    for (size_t i = 0; i < 2; i++) {
+        rows[i] = take_row(&rest, data[2 * i] | data[2 * i + 1] << 8);
+        is_any |= object_decode(rows[i]->bytes, rows[i]->len, &sides[i]) == RD_OK;
+    }
+    try_patches(rows[0], rows[1], rest);
+    blob_unref(rows[0]);
+    blob_unref(rows[1]);
     for (enum gap_policy policy = GAP_STOPS; is_any && policy <= GAP_IS_TAKEN; policy++) {
         struct object copy = {0};
         join(&copy, &sides[0], policy);

@@ -1,0 +1,151 @@
+/* Scenarios: the work that an owner saves while all is well, and what happens when it is not. */
+#include <assert.h>
+
+#include "sim/scenarios/scenario.h"
+#include "sim/scenarios/scenario_shown.h"
+#include "sim/scenarios/stage.h"
+
+#define KEY "{k}c"
+#define FIELDS 20
+#define VALUE_BYTES 150
+#define HASH_BYTES ((uint64_t)FIELDS * VALUE_BYTES) /* its row has more */
+
+static struct stage begin(const struct cluster *model, bool is_whole) {
+    struct world_conf conf = stage_conf(NULL, is_whole);
+    assert(model == NULL);
+    conf.node.anti_entropy = conf.node.read_repair = false;
+    conf.node.tree_node_entries = 0;
+    return stage_begin(&conf);
+}
+
+/* ---- patches --------------------------------------------------------------------------------- */
+
+static uint64_t bytes_of_a_write(struct stage *s, int field, int value) {
+    struct network_stats before, after;
+    network_stats(world_network(cluster_world(s->cluster)), &before);
+    cluster_command(s->cluster, s->a, "HSET " KEY " f%d %0*d", field, VALUE_BYTES, value);
+    cluster_elapse_ms(s->cluster, 5);
+    network_stats(world_network(cluster_world(s->cluster)), &after);
+    return after.bytes - before.bytes;
+}
+
+static void expect_equal_copies(struct stage *s) {
+    struct buf own = {0};
+    shown_stored(s->cluster, s->a, KEY, &own);
+    cluster_expect_true(s->cluster, buf_len(&own) > HASH_BYTES && buf_append(&own, "", 1) == RD_OK,
+                        "A has the hash");
+    shown_expect_stored(s->cluster, s->b, KEY, (const char *)buf_data(&own));
+    shown_expect_stored(s->cluster, s->c, KEY, (const char *)buf_data(&own));
+    buf_free(&own);
+}
+
+static void tell_patches(struct cluster *model) {
+    struct stage s = begin(model, true);
+    for (int i = 0; i < FIELDS; i++)
+        (void)bytes_of_a_write(&s, i, i);
+    cluster_expect_true(s.cluster, bytes_of_a_write(&s, 7, 1) < HASH_BYTES, "nobody gets the row");
+    expect_equal_copies(&s);
+    cluster_erase(s.cluster, s.c, KEY);
+    cluster_expect_true(s.cluster, bytes_of_a_write(&s, 7, 2) > HASH_BYTES, "C gets the row");
+    expect_equal_copies(&s);
+    cluster_expect_true(s.cluster, bytes_of_a_write(&s, 7, 3) < HASH_BYTES, "and patches again");
+    expect_equal_copies(&s);
+    stage_end(&s, "0 0", NULL);
+}
+
+/* ---- comparisons ----------------------------------------------------------------------------- */
+
+static void tell_lost_comparison(struct cluster *model) {
+    struct stage s = begin(model, false);
+    struct op *op = stage_send(&s, s.a, "INCR " KEY);
+    cluster_expect_true(s.cluster, cluster_run_to_message(s.cluster, s.a, MESSAGE_COMPARE, 5),
+                        "A asks for hashes");
+    cluster_expect_reply(s.cluster, op, "1");
+    cluster_elapse_ms(s.cluster, 20);
+    cluster_lose_messages(s.cluster, CLUSTER_ANY, s.a, MESSAGE_HASH);
+    const uint64_t began_ms = shown_wall_ms(s.cluster);
+    stage_ask(&s, s.a, "INCR " KEY, "2");
+    cluster_expect_true(s.cluster, shown_wall_ms(s.cluster) - began_ms < 50, "an entry follows");
+    cluster_release(s.cluster);
+    stage_end(&s, "0 0", NULL);
+}
+
+/* The SETNX is answered without its entry. The read must wait for the write that it has seen. */
+static void tell_confirmed_read(struct cluster *model) {
+    struct stage s = begin(model, false);
+    cluster_keep_messages(s.cluster, s.a, CLUSTER_ANY, MESSAGE_ENTRY);
+    stage_ask(&s, s.a, "SETNX {k}x 1", "0");
+    cluster_release(s.cluster);
+    cluster_elapse_ms(s.cluster, 20);
+    cluster_keep_messages(s.cluster, s.a, CLUSTER_ANY, MESSAGE_ENTRY);
+    struct op *append = stage_send(&s, s.a, "APPEND " KEY " a");
+    struct op *read = stage_send(&s, s.a, "GET " KEY "\n");
+    cluster_elapse_ms(s.cluster, 30);
+    cluster_expect_true(s.cluster, !append->answered && !read->answered, "both wait for followers");
+    cluster_release(s.cluster);
+    cluster_expect_reply(s.cluster, append, "1");
+    cluster_expect_reply(s.cluster, read, "a");
+    stage_end(&s, "0 0", NULL);
+}
+
+/* ---- members that are added again ------------------------------------------------------------ */
+
+static uint64_t rows_written(const struct stage *s) {
+    struct store_stats stats;
+    store_stats(world_disk(cluster_world(s->cluster), s->a - 1)->store, &stats);
+    return stats.puts;
+}
+
+static void tell_repeated_add(struct cluster *model) {
+    for (int is_whole = 0; is_whole <= 1; is_whole++) {
+        struct stage s = begin(model, is_whole);
+        stage_ask(&s, s.a, "SADD " KEY " a b", "2");
+        cluster_elapse_ms(s.cluster, 20);
+        const uint64_t before = rows_written(&s);
+        for (unsigned node = 1; node <= 5; node++)
+            stage_ask(&s, node, "SADD " KEY " b a", "0");
+        cluster_expect_true(s.cluster, rows_written(&s) == before, "nothing is written");
+        cluster_isolate(s.cluster, s.e);
+        cluster_elapse_ms(s.cluster, 20);
+        stage_ask(&s, s.a, "SADD " KEY " a", "0");
+        cluster_expect_true(s.cluster, rows_written(&s) > before, "E might keep a removal");
+        stage_end(&s, "0 0", NULL);
+    }
+}
+
+/* C is back for long, but has not got rid of what it wrote alone. Only its hash would tell. */
+static void tell_unseen_removal(struct cluster *model) {
+    for (int is_whole = 0; is_whole <= 1; is_whole++) {
+        struct stage s = begin(model, is_whole);
+        stage_ask(&s, s.a, "SADD " KEY " a b", "2");
+        cluster_isolate(s.cluster, s.c);
+        cluster_elapse_ms(s.cluster, 5000);
+        struct op *removal = stage_send(&s, s.c, "SREM " KEY " a");
+        removal->r = removal->w = 1;
+        cluster_expect_reply(s.cluster, removal, "1");
+        cluster_lose_writes(s.cluster, s.c, CLUSTER_ANY);
+        cluster_heal_all(s.cluster);
+        cluster_elapse_ms(s.cluster, 15000);
+        cluster_lose(s.cluster, s.c, s.a, WIRE_OWNERS, UINT32_MAX);
+        cluster_command(s.cluster, s.a, "SADD " KEY " a");
+        cluster_release(s.cluster);
+        shown_expect_in_the_end(s.cluster, KEY, "a b");
+        stage_end(&s, "0 0", NULL);
+    }
+}
+
+static const struct scenario scenarios[] = {
+    {"patch_of_another_row", "a follower whose row differs gets all of it once", 0, tell_patches},
+    {"comparison_is_lost", "an empty entry follows if no hash comes", 0, tell_lost_comparison},
+    {"confirmed_read_sees_an_open_write", "only what shows no open write saves its round", 0,
+     tell_confirmed_read},
+    {"repeated_add_writes_nothing", "a member that is there is not written while all are in reach",
+     0, tell_repeated_add},
+    {"repeated_add_misses_a_removal", "it wins against a removal that only one replica has", 0,
+     tell_unseen_removal},
+};
+
+const struct scenario *scenario_list_shortcuts(size_t *count) {
+    *count = sizeof scenarios / sizeof *scenarios;
+    return scenarios;
+}
