@@ -430,7 +430,7 @@ static void on_timer(struct node *node) {
         node_watch_disk(node);
         requests_review(&node->co, peers_take_turned(&node->peers));
         /* Who waits only for the disk, or for the node that a place goes to, has no deadline. */
-        replica_give_up(&node->replica, (uint64_t)node->core.conf.request_timeout_ms * 1000);
+        replica_give_up(&node->replica, core_request_us(&node->core));
         tick_trees(node);
         hints_tick(&node->hints);
         if (has_background(node))

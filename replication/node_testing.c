@@ -98,3 +98,7 @@ enum rd_err node_start_leaving(struct node *node) {
 bool node_has_dirty_rows(const struct node *node) {
     return node_needs_commit(node);
 }
+
+uint64_t node_request_us(const struct node *node) {
+    return core_request_us(&node->core);
+}

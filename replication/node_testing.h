@@ -12,6 +12,9 @@ uint32_t node_partitions(const struct node *node);
 bool node_is_outdated(const struct node *node);
 void node_stats(const struct node *node, struct node_stats *out);
 
+/* The time that a request has now (core_request_us). */
+uint64_t node_request_us(const struct node *node);
+
 /* node_status at the time of the last step. */
 struct node_status node_last_status(const struct node *node);
 

@@ -58,7 +58,7 @@ static bool mark(struct coordinator *co, const struct strict_asker *asker) {
 static bool serve(const struct strict_switch *change, const struct strict_asker *asker) {
     struct coordinator *co = change->co;
     const struct strictness *strictness = &co->core->strictness;
-    const uint64_t timeout_us = (uint64_t)co->core->conf.request_timeout_ms * 1000;
+    const uint64_t timeout_us = core_request_us(co->core);
     const bool is_late = co->core->now.mono_us - asker->since_us >= PATIENCE_US + 2 * timeout_us;
     if (co->birth->state != BIRTH_BORN) {
         birth_want(co->birth);

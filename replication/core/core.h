@@ -12,6 +12,7 @@
 #include "replication/core/message.h"
 #include "replication/core/node_conf.h"
 #include "replication/core/node_stats.h"
+#include "replication/core/pacing/distance.h"
 #include "replication/core/renewals.h"
 #include "replication/core/rmw_port.h"
 #include "replication/core/store_port.h"
@@ -60,6 +61,7 @@ struct core {
     struct budget *budget;      /* of all that nobody waits for; borrowed */
     struct cargo cargo;         /* large values that this node takes in, sends and stores */
     struct cargo slow_disks;    /* until when a commit was slow, here or at a peer */
+    uint64_t farthest_us;       /* the round trip to the farthest peer that is up (distance.h) */
     struct blob *lent;          /* borrowed; `whole` of the EV_FRAME being stepped */
     uint64_t
         husks_ms; /* values that expired before this, in wall ms, are stored as husks (husks.h); 0: none */
@@ -79,7 +81,13 @@ static inline uint64_t core_grace_ms(const struct core *core) {
     return (core->limit.cluster_state & LIMIT_EVICTS) != 0 ? 0 : core->conf.tombstone_grace_ms;
 }
 
-/* How much longer than request-timeout what was asked at `since_us` may take, for large values and
+/* The time that a request has: request-timeout, or more if a peer is far away. */
+static inline uint64_t core_request_us(const struct core *core) {
+    return most((uint64_t)core->conf.request_timeout_ms * 1000,
+                DISTANCE_REQUEST_TRIPS * core->farthest_us);
+}
+
+/* How much longer than that what was asked at `since_us` may take, for large values and
  * slow disks. */
 static inline uint64_t core_delay_us(const struct core *core, uint64_t since_us) {
     return most(cargo_delay_us(&core->cargo, since_us),
@@ -88,7 +96,7 @@ static inline uint64_t core_delay_us(const struct core *core, uint64_t since_us)
 
 /* How long an answer to it may take in all. */
 static inline uint64_t core_timeout_us(const struct core *core, uint64_t since_us) {
-    return (uint64_t)core->conf.request_timeout_ms * 1000 + core_delay_us(core, since_us);
+    return core_request_us(core) + core_delay_us(core, since_us);
 }
 
 /* With `*ticket` 0, has the store synced in the background, whatever `appendfsync` is. True when

@@ -29,6 +29,7 @@ replication_core_libcore_a_SOURCES = \
 	replication/core/watched.c replication/core/watched.h \
 	replication/core/wire.c replication/core/wire.h \
 	replication/core/pacing/budget.c replication/core/pacing/budget.h \
+	replication/core/pacing/distance.h \
 	replication/core/pacing/flow.c replication/core/pacing/flow.h \
 	replication/core/pacing/latency.c replication/core/pacing/latency.h
 

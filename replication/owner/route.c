@@ -8,6 +8,7 @@
 #include "replication/owner/execution/queue.h"
 #include "replication/requests/write/op_forward.h"
 
+#define UNFENCED_TIMEOUTS 4 /* a write that has run without an owner may be on its way so long */
 #define DECLINED_US 100000  /* for so long a home replica that has declined is not asked again */
 #define MESSAGE_BYTES 60000 /* of commands; one that is longer has a message to itself */
 
@@ -81,6 +82,14 @@ static void transmit(struct owners *owners, struct partition *partition, struct 
         liveness_note_asked(&owners->liveness, route->via);
 }
 
+/* True if no write of this node's clients has lately gone around an owner, and all members know the
+ * flag that says so. */
+static bool is_in_order(const struct owners *owners, const struct command *command) {
+    return 2 * command->w <= owners->core->conf.n && command->sending.from.kind == FROM_CLIENT &&
+           owners_now_us(owners) >= owners->unfenced_until_us &&
+           birth_level_possible(owners->co->birth) >= LEVEL_VOTERS;
+}
+
 static void send_poll(struct owners *owners, struct partition *partition, bool is_poll) {
     (void)open_message(owners, partition, last_open(&partition->route), is_poll);
     outbox_close(&owners->outbox);
@@ -105,6 +114,7 @@ static void send_ready(struct owners *owners, struct partition *partition) {
         command->sending.log_id = route->log_id;
         command->sending.epoch = route->epoch;
         has_parked |= command->parked_id != 0;
+        command->is_in_order = is_in_order(owners, command);
         sender_move(owners, command, COMMAND_SENT);
     }
     owners->core->stats.requests_forwarded +=
@@ -132,6 +142,8 @@ void route_confirm(struct owners *owners, struct partition *partition) {
 
 static void run_here(struct owners *owners, struct partition *partition, struct command *command) {
     sender_move(owners, command, COMMAND_UNFENCED);
+    owners->unfenced_until_us =
+        owners_now_us(owners) + UNFENCED_TIMEOUTS * owners_timeout_us(owners);
     queue_add(owners, partition, command, command->sending.from.member, true);
 }
 
@@ -355,7 +367,8 @@ static void find_owner(struct owners *owners, struct partition *partition,
         return;
     }
     const uint16_t member = homes->members[place];
-    if (route->asked_us != 0 && route->asked == member && now_us - route->asked_us < OWNERS_TICK_US)
+    if (route->asked_us != 0 && route->asked == member &&
+        now_us - route->asked_us < OWNERS_TICK_US + peers_far_us(owners->co->peers, member))
         return;
     if (route->asked_us != 0) /* it is late: the others may be too, and that takes time to see */
         for (uint8_t other = 0; other < homes->count; other++)
@@ -388,7 +401,8 @@ static bool is_outdated(const struct owners *owners, const struct route *route,
     if (homes->count > 1 && liveness_is_leaving(liveness, route->via))
         return true;
     return (route->via != route->owner || !peers_answers(owners->co->peers, route->via)) &&
-           owners_now_us(owners) - route->heard_us >= liveness_patience_us(liveness);
+           owners_now_us(owners) - route->heard_us >=
+               liveness_patience_us(liveness) + peers_far_us(owners->co->peers, route->via);
 }
 
 void route_advance(struct owners *owners, struct partition *partition, const struct homes *homes) {
@@ -432,9 +446,12 @@ void route_tick(struct owners *owners, struct partition *partition) {
     if (!route->is_valid || route->via == MEMBER_SELF || route->sent == NULL)
         return;
     const uint64_t since_us = most(route->heard_us, liveness->late_us);
+    const uint64_t way_us = route->via == route->owner ? peers_far_us(owners->co->peers, route->via)
+                                                       : 2 * owners->core->farthest_us;
     spread_doubt(owners, partition, route->via);
     if (liveness_is_silent(liveness, route->via) ||
-        now_us - since_us >= 2 * patience_us + liveness_delay_us(liveness, route->via, since_us)) {
+        now_us - since_us >=
+            2 * patience_us + way_us + liveness_delay_us(liveness, route->via, since_us)) {
         give_up(owners, partition);
     } else if (now_us - most(route->polled_us, route->sent->sending.started_us) >=
                patience_us / 3) {

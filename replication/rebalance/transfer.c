@@ -268,8 +268,8 @@ static void begin_giving(struct transfer *transfer, uint16_t partition, uint16_t
 
 /* What is still sent to this node follows so long. */
 static uint64_t grace_us(const struct transfer *transfer) {
-    const struct node_conf *conf = &transfer->core->conf;
-    return 1000 * ((uint64_t)conf->failure_timeout_ms + 2 * (uint64_t)conf->request_timeout_ms);
+    const struct core *core = transfer->core;
+    return (uint64_t)core->conf.failure_timeout_ms * 1000 + 2 * core_request_us(core);
 }
 
 /* The taker has all. The last read-modify-writes end here, so that none runs at two homes that do not ask each other. */
@@ -615,7 +615,7 @@ bool transfer_look(const struct transfer *transfer, uint16_t partition,
 static void move_places(struct transfer *transfer) {
     const struct placement *placement = transfer->placement;
     struct outboxes boxes = {0};
-    mirror_give_up(&transfer->mirror, (uint64_t)transfer->core->conf.request_timeout_ms * 1000);
+    mirror_give_up(&transfer->mirror, core_request_us(transfer->core));
     for (uint32_t p = 0; transfer->mirror.any_lost && p < placement->partitions; p++)
         if ((transfer->mirror.flags[p] & MIRROR_LOST) != 0 &&
             transfer->passing[p].giving != GIVING_NOT)

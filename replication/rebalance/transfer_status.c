@@ -85,7 +85,7 @@ static void go_on_leaving(struct transfer *transfer) {
         return;
     if (transfer->closed_us == 0)
         close_node(transfer);
-    uint64_t last_us = 2000 * (uint64_t)transfer->core->conf.request_timeout_ms;
+    uint64_t last_us = 2 * core_request_us(transfer->core);
     if (transfer->co->in_flight == 0 && hints_are_none(transfer->hints) &&
         transfer->closed_us + last_us <= now_us(transfer) &&
         transfer->birth->row_durable >= transfer->closed_row &&

@@ -26,14 +26,12 @@ void exchange_init(struct exchange *x, const struct cluster *cluster, const stru
                            .budget = core->budget,
                            .scrub = scrub,
                            .next_id = core->actors.incarnation & INT32_MAX};
-    flow_init(&x->pages, EXCHANGE_LANES);
-    flow_init(&x->mending, EXCHANGE_WINDOW);
 }
 
 static void session_free(struct exchange_session *s) {
     if (s == NULL)
         return;
-    for (unsigned i = 0; i < EXCHANGE_LANES; i++)
+    for (unsigned i = 0; i < s->lane_count; i++)
         exchange_lane_clear(&s->lanes[i]);
     for (uint32_t i = 0; i < s->key_count; i++)
         exchange_key_free(&s->keys[i]);
@@ -48,7 +46,7 @@ void exchange_free(struct exchange *x) {
     session_free(x->session);
     while (x->damaged_count > 0)
         blob_unref(x->damaged[--x->damaged_count]);
-    for (unsigned i = 0; i < EXCHANGE_SERVES; i++)
+    for (unsigned i = 0; i < x->serve_count; i++)
         exchange_serve_clear(&x->serves[i]);
     merkle_free(&x->tree);
     free(x->leaves);
@@ -69,7 +67,7 @@ void exchange_progress(struct exchange *x) {
 }
 
 uint64_t exchange_settle_us(const struct exchange *x) {
-    uint64_t timeout_us = (uint64_t)x->core->conf.request_timeout_ms * 1000;
+    uint64_t timeout_us = core_request_us(x->core);
     return timeout_us < 250000 ? 500000 : 2 * timeout_us;
 }
 
@@ -92,10 +90,13 @@ static bool grow_pairs(struct exchange *x) {
     if (grown == NULL)
         return false;
     x->pairs = grown;
-    for (; x->pair_count < count; x->pair_count++)
-        x->pairs[x->pair_count] =
-            (struct exchange_pair){.next_us = x->core->now.mono_us + around(x, interval_us(x)),
-                                   .interval_us = interval_us(x)};
+    for (; x->pair_count < count; x->pair_count++) {
+        struct exchange_pair *pair = &x->pairs[x->pair_count];
+        *pair = (struct exchange_pair){.next_us = x->core->now.mono_us + around(x, interval_us(x)),
+                                       .interval_us = interval_us(x)};
+        flow_init(&pair->pages, EXCHANGE_LANES);
+        flow_init(&pair->mending, EXCHANGE_WINDOW);
+    }
     return true;
 }
 
@@ -196,7 +197,7 @@ uint64_t exchange_filled(const struct exchange *x, uint16_t member) {
 /* ---- the session ------------------------------------------------------------------------------ */
 
 static struct exchange_session *session_new(struct exchange *x, uint16_t member) {
-    assert(x->session == NULL && member != MEMBER_SELF);
+    assert(x->session == NULL && member != MEMBER_SELF && member < x->pair_count);
     struct exchange_session *s = calloc(1, sizeof *s);
     if (s == NULL)
         return NULL;
@@ -209,6 +210,9 @@ static struct exchange_session *session_new(struct exchange *x, uint16_t member)
         session_free(s);
         return NULL;
     }
+    struct exchange_pair *pair = &x->pairs[member];
+    pair->pages.distance_us = pair->mending.distance_us = peers_far_us(x->peers, member);
+    s->lane_count = (uint32_t)least(flow_most(&pair->pages), EXCHANGE_MOST_LANES);
     s->member = member;
     s->id = ++x->next_id & INT32_MAX;
     s->progress_us = x->core->now.mono_us;
@@ -480,7 +484,7 @@ void exchange_lost(struct exchange *x, uint16_t member) {
         exchange_mend_lost(x);
         exchange_run(x);
     }
-    for (unsigned i = 0; i < EXCHANGE_SERVES; i++)
+    for (unsigned i = 0; i < x->serve_count; i++)
         if (x->serves[i].member == member)
             exchange_serve_clear(&x->serves[i]);
 }
@@ -568,14 +572,14 @@ static void check_session(const struct exchange_session *s) {
         assert((s->keys[i].state == KEY_WAITING) == (i >= s->key_next));
         check_key(&s->keys[i]);
     }
-    assert(open == s->key_open && open <= EXCHANGE_WINDOW);
-    for (unsigned i = 0; i < EXCHANGE_LANES; i++)
+    assert(open == s->key_open);
+    for (unsigned i = 0; i < s->lane_count; i++)
         check_lane(s, &s->lanes[i]);
 }
 
 void exchange_check(const struct exchange *x) {
     assert(x->damaged_count <= sizeof x->damaged / sizeof *x->damaged);
-    for (unsigned i = 0; i < EXCHANGE_SERVES; i++)
+    for (unsigned i = 0; i < x->serve_count; i++)
         assert(x->serves[i].token == 0 || x->serves[i].slot < SLOT_COUNT);
     for (uint16_t i = 0; i < x->pair_count; i++)
         assert(x->pairs[i].passes <= x->pairs[i].begun && x->pairs[i].filled <= x->pairs[i].begun);

@@ -38,21 +38,25 @@
 #define EXCHANGE_MANY_LEAVES                                                                       \
     1024 /* so many differ for no writes in flight: they are not looked at twice */
 #define EXCHANGE_MAX_KEYS 32768
-#define EXCHANGE_LANES 16   /* slots that are being listed at a time */
-#define EXCHANGE_WINDOW 256 /* keys that are being mended at a time, fewer if they are large: */
+/* With a near peer, at a time: */
+#define EXCHANGE_LANES 16   /* slots that are being listed */
+#define EXCHANGE_SERVES 32  /* scans for others */
+#define EXCHANGE_WINDOW 256 /* keys that are being mended, fewer if they are large */
+/* With any peer: */
+#define EXCHANGE_MOST_LANES 256 /* and as many scans for others */
 #define EXCHANGE_WINDOW_BYTES (4u << 20)
-#define EXCHANGE_SERVES 32 /* scans for others at a time */
 
 struct exchange_session; /* what this node drives; private to exchange*.c */
 
-struct exchange_pair {    /* by member index */
-    uint64_t next_us;     /* when to exchange with it again */
-    uint64_t interval_us; /* adapted: shorter where something was found */
-    bool wanted;          /* by an operator or a mark: whoever has the lower id */
-    bool urgent;          /* a rebuild or a removal waits for the next pass */
-    uint64_t passes;      /* exchanges driven from here that left nothing out */
-    uint64_t begun;       /* those that were begun from here, */
-    uint64_t filled;      /* and the last of them that filled places, and left nothing out */
+struct exchange_pair {          /* by member index */
+    uint64_t next_us;           /* when to exchange with it again */
+    uint64_t interval_us;       /* adapted: shorter where something was found */
+    bool wanted;                /* by an operator or a mark: whoever has the lower id */
+    bool urgent;                /* a rebuild or a removal waits for the next pass */
+    uint64_t passes;            /* exchanges driven from here that left nothing out */
+    uint64_t begun;             /* those that were begun from here, */
+    uint64_t filled;            /* and the last of them that filled places, and left nothing out */
+    struct flow pages, mending; /* of slots being listed, and keys being mended */
 };
 
 struct exchange_serve { /* a scan for a peer; token 0: free */
@@ -76,7 +80,6 @@ struct exchange {
     struct replica *replica;
     struct budget *budget;
     struct scrub *scrub;
-    struct flow pages, mending;  /* of slots being listed, and keys being mended */
     struct merkle tree;          /* of whichever partition was looked at last */
     uint64_t *leaves;            /* some that were just read, owned */
     struct exchange_pair *pairs; /* owned */
@@ -84,7 +87,8 @@ struct exchange {
     uint64_t seen_interval_us;        /* the configured one, as the pairs have it; 0: no tick yet */
     struct exchange_session *session; /* owned; NULL: none */
     uint64_t next_id, next_token;
-    struct exchange_serve serves[EXCHANGE_SERVES];
+    struct exchange_serve serves[EXCHANGE_MOST_LANES];
+    uint32_t serve_count;     /* those behind have never been used */
     struct blob *damaged[64]; /* keys whose own row is damaged, to be fetched; owned */
     uint32_t damaged_count;
     uint64_t fetch_us; /* when they are asked for again */

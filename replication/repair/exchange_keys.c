@@ -4,7 +4,7 @@
  *                              |                              |  same, or both have moved
  *                              +---- cannot be read ----------+--------------------------------------------------> DONE
  *
- * At most EXCHANGE_WINDOW keys are between WAITING and DONE, and of large ones so many that what is on its way fits into
+ * At most a window of keys are between WAITING and DONE, and of large ones so many that what is on its way fits into
  * EXCHANGE_WINDOW_BYTES. */
 #include <assert.h>
 
@@ -57,7 +57,7 @@ static uint32_t window(const struct exchange *x) {
     const struct exchange_session *s = x->session;
     uint64_t mean = s->met_keys == 0 ? FIRST_GUESS_BYTES : s->met_bytes / s->met_keys + 1;
     uint64_t fit = EXCHANGE_WINDOW_BYTES / mean + 1;
-    uint32_t width = exchange_width(x, &x->mending);
+    uint32_t width = exchange_width(x, &exchange_session_pair(x)->mending);
     return fit < width ? (uint32_t)fit : width;
 }
 
@@ -229,7 +229,8 @@ void exchange_read_answer(struct exchange *x, uint64_t id, const struct read_ans
                       : answer->object != NULL     ? object_digest(answer->object)
                                                    : 0;
     bool read = answer->err == RD_OK || answer->err == RD_ENOTFOUND || answer->err == RD_ECORRUPT;
-    flow_took(&x->mending, x->core->now.mono_us - key->since_us, x->core->now.mono_us);
+    flow_took(&exchange_session_pair(x)->mending, x->core->now.mono_us - key->since_us,
+              x->core->now.mono_us);
     x->session->met_keys++;
     x->session->met_bytes += object_bytes(&key->own);
     if (answer->object != NULL) {

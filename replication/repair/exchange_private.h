@@ -101,7 +101,8 @@ struct exchange_session {
     uint32_t frontier_count;
     struct tree_node *found, *kept; /* owned: leaves, by (partition, index) */
     uint32_t found_count, kept_count, kept_next, looked;
-    struct exchange_lane lanes[EXCHANGE_LANES];
+    struct exchange_lane lanes[EXCHANGE_MOST_LANES];
+    uint32_t lane_count;       /* that may be used with this member */
     uint64_t questions;        /* about rows, so far */
     struct exchange_key *keys; /* owned */
     uint32_t key_count, key_next, key_open;
@@ -194,11 +195,16 @@ void exchange_mend_lost(struct exchange *x);
 /* Frees what a key owns. */
 void exchange_key_free(struct exchange_key *key);
 
+/* The pair of the session that runs. */
+static inline struct exchange_pair *exchange_session_pair(const struct exchange *x) {
+    return &x->pairs[x->session->member];
+}
+
 /* How many pieces of one of the session's flows may be under way. Clients that keep a node busy
  * make every answer late, and a flow that narrows for it gets next to nothing beside them. So while
  * a member waits for its data, only the budget bounds the work. */
 static inline uint32_t exchange_width(const struct exchange *x, const struct flow *flow) {
-    return x->budget->owed ? flow->most : flow_width(flow);
+    return x->budget->owed ? flow_most(flow) : flow_width(flow);
 }
 
 #endif

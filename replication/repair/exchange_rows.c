@@ -116,7 +116,11 @@ static void scan_slot(struct exchange *x, uint64_t token, uint16_t slot, struct 
 void exchange_serve_rows(struct exchange *x, uint16_t member, const struct wire_msg *msg) {
     struct exchange_serve *serve = NULL;
     struct blob *after = NULL;
-    for (unsigned i = 0; i < EXCHANGE_SERVES && serve == NULL; i++)
+    const uint64_t room =
+        least((uint64_t)EXCHANGE_SERVES * distance_scale(peers_far_us(x->peers, member)),
+              EXCHANGE_MOST_LANES);
+    x->serve_count = (uint32_t)most(x->serve_count, room);
+    for (unsigned i = 0; i < room && serve == NULL; i++)
         if (x->serves[i].token == 0)
             serve = &x->serves[i];
     const struct slot_range range = {msg->rows.first, msg->rows.width};
@@ -212,7 +216,7 @@ static void sum_on(struct exchange *x, struct exchange_serve *serve) {
 }
 
 void exchange_serve_on(struct exchange *x) {
-    for (unsigned i = 0; i < EXCHANGE_SERVES; i++)
+    for (unsigned i = 0; i < x->serve_count; i++)
         if (x->serves[i].paused != NULL)
             sum_on(x, &x->serves[i]);
 }
@@ -380,7 +384,7 @@ static void ask_theirs(struct exchange *x, struct exchange_lane *lane) {
 }
 
 void exchange_list_lost(struct exchange *x) {
-    for (unsigned i = 0; i < EXCHANGE_LANES; i++) {
+    for (unsigned i = 0; i < x->session->lane_count; i++) {
         struct exchange_lane *lane = &x->session->lanes[i];
         if (lane->awaiting)
             lane->again_us = x->core->now.mono_us + AGAIN_US;
@@ -442,8 +446,8 @@ static void run_lane(struct exchange *x, struct exchange_lane *lane) {
 bool exchange_list(struct exchange *x) {
     struct exchange_session *s = x->session;
     bool busy = false;
-    for (unsigned i = 0; i < EXCHANGE_LANES; i++) {
-        if (s->lanes[i].busy || i < exchange_width(x, &x->pages))
+    for (unsigned i = 0; i < s->lane_count; i++) {
+        if (s->lanes[i].busy || i < exchange_width(x, &exchange_session_pair(x)->pages))
             run_lane(x, &s->lanes[i]);
         busy |= s->lanes[i].busy;
     }
@@ -486,7 +490,7 @@ static enum rd_err add_page(struct row_list *list, uint16_t slot, struct resp_sl
 enum rd_err exchange_take_rows(struct exchange *x, const struct wire_msg *msg) {
     struct exchange_session *s = x->session;
     uint64_t number = msg->rows_answer.id >> LANE_SHIFT & UINT8_MAX;
-    struct exchange_lane *lane = number < EXCHANGE_LANES ? &s->lanes[number] : NULL;
+    struct exchange_lane *lane = number < s->lane_count ? &s->lanes[number] : NULL;
     if (lane == NULL || !lane->awaiting || lane->asked != msg->rows_answer.id)
         return RD_OK;
     exchange_progress(x);
@@ -498,7 +502,8 @@ enum rd_err exchange_take_rows(struct exchange *x, const struct wire_msg *msg) {
     }
     lane->refusals = 0;
     if (!is_summing(lane)) /* sums take long however little the peer has to do */
-        flow_took(&x->pages, x->core->now.mono_us - lane->since_us, x->core->now.mono_us);
+        flow_took(&exchange_session_pair(x)->pages, x->core->now.mono_us - lane->since_us,
+                  x->core->now.mono_us);
     budget_spend(x->budget, msg->rows_answer.rows.len);
     enum rd_err err = msg->rows_answer.err != RD_OK ? RD_EREFUSED
                       : is_summing(lane)
@@ -575,7 +580,7 @@ static void read_lane_on(struct exchange *x, struct exchange_lane *lane) {
 
 void exchange_read_on(struct exchange *x) {
     exchange_serve_on(x);
-    for (unsigned i = 0; x->session != NULL && i < EXCHANGE_LANES; i++)
+    for (unsigned i = 0; x->session != NULL && i < x->session->lane_count; i++)
         if (x->session->lanes[i].paused)
             read_lane_on(x, &x->session->lanes[i]);
     exchange_run(x);
@@ -584,12 +589,12 @@ void exchange_read_on(struct exchange *x) {
 void exchange_scanned(struct exchange *x, uint64_t token, enum rd_err err,
                       const struct scanned_row *rows, size_t count, bool end) {
     struct exchange_session *s = x->session;
-    for (unsigned i = 0; i < EXCHANGE_SERVES; i++)
+    for (unsigned i = 0; i < x->serve_count; i++)
         if (x->serves[i].token == token) {
             serve_page(x, &x->serves[i], err, rows, count, end);
             return;
         }
-    for (unsigned i = 0; s != NULL && i < EXCHANGE_LANES; i++)
+    for (unsigned i = 0; s != NULL && i < s->lane_count; i++)
         if (s->lanes[i].own_page && s->lanes[i].own_token == token) {
             own_page(x, &s->lanes[i], err, rows, count, end);
             return;

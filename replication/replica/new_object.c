@@ -50,8 +50,7 @@ uint64_t new_object_writer(const struct core *core, const struct replica_entry *
  * that a SET left half-written longer ago still loses to it. A SET that an owner computes
  * (`is_blind`) is that plain SET, so it is not made earlier by a request's time. */
 static uint64_t new_stamp(struct core *core, const struct change *change, uint64_t newest) {
-    uint64_t early_us =
-        (change->is_blind ? 0 : (uint64_t)core->conf.request_timeout_ms * 1000) + change->age_us;
+    uint64_t early_us = (change->is_blind ? 0 : core_request_us(core)) + change->age_us;
     if (!change->computed && newest < HLC_MAX_STAMP - PLAIN_LEAD)
         hlc_seen(&core->hlc, newest + PLAIN_LEAD);
     uint64_t stamp = hlc_next(&core->hlc, core->now.wall_us);

@@ -105,6 +105,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenarios/owners/scenario_reads.c \
 	src/sim/scenarios/owners/scenario_rmw.c \
 	src/sim/scenarios/owners/scenario_senders.c \
+	src/sim/scenarios/owners/scenario_shortcuts.c \
 	src/sim/scenarios/owners/scenario_strict.c \
 	src/sim/scenarios/owners/scenario_strict_logs.c \
 	src/sim/scenarios/owners/scenario_strict_members.c \
@@ -120,6 +121,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenarios/replicas/scenario_cuts.c \
 	src/sim/scenarios/replicas/scenario_disk_limits.c \
 	src/sim/scenarios/replicas/scenario_disks.c \
+	src/sim/scenarios/replicas/scenario_distance.c \
 	src/sim/scenarios/replicas/scenario_excused.c \
 	src/sim/scenarios/replicas/scenario_failure.c \
 	src/sim/scenarios/replicas/scenario_flushing.c \

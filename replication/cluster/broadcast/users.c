@@ -184,7 +184,7 @@ static bool conclude(struct users *users, struct users_change *change) {
 }
 
 static uint64_t next_deadline_us(const struct users *users) {
-    uint64_t timeout_us = (uint64_t)users->core->conf.request_timeout_ms * 1000;
+    uint64_t timeout_us = core_request_us(users->core);
     return users->core->now.mono_us +
            (timeout_us > USERS_PATIENCE_US ? timeout_us : USERS_PATIENCE_US);
 }

@@ -73,7 +73,8 @@ uint64_t failure_patience_us(const struct failure *failure) {
 static uint64_t patience_since(const struct failure *failure, const struct watch *watch,
                                uint64_t since_us) {
     uint64_t delay_us = cargo_delay_us(&watch->cargo, since_us);
-    return failure_patience_us(failure) + sooner(delay_us, failure->timeout_us / CARGO_SHARE);
+    return failure_patience_us(failure) + watch_far_us(watch) +
+           sooner(delay_us, failure->timeout_us / CARGO_SHARE);
 }
 
 /* ---- what happens to a peer ------------------------------------------------------------------ */
@@ -133,6 +134,12 @@ void watch_linked(struct failure *failure, struct watch *watch, uint64_t began_u
     believe(failure, watch);
 }
 
+/* Probes know better, so this counts only until the first has been answered. */
+void watch_measured(struct watch *watch, uint64_t trip_us) {
+    if (watch->distance_us == 0 && trip_us >= DISTANCE_FAR_US && trip_us <= DISTANCE_MOST_US)
+        watch->distance_us = trip_us;
+}
+
 void watch_lost(const struct failure *failure, struct watch *watch) {
     watch->waiting_us = 0;
     if (watch->state == WATCH_UP)
@@ -185,7 +192,7 @@ void watch_answered(struct failure *failure, struct watch *watch, uint64_t asked
     prove(failure, watch, asked_us);
     watch->served_us = now;
     bool prompt = now - asked_us <= 2 * patience_since(failure, watch, asked_us);
-    if (prompt) /* one slow answer says little, and one quick answer all */
+    if (now - asked_us <= DISTANCE_MOST_US) /* one slow answer says little, and a quick one all */
         watch->distance_us = sooner(now - asked_us, watch->distance_us + failure->patience_us / 8);
     if (!prompt || watch->hold_us > now)
         return;
@@ -230,8 +237,12 @@ struct watch_wish watch_tick(const struct failure *failure, struct watch *watch,
     uint64_t now = failure->step_us;
     judge(failure, watch);
     assert(watch->doubt_us == 0 || watch->state == WATCH_UP);
-    if (watch->state == WATCH_UP && watch->doubt_us == 0 && watch_is_proven(failure, watch))
+    if (watch->state == WATCH_UP && watch->doubt_us == 0 && watch_is_proven(failure, watch)) {
+        wish.probe =
+            linked && watch_far_us(watch) != 0 && now - watch->probe_us >= failure->patience_us;
+        watch->probe_us = wish.probe ? now : watch->probe_us;
         return wish;
+    }
     uint64_t pause = watch->state == WATCH_UP        ? 0
                      : watch->state == WATCH_SUSPECT ? failure->timeout_us / SUSPECT_PROBES
                                                      : failure->timeout_us;
@@ -256,7 +267,7 @@ bool watch_is_healthy(const struct failure *failure, const struct watch *watch) 
 }
 
 bool watch_answers(const struct failure *failure, const struct watch *watch) {
-    return failure->step_us - watch->served_us <= failure->patience_us;
+    return failure->step_us - watch->served_us <= failure->patience_us + watch_far_us(watch);
 }
 
 const char *watch_state_text(enum watch_state state) {

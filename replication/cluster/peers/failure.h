@@ -22,6 +22,9 @@
  *
  * A peer that is sent large values, or sends them, answers behind them: for that time, and a quarter of failure-timeout at the most, it is given more patience.
  *
+ * A far peer (distance.h) is given more patience by its round trip. The handshake gives a first
+ * figure, and as long as the peer is far, it is probed all the time.
+ *
  * Values only: no frames, no node. The names of probes are the times at which they were sent.
  */
 #ifndef RD_REPLICATION_CLUSTER_PEERS_FAILURE_H
@@ -30,6 +33,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "replication/core/pacing/distance.h"
 #include "replication/values/cargo.h"
 
 /* What a node knows of itself. */
@@ -101,6 +105,14 @@ void watch_init(struct watch *watch, uint64_t now_us);
 /* A link to it is ready: up. That proves it reachable only as of `began_us`, when the handshake
  * began: its last frame may be old. */
 void watch_linked(struct failure *failure, struct watch *watch, uint64_t began_us);
+
+/* A round trip of a handshake with it has taken about `trip_us`. */
+void watch_measured(struct watch *watch, uint64_t trip_us);
+
+/* Its distance; 0 if it is near. */
+static inline uint64_t watch_far_us(const struct watch *watch) {
+    return watch->distance_us >= DISTANCE_FAR_US ? watch->distance_us : 0;
+}
 
 /* A link to it broke, or it refused one. */
 void watch_lost(const struct failure *failure, struct watch *watch);

@@ -316,6 +316,9 @@ bool peers_never_left(const struct peers *peers, uint64_t link, uint64_t turn);
 /* True if `member` has answered something just now (watch_answers): what it is sent is not lost on somebody who is long gone. */
 bool peers_answers(const struct peers *peers, uint16_t member);
 
+/* The round trip to `member` if it is far (distance.h), else 0. */
+uint64_t peers_far_us(const struct peers *peers, uint16_t member);
+
 /* True if `member` has said nothing since `since_us`. */
 bool peers_silent(const struct peers *peers, uint16_t member, uint64_t since_us);
 

@@ -133,7 +133,7 @@ static struct link *other_process(const struct peers *peers, const struct link *
 /* True if the node at the other end is to be asked for places: another one only if the last one is gone, or does not answer. */
 static bool is_to_be_asked(struct peers *peers, const struct link *link) {
     const struct peers_claim *claim = &peers->claim;
-    uint64_t patience = (uint64_t)peers->core->conf.request_timeout_ms * 1000;
+    uint64_t patience = core_request_us(peers->core);
     return claim->open && claim->refused[0] == 0 && peers->birth == NULL && link->theirs.born &&
            (claim->asked_us == 0 || peers_link(peers, claim->link) == NULL ||
             now_us(peers) >= claim->asked_us + patience);
@@ -293,6 +293,7 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     /* There is a cluster. Until its certificate arrives this node must not act as if there were
      * none, or it would answer nil for that cluster's keys. */
     peers->outcast |= peers->birth == NULL && link->theirs.born;
+    watch_measured(&peer->watch, (now_us(peers) - link->since_us) / (link->outgoing ? 2 : 1));
     if (peers_link_to(peers, member) == link->id)
         watch_linked(&peers->failure, &peer->watch, link->since_us);
     else /* requests go over the other link, which may still be stalled after a partition */
@@ -333,7 +334,7 @@ static void ask_other(struct peers *peers, struct link *other) {
 }
 
 bool peers_settle(struct peers *peers, struct peers_news *news) {
-    uint64_t patience = (uint64_t)peers->core->conf.request_timeout_ms * 1000;
+    uint64_t patience = core_request_us(peers->core);
     struct link *link, *next;
     if (!peers->contested)
         return false;

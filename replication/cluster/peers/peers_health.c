@@ -25,6 +25,10 @@ bool peers_answers(const struct peers *peers, uint16_t member) {
            watch_answers(&peers->failure, &peers->peers[member].watch);
 }
 
+uint64_t peers_far_us(const struct peers *peers, uint16_t member) {
+    return member < peers->peer_count ? watch_far_us(&peers->peers[member].watch) : 0;
+}
+
 bool peers_silent(const struct peers *peers, uint16_t member, uint64_t since_us) {
     return member < peers->peer_count && peers->peers[member].watch.heard_us <= since_us;
 }

@@ -27,15 +27,14 @@ void peers_note_unmet(struct peers *peers, const struct link *link, bool said, c
 /* One end of a link wants it to end. */
 static inline void peers_note_retired(struct peers *peers, struct link *link) {
     link->retired_us = peers->core->now.mono_us;
-    link->ends_us =
-        link->retired_us + PEERS_RETIRE_US + (uint64_t)peers->core->conf.request_timeout_ms * 1000;
+    link->ends_us = link->retired_us + PEERS_RETIRE_US + core_request_us(peers->core);
     peers->retiring = true;
 }
 
 /* True if a link has been retired for so long that whatever was asked over it has been answered, or
  * never will be. */
 static inline bool peers_is_idle(const struct peers *peers, const struct link *link) {
-    uint64_t patience_us = (uint64_t)peers->core->conf.request_timeout_ms * 1000;
+    uint64_t patience_us = core_request_us(peers->core);
     return link->retired_us != 0 &&
            peers->core->now.mono_us >= link->retired_us + patience_us + PEERS_TICK_US;
 }

@@ -68,6 +68,7 @@ static void log_state(struct peers *peers, uint16_t member) {
 }
 
 void probe_tick(struct peers *peers) {
+    uint64_t farthest_us = 0;
     for (uint16_t i = 0; i < peers->peer_count; i++) {
         if (i == MEMBER_SELF)
             continue;
@@ -80,7 +81,10 @@ void probe_tick(struct peers *peers) {
         if (wish.relay)
             ask_relays(peers, i);
         log_state(peers, i);
+        if (peers->peers[i].watch.state == WATCH_UP)
+            farthest_us = most(farthest_us, peers_far_us(peers, i));
     }
+    peers->core->farthest_us = farthest_us;
 }
 
 /* ---- answering ------------------------------------------------------------------------------- */

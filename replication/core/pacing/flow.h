@@ -5,6 +5,8 @@
  * or at the peer, in which clients wait too: the width shrinks by an eighth, at most once per round. Else one more may be under way for each round.
  * What makes only some of them late, as networks do, is no queue. So a machine that has nothing else to do is used fully, and a busy one keeps its short queues. (Brakmo and Peterson's
  * TCP Vegas, 1994, does this to networks.)
+ *
+ * A flow has one peer. Towards a far one (distance.h) it is wider, and tolerates more jitter.
  */
 #ifndef RD_REPLICATION_CORE_PACING_FLOW_H
 #define RD_REPLICATION_CORE_PACING_FLOW_H
@@ -19,8 +21,9 @@
 #define FLOW_MEMORY_US 10000000 /* the least is that of this time, or twice as long */
 
 struct flow {
-    uint32_t most;                    /* pieces */
-    uint32_t width_256;               /* in 1/256 of a piece */
+    uint32_t most;                    /* pieces, towards a near peer; 0: not initialized */
+    uint32_t width_256;               /* likewise, in 1/256 of a piece */
+    uint64_t distance_us;             /* of the peer; 0: it is near. Its user keeps it up to date */
     uint64_t least_us, next_least_us; /* of this and of the coming stretch; UINT64_MAX: none yet */
     uint64_t fastest_us;              /* of the last few */
     uint32_t samples;                 /* how many these are */
@@ -31,8 +34,9 @@ struct flow {
 /* Starts with FLOW_FIRST_WIDTH, never to exceed `most`. */
 void flow_init(struct flow *flow, uint32_t most);
 
-/* How many pieces may be under way. */
+/* How many pieces may be under way: now, and if there is no queue. */
 uint32_t flow_width(const struct flow *flow);
+uint32_t flow_most(const struct flow *flow);
 
 /* A piece has taken `us`, until now. */
 void flow_took(struct flow *flow, uint64_t us, uint64_t now_us);

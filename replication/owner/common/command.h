@@ -135,6 +135,7 @@ struct command {
     uint64_t after;     /* the id of its predecessor, if that was open; else 0 */
     uint64_t parked_id; /* not 0: the owner keeps its order under this id (parking.h) */
     bool keeps_reply;   /* its result goes into the log */
+    bool is_in_order;   /* with a small W: all commands before it have gone through an owner */
     struct result result;
     struct sending sending;
     struct running running;

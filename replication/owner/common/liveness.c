@@ -148,7 +148,8 @@ bool liveness_confirm(const struct liveness *liveness, uint16_t member) {
     if (peer == NULL || !peers_reachable(liveness->co->peers, member))
         return member == MEMBER_SELF;
     if (peer->watch.cargo.until_us > now_us(liveness) ||
-        now_us(liveness) - peer->watch.heard_us <= liveness_patience_us(liveness) / 4)
+        now_us(liveness) - peer->watch.heard_us <=
+            liveness_patience_us(liveness) / 4 + watch_far_us(&peer->watch))
         return true;
     liveness_probe(liveness, member);
     return false;

@@ -161,6 +161,7 @@ struct owners {
     uint32_t queued_count;  /* commands in all queues */
     uint32_t fresh_count;   /* commands that were submitted since the last run */
     uint32_t open_reads;
+    uint64_t unfenced_until_us;            /* what it has sent around an owner may be on its way */
     uint32_t scoped_count, unscoped_count; /* lists of connections: of one partition, of all */
     bool awaits_store;                     /* an entry has a `store_batch` that has not ended */
     struct command *resting;               /* list */
@@ -188,9 +189,9 @@ static inline uint64_t owners_now_us(const struct owners *owners) {
     return owners->core->now.mono_us;
 }
 
-/* The setting request-timeout. */
+/* The time that a command has (core_request_us). */
 static inline uint64_t owners_timeout_us(const struct owners *owners) {
-    return (uint64_t)owners->core->conf.request_timeout_ms * 1000;
+    return core_request_us(owners->core);
 }
 
 /* The partition with that number (partition_number.h), which is made if need be; NULL without

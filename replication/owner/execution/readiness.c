@@ -79,9 +79,10 @@ static struct demand demand_of(const struct owners *owners, const struct term *t
         .stored = running->has_pages || is_chore ? last_change(owners, term) : 0,
         .wants_all = running->has_pages || is_chore || has_small_w || asks_all ||
                      (owners->core->conf.w < majority && !term->homes.is_strict)};
-    demand.is_fresh =
-        running->has_pages || is_chore || has_small_w || asks_all || demand.count > majority ||
-        !readiness_is_whole(owners->core, key_of(command)) || !has_majority_answered(owners, term);
+    demand.is_fresh = running->has_pages || is_chore || (has_small_w && !command->is_in_order) ||
+                      asks_all || demand.count > majority ||
+                      !readiness_is_whole(owners->core, key_of(command)) ||
+                      !has_majority_answered(owners, term);
     demand.index = demand.is_fresh ? most(running->index, term->trust_index) : term->trust_index;
     demand.serial = demand.is_fresh && !running->has_pages && !is_chore
                         ? most(running->serial, term->trust_serial)

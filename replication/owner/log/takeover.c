@@ -421,8 +421,9 @@ static enum hearing hear_leader(struct owners *owners, const struct partition *p
             liveness_note_strike(liveness);
         return NOT_HEARD;
     }
+    const uint64_t far_us = peers_far_us(owners->co->peers, following->leader);
     if (partition->log.head.epoch != following->promised) /* its first entry is on its way */
-        return idle_us < patience_us ? BEING_PROBED : NOT_HEARD;
+        return idle_us < patience_us + far_us ? BEING_PROBED : NOT_HEARD;
     return liveness_confirm(liveness, following->leader) ? HEARD : BEING_PROBED;
 }
 

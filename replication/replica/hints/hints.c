@@ -8,6 +8,8 @@
 #include "replication/replica/hints/hints.h"
 
 #include <assert.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "replication/core/question.h"
 #include "replication/values/object_elements.h"
@@ -33,7 +35,6 @@ void hints_init(struct hints *hints, const struct cluster *cluster, struct repli
                      INT32_MAX; /* not those of the last process, whose answers may still come */
     hints->receipts = (struct hint_receipts){
         .copies = &hints->copies, .peers = hints->peers, .last_number = hints->next_id};
-    flow_init(&hints->flow, HINTS_WINDOW);
     hint_ledger_init(&hints->ledger, core);
     replica_init_hints(&hints->copies, core, &hints->ledger);
 }
@@ -41,14 +42,17 @@ void hints_init(struct hints *hints, const struct cluster *cluster, struct repli
 static void forget(struct hints *hints, struct delivery *delivery) {
     assert(hints->on_the_way > 0 && hints->bytes_on_the_way >= delivery->bytes);
     hints->on_the_way--;
+    hints->streams[delivery->member].on_the_way--;
     hints->bytes_on_the_way -= delivery->bytes;
     blob_unref(delivery->key);
     *delivery = (struct delivery){0};
 }
 
 void hints_free(struct hints *hints) {
-    for (size_t i = 0; i < HINTS_WINDOW; i++)
+    for (size_t i = 0; i < hints->window_size; i++)
         blob_unref(hints->window[i].key);
+    free(hints->window);
+    free(hints->streams);
     hint_receipts_free(&hints->receipts);
     if (hints->copies.core != NULL)
         replica_free(&hints->copies);
@@ -62,17 +66,41 @@ static uint64_t now_us(const struct hints *hints) {
 
 /* ---- the window ---------------------------------------------------------------------------------- */
 
-static bool may_send(const struct hints *hints) {
-    return hints->on_the_way < flow_width(&hints->flow) &&
+/* NULL without memory. */
+static struct hint_stream *stream_to(struct hints *hints, uint16_t member) {
+    if (member >= hints->stream_count) {
+        struct hint_stream *grown = realloc(hints->streams, ((size_t)member + 1) * sizeof *grown);
+        if (grown == NULL)
+            return NULL;
+        for (hints->streams = grown; hints->stream_count <= member; hints->stream_count++) {
+            grown[hints->stream_count].on_the_way = 0;
+            flow_init(&grown[hints->stream_count].flow, HINTS_WINDOW);
+        }
+    }
+    hints->streams[member].flow.distance_us = peers_far_us(hints->peers, member);
+    return &hints->streams[member];
+}
+
+static bool may_send(const struct hints *hints, const struct hint_stream *stream) {
+    return stream != NULL && stream->on_the_way < flow_width(&stream->flow) &&
            hints->bytes_on_the_way < HINTS_WINDOW_BYTES &&
            !hint_receipts_are_full(&hints->receipts) && budget_open(hints->budget, now_us(hints));
 }
 
+/* NULL without memory. */
 static struct delivery *free_place(struct hints *hints) {
-    for (size_t i = 0; i < HINTS_WINDOW; i++)
-        if (hints->window[i].id == 0)
-            return &hints->window[i];
-    return NULL;
+    if (hints->on_the_way == hints->window_size) {
+        const uint32_t size = (uint32_t)most(2 * (uint64_t)hints->window_size, HINTS_WINDOW);
+        struct delivery *grown = realloc(hints->window, size * sizeof *grown);
+        if (grown == NULL)
+            return NULL;
+        memset(grown + hints->window_size, 0, (size - hints->window_size) * sizeof *grown);
+        hints->window = grown;
+        hints->window_size = size;
+    }
+    while (hints->window[hints->next_place].id != 0)
+        hints->next_place = (hints->next_place + 1) % hints->window_size;
+    return &hints->window[hints->next_place];
 }
 
 /* This node has got a place to which it owes something: its own copy is merged, and answers as another node would. */
@@ -90,8 +118,7 @@ static void send(struct hints *hints, uint16_t member, const struct node_id *tar
     struct delivery *place = free_place(hints);
     struct wire_msg msg = {.kind = WIRE_WRITE};
     uint64_t number = ++hints->next_id & QUESTION_NUMBER_MASK;
-    assert(place != NULL);
-    if (blob_new(key.data, key.len, &place->key) != RD_OK)
+    if (place == NULL || blob_new(key.data, key.len, &place->key) != RD_OK)
         return;
     watched_touch(&hints->core->watched, place->key);
     place->id = question_name(QUESTION_HINT, number, (uint64_t)(place - hints->window));
@@ -103,6 +130,7 @@ static void send(struct hints *hints, uint16_t member, const struct node_id *tar
     cargo_add(&hints->core->cargo, now_us(hints), bytes.len);
     place->deadline_us = now_us(hints) + 2 * core_timeout_us(hints->core, now_us(hints));
     hints->on_the_way++;
+    hints->streams[member].on_the_way++;
     hints->bytes_on_the_way += place->bytes;
     msg.write.id = place->id;
     msg.write.key = key;
@@ -161,13 +189,12 @@ static bool is_wanted(const struct hints *hints) {
     return false;
 }
 
-static void ask_page(struct hints *hints) {
+static void ask_page(struct hints *hints, uint32_t width) {
     const struct hint_ledger *ledger = &hints->ledger;
     struct blob *after = ledger->passed_key;
     /* What is not sent is read again. */
-    uint32_t room = budget_has_clients(hints->budget, now_us(hints))
-                        ? LEAST_ROWS
-                        : flow_width(&hints->flow) + LEAST_ROWS;
+    uint32_t room =
+        budget_has_clients(hints->budget, now_us(hints)) ? LEAST_ROWS : width + LEAST_ROWS;
     hints->slice_us = hints->budget->slice_us;
     budget_work(hints->budget, LEAST_ROWS * BUDGET_ROW_US);
     assert(hints->passing && !hints->scanning && !hints->at_end);
@@ -193,8 +220,9 @@ static bool deliver(struct hints *hints, struct resp_slice key, const struct hin
         uint16_t member = peers_holder(hints->peers, &owed->targets[i]);
         if (!is_healthy(hints, member) || is_paused(hints, &owed->targets[i]))
             continue;
-        bool can =
-            may_send(hints) && (buf_len(&bytes) > 0 || object_encode(object, &bytes) == RD_OK);
+        hints->last_member = member;
+        bool can = may_send(hints, stream_to(hints, member)) &&
+                   (buf_len(&bytes) > 0 || object_encode(object, &bytes) == RD_OK);
         if (!can) {
             buf_free(&bytes);
             return false;
@@ -279,11 +307,14 @@ static bool take_row(struct hints *hints, const struct scanned_row *row) {
 
 /* Goes on with the pass where it can. */
 static void pump(struct hints *hints) {
-    bool room = hints->on_the_way <= flow_width(&hints->flow) / 2 && may_send(hints);
+    const struct hint_stream *stream = stream_to(hints, hints->last_member);
+    const uint32_t width = stream != NULL ? flow_width(&stream->flow) : 0;
+    const bool room = may_send(hints, stream) &&
+                      width - stream->on_the_way >= least(width - width / 2, PAGE_ROWS);
     if (!hints->passing || hints->scanning)
         return;
     if (!hints->at_end && room) {
-        ask_page(hints);
+        ask_page(hints, width);
     } else if (hints->at_end && hints->on_the_way == 0 && buf_len(&hints->receipts.all) == 0) {
         hint_ledger_end(&hints->ledger);
         hints->passing = false;
@@ -315,12 +346,13 @@ void hints_scanned(struct hints *hints, uint64_t number, enum rd_err err,
 /* ---- answers ------------------------------------------------------------------------------------- */
 
 void hints_answered(struct hints *hints, uint64_t id, uint16_t member, enum rd_err err) {
-    struct delivery *delivery = &hints->window[question_place(id) % HINTS_WINDOW];
-    if (delivery->id != id || delivery->member != member) {
+    const uint32_t place = question_place(id);
+    struct delivery *delivery = place < hints->window_size ? &hints->window[place] : NULL;
+    if (delivery == NULL || delivery->id != id || delivery->member != member) {
         hints->core->stats.late_answers++;
         return;
     }
-    flow_took(&hints->flow, now_us(hints) - delivery->since_us, now_us(hints));
+    flow_took(&hints->streams[member].flow, now_us(hints) - delivery->since_us, now_us(hints));
     note_answer(hints, &delivery->strike.target, err == RD_OK);
     const struct hint_receipt receipt = {
         .key = delivery->key, .member = member, .strike = delivery->strike};
@@ -334,13 +366,13 @@ void hints_answered(struct hints *hints, uint64_t id, uint16_t member, enum rd_e
 
 void hints_lost(struct hints *hints, uint16_t member) {
     hint_receipts_lost(&hints->receipts, member);
-    for (size_t i = 0; i < HINTS_WINDOW; i++)
+    for (size_t i = 0; i < hints->window_size; i++)
         if (hints->window[i].id != 0 && hints->window[i].member == member)
             forget(hints, &hints->window[i]);
 }
 
 void hints_tick(struct hints *hints) {
-    for (size_t i = 0; i < HINTS_WINDOW; i++)
+    for (size_t i = 0; i < hints->window_size; i++)
         if (hints->window[i].id != 0 && hints->window[i].deadline_us <= now_us(hints))
             forget(hints, &hints->window[i]);
     hint_receipts_tick(&hints->receipts, hints->at_end && hints->on_the_way == 0);
@@ -381,7 +413,7 @@ struct hint_sum hints_owed(const struct hints *hints, uint16_t index) {
 void hints_check(const struct hints *hints) {
     uint32_t count = 0;
     uint64_t bytes = 0;
-    for (size_t i = 0; i < HINTS_WINDOW; i++) {
+    for (size_t i = 0; i < hints->window_size; i++) {
         count += hints->window[i].id != 0;
         bytes += hints->window[i].bytes;
     }

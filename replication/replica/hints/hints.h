@@ -26,8 +26,8 @@
 #include "replication/replica/hints/hint_receipts.h"
 #include "replication/replica/replica.h"
 
-#define HINTS_WINDOW 64
-#define HINTS_WINDOW_BYTES (4u << 20)
+#define HINTS_WINDOW 64               /* for each near member */
+#define HINTS_WINDOW_BYTES (4u << 20) /* for all */
 
 struct delivery {
     uint64_t id; /* of QUESTION_HINT; 0: free */
@@ -36,6 +36,12 @@ struct delivery {
     struct strike strike; /* its target is the member, or one whose places that has taken */
     uint64_t bytes;
     uint64_t since_us, deadline_us;
+};
+
+/* The deliveries to one member. */
+struct hint_stream {
+    struct flow flow;
+    uint32_t on_the_way;
 };
 
 struct hints {
@@ -49,12 +55,15 @@ struct hints {
     int64_t slice_us;       /* what was left of the budget's slice when that was asked for */
     bool at_end;            /* no row is behind those that were met */
     uint64_t next_pass_us;
-    struct delivery window[HINTS_WINDOW];
+    struct delivery *window; /* owned; grows as needed */
+    uint32_t window_size, next_place;
+    struct hint_stream *streams; /* owned; by member */
+    uint16_t stream_count;
+    uint16_t last_member; /* for whom the pass has last had something */
     struct hint_receipts receipts;
     uint32_t on_the_way;
     uint64_t bytes_on_the_way;
     uint64_t next_id;
-    struct flow flow;      /* of deliveries */
     struct budget *budget; /* borrowed, as what follows; may be overdrawn by one object */
     const struct placement *placement;
     struct replica *own; /* the node's own copies */

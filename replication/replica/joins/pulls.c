@@ -8,6 +8,7 @@
 #include "replication/values/object_elements.h"
 
 #define PIECE_BYTES (256u << 10)
+#define MOST_PIECE_SCALE 4 /* a far peer gets larger pieces, but joins one in its event loop */
 #define PIECE_ENTRIES 4    /* of a piece with the simulator's short leaves, about */
 #define ENTRY_BYTES 50     /* of one of these */
 #define PIECE_WORK_US 2000 /* about what it takes to join one */
@@ -131,8 +132,7 @@ static void count_piece(struct pulls *pulls, const struct pull *pull, size_t byt
     struct core *core = core_of(pulls);
     if (!pull->source.is_background) {
         if (bytes >= CARGO_LEAST_BYTES)
-            cargo_lasts(&core->cargo, core->now.mono_us,
-                        (uint64_t)core->conf.request_timeout_ms * 1000);
+            cargo_lasts(&core->cargo, core->now.mono_us, core_request_us(core));
         return;
     }
     budget_spend(core->budget, bytes);
@@ -224,9 +224,11 @@ static enum rd_err make_piece(const struct pulls *pulls, const struct pull_reque
                               struct replica_entry *entry, struct blob **out, struct buf *next) {
     const struct tree_access access = replica_tree_access(request->replica, entry);
     const struct resp_slice both = resp_slice_of(&request->bytes);
+    const size_t scale = (size_t)least(
+        distance_scale(peers_far_us(pulls->cluster.peers, request->member)), MOST_PIECE_SCALE);
     struct collection_query query = {.enough_bytes = core_of(pulls)->conf.tree_node_entries != 0
                                                          ? PIECE_ENTRIES * ENTRY_BYTES
-                                                         : PIECE_BYTES};
+                                                         : PIECE_BYTES * scale};
     struct object piece = {0};
     if (both.len > 0) {
         query.clock = (struct resp_slice){both.data, request->clock_len};

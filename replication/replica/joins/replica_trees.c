@@ -117,7 +117,7 @@ enum rd_err replica_trees_settle(struct replica *replica, struct replica_entry *
         return RD_ENOMEM;
     struct entry_trees *trees = entry->trees;
     struct collection *settled = trees != NULL ? trees->settled : NULL;
-    if (held == settled)
+    if (held == settled || (trees == NULL && held->base == NULL))
         return RD_OK;
     const size_t count = collection_count_rows(held, settled);
     if (count > 0 && tree_cache_reserve(replica->tree_cache, count) != RD_OK)
@@ -176,8 +176,7 @@ static bool is_late(const struct entry_trees *trees, const struct waiter *waiter
         return false;
     if (asker->kind == ASKER_PEER && question_origin(asker->id) == QUESTION_MIRROR &&
         trees->is_pulling &&
-        core->now.mono_us - trees->pull_began_us >=
-            (uint64_t)core->conf.request_timeout_ms * 1000 / MIRROR_WAIT_SHARE)
+        core->now.mono_us - trees->pull_began_us >= core_request_us(core) / MIRROR_WAIT_SHARE)
         return true;
     return core->now.mono_us >= waiter->stalled_us + core_timeout_us(core, waiter->stalled_us);
 }

@@ -168,8 +168,7 @@ enum rd_err coordinator_open_at(struct coordinator *co, enum request_kind kind,
     request->slot = co->free_slots[--co->free_count];
     request->generation = co->generations[request->slot];
     request->started_us = co->core->now.mono_us;
-    request->deadline_us =
-        co->core->now.mono_us + (uint64_t)co->core->conf.request_timeout_ms * 1000;
+    request->deadline_us = co->core->now.mono_us + core_request_us(co->core);
     co->slots[request->slot] = request;
     co->in_flight++;
     insert_deadline(co, request);
@@ -283,7 +282,7 @@ static uint64_t last_moment_us(const struct coordinator *co, const struct reques
     if (request->kind == REQUEST_FORWARD)
         delay_us *= 2; /* its coordinator sends the value on, and answers in its own time */
     delay_us = most(delay_us, (uint64_t)request->more_ms * 1000);
-    return request->started_us + (uint64_t)co->core->conf.request_timeout_ms * 1000 + delay_us;
+    return request->started_us + core_request_us(co->core) + delay_us;
 }
 
 bool coordinator_is_overdue(const struct coordinator *co, const struct request *request) {
@@ -292,7 +291,7 @@ bool coordinator_is_overdue(const struct coordinator *co, const struct request *
 
 bool coordinator_waits_on(struct coordinator *co, struct request *request, bool hopes) {
     uint64_t now_us = co->core->now.mono_us;
-    uint64_t timeout_us = (uint64_t)co->core->conf.request_timeout_ms * 1000;
+    uint64_t timeout_us = core_request_us(co->core);
     uint64_t last_us = last_moment_us(co, request);
     if (!hopes || now_us >= last_us)
         return false;
@@ -334,8 +333,7 @@ void coordinator_note_silent(const struct coordinator *co, struct request *reque
 /* A slow disk is no reason to wait for a replica that the request can do without. */
 bool coordinator_waited(const struct coordinator *co, uint64_t since_us, uint32_t share) {
     const struct core *core = co->core;
-    const uint64_t timeout_us =
-        (uint64_t)core->conf.request_timeout_ms * 1000 + cargo_delay_us(&core->cargo, since_us);
+    const uint64_t timeout_us = core_request_us(core) + cargo_delay_us(&core->cargo, since_us);
     return core->now.mono_us - since_us >= timeout_us / share;
 }
 

@@ -140,7 +140,7 @@ static uint16_t choose(const struct compares *compares, uint16_t partition, uint
     const struct compare *newest = compares->items[compares->newest];
     uint16_t homes[PREFLIST_MAX_N], best = MEMBER_NONE;
     uint32_t quickest = UINT32_MAX;
-    uint64_t timeout_us = (uint64_t)co->core->conf.request_timeout_ms * 1000;
+    uint64_t timeout_us = core_request_us(co->core);
     size_t count = placement_homes(co->placement, partition, homes);
     for (size_t i = 0; i < count; i++) {
         if (homes[i] == MEMBER_SELF || !peers_healthy(co->peers, homes[i]) ||
@@ -195,7 +195,7 @@ bool op_compare_start(struct compares *compares, const struct client_request *cl
     const struct coordinator *co = compares->co;
     struct core *core = co->core;
     struct row_name row = {.key = {client->key, client->key_len}};
-    uint64_t patience_us = (uint64_t)core->conf.request_timeout_ms * 1000 / 4;
+    uint64_t patience_us = core_request_us(core) / 4;
     if (core->view.peek == NULL || row.key.len > LONGEST_KEY)
         return false;
     row.slot = slot_of_key(core->conf.partitioner, row.key.data, row.key.len);
@@ -229,8 +229,7 @@ static void pass_on(struct coordinator *co, struct glance_asker asker, struct re
         return;
     }
     request->started_us = since_us;
-    coordinator_deadline_at(co, request,
-                            since_us + (uint64_t)co->core->conf.request_timeout_ms * 1000);
+    coordinator_deadline_at(co, request, since_us + core_request_us(co->core));
     request->read.ask_all = thorough;
     request->read.brief = asker.brief;
     op_read_start(co, request, 2, false);

@@ -90,7 +90,7 @@ static struct read_home *find_home(struct op_read *op, uint16_t member) {
  * lately: else nothing but anti-entropy would repair it. A busy one is repaired by its writes. */
 static bool asks_briefly(const struct coordinator *co, const struct op_read *op) {
     const uint64_t written_ms = hlc_wall_ms(object_newest_stamp(&op->merged));
-    const uint64_t quiet_ms = (uint64_t)co->core->conf.request_timeout_ms + QUIET_MS;
+    const uint64_t quiet_ms = core_request_us(co->core) / 1000 + QUIET_MS;
     const bool checks = op->ask_all && op->homes[0].member == MEMBER_SELF &&
                         written_ms + quiet_ms < co->core->now.wall_us / 1000;
     return !checks;
@@ -191,7 +191,7 @@ static void ask_enough(struct coordinator *co, struct request *request) {
 /* How long to wait before a spared home is asked too: what the best of them nearly always needs
  * less than. 0: nobody is spared. */
 static uint64_t hedge_delay(const struct coordinator *co, const struct op_read *op) {
-    uint64_t timeout = (uint64_t)co->core->conf.request_timeout_ms * 1000;
+    uint64_t timeout = core_request_us(co->core);
     uint64_t delay = 0;
     for (uint8_t i = op->quorum.needed < op->home_count ? (uint8_t)op->quorum.needed : 0;
          op->quorum.needed < op->home_count && i < op->home_count; i++) {
@@ -264,8 +264,7 @@ void op_read_start(struct coordinator *co, struct request *request, uint32_t r, 
         fail(co, request);
         return;
     }
-    op->hedge_delay_us = op->for_command ? (uint64_t)co->core->conf.request_timeout_ms * 1000 / 2
-                                         : hedge_delay(co, op);
+    op->hedge_delay_us = op->for_command ? core_request_us(co->core) / 2 : hedge_delay(co, op);
     if (op->hedge_delay_us > 0 && request->hedge_us == 0)
         coordinator_hedge_at(co, request, co->core->now.mono_us + op->hedge_delay_us);
 }

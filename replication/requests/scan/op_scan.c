@@ -84,7 +84,7 @@ static uint32_t first_guess(const struct coordinator *co, uint32_t count) {
 }
 
 static uint64_t timeout_us(const struct coordinator *co) {
-    return (uint64_t)co->core->conf.request_timeout_ms * 1000;
+    return core_request_us(co->core);
 }
 
 /* How long to wait before something else is tried. */
@@ -352,7 +352,7 @@ static enum merged merge(struct coordinator *co, struct request *request) {
 
 /* True if there is no time for another wave. */
 static bool is_late(const struct coordinator *co, const struct request *request) {
-    uint64_t half = (uint64_t)co->core->conf.request_timeout_ms * 500;
+    uint64_t half = core_request_us(co->core) / 2;
     return co->core->now.mono_us + half >= request->deadline_us;
 }
 

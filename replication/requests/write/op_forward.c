@@ -249,7 +249,7 @@ void op_forward_start(struct coordinator *co, struct request *request) {
 }
 
 void op_forward_command(struct coordinator *co, struct request *request, uint64_t started_us) {
-    const uint64_t due_us = started_us + (uint64_t)co->core->conf.request_timeout_ms * 1000;
+    const uint64_t due_us = started_us + core_request_us(co->core);
     request->started_us = request->forward.began_us = started_us;
     /* A slow disk may have kept the command open beyond that. */
     coordinator_deadline_at(co, request, most(due_us, co->core->now.mono_us + 1));

@@ -296,8 +296,8 @@ static const struct config_directive directives[] = {
      "client's write is refused."},
     {"request-timeout", CONFIG_INT, CONFIG_AT_START, AT(request_timeout_ms), "500", 1, DAY_MS, NULL,
      NULL,
-     "Milliseconds a coordinator gives one request. While large values are being moved\n"
-     "it gives as much more as they need."},
+     "Milliseconds a coordinator gives one request, and at least ten round trips to the\n"
+     "farthest node. While large values are being moved it gives as much more as they need."},
     {"gossip-interval", CONFIG_INT, CONFIG_AT_START, AT(gossip_interval_ms), "1000", 10, DAY_MS,
      NULL, NULL, "Milliseconds between two rounds of gossip."},
     {"failure-timeout", CONFIG_INT, CONFIG_AT_START, AT(failure_timeout_ms), "5000", 50, DAY_MS,

@@ -9,7 +9,8 @@ static const struct scenario *(*const lists[])(size_t *count) = {
     scenario_list_trees,          scenario_list_cache,         scenario_list_conversion,
     scenario_list_jobs,           scenario_list_strict,        scenario_list_strict_logs,
     scenario_list_strict_members, scenario_list_strict_switch, scenario_list_strict_voters,
-    scenario_list_strict_outages, scenario_list_parking};
+    scenario_list_strict_outages, scenario_list_parking,       scenario_list_shortcuts,
+    scenario_list_distance};
 
 size_t scenario_count(void) {
     size_t sum = 0, count;

@@ -32,6 +32,8 @@ const struct scenario *scenario_list_strict_members(size_t *count);
 const struct scenario *scenario_list_strict_switch(size_t *count);
 const struct scenario *scenario_list_strict_voters(size_t *count);
 const struct scenario *scenario_list_strict_outages(size_t *count);
+const struct scenario *scenario_list_shortcuts(size_t *count);
+const struct scenario *scenario_list_distance(size_t *count);
 
 /* How many there are in all lists. */
 size_t scenario_count(void);

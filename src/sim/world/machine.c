@@ -329,12 +329,22 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
     }
 }
 
+static void note_distance(const struct world *world, struct machine *machine) {
+    const uint64_t usual_us = world->conf.node.request_timeout_ms * UINT64_C(1000);
+    const uint64_t request_us = node_request_us(machine->node);
+    if (request_us > usual_us) {
+        machine->far_more_us = most(machine->far_more_us, request_us - usual_us);
+        machine->far_until_us = world->now_us;
+    }
+}
+
 static void step(struct world *world, uint32_t i, const struct event *event) {
     struct machine *machine = &world->machines[i];
     trace_mark(&world->trace, world->now_us, 1000u + event->kind, i, machine->steps);
     machine->steps++;
     world->steps++;
     node_step(machine->node, clock_read(&machine->clock, world->now_us), event, &machine->effects);
+    note_distance(world, machine);
     if (world->conf.check_every > 0 && machine->steps % world->conf.check_every == 0) {
         node_check(machine->node);
     } else if (world->conf.check_every > 0) {

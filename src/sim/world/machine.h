@@ -38,8 +38,10 @@ struct machine {
     uint64_t timer_us;        /* true time of the WORLD_TIMER that counts; UINT64_MAX: none */
     uint64_t born_life;       /* the last life in which its node knew a founded cluster, plus one */
     uint64_t resumed_us;      /* when it was started, or went on after a pause */
-    uint64_t told_until_us;   /* when the work ends that its node has been told of, if it is new */
-    bool stops;               /* its node has been told to: see world_stop */
+    uint64_t far_more_us;   /* the most by which far peers have lengthened its node's deadlines, */
+    uint64_t far_until_us;  /* and when they last did */
+    uint64_t told_until_us; /* when the work ends that its node has been told of, if it is new */
+    bool stops;             /* its node has been told to: see world_stop */
     uint64_t steps;
     uint64_t filled; /* so often was it told that a key has elements (EFF_FILLED) */
     struct world_notices notices;

@@ -89,10 +89,27 @@ START_TEST(what_was_fast_once_is_forgotten) {
 }
 END_TEST
 
+/* Whole rounds are late by chance, by up to 4 ms of 80. */
+START_TEST(a_far_peer_gets_as_much_each_second) {
+    struct flow flow;
+    struct prng prng;
+    uint64_t now_us = 1000000;
+    prng_seed(&prng, 1);
+    flow_init(&flow, MOST);
+    flow.distance_us = 80000;
+    for (unsigned i = 0; i < 2 * MOST; i++)
+        serve(&flow, &now_us, 1, 1, flow.distance_us + prng_below(&prng, 4000), 0);
+    ck_assert_uint_ge(flow_width(&flow), 20 * MOST);
+    serve(&flow, &now_us, 40, 1, flow.distance_us, 30000); /* a queue is still noticed */
+    ck_assert_uint_le(flow_width(&flow), 10 * MOST);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("flow");
     TCase *tcase = tcase_create("flow");
     tcase_add_test(tcase, an_idle_machine_is_used_fully);
+    tcase_add_test(tcase, a_far_peer_gets_as_much_each_second);
     tcase_add_loop_test(tcase, queues_stay_short, 0, 12);
     tcase_add_test(tcase, clients_that_come_make_it_yield);
     tcase_add_loop_test(tcase, lateness_is_no_queue, 0, 5);

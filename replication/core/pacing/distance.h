@@ -1,0 +1,20 @@
+/* The distance of a peer: the shortest round trip to it lately, in microseconds (failure.h).
+ *
+ * Timeouts and windows are made for peers that are near, whose distance counts as 0. For a far peer
+ * a node waits longer by its distance, and has more under way, so that as much arrives each second. */
+#ifndef RD_REPLICATION_CORE_PACING_DISTANCE_H
+#define RD_REPLICATION_CORE_PACING_DISTANCE_H
+
+#include <stdint.h>
+
+#define DISTANCE_FAR_US 8000      /* a peer is far from this round trip on */
+#define DISTANCE_MOST_US 400000   /* what takes longer is late, and not far */
+#define DISTANCE_REQUEST_TRIPS 10 /* a command may need so many, if it begins with a takeover */
+#define DISTANCE_WINDOW_US 4000   /* the round trip that a window is made for */
+
+/* By how much a window grows for a peer at that distance; 1 for a near one. */
+static inline uint32_t distance_scale(uint64_t distance_us) {
+    return (uint32_t)(1 + distance_us / DISTANCE_WINDOW_US);
+}
+
+#endif
