@@ -14,7 +14,7 @@
 /* ---- stories in one line ------------------------------------------------------------------------
  *
  * A story is a string of words; each is one thing that happens, and then time goes on by the tick:
- *   link lost ask hear serve miss doubt vouch answer (a probe of the last tick) late (a probe of 300 ms ago) wait:N (N ticks) miss:N
+ *   link lost ask hear serve miss doubt vouch answer (a probe of the last tick) late (a probe of 450 ms ago) wait:N (N ticks) miss:N
  *   and expectations: up suspect down healthy sick probe noprobe relay norelay (of the last tick) */
 
 struct story {
@@ -64,7 +64,9 @@ static void happen(struct story *s, const char *word) {
         watch_answered(&s->failure, &s->watch, s->now);
     } else if (strcmp(word, "late") == 0) {
         watch_heard(&s->failure, &s->watch);
-        watch_answered(&s->failure, &s->watch, s->now - 300 * MS);
+        watch_answered(&s->failure, &s->watch, s->now - 450 * MS);
+    } else if (strcmp(word, "far") == 0) {
+        watch_measured(&s->watch, 300 * MS);
     } else if (strcmp(word, "stall") == 0) {
         s->now += 200 * MS;
         ck_assert_int_eq(failure_step(&s->failure, s->now), GAP_LATE);
@@ -141,6 +143,10 @@ static const char *const stories[] = {
     "link carry late up ask wait:11 noprobe",
     "link carry carry carry carry ask wait:26 noprobe wait:1 probe",
     "link carry wait:10 ask wait:1 noprobe wait:1 probe",
+    /* a far peer is probed all the time, and has its round trip on top, until it answers quickly */
+    "link far wait:2 probe wait:1 noprobe wait:1 probe norelay",
+    "link far ask wait:23 up wait:1 suspect late up",
+    "link far answer wait:4 noprobe ask wait:6 suspect",
     /* and after a pause nobody is believed */
     "link sleep up sick stale probe norelay wait:1 probe answer healthy fresh",
     "link ask sleep up sick stale wait:10 up hear sick stale answer fresh healthy",
