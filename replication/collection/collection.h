@@ -12,8 +12,8 @@
  * Each change makes a new *version*, which points to its `base`, and holds the nodes in which it
  * differs from that. So an owner can compute on changes that are not committed. A version without
  * nodes has all of itself, and no base. The replica stores a version with collection_settle; from
- * then on its nodes come from the `tree_source`. Versions that were made of an older one must not be
- * read any more: see collection_follows.
+ * then on its nodes come from the `tree_source`. Versions that were made of an older one must not
+ * be read any more: see collection_follows.
  *
  * Times are wall times in ms, where 0 is never. Errors of all functions that take a `tree_access`:
  * RD_ENOMEM, RD_ETOOBIG, and those of its source. */
@@ -53,7 +53,7 @@ struct tree_access {
     struct btree_shape shape;
     /* For a collection that gets its first node. 0: none may, and new versions have no base. */
     uint64_t unused_id;
-    /* For tests: each write is compared with the join of its delta, which it keeps with its base. */
+    /* For tests: each write is compared with the join of its delta, and keeps that and its base. */
     bool checks_writes;
 };
 

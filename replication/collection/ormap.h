@@ -8,8 +8,8 @@
  *   writes this copy has for these names. It has one range, unless a write or a repair has arrived
  *   in part. How the tree is cut into nodes has nothing to do with it.
  *
- * A write is an *update* of the writer's copy: a new clock, and edits of the tree. Replicas exchange
- * only *slices* (ormap_slice.h), and ormap_join is the only way in for them:
+ * A write is an *update* of the writer's copy: a new clock, and edits of the tree. Replicas
+ * exchange only *slices* (ormap_slice.h), and ormap_join is the only way in for them:
  *
  *     ormap_write, ormap_purge  -> an update
  *     ormap_delta, of that      -> a delta ---+

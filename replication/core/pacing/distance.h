@@ -1,7 +1,7 @@
 /* The distance of a peer: the shortest round trip to it lately, in microseconds (failure.h).
  *
- * Timeouts and windows are made for peers that are near, whose distance counts as 0. For a far peer
- * a node waits longer by its distance, and has more under way, so that as much arrives each second. */
+ * Timeouts and windows are made for peers that are near, whose distance counts as 0. A far peer is
+ * waited for longer, and has more under way, so that it gets as much each second. */
 #ifndef RD_REPLICATION_CORE_PACING_DISTANCE_H
 #define RD_REPLICATION_CORE_PACING_DISTANCE_H
 
