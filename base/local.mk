@@ -15,6 +15,7 @@ base_libbase_a_SOURCES = \
 	base/prefetch.h \
 	base/prng.c base/prng.h \
 	base/show.c base/show.h \
+	base/sort.c base/sort.h \
 	base/text.c base/text.h
 
 check_PROGRAMS += \
@@ -27,6 +28,7 @@ check_PROGRAMS += \
 	tests/unit/base/check_pool \
 	tests/unit/base/check_prng \
 	tests/unit/base/check_show \
+	tests/unit/base/check_sort \
 	tests/unit/base/check_text \
 	tests/unit/base/check_text_glob
 
@@ -44,5 +46,6 @@ tests_unit_base_check_pool_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
 tests_unit_base_check_pool_LDFLAGS = $(OOM_LDFLAGS)
 tests_unit_base_check_prng_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
 tests_unit_base_check_show_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
+tests_unit_base_check_sort_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
 tests_unit_base_check_text_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
 tests_unit_base_check_text_glob_LDADD = $(TEST_LIBS) $(UP_TO_BASE)

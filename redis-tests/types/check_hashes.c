@@ -45,10 +45,29 @@ START_TEST(a_long_value_makes_hscan_heed_count) {
 }
 END_TEST
 
+/* Otherwise each read of the next minute would go over them again. */
+START_TEST(a_read_removes_expired_fields) {
+    struct cluster *alone = cluster_start(1, "");
+    struct client client;
+    client_open(&client, alone->nodes[0].port);
+    expect(&client, "nil",
+           "EVAL \"for i = 1, 2000 do redis.call('HSET', KEYS[1], i, ('v'):rep(50)) end\" 1 h");
+    expect(&client, "nil",
+           "EVAL \"for i = 1, 2000, 2 do redis.call('HPEXPIRE', KEYS[1], 1, 'FIELDS', 1, i) end\" "
+           "1 h");
+    const long long puts = node_info(&alone->nodes[0], "store_puts");
+    expect_soon(&client, ":1000", "HLEN h");
+    ck_assert_int_gt(node_info(&alone->nodes[0], "store_puts"), puts + 10);
+    client_close(&client);
+    cluster_free(&alone);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("hashes");
     TCase *tcase = run_group(suite, start, stop);
     tcase_add_test(tcase, a_large_hash);
     tcase_add_test(tcase, a_long_value_makes_hscan_heed_count);
+    tcase_add_test(tcase, a_read_removes_expired_fields);
     return run_tests(suite);
 }

@@ -45,6 +45,9 @@ struct tree_source {
     /* Is told of a node that cannot be used. `range` is borrowed. NULL: nobody cares. */
     void (*on_damage)(struct tree_source *source, enum collection_tree tree,
                       struct btree_range range);
+    /* Is told that the reader is going to write about so many elements. RD_EAGAIN: that is too much
+     * for a step, and it will be begun again as a job. NULL: any number will do. */
+    enum rd_err (*expect_changes)(struct tree_source *source, uint64_t count);
 };
 
 /* How trees are read and written. */

@@ -1,4 +1,5 @@
 /* Putting a new version together. See collection_private.h. */
+#include "base/sort.h"
 #include "replication/collection/collection_private.h"
 
 void version_draft_begin(struct version_draft *draft, struct collection *base,
@@ -16,6 +17,10 @@ static int by_number(const void *left, const void *right) {
     return (a->number > b->number) - (a->number < b->number);
 }
 
+static uint64_t number_of(const void *row) {
+    return ((const struct btree_row *)row)->number;
+}
+
 /* Takes references of its own. */
 static enum rd_err add_rows(struct collection *version, const struct btree_row *rows,
                             size_t count) {
@@ -28,7 +33,8 @@ static enum rd_err add_rows(struct collection *version, const struct btree_row *
     for (size_t i = 0; i < count; i++)
         all[version->row_count++] =
             (struct btree_row){rows[i].fate, rows[i].number, blob_ref(rows[i].row)};
-    qsort(all, version->row_count, sizeof *all, by_number);
+    sort_items(all, version->row_count,
+               &(const struct sort_order){sizeof *all, number_of, by_number});
     return RD_OK;
 }
 

@@ -1,6 +1,7 @@
 /* The tree of scores of a sorted set, which follows its elements. See collection_private.h. */
 #include <math.h>
 
+#include "base/sort.h"
 #include "replication/collection/collection_private.h"
 
 /* Keys to put into the tree of scores, or to take out. A zero byte stands behind each. */
@@ -46,6 +47,15 @@ static enum rd_err add_change(struct score_changes *changes, struct btree_entry 
 static int by_key(const void *left, const void *right) {
     const struct btree_entry *a = left, *b = right;
     return resp_slice_compare(a->key, b->key);
+}
+
+static uint64_t score_of(const void *entry) {
+    return bytes_get_u64(((const struct btree_entry *)entry)->key.data);
+}
+
+static void sort_changes(struct score_changes *changes) {
+    static const struct sort_order order = {sizeof *changes->items, score_of, by_key};
+    sort_items(changes->items, changes->count, &order);
 }
 
 /* The elements that take the place of old ones, as far as they have not been compared yet. */
@@ -114,7 +124,7 @@ static enum rd_err follow_edits(struct version_draft *draft, const struct btree_
     struct btree_edit *all = arena_alloc(draft->arena, changes.count * sizeof *all);
     if (all == NULL)
         return RD_ENOMEM;
-    qsort(changes.items, changes.count, sizeof *changes.items, by_key);
+    sort_changes(&changes);
     for (size_t i = 0; i < changes.count; i++) {
         const struct btree_entry *entry = &changes.items[i];
         all[i] = (struct btree_edit){.range = {entry->key, {entry->key.data, entry->key.len + 1}},
@@ -139,7 +149,7 @@ static enum rd_err build(struct version_draft *draft) {
     }
     if (err != RD_OK || changes.count == 0)
         return err;
-    qsort(changes.items, changes.count, sizeof *changes.items, by_key);
+    sort_changes(&changes);
     const struct btree_edit all = {.entries = changes.items, .count = changes.count};
     return version_draft_edit(draft, TREE_SCORES, &all, 1);
 }

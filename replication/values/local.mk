@@ -30,6 +30,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/elements/element_base.c replication/values/elements/element_base.h \
 	replication/values/elements/elements.c replication/values/elements/elements.h \
 	replication/values/elements/elements_private.h \
+	replication/values/elements/elements_fill.c replication/values/elements/elements_fill.h \
 	replication/values/elements/elements_ranks.c replication/values/elements/elements_ranks.h \
 	replication/values/elements/elements_scores.c \
 	replication/values/elements/overlay.c replication/values/elements/overlay.h \

@@ -48,7 +48,7 @@ struct tree_reader tree_reader_of_store(struct store *store, uint16_t slot) {
 }
 
 struct tree_access tree_reader_access(struct tree_reader *reader) {
-    reader->source = (struct tree_source){load, on_damage};
+    reader->source = (struct tree_source){.load = load, .on_damage = on_damage};
     return (struct tree_access){.source = &reader->source,
                                 .shape = {COLLECTION_NODE_BYTES, UINT32_MAX},
                                 .unused_id = UNSTORED_TREE_ID};

@@ -266,7 +266,7 @@ struct rig *rig_new(struct btree_shape shape) {
     MUST(rig != NULL);
     rig->shape = shape;
     for (struct replica *at = rig->replicas; at < rig->replicas + RIG_REPLICAS; at++) {
-        *at = (struct replica){.source = {load, on_damage}, .rig = rig};
+        *at = (struct replica){.source = {.load = load, .on_damage = on_damage}, .rig = rig};
         replica_restart(at, false);
     }
     return rig;

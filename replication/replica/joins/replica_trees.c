@@ -68,7 +68,7 @@ static void on_damage(struct tree_source *source, enum collection_tree tree,
 struct entry_trees *entry_trees_open(struct replica *replica, struct replica_entry *entry) {
     if (entry->trees == NULL && (entry->trees = malloc(sizeof *entry->trees)) != NULL)
         *entry->trees = (struct entry_trees){.user.on_loaded = on_loaded,
-                                             .source = {load, on_damage},
+                                             .source = {.load = load, .on_damage = on_damage},
                                              .replica = replica,
                                              .entry = entry};
     return entry->trees;

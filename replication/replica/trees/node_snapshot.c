@@ -74,7 +74,7 @@ static void on_damage(struct tree_source *source, enum collection_tree tree,
 }
 
 void node_snapshot_init(struct node_snapshot *snapshot) {
-    *snapshot = (struct node_snapshot){.source = {load, on_damage}};
+    *snapshot = (struct node_snapshot){.source = {.load = load, .on_damage = on_damage}};
 }
 
 void node_snapshot_free(struct node_snapshot *snapshot) {

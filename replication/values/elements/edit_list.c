@@ -26,6 +26,8 @@ struct edit_position edit_list_seek_element(const struct edit_list *list, uint32
                                             bool is_in_base,
                                             const struct ordered_element *element) {
     struct edit_position position = {0};
+    if (list->last != NULL && is_before(list->last, rank, is_in_base, element))
+        return (struct edit_position){list->root->sums, list->last, NULL};
     for (struct element_edit *at = list->root; at != NULL;) {
         if (is_before(at, rank, is_in_base, element)) {
             position.before = add(add(position.before, sums_of(at->left)), own_sums(at));
@@ -138,6 +140,8 @@ void edit_list_insert(struct edit_list *list, uint32_t number, struct element_ed
     struct element_edit **link = &list->root;
     assert(number <= edit_list_sums(list).edits);
     edit->priority = priority_of(edit);
+    if (number == edit_list_sums(list).edits)
+        list->last = edit;
     for (struct element_edit *at; (at = *link) != NULL && at->priority > edit->priority;) {
         const uint32_t left = sums_of(at->left).edits;
         at->sums = add(at->sums, own_sums(edit));
@@ -157,4 +161,25 @@ void edit_list_erase(struct edit_list *list, uint32_t first, uint32_t end) {
     split(list->root, end, &front, &back);
     split(front, first, &front, &erased);
     list->root = concatenate(front, back);
+    if (back == NULL)
+        list->last = first > 0 ? edit_list_at(list, first - 1) : NULL;
+}
+
+/* A balanced tree. Each edit gets about the highest of as many random priorities as it has edits
+ * below it, so later insertions find the depths that they expect. */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the treap */
+static struct element_edit *build(struct element_edit *edits, uint32_t count) {
+    if (count == 0)
+        return NULL;
+    struct element_edit *middle = &edits[count / 2];
+    middle->priority = UINT32_MAX - UINT32_MAX / count;
+    middle->left = build(edits, count / 2);
+    middle->right = build(middle + 1, count - count / 2 - 1);
+    recount(middle);
+    return middle;
+}
+
+void edit_list_build(struct edit_list *list, struct element_edit *edits, uint32_t count) {
+    assert(list->root == NULL && count > 0);
+    *list = (struct edit_list){build(edits, count), &edits[count - 1]};
 }

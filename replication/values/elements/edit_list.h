@@ -24,6 +24,7 @@ struct element_edit {
 /* Zeroed: it is empty. It borrows its edits. */
 struct edit_list {
     struct element_edit *root;
+    struct element_edit *last; /* most edits of lists and streams come behind it */
 };
 
 /* A position between two edits. */
@@ -55,6 +56,9 @@ void edit_list_flatten(const struct edit_list *list, const struct element_edit *
 /* Inserts `edit` behind `number` others. Its public fields must not change while it is listed, but
  * for the contents of the element that it puts. */
 void edit_list_insert(struct edit_list *list, uint32_t number, struct element_edit *edit);
+
+/* Makes an empty list that of `count` edits, which are in their order. Takes O(n). */
+void edit_list_build(struct edit_list *list, struct element_edit *edits, uint32_t count);
 
 /* Takes out the edits first..end-1. */
 void edit_list_erase(struct edit_list *list, uint32_t first, uint32_t end);

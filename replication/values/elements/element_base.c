@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "base/bounds.h"
+#include "base/sort.h"
 
 #define SHORT_KEY_BYTES 256
 #define FEW_ELEMENTS 128
@@ -15,6 +16,10 @@ struct held_leaf {
 
 static int by_key(const void *a, const void *b) {
     return ordered_element_compare(a, b);
+}
+
+static uint64_t order_of(const void *element) {
+    return ((const struct ordered_element *)element)->order;
 }
 
 /* As many as a leaf may have. Only their places move, and the comparison costs no call. */
@@ -39,8 +44,9 @@ static void sort_few(struct ordered_element *all, uint8_t count) {
 }
 
 void ordered_elements_sort(struct ordered_element *all, size_t count) {
+    static const struct sort_order order = {sizeof *all, order_of, by_key};
     if (count > FEW_ELEMENTS)
-        qsort(all, count, sizeof *all, by_key);
+        sort_items(all, count, &order);
     else if (count > 1)
         sort_few(all, (uint8_t)count);
 }

@@ -11,6 +11,9 @@
 /* Comparing a long member counts as one more look for each so many of its bytes. */
 #define COMPARED_BYTES 4096
 
+/* With a lookup for so many of its members, nearly all leaves of a source are read. */
+#define DENSE_LOOKS 16
+
 /* With fewer sources than this, merging them saves nothing. */
 #define LEAST_MERGED 5
 
@@ -38,6 +41,26 @@ size_t join_first_visited(const struct value_op *op, size_t first, char how) {
     return from;
 }
 
+/* A result of up to `count` members is going to be stored. */
+static bool expect_result(struct value_op *op, size_t first, uint64_t count) {
+    for (size_t i = first; i < op->place_count && op->err == RD_OK; i++)
+        if (place_count(op, i) > 0 && !elements_expect_copies(op->places[i]->elements, count))
+            op->err = elements_error(op->places[i]->elements);
+    return op->err == RD_OK;
+}
+
+/* A source in which so many members are looked up is read whole, in the first attempt. Each lookup
+ * would search it for a node that is not there yet. */
+static bool load_sources(struct value_op *op, size_t first, uint64_t visited) {
+    for (size_t i = first; i < op->place_count; i++) {
+        const uint64_t count = place_count(op, i);
+        if (count > 0 && count <= DENSE_LOOKS * visited &&
+            !elements_have_all(op->places[i]->elements) && op->err == RD_OK)
+            op->err = elements_error(op->places[i]->elements);
+    }
+    return op->err == RD_OK;
+}
+
 bool join_pay(struct value_op *op, size_t first, char how, bool may_stop) {
     const size_t from = join_first_visited(op, first, how);
     if (may_stop)
@@ -49,7 +72,9 @@ bool join_pay(struct value_op *op, size_t first, char how, bool may_stop) {
         const bool is_whole = how == 'u' || count == 0 || (how == 'd' && is_merged(op, first, i));
         looks += is_whole ? count : visited;
     }
-    return pay(op, looks);
+    if (!pay(op, looks) || (first > 0 && !expect_result(op, first, how == 'u' ? looks : visited)))
+        return false;
+    return load_sources(op, first, how == 'u' ? looks : visited);
 }
 
 bool join_pay_member(struct value_op *op, size_t sources, struct resp_slice member, bool is_paid) {

@@ -15,7 +15,7 @@
 size_t join_first_visited(const struct value_op *op, size_t first, char how);
 
 /* Takes all that the join may cost from op->work_left. If it `may_stop` early, it pays member by
- * member instead. False: it is too much, and the error is written. */
+ * member instead; otherwise it has the sources read. False: an error is written, or is op->err. */
 bool join_pay(struct value_op *op, size_t first, char how, bool may_stop);
 
 /* The same before a member is looked for in so many sources. `is_paid`: join_pay has covered that,

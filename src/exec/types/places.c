@@ -4,7 +4,6 @@
 #include "base/text.h"
 #include "exec/types/collections.h"
 #include "exec/types/value_kind.h"
-#include "replication/values/elements/zset_member.h"
 
 bool place_is(struct value_op *op, size_t index, enum kind kind) {
     const struct rmw_place *place = op->places[index];
@@ -29,23 +28,40 @@ void place_note_change(struct rmw_place *place) {
     }
 }
 
-enum rd_err place_store(struct rmw_place *place, const struct elements *from) {
-    struct elements *to = place->elements;
-    if (place->value == NULL && !value_collects(to) && elements_count(from) == 0) {
+struct element place_member(struct resp_slice name, double score, uint8_t room[SCORE_BYTES]) {
+    score_put(room, score + 0.0); /* makes 0 of -0 */
+    return (struct element){.name = name, .value = {room, SCORE_BYTES}};
+}
+
+enum rd_err place_fill(struct rmw_place *place, enum kind kind, uint32_t count,
+                       elements_source_fn *source, void *arg) {
+    if (place->value == NULL && !value_collects(place->elements) && count == 0) {
         return RD_OK;
     }
     value_clear_place(place);
-    to->kind = from->kind;
-    for (uint32_t i = 0; i < elements_count(from); i++) {
-        const struct element *at = elements_at(from, i);
-        struct resp_slice name = elements_keep(to, at->name.data, at->name.len);
-        if (from->kind == KIND_ZSET) {
-            zset_put(to, name, zset_score(at));
-        } else {
-            elements_put(to, name, elements_keep(to, at->value.data, at->value.len), 0);
-        }
+    place->elements->kind = kind;
+    return elements_fill(place->elements, count, source, arg);
+}
+
+struct stored {
+    enum kind kind;
+    const struct element **all;
+    uint8_t score[SCORE_BYTES];
+};
+
+static struct element stored_element(void *arg, uint32_t index) {
+    struct stored *stored = arg;
+    const struct element *at = stored->all[index];
+    return stored->kind == KIND_ZSET ? place_member(at->name, zset_score(at), stored->score)
+                                     : (struct element){.name = at->name, .value = at->value};
+}
+
+enum rd_err place_store(struct rmw_place *place, struct elements *from) {
+    struct stored stored = {.kind = from->kind, .all = elements_list(from)};
+    if (stored.all == NULL) {
+        return RD_ENOMEM;
     }
-    return elements_error(to);
+    return place_fill(place, from->kind, elements_count(from), stored_element, &stored);
 }
 
 bool place_numkeys(struct value_op *op, size_t index, const char *none, const char *few,

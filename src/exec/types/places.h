@@ -4,7 +4,8 @@
 #define RD_EXEC_TYPES_PLACES_H
 
 #include "exec/types/value.h"
-#include "replication/values/elements/elements.h"
+#include "replication/values/elements/elements_fill.h"
+#include "replication/values/elements/zset_member.h"
 
 /* True if the key holds a collection of that kind, or nothing. Else the error is written. */
 bool place_is(struct value_op *op, size_t index, enum kind kind);
@@ -15,9 +16,16 @@ uint32_t place_count(const struct value_op *op, size_t index);
 /* Notes that the elements of a place were changed where they stand. */
 void place_note_change(struct rmw_place *place);
 
-/* Makes the key hold copies of these elements, without an expiry, instead of what it held; nothing,
- * if there are none. Error: RD_ENOMEM. */
-enum rd_err place_store(struct rmw_place *place, const struct elements *from);
+/* Makes the key hold copies of elements that elements_init has made, without an expiry, instead of
+ * what it held; nothing, if there are none. Error: RD_ENOMEM. */
+enum rd_err place_store(struct rmw_place *place, struct elements *from);
+
+/* The same with the `count` elements of a source (elements_fill.h). */
+enum rd_err place_fill(struct rmw_place *place, enum kind kind, uint32_t count,
+                       elements_source_fn *source, void *arg);
+
+/* A member of a sorted set as it is stored. Its value lies in `room`. */
+struct element place_member(struct resp_slice name, double score, uint8_t room[SCORE_BYTES]);
 
 #define PLACE_FEW_KEYS "ERR numkeys should be greater than 0"
 

@@ -2,6 +2,7 @@
 #include "exec/types/value_kind.h"
 
 #include "base/text.h"
+#include "replication/values/elements/elements_fill.h"
 #include "replication/values/stream/stream.h"
 
 /* Above these Redis's default configuration changes from the compact form to the large one. */
@@ -86,16 +87,16 @@ void value_wrong_type(struct value_op *op) {
         value_error(op, VALUE_WRONG_TYPE);
 }
 
+static struct element element_of(void *from, uint32_t index) {
+    return *elements_at(from, index);
+}
+
 enum rd_err value_copy_elements(const struct elements *from, struct elements *to) {
-    enum rd_err err = elements_have_all(from) ? RD_OK : elements_error(from);
     to->kind = from->kind;
-    for (uint32_t i = 0; i < elements_count(from) && err == RD_OK; i++) {
-        const struct element *at = elements_at(from, i);
-        struct resp_slice name = elements_keep(to, at->name.data, at->name.len);
-        struct resp_slice value = elements_keep(to, at->value.data, at->value.len);
-        err = elements_put(to, name, value, at->expires_ms);
-    }
-    return err;
+    if (!elements_expect_copies(from, elements_count(from)) || !elements_have_all(from))
+        return elements_error(from);
+    const enum rd_err err = elements_fill(to, elements_count(from), element_of, (void *)from);
+    return elements_error(from) != RD_OK ? elements_error(from) : err;
 }
 
 enum rd_err value_copy_place(const struct rmw_place *from, struct rmw_place *to) {

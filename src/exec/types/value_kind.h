@@ -27,8 +27,8 @@ const char *value_collection_encoding(const struct elements *elements);
 /* Replies WRONGTYPE. */
 value_fn value_wrong_type;
 
-/* Puts copies of all elements into `to`, which must be empty, and gets the kind. Error:
- * RD_ENOMEM. */
+/* Puts copies of all elements into `to`, which is new or cleared, and gets the kind.
+ * Errors: those of both. */
 enum rd_err value_copy_elements(const struct elements *from, struct elements *to);
 
 /* Makes one place hold what another holds, instead of what it held. Error: RD_ENOMEM. */

@@ -127,6 +127,11 @@ void value_sintercard(struct value_op *op) {
         !parse_limit(op, 2 + keys, &limit) || value_checked(op) || !all_are_sets(op, 0)) {
         return;
     }
+    if (op->place_count == 1) {
+        resp_write_int(&op->w,
+                       limit > 0 && limit < place_count(op, 0) ? limit : place_count(op, 0));
+        return;
+    }
     elements_init(&found, KIND_SET, 0);
     if (combine(op, 0, 'i', limit > 0 ? (uint64_t)limit : UINT64_MAX, &found)) {
         resp_write_int(&op->w, elements_count(&found));

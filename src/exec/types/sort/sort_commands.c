@@ -17,6 +17,7 @@
 #include "exec/types/sort/sort.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/zset/zset_range.h"
+#include "replication/values/elements/elements_fill.h"
 #include "replication/values/ring/database.h"
 
 struct sorting {
@@ -236,34 +237,53 @@ static bool parse_number(struct resp_slice text, double *out) {
     return *end == '\0' && errno != ERANGE && !isnan(*out);
 }
 
-/* Fills in the texts, in the order in which they stand; those of a set by name. */
-static enum rd_err take_texts(const struct elements *elements, struct item *items) {
-    const struct zset_range all = {.by = ZSET_BY_RANK, .end = -1, .limit = -1};
+/* The indexes or ranks of the elements that are looked at. */
+struct window {
+    uint32_t first, count;
+};
+
+/* Fills in the texts, in the order in which they stand; those of a set, which is taken whole, by
+ * name. */
+static enum rd_err take_texts(const struct elements *elements, struct window window,
+                              struct item *items) {
+    const struct zset_range range = {.by = ZSET_BY_RANK,
+                                     .start = window.first,
+                                     .end = (int64_t)window.first + window.count - 1,
+                                     .limit = -1};
     struct zset_found ranks = {0};
     struct shown_order order;
+    if (window.count == 0) {
+        return RD_OK;
+    }
     if (elements->kind == KIND_ZSET) {
-        const enum rd_err err = zset_find(elements, &all, &ranks);
+        const enum rd_err err = zset_find(elements, &range, &ranks);
         for (uint32_t i = 0; i < ranks.count; i++) {
             items[i].text = ranks.members[i].name;
         }
         zset_found_free(&ranks);
         return err != RD_OK ? err : elements_error(elements);
     }
+    if (elements->kind == KIND_LIST) {
+        const bool has_all = elements_have_range(elements, window.first, window.count);
+        for (uint32_t i = 0; has_all && i < window.count; i++) {
+            items[i].text = elements_at(elements, window.first + i)->value;
+        }
+        return elements_error(elements);
+    }
     shown_order_find(elements, false, &order);
     for (uint32_t i = 0; i < order.count; i++) {
-        const struct element *at = shown_order_at(&order, i);
-        items[i].text = elements->kind == KIND_LIST ? at->value : at->name;
+        items[i].text = shown_order_at(&order, i)->name;
     }
     shown_order_free(&order);
     return elements_error(elements);
 }
 
 /* Takes what is to be sorted; to be freed. NULL: op->err, or the error is written. */
-static struct item *take(struct value_op *op, const struct elements *elements,
+static struct item *take(struct value_op *op, const struct elements *elements, struct window window,
                          struct sorting *sorting) {
-    uint32_t total = elements_count(elements);
+    const uint32_t total = window.count;
     struct item *items = calloc((size_t)total + 1, sizeof *items);
-    op->err = items == NULL ? RD_ENOMEM : take_texts(elements, items);
+    op->err = items == NULL ? RD_ENOMEM : take_texts(elements, window, items);
     for (uint32_t i = 0; i < total && op->err == RD_OK && !op->replied; i++) {
         if (items[i].text.len == 0) {
             items[i].text = resp_slice_text(""); /* not to be taken for nothing */
@@ -285,8 +305,7 @@ static struct item *take(struct value_op *op, const struct elements *elements,
 }
 
 static void order(const struct elements *elements, const struct sorting *sorting,
-                  struct item *items) {
-    uint32_t total = elements_count(elements);
+                  struct item *items, uint32_t total) {
     if (!sorting->unsorted && total > 0) {
         qsort(items, total, sizeof *items, sorting->by_name ? compare_weights : compare_numbers);
     }
@@ -402,9 +421,19 @@ static void sort(struct value_op *op, struct sorting *sorting) {
         count = (uint64_t)sorting->limit;
     }
     count_lookups(op, sorting, total, count);
-    struct item *items = op->err == RD_OK ? take(op, elements, sorting) : NULL;
+    if (op->err == RD_OK && sorting->stores && total > 0 &&
+        !elements_expect_copies(elements, count)) {
+        op->err = elements_error(elements);
+    }
+    struct window window = {0, total};
+    if (sorting->unsorted && total > 0 && elements->kind != KIND_SET) {
+        window.first = (uint32_t)(sorting->descending ? total - first - count : first);
+        window.count = (uint32_t)count;
+        first = 0;
+    }
+    struct item *items = op->err == RD_OK ? take(op, elements, window, sorting) : NULL;
     if (items != NULL) {
-        order(elements, sorting, items);
+        order(elements, sorting, items, window.count);
         reply(op, sorting, items + first, count);
     }
     free(items);

@@ -296,6 +296,11 @@ void value_zset_join(struct value_op *op) {
         free(join.weights);
         return;
     }
+    if (join.counts && op->place_count == 1) {
+        const uint32_t count = place_count(op, 0);
+        resp_write_int(&op->w, join.limit > 0 && join.limit < count ? join.limit : count);
+        return;
+    }
     elements_init(&found, KIND_ZSET, 0);
     bool is_whole = join_all(op, &join, &found);
     if (is_whole && stores) {
@@ -314,30 +319,39 @@ void value_zset_join(struct value_op *op) {
 
 /* ---- a part of one --------------------------------------------------------------------------- */
 
+struct found_part {
+    struct zset_found found;
+    uint8_t score[SCORE_BYTES];
+};
+
+static struct element found_member(void *arg, uint32_t index) {
+    struct found_part *part = arg;
+    const struct zset_member *member = &part->found.members[index];
+    return place_member(member->name, member->score, part->score);
+}
+
+/* The names stay where they are, also if the source is the place that is cleared. */
 void value_zrangestore(struct value_op *op) {
     struct zset_range range = {0};
-    struct zset_found found = {0};
-    struct elements part;
+    struct found_part part = {0};
     bool scores = false;
     if (!zset_parse_range(op, 3, &range, &scores) || value_checked(op) ||
         !place_is(op, 1, KIND_ZSET)) {
         return;
     }
-    elements_init(&part, KIND_ZSET, 0);
     const struct elements *from = op->places[1]->elements;
-    op->err = place_count(op, 1) > 0 ? zset_find(from, &range, &found) : RD_OK;
-    if (op->err == RD_OK && place_count(op, 1) > 0) {
-        for (uint32_t i = 0; i < found.count; i++) {
-            zset_put(&part, found.members[i].name, found.members[i].score);
+    uint32_t count = 0;
+    if (place_count(op, 1) > 0) {
+        if (zset_count(from, &range, &count) == RD_OK && elements_expect_copies(from, count)) {
+            op->err = zset_find(from, &range, &part.found);
         }
-        zset_found_free(&found);
-        op->err = elements_error(&part);
+        op->err = op->err != RD_OK ? op->err : elements_error(from);
     }
     if (op->err == RD_OK) {
-        op->err = place_store(op->places[0], &part);
+        op->err = place_fill(op->places[0], KIND_ZSET, part.found.count, found_member, &part);
     }
-    resp_write_int(&op->w, elements_count(&part));
-    elements_free(&part);
+    resp_write_int(&op->w, part.found.count);
+    zset_found_free(&part.found);
 }
 
 void value_zmpop(struct value_op *op) {

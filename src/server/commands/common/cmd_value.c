@@ -168,8 +168,11 @@ static enum rd_err compute_here(struct call *call, struct object *object,
 }
 
 /* Computes on this node's own copy. False: it is left to the owner, which reads the nodes that are
- * not in memory here, and holds a long reply back while the connection has no room for it. */
+ * not in memory here, and holds a long reply back while the connection has no room for it. It also
+ * removes expired elements, which each read here would go over again. */
 static bool compute_on_nodes(struct call *call, struct object *object) {
+    if (collection_has_expired_part(object->collection, call_time_ms(call)))
+        return false;
     const struct tree_access trees =
         node_tree_access(driver_node(call_server(call)->driver), call->argv[call->row->first_key]);
     struct buf *computed = &call->clients->computed;

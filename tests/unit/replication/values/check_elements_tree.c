@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/prng.h"
+#include "replication/values/elements/elements_fill.h"
 #include "replication/values/elements/elements_ranks.h"
 #include "replication/values/elements_tree.h"
 #include "tests/lib/oom.h"
@@ -50,9 +51,10 @@ static void store_row(void *arg, uint64_t tree_id, const struct btree_row *row) 
 }
 
 static void replica_open(struct replica *replica, uint32_t node_entries) {
-    *replica = (struct replica){.source.load = load,
-                                .nodes = calloc(MOST_NODES, sizeof *replica->nodes),
-                                .access = {&replica->source, {4096, node_entries}, 1}};
+    *replica = (struct replica){
+        .source.load = load,
+        .nodes = calloc(MOST_NODES, sizeof *replica->nodes),
+        .access = {.source = &replica->source, .shape = {4096, node_entries}, .unused_id = 1}};
     ck_assert(collection_new_blank((struct resp_slice){0}, &replica->object.collection) == RD_OK);
 }
 
@@ -215,6 +217,20 @@ static void put_one(struct oracle *oracle, struct elements *elements, uint32_t n
                 : elements_put(elements, text, value, 0));
 }
 
+struct refill {
+    struct oracle *oracle;
+    struct elements *elements;
+};
+
+/* Every second name, from the last one down. */
+static struct element refilled(void *arg, uint32_t index) {
+    const struct refill *refill = arg;
+    const uint32_t name = NAMES - 1 - 2 * index;
+    refill->oracle->is_there[name] = true;
+    return (struct element){.name = resp_slice_text(refill->oracle->names[name]),
+                            .value = value_of(refill->elements, refill->oracle->numbers[name])};
+}
+
 /* The names of `oracle` must outlive the elements. */
 static void run_commands(struct oracle *oracle, struct elements *elements, uint64_t seed) {
     const bool is_sorted = oracle->kind == KIND_ZSET;
@@ -223,9 +239,11 @@ static void run_commands(struct oracle *oracle, struct elements *elements, uint6
     for (uint64_t left = prng_below(&prng, 2u << seed % 8); left > 0; left--) {
         const uint32_t name = (uint32_t)prng_below(&prng, NAMES);
         const uint64_t choice = prng_below(&prng, 400);
-        if (choice == 0) {
+        if (choice < 2) {
             elements_clear(elements);
             memset(oracle->is_there, 0, sizeof oracle->is_there);
+            (void)elements_fill(elements, (uint32_t)choice * name / 2, refilled,
+                                &(struct refill){oracle, elements});
         } else if (choice < 12) {
             remove_some(oracle, elements, &prng, is_sorted && choice > 2);
         } else if (choice < 60) {
