@@ -101,7 +101,9 @@ void key_change_pack(struct packer *packer, const struct key_change *change, enu
         form = FORM_WHOLE;
     pack_number(packer, form);
     pack_bytes(packer, bytes_of(change->name));
-    pack_number(packer, form == FORM_DIGEST ? change->digest : change->base_digest);
+    pack_number(packer, form == FORM_DIGEST      ? change->digest
+                        : form == FORM_PREVIEWED ? change->preview
+                                                 : change->base_digest);
     if (form == FORM_DELTA)
         pack_bytes(packer, bytes_of(change->delta));
     else if (form == FORM_PATCH)
@@ -111,13 +113,17 @@ void key_change_pack(struct packer *packer, const struct key_change *change, enu
 }
 
 void entry_pack(struct packer *packer, const struct entry *entry, uint64_t protocol,
-                uint64_t whole) {
+                uint64_t previewed, uint64_t whole) {
     pack_bytes(packer, resp_slice_of(&entry->sessions));
     pack_number(packer, entry->count);
     for (uint32_t i = 0; i < entry->count; i++) {
         const struct key_change *change = &entry->changes[i];
-        const bool is_patched = change->patch != NULL && protocol >= PATCH_PROTOCOL;
-        key_change_pack(packer, change, is_patched ? FORM_PATCH : change->form, whole);
+        enum change_form form = change->form;
+        if (change->patch != NULL && protocol >= PATCH_PROTOCOL)
+            form = FORM_PATCH;
+        else if (change->preview != 0 && change->preview <= previewed)
+            form = FORM_PREVIEWED;
+        key_change_pack(packer, change, form, whole);
     }
 }
 
@@ -154,7 +160,7 @@ static struct packed_change take_change(struct unpacker *unpacker) {
     struct packed_change change = {.form = (enum change_form)unpack_number(unpacker, FORMS - 1)};
     change.name = unpack_bytes(unpacker);
     change.digest = unpack_number(unpacker, UINT64_MAX);
-    if (change.form != FORM_DIGEST)
+    if (change.form != FORM_DIGEST && change.form != FORM_PREVIEWED)
         change.bytes = unpack_bytes(unpacker);
     return change;
 }
@@ -192,7 +198,11 @@ static enum rd_err unpack_change(struct working_set *keys, struct unpacker *unpa
     change->name = blob_ref(change->key->name);
     entry->count++;
     entry->bytes += sizeof(*change) + name.len + bytes.len;
-    return change->form == FORM_DIGEST ? RD_OK : unpack_object(change, bytes);
+    if (change->form == FORM_PREVIEWED)
+        change->preview = packed.digest;
+    else if (change->form != FORM_DIGEST)
+        return unpack_object(change, bytes);
+    return RD_OK;
 }
 
 enum rd_err entry_unpack(struct working_set *keys, uint16_t partition, struct resp_slice payload,
@@ -269,6 +279,8 @@ static enum rd_err resolve_change(const struct working_set *keys, bool resets,
     uint64_t digest;
     if (change->form == FORM_PATCH)
         return apply_patch(change);
+    if (change->form == FORM_PREVIEWED)
+        return RD_EREFUSED; /* only an ENTRY may have that form */
     /* What only the log has that is being replaced must not get into a collection. */
     const bool with_overlay = !resets || change->sent.collection == NULL;
     enum rd_err err = working_set_view(keys, change->key, with_overlay, &view, &digest);

@@ -9,10 +9,11 @@
 
 /* The numbers stand in frames. */
 enum change_form {
-    FORM_WHOLE,  /* the encoded object */
-    FORM_DELTA,  /* what differs from the object before (delta.h, object_export) */
-    FORM_DIGEST, /* nothing: the receiver is expected to have the object */
-    FORM_PATCH,  /* what differs from the row before (row_patch.h); from PATCH_PROTOCOL on */
+    FORM_WHOLE,     /* the encoded object */
+    FORM_DELTA,     /* what differs from the object before (delta.h, object_export) */
+    FORM_DIGEST,    /* nothing: the receiver is expected to have the object */
+    FORM_PATCH,     /* what differs from the row before (row_patch.h); from PATCH_PROTOCOL on */
+    FORM_PREVIEWED, /* nothing: a preview has brought the delta (preview.h) */
     FORMS
 };
 
@@ -33,6 +34,7 @@ struct key_change {
     uint64_t base_digest, digest;
     struct dot dot;         /* the last one that it has taken; zeroed: none */
     uint64_t first_counter; /* of the dots that it has taken of a collection; 0: not known */
+    uint64_t preview;       /* the serial of the one that has had `delta`; 0: none has */
     enum change_form form;
     bool has_nodes;          /* `row` is only a head */
     enum change_wakes wakes; /* of those who wait for the key (awaited.h) */
@@ -103,9 +105,10 @@ uint64_t key_change_bit(const struct key_change *change);
 void key_change_pack(struct packer *packer, const struct key_change *change, enum change_form form,
                      uint64_t whole);
 
-/* Appends an entry, with each change in the shortest form that `protocol` has. */
+/* Appends an entry, with each change in the shortest form that `protocol` has. The receiver was
+ * sent the previews up to the serial `previewed`. */
 void entry_pack(struct packer *packer, const struct entry *entry, uint64_t protocol,
-                uint64_t whole);
+                uint64_t previewed, uint64_t whole);
 
 /* Makes an entry of `payload`, and acquires its keys. Errors: RD_EPROTO, RD_ENOMEM. */
 enum rd_err entry_unpack(struct working_set *keys, uint16_t partition, struct resp_slice payload,

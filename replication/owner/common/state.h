@@ -47,7 +47,8 @@ struct follower {
     uint64_t whole;                         /* bits of the keys that it needs whole */
     uint64_t since_us;                      /* when it was last enrolled or dropped */
     uint64_t polled_us;                     /* when it last was, had everything, or got further */
-    uint64_t previewed, previewed_us;       /* the last preview that it has joined, and when */
+    uint64_t preview_sent;                  /* the serial of the last preview that it was sent, */
+    uint64_t previewed, previewed_us;       /* of the last that it has joined, and when */
 };
 
 /* One epoch, at its owner. */
@@ -89,7 +90,8 @@ struct following {
     uint64_t attempt, commit, settled; /* as the leader has last said */
     struct entry *arrived;             /* list, owned: entries that wait for their rows */
     uint64_t arrived_bytes;
-    struct entry *previews;       /* list, owned (preview.h): `index` is the serial of each */
+    struct entry *previews;       /* list, owned (preview.h): `index` is the serial of each, and
+                             * `stored_us` when it was joined */
     uint64_t acked, acked_stored; /* as this replica has last said */
     uint64_t rejected, whole;     /* for the next acknowledgement, as in struct owner_message */
     bool owes_ack;

@@ -138,7 +138,7 @@ static bool has_long_join(const struct long_command *run, const struct draft *dr
              object_node_bytes(&draft->basis) >= nodes * BACKGROUND_BYTES_PER_NODE));
 }
 
-static void send_preview(struct long_command *run, const struct partition *partition) {
+static void send_preview(struct long_command *run, struct partition *partition) {
     struct entry *entry = entry_new(partition->number, run->count);
     for (uint32_t i = 0; entry != NULL && i < run->count; i++) {
         if (!has_long_join(run, run->starts[i].draft))
@@ -149,6 +149,9 @@ static void send_preview(struct long_command *run, const struct partition *parti
     if (entry != NULL && entry->count > 0)
         run->preview = preview_send(run->owners, partition, entry);
     free(entry); /* its changes are borrowed */
+    for (uint32_t i = 0; i < run->count; i++)
+        if (has_long_join(run, run->starts[i].draft))
+            run->starts[i].draft->made->preview = run->preview.serial;
 }
 
 static void on_end(struct tree_job *job) {

@@ -8,9 +8,9 @@
 
 /* ---- the owner ------------------------------------------------------------------------------- */
 
-struct preview preview_send(struct owners *owners, const struct partition *partition,
+struct preview preview_send(struct owners *owners, struct partition *partition,
                             const struct entry *entry) {
-    const struct term *term = partition->term;
+    struct term *term = partition->term;
     struct preview preview = {.serial = ++owners->serial, .sent_us = owners_now_us(owners)};
     struct owner_message message = partition_message(partition, MESSAGE_PREVIEW, term->epoch);
     message.preview.serial = preview.serial;
@@ -19,8 +19,9 @@ struct preview preview_send(struct owners *owners, const struct partition *parti
         const uint64_t protocol = peers_protocol(owners->co->peers, member);
         if (!term->followers[place].is_enrolled || protocol < PARKING_PROTOCOL)
             continue;
-        entry_pack(outbox_open(&owners->outbox, member, &message), entry, protocol, 0);
+        entry_pack(outbox_open(&owners->outbox, member, &message), entry, protocol, 0, 0);
         outbox_close(&owners->outbox);
+        term->followers[place].preview_sent = preview.serial;
         preview.places |= UINT32_C(1) << place;
     }
     return preview;
@@ -98,22 +99,71 @@ enum rd_err preview_on_message(struct owners *owners, struct partition *partitio
     return RD_OK;
 }
 
-/* Entries that have arrived go first: the changes may have been made of theirs. */
+/* NULL: there is none. */
+static struct key_change *find_change(const struct following *following,
+                                      const struct key_change *wanted) {
+    for (struct entry *preview = following->previews; preview != NULL; preview = preview->next)
+        for (uint32_t i = 0; preview->index == wanted->preview && i < preview->count; i++)
+            if (preview->changes[i].key == wanted->key && preview->changes[i].form == FORM_DELTA)
+                return &preview->changes[i];
+    return NULL;
+}
+
+/* Each change is exchanged for the one that names it, so both keep a reference to the key. */
+bool previews_complete(struct partition *partition, struct entry *entry) {
+    for (uint32_t i = 0; i < entry->count; i++) {
+        const struct key_change named = entry->changes[i];
+        if (named.form != FORM_PREVIEWED)
+            continue;
+        struct key_change *sent = find_change(&partition->following, &named);
+        if (sent == NULL)
+            return false;
+        entry->changes[i] = *sent;
+        entry->bytes += sent->delta->len;
+        *sent = named;
+    }
+    return true;
+}
+
+/* False: it waits for rows or a job. The changes may have been made of entries that have arrived,
+ * so these go first. */
+static bool join_preview(struct owners *owners, struct partition *partition,
+                         struct entry *preview) {
+    const struct following *following = &partition->following;
+    const enum pin_state state = entry_pin_state(preview);
+    uint64_t whole = 0;
+    if (following->arrived != NULL || state == PIN_LOADING ||
+        (state == PIN_LOADED &&
+         entry_resolve(&owners->keys, preview, following->leader, &whole) == RD_ELOADING))
+        return false;
+    for (uint32_t i = 0; i < preview->count; i++) /* one that has failed begins anew in its entry */
+        preview->changes[i].join = (struct replica_join){0};
+    struct owner_message answer =
+        partition_message(partition, MESSAGE_PREVIEWED, following->promised);
+    answer.preview.serial = preview->index;
+    outbox_send(&owners->outbox, following->leader, &answer);
+    preview->stored_us = owners_now_us(owners);
+    return true;
+}
+
+/* True if its entry has come, or is not going to. */
+static bool is_spent(const struct owners *owners, const struct entry *preview) {
+    const uint64_t joined_us = preview->stored_us;
+    return preview->count == 0 || preview->changes[0].form == FORM_PREVIEWED ||
+           (joined_us != 0 &&
+            owners_now_us(owners) - joined_us >= core_timeout_us(owners->core, joined_us));
+}
+
 void previews_advance(struct owners *owners, struct partition *partition) {
     struct following *following = &partition->following;
-    while (following->previews != NULL && following->arrived == NULL) {
-        struct entry *entry = following->previews;
-        const enum pin_state state = entry_pin_state(entry);
-        uint64_t whole;
-        if (state == PIN_LOADING ||
-            (state == PIN_LOADED &&
-             entry_resolve(&owners->keys, entry, following->leader, &whole) == RD_ELOADING))
-            return;
-        struct owner_message answer =
-            partition_message(partition, MESSAGE_PREVIEWED, following->promised);
-        answer.preview.serial = entry->index;
-        outbox_send(&owners->outbox, following->leader, &answer);
-        DL_DELETE(following->previews, entry);
-        entry_free(&owners->keys, entry);
+    bool goes_on = true;
+    for (struct entry *preview = following->previews, *next; preview != NULL; preview = next) {
+        next = preview->next;
+        if (is_spent(owners, preview)) {
+            DL_DELETE(following->previews, preview);
+            entry_free(&owners->keys, preview);
+        } else if (goes_on && preview->stored_us == 0) {
+            goes_on = join_preview(owners, partition, preview);
+        }
     }
 }

@@ -3,6 +3,7 @@
 
 #include <utlist.h>
 
+#include "replication/owner/execution/preview.h"
 #include "replication/owner/log/vote.h"
 
 /* An owner that keeps to its own limits never comes near these. */
@@ -61,6 +62,12 @@ static enum rd_err take_entry(struct owners *owners, struct partition *partition
         entry_unpack(&owners->keys, partition->number, message->payload, &entry);
     if (err != RD_OK)
         return err == RD_EPROTO ? err : RD_OK;
+    if (!previews_complete(partition, entry)) {
+        entry_free(&owners->keys, entry);
+        following->owes_ack = true;
+        following->rejected = message->round.attempt;
+        return RD_OK;
+    }
     entry->index = message->round.index;
     if (is_reset) {
         entry->resets =

@@ -48,10 +48,10 @@ static struct packer *open_round(struct owners *owners, const struct partition *
 }
 
 static void send_entry(struct owners *owners, const struct partition *partition, uint8_t place,
-                       const struct entry *entry, uint64_t whole) {
+                       const struct entry *entry, uint64_t previewed, uint64_t whole) {
     const uint16_t member = partition->term->homes.members[place];
     entry_pack(open_round(owners, partition, place, MESSAGE_ENTRY, entry->index), entry,
-               peers_protocol(owners->co->peers, member), whole);
+               peers_protocol(owners->co->peers, member), previewed, whole);
     outbox_close(&owners->outbox);
 }
 
@@ -97,7 +97,7 @@ void term_append(struct owners *owners, struct partition *partition, struct entr
             continue;
         if (follower->accepted + 1 == entry->index)
             follower->polled_us = owners_now_us(owners);
-        send_entry(owners, partition, place, entry, 0);
+        send_entry(owners, partition, place, entry, follower->preview_sent, 0);
     }
     term->told_commit = log->commit;
     term->told_settled = term->settled;
@@ -164,7 +164,7 @@ static void send_again(struct owners *owners, struct partition *partition, uint8
         return;
     }
     for (uint64_t whole = follower->whole; entry != NULL; entry = entry->next, whole = 0)
-        send_entry(owners, partition, place, entry, whole);
+        send_entry(owners, partition, place, entry, 0, whole);
 }
 
 static void on_ack(struct owners *owners, struct partition *partition, uint8_t place,

@@ -156,6 +156,25 @@ static void tell_followers_join(struct cluster *model) {
     }
 }
 
+/* The second time both followers lack the preview that the entry names. */
+static void tell_preview_is_sent_once(struct cluster *model) {
+    for (unsigned is_lost = 0; is_lost < 2; is_lost++) {
+        struct stage s = begin(model, false);
+        const struct node_stats before = stage_stats(&s, s.a);
+        if (is_lost != 0) {
+            cluster_lose_messages(s.cluster, s.a, s.b, MESSAGE_PREVIEW);
+            cluster_lose_messages(s.cluster, s.a, s.c, MESSAGE_PREVIEW);
+        }
+        cluster_expect_reply(s.cluster, stage_send(&s, s.a, "HSET {k}h n %0*d", LONG_VALUE, 1),
+                             "1");
+        const uint64_t repeated = stage_stats(&s, s.a).entries_repeated - before.entries_repeated;
+        cluster_expect_true(s.cluster, (repeated > 0) == (is_lost != 0),
+                            "the entry is sent again only if it has to bring the delta");
+        stage_ask(&s, s.d, "HSTRLEN {k}h n\n", "4000");
+        stage_end(&s, "0 0", NULL);
+    }
+}
+
 /* The owner's disk takes long for the nodes of {k}h, which no cache keeps. */
 static void tell_slow_disk(struct cluster *model) {
     enum { READ_US = 400000, HANGS_US = 20000000 };
@@ -213,6 +232,8 @@ static const struct scenario scenarios[] = {
      tell_minutes},
     {"long_join_holds_up_only_its_keys", "followers join a long delta before it is in the log", 0,
      tell_followers_join},
+    {"entry_names_its_preview", "and is sent again, with the delta, if that was lost", 0,
+     tell_preview_is_sent_once},
     {"slow_row_holds_up_only_its_key", "and its command fails in time if the disk hangs", 0,
      tell_slow_disk},
     {"script_reserves_only_its_keys", "other keys are written during a long script", 0,
