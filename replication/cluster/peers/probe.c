@@ -82,7 +82,7 @@ void probe_tick(struct peers *peers) {
             ask_relays(peers, i);
         log_state(peers, i);
         if (peers->peers[i].watch.state == WATCH_UP)
-            farthest_us = most(farthest_us, peers_far_us(peers, i));
+            farthest_us = most(farthest_us, watch_far_us(&peers->peers[i].watch));
     }
     peers->core->farthest_us = farthest_us;
 }
