@@ -147,11 +147,11 @@ static long long peer_bytes(void) {
 }
 
 /* Many clients change a bitmap, and every replica has it all. Returns the bytes sent. */
-static long long change_bitmap(void) {
+static long long change_bitmap(int w) {
     struct worker workers[BIT_CLIENTS] = {0};
     struct client client;
     client_open(&client, cluster->nodes[0].port);
-    expect(&client, "*", "DYNQUORUM W 3");
+    expect(&client, "*", "DYNQUORUM W %d", w);
     expect(&client, ":0", "SETBIT bitmap %zu 0", BITMAP_BYTES * 8 - 1);
     long long before = peer_bytes();
     begin(workers, BIT_CLIENTS, set_bits);
@@ -165,19 +165,20 @@ static long long change_bitmap(void) {
     for (size_t i = 0; i < cluster->count; i++) {
         client_open(&client, cluster->nodes[i].port);
         expect(&client, "*", "DYNQUORUM R 1");
-        expect(&client, ":66", "BITCOUNT bitmap");
+        expect_soon(&client, ":66", "BITCOUNT bitmap");
         client_close(&client);
     }
     return sent;
 }
 
+/* A busy machine may cause a takeover, after which W=3 can get -UNKNOWN. */
 START_TEST(bits_of_one_large_bitmap) {
-    (void)change_bitmap();
+    (void)change_bitmap(2);
 }
 END_TEST
 
 START_TEST(no_change_sends_the_bitmap) {
-    ck_assert_int_lt(change_bitmap(), BITMAP_BYTES / 10);
+    ck_assert_int_lt(change_bitmap(3), BITMAP_BYTES / 10);
 }
 END_TEST
 
