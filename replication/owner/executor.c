@@ -27,7 +27,7 @@
 #define KEY_US 200
 
 #define LONG_ATTEMPT_US 16000
-#define SHORT_JOB_SHARE 8  /* of request-timeout: one job that ends within it extends nothing */
+#define SHORT_JOB_SHARE 8  /* of request-timeout: a job that ends within it extends nothing */
 #define ANNOUNCED_US 40000 /* a longer delay is worth telling */
 
 /* ---- long work ------------------------------------------------------------------------------- */
@@ -80,16 +80,6 @@ void executor_allow_for(struct owners *owners, struct partition *partition, uint
     (void)announce(owners, partition, &homes);
 }
 
-/* True if several commands wait. Their jobs may each be short, and together outlast the deadline of
- * the last one. */
-static bool has_backlog(const struct partition *partition) {
-    if (partition == NULL || partition->term == NULL)
-        return false;
-    const struct command *queued = partition->queue.first, *parked = partition->term->parked;
-    return (queued != NULL && queued->running.next != NULL) ||
-           (parked != NULL && parked->sending.next != NULL);
-}
-
 /* What follows a job takes about as long again: the joins of followers, or a commit. */
 void executor_allow_for_jobs(struct owners *owners) {
     const uint64_t now_us = owners_now_us(owners);
@@ -97,13 +87,11 @@ void executor_allow_for_jobs(struct owners *owners) {
     if (!tree_jobs_progress(owners->co->replica->jobs, &job))
         return;
     const uint64_t needed_us = job.started_us + 2 * job.effort_us;
-    const uint64_t short_us = owners_timeout_us(owners) / SHORT_JOB_SHARE;
-    const uint16_t number = partition_of_key(owners->core, job.name.key, job.name.slot);
-    if (job.effort_us < short_us && has_backlog(owners->partitions[number]))
-        executor_allow_for(owners, owners->partitions[number], 2 * short_us);
-    if (job.effort_us < short_us || most(owners->announced_us, now_us) >= needed_us)
+    if (job.effort_us < owners_timeout_us(owners) / SHORT_JOB_SHARE ||
+        most(owners->announced_us, now_us) >= needed_us)
         return;
-    struct partition *partition = partition_open(owners, number);
+    struct partition *partition =
+        partition_open(owners, partition_of_key(owners->core, job.name.key, job.name.slot));
     if (partition != NULL)
         executor_allow_for(owners, partition, needed_us + job.effort_us / 2 - now_us);
 }

@@ -220,21 +220,7 @@ static void tell_script(struct cluster *model) {
     stage_end(&s, "0ab 0", NULL);
 }
 
-static void tell_backlog(struct cluster *model) {
-    enum { COMMANDS = 16, SHORT_RUN_US = 15000 };
-    struct stage s = begin(model, false);
-    struct op *ops[COMMANDS];
-    world_set_job_us(cluster_world(s.cluster), SHORT_RUN_US);
-    for (unsigned i = 0; i < COMMANDS; i++)
-        ops[i] = send_on(&s, sender_of(&s, i), 1 + i, LONG_COMMAND);
-    for (unsigned i = 0; i < COMMANDS; i++)
-        cluster_expect_outcome(s.cluster, ops[i], RD_OK);
-    stage_end(&s, "0 0", NULL);
-}
-
 static const struct scenario scenarios[] = {
-    {"backlog_of_short_jobs", "together they outlast request-timeout, and none fails", 0,
-     tell_backlog},
     {"job_holds_up_only_its_keys", "and its connection; commands on its keys keep their order", 0,
      tell_other_keys},
     {"parked_command_keeps_its_place", "a later command on one of its keys does not pass it", 0,
