@@ -586,5 +586,6 @@ void exchange_check(const struct exchange *x) {
     if (x->session == NULL)
         return;
     assert(x->session->member < x->pair_count && x->session->member != MEMBER_SELF);
+    assert(x->session->key_open <= flow_most(&exchange_session_pair(x)->mending));
     check_session(x->session);
 }
