@@ -5,7 +5,8 @@
  * on the machine. The counts of a path are dumped under its name and number
  * of operations ("set_1 400").
  *
- * usage: hotpath DIR [PATH...]     DIR: an empty folder, the current one afterwards; PATH: only these are measured
+ * usage: hotpath DIR [PATH...]
+ * DIR is an empty folder, the current one afterwards. If paths are named, only these are measured.
  */
 #include <arpa/inet.h>
 #include <event2/event.h>

@@ -4,8 +4,8 @@
  *                              |                              |  same, or both have moved
  *                              +---- cannot be read ----------+--------------------------------------------------> DONE
  *
- * At most a window of keys are between WAITING and DONE, and of large ones so many that what is on its way fits into
- * EXCHANGE_WINDOW_BYTES. */
+ * At most a window of keys are between WAITING and DONE, and of large ones so many that what is on
+ * its way fits into EXCHANGE_WINDOW_BYTES. */
 #include <assert.h>
 
 #include "replication/core/question.h"

@@ -57,9 +57,9 @@ struct store_ops {
     bool (*waits)(const struct store *store, const struct batch *batch);
     /* As store_commits_cheaply; NULL: no. */
     bool (*is_cheap)(const struct store *store);
-    /* Adds to a page, behind `behind` (NULL: from the start), at least one row if there is one. On error
-     * the page holds whatever it holds. With page->huge also RD_EINCOMPLETE: it has only the
-     * address of its first row, and page->huge the block. */
+    /* Adds to a page, behind `behind` (NULL: from the start), at least one row if there is one.
+     * On error the page holds whatever it holds. With page->huge also RD_EINCOMPLETE: it has only
+     * the address of its first row, and page->huge the block. */
     enum rd_err (*scan)(struct store *store, const struct store_range *range,
                         const struct store_key *behind, size_t max_rows, size_t max_bytes,
                         struct page *page);

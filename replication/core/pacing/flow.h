@@ -21,7 +21,7 @@
 #define FLOW_MEMORY_US 10000000 /* the least is that of this time, or twice as long */
 
 struct flow {
-    uint32_t most;                    /* pieces, towards a near peer; 0: not initialized */
+    uint32_t most;                    /* pieces, towards a near peer */
     uint32_t width_256;               /* likewise, in 1/256 of a piece */
     uint64_t distance_us;             /* of the peer; 0: it is near. Its user keeps it up to date */
     uint64_t least_us, next_least_us; /* of this and of the coming stretch; UINT64_MAX: none yet */

@@ -8,7 +8,8 @@
  * A wave is a run of partitions. As few members are asked as have R homes of each partition among them (all reachable ones for a flush; where homes
  * are away, fallbacks for their hints: op_scan_wave.h), and each lists what it holds of the whole run, deleted keys left out. The lists are merged as far as the shortest one reaches. A key is shown if the
  * objects of its replicas, merged, are live. Where a replica that was asked does not list a key, it may never have had it, or may know that it was
- * deleted: the wave is asked again from that key on, deleted keys too. So a scan of replicas that agree costs no tombstone.
+ * deleted: the wave is asked again from that key on, deleted keys too. So a scan of replicas that
+ * agree costs no tombstone.
  * Waves go on in that way as long as each settles several disputes. Behind a dispute they are
  * short at first, since the next one throws the rest of its wave away.
  *

@@ -14,7 +14,8 @@
 /* ---- stories in one line ------------------------------------------------------------------------
  *
  * A story is a string of words; each is one thing that happens, and then time goes on by the tick:
- *   link lost ask hear serve miss doubt vouch answer (a probe of the last tick) late (a probe of 450 ms ago) wait:N (N ticks) miss:N
+ *   link lost ask hear serve miss doubt vouch answer (a probe of the last tick)
+ *   far (a handshake of 300 ms) late (a probe of 450 ms ago) wait:N (N ticks) miss:N
  *   and expectations: up suspect down healthy sick probe noprobe relay norelay (of the last tick) */
 
 struct story {
