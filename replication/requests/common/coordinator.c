@@ -530,11 +530,15 @@ static bool is_joining(const struct coordinator *co, uint16_t member) {
            LAYOUT_JOINING;
 }
 
+bool coordinator_uses_fallbacks(const struct coordinator *co) {
+    return co->core->conf.sloppy_quorum && co->core->conf.hinted_handoff &&
+           !is_joining(co, MEMBER_SELF);
+}
+
 size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, uint16_t *out,
                              size_t max) {
     uint16_t list[RING_MAX_MEMBERS];
-    if (!co->core->conf.sloppy_quorum || !co->core->conf.hinted_handoff ||
-        is_joining(co, MEMBER_SELF))
+    if (!coordinator_uses_fallbacks(co))
         return 0;
     size_t n = placement_homes(co->placement, partition, list);
     size_t listed = placement_list(co->placement, partition, list, RING_MAX_MEMBERS);

@@ -256,10 +256,14 @@ bool coordinator_healthy(const struct coordinator *co, uint16_t member);
 /* True if two members have the same zone, and so may fail together. An empty zone equals none. */
 bool coordinator_same_zone(const struct coordinator *co, uint16_t a, uint16_t b);
 
+/* True if this node may ask fallbacks, and be one. False where sloppy quorums or hints are switched
+ * off, and while it joins and has not begun to get partitions. */
+bool coordinator_uses_fallbacks(const struct coordinator *co);
+
 /* The healthy fallbacks of a partition, up to `max`; this node is one if it is no home. They come
  * in the order of the preference list, except that the first N avoid the zones of the healthy homes
- * and then each other's. None where sloppy quorums or hints are switched off, or while this node
- * joins and has not begun to get partitions; nor is such a node one. Returns how many. */
+ * and then each other's. None without coordinator_uses_fallbacks; nor is a node one that joins and
+ * has not begun to get partitions. Returns how many. */
 size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, uint16_t *out,
                              size_t max);
 

@@ -54,11 +54,10 @@ static bool disk_will_do(const struct coordinator *co, const struct request *req
  * while the write waited. A command of a home is begun by is_for_here. */
 static bool may_coordinate(const struct coordinator *co, const struct request *request,
                            const uint16_t *homes, size_t count) {
-    const struct node_conf *conf = &co->core->conf;
     for (size_t i = 0; i < count; i++)
         if (homes[i] == MEMBER_SELF)
             return !request->order.is_command && co->core->store_err == RD_OK;
-    return conf->sloppy_quorum && conf->hinted_handoff && disk_will_do(co, request);
+    return coordinator_uses_fallbacks(co) && disk_will_do(co, request);
 }
 
 static void begin_here(struct coordinator *co, struct request *request, uint32_t passed) {

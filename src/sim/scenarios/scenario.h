@@ -414,6 +414,7 @@ void scenario_handover_is_called_off(struct cluster *c);
 void scenario_partition_comes_back(struct cluster *c);
 void scenario_given_up_before_it_heard(struct cluster *c);
 void scenario_joining_node_is_no_fallback(struct cluster *c);
+void scenario_joining_node_keeps_no_write(struct cluster *c);
 void scenario_join_beside_busy_clients(struct cluster *c);
 void scenario_tree_answers_come_twice(struct cluster *c);
 void scenario_write_waits_for_the_next_home(struct cluster *c);

@@ -570,6 +570,8 @@ static const struct scenario scenarios[] = {
      scenario_given_up_before_it_heard},
     {"joining_node_is_no_fallback", "no write rests on a node that may yet be given up", 0,
      scenario_joining_node_is_no_fallback},
+    {"joining_node_keeps_no_write", "nor does such a node count its own copy", 0,
+     scenario_joining_node_keeps_no_write},
     {"join_beside_busy_clients", "a node that joins gets its keys however busy the others are", 0,
      scenario_join_beside_busy_clients},
     {"tree_answers_come_twice", "a node that joins misses nothing where frames come twice", 0,

@@ -292,6 +292,34 @@ void scenario_joining_node_is_no_fallback(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* ---- joining_node_keeps_no_write ------------------------------------------------------------- */
+
+/* The same, but its links stay, so the home replica still seems to be in reach. The joining node
+ * must not coordinate in its place: its own copy would be the only one. */
+void scenario_joining_node_keeps_no_write(struct cluster *c) {
+    assert(c == NULL);
+    c = places_begin(2, 1);
+    cluster_set(c, 1, "key", "old");
+    cluster_lose(c, 2, 1, WIRE_TRANSFER, UINT32_MAX);
+    cluster_restart(c, 2);
+    places_await(c, 2, MEMBER_JOINING);
+    cluster_elapse_ms(c, 500);
+    cluster_silence(c, 1, 2);
+    cluster_silence(c, 2, 1);
+    cluster_elapse_ms(c, 1000);
+    const struct op *set = cluster_await(c, cluster_set_later(c, 2, "key", "new"));
+    cluster_expect_true(c, set->err != RD_OK, "the SET is not acknowledged");
+    const struct op *del = cluster_await(c, cluster_del_later(c, 2, "key"));
+    cluster_expect_true(c, del->err != RD_OK, "the DEL is not acknowledged");
+    cluster_elapse_ms(c, 70000);
+    cluster_release(c);
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 5000);
+    cluster_expect_true(c, node_is_outdated(world_node(cluster_world(c), 1)), "n2 was given up");
+    cluster_expect(c, 1, "key", "old");
+    cluster_stop(&c);
+}
+
 /* ---- former_home_is_asked -------------------------------------------------------------------- */
 
 #define NAMES 200
