@@ -77,10 +77,24 @@ static void add_members(struct ledger *ledger, enum entry_kind kind, const struc
     }
 }
 
+struct notes {
+    const struct audit *audit;
+    struct ledger ledger;
+};
+
+/* True if an addition has replied that it found no parent, and has written nothing. Only a
+ * destroyed row can take the parent: without one the addition counts, and will be missed. */
+static bool has_lost_its_parent(const struct audit *audit, const struct app_call *call,
+                                const struct resp_words *reply) {
+    return (reply->count < 2 || reply->items[1].data == NULL) &&
+           audit_has_lost_a_row(audit, call->op->answered ? call->op->answered_us : UINT64_MAX);
+}
+
 static void note(void *arg, const struct app_call *call, const struct resp_words *reply) {
-    struct ledger *ledger = arg;
+    struct notes *notes = arg;
+    struct ledger *ledger = &notes->ledger;
     const struct resp_slice name = resp_slice_text(call->name);
-    if (call->verb == PUT) {
+    if (call->verb == PUT && !has_lost_its_parent(notes->audit, call, reply)) {
         ledger_add(ledger, ENTRY_PUT, call, name, call->number);
     } else if (call->verb == REMOVE && reply_number(reply->items[0]) > 0) {
         ledger_add(ledger, ENTRY_REMOVED, call, name, 0);
@@ -93,16 +107,16 @@ static void note(void *arg, const struct app_call *call, const struct resp_words
 }
 
 static void check(struct audit *audit) {
-    struct ledger ledger = {.key = "cart", .what = "member", .fact = FACT_JSON};
+    struct notes notes = {audit, {.key = "cart", .what = "member", .fact = FACT_JSON}};
     struct resp_words words = {0};
-    app_outcomes(audit->app, note, &ledger);
-    const struct op *whole = audit_ask(audit, ledger.key, "JSON.GET @cart");
+    app_outcomes(audit->app, note, &notes);
+    const struct op *whole = audit_ask(audit, notes.ledger.key, "JSON.GET @cart");
     if (whole != NULL) {
         reply_words(whole->result, &words);
-        add_members(&ledger, ENTRY_FOUND, NULL, words.items[0]);
+        add_members(&notes.ledger, ENTRY_FOUND, NULL, words.items[0]);
         resp_words_free(&words);
     }
-    ledger_check(&ledger, audit, whole != NULL);
+    ledger_check(&notes.ledger, audit, whole != NULL);
 }
 
 const struct app_type app_document = {{"cart"}, 120, begin, NULL, check};

@@ -45,8 +45,7 @@ static uint32_t machines_that_lost(const struct audit *audit, const char *key, u
                : losses_count(audit->losses, loss_key(audit->app, key), since_us, until_us);
 }
 
-/* True if a row of any key of the instance was destroyed by then. */
-static bool has_lost_a_row(const struct audit *audit, uint64_t until_us) {
+bool audit_has_lost_a_row(const struct audit *audit, uint64_t until_us) {
     if (audit->app->is_strict) {
         return false;
     }
@@ -82,7 +81,7 @@ const struct op *audit_ask(struct audit *audit, const char *key, const char *for
         succeeded = op->result != NULL && op->stand_ins == 0;
     }
     const bool has_lost = key != NULL ? machines_that_lost(audit, key, 0, UINT64_MAX) > 0
-                                      : has_lost_a_row(audit, UINT64_MAX);
+                                      : audit_has_lost_a_row(audit, UINT64_MAX);
     if (!succeeded && !has_lost) {
         audit_violated(audit, NULL, "not alive: after everything has healed, %.*s fails: %s",
                        (int)request.command->len, (const char *)request.command->bytes, op->text);
@@ -118,14 +117,25 @@ static uint64_t end_us(const struct op *op) {
     return most(op->answered_us, count > 0 ? op->computations[count - 1].at_us : 0);
 }
 
+static bool was_unfenced(const struct op *op) {
+    for (size_t i = 0; i < op->computation_count; i++) {
+        if (op->computations[i].is_unfenced) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool audit_met_a_fault(const struct audit *audit, const struct op *op) {
     return fault_times_meet(audit->times, FAULTS_AND_RECOVERY, op->asked_us, end_us(op));
 }
 
 bool audit_may_rest_on_fallbacks(const struct audit *audit, const struct op *op) {
     const struct node_conf *conf = &audit->plan->world.node;
-    const bool there_are_any =
-        conf->sloppy_quorum && conf->hinted_handoff && audit->plan->world.nodes > conf->n;
+    /* A member that has given its place away, or has not got it yet, is one too. */
+    const bool lacks_a_home = op->homes > 0 && op->homes < replicas(audit) && was_unfenced(op);
+    const bool there_are_any = conf->sloppy_quorum && conf->hinted_handoff &&
+                               (audit->plan->world.nodes > conf->n || lacks_a_home);
     return !op->is_strict &&
            (op->result != NULL ? op->stand_ins > 0 : there_are_any && audit_met_a_fault(audit, op));
 }
@@ -173,15 +183,6 @@ static uint64_t machines_that_computed(const struct op *op) {
     return machines;
 }
 
-static bool was_unfenced(const struct op *op) {
-    for (size_t i = 0; i < op->computation_count; i++) {
-        if (op->computations[i].is_unfenced) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* True if another machine computed on the instance at the same time, one of the two without an
  * owner, and a fault may have kept them from hearing of each other. */
 static bool is_contested(const struct audit *audit, const struct app_call *call) {
@@ -220,7 +221,7 @@ static enum excuse may_be_unseen(const struct audit *audit, const struct op *op)
     if (w + least(w, read_quorum(audit, op)) <= replicas(audit)) {
         return EXCUSE_SMALL_QUORUMS;
     }
-    return has_lost_a_row(audit, end_us(op)) ? EXCUSE_COPIES_DESTROYED : EXCUSE_NONE;
+    return audit_has_lost_a_row(audit, end_us(op)) ? EXCUSE_COPIES_DESTROYED : EXCUSE_NONE;
 }
 
 enum excuse audit_may_be_concurrent(const struct audit *audit, const struct app_call *call) {

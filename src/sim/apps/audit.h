@@ -32,6 +32,9 @@ void audit_violated(struct audit *audit, const struct app_call *call, const char
 const struct op *audit_ask(struct audit *audit, const char *key, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* True if a row of any key of the instance was destroyed by then. */
+bool audit_has_lost_a_row(const struct audit *audit, uint64_t until_us);
+
 /* Why an acknowledged change of `key` need not be there in the end. */
 enum excuse audit_may_be_lost(const struct audit *audit, const struct op *op, const char *key);
 
