@@ -30,8 +30,6 @@
 #define SECOND_US UINT64_C(1000000)
 #define FORM_US (60 * SECOND_US)
 #define HEAL_US (180 * SECOND_US)
-/* For tombstone GC to close the gaps that destroyed rows leave: entries behind them wait. */
-#define GAPS_US (30 * SECOND_US)
 #define NIGHT_SLOWER 10 /* a tenth as many requests in all of a night as in the attack */
 
 /* ---- hooks ----------------------------------------------------------------------------------- */
@@ -285,9 +283,6 @@ static void judge_all(struct run *run) {
     if (run->plan.strict_percent > 0) {
         check_strict_apps(&audit, run->apps);
         strict_switch_check(&run->strict_switch, &audit);
-    }
-    if (audit.losses->count > 0) {
-        elapse(run, GAPS_US);
     }
     ending_repair(run);
     if (run->plan.serial) {

@@ -1,6 +1,7 @@
 /* sim/check_apps: see check_apps.h. */
 #include "sim/apps/check_apps.h"
 
+#include "replication/values/object_elements.h"
 #include "sim/checks/check_strict.h"
 #include "sim/checks/check_trees.h"
 #include "sim/checks/judge.h"
@@ -8,6 +9,8 @@
 #include "sim/world/stored.h"
 
 #define REPAIR_US 2000000 /* by then the repairs of a read have been stored */
+#define GAPS_US 30000000  /* by then tombstone GC has closed the gaps of equal replicas */
+#define LOOK_US 1000000
 
 static uint64_t elements_digest(const struct object *object) {
     return object->collection != NULL ? object->collection->summary.digest : 0;
@@ -46,6 +49,31 @@ static void compare_copies(struct audit *audit, const char *name) {
 /* STRLEN reads the whole object, whatever its type. */
 static void repair_copies(struct audit *audit, const char *name) {
     (void)audit_ask(audit, name, "STRLEN @%s", name);
+}
+
+static bool has_gaps(const struct audit *audit, const char *name) {
+    struct stored_copy copies[JUDGE_MAX_N];
+    struct blob *key = app_key(audit->app, name);
+    const size_t count = stored_copies(audit->world, key, copies, JUDGE_MAX_N);
+    bool has = false;
+    for (size_t i = 0; i < count; i++) {
+        has |= object_has_gaps(&copies[i].object);
+        object_free(&copies[i].object);
+    }
+    blob_unref(key);
+    return has;
+}
+
+/* Entries wait behind the gap that a destroyed row leaves. It is closed once the replicas are
+ * equal, which without anti-entropy takes a read. */
+static void await_closed_gaps(struct audit *audit, const char *name) {
+    if (!has_gaps(audit, name)) {
+        return;
+    }
+    repair_copies(audit, name);
+    for (uint64_t us = 0; us < GAPS_US && has_gaps(audit, name); us += LOOK_US) {
+        world_elapse(audit->world, LOOK_US);
+    }
 }
 
 static void for_each_key(struct audit *audit, const struct apps *apps,
@@ -89,6 +117,9 @@ void check_strict_apps(struct audit *audit, const struct apps *apps) {
 void check_apps(struct audit *audit, const struct apps *apps) {
     size_t count;
     struct app *const *instances = apps_instances(apps, &count);
+    if (audit->losses->count > 0) {
+        for_each_key(audit, apps, await_closed_gaps);
+    }
     for (size_t i = 0; i < count && buf_len(audit->violation) == 0; i++) {
         audit->app = instances[i];
         if (audit->app->type->check != NULL) {
