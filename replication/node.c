@@ -14,9 +14,9 @@
 #include "compat/owner/conversions.h"
 #include "replication/node_private.h"
 #include "replication/requests/common/syncs.h"
+#include "replication/requests/common/together.h"
 #include "replication/requests/read/op_sync.h"
 #include "replication/requests/requests.h"
-#include "replication/requests/write/together.h"
 #include "replication/requests/write/write_begin.h"
 #include "replication/version/bytes.h"
 
@@ -40,6 +40,8 @@ static enum rd_err check_conf(const struct node_conf *conf, char reason[256]) {
     else if (database_set_has(&conf->strict_databases, 0) &&
              conf->partitioner != PARTITIONER_DATABASE)
         wrong = "database 0 can be in strict-databases only with 'partitioner database'";
+    else if (conf->has_regions && region_of_zone(conf->zone).len == 0)
+        wrong = "'regions yes' needs a zone that begins with its region, such as 'zone eu/1'";
     else if (conf->max_requests < 1 || conf->request_timeout_ms < 1 ||
              conf->gossip_interval_ms < 1 || conf->failure_timeout_ms < 1 || conf->max_siblings < 1)
         wrong = "a limit or an interval is zero";

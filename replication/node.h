@@ -327,6 +327,10 @@ void node_member(const struct node *node, size_t index, struct instant now,
 size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out, size_t max,
                      size_t *homes);
 
+/* With regions that list has only near members (cluster/placement.h). This writes the other home
+ * replicas to `out` (room for PREFLIST_MAX_N), and returns how many. */
+size_t node_far_homes(const struct node *node, uint16_t partition, uint16_t *out);
+
 /* A replica of a partition that moves from or to this node. */
 struct transfer_view {
     uint16_t partition;

@@ -136,7 +136,7 @@ static bool is_meeting_homes(const struct node *node, uint16_t partition) {
     if (node->core.now.mono_us - peers->first_met_us >= MEETING_US)
         return false;
     bool lacks = false;
-    for (size_t i = placement_homes(&node->placement, partition, homes); i > 0; i--) {
+    for (size_t i = placement_near(&node->placement, partition, homes); i > 0; i--) {
         const uint16_t home = homes[i - 1];
         lacks |= home != MEMBER_SELF && home < peers->peer_count && peers->peers[home].met_us == 0;
     }

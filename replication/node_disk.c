@@ -90,7 +90,9 @@ void node_on_disk(struct node *node, uint16_t member, const struct wire_msg *msg
     peer->is_reserve_spent = msg->disk.full > 1;
     node->peers.full_until_us = most(node->peers.full_until_us, peer->full_until_us);
     if (commit_us > 0) {
-        cargo_lasts(&core->slow_disks, now_us, commit_us);
+        if (!placement_is_far(&node->placement, member) || core->strictness.strict.count > 0) {
+            cargo_lasts(&core->slow_disks, now_us, commit_us);
+        }
         cargo_lasts(&peer->watch.cargo, now_us, commit_us);
     }
 }

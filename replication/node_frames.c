@@ -263,7 +263,7 @@ static enum rd_err on_stored(struct node *node, uint16_t member, struct resp_sli
 static void on_count(struct node *node, uint16_t member, const struct wire_msg *question) {
     struct wire_msg msg = {.kind = WIRE_COUNT_ANSWER};
     msg.count_answer.id = question->count.id;
-    msg.count_answer.number = op_count_for_peer(&node->co, question);
+    msg.count_answer.number = op_count_for_peer(&node->co, member, question);
     peers_say(&node->peers, member, &msg);
 }
 
@@ -316,6 +316,9 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_PULL:
     case WIRE_PULL_ANSWER:
         return pulls_on_frame(&node->pulls, link->member, msg);
+    case WIRE_SURVEY:
+    case WIRE_SURVEY_ANSWER:
+        return owners_on_survey(node->owners, link->member, msg);
     case WIRE_USAGE:
         return eviction_take(&node->eviction, link->member, msg);
     case WIRE_DISK:
@@ -492,6 +495,10 @@ static void answer_request(struct node *node, const struct replica_answer *answe
 }
 
 void node_on_replica_answer(struct node *node, const struct replica_answer *answer) {
+    if (node->core.conf.has_regions && answer->step == REPLICA_STORED && answer->err == RD_OK &&
+        (answer->asker.kind == ASKER_PEER || answer->asker.kind == ASKER_EXCHANGE) &&
+        placement_is_far(&node->placement, answer->asker.member))
+        owners_on_far_write(node->owners, replica_name(answer->entry).key);
     switch (answer->asker.kind) {
     case ASKER_REQUEST:
         answer_request(node, answer);
@@ -504,6 +511,7 @@ void node_on_replica_answer(struct node *node, const struct replica_answer *answ
         break;
     case ASKER_OWNERS:
     case ASKER_ENTRY:
+    case ASKER_SURVEY:
         owners_on_replica_answer(node->owners, answer);
         break;
     case ASKER_TOGETHER:

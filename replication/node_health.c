@@ -10,7 +10,7 @@
 static bool has_quorum(const struct coordinator *co, uint16_t partition) {
     const struct node_conf *conf = &co->core->conf;
     uint16_t members[PREFLIST_MAX_N];
-    const size_t homes = placement_homes(co->placement, partition, members);
+    const size_t homes = placement_near(co->placement, partition, members);
     const size_t needed = least(most(conf->r, conf->w), homes);
     size_t healthy = 0;
     size_t complete = 0;

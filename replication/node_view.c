@@ -95,10 +95,14 @@ void node_member(const struct node *node, size_t index, struct instant now,
 size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out, size_t max,
                      size_t *homes) {
     uint16_t first[PREFLIST_MAX_N];
-    *homes = placement_homes(&node->placement, partition, first);
+    *homes = placement_near(&node->placement, partition, first);
     if (*homes > max)
         *homes = max;
     return placement_list(&node->placement, partition, out, max);
+}
+
+size_t node_far_homes(const struct node *node, uint16_t partition, uint16_t *out) {
+    return placement_far(&node->placement, partition, out);
 }
 
 bool node_transfer(const struct node *node, uint16_t partition, struct transfer_view *out) {

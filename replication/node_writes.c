@@ -8,8 +8,8 @@
 #include "replication/core/lent.h"
 #include "replication/core/question.h"
 #include "replication/node_private.h"
+#include "replication/requests/common/together.h"
 #include "replication/requests/write/disk_space.h"
-#include "replication/requests/write/together.h"
 #include "replication/values/delta.h"
 #include "replication/values/object_elements.h"
 
@@ -113,9 +113,10 @@ static enum rd_err read_object(struct node *node, const struct wire_msg *msg, st
 
 /* True if this node's disk is full, and the coordinator of a WRITE lets none through that adds
  * data (disk_space.h). */
-static bool only_removes(const struct node *node, const struct wire_msg *msg) {
+static bool only_removes(const struct node *node, uint16_t member, const struct wire_msg *msg) {
     const struct core *core = &node->core;
     return core->disk_state == DISK_FULL && node_is_counted(msg->write.id) &&
+           !placement_is_far(&node->placement, member) &&
            !disk_space_has_quorum(&node->co, node_conf_partition(&core->conf, msg->write.key), 0);
 }
 
@@ -137,7 +138,7 @@ static enum rd_err read_head(struct node *node, uint16_t member, const struct wi
         return RD_EPROTO;
     if (node->birth.state != BIRTH_BORN)
         return RD_ECLUSTERDOWN;
-    asker->removes = only_removes(node, msg);
+    asker->removes = only_removes(node, member, msg);
     if (has_moved(node, msg)) {
         uint16_t partition = node_conf_partition(&node->core.conf, msg->write.key);
         node_tell_homes(node, member, partition, partition);

@@ -16,6 +16,7 @@ void placement_free(struct placement *placement) {
     free(placement->to_member);
     free(placement->homes_of);
     free(placement->wanted_of);
+    free(placement->regions);
     *placement = (struct placement){0};
 }
 
@@ -56,11 +57,87 @@ static void invite(struct guests *guests, const struct member *from, const struc
     guests->names[guests->count++] = index;
 }
 
+enum rd_err placement_seat(const struct placement *placement, const struct ring_member *members,
+                           const uint16_t *names, size_t count, struct seating *out) {
+    return (placement->regions != NULL ? seating_make_regions : seating_make)(
+        members, names, count, placement->partitions, placement->n, out);
+}
+
 static enum rd_err seat(const struct placement *placement, const struct guests *guests,
                         struct seating *out) {
-    return seating_make(guests->members, guests->names, guests->count, placement->partitions,
-                        placement->n, out);
+    return placement_seat(placement, guests->members, guests->names, guests->count, out);
 }
+
+/* ---- regions --------------------------------------------------------------------------------------- */
+
+static void name_region(struct placement *made, uint16_t member, const char *zone) {
+    if (made->regions == NULL)
+        return;
+    const struct resp_slice name = region_of_zone(zone);
+    memcpy(made->regions[member].name, name.data, name.len);
+    made->regions[member].name[name.len] = '\0';
+}
+
+/* By what the members say. The places that they hold may say otherwise (call). */
+static enum rd_err begin_regions(struct placement *made, const struct members *known) {
+    made->regions = calloc(known->count, sizeof(*made->regions));
+    for (uint16_t i = 0; made->regions != NULL && i < known->count; i++) {
+        name_region(made, i, known->items[i].zone);
+        made->regions[i].is_estate = node_id_is_estate(&known->items[i].id);
+    }
+    return made->regions != NULL ? RD_OK : RD_ENOMEM;
+}
+
+static void number_regions(struct placement *made) {
+    for (uint16_t i = 0; made->regions != NULL && i < made->known; i++) {
+        uint16_t first = 0;
+        while (strcmp(made->regions[first].name, made->regions[i].name) != 0)
+            first++;
+        made->regions[i].number = first;
+    }
+}
+
+/* A member of the region whose homes are near for `member`. */
+static uint16_t find_near_region(const struct placement *placement, const uint16_t *homes,
+                                 size_t count, uint16_t member) {
+    uint16_t first = MEMBER_NONE;
+    for (size_t i = 0; i < count; i++) {
+        if (placement->regions[homes[i]].is_estate)
+            continue;
+        if (placement_same_region(placement, homes[i], member))
+            return member;
+        first = first == MEMBER_NONE ? homes[i] : first;
+    }
+    return first != MEMBER_NONE || count == 0 ? first : homes[0];
+}
+
+size_t placement_near_for(const struct placement *placement, uint16_t partition, uint16_t member,
+                          uint16_t *out) {
+    const size_t count = placement_homes(placement, partition, out);
+    size_t kept = 0;
+    if (placement->regions == NULL)
+        return count;
+    const uint16_t near = find_near_region(placement, out, count, member);
+    for (size_t i = 0; i < count; i++)
+        if (placement_same_region(placement, out[i], near))
+            out[kept++] = out[i];
+    return kept;
+}
+
+size_t placement_far(const struct placement *placement, uint16_t partition, uint16_t *out) {
+    size_t kept = 0;
+    if (placement->regions == NULL)
+        return 0;
+    const size_t count = placement_homes(placement, partition, out);
+    const uint16_t near = find_near_region(placement, out, count, MEMBER_SELF);
+    for (size_t i = 0; i < count; i++)
+        if (!placement_same_region(placement, out[i], near) &&
+            !placement->regions[out[i]].is_estate)
+            out[kept++] = out[i];
+    return kept;
+}
+
+/* ---- members --------------------------------------------------------------------------------------- */
 
 static enum rd_err seat_founders(struct placement *made, const struct members *founders,
                                  const struct successors *successors, const struct members *known) {
@@ -97,6 +174,7 @@ static enum rd_err call(struct placement *made, struct roll *roll, const struct 
     if (index == MEMBER_NONE)
         return RD_ENOTFOUND;
     made->to_member[made->count++] = index;
+    name_region(made, index, from->zone);
     if ((status == LAYOUT_LEAVING && !roll->keeps_leavers) || node_id_is_estate(&holder)) {
         made->leaving = true;
         return RD_OK;
@@ -157,6 +235,7 @@ static enum rd_err seat_members(struct placement *made, const struct members *fo
         err = call_all(made, &roll, founders);
     if (err == RD_OK)
         estates_last(made, known);
+    number_regions(made);
     if (err == RD_OK && roll.guests.count > 0 && (layout->member_count > 0 || made->leaving))
         err = seat(made, &roll.guests, &made->wanted);
     guests_free(&roll.guests);
@@ -203,10 +282,16 @@ static void order_homes(struct placement *placement) {
 
 /* ---- places ---------------------------------------------------------------------------------------- */
 
+struct holders {
+    uint16_t members[PREFLIST_MAX_N];
+    size_t count;
+};
+
 /* Who holds place `i` of a partition. */
 static enum rd_err holder_of(const struct placement *placement, uint32_t partition, uint32_t i,
-                             const struct successors *successors, const struct layout *layout,
-                             const struct members *known, uint16_t *out) {
+                             const struct holders *at_birth, const struct successors *successors,
+                             const struct layout *layout, const struct members *known,
+                             uint16_t *out) {
     const struct node_id *id;
     *out = MEMBER_NONE;
     if (layout_holder(layout, partition * placement->n + i, &id)) {
@@ -216,9 +301,8 @@ static enum rd_err holder_of(const struct placement *placement, uint32_t partiti
         *out = members_find(known, &holder);
         return *out == MEMBER_NONE ? RD_ENOTFOUND : RD_OK;
     }
-    if (i < preflist_n(placement->first.preflist))
-        *out = placement->first
-                   .names[preflist_homes(placement->first.preflist, (uint16_t)partition)[i]];
+    if (i < at_birth->count)
+        *out = at_birth->members[i];
     return RD_OK;
 }
 
@@ -227,10 +311,13 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
     enum rd_err err = RD_OK;
     memset(placement->homes_of, 0, placement->known * sizeof(*placement->homes_of));
     placement->owned = 0;
-    for (uint32_t p = 0; p < placement->partitions; p++)
+    placement->has_spare = false;
+    for (uint32_t p = 0; p < placement->partitions; p++) {
+        struct holders at_birth;
+        at_birth.count = seating_homes(&placement->first, (uint16_t)p, at_birth.members);
         for (uint32_t i = 0; i < placement->n; i++) {
             uint16_t *holder = &placement->places[p * placement->n + i];
-            err = holder_of(placement, p, i, successors, layout, known, holder);
+            err = holder_of(placement, p, i, &at_birth, successors, layout, known, holder);
             if (err == RD_OK && *holder != MEMBER_NONE && *holder >= placement->known)
                 err = RD_ENOTFOUND;
             if (err != RD_OK)
@@ -240,7 +327,9 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
             bool again = preflist_contains(holder - i, i, *holder);
             placement->homes_of[*holder] += !again;
             placement->owned += !again && *holder == MEMBER_SELF;
+            placement->has_spare |= again && *holder == MEMBER_SELF && placement->regions != NULL;
         }
+    }
     placement->estates = false; /* a closed one may turn out to have been given a place */
     for (size_t i = 0; i < placement->known; i++)
         placement->estates |= placement->homes_of[i] > 0 && node_id_is_estate(&known->items[i].id);
@@ -252,7 +341,9 @@ enum rd_err placement_compute(struct placement *placement, const struct node_con
                               const struct members *founders, const struct successors *successors,
                               const struct layout *layout, const struct members *known) {
     struct placement made = {.partitions = conf->partitions, .n = conf->n, .known = known->count};
-    enum rd_err err = seat_founders(&made, founders, successors, known);
+    enum rd_err err = conf->has_regions ? begin_regions(&made, known) : RD_OK;
+    if (err == RD_OK)
+        err = seat_founders(&made, founders, successors, known);
     if (err == RD_OK)
         err = seat_members(&made, founders, successors, layout, known);
     if (err == RD_OK) {
@@ -323,7 +414,7 @@ bool placement_is_home(const struct placement *placement, uint16_t partition) {
 size_t placement_list(const struct placement *placement, uint16_t partition, uint16_t *out,
                       size_t max) {
     uint16_t homes[PREFLIST_MAX_N], others[PREFLIST_MAX_N + RING_MAX_MEMBERS];
-    size_t home_count = placement_homes(placement, partition, homes);
+    size_t home_count = placement_near(placement, partition, homes);
     size_t count = home_count < max ? home_count : max;
     memcpy(out, homes, count * sizeof(*out));
     if (placement->places == NULL || count == max)
@@ -332,14 +423,18 @@ size_t placement_list(const struct placement *placement, uint16_t partition, uin
     size_t first = placement_wanted(placement, partition, others), most = max - count;
     for (size_t i = 0; i < home_count; i++)
         most += !preflist_contains(others, first, homes[i]); /* it may be among the fallbacks */
+    if (placement->regions != NULL)
+        most = RING_MAX_MEMBERS; /* those of other regions may come first */
     size_t other_count =
         first + seating_fallbacks(seating, partition, others + first,
                                   most < RING_MAX_MEMBERS ? most : RING_MAX_MEMBERS);
     for (size_t i = 0; i < other_count && count < max; i++)
-        if (!preflist_contains(homes, home_count, others[i]))
+        if (!preflist_contains(homes, home_count, others[i]) &&
+            !placement_is_far(placement, others[i]))
             out[count++] = others[i];
     for (size_t i = 0; placement->leaving && i < placement->count && count < max; i++)
-        if (!preflist_contains(out, count, placement->to_member[i]))
+        if (!preflist_contains(out, count, placement->to_member[i]) &&
+            !placement_is_far(placement, placement->to_member[i]))
             out[count++] = placement->to_member[i]; /* while they are here they can help out */
     return count;
 }

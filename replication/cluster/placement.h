@@ -5,6 +5,9 @@
  *
  * The homes of a partition have an order, and the first healthy one does most of its work. A joining member gets whichever place becomes free, mostly not the first. So
  * homes stand as they will when all places have moved (first_homes.h), and those that are to give theirs away stand last.
+ *
+ * With regions, the homes in a node's own region are *near*, and the others *far*. Requests count only near ones, except in a strict database. Where a region has no
+ * living home, those of the first region that has one are near for it. Without regions all are near.
  */
 #ifndef RD_REPLICATION_CLUSTER_PLACEMENT_H
 #define RD_REPLICATION_CLUSTER_PLACEMENT_H
@@ -13,7 +16,15 @@
 #include "replication/cluster/member.h"
 #include "replication/cluster/successors.h"
 #include "replication/core/node_conf.h"
+#include "replication/values/ring/region.h"
 #include "replication/values/ring/seating.h"
+
+/* A member's region is that of the place that it was given, or has inherited. */
+struct member_region {
+    uint16_t number; /* the same for all of one region */
+    bool is_estate;
+    char name[RING_ZONE_BYTES]; /* empty: not known yet */
+};
 
 struct placement {
     struct seating first;  /* at birth; both name members by their indexes in the member map */
@@ -28,11 +39,13 @@ struct placement {
     uint32_t owned;      /* partitions whose homes include the node itself */
     uint32_t *homes_of;  /* owned: by member index, partitions it is a home of; */
     uint32_t *wanted_of; /* the same of those that it is to be a home of */
-    uint16_t known;      /* members that these have room for */
-    uint64_t version;    /* birth_version of what it was computed from: noted by node */
-    bool leaving;        /* some of them are to have no places, */
-    bool estates;        /* and estates have some still */
-    bool complete;       /* enough is known of all members to say what is wanted */
+    struct member_region *regions; /* owned, by member index; NULL: the cluster has none */
+    uint16_t known;                /* members that these have room for */
+    uint64_t version;              /* birth_version of what it was computed from: noted by node */
+    bool leaving;                  /* some of them are to have no places, */
+    bool estates;                  /* and estates have some still */
+    bool has_spare; /* with regions: the node itself holds two places of some partition */
+    bool complete;  /* enough is known of all members to say what is wanted */
 };
 
 /* Frees all; zeroed again. */
@@ -53,6 +66,10 @@ enum rd_err placement_compute(struct placement *placement, const struct node_con
 enum rd_err placement_move(struct placement *placement, const struct successors *successors,
                            const struct layout *layout, const struct members *known);
 
+/* Seats these members as this cluster would. Errors: as of seating_make. */
+enum rd_err placement_seat(const struct placement *placement, const struct ring_member *members,
+                           const uint16_t *names, size_t count, struct seating *out);
+
 /* Where places belong by the members of now. */
 const struct seating *placement_seating(const struct placement *placement);
 
@@ -60,7 +77,41 @@ const struct seating *placement_seating(const struct placement *placement);
  * returns how many. Each is listed once, the most preferred first. */
 size_t placement_homes(const struct placement *placement, uint16_t partition, uint16_t *out);
 
-/* The same by the numbers of their places, and a member is listed once for each place that it holds.
+/* Those of them that are near for `member`, in the same order. */
+size_t placement_near_for(const struct placement *placement, uint16_t partition, uint16_t member,
+                          uint16_t *out);
+
+/* Those that are near for this node. */
+static inline size_t placement_near(const struct placement *placement, uint16_t partition,
+                                    uint16_t *out) {
+    return placement->regions == NULL ? placement_homes(placement, partition, out)
+                                      : placement_near_for(placement, partition, MEMBER_SELF, out);
+}
+
+/* The others. Estates are left out. */
+size_t placement_far(const struct placement *placement, uint16_t partition, uint16_t *out);
+
+/* Those that count for a quorum: all in a strict database, else the near ones. */
+static inline size_t placement_quorum(const struct placement *placement, uint16_t partition,
+                                      bool is_strict, uint16_t *out) {
+    return is_strict ? placement_homes(placement, partition, out)
+                     : placement_near(placement, partition, out);
+}
+
+/* True if two members are in one region, or the cluster has none. */
+static inline bool placement_same_region(const struct placement *placement, uint16_t a,
+                                         uint16_t b) {
+    return placement->regions == NULL || a == b ||
+           (a < placement->known && b < placement->known &&
+            placement->regions[a].number == placement->regions[b].number);
+}
+
+/* True if `member` is in another region than this node. */
+static inline bool placement_is_far(const struct placement *placement, uint16_t member) {
+    return !placement_same_region(placement, MEMBER_SELF, member);
+}
+
+/* As placement_homes by the numbers of their places, and a member is listed once for each place that it holds.
  * It can have several if it was given one that it did not hear of before it asked for another
  * (transfer.h). What only one node may do goes by this order, which no release or join changes. */
 size_t placement_holders(const struct placement *placement, uint16_t partition, uint16_t *out);
@@ -68,7 +119,7 @@ size_t placement_holders(const struct placement *placement, uint16_t partition, 
 /* Those who are to be its homes, in the order of preflist.h. */
 size_t placement_wanted(const struct placement *placement, uint16_t partition, uint16_t *out);
 
-/* As placement_homes, then the fallbacks, up to `max` in all. */
+/* As placement_near, then the fallbacks in this node's region, up to `max` in all. */
 size_t placement_list(const struct placement *placement, uint16_t partition, uint16_t *out,
                       size_t max);
 

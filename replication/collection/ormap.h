@@ -72,6 +72,18 @@ struct ormap_change {
  * all home replicas are equal, they become one value. */
 #define ORMAP_FOREIGN_INCREMENTS 4
 
+/* With so many increments of its own in one name, an actor asks the other regions. */
+#define ORMAP_CROWDED_INCREMENTS 8
+#define ORMAP_MOST_FAR 16
+
+/* What is known of a key's home replicas in other regions. Zeroed: nothing. */
+struct ormap_far {
+    struct version
+        stored; /* they all have this, and had written nothing then that the writer lacks */
+    uint64_t incarnations[ORMAP_MOST_FAR]; /* with which they write */
+    size_t count;
+};
+
 struct ormap_write {
     /* Above all of its actor that the clock has. A write with increments also uses the one before,
      * for values that it puts beside them. After each loss of rows the actor must be a new one. */
@@ -89,6 +101,9 @@ struct ormap_write {
     /* They all have stored the actor's writes up to this counter, and nothing that this copy
      * lacks. 0: that is not known. */
     uint64_t stable_counter;
+    /* Not NULL: `stable_counter` is only about the writer's region, and this about the others. */
+    const struct ormap_far *far;
+    bool *is_crowded; /* with `far`: is set if it would be worth asking them again */
 };
 
 /* Makes the update of a write. A command that removes the last element must set `clears`, or the

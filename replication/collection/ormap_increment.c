@@ -28,6 +28,8 @@ static bool is_stable(const struct counter *counter, const struct dot *dot) {
     const struct ormap_write *write = counter->write;
     if (dot_compare(dot, &write->dot) == 0)
         return false; /* no other replica has this write yet, whatever `stable_counter` is */
+    if (write->far != NULL && !version_covers(&write->far->stored, dot))
+        return false;
     return write->is_agreed ||
            (write->stable_counter > 0 && (actor_compare(&dot->actor, &write->dot.actor) != 0 ||
                                           dot->counter <= write->stable_counter));
@@ -114,23 +116,48 @@ static enum rd_err make_written_base(const struct counter *counter, const struct
     return make_value(counter, put, siblings);
 }
 
+static bool runs_far_away(const struct counter *counter, const struct actor *actor) {
+    const struct ormap_far *far = counter->write->far;
+    for (size_t i = 0; far != NULL && i < far->count; i++)
+        if (far->incarnations[i] == actor->incarnation)
+            return true;
+    return false;
+}
+
+static void note_crowding(const struct counter *counter) {
+    size_t own = 0, actors = 0;
+    for (size_t i = 0; i < counter->count; i++) {
+        const struct ormap_sibling *at = &counter->siblings[i];
+        own += is_own_increment(counter, at);
+        actors +=
+            at->increments > 0 && (i == 0 || actor_compare(&at->dot.actor, &at[-1].dot.actor) != 0);
+    }
+    *counter->write->is_crowded |= own >= ORMAP_CROWDED_INCREMENTS ||
+                                   actors > ORMAP_FOREIGN_INCREMENTS + counter->write->far->count;
+}
+
 /* Makes one value of `*siblings` if they have many increments of other actors. Its stamp is that of
  * the old value plus the increments: so of two such values the one that includes more wins,
- * whatever the clocks say, and so does a value that a client writes. */
+ * whatever the clocks say, and so does a value that a client writes.
+ *
+ * An actor in another region may go on meanwhile. If it is short of room (fold_overflow) it would
+ * fold increments of this value into later ones, and they would count twice. */
 static enum rd_err compact(const struct counter *counter, struct ormap_sibling put,
                            struct resp_slice *siblings) {
     uint8_t room[AMOUNT_TEXT_BYTES];
     struct ormap_sibling sibling;
-    uint64_t foreign = 0, increments = 0, base_stamp = 0;
+    uint64_t foreign = 0, increments = 0, base_stamp = 0, far = 0;
     for (struct resp_slice rest = *siblings; ormap_sibling_next(&rest, &sibling);) {
-        foreign += sibling.increments > 0 && !is_own_increment(counter, &sibling);
+        const bool is_far = runs_far_away(counter, &sibling.dot.actor);
+        foreign += sibling.increments > 0 && !is_own_increment(counter, &sibling) && !is_far;
+        far += is_far;
         increments += sibling.increments;
         base_stamp = most(base_stamp, sibling.increments == 0 ? sibling.stamp : 0);
         if (ormap_sibling_expires_ms(&sibling, &counter->context) !=
             ormap_sibling_expires_ms(&put, &counter->context))
             return RD_OK;
     }
-    if (foreign <= ORMAP_FOREIGN_INCREMENTS)
+    if (foreign <= ORMAP_FOREIGN_INCREMENTS || far > ORMAP_KEPT_INCREMENTS)
         return RD_OK;
     put.stamp = least(base_stamp + increments, put.stamp);
     put.value = ormap_siblings_compact(*siblings, counter->write->kind, room);
@@ -192,6 +219,8 @@ enum rd_err ormap_increment_add(struct arena *arena, const struct ormap *map,
     const size_t behind = counter.count;
     if (err == RD_OK)
         err = append_old(&counter, &old, NULL);
+    if (err == RD_OK && write->far != NULL)
+        note_crowding(&counter);
     return err == RD_OK ? encode_showing(&counter, &counter.siblings[behind - 1], put->value, out)
                         : err;
 }

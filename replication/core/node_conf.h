@@ -39,6 +39,8 @@ struct node_secrets {
 /* Is added to the partitioner in greetings and on disk if the cluster has replica groups. Releases
  * that would place its keys elsewhere then refuse the link, and the data directory. */
 #define NODE_HAS_GROUPS 0x80u
+#define NODE_HAS_REGIONS 0x40u /* likewise */
+#define NODE_PARTITIONER_BITS 0x3fu
 
 struct node_conf {
     char cluster_name[NODE_NAME_BYTES];
@@ -51,7 +53,8 @@ struct node_conf {
     enum conflict_resolution conflict_resolution;
     struct database_set strict_databases; /* of a cluster that this node founds */
     uint32_t vnodes;
-    uint16_t group; /* replica-group; 0: none. All nodes of a cluster have one, or none has */
+    uint16_t group;   /* replica-group; 0: none. All nodes of a cluster have one, or none has */
+    bool has_regions; /* all nodes of a cluster have, or none has (values/ring/region.h) */
     char zone[RING_ZONE_BYTES];
     char announce_host[NODE_HOST_BYTES];   /* empty: as peers see this node */
     uint16_t port;                         /* announced to clients */
@@ -115,7 +118,8 @@ static inline const char *node_conf_conflict_name(uint64_t resolution) {
 
 /* The partitioner as it is said and stored. */
 static inline uint8_t node_conf_packed_partitioner(const struct node_conf *conf) {
-    return (uint8_t)(conf->partitioner | (conf->group != 0 ? NODE_HAS_GROUPS : 0));
+    return (uint8_t)(conf->partitioner | (conf->group != 0 ? NODE_HAS_GROUPS : 0) |
+                     (conf->has_regions ? NODE_HAS_REGIONS : 0));
 }
 
 #endif

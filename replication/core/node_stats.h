@@ -21,6 +21,8 @@ struct node_stats {
     uint64_t frames_refused, links_refused, store_errors, corrupt_rows;
     uint64_t links_silent; /* given up because nothing was heard over them */
     uint64_t hints_kept;   /* writes that were merged into hints of this node */
+    uint64_t far_bytes;    /* of writes that it has sent to other regions, without hints */
+    uint64_t surveys;      /* of counters, that all other regions have answered */
     uint64_t hints_delivered, hints_dropped;
     uint64_t hints_refused; /* for want of room, by a fallback that was to acknowledge */
     uint64_t stand_ins;     /* acknowledgements of fallbacks that counted */

@@ -72,6 +72,13 @@
     X(FOLD_BEFORE_ALL_HAVE_IT, "increments are folded that a replica lacks")                       \
     X(DAMAGE_KEEPS_THE_VECTOR, "the range of a damaged node keeps its vector")                     \
     X(DELETED_TREE_LEAVES_NODES, "a subtree that is dropped is never erased")                      \
+    X(FAR_WRITE_ON_ONE_COPY, "an owner relies on a write from another region that only it has")    \
+    X(BLOCKED_CLIENT_SLEEPS, "a write from another region wakes nobody")                           \
+    X(FOLDS_ON_NEAR_AGREEMENT, "increments are folded without asking the other regions")           \
+    X(SURVEY_OVERTAKES_THE_LOG, "the answer to a survey leaves out the open entries of a log")     \
+    X(FAR_ANSWER_COUNTS, "replicas in other regions count for R and W")                            \
+    X(NO_HINTS_FOR_FAR_HOMES, "what another region has missed is not kept")                        \
+    X(REBUILT_FROM_FAR_HOMES, "a replica is rebuilt from any region")                              \
     X(LATE_WRITE, "after a pause a node writes what it computes from its old reading as new")
 
 #define PLANTED_ENUM(name, text) PLANTED_##name,

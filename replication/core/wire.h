@@ -111,6 +111,9 @@ enum wire_kind {
     WIRE_PULL_ANSWER,
     /* a database is being made strict (strict_switch.h) */
     WIRE_STRICT,
+    /* what another region has of a counter (owner/common/surveys.h) */
+    WIRE_SURVEY,
+    WIRE_SURVEY_ANSWER,
     WIRE_KINDS
 };
 
@@ -443,6 +446,12 @@ struct wire_msg {
             struct resp_slice object;   /* a delta, or a copy without nodes */
             struct resp_slice position; /* of the next piece; empty: this is the last */
         } pull_answer;
+        struct {
+            uint64_t id;
+            struct resp_slice key;
+            uint64_t incarnation;           /* of the replica that answers; 0: it cannot */
+            struct resp_slice stored, seen; /* vectors: of its row; and with its log */
+        } survey;                           /* SURVEY has the first two, SURVEY-ANSWER all */
         struct {
             uint64_t process; /* that stops, as in its handshake */
         } stopping;           /* STOPPING, STOPPING-ANSWER */

@@ -156,7 +156,8 @@ static bool can_be_written(const struct owners *owners, const struct homes *home
     const uint32_t needed = (uint32_t)least(command->w, homes->count);
     if (!command_may_write(command))
         return true;
-    const uint32_t reachable = write_targets_reachable(owners->co, homes->partition);
+    const uint32_t reachable =
+        write_targets_reachable(owners->co, homes->partition, homes->is_strict);
     if (reachable >= needed && needed > 0)
         return true;
     command_fail(command, RD_ENOQUORUM,
@@ -217,10 +218,8 @@ static bool is_decided(const struct batch *batch, struct command *command) {
     struct owners *owners = batch->owners;
     struct term *term = batch->term;
     const struct session *session = sessions_find(&batch->partition->log.sessions, command->sender);
-    if (command->task == TASK_REFRESH) { /* also one that nobody waits for any more */
-        term->trust_index = batch->partition->log.last + 1;
-        term->trust_serial = ++owners->serial;
-    }
+    if (command->task == TASK_REFRESH) /* also one that nobody waits for any more */
+        term_distrust(owners, batch->partition);
     command->running.is_repeat = is_repeated(batch, session, command);
     if (command->running.is_repeat)
         return true;

@@ -24,6 +24,7 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/common/sender.c replication/owner/common/sender.h \
 	replication/owner/common/sessions.c replication/owner/common/sessions.h \
 	replication/owner/common/state.c replication/owner/common/state.h \
+	replication/owner/common/surveys.c replication/owner/common/surveys.h \
 	replication/owner/common/vote_state.h \
 	replication/owner/common/working_set.c replication/owner/common/working_set.h \
 	replication/owner/execution/batch.c replication/owner/execution/batch.h \

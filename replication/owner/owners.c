@@ -349,7 +349,15 @@ enum rd_err owners_on_frame(struct owners *owners, uint16_t member, struct resp_
 
 /* ---- other events ---------------------------------------------------------------------------- */
 
+enum rd_err owners_on_survey(struct owners *owners, uint16_t member, const struct wire_msg *msg) {
+    return surveys_on_frame(&owners->surveys, member, msg);
+}
+
 void owners_on_replica_answer(struct owners *owners, const struct replica_answer *answer) {
+    if (answer->asker.kind == ASKER_SURVEY) {
+        surveys_on_loaded(&owners->surveys, answer);
+        return;
+    }
     if (answer->asker.kind == ASKER_OWNERS) {
         partition_make_due(owners, owners->partitions[answer->asker.partition]);
         return;
@@ -362,6 +370,16 @@ void owners_on_replica_answer(struct owners *owners, const struct replica_answer
         term_fail(owners, partition, err);
     else if (err != RD_OK)
         follower_fail(owners, partition);
+}
+
+/* Followers may lack it, so the owner of a whole database compares with them again. */
+void owners_on_far_write(struct owners *owners, struct resp_slice key) {
+    struct partition *partition = owners->partitions[partition_of_name(owners->core, key)];
+    if (partition != NULL && partition->term != NULL && !partition->term->homes.is_strict &&
+        readiness_is_whole(owners->core, key) && !RD_PLANTED(owners->core, FAR_WRITE_ON_ONE_COPY))
+        term_distrust(owners, partition);
+    if (awaited_any(&owners->co->awaited) && !RD_PLANTED(owners->core, BLOCKED_CLIENT_SLEEPS))
+        awaited_wake_all(&owners->co->awaited, key);
 }
 
 static void make_awaited_due(struct owners *owners) {
@@ -692,7 +710,7 @@ struct owners *owners_new(struct coordinator *co) {
     }
     owners->co = owners->keys.co = owners->liveness.co = owners->outbox.co = co;
     owners->core = co->core;
-    owners->commands.keys = &owners->keys;
+    owners->commands.keys = owners->surveys.keys = &owners->keys;
     owners->commands.end_job = long_command_end;
     owners->on_converted = conversions_on_step;
     owners->tick_us = owners->sweep_us = owners->votes.poll_us = UINT64_MAX;
@@ -729,6 +747,7 @@ void owners_free(struct owners *owners) {
     command_set_free(&owners->commands);
     working_set_free(&owners->keys);
     outbox_free(&owners->outbox);
+    surveys_free(&owners->surveys);
     pool_free(&owners->spare_drafts);
     free(owners->liveness.rosters);
     free(owners->liveness.refusals);

@@ -74,8 +74,14 @@ void owners_renew(struct owners *owners, struct blob *key);
 /* Takes the messages of an OWNERS frame. Error: RD_EPROTO. */
 enum rd_err owners_on_frame(struct owners *owners, uint16_t member, struct resp_slice messages);
 
-/* The replica has answered an ASKER_OWNERS or ASKER_ENTRY. */
+/* Takes a SURVEY or SURVEY-ANSWER. Error: RD_EPROTO. */
+enum rd_err owners_on_survey(struct owners *owners, uint16_t member, const struct wire_msg *msg);
+
+/* The replica has answered an ASKER_OWNERS, ASKER_ENTRY or ASKER_SURVEY. */
 void owners_on_replica_answer(struct owners *owners, const struct replica_answer *answer);
+
+/* This node has stored a write of `key` from another region. */
+void owners_on_far_write(struct owners *owners, struct resp_slice key);
 
 /* A commit has ended with `err`. */
 void owners_on_commit(struct owners *owners, enum rd_err err);

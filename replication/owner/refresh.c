@@ -44,6 +44,14 @@ static void tell_owner(struct owners *owners, struct refresh *refresh, struct bl
     sender_submit(owners, command);
 }
 
+/* All partitions have as many, but while places move. */
+static size_t count_replicas(const struct owners *owners, const struct request *request) {
+    uint16_t homes[PREFLIST_MAX_N];
+    return owners->core->conf.has_regions
+               ? placement_near(owners->co->placement, request->partition, homes)
+               : owners->core->conf.n;
+}
+
 bool refresh_delays_reply(struct owners *owners, const struct request *request,
                           struct client_reply *reply) {
     const bool is_write = request->kind == REQUEST_WRITE || request->kind == REQUEST_FORWARD;
@@ -59,7 +67,7 @@ bool refresh_delays_reply(struct owners *owners, const struct request *request,
     *refresh = (struct refresh){.from = request->from,
                                 .reply = reply,
                                 .started_us = request->started_us,
-                                .must_be_seen = 2 * w > owners->core->conf.n,
+                                .must_be_seen = 2 * (size_t)w > count_replicas(owners, request),
                                 .last_slot = SLOT_COUNT};
     if (is_write)
         tell_owner(owners, refresh, request->key);

@@ -81,6 +81,19 @@ bool estates_all_covered(struct estates *estates, uint16_t partition) {
     return all;
 }
 
+bool estates_near_covered(struct estates *estates, uint16_t partition) {
+    const struct replace *replace = estates->replace;
+    uint16_t homes[PREFLIST_MAX_N];
+    const size_t count = placement_near(replace->placement, partition, homes);
+    bool all = true;
+    if (estates->epoch != replace->birth->epoch)
+        estates_compare_anew(estates);
+    for (size_t i = 0; i < count; i++)
+        if (homes[i] != MEMBER_SELF && !member_is_filling(&replace->members->items[homes[i]]))
+            all &= has_compared(estates, partition, homes[i]);
+    return all;
+}
+
 void estates_close(struct estates *estates) {
     const struct placement *placement = estates->replace->placement;
     for (size_t i = 0; i < placement->count; i++) {

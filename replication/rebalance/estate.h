@@ -44,7 +44,11 @@ bool estates_covered(struct estates *estates, uint16_t partition);
  * what this node has. Else sees to that. A write may rest on this node and its taker alone. */
 bool estates_all_covered(struct estates *estates, uint16_t partition);
 
-/* For both of these only exchanges count that begin from now on. */
+/* For a home whose region is to get one more: true if it has all that the others there have. Else
+ * sees to that. Since a place has ended, a write may rest on one of them alone. */
+bool estates_near_covered(struct estates *estates, uint16_t partition);
+
+/* For all of these only exchanges count that begin from now on. */
 void estates_compare_anew(struct estates *estates);
 
 /* Estates of which nothing is left are members no more: to be called now and then. */

@@ -13,6 +13,7 @@ replication_rebalance_librebalance_a_SOURCES = \
 	replication/rebalance/leftovers.h \
 	replication/rebalance/outlook.c \
 	replication/rebalance/outlook.h \
+	replication/rebalance/passage.c replication/rebalance/passage.h \
 	replication/rebalance/replace.c \
 	replication/rebalance/replace.h \
 	replication/rebalance/transfer.c \

@@ -15,6 +15,7 @@ struct tally { /* of what one node gives to another */
 };
 
 struct draft {
+    uint16_t numbers[RING_MAX_MEMBERS]; /* by member index: its number among the outlook's nodes */
     const struct core *core;
     const struct placement *placement;
     const struct outlook_change *change;
@@ -54,13 +55,27 @@ static uint32_t group_of(const struct draft *draft, size_t number) {
     return draft->change->group != 0 ? draft->change->group : unused;
 }
 
+/* Numbers the members of now as the outlook lists them, and returns how many there are. */
+static size_t number_members(struct draft *draft, const struct ring_member **out) {
+    size_t all = 0;
+    for (const struct seating *at = placement_seating(draft->placement); at != NULL;
+         at = at->next) {
+        size_t count;
+        const struct ring_member *members = ring_members(at->ring, &count);
+        for (size_t i = 0; i < count; i++) {
+            draft->numbers[at->names[i]] = (uint16_t)all;
+            out[all++] = &members[i];
+        }
+    }
+    return all;
+}
+
 /* Lists all nodes there are and will be, and of them (by `names`) the members that are to have places. */
 static enum rd_err list_nodes(struct draft *draft, const struct node_id *gone,
                               struct ring_member **members, uint16_t **names, size_t *count) {
     const struct outlook_change *change = draft->change;
-    size_t old_count;
-    const struct ring_member *old =
-        ring_members(placement_seating(draft->placement)->ring, &old_count);
+    const struct ring_member *old[RING_MAX_MEMBERS];
+    const size_t old_count = number_members(draft, old);
     uint32_t joining =
         change->kind == OUTLOOK_JOIN ? change->joining : change->kind == OUTLOOK_REPLACE;
     size_t all = old_count + joining;
@@ -78,7 +93,7 @@ static enum rd_err list_nodes(struct draft *draft, const struct node_id *gone,
         fresh.id = fresh.placement = invent_id((uint32_t)i);
         fresh.group = i < old_count ? 0 : group_of(draft, i - old_count);
         memcpy(fresh.zone, change->zone, sizeof(fresh.zone));
-        const struct ring_member *member = i < old_count ? &old[i] : &fresh;
+        const struct ring_member *member = i < old_count ? old[i] : &fresh;
         *node = (struct outlook_node){.id = member->id, .fresh = i >= old_count};
         if (change->kind != OUTLOOK_JOIN && node_id_compare(&node->id, gone) == 0) {
             draft->gone = (uint16_t)i;
@@ -116,10 +131,10 @@ static uint16_t giver_of(const struct draft *draft, uint16_t holder, const uint1
 
 static void compare(struct draft *draft, uint16_t partition) {
     struct outlook *outlook = draft->outlook;
-    const struct seating *now = placement_seating(draft->placement);
-    const uint16_t *before = preflist_homes(now->preflist, partition);
-    uint16_t after[PREFLIST_MAX_N];
-    size_t count = preflist_n(now->preflist), next = 0;
+    uint16_t before[PREFLIST_MAX_N], after[PREFLIST_MAX_N];
+    size_t count = placement_wanted(draft->placement, partition, before), next = 0;
+    for (size_t i = 0; i < count; i++)
+        before[i] = draft->numbers[before[i]];
     size_t after_count = homes_after(draft, partition, before, count, after);
     uint64_t keys = placement_is_home(draft->placement, partition)
                         ? core_live_keys(draft->core, partition)
@@ -195,8 +210,7 @@ enum rd_err outlook_make(const struct core *core, const struct placement *placem
         change->kind == OUTLOOK_JOIN ? NULL : &members->items[change->member].id;
     enum rd_err err = list_nodes(&draft, gone, &staying, &names, &count);
     if (err == RD_OK && change->kind != OUTLOOK_REPLACE)
-        err = seating_make(staying, names, count, placement->partitions, placement->n,
-                           &draft.to_come);
+        err = placement_seat(placement, staying, names, count, &draft.to_come);
     free(staying);
     free(names);
     if (err == RD_OK) {

@@ -56,11 +56,21 @@ static uint32_t least_homes(uint32_t w, uint32_t count, enum replace_for by) {
     return all < count ? all : count - 1;
 }
 
+/* The homes with which `member` shares its quorums; all, if it is the only one of its region. */
+static size_t list_mates(const struct replace *replace, uint16_t partition, uint16_t member,
+                         uint16_t *homes) {
+    const size_t count = placement_near_for(replace->placement, partition, member, homes);
+    return count > 1 && !RD_PLANTED(replace->core, REBUILT_FROM_FAR_HOMES)
+               ? count
+               : placement_homes(replace->placement, partition, homes);
+}
+
 /* Counts the homes of a partition that would be left: synced, and in reach. False: it is no home. */
 static bool count_kept(const struct replace *replace, uint32_t partition, uint16_t gone,
                        enum replace_for by, size_t *count, uint32_t *kept) {
     uint16_t homes[PREFLIST_MAX_N];
-    *count = placement_homes(replace->placement, (uint16_t)partition, homes);
+    *count = by < REPLACE_FORCED ? list_mates(replace, (uint16_t)partition, gone, homes)
+                                 : placement_homes(replace->placement, (uint16_t)partition, homes);
     *kept = 0;
     for (size_t i = 0; i < *count; i++)
         *kept += homes[i] != gone && !is_filling(replace, homes[i]) && is_here(replace, homes[i]) &&
@@ -121,6 +131,9 @@ static bool find_short(const struct replace *replace, uint16_t gone, enum replac
         if (!count_kept(replace, p, gone, by, &count, &here))
             continue;
         *needed = least_homes(replace_w(replace, count), (uint32_t)count, by);
+        uint16_t homes[PREFLIST_MAX_N];
+        if (count > 1 && placement_near_for(replace->placement, (uint16_t)p, gone, homes) == 1)
+            *needed = (uint32_t)least(*needed, 1); /* no quorum of another region has counted it */
         *kept = here;
         *partition = p;
         if (here < *needed)
@@ -222,10 +235,11 @@ static bool has_enough(struct replace *replace) {
         uint32_t sources, done;
         if (!preflist_contains(homes, count, MEMBER_SELF))
             continue;
+        is_moving |= is_to_move(replace, (uint16_t)p, homes, count);
+        count = list_mates(replace, (uint16_t)p, MEMBER_SELF, homes);
         count_sources(replace, (uint16_t)p, homes, count, &sources, &done);
         uint32_t needed = (uint32_t)count - replace_w(replace, count) + 1;
         enough &= done >= needed || done == sources; /* goes on, so that all are asked at once */
-        is_moving |= is_to_move(replace, (uint16_t)p, homes, count);
     }
     return hidden_moves_are_none(&replace->hidden_moves, is_moving) && enough;
 }
@@ -242,7 +256,7 @@ bool replace_tick(struct replace *replace) {
     for (size_t i = 0; i < replace->placement->count; i++) {
         uint16_t member = replace->placement->to_member[i];
         if (!is_source(replace, member) || exchange_passes(replace->exchange, member) > 0 ||
-            !is_here(replace, member))
+            !is_here(replace, member) || placement_is_far(replace->placement, member))
             continue;
         waits |= !compared_prepare(&replace->compared, member) ||
                  exchange_ask(replace->exchange, member);

@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "replication/rebalance/passage.h"
 #include "replication/replica/hints/hints.h"
 #include "replication/version/bytes.h"
 
@@ -113,85 +114,9 @@ static void say_all(struct transfer *transfer, struct outboxes *boxes) {
     }
 }
 
-/* ---- who gives what to whom ------------------------------------------------------------------------ */
-
-/* Those of `from` that are not in `others`, in order. */
-static size_t without(const uint16_t *from, size_t count, const uint16_t *others,
-                      size_t other_count, uint16_t *out) {
-    size_t left = 0;
-    for (size_t i = 0; i < count; i++)
-        if (!preflist_contains(others, other_count, from[i]))
-            out[left++] = from[i];
-    return left;
-}
-
-/* A place that `taker` is to get. */
-struct passage {
-    uint16_t giver;
-    uint16_t
-        holder; /* who has it now: the giver, or an estate of which that is the heir; MEMBER_NONE: it is one more */
-    bool ends; /* the taker is a home already: there is one less */
-};
-
-/* Homes that are not wanted any more, and those that are and have no place yet. Homes are in the
- * order of their places: all nodes, of any release, must find the same giver and the same heir. */
-struct differences {
-    uint16_t homes[PREFLIST_MAX_N], wanted[PREFLIST_MAX_N];
-    uint16_t extra[PREFLIST_MAX_N], missing[PREFLIST_MAX_N];
-    size_t home_count, wanted_count, extra_count, missing_count;
-    uint16_t heir; /* of estates (estate.h); the first home if there are none */
-};
-
-static struct differences compare(const struct transfer *transfer, uint16_t partition) {
-    struct differences now = {0};
-    uint16_t holders[PREFLIST_MAX_N];
-    size_t held = placement_holders(transfer->placement, partition, holders);
-    for (size_t i = 0; i < held; i++)
-        if (!preflist_contains(holders, i, holders[i]))
-            now.homes[now.home_count++] = holders[i];
-    now.wanted_count = placement_wanted(transfer->placement, partition, now.wanted);
-    now.extra_count = without(now.homes, now.home_count, now.wanted, now.wanted_count, now.extra);
-    now.missing_count =
-        without(now.wanted, now.wanted_count, now.homes, now.home_count, now.missing);
-    for (size_t i = 1; i < held && now.extra_count < now.missing_count; i++)
-        if (preflist_contains(holders, i, holders[i]))
-            now.extra[now.extra_count++] = holders[i]; /* it has a place to spare */
-    now.heir = estate_heir(transfer->members, now.homes, now.home_count);
-    return now;
-}
-
-/* What `taker` is to get of a partition, as all see it who know the same; false: nothing. */
 static bool find_passage(const struct transfer *transfer, uint16_t partition, uint16_t taker,
                          struct passage *out) {
-    const struct members *members = transfer->members;
-    struct differences now = compare(transfer, partition);
-    *out = (struct passage){0};
-    for (size_t i = 0; i < now.missing_count; i++)
-        if (now.missing[i] == taker) {
-            out->holder = i < now.extra_count ? now.extra[i] : MEMBER_NONE;
-            bool alive = out->holder != MEMBER_NONE && !estate_is(members, out->holder);
-            out->giver = alive ? out->holder : now.heir;
-            return now.heir != MEMBER_NONE;
-        }
-    /* One that is too many ends at the first home that stays; an estate's at its heir
-     * (end_estates). A leaver keeps its own until all who stay have one. */
-    size_t first = 0;
-    while (first < now.home_count &&
-           !preflist_contains(now.wanted, now.wanted_count, now.homes[first]))
-        first++;
-    out->ends = now.missing_count == 0 && now.extra_count > 0 && first < now.home_count &&
-                now.homes[first] == taker && !estate_is(members, now.extra[0]);
-    if (out->ends)
-        out->giver = out->holder = now.extra[0];
-    return out->ends;
-}
-
-/* The number of the place that `holder` has, or, for MEMBER_NONE, of the first free one. */
-static uint32_t place_of(const struct placement *placement, uint16_t partition, uint16_t holder) {
-    uint32_t first = partition * placement->n, i = 0;
-    while (i + 1 < placement->n && placement->places[first + i] != holder)
-        i++;
-    return first + i;
+    return passage_find(transfer->placement, transfer->members, partition, taker, out);
 }
 
 /* ---- giving ---------------------------------------------------------------------------------------- */
@@ -235,7 +160,10 @@ static bool may_give(struct transfer *transfer, uint16_t partition, uint16_t mem
            (!passage.ends || placement_wanted(transfer->placement, partition, wanted) == 1 ||
             estates_all_covered(&transfer->estates, partition)) &&
            (passage.holder == MEMBER_NONE || !estate_is(members, passage.holder) ||
-            estates_covered(&transfer->estates, partition));
+            estates_covered(&transfer->estates, partition)) &&
+           (!passage.adds_home || estates_near_covered(&transfer->estates, partition)) &&
+           (transfer->placement->regions == NULL ||
+            transfer->passing[partition].taking == TAKING_NOT);
 }
 
 /* `member` wants this node's place: what is stored there follows from now on. */
@@ -259,11 +187,13 @@ static void begin_giving(struct transfer *transfer, uint16_t partition, uint16_t
         return;
     }
     find_passage(transfer, partition, member, &passage);
+    if (passage.holder == MEMBER_NONE && placement_is_far(transfer->placement, member))
+        transfer->mirror.flags[partition] |= MIRROR_UNAWAITED;
     passing->giving = GIVING_BEGUN;
     passing->is_filled = false;
     passing->number = transfer->next_number;
     passing->until = transfer->core->flushed;
-    passing->place = place_of(transfer->placement, partition, passage.holder);
+    passing->place = passage_place_of(transfer->placement, partition, passage.holder);
 }
 
 /* What is still sent to this node follows so long. */
@@ -295,7 +225,7 @@ static void promise(struct transfer *transfer, uint16_t partition) {
     if (layout_status(layout, &transfer->members->items[member].id) == LAYOUT_JOINING ||
         !may_give(transfer, partition, member) ||
         !find_passage(transfer, partition, member, &passage) ||
-        passing->place != place_of(transfer->placement, partition, passage.holder) ||
+        passing->place != passage_place_of(transfer->placement, partition, passage.holder) ||
         layout_promise(&transfer->birth->certificate.layout, passing->place,
                        conf->partitions * conf->n,
                        passage.ends ? NULL : &transfer->members->items[member].id) != RD_OK) {
@@ -380,24 +310,10 @@ static void give_all_on(struct transfer *transfer, struct outboxes *boxes) {
 
 /* ---- estates --------------------------------------------------------------------------------------- */
 
-/* True if a place of an estate, whose heir this node is, is to be nobody's: there are fewer members than N. */
-static bool is_to_end(struct transfer *transfer, uint16_t partition, const struct differences *now,
-                      uint32_t *place) {
-    const struct passing *passing = &transfer->passing[partition];
-    if (now->extra_count <= now->missing_count || now->heir != MEMBER_SELF ||
-        !estate_is(transfer->members, now->extra[now->missing_count]) ||
-        passing->giving != GIVING_NOT || passing->taking != TAKING_NOT)
-        return false;
-    *place = place_of(transfer->placement, partition, now->extra[now->missing_count]);
-    return estates_covered(&transfer->estates, partition);
-}
-
-/* True if nobody is left who had anything of the partition (REMOVE ... LOSING): it begins anew, with
- * the first of those who are to have it. That must be one alone, so all have to know the same. */
-static bool is_to_begin(struct transfer *transfer, uint16_t partition,
-                        const struct differences *now, uint32_t *place) {
-    if (now->home_count == 0 || now->heir != MEMBER_NONE || now->wanted_count == 0 ||
-        now->wanted[0] != MEMBER_SELF || transfer->closed_us != 0 || !transfer_all_know(transfer))
+/* A partition of which nobody is left who had anything (REMOVE ... LOSING) begins anew. That must be
+ * at one member alone, so all have to know the same. */
+static bool may_begin_anew(struct transfer *transfer) {
+    if (transfer->closed_us != 0 || !transfer_all_know(transfer))
         return false;
     for (size_t i = 0; i < transfer->placement->count; i++) {
         uint16_t member = transfer->placement->to_member[i];
@@ -405,8 +321,16 @@ static bool is_to_begin(struct transfer *transfer, uint16_t partition,
             !peers_is_aware(transfer->peers, member))
             return false;
     }
-    *place = place_of(transfer->placement, partition, now->homes[0]);
     return true;
+}
+
+static bool may_change_alone(struct transfer *transfer, uint16_t partition,
+                             enum lone_change change) {
+    const struct passing *passing = &transfer->passing[partition];
+    if (change == LONE_BEGINS)
+        return may_begin_anew(transfer);
+    return change != LONE_NONE && passing->giving == GIVING_NOT && passing->taking == TAKING_NOT &&
+           (change == LONE_SPARE_ENDS || estates_covered(&transfer->estates, partition));
 }
 
 /* First on this node's disk, then for everybody, as with places that are given away. */
@@ -422,13 +346,11 @@ static void end_estates(struct transfer *transfer) {
     }
     for (uint32_t p = 0; p < conf->partitions && transfer->ending_count < TRANSFER_BATCH; p++) {
         uint32_t *place = &transfer->ending[transfer->ending_count];
-        struct differences now = compare(transfer, (uint16_t)p);
-        const struct node_id *next = NULL;
-        if (is_to_begin(transfer, (uint16_t)p, &now, place))
-            next = &transfer->core->self;
-        else if (!is_to_end(transfer, (uint16_t)p, &now, place))
-            continue;
-        if (layout_promise(layout, *place, conf->partitions * conf->n, next) == RD_OK)
+        const enum lone_change change =
+            passage_find_lone(transfer->placement, transfer->members, (uint16_t)p, place);
+        const struct node_id *next = change == LONE_BEGINS ? &transfer->core->self : NULL;
+        if (may_change_alone(transfer, (uint16_t)p, change) &&
+            layout_promise(layout, *place, conf->partitions * conf->n, next) == RD_OK)
             transfer->ending_count++;
     }
     if (transfer->ending_count > 0)
@@ -455,6 +377,10 @@ static bool has_got(const struct transfer *transfer, uint16_t partition) {
     if (certificate_is_gone(&transfer->birth->certificate, &transfer->members->items[giver].id))
         return true; /* it will never say; whoever has its place now is asked anew */
     size_t count = placement_homes(transfer->placement, partition, homes);
+    if (passing->held > 0 && !passing->ends) /* the place that it had before does not tell */
+        return !find_passage(transfer, partition, MEMBER_SELF, &passage) ||
+               passage.giver != giver ||
+               passage_count_places(transfer->placement, partition, MEMBER_SELF) > passing->held;
     return preflist_contains(homes, count, MEMBER_SELF) &&
            !(passing->ends && preflist_contains(homes, count, giver));
 }
@@ -536,6 +462,8 @@ static void begin_taking(struct transfer *transfer, struct outboxes *boxes) {
             continue;
         passing->taking = TAKING_ASKED;
         passing->ends = passage.ends;
+        passing->held =
+            (uint8_t)passage_count_places(transfer->placement, (uint16_t)p, MEMBER_SELF);
         passing->taken = 0;
         under_way[passage.giver]++;
         take_on(transfer, (uint16_t)p, boxes);
@@ -621,8 +549,8 @@ static void move_places(struct transfer *transfer) {
             transfer->passing[p].giving != GIVING_NOT)
             lose_taker(transfer, (uint16_t)p);
     transfer->mirror.any_lost = false;
-    if ((placement->estates || transfer->ending_count > 0) && placement->complete &&
-        transfer->core->store_err == RD_OK &&
+    if ((placement->estates || placement->has_spare || transfer->ending_count > 0) &&
+        placement->complete && transfer->core->store_err == RD_OK &&
         !member_is_filling(&transfer->members->items[MEMBER_SELF]))
         end_estates(transfer);
     if (transfer->mirror.giving > 0)

@@ -54,6 +54,7 @@ struct passing {        /* by partition */
     bool is_filled;     /* OPEN: the taker has said so, and others have yet to agree */
     enum taking taking; /* a place, from mirror_from */
     bool ends;          /* this node is a home already: there is to be one less */
+    uint8_t held;       /* the places that this node had when it asked */
     uint64_t
         taken; /* OPEN: the number of the exchange that fills it; else: when it was last spoken of, in us */
     uint64_t their_number;

@@ -1,6 +1,8 @@
 /* What transfers and exchanges do for the votes in strict databases (owner/log/vote.h). */
 #include "replication/rebalance/transfer.h"
 
+#include "replication/rebalance/passage.h"
+
 static bool is_taking(void *arg, uint16_t partition, uint16_t member, uint64_t attempt) {
     const struct transfer *transfer = arg;
     return transfer_is_ready(transfer, partition) &&
@@ -48,12 +50,19 @@ static struct place_gift describe_gift(const struct transfer *transfer, uint16_t
                                .giver_stays = stays_home(transfer, partition)};
 }
 
+/* One that gets a second place has its votes. */
+static bool gives_spare(const struct transfer *transfer, uint16_t partition) {
+    const uint16_t taker = mirror_to(&transfer->mirror, partition);
+    return transfer->placement->places[transfer->passing[partition].place] == MEMBER_NONE &&
+           passage_count_places(transfer->placement, partition, taker) > 0;
+}
+
 bool transfer_may_give_votes(struct transfer *transfer, uint16_t partition) {
     const struct place_gift gift = describe_gift(transfer, partition);
-    return owners_may_give_votes(transfer->owners, &gift);
+    return gives_spare(transfer, partition) || owners_may_give_votes(transfer->owners, &gift);
 }
 
 bool transfer_give_votes(struct transfer *transfer, uint16_t partition) {
     const struct place_gift gift = describe_gift(transfer, partition);
-    return owners_give_votes(transfer->owners, &gift);
+    return gives_spare(transfer, partition) || owners_give_votes(transfer->owners, &gift);
 }

@@ -41,11 +41,23 @@ enum rd_err hint_ledger_reserve(struct hint_ledger *ledger, const struct hint_ow
     return RD_OK;
 }
 
-bool hint_ledger_has_room(const struct hint_ledger *ledger, bool must, uint64_t bytes) {
+static bool is_far(const struct hint_ledger *ledger, const struct hint_owed *owed) {
+    if (ledger->placement == NULL)
+        return false;
+    for (uint8_t i = 0; i < owed->count; i++)
+        if (!placement_is_far(ledger->placement, members_find(ledger->members, &owed->targets[i])))
+            return false;
+    return owed->count > 0;
+}
+
+bool hint_ledger_has_room(const struct hint_ledger *ledger, const struct hint_owed *owed,
+                          uint64_t bytes) {
+    const uint64_t far_bytes = least(ledger->far_bytes, ledger->bytes);
+    const uint64_t used = is_far(ledger, owed) ? far_bytes : ledger->bytes - far_bytes;
     uint64_t limit = ledger->core->conf.max_hint_bytes;
-    if (!must)
+    if (!owed->must)
         limit -= limit / 8;
-    return ledger->bytes <= limit && bytes <= limit - ledger->bytes;
+    return used <= limit && bytes <= limit - used;
 }
 
 static void add(struct hint_sum *sum, const struct hint_owed *owed, uint64_t bytes) {
@@ -97,7 +109,11 @@ void hint_ledger_change(struct hint_ledger *ledger, uint16_t slot, const struct 
     }
     ledger->rows = less(ledger->rows + (bytes_after > 0), bytes_before > 0);
     ledger->bytes = less(ledger->bytes + bytes_after, bytes_before);
+    const uint64_t far_before = bytes_before > 0 && is_far(ledger, before) ? bytes_before : 0;
+    const uint64_t far_after = bytes_after > 0 && is_far(ledger, after) ? bytes_after : 0;
+    ledger->far_bytes = less(ledger->far_bytes + far_after, far_before);
     if (passed) {
+        ledger->pass_far_bytes = less(ledger->pass_far_bytes + far_after, far_before);
         ledger->pass_rows = less(ledger->pass_rows + (bytes_after > 0), bytes_before > 0);
         ledger->pass_bytes = less(ledger->pass_bytes + bytes_after, bytes_before);
     }
@@ -140,7 +156,7 @@ void hint_ledger_begin(struct hint_ledger *ledger) {
     ledger->passed_key = NULL;
     ledger->passing = true;
     ledger->wrong = false;
-    ledger->pass_rows = ledger->pass_bytes = 0;
+    ledger->pass_rows = ledger->pass_bytes = ledger->pass_far_bytes = 0;
     for (size_t i = 0; i < ledger->target_count; i++) {
         ledger->targets[i].pass = (struct hint_sum){0};
         ledger->targets[i].met = false;
@@ -163,6 +179,7 @@ enum rd_err hint_ledger_meet(struct hint_ledger *ledger, uint16_t slot, struct r
     ledger->passed_slot = slot;
     ledger->pass_rows += bytes > 0;
     ledger->pass_bytes += bytes;
+    ledger->pass_far_bytes += is_far(ledger, owed) ? bytes : 0;
     for (uint8_t i = 0; i < owed->count; i++) {
         struct hint_target *target = hint_ledger_find(ledger, &owed->targets[i]);
         add(&target->pass, owed, bytes);
@@ -185,6 +202,7 @@ void hint_ledger_end(struct hint_ledger *ledger) {
     }
     ledger->rows = ledger->pass_rows;
     ledger->bytes = ledger->pass_bytes;
+    ledger->far_bytes = ledger->pass_far_bytes;
     ledger->passing = false;
     ledger->counted = true;
     blob_unref(ledger->passed_key);

@@ -5,10 +5,14 @@
  * (hints.h), the first at the start of the process. So it may be wrong for a while after a start
  * or a failed commit, but says "nothing is owed" only of a target of which a whole pass has met
  * no row.
+ *
+ * Rows that are owed only to other regions have max-hints of their own, so that a long cut leaves
+ * the room on which near writes may depend.
  */
 #ifndef RD_REPLICATION_REPLICA_HINT_LEDGER_H
 #define RD_REPLICATION_REPLICA_HINT_LEDGER_H
 
+#include "replication/cluster/placement.h"
 #include "replication/core/core.h"
 #include "replication/values/hint.h"
 
@@ -28,17 +32,20 @@ struct hint_target {
 };
 
 struct hint_ledger {
-    struct core *core;           /* borrowed */
+    struct core *core;             /* borrowed */
+    const struct members *members; /* borrowed, like the next one; NULL: there are no regions */
+    const struct placement *placement;
     struct hint_target *targets; /* owned; each node that was ever owed something */
     size_t target_count, target_cap;
-    uint64_t rows, bytes;           /* of all rows */
-    uint64_t pass_rows, pass_bytes; /* as the pass under way has counted them so far */
-    bool counted;                   /* a pass has been completed since the start */
-    bool wrong;                     /* a commit has failed: a pass must count anew */
-    bool passing;                   /* a pass is under way */
-    uint16_t passed_slot;           /* it has counted the rows up to here */
-    struct blob *passed_key;        /* owned; NULL: none yet */
-    uint64_t quiet_until_us;        /* the log has heard of dropped hints, and is spared so long */
+    uint64_t rows, bytes;               /* of all rows */
+    uint64_t pass_rows, pass_bytes;     /* as the pass under way has counted them so far */
+    uint64_t far_bytes, pass_far_bytes; /* the part of both that only other regions are owed */
+    bool counted;                       /* a pass has been completed since the start */
+    bool wrong;                         /* a commit has failed: a pass must count anew */
+    bool passing;                       /* a pass is under way */
+    uint16_t passed_slot;               /* it has counted the rows up to here */
+    struct blob *passed_key;            /* owned; NULL: none yet */
+    uint64_t quiet_until_us; /* the log has heard of dropped hints, and is spared so long */
 };
 
 /* Starts empty. Borrows core for its life. */
@@ -53,9 +60,10 @@ struct hint_target *hint_ledger_find(const struct hint_ledger *ledger, const str
 /* Makes sure that all of `owed` have entries. Error: RD_ENOMEM. */
 enum rd_err hint_ledger_reserve(struct hint_ledger *ledger, const struct hint_owed *owed);
 
-/* True if the rows may grow by `bytes`. Hints on which no acknowledgement rests leave an eighth of
+/* True if the rows may grow by `bytes` that are `owed`. Hints on which no acknowledgement rests leave an eighth of
  * max-hints to those that must be kept. */
-bool hint_ledger_has_room(const struct hint_ledger *ledger, bool must, uint64_t bytes);
+bool hint_ledger_has_room(const struct hint_ledger *ledger, const struct hint_owed *owed,
+                          uint64_t bytes);
 
 /* A row has become another: `before` with its bytes (0: there was none) `after` with its own (0:
  * it is erased). All of `after` are reserved. */

@@ -97,10 +97,13 @@ bool mirror_send(struct mirror *mirror, uint16_t partition, struct blob *key, st
     uint16_t member = mirror_to(mirror, partition);
     if (member == MEMBER_NONE)
         return false;
+    const bool is_awaited =
+        (mirror->flags[partition] & MIRROR_UNAWAITED) == 0 ||
+        strictness_marks_key(&mirror->core->strictness, (struct resp_slice){key->bytes, key->len});
     struct mirrored *place = new_place(mirror);
     if (place == NULL) {
         lose(mirror, partition);
-        return true;
+        return is_awaited;
     }
     uint64_t number = ++mirror->next_id & QUESTION_NUMBER_MASK;
     uint64_t id = question_name(QUESTION_MIRROR, number, (uint64_t)(place - mirror->sent));
@@ -118,7 +121,7 @@ bool mirror_send(struct mirror *mirror, uint16_t partition, struct blob *key, st
         blob_unref(place->key);
         free_place(mirror, place);
     }
-    return true;
+    return is_awaited;
 }
 
 bool mirror_answered(struct mirror *mirror, uint64_t id, uint16_t member, struct mirrored *out) {

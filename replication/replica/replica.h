@@ -43,6 +43,7 @@ enum asker_kind {
     ASKER_PULL,      /* either side of a pull (pulls.h): `id` names it */
     ASKER_TREE_JOB,  /* the first background job (tree_job.h) */
     ASKER_SCRUB,     /* the check of a collection's nodes (scrub.h) */
+    ASKER_SURVEY,    /* `member` asks what this node has (surveys.h): `id` is its own word */
     ASKER_GATHER     /* the replica's own: see replica_gather */
 };
 

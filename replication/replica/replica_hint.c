@@ -46,18 +46,18 @@ static enum rd_err bytes_with(const struct replica_entry *entry, const struct hi
 static enum rd_err find_room(const struct replica *replica, const struct replica_entry *entry,
                              const struct waiter *waiter, const struct hint_owed *joined,
                              bool *out) {
-    bool must = waiter->hint->owed.must;
+    const struct hint_owed *owed = &waiter->hint->owed;
     uint64_t bytes = object_bytes(&waiter->sent) + sizeof(*joined),
              had = entry->hint->counted_bytes;
     const bool has_space =
         replica->core->disk_state != DISK_FULL || !object_has_value(&waiter->sent);
-    *out = has_space && hint_ledger_has_room(replica->ledger, must, bytes);
+    *out = has_space && hint_ledger_has_room(replica->ledger, owed, bytes);
     if (*out)
         return RD_OK;
     enum rd_err err = bytes_with(entry, joined, &waiter->sent, &bytes);
     *out =
         err == RD_OK &&
-        (bytes <= had || (has_space && hint_ledger_has_room(replica->ledger, must, bytes - had)));
+        (bytes <= had || (has_space && hint_ledger_has_room(replica->ledger, owed, bytes - had)));
     return err;
 }
 

@@ -5,6 +5,7 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/requests.c replication/requests/requests.h \
 	replication/requests/common/awaited.c replication/requests/common/awaited.h \
 	replication/requests/common/coordinator.c replication/requests/common/coordinator.h \
+	replication/requests/common/far_write.c replication/requests/common/far_write.h \
 	replication/requests/common/hint_search.c replication/requests/common/hint_search.h \
 	replication/requests/common/request_state.h \
 	replication/requests/common/syncs.c replication/requests/common/syncs.h \
@@ -25,7 +26,7 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/write/op_write.c replication/requests/write/op_write.h \
 	replication/requests/write/op_write_targets.c replication/requests/write/op_write_targets.h \
 	replication/requests/write/over_limit.h \
-	replication/requests/write/together.c replication/requests/write/together.h \
+	replication/requests/common/together.c replication/requests/common/together.h \
 	replication/requests/write/write_begin.c replication/requests/write/write_begin.h \
 	replication/requests/write/write_queue.c replication/requests/write/write_queue.h
 

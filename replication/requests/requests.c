@@ -10,6 +10,7 @@
 #include <utlist.h>
 
 #include "replication/requests/common/coordinator.h"
+#include "replication/requests/common/far_write.h"
 #include "replication/requests/common/hint_search.h"
 #include "replication/requests/read/op_read.h"
 #include "replication/requests/read/op_report.h"
@@ -117,6 +118,13 @@ static const struct request_row rows[] = {
     [REQUEST_SEARCH] = {.scan_answer = hint_search_answer,
                         .review = hint_search_give_up,
                         .expired = hint_search_give_up},
+    [REQUEST_FAR_WRITE] = {.write_answer = far_write_answer,
+                           .lost = far_write_lost,
+                           .gone = far_write_lost,
+                           .expired = far_write_expired,
+                           .make_way = far_write_end,
+                           .release = far_write_release,
+                           .sends = true},
 };
 
 const struct request_row *requests_rows(void) {

@@ -133,6 +133,19 @@ enum rd_err counting_leave_floors(struct object *object, struct blob *floors, co
     return object_add(object, &added, floors != NULL);
 }
 
+bool counting_is_crowded(const struct object *object) {
+    const size_t least_floor_bytes = 16; /* two of its numbers are random */
+    uint32_t parts = 0;
+    for (uint32_t i = 0; i < object->count; i++) {
+        const struct sibling *at = &object->siblings[i];
+        parts += at->part;
+        if (sibling_is_floors(at) && at->value != NULL &&
+            at->value->len > COUNTING_FLOORS * least_floor_bytes)
+            return true;
+    }
+    return parts > COUNTING_PARTS;
+}
+
 bool counting_is_ahead(const struct object *object, const struct context *context,
                        uint64_t wall_ms) {
     struct ledger ledger = ledger_open(object, &(struct actor){0}, wall_ms);

@@ -47,6 +47,9 @@ enum rd_err counting_floors_after(const struct object *object, const struct cont
 enum rd_err counting_leave_floors(struct object *object, struct blob *floors, const struct dot *dot,
                                   uint64_t stamp);
 
+/* True if rule 3 or 4 may shorten the counter, once all homes are known to have it. */
+bool counting_is_crowded(const struct object *object);
+
 /* True if a string has been incremented in a way that `context` does not cover. */
 bool counting_is_ahead(const struct object *object, const struct context *context,
                        uint64_t wall_ms);

@@ -270,6 +270,8 @@ static void complete(struct birth *birth) {
     }
     made.strictness = birth->core->strictness;
     made.level = made.strictness.strict.count > 0 ? LEVEL_STRICT : LEVEL_LOWEST;
+    if (birth->core->conf.has_regions) /* older releases have been refused in the handshake */
+        made.level = LEVEL_VOTERS;
     adopt(birth, &made);
 }
 

@@ -30,7 +30,8 @@ bool birth_row_settings(const struct blob *row, struct node_conf *conf) {
         return false;
     const uint8_t *packed = row->bytes + 1;
     conf->n = packed[0];
-    conf->partitioner = packed[1] & ~NODE_HAS_GROUPS;
+    conf->partitioner = packed[1] & NODE_PARTITIONER_BITS;
+    conf->has_regions = (packed[1] & NODE_HAS_REGIONS) != 0;
     conf->group = (packed[1] & NODE_HAS_GROUPS) != 0;
     conf->conflict_resolution = packed[2];
     conf->partitions = (uint32_t)packed[3] << 8 | packed[4];
@@ -121,10 +122,14 @@ static enum rd_err compare_settings(const struct node_conf *conf,
                        "remove 'replica-group'");
         return RD_ECONF;
     }
+    if (((now[1] ^ born[1]) & NODE_HAS_REGIONS) != 0)
+        return refuse_change("regions", conf->has_regions ? "no" : "yes",
+                             conf->has_regions ? "yes" : "no", reason);
     if (now[0] != born[0])
         return refuse_number("replication-factor", born[0], now[0], reason);
     if (now[1] != born[1])
-        return refuse_change("partitioner", node_conf_partitioner_name(born[1] & ~NODE_HAS_GROUPS),
+        return refuse_change("partitioner",
+                             node_conf_partitioner_name(born[1] & NODE_PARTITIONER_BITS),
                              node_conf_partitioner_name(conf->partitioner), reason);
     if (now[2] != born[2])
         return refuse_change("conflict-resolution", node_conf_conflict_name(born[2]),

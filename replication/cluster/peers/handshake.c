@@ -97,6 +97,15 @@ static bool same_use_of_groups(bool theirs, bool ours, char *reason) {
     return theirs == ours;
 }
 
+static bool same_use_of_regions(bool theirs, bool ours, char *reason) {
+    if (theirs != ours)
+        snprintf(reason, HANDSHAKE_REASON_BYTES,
+                 "you have 'regions %s', I have 'regions %s': it must be the same on all nodes of "
+                 "a cluster",
+                 theirs ? "yes" : "no", ours ? "yes" : "no");
+    return theirs == ours;
+}
+
 uint64_t handshake_protocol(const struct handshake_facts *a, const struct handshake_facts *b) {
     uint64_t newest = a->newest < b->newest ? a->newest : b->newest;
     return newest >= a->oldest && newest >= b->oldest ? newest : 0;
@@ -160,9 +169,11 @@ static bool same_settings(const struct node_conf *conf, const struct wire_hello 
            same_number("partitions", hello->partitions, conf->partitions, reason) &&
            same_use_of_groups((hello->partitioner & NODE_HAS_GROUPS) != 0, conf->group != 0,
                               reason) &&
+           same_use_of_regions((hello->partitioner & NODE_HAS_REGIONS) != 0, conf->has_regions,
+                               reason) &&
            same_choice("partitioner", node_conf_partitioner_name,
-                       hello->partitioner & ~(uint64_t)NODE_HAS_GROUPS, conf->partitioner,
-                       reason) &&
+                       hello->partitioner & ~(uint64_t)(NODE_HAS_GROUPS | NODE_HAS_REGIONS),
+                       conf->partitioner, reason) &&
            same_choice("conflict-resolution", node_conf_conflict_name, hello->conflict_resolution,
                        conf->conflict_resolution, reason);
 }

@@ -37,6 +37,7 @@ struct key_change {
     uint64_t preview;       /* the serial of the one that has had `delta`; 0: none has */
     enum change_form form;
     bool has_nodes;          /* `row` is only a head */
+    bool is_crowded;         /* it has a counter about which other regions are to be asked */
     enum change_wakes wakes; /* of those who wait for the key (awaited.h) */
 };
 
@@ -64,6 +65,7 @@ struct entry {
     bool is_confirmed;        /* it has no changes, and its commands need no round (comparison.h) */
     bool is_barrier;          /* one of its commands is a TASK_BARRIER */
     bool has_refreshed;       /* it had no owner, and one has been looked for since (refresh.h) */
+    bool has_crossed;         /* it has been sent to the other regions */
     uint8_t w;
     uint32_t written, unanswered; /* changes that were given to plain writes (fan_out.h) */
     uint32_t fallbacks;           /* the most that counted for one of these */

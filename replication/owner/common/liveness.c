@@ -69,9 +69,10 @@ void homes_find(const struct liveness *liveness, uint16_t number, struct homes *
     out->number = number;
     out->partition = partition_in_ring(conf, number);
     out->is_strict = partition_is_strict(conf, number);
-    out->count = placement_is_known(co->placement)
-                     ? (uint8_t)placement_homes(co->placement, out->partition, out->members)
-                     : 0;
+    out->count =
+        placement_is_known(co->placement)
+            ? (uint8_t)placement_quorum(co->placement, out->partition, out->is_strict, out->members)
+            : 0;
     out->majority = (uint8_t)(out->is_strict ? most(majority_of(liveness, out->count),
                                                     homes_electing_majority(liveness, out))
                                              : out->count / 2u + 1);

@@ -10,6 +10,7 @@
 #include "replication/owner/common/oplog.h"
 #include "replication/owner/common/outbox.h"
 #include "replication/owner/common/owner_ports.h"
+#include "replication/owner/common/surveys.h"
 #include "replication/owner/common/vote_state.h"
 #include "replication/requests/common/coordinator.h"
 
@@ -184,6 +185,7 @@ struct owners {
     struct conversions conversions;
     struct liveness liveness;
     struct outbox outbox;
+    struct surveys surveys;
 };
 
 /* The monotonic time of this step. */

@@ -18,7 +18,7 @@
 #include "replication/owner/execution/reservation.h"
 #include "replication/owner/execution/room.h"
 #include "replication/replica/new_object.h"
-#include "replication/requests/write/together.h"
+#include "replication/requests/common/together.h"
 #include "replication/values/ring/key_order.h"
 
 /* A command is begun so often at most: each time it may have found the name of another key. */
@@ -81,6 +81,9 @@ static enum rd_err open_draft(struct batch *batch, struct draft *draft,
     const enum rd_err err = draft_open(draft, &batch->owners->keys, batch->term != NULL,
                                        &batch->meter, unique_number(batch));
     draft->standing = readiness_standing(draft->key, clearance, draft->digest, batch->w);
+    if (err == RD_OK && core_of(batch)->conf.has_regions && !batch->homes->is_strict)
+        draft->standing.far = surveys_use(&batch->owners->surveys, draft->key, &draft->basis,
+                                          &draft->standing.is_agreed);
     draft->is_purged &= batch->term != NULL; /* another side may have prolonged it */
     return err;
 }

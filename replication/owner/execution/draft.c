@@ -385,8 +385,14 @@ static enum rd_err change_object(const struct draft *draft, const struct draft_m
         elements =
             (struct collection_change){.access = setting->access, .conversion = draft->conversion};
     enum rd_err err = draft->collects ? describe_change(draft, making, &arena, &elements) : RD_OK;
+    if (draft->collects) {
+        elements.write.far = draft->standing.far;
+        elements.write.is_crowded = &out->is_crowded;
+    }
     if (err == RD_OK)
         err = new_object_make(setting->core, &change, &out->object, &out->dot);
+    if (draft->counts && draft->standing.far != NULL)
+        out->is_crowded = counting_is_crowded(&out->object);
     out->first_counter = version_get(&draft->basis.version, &out->dot.actor) + 1;
     arena_free(&arena);
     return err;

@@ -20,6 +20,8 @@ struct key_standing {
     bool is_agreed;   /* all have just the view */
     bool is_scarce;   /* fewer than W may have it */
     bool is_unstored; /* it shows a write that may be on no disk yet */
+    const struct ormap_far
+        *far; /* borrowed: as in struct ormap_write. `missing` is of this region */
 };
 
 /* What a draft knows of its node. Between draft_show and draft_make_ahead it looks at nothing else,

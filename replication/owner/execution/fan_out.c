@@ -5,9 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/requests/common/far_write.h"
+#include "replication/requests/common/together.h"
 #include "replication/requests/write/op_write.h"
 #include "replication/requests/write/op_write_targets.h"
-#include "replication/requests/write/together.h"
 
 static void note_failure(struct entry *entry, enum rd_err err, const char *text) {
     if (entry->err != RD_OK)
@@ -39,9 +40,7 @@ static struct made_write describe(struct owners *owners, const struct entry *ent
                                .together = entry->count > 1 ? ++owners->serial : 0};
 }
 
-static enum rd_err open_write(struct owners *owners, struct entry *entry, struct made_write *write,
-                              const struct key_change *change, struct request **out) {
-    const struct requester from = part_requester(PART_WRITE, entry);
+static void describe_change(const struct key_change *change, struct made_write *write) {
     write->key = change->name;
     write->row = change->row;
     write->delta = change->form == FORM_DELTA ? change->delta : NULL;
@@ -51,6 +50,28 @@ static enum rd_err open_write(struct owners *owners, struct entry *entry, struct
         write->delta = NULL;
     }
     write->dot = change->dot;
+}
+
+void fan_out_far(struct owners *owners, struct entry *entry) {
+    struct made_write write = {0};
+    if (entry->has_crossed)
+        return;
+    entry->has_crossed = true;
+    for (uint32_t i = 0; i < entry->count; i++) {
+        if (i % TOGETHER_MOST == 0 && entry->count > 1)
+            write.together = ++owners->serial;
+        describe_change(&entry->changes[i], &write);
+        (void)far_write_send(
+            owners->co, &(struct far_write){write.key, write.row, write.delta, write.together});
+        if (entry->changes[i].is_crowded)
+            surveys_begin(&owners->surveys, write.key);
+    }
+}
+
+static enum rd_err open_write(struct owners *owners, struct entry *entry, struct made_write *write,
+                              const struct key_change *change, struct request **out) {
+    const struct requester from = part_requester(PART_WRITE, entry);
+    describe_change(change, write);
     const enum rd_err err = op_write_open_made(owners->co, &from, write, out);
     entry->unanswered += err == RD_OK;
     return err;
@@ -62,7 +83,8 @@ void fan_out_stored(struct owners *owners, struct entry *entry, const struct hom
         return;
     struct made_write write = describe(owners, entry, homes);
     const uint32_t end = (uint32_t)least(entry->count, entry->written + TOGETHER_MOST);
-    if (write_targets_reachable(owners->co, homes->partition) < least(write.w, homes->count)) {
+    if (write_targets_reachable(owners->co, homes->partition, homes->is_strict) <
+        least(write.w, homes->count)) {
         note_failure(entry, RD_EUNKNOWN, NULL);
         write.w = 1; /* the hints are still to be kept */
     }
@@ -116,6 +138,8 @@ enum rd_err fan_out_unfenced(struct owners *owners, struct entry *entry,
         else
             coordinator_finish(owners->co, requests[i], NULL);
     }
+    if (err == RD_OK && owners->core->conf.has_regions)
+        fan_out_far(owners, entry);
     for (uint32_t i = 0; i < entry->count; i++)
         key_change_let_go(&owners->keys, &entry->changes[i]);
     free(requests);

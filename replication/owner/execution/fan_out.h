@@ -13,6 +13,9 @@
 void fan_out_stored(struct owners *owners, struct entry *entry, const struct homes *homes,
                     uint32_t stored);
 
+/* Sends all changes of an entry that is stored here to the other regions (far_write.h), once. */
+void fan_out_far(struct owners *owners, struct entry *entry);
+
 /* Stores all changes of an entry that is in no log, in one commit, and sends them. After an error
  * nothing has been written: RD_ENOQUORUM, RD_EOVERLOADED, RD_ETOOBIG, RD_ENOMEM. */
 enum rd_err fan_out_unfenced(struct owners *owners, struct entry *entry, const struct homes *homes);

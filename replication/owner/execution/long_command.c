@@ -186,6 +186,10 @@ static enum rd_err add_key(struct long_command *run, const struct draft *open,
     start->name = open->place.key;
     start->digest = open->digest;
     start->standing = open->standing;
+    if (start->standing.far != NULL) { /* a survey may be replaced while the job runs */
+        start->standing.far = surveys_nothing();
+        start->standing.is_agreed = false;
+    }
     start->actor = draft_choose_actor(open, &run->making);
     start->setting = open->setting;
     start->setting.core = &run->core;

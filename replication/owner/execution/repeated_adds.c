@@ -47,7 +47,8 @@ bool repeated_adds_settle(struct batch *batch) {
     if (!has_repeats || batch->term == NULL || batch->spoiled < batch->count)
         return true;
     const bool is_strict = batch->homes->is_strict; /* nothing is written there but by its log */
-    if (!is_strict && !liveness_has_all_members(&batch->owners->liveness))
+    if (!is_strict && (batch->owners->core->conf.has_regions || /* a removal may be on its way */
+                       !liveness_has_all_members(&batch->owners->liveness)))
         return true;
     if (is_strict || have_all_confirmed(batch)) {
         for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)

@@ -104,6 +104,11 @@ void term_append(struct owners *owners, struct partition *partition, struct entr
     partition_make_untidy(owners, partition);
 }
 
+void term_distrust(struct owners *owners, struct partition *partition) {
+    partition->term->trust_index = partition->log.last + 1;
+    partition->term->trust_serial = ++owners->serial;
+}
+
 void term_tidy(struct owners *owners, struct partition *partition) {
     struct term *term = partition->term;
     const struct sessions *sessions = &partition->log.sessions;
@@ -535,6 +540,9 @@ void term_advance(struct owners *owners, struct partition *partition, const stru
         term_fail(owners, partition, err);
         return;
     }
+    for (struct entry *entry = owners->core->conf.has_regions ? term->unspread : NULL;
+         entry != NULL && entry->index <= log->stored; entry = entry->next)
+        fan_out_far(owners, entry);
     while (term->unspread != NULL && spread(owners, partition, term->unspread, homes))
         term->unspread = term->unspread->next;
     const uint64_t stored = stored_by(partition, majority);

@@ -41,6 +41,9 @@ void term_review(struct owners *owners, struct partition *partition, const struc
 /* True if the first home replica is the owner, and all others follow it. */
 bool term_is_as_planned(const struct term *term);
 
+/* What is known of the followers' rows counts no longer: they are compared again. */
+void term_distrust(struct owners *owners, struct partition *partition);
+
 /* Tells the followers what they may drop. */
 void term_tidy(struct owners *owners, struct partition *partition);
 

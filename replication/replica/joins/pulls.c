@@ -91,13 +91,14 @@ static bool ask(struct pulls *pulls, struct pull *pull) {
     return is_asked;
 }
 
-static size_t list_homes(const struct pull_port *port, uint16_t slot, uint16_t *out) {
+static size_t list_homes(const struct pull_port *port, struct row_name row, uint16_t sender,
+                         uint16_t *out) {
     const struct pulls *pulls = (const struct pulls *)port;
     const struct cluster *cluster = &pulls->cluster;
-    const uint16_t partition = slot_partition(slot, cluster->core->conf.partitions);
-    const size_t count = placement_is_known(cluster->placement)
-                             ? placement_homes(cluster->placement, partition, out)
-                             : 0;
+    const uint16_t partition = slot_partition(row.slot, cluster->core->conf.partitions);
+    const bool asks_all = placement_is_far(cluster->placement, sender) ||
+                          strictness_has_key(&cluster->core->strictness, row.key);
+    const size_t count = placement_quorum(cluster->placement, partition, asks_all, out);
     size_t kept = 0;
     for (size_t i = 0; i < count; i++)
         if (out[i] != MEMBER_SELF && peers_healthy(cluster->peers, out[i]))
@@ -308,10 +309,17 @@ void pulls_tick(struct pulls *pulls) {
     }
 }
 
-static void hurry(struct pull_port *port, const struct replica_entry *entry) {
+static void hurry(struct pull_port *port, const struct replica_entry *entry, uint16_t sender) {
     struct pulls *pulls = (struct pulls *)port;
-    for (struct pull *pull = pulls->running; pull != NULL; pull = pull->next)
-        pull->source.is_background &= pull->entry != entry;
+    const struct placement *placement = pulls->cluster.placement;
+    struct pull *pull = NULL;
+    DL_SEARCH_SCALAR(pulls->running, pull, entry, entry);
+    if (pull == NULL)
+        return;
+    pull->source.is_background = false;
+    if (placement_is_far(placement, pull->source.member) && !placement_is_far(placement, sender) &&
+        !strictness_has_key(&core_of(pulls)->strictness, replica_name(entry).key))
+        end_pull(pulls, pull, false);
 }
 
 void pulls_free(struct pulls *pulls) {

@@ -40,7 +40,9 @@ static bool find_source(const struct replica *replica, const struct replica_entr
                         struct pull_source *out) {
     uint16_t homes[PREFLIST_MAX_N];
     const size_t count =
-        join->needs_sender ? 0 : replica->pulls->list_homes(replica->pulls, entry->slot, homes);
+        join->needs_sender
+            ? 0
+            : replica->pulls->list_homes(replica->pulls, replica_name(entry), join->sender, homes);
     size_t left = join->tried;
     *out = (struct pull_source){.member = join->sender, .is_background = join->is_background};
     if (!join->is_from_hint && join->sender != MEMBER_SELF && left-- == 0)
@@ -72,7 +74,7 @@ static enum rd_err pull(struct replica *replica, struct replica_entry *entry,
     entry_trees_list(trees); /* or a pull that cannot begin would free the entry with its pin */
     join->awaits_pull = true;
     if (trees->is_pulling && !join->is_background)
-        replica->pulls->hurry(replica->pulls, entry);
+        replica->pulls->hurry(replica->pulls, entry, join->sender);
     while (!trees->is_pulling) {
         if (replica->pulls == NULL || !find_source(replica, entry, join, sent, &source))
             return RD_ENOTFOUND;
@@ -102,7 +104,7 @@ static enum rd_err join_in_background(struct replica *replica, struct replica_en
     if (trees->long_join != NULL && !long_join_has_ended(trees->long_join))
         return RD_EAGAIN;
     if (trees->is_pulling && join->awaits_pull) { /* or it would meet its gap again and again */
-        replica->pulls->hurry(replica->pulls, entry);
+        replica->pulls->hurry(replica->pulls, entry, join->sender);
         return RD_EAGAIN;
     }
     entry_trees_list(trees);

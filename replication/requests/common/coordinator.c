@@ -145,7 +145,8 @@ static_assert(offsetof(struct op_write, to.all) >= offsetof(struct op_read, home
 
 static struct request *new_request(struct coordinator *co, enum request_kind kind) {
     struct request *request = pool_take(&co->spare, sizeof(*request));
-    bool usual = kind == REQUEST_READ || kind == REQUEST_WRITE || kind == REQUEST_PARKED;
+    bool usual = kind == REQUEST_READ || kind == REQUEST_WRITE || kind == REQUEST_PARKED ||
+                 kind == REQUEST_FAR_WRITE;
     if (request != NULL)
         memset(request, 0, usual ? ZEROED_BYTES : sizeof(*request));
     return request;
@@ -417,6 +418,11 @@ static void note_replied(struct coordinator *co, struct request *request, enum r
     co->lingering++;
 }
 
+void coordinator_linger(struct coordinator *co, struct request *request) {
+    assert(request->from.kind == FROM_NOBODY);
+    note_replied(co, request, RD_OK);
+}
+
 void coordinator_say_stored(struct coordinator *co, struct request *request) {
     assert(request->from.kind == FROM_CLIENT);
     note_replied(co, request, RD_OK);
@@ -476,12 +482,15 @@ bool coordinator_is_home(const struct coordinator *co, uint16_t partition) {
 
 size_t coordinator_homes_with_self(const struct coordinator *co, uint16_t partition) {
     uint16_t list[PREFLIST_MAX_N];
-    return coordinator_is_home(co, partition) ? placement_homes(co->placement, partition, list) : 0;
+    return coordinator_is_home(co, partition) ? placement_near(co->placement, partition, list) : 0;
 }
 
 size_t coordinator_homes(const struct coordinator *co, const struct request *request,
                          uint16_t *out) {
-    return placement_homes(co->placement, request->partition, out);
+    const bool is_strict = co->placement->regions != NULL && request->key != NULL &&
+                           (strictness_has_key(&co->core->strictness, request_key(request)) ||
+                            RD_PLANTED(co->core, FAR_ANSWER_COUNTS));
+    return placement_quorum(co->placement, request->partition, is_strict, out);
 }
 
 bool coordinator_can_ask(const struct coordinator *co, uint16_t member) {
@@ -540,7 +549,7 @@ size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, u
     uint16_t list[RING_MAX_MEMBERS];
     if (!coordinator_uses_fallbacks(co))
         return 0;
-    size_t n = placement_homes(co->placement, partition, list);
+    size_t n = placement_near(co->placement, partition, list);
     size_t listed = placement_list(co->placement, partition, list, RING_MAX_MEMBERS);
     size_t healthy = 0, homes = 0, count = 0;
     for (size_t i = 0; i < listed; i++) {

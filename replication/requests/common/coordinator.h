@@ -215,6 +215,9 @@ void coordinator_reply(struct coordinator *co, struct request *request, struct c
 /* As coordinator_reply for a client's write, if there is nothing to say but that it is stored. */
 void coordinator_say_stored(struct coordinator *co, struct request *request);
 
+/* Lets a request for which nobody waits count as answered. */
+void coordinator_linger(struct coordinator *co, struct request *request);
+
 /* Ends a request that has been answered. */
 void coordinator_close(struct coordinator *co, struct request *request);
 
@@ -235,10 +238,10 @@ void coordinator_turn_away(struct coordinator *co, const struct requester *from,
 /* True if this node is a home of the partition and may answer as one. */
 bool coordinator_is_home(const struct coordinator *co, uint16_t partition);
 
-/* How many homes the partition has, if this node may answer as one; else 0. */
+/* How many near homes the partition has, if this node may answer as one; else 0. */
 size_t coordinator_homes_with_self(const struct coordinator *co, uint16_t partition);
 
-/* The homes of the request's key as member indexes (room for PREFLIST_MAX_N) and their number. */
+/* The homes of the request's key that count for its quorum (placement_quorum), as member indexes (room for PREFLIST_MAX_N) and their number. */
 size_t coordinator_homes(const struct coordinator *co, const struct request *request,
                          uint16_t *out);
 

@@ -37,7 +37,7 @@ static bool ask(struct coordinator *co, const struct request *request, uint16_t 
 
 bool hint_search_is_needed(const struct coordinator *co, uint16_t partition) {
     uint16_t list[PREFLIST_MAX_N + 1];
-    const size_t homes = placement_homes(co->placement, partition, list);
+    const size_t homes = placement_near(co->placement, partition, list);
     return co->birth->certificate.layout.member_count > 0 ||
            placement_list(co->placement, partition, list, homes + 1) > homes;
 }

@@ -27,7 +27,8 @@ enum request_kind {
     REQUEST_COUNT,
     REQUEST_SCAN,
     REQUEST_SYNC,
-    REQUEST_SEARCH /* for hints */
+    REQUEST_SEARCH, /* for hints */
+    REQUEST_FAR_WRITE
 };
 
 /* Who is answered in the end. */
@@ -185,6 +186,15 @@ struct op_write {
     struct write_targets to;
 };
 
+/* far_write.h. The bits are by index in `members`. */
+struct op_far_write {
+    struct blob *row; /* a reference */
+    uint32_t awaited, missed;
+    uint32_t has_delta; /* those that were not sent the whole row */
+    uint8_t count;
+    uint16_t members[PREFLIST_MAX_N];
+};
+
 /* Homes, and then fallbacks. */
 #define FORWARD_MAX_TRIES (2 * PREFLIST_MAX_N)
 
@@ -214,8 +224,10 @@ struct tally {
     uint64_t first;       /* the first digest that was counted; 0: none yet */
     uint64_t withheld;    /* as in struct op_read */
     uint32_t w;           /* so many replicas have acknowledged the write that is asked about */
-    bool by_digest;       /* see op_read.h */
-    bool is_mixed;        /* not all digests were `first` */
+    uint8_t
+        quorum_homes; /* so many home replicas stand first: those behind them acknowledge nothing */
+    bool by_digest;   /* see op_read.h */
+    bool is_mixed;    /* not all digests were `first` */
 };
 
 #define REPORT_MAX_NODES (3 * PREFLIST_MAX_N)
@@ -329,6 +341,7 @@ struct request {
         struct op_read read;
         struct op_write write;
         struct op_forward forward;
+        struct op_far_write far;
         struct op_report report;
         struct op_count count;
         struct op_scan scan;

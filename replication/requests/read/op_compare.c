@@ -141,7 +141,7 @@ static uint16_t choose(const struct compares *compares, uint16_t partition, uint
     uint16_t homes[PREFLIST_MAX_N], best = MEMBER_NONE;
     uint32_t quickest = UINT32_MAX;
     uint64_t timeout_us = core_request_us(co->core);
-    size_t count = placement_homes(co->placement, partition, homes);
+    size_t count = placement_near(co->placement, partition, homes);
     for (size_t i = 0; i < count; i++) {
         if (homes[i] == MEMBER_SELF || !peers_healthy(co->peers, homes[i]) ||
             member_is_filling(&co->members->items[homes[i]]))
@@ -187,7 +187,7 @@ static bool is_for_two(const struct coordinator *co, const struct client_request
     uint16_t homes[PREFLIST_MAX_N];
     return r >= 2 && !client->monotonic && !client->thorough &&
            coordinator_is_home(co, partition) &&
-           (r == 2 || placement_homes(co->placement, partition, homes) == 2);
+           (r == 2 || placement_near(co->placement, partition, homes) == 2);
 }
 
 bool op_compare_start(struct compares *compares, const struct client_request *client,

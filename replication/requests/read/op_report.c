@@ -27,7 +27,7 @@ static void finish(struct coordinator *co, struct request *request) {
         bool answered = report.state == REPLICA_OK || report.state == REPLICA_NOT_FOUND;
         const struct holding holding = {report.digest, report.current};
         report.current = answered && holding_is_current(&holding, digest);
-        silent += report.home && !answered;
+        silent += i < op->tally.quorum_homes && !answered;
         if (report.home || report.state == REPLICA_OK)
             reply->reports[shown++] = report;
         else
@@ -76,11 +76,13 @@ static void done_one(struct coordinator *co, struct request *request) {
 }
 
 /* Lists the homes, and the healthy ones of the others in order of preference. */
-static void list_nodes(const struct coordinator *co, const struct request *request,
+static void list_nodes(const struct coordinator *co, const struct request *request, uint32_t copies,
                        struct op_report *op) {
     uint16_t list[RING_MAX_MEMBERS];
-    op->home_count = op->count = (uint8_t)coordinator_homes(co, request, op->members);
-    size_t listed = placement_list(co->placement, request->partition, list, RING_MAX_MEMBERS);
+    size_t home_count;
+    size_t listed = tally_list(&op->tally, co, request, copies, list, &home_count);
+    op->home_count = op->count = (uint8_t)home_count;
+    memcpy(op->members, list, home_count * sizeof(*list));
     for (size_t i = op->home_count; i < listed && op->count < REPORT_MAX_NODES; i++)
         if (coordinator_healthy(co, list[i]))
             op->members[op->count++] = list[i];
@@ -90,7 +92,7 @@ void op_report_start(struct coordinator *co, struct request *request,
                      const struct client_request *client) {
     struct op_report *op = &request->report;
     tally_begin(&op->tally, co, client);
-    list_nodes(co, request, op);
+    list_nodes(co, request, client->copies, op);
     op->reply = coordinator_reply_new(co, RD_OK);
     if (op->reply != NULL)
         op->reply->reports = calloc(op->count + 1u, sizeof(*op->reply->reports));

@@ -52,7 +52,8 @@ void op_sync_finish(struct coordinator *co, struct request *request) {
         bool synced = at->synced && runs_since(co, at->member, request->started_us);
         copies +=
             synced && at->reads_in != STAGE_FALLBACKS && holding_is_current(&at->holding, digest);
-        in_doubt += !synced || !runs_since(co, at->member, op->wrote_us);
+        if (i < op->tally.quorum_homes || at->reads_in == STAGE_FALLBACKS)
+            in_doubt += !synced || !runs_since(co, at->member, op->wrote_us);
     }
     struct client_reply *reply = coordinator_reply_new(co, RD_OK);
     if (reply != NULL) {
@@ -97,9 +98,10 @@ static void advance(struct coordinator *co, struct request *request) {
 
 void op_sync_start(struct coordinator *co, struct request *request,
                    const struct client_request *client) {
-    uint16_t list[RING_MAX_MEMBERS], homes[PREFLIST_MAX_N];
-    size_t home_count = coordinator_homes(co, request, homes);
-    size_t count = placement_list(co->placement, request->partition, list, RING_MAX_MEMBERS);
+    uint16_t list[RING_MAX_MEMBERS];
+    struct tally tally = {0};
+    size_t home_count;
+    size_t count = tally_list(&tally, co, request, client->copies, list, &home_count);
     struct op_sync *op = calloc(1, sizeof *op + count * sizeof *op->members);
     if (op == NULL) {
         coordinator_finish(co, request, NULL);
@@ -107,6 +109,7 @@ void op_sync_start(struct coordinator *co, struct request *request,
     }
     request->sync = op;
     op->count = count;
+    op->tally = tally;
     tally_begin(&op->tally, co, client);
     if (client->waits_us < request->started_us)
         op->wrote_us = request->started_us - client->waits_us;

@@ -12,6 +12,34 @@ void tally_begin(struct tally *tally, const struct coordinator *co,
     }
 }
 
+size_t tally_list(struct tally *tally, const struct coordinator *co, const struct request *request,
+                  uint32_t copies, uint16_t *out, size_t *home_count) {
+    uint16_t near[RING_MAX_MEMBERS];
+    const size_t near_count =
+        placement_list(co->placement, request->partition, near, RING_MAX_MEMBERS);
+    size_t count = coordinator_homes(co, request, out);
+    size_t healthy = 0;
+    tally->quorum_homes = (uint8_t)count;
+    for (size_t i = 0; i < count; i++) {
+        healthy += coordinator_healthy(co, out[i]);
+    }
+    uint16_t far[PREFLIST_MAX_N];
+    const size_t far_count =
+        copies == 0 || copies > healthy ? placement_far(co->placement, request->partition, far) : 0;
+    for (size_t i = 0; i < far_count; i++) {
+        if (!preflist_contains(out, count, far[i])) {
+            out[count++] = far[i];
+        }
+    }
+    *home_count = count;
+    for (size_t i = 0; i < near_count; i++) {
+        if (!preflist_contains(out, *home_count, near[i])) {
+            out[count++] = near[i];
+        }
+    }
+    return count;
+}
+
 bool tally_count(struct tally *tally, const struct read_answer *answer, bool is_own,
                  struct holding *out) {
     *out = (struct holding){0};

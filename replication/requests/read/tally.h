@@ -14,6 +14,11 @@
 void tally_begin(struct tally *tally, const struct coordinator *co,
                  const struct client_request *client);
 
+/* Writes whom to ask to `out` (room for RING_MAX_MEMBERS), and returns how many: `*home_count` home
+ * replicas, then the fallback replicas. `copies`: as in struct client_request. */
+size_t tally_list(struct tally *tally, const struct coordinator *co, const struct request *request,
+                  uint32_t copies, uint16_t *out, size_t *home_count);
+
 /* Counts an answer, and writes to `*out` what that replica holds. `is_own`: it is this node's, as a
  * home replica. False: the answer is an error, or there was no memory for it. */
 bool tally_count(struct tally *tally, const struct read_answer *answer, bool is_own,

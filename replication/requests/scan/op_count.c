@@ -12,10 +12,13 @@ static void finish(struct coordinator *co, struct request *request) {
     coordinator_finish(co, request, reply);
 }
 
-/* True if this node answers for the partition. */
-static bool is_first(const struct coordinator *co, uint16_t partition) {
+/* True if this node answers `asker` for the partition. */
+static bool is_first(const struct coordinator *co, uint16_t asker, uint32_t database,
+                     uint16_t partition) {
     uint16_t homes[PREFLIST_MAX_N];
-    size_t count = placement_homes(co->placement, partition, homes);
+    size_t count = database_set_has(&co->core->strictness.strict, database)
+                       ? placement_homes(co->placement, partition, homes)
+                       : placement_near_for(co->placement, partition, asker, homes);
     size_t first = 0;
     while (first < count && (!coordinator_healthy(co, homes[first]) ||
                              member_is_filling(&co->members->items[homes[first]])))
@@ -29,31 +32,41 @@ static uint64_t above_count(const struct core *core, uint16_t first_slot, uint16
 }
 
 /* All keys but those of other databases. */
-static uint64_t count_database_0(const struct coordinator *co) {
+static uint64_t count_database_0(const struct coordinator *co, uint16_t asker) {
     uint32_t partitions = co->core->conf.partitions;
     uint64_t sum = 0;
     for (uint32_t p = 0; p < partitions; p++) {
         uint16_t first = slot_first((uint16_t)p, partitions);
         uint16_t last = (uint16_t)(first + SLOT_COUNT / partitions - 1);
-        if (is_first(co, (uint16_t)p))
+        if (is_first(co, asker, 0, (uint16_t)p))
             sum += core_live_keys(co->core, (uint16_t)p) - above_count(co->core, first, last);
     }
     return sum;
 }
 
 /* The live keys of a database in the partitions whose first healthy home this node is. */
-static uint64_t count_own(const struct coordinator *co, uint32_t database) {
+static uint64_t count_own(const struct coordinator *co, uint16_t asker, uint32_t database) {
     if (database == 0 || database >= DATABASE_MOST)
-        return database == 0 ? count_database_0(co) : 0;
+        return database == 0 ? count_database_0(co, asker) : 0;
     uint16_t slot = database_slot(database);
-    return is_first(co, slot_partition(slot, co->core->conf.partitions))
+    return is_first(co, asker, database, slot_partition(slot, co->core->conf.partitions))
                ? above_count(co->core, slot, slot)
                : 0;
 }
 
-uint64_t op_count_for_peer(const struct coordinator *co, const struct wire_msg *question) {
+uint64_t op_count_for_peer(const struct coordinator *co, uint16_t member,
+                           const struct wire_msg *question) {
     const uint64_t database = question->count.database;
-    return count_own(co, database < DATABASE_MOST ? (uint32_t)database : DATABASE_MOST);
+    return count_own(co, member, database < DATABASE_MOST ? (uint32_t)database : DATABASE_MOST);
+}
+
+static bool needs_other_regions(const struct coordinator *co, uint32_t database) {
+    uint16_t homes[PREFLIST_MAX_N];
+    for (uint32_t p = 0; co->placement->regions != NULL && p < co->placement->partitions; p++)
+        if (placement_near(co->placement, (uint16_t)p, homes) > 0 &&
+            placement_is_far(co->placement, homes[0]))
+            return true;
+    return database_set_has(&co->core->strictness.strict, database);
 }
 
 void op_count_start(struct coordinator *co, struct request *request,
@@ -62,9 +75,11 @@ void op_count_start(struct coordinator *co, struct request *request,
     struct wire_msg msg = {.kind = WIRE_COUNT};
     msg.count.id = request_id(request);
     msg.count.database = client->database;
-    op->sum = count_own(co, client->database);
+    op->sum = count_own(co, MEMBER_SELF, client->database);
+    const bool asks_far = needs_other_regions(co, client->database);
     for (uint16_t i = 1; i < co->members->count; i++) {
-        if (!coordinator_healthy(co, i) || !peers_say(co->peers, i, &msg))
+        if ((placement_is_far(co->placement, i) && !asks_far) || !coordinator_healthy(co, i) ||
+            !peers_say(co->peers, i, &msg))
             continue; /* others count for it */
         op->awaited[i / 8] |= (uint8_t)(1u << i % 8);
         op->awaited_count++;

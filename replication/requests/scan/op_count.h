@@ -20,7 +20,8 @@ void op_count_lost(struct coordinator *co, struct request *request, uint16_t mem
 void op_count_expired(struct coordinator *co, struct request *request);
 
 /* What this node answers to a COUNT frame. */
-uint64_t op_count_for_peer(const struct coordinator *co, const struct wire_msg *question);
+uint64_t op_count_for_peer(const struct coordinator *co, uint16_t member,
+                           const struct wire_msg *question);
 
 /* Asserts the invariants of one that has been started: somebody is awaited. */
 void op_count_check(const struct request *request);

@@ -4,6 +4,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "replication/requests/common/far_write.h"
+
 #include "replication/requests/scan/op_scan_reply.h"
 
 /* How an acknowledgement names its item. */
@@ -83,8 +85,9 @@ enum rd_err op_flush_add(struct coordinator *co, struct request *request, struct
 static bool find_homes(struct coordinator *co, struct request *request, struct flush_item *item) {
     uint16_t slot = slot_of_key(co->core->conf.partitioner, item->key->bytes, item->key->len);
     uint32_t reachable = 0, w = request->order.w;
-    item->home_count = (uint8_t)placement_homes(
-        co->placement, slot_partition(slot, co->core->conf.partitions), item->homes);
+    item->home_count =
+        (uint8_t)placement_quorum(co->placement, slot_partition(slot, co->core->conf.partitions),
+                                  request->scan.is_strict, item->homes);
     for (uint8_t i = 0; i < item->home_count; i++) {
         bool filling = member_is_filling(&co->members->items[item->homes[i]]);
         item->filling |= (uint16_t)(filling << i);
@@ -126,6 +129,7 @@ static void send_item(struct coordinator *co, struct request *request, uint32_t 
         if (item->homes[h] != MEMBER_SELF && peers_send(co->peers, item->homes[h], frame))
             item->asked |= (uint16_t)(1u << h);
     blob_unref(frame);
+    far_write_object(co, item->key, &item->deleted);
     for (uint8_t h = 0; h < item->home_count; h++) {
         struct asker asker = request_asker(request, round_of(request, i));
         if (item->homes[h] == MEMBER_SELF &&

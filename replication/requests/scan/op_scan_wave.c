@@ -89,7 +89,8 @@ struct supply {
 static void look_around(const struct coordinator *co, const struct op_scan *op, uint16_t partition,
                         struct supply *out) {
     uint32_t missed = 0;
-    out->home_count = (uint32_t)placement_homes(co->placement, partition, out->homes);
+    out->home_count =
+        (uint32_t)placement_quorum(co->placement, partition, op->is_strict, out->homes);
     out->needed = op->r < out->home_count ? op->r : out->home_count;
     if (out->needed == 0)
         out->needed = 1;
@@ -156,12 +157,13 @@ static void fail_quorum(struct coordinator *co, struct request *request, uint32_
                      partition, supply->needed);
 }
 
-/* A flush asks everybody for hints, whoever is in reach now: what homes have missed is on its way to them, and would come behind it. */
+/* A flush asks everybody in its region for hints, whoever is in reach now: what homes have missed is on its way to them, and would come behind it. */
 static enum rd_err choose_hints(struct coordinator *co, struct op_scan *op, struct chosen *chosen) {
     enum rd_err err = RD_OK;
     for (uint16_t i = 0; err == RD_OK && i < co->members->count; i++)
         if (!has_bit(chosen->hints, i) && !has_bit(op->failed_hints, i) &&
-            coordinator_can_ask(co, i) && coordinator_healthy(co, i))
+            !placement_is_far(co->placement, i) && coordinator_can_ask(co, i) &&
+            coordinator_healthy(co, i))
             err = add_source(op, i, true, chosen);
     return err;
 }

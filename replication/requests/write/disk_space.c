@@ -7,7 +7,7 @@
 
 bool disk_space_has_quorum(const struct coordinator *co, uint16_t partition, uint32_t w) {
     uint16_t homes[PREFLIST_MAX_N];
-    const size_t count = placement_homes(co->placement, partition, homes);
+    const size_t count = placement_near(co->placement, partition, homes);
     uint32_t full = 0;
     uint32_t with_space = 0;
     for (size_t i = 0; i < count; i++) {
@@ -44,7 +44,7 @@ bool disk_space_refuses(const struct coordinator *co, uint16_t partition, uint32
 
 bool disk_space_is_spent(const struct coordinator *co, uint16_t partition) {
     uint16_t homes[PREFLIST_MAX_N];
-    for (size_t i = placement_homes(co->placement, partition, homes); i > 0; i--) {
+    for (size_t i = placement_near(co->placement, partition, homes); i > 0; i--) {
         const uint16_t home = homes[i - 1];
         if (home != MEMBER_SELF && peers_is_full(co->peers, home) &&
             co->peers->peers[home].is_reserve_spent) {

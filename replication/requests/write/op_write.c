@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "replication/replica/new_object.h"
+#include "replication/requests/common/far_write.h"
 #include "replication/requests/write/disk_space.h"
 #include "replication/requests/write/op_write_targets.h"
 #include "replication/requests/write/over_limit.h"
@@ -37,7 +38,8 @@ static void load(struct coordinator *co, struct request *request, enum write_sta
 /* Sees whether enough replicas can be reached; else ends the request and returns false. */
 static bool open_write(struct coordinator *co, struct request *request) {
     struct op_write *op = &request->write;
-    uint32_t reachable = write_targets_reachable(co, request->partition), w = request->order.w;
+    uint32_t reachable = write_targets_reachable(co, request->partition, false),
+             w = request->order.w;
     write_targets_start(co, request);
     if (w > op->to.home_count)
         w = op->to.home_count;
@@ -87,15 +89,31 @@ static bool catch_up(struct coordinator *co, struct request *request) {
     return op->catching_up > 0;
 }
 
+/* Lists the near homes, and then all others that may know a dot. One from another region is on its way. */
+static size_t list_witnesses(const struct coordinator *co, const struct request *request,
+                             uint16_t list[RING_MAX_MEMBERS]) {
+    const struct placement *placement = co->placement;
+    const bool has_fallbacks = co->core->conf.sloppy_quorum && co->core->conf.hinted_handoff;
+    size_t count = has_fallbacks
+                       ? placement_list(placement, request->partition, list, RING_MAX_MEMBERS)
+                       : placement_near(placement, request->partition, list);
+    for (size_t i = 0; placement->regions != NULL && i < placement->present; i++)
+        if (placement_is_far(placement, placement->to_member[i]) &&
+            !preflist_contains(list, count, placement->to_member[i]))
+            list[count++] = placement->to_member[i];
+    return count;
+}
+
 /* No home knows the dot, but a fallback may still owe it to them, whether or not they are healthy now: asks the next
  * fallbacks, and behind the last ones the homes again, for what was handed over meanwhile. Says whether anybody was
  * asked. */
 static bool catch_up_further(struct coordinator *co, struct request *request) {
     struct op_write *op = &request->write;
     uint16_t list[RING_MAX_MEMBERS];
-    if (op->asked_again || !co->core->conf.sloppy_quorum || !co->core->conf.hinted_handoff)
+    const struct node_conf *conf = &co->core->conf;
+    if (op->asked_again || !(conf->has_regions || (conf->sloppy_quorum && conf->hinted_handoff)))
         return false;
-    size_t listed = placement_list(co->placement, request->partition, list, RING_MAX_MEMBERS);
+    size_t listed = list_witnesses(co, request, list);
     if (op->listed == 0)
         op->listed = op->to.home_count;
     op->to.count = op->to.home_count;
@@ -426,6 +444,9 @@ static void send_round(struct coordinator *co, struct request *request) {
     struct op_write *op = &request->write;
     assert(op->state == WRITE_WRITING && op->encoded != NULL);
     write_targets_send(co, request);
+    if (co->core->conf.has_regions)
+        op->sent |=
+            far_write_send(co, &(struct far_write){request->key, op->encoded, op->delta, 0});
     object_free(&op->seen); /* these are in the object; from now on what is beside it */
     object_free(&op->over);
     context_free(&op->met);

@@ -6,7 +6,7 @@
 
 #include <assert.h>
 
-#include "replication/requests/write/together.h"
+#include "replication/requests/common/together.h"
 
 static uint32_t bit(uint8_t home) {
     return UINT32_C(1) << home;
@@ -61,9 +61,9 @@ static uint32_t room(const struct request *request) {
     return healthy < needed ? needed - healthy : 0;
 }
 
-uint32_t write_targets_reachable(const struct coordinator *co, uint16_t partition) {
+uint32_t write_targets_reachable(const struct coordinator *co, uint16_t partition, bool is_strict) {
     uint16_t list[PREFLIST_MAX_N];
-    const size_t count = placement_homes(co->placement, partition, list);
+    const size_t count = placement_quorum(co->placement, partition, is_strict, list);
     uint32_t reachable = 0, missed = 0;
     for (size_t i = 0; i < count; i++) {
         reachable += coordinator_can_ask(co, list[i]) &&

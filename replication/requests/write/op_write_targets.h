@@ -21,7 +21,7 @@
 #define WRITE_ROUND_MUST 256
 
 /* How many nodes a write of the partition can count on at the most. */
-uint32_t write_targets_reachable(const struct coordinator *co, uint16_t partition);
+uint32_t write_targets_reachable(const struct coordinator *co, uint16_t partition, bool is_strict);
 
 /* Lists the homes. */
 void write_targets_start(struct coordinator *co, struct request *request);

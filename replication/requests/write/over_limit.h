@@ -18,7 +18,7 @@ static inline bool over_limit_refuses(const struct coordinator *co, uint16_t par
     if (database_of(key) == DATABASE_SCRIPTS) {
         return false;
     }
-    for (size_t i = placement_homes(co->placement, partition, homes); i > 0; i--) {
+    for (size_t i = placement_near(co->placement, partition, homes); i > 0; i--) {
         if ((peers_limit_state(co->peers, homes[i - 1]) & LIMIT_FULL) != 0) {
             return true;
         }

@@ -6,12 +6,22 @@
 #include <string.h>
 
 #include "replication/values/ring/first_homes.h"
+#include "replication/values/ring/region.h"
 
-void seating_free(struct seating *seating) {
+static void free_region(struct seating *seating) {
     preflist_free(&seating->preflist);
     ring_free(&seating->ring);
     free(seating->names);
     free(seating->firsts);
+}
+
+void seating_free(struct seating *seating) {
+    for (struct seating *at = seating->next, *next; at != NULL; at = next) {
+        next = at->next;
+        free_region(at);
+        free(at);
+    }
+    free_region(seating);
     *seating = (struct seating){0};
 }
 
@@ -29,49 +39,155 @@ static void name_all(struct seating *made, const struct ring_member *members, co
     }
 }
 
+/* Fills a zeroed `*out`, which is to be freed after an error too. */
+static enum rd_err seat(const struct ring_member *members, const uint16_t *names, size_t count,
+                        uint32_t partitions, uint32_t n, struct seating *out) {
+    enum rd_err err = ring_new(members, count, &out->ring);
+    if (err == RD_OK && (out->names = calloc(count, sizeof(*out->names))) == NULL)
+        err = RD_ENOMEM;
+    if (err != RD_OK)
+        return err;
+    name_all(out, members, names, count);
+    if (n == 0)
+        return RD_OK;
+    err = preflist_new(out->ring, partitions, n, &out->preflist);
+    if (err == RD_OK && (out->firsts = malloc(partitions)) == NULL)
+        err = RD_ENOMEM;
+    if (err == RD_OK)
+        first_homes_choose(out->ring, out->preflist, partitions, out->firsts);
+    return err;
+}
+
+static enum rd_err conclude(enum rd_err err, struct seating *made, struct seating *out) {
+    if (err == RD_OK)
+        *out = *made;
+    else
+        seating_free(made);
+    return err;
+}
+
 enum rd_err seating_make(const struct ring_member *members, const uint16_t *names, size_t count,
                          uint32_t partitions, uint32_t n, struct seating *out) {
     struct seating made = {0};
-    enum rd_err err = ring_new(members, count, &made.ring);
-    if (err == RD_OK)
-        err = preflist_new(made.ring, partitions, n, &made.preflist);
-    if (err == RD_OK && (made.names = calloc(count, sizeof(*made.names))) == NULL)
-        err = RD_ENOMEM;
-    if (err == RD_OK && (made.firsts = malloc(partitions)) == NULL)
-        err = RD_ENOMEM;
-    if (err != RD_OK) {
-        seating_free(&made);
-        return err;
-    }
-    name_all(&made, members, names, count);
-    first_homes_choose(made.ring, made.preflist, partitions, made.firsts);
-    *out = made;
-    return RD_OK;
+    return conclude(n == 0 ? RD_ECONF : seat(members, names, count, partitions, n, &made), &made,
+                    out);
 }
+
+/* ---- regions --------------------------------------------------------------------------------- */
+
+/* Members that stand together in a list that is sorted by region. */
+struct region {
+    size_t first, count;
+    uint32_t zones, replicas;
+};
+
+/* Copies the members and their names, sorted by region. */
+static void sort_by_region(const struct ring_member *members, const uint16_t *names, size_t count,
+                           struct ring_member *sorted, uint16_t *sorted_names) {
+    for (size_t i = 0; i < count; i++) {
+        size_t at = i;
+        for (; at > 0 && region_compare(sorted[at - 1].zone, members[i].zone) > 0; at--) {
+            sorted[at] = sorted[at - 1];
+            sorted_names[at] = sorted_names[at - 1];
+        }
+        sorted[at] = members[i];
+        sorted_names[at] = names[i];
+    }
+}
+
+/* Fills zeroed `regions`, and returns how many there are. */
+static size_t find_regions(const struct ring_member *sorted, size_t count, struct region *regions) {
+    size_t found = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || region_compare(sorted[i - 1].zone, sorted[i].zone) != 0)
+            regions[found++].first = i;
+        struct region *region = &regions[found - 1];
+        size_t mate = region->first;
+        while (strcmp(sorted[mate].zone, sorted[i].zone) != 0)
+            mate++;
+        region->zones += mate == i;
+        region->count++;
+    }
+    return found;
+}
+
+static void share_replicas(struct region *regions, size_t count, uint32_t n) {
+    for (uint32_t round = 0; round < PREFLIST_MAX_N; round++)
+        for (size_t i = 0; i < count && n > 0; i++)
+            if (regions[i].zones > round) {
+                regions[i].replicas++;
+                n--;
+            }
+}
+
+enum rd_err seating_make_regions(const struct ring_member *members, const uint16_t *names,
+                                 size_t count, uint32_t partitions, uint32_t n,
+                                 struct seating *out) {
+    if (count == 0 || n == 0 || n > PREFLIST_MAX_N)
+        return RD_ECONF;
+    struct ring_member *sorted = calloc(count, sizeof(*sorted));
+    uint16_t *sorted_names = calloc(count, sizeof(*sorted_names));
+    struct region *regions = calloc(count, sizeof(*regions));
+    struct seating made = {0}, *at = &made;
+    enum rd_err err = sorted == NULL || sorted_names == NULL || regions == NULL ? RD_ENOMEM : RD_OK;
+    size_t region_count = 0;
+    if (err == RD_OK) {
+        sort_by_region(members, names, count, sorted, sorted_names);
+        region_count = find_regions(sorted, count, regions);
+        share_replicas(regions, region_count, n);
+    }
+    for (size_t i = 0; err == RD_OK && i < region_count; i++) {
+        const struct region *region = &regions[i];
+        if (i > 0) {
+            at->next = calloc(1, sizeof(*at));
+            at = at->next;
+        }
+        err = at == NULL ? RD_ENOMEM
+                         : seat(sorted + region->first, sorted_names + region->first, region->count,
+                                partitions, region->replicas, at);
+    }
+    free(sorted);
+    free(sorted_names);
+    free(regions);
+    return conclude(err, &made, out);
+}
+
+/* ---- lists ----------------------------------------------------------------------------------- */
 
 static void rename_all(const struct seating *seating, uint16_t *list, size_t count) {
     for (size_t i = 0; i < count; i++)
         list[i] = seating->names[list[i]];
 }
 
-size_t seating_homes(const struct seating *seating, uint16_t partition, uint16_t *out) {
-    size_t count = preflist_n(seating->preflist);
-    memcpy(out, preflist_homes(seating->preflist, partition), count * sizeof(*out));
-    rename_all(seating, out, count);
+static size_t list_homes(const struct seating *seating, uint16_t partition, bool is_balanced,
+                         uint16_t *out) {
+    size_t count = 0;
+    for (const struct seating *at = seating; at != NULL && at->preflist != NULL; at = at->next) {
+        const size_t n = preflist_n(at->preflist), first = is_balanced ? at->firsts[partition] : 0;
+        const uint16_t *homes = preflist_homes(at->preflist, partition);
+        out[count++] = at->names[homes[first]];
+        for (size_t i = 0; i < n; i++)
+            if (i != first)
+                out[count++] = at->names[homes[i]];
+    }
     return count;
 }
 
+size_t seating_homes(const struct seating *seating, uint16_t partition, uint16_t *out) {
+    return list_homes(seating, partition, false, out);
+}
+
 size_t seating_balanced_homes(const struct seating *seating, uint16_t partition, uint16_t *out) {
-    const size_t count = seating_homes(seating, partition, out);
-    const uint16_t first = out[seating->firsts[partition]];
-    memmove(out + 1, out, seating->firsts[partition] * sizeof(*out));
-    out[0] = first;
-    return count;
+    return list_homes(seating, partition, true, out);
 }
 
 size_t seating_fallbacks(const struct seating *seating, uint16_t partition, uint16_t *out,
                          size_t max) {
-    size_t count = preflist_fallbacks(seating->preflist, partition, out, max);
-    rename_all(seating, out, count);
+    size_t count = 0;
+    for (const struct seating *at = seating; at != NULL && at->preflist != NULL; at = at->next) {
+        const size_t more = preflist_fallbacks(at->preflist, partition, out + count, max - count);
+        rename_all(at, out + count, more);
+        count += more;
+    }
     return count;
 }

@@ -1,5 +1,9 @@
 /* Where partitions belong by one set of members: their ring and its preference lists, told in the
  * numbers by which the caller knows the members. A pure function of the members, as these are.
+ *
+ * With regions (region.h) each one has a ring of its own, so that a change in one moves nothing in
+ * the others. Each zone has one replica of a partition. If there are more zones than N, the regions
+ * get as equal numbers of replicas as they can, those with the first names one more.
  */
 #ifndef RD_REPLICATION_VALUES_RING_SEATING_H
 #define RD_REPLICATION_VALUES_RING_SEATING_H
@@ -11,6 +15,8 @@ struct seating { /* zeroed: there is none */
     struct preflist *preflist;
     uint16_t *names; /* owned: index in the ring -> the caller's number */
     uint8_t *firsts; /* owned: by partition, as first_homes_choose gives them */
+    struct seating
+        *next; /* owned: the next region, by name; it has no preflist if it has no replica */
 };
 
 /* Seats `count` members (any order; copied), of which the caller knows members[i] as names[i].
@@ -19,6 +25,11 @@ struct seating { /* zeroed: there is none */
 enum rd_err seating_make(const struct ring_member *members, const uint16_t *names, size_t count,
                          uint32_t partitions, uint32_t n, struct seating *out);
 
+/* The same for a cluster with regions. */
+enum rd_err seating_make_regions(const struct ring_member *members, const uint16_t *names,
+                                 size_t count, uint32_t partitions, uint32_t n,
+                                 struct seating *out);
+
 /* Frees all; zeroed again. */
 void seating_free(struct seating *seating);
 
@@ -26,7 +37,7 @@ void seating_free(struct seating *seating);
  * returns how many. */
 size_t seating_homes(const struct seating *seating, uint16_t partition, uint16_t *out);
 
-/* The same, but with the home in front that first_homes.h has chosen. */
+/* The same, but with the home in front of each region that first_homes.h has chosen. */
 size_t seating_balanced_homes(const struct seating *seating, uint16_t partition, uint16_t *out);
 
 /* Writes up to `max` fallbacks of `partition`, the most preferred first, to `out` and returns how

@@ -41,6 +41,7 @@ struct machine {
     uint16_t port; /* 0: nobody listens */
     uint64_t life;
     uint64_t slow_us;
+    uint32_t region;
 };
 
 struct held {
@@ -118,8 +119,9 @@ uint64_t network_draw_delay(const struct network_conf *conf, struct prng *prng) 
 }
 
 static uint64_t draw_delay(struct network *network, uint32_t from, uint32_t to) {
+    const bool is_far = network->machines[from].region != network->machines[to].region;
     return network_draw_delay(network->conf, &network->prng) + network->machines[from].slow_us +
-           network->machines[to].slow_us;
+           (is_far ? network->conf->far_us : 0) + network->machines[to].slow_us;
 }
 
 static bool happens(struct network *network, uint32_t ppm) {
@@ -195,6 +197,11 @@ void network_listen(struct network *network, uint32_t node, uint16_t port, uint6
 void network_set_tap(struct network *network, network_tap *tap, void *arg) {
     network->tap = tap;
     network->tap_arg = arg;
+}
+
+void network_set_region(struct network *network, uint32_t node, uint32_t region) {
+    assert(node < network->nodes);
+    network->machines[node].region = region;
 }
 
 void network_set_slow(struct network *network, uint32_t node, uint64_t extra_us) {

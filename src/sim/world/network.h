@@ -42,6 +42,7 @@ enum network_kind {
 struct network_conf {
     uint64_t delay_min_us;  /* each frame takes at least this */
     uint64_t delay_mean_us; /* and this much more on average, exponentially distributed */
+    uint64_t far_us;        /* and this much more between two regions */
     uint32_t tail_ppm;      /* so many frames in a million take ... */
     uint64_t tail_us;       /* up to this much longer */
     uint32_t drop_ppm;
@@ -136,6 +137,9 @@ void network_break(struct network *network, uint32_t a, uint32_t b, uint64_t now
 
 /* Sets a tap, called with `arg`. */
 void network_set_tap(struct network *network, network_tap *tap, void *arg);
+
+/* Machines are in region 0 until this is called. */
+void network_set_region(struct network *network, uint32_t node, uint32_t region);
 
 /* Slows all that machine `node` sends and receives by `extra_us`. */
 void network_set_slow(struct network *network, uint32_t node, uint64_t extra_us);

@@ -73,7 +73,12 @@ struct world *world_new(const struct world_conf *conf) {
         machine->conf.seed_count = conf->nodes;
         machine->conf.port = WORLD_CLUSTER_PORT - 10000;
         machine->conf.cluster_port = WORLD_CLUSTER_PORT;
-        if (conf->zones > 1) {
+        if (conf->region_sizes[0] > 0) {
+            machine->conf.has_regions = true;
+            network_set_region(world->network, i, world_conf_region(conf, i));
+            snprintf(machine->conf.zone, sizeof machine->conf.zone, "r%u/%u",
+                     world_conf_region(conf, i), conf->zones > 1 ? i % conf->zones : i);
+        } else if (conf->zones > 1) {
             snprintf(machine->conf.zone, sizeof machine->conf.zone, "z%u", i % conf->zones);
         }
         if (conf->group_size > 0) {

@@ -13,10 +13,15 @@
  * world_at. */
 #define WORLD_USER_KIND 1000
 
+#define WORLD_MOST_REGIONS 4
+
 struct world_conf {
     uint64_t seed;
     uint32_t nodes;
-    uint32_t zones;        /* above 1: nodes are spread over so many */
+    uint32_t zones; /* above 1: nodes are spread over so many */
+    /* So many machines in a row are in each region, with `zones` each, or one for each machine. All 0:
+     * the cluster has no regions. */
+    uint32_t region_sizes[WORLD_MOST_REGIONS];
     uint32_t group_size;   /* so many nodes in a row have one replica group; 0: none has any */
     struct node_conf node; /* of each; seeds and meta rows are filled in: every node is a seed */
     struct network_conf network;
@@ -29,6 +34,16 @@ struct world_conf {
     uint32_t check_every; /* node_check after so many steps, its quick part after each; 0: never */
     uint64_t answer_us;   /* a request without an answer for so long is a fault of the node */
 };
+
+/* The region of machine `node`, from 0. */
+static inline uint32_t world_conf_region(const struct world_conf *conf, uint32_t node) {
+    uint32_t region = 0;
+    for (; region + 1 < WORLD_MOST_REGIONS && conf->region_sizes[region + 1] > 0 &&
+           node >= conf->region_sizes[region];
+         region++)
+        node -= conf->region_sizes[region];
+    return region;
+}
 
 enum world_crash {
     CRASH_PROCESS,    /* killed: the system keeps what it was given and says goodbye to the peers */

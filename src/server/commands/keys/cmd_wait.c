@@ -52,13 +52,21 @@ static void free_wait(void *arg) {
     free(wait);
 }
 
+/* With the first one. */
+static uint32_t count_copies(const struct wait *wait) {
+    return wait->wanted < 0            ? 1
+           : wait->wanted < UINT32_MAX ? (uint32_t)wait->wanted + 1
+                                       : UINT32_MAX;
+}
+
 static enum call_progress ask(struct call *call, bool by_digest) {
     struct wait *wait = call->state;
     struct client_request request = {.op = CLIENT_REPLICAS,
                                      .key = buf_data(&wait->key),
                                      .key_len = buf_len(&wait->key),
                                      .by_digest = by_digest,
-                                     .goal = &wait->goal};
+                                     .goal = &wait->goal,
+                                     .copies = count_copies(wait)};
     if (wait->on_disk) {
         request.op = CLIENT_SYNC;
         request.waits_us = driver_now(call_server(call)->driver).mono_us - wait->wrote_us;

@@ -82,6 +82,8 @@ static const struct {
     [WIRE_PULL] = {"PULL", "nbbbn"},
     [WIRE_PULL_ANSWER] = {"PULL-ANSWER", "nnbb"},
     [WIRE_STRICT] = {"STRICT", "nn"},
+    [WIRE_SURVEY] = {"SURVEY", "nb"},
+    [WIRE_SURVEY_ANSWER] = {"SURVEY-ANSWER", "nbnbb"},
 };
 
 static const char *const numbers[] = {"0", "1", "10", "4294967296", "18446744073709551615"};

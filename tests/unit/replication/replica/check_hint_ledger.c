@@ -184,17 +184,17 @@ END_TEST
 START_TEST(keeps_an_eighth_for_those_that_must_be_kept) {
     make_rows();
     struct hint_owed owed = owing(3, 1);
-    ck_assert(hint_ledger_has_room(&ledger, false, 700));
-    ck_assert(!hint_ledger_has_room(&ledger, false, 701));
-    ck_assert(hint_ledger_has_room(&ledger, true, 800));
-    ck_assert(!hint_ledger_has_room(&ledger, true, 801));
+    ck_assert(hint_ledger_has_room(&ledger, &(struct hint_owed){0}, 700));
+    ck_assert(!hint_ledger_has_room(&ledger, &(struct hint_owed){0}, 701));
+    ck_assert(hint_ledger_has_room(&ledger, &(struct hint_owed){.must = true}, 800));
+    ck_assert(!hint_ledger_has_room(&ledger, &(struct hint_owed){.must = true}, 801));
     change(&rows[0], &owed, 600); /* its bytes count once, not for each target */
-    ck_assert(hint_ledger_has_room(&ledger, false, 100));
-    ck_assert(!hint_ledger_has_room(&ledger, false, 101));
-    ck_assert(hint_ledger_has_room(&ledger, true, 200));
-    ck_assert(!hint_ledger_has_room(&ledger, true, UINT64_MAX));
+    ck_assert(hint_ledger_has_room(&ledger, &(struct hint_owed){0}, 100));
+    ck_assert(!hint_ledger_has_room(&ledger, &(struct hint_owed){0}, 101));
+    ck_assert(hint_ledger_has_room(&ledger, &(struct hint_owed){.must = true}, 200));
+    ck_assert(!hint_ledger_has_room(&ledger, &(struct hint_owed){.must = true}, UINT64_MAX));
     core.conf.max_hint_bytes = 500; /* CONFIG SET: there is more than may be */
-    ck_assert(!hint_ledger_has_room(&ledger, true, 1));
+    ck_assert(!hint_ledger_has_room(&ledger, &(struct hint_owed){.must = true}, 1));
     free_rows();
 }
 END_TEST

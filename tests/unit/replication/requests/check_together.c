@@ -1,5 +1,5 @@
-/* replication/requests/write/together: writes of a peer that are stored in one commit. */
-#include "replication/requests/write/together.h"
+/* replication/requests/common/together: writes of a peer that are stored in one commit. */
+#include "replication/requests/common/together.h"
 
 #include "tests/lib/node_rig_oom.h"
 #include "tests/lib/node_rig_words.h"

@@ -1,5 +1,5 @@
 /* Frames that are joined and taken apart. See together.h. */
-#include "replication/requests/write/together.h"
+#include "replication/requests/common/together.h"
 
 #include <assert.h>
 #include <stdlib.h>

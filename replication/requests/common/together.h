@@ -2,8 +2,8 @@
  * whole or not at all; who gets it merges all of it in one step, so that it is stored in one commit.
  *
  * Here only the frames: marked when they are sent, joined at the end of the step, taken apart at the other end. */
-#ifndef RD_REPLICATION_REQUESTS_WRITE_TOGETHER_H
-#define RD_REPLICATION_REQUESTS_WRITE_TOGETHER_H
+#ifndef RD_REPLICATION_REQUESTS_COMMON_TOGETHER_H
+#define RD_REPLICATION_REQUESTS_COMMON_TOGETHER_H
 
 #include "replication/core/effects.h"
 #include "replication/core/wire.h"

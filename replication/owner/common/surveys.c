@@ -1,0 +1,305 @@
+/* Both sides of a survey, and the table of results. See surveys.h. */
+#include "replication/owner/common/surveys.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include <uthash.h>
+#include <utlist.h>
+
+#include "replication/values/object_elements.h"
+
+#define MOST_BYTES (32U << 20)
+/* A result that no increment has used for so long makes room for another key. */
+#define KEPT_US (UINT64_C(3600) * 1000 * 1000)
+
+static_assert(ORMAP_MOST_FAR >= PREFLIST_MAX_N, "each far home replica has an incarnation");
+
+/* The answers of all far home replicas, or of some so far. */
+struct answers {
+    struct ormap_far far;
+    struct version seen;
+    uint16_t members[PREFLIST_MAX_N]; /* who was asked */
+    size_t member_count;
+};
+
+struct survey {
+    UT_hash_handle hh;
+    struct survey *prev, *next;
+    struct blob *key;      /* a reference */
+    struct answers *done;  /* owned; NULL: no survey has ended yet */
+    struct answers *open;  /* owned; NULL: none is under way */
+    uint64_t id, asked_us; /* of the last one */
+    uint32_t awaited;      /* a bit for each of open->members */
+    bool is_used;          /* `done` has been */
+};
+
+static struct coordinator *co_of(const struct surveys *surveys) {
+    return surveys->keys->co;
+}
+
+/* ---- the table ------------------------------------------------------------------------------- */
+
+static void free_answers(struct answers **answers) {
+    if (*answers != NULL) {
+        version_free(&(*answers)->far.stored);
+        version_free(&(*answers)->seen);
+    }
+    free(*answers);
+    *answers = NULL;
+}
+
+/* About what one takes. */
+static size_t bytes_of(const struct blob *key) {
+    return sizeof(struct survey) + 2 * sizeof(struct answers) + key->len;
+}
+
+static unsigned hash_of(const struct surveys *surveys, struct resp_slice key) {
+    return (unsigned)replica_hash(co_of(surveys)->replica, key);
+}
+
+static struct survey *find(const struct surveys *surveys, struct resp_slice key) {
+    struct survey *found = NULL;
+    if (surveys->by_key != NULL) {
+        HASH_FIND_BYHASHVALUE(hh, surveys->by_key, key.data, key.len, hash_of(surveys, key), found);
+    }
+    return found;
+}
+
+static void forget_first(struct surveys *surveys) {
+    struct survey *survey = surveys->line;
+    assert(surveys->by_key != NULL);
+    HASH_DELETE(hh, surveys->by_key, survey);
+    DL_DELETE(surveys->line, survey);
+    surveys->bytes -= bytes_of(survey->key);
+    free_answers(&survey->done);
+    free_answers(&survey->open);
+    blob_unref(survey->key);
+    free(survey);
+}
+
+void surveys_free(struct surveys *surveys) {
+    while (surveys->line != NULL) {
+        forget_first(surveys);
+    }
+}
+
+/* If results that wait for their next increment made room, many keys in turn would never get one. */
+static bool make_room(struct surveys *surveys, size_t bytes) {
+    const uint64_t now_us = co_of(surveys)->core->now.mono_us;
+    while (surveys->bytes + bytes > MOST_BYTES && surveys->line != NULL &&
+           (surveys->line->is_used || now_us - surveys->line->asked_us >= KEPT_US)) {
+        forget_first(surveys);
+    }
+    return surveys->bytes + bytes <= MOST_BYTES;
+}
+
+/* NULL: there is no room. */
+static struct survey *add(struct surveys *surveys, struct blob *key) {
+    struct survey *survey = make_room(surveys, bytes_of(key)) ? calloc(1, sizeof *survey) : NULL;
+    if (survey == NULL) {
+        return NULL;
+    }
+    const unsigned hash = hash_of(surveys, (struct resp_slice){key->bytes, key->len});
+    survey->key = blob_ref(key);
+    HASH_ADD_KEYPTR_BYHASHVALUE(hh, surveys->by_key, key->bytes, key->len, hash, survey);
+    DL_APPEND(surveys->line, survey);
+    surveys->bytes += bytes_of(key);
+    return survey;
+}
+
+static void set_used(struct surveys *surveys, struct survey *survey, bool is_used) {
+    survey->is_used = is_used;
+    DL_DELETE(surveys->line, survey);
+    if (is_used) {
+        DL_PREPEND(surveys->line, survey);
+    } else {
+        DL_APPEND(surveys->line, survey);
+    }
+}
+
+/* ---- asking ---------------------------------------------------------------------------------- */
+
+static bool are_healthy(const struct coordinator *co, const struct answers *answers) {
+    for (size_t i = 0; i < answers->member_count; i++) {
+        if (!peers_healthy(co->peers, answers->members[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void surveys_begin(struct surveys *surveys, struct blob *key) {
+    const struct coordinator *co = co_of(surveys);
+    const struct core *core = co->core;
+    struct wire_msg msg = {.kind = WIRE_SURVEY, .survey.key = {key->bytes, key->len}};
+    struct survey *survey = find(surveys, msg.survey.key);
+    struct answers none = {0};
+    if (survey != NULL && survey->open != NULL &&
+        core->now.mono_us - survey->asked_us < core_timeout_us(core, survey->asked_us)) {
+        return;
+    }
+    none.member_count = placement_far(
+        co->placement, node_conf_partition(&core->conf, msg.survey.key), none.members);
+    if (none.member_count == 0 || !are_healthy(co, &none)) {
+        return;
+    }
+    survey = survey != NULL ? survey : add(surveys, key);
+    if (survey == NULL) {
+        return;
+    }
+    free_answers(&survey->open);
+    survey->open = malloc(sizeof *survey->open);
+    if (survey->open == NULL) {
+        return;
+    }
+    *survey->open = none;
+    survey->id = msg.survey.id = (core->process >> 2) + ++surveys->last_id;
+    survey->asked_us = core->now.mono_us;
+    survey->awaited = (UINT32_C(1) << none.member_count) - 1;
+    for (size_t i = 0; i < none.member_count; i++) {
+        (void)peers_say(co->peers, none.members[i], &msg);
+    }
+}
+
+/* Lowers `into` to what `other` covers too. */
+static void intersect(struct version *into, const struct version *other) {
+    for (uint32_t i = into->count; i > 0; i--) {
+        const struct actor actor = into->entries[i - 1].actor;
+        version_retreat(into, &(const struct dot){actor, version_get(other, &actor) + 1});
+    }
+}
+
+/* Errors: RD_EPROTO, RD_ENOMEM. */
+static enum rd_err read_vector(struct resp_slice bytes, struct version *out) {
+    size_t taken = 0;
+    const enum rd_err err = version_decode(bytes.data, bytes.len, out, &taken);
+    return err == RD_ENOMEM || (err == RD_OK && taken == bytes.len) ? err : RD_EPROTO;
+}
+
+/* Errors: RD_EPROTO, RD_ENOMEM, RD_ETOOBIG. */
+static enum rd_err add_answer(struct answers *answers, const struct wire_msg *msg) {
+    struct version stored = {0};
+    struct version seen = {0};
+    enum rd_err err = read_vector(msg->survey.stored, &stored);
+    err = err != RD_OK ? err : read_vector(msg->survey.seen, &seen);
+    err = err != RD_OK ? err : version_join(&answers->seen, &seen);
+    if (err == RD_OK && answers->far.count == 0) {
+        err = version_copy(&stored, &answers->far.stored);
+    }
+    intersect(&answers->far.stored, &stored);
+    answers->far.incarnations[answers->far.count++] = msg->survey.incarnation;
+    version_free(&stored);
+    version_free(&seen);
+    return err;
+}
+
+static enum rd_err on_answer(struct surveys *surveys, uint16_t member, const struct wire_msg *msg) {
+    struct survey *survey = find(surveys, msg->survey.key);
+    uint32_t place = 0;
+    if (survey == NULL || survey->open == NULL || survey->id != msg->survey.id) {
+        return RD_OK;
+    }
+    for (size_t i = 0; i < survey->open->member_count; i++) {
+        place |= survey->open->members[i] == member ? UINT32_C(1) << i : 0;
+    }
+    if ((survey->awaited & place) == 0) {
+        return RD_OK;
+    }
+    const enum rd_err err =
+        msg->survey.incarnation != 0 ? add_answer(survey->open, msg) : RD_EAGAIN;
+    survey->awaited &= ~place;
+    if (err != RD_OK) {
+        free_answers(&survey->open);
+        set_used(surveys, survey, true);
+    } else if (survey->awaited == 0) {
+        free_answers(&survey->done);
+        survey->done = survey->open;
+        survey->open = NULL;
+        set_used(surveys, survey, false);
+        co_of(surveys)->core->stats.surveys++;
+    }
+    return err == RD_EPROTO ? err : RD_OK;
+}
+
+/* ---- using ----------------------------------------------------------------------------------- */
+
+const struct ormap_far *surveys_nothing(void) {
+    static const struct ormap_far nothing;
+    return &nothing;
+}
+
+const struct ormap_far *surveys_use(struct surveys *surveys, const struct working_key *key,
+                                    const struct object *view, bool *is_agreed) {
+    const struct coordinator *co = co_of(surveys);
+    uint16_t far[PREFLIST_MAX_N];
+    const size_t count =
+        placement_far(co->placement, slot_partition(key->slot, co->core->conf.partitions), far);
+    if (count == 0 || RD_PLANTED(co->core, FOLDS_ON_NEAR_AGREEMENT)) {
+        return NULL;
+    }
+    struct survey *survey = find(surveys, working_key_name(key));
+    const struct answers *done = survey != NULL ? survey->done : NULL;
+    if (done == NULL || done->member_count != count ||
+        memcmp(done->members, far, count * sizeof *far) != 0 || object_has_gaps(view) ||
+        !version_descends(&view->version, &done->seen)) {
+        *is_agreed = false;
+        return surveys_nothing();
+    }
+    set_used(surveys, survey, true);
+    *is_agreed &= version_descends(&done->far.stored, &view->version);
+    return &done->far;
+}
+
+/* ---- answering ------------------------------------------------------------------------------- */
+
+/* False: the row does not tell, or there is no memory. */
+static bool describe(const struct surveys *surveys, struct replica_entry *row, struct buf *stored,
+                     struct buf *seen) {
+    const struct coordinator *co = co_of(surveys);
+    const struct row_name name = replica_name(row);
+    const struct working_key *key = working_set_find(surveys->keys, name.key, false);
+    const struct object *held = replica_held(row);
+    const struct object *open = key != NULL ? key->overlay : NULL;
+    struct version both = {0};
+    if (RD_PLANTED(co->core, SURVEY_OVERTAKES_THE_LOG)) {
+        open = NULL;
+    }
+    const bool is_good =
+        coordinator_is_home(co, slot_partition(name.slot, co->core->conf.partitions)) &&
+        !object_has_gaps(held) && version_copy(&held->version, &both) == RD_OK &&
+        (open == NULL || version_join(&both, &open->version) == RD_OK) &&
+        version_encode(&held->version, stored) == RD_OK && version_encode(&both, seen) == RD_OK;
+    version_free(&both);
+    return is_good;
+}
+
+void surveys_on_loaded(const struct surveys *surveys, const struct replica_answer *answer) {
+    const struct coordinator *co = co_of(surveys);
+    struct wire_msg msg = {.kind = WIRE_SURVEY_ANSWER};
+    struct buf stored = {0};
+    struct buf seen = {0};
+    msg.survey.id = answer->asker.id;
+    msg.survey.key = replica_name(answer->entry).key;
+    if (answer->err == RD_OK && describe(surveys, answer->entry, &stored, &seen)) {
+        msg.survey.incarnation = co->core->actors.incarnation;
+        msg.survey.stored = resp_slice_of(&stored);
+        msg.survey.seen = resp_slice_of(&seen);
+    }
+    (void)peers_say(co->peers, answer->asker.member, &msg);
+    buf_free(&stored);
+    buf_free(&seen);
+}
+
+enum rd_err surveys_on_frame(struct surveys *surveys, uint16_t member, const struct wire_msg *msg) {
+    const struct asker asker = {.kind = ASKER_SURVEY, .member = member, .id = msg->survey.id};
+    struct blob *key = NULL;
+    if (msg->kind == WIRE_SURVEY_ANSWER) {
+        return on_answer(surveys, member, msg);
+    }
+    if (blob_new(msg->survey.key.data, msg->survey.key.len, &key) == RD_OK) {
+        (void)replica_load(co_of(surveys)->replica, key, &asker); /* else it is asked again */
+    }
+    blob_unref(key);
+    return RD_OK;
+}

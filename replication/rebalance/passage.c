@@ -1,0 +1,218 @@
+/* Pairs givers with takers. See passage.h. Not here: whether they may begin (transfer.c). */
+#include "replication/rebalance/passage.h"
+
+#include "replication/rebalance/estate.h"
+
+struct list {
+    uint16_t items[PREFLIST_MAX_N];
+    size_t count;
+};
+
+/* What one region has of a partition, and what it is to have. Homes are in the order of their
+ * places. With regions, estates are left out: their places end before others are made. */
+struct differences {
+    struct list homes, wanted;
+    struct list extra;   /* homes that are not wanted, then those that have a place to spare */
+    struct list missing; /* wanted ones that have no place */
+    size_t unwanted;     /* so many of `extra` are not wanted */
+    uint16_t heir;       /* of all regions */
+    bool has_free_place;
+};
+
+static bool has(const struct list *list, uint16_t member) {
+    return preflist_contains(list->items, list->count, member);
+}
+
+static void add(struct list *list, uint16_t member) {
+    list->items[list->count++] = member;
+}
+
+static struct list without(const struct list *from, const struct list *others) {
+    struct list left = {0};
+    for (size_t i = 0; i < from->count; i++) {
+        if (!has(others, from->items[i])) {
+            add(&left, from->items[i]);
+        }
+    }
+    return left;
+}
+
+static struct list find_holders(const struct placement *placement, uint16_t partition) {
+    struct list holders;
+    holders.count = placement_holders(placement, partition, holders.items);
+    return holders;
+}
+
+static struct list find_wanted(const struct placement *placement, uint16_t partition) {
+    struct list wanted;
+    wanted.count = placement_wanted(placement, partition, wanted.items);
+    return wanted;
+}
+
+static struct list in_region_of(const struct placement *placement, const struct list *all,
+                                uint16_t member) {
+    struct list some = {0};
+    for (size_t i = 0; i < all->count; i++) {
+        if (placement_same_region(placement, all->items[i], member) &&
+            (placement->regions == NULL || !placement->regions[all->items[i]].is_estate)) {
+            add(&some, all->items[i]);
+        }
+    }
+    return some;
+}
+
+/* For the region of `member`. */
+static struct differences compare(const struct placement *placement, const struct members *members,
+                                  uint16_t partition, uint16_t member) {
+    const struct list all_holders = find_holders(placement, partition);
+    const struct list all_wanted = find_wanted(placement, partition);
+    const struct list holders = in_region_of(placement, &all_holders, member);
+    struct differences now = {.wanted = in_region_of(placement, &all_wanted, member),
+                              .heir = estate_heir(members, all_holders.items, all_holders.count),
+                              .has_free_place = all_holders.count < placement->n};
+    for (size_t i = 0; i < holders.count; i++) {
+        if (!has(&now.homes, holders.items[i])) {
+            add(&now.homes, holders.items[i]);
+        }
+    }
+    now.extra = without(&now.homes, &now.wanted);
+    now.missing = without(&now.wanted, &now.homes);
+    now.unwanted = now.extra.count;
+    for (size_t i = 1; i < holders.count && now.extra.count < now.missing.count; i++) {
+        if (preflist_contains(holders.items, i, holders.items[i])) {
+            add(&now.extra, holders.items[i]);
+        }
+    }
+    return now;
+}
+
+/* The first home that is to stay one; MEMBER_NONE: there is none. */
+static uint16_t first_staying(const struct list *homes, const struct list *wanted) {
+    for (size_t i = 0; i < homes->count; i++) {
+        if (has(wanted, homes->items[i])) {
+            return homes->items[i];
+        }
+    }
+    return MEMBER_NONE;
+}
+
+/* Who takes the next free place for a region that lacks one. */
+static uint16_t find_taker_of_free(const struct differences *now) {
+    return now->homes.count == 0 || now->homes.items[0] == now->heir
+               ? now->missing.items[now->extra.count]
+               : now->homes.items[0];
+}
+
+static bool find_new_place(const struct placement *placement, const struct members *members,
+                           const struct differences *now, uint16_t taker, struct passage *out) {
+    size_t at = 0;
+    while (at < now->missing.count && now->missing.items[at] != taker) {
+        at++;
+    }
+    *out = (struct passage){.giver = now->heir, .holder = MEMBER_NONE};
+    if (at < now->missing.count && at < now->extra.count) {
+        out->holder = now->extra.items[at];
+        out->giver = estate_is(members, out->holder) ? now->heir : out->holder;
+        out->adds_home = placement->regions != NULL && at >= now->unwanted;
+        return true;
+    }
+    if (placement->regions == NULL) {
+        return at < now->missing.count;
+    }
+    out->adds_home = has(&now->homes, now->heir);
+    return now->missing.count > now->extra.count && now->has_free_place &&
+           find_taker_of_free(now) == taker;
+}
+
+/* One that is too many ends at the first home that stays, in its own region if there is one. A
+ * leaver keeps its place until all who stay there have one. */
+static bool find_end(const struct placement *placement, const struct members *members,
+                     uint16_t partition, uint16_t taker, struct passage *out) {
+    const struct list holders = find_holders(placement, partition);
+    const struct list wanted = find_wanted(placement, partition);
+    for (size_t i = 0; i < holders.count; i++) {
+        const uint16_t giver = holders.items[i];
+        if (has(&wanted, giver) || estate_is(members, giver)) {
+            continue;
+        }
+        const struct differences now = compare(placement, members, partition, giver);
+        const uint16_t near = first_staying(&now.homes, &now.wanted);
+        if (now.missing.count == 0 && now.extra.items[0] == giver &&
+            (near != MEMBER_NONE ? near : first_staying(&holders, &wanted)) == taker) {
+            *out = (struct passage){.giver = giver, .holder = giver, .ends = true};
+            return true;
+        }
+    }
+    return false;
+}
+
+bool passage_find(const struct placement *placement, const struct members *members,
+                  uint16_t partition, uint16_t taker, struct passage *out) {
+    const struct differences now = compare(placement, members, partition, taker);
+    if (find_new_place(placement, members, &now, taker, out)) {
+        return now.heir != MEMBER_NONE;
+    }
+    return has(&now.homes, taker) && find_end(placement, members, partition, taker, out);
+}
+
+uint32_t passage_place_of(const struct placement *placement, uint16_t partition, uint16_t holder) {
+    const uint32_t first = partition * placement->n;
+    uint32_t i = 0;
+    while (i + 1 < placement->n && placement->places[first + i] != holder) {
+        i++;
+    }
+    return first + i;
+}
+
+size_t passage_count_places(const struct placement *placement, uint16_t partition,
+                            uint16_t member) {
+    size_t count = 0;
+    for (uint32_t i = 0; i < placement->n; i++) {
+        count += placement->places[partition * placement->n + i] == member;
+    }
+    return count;
+}
+
+/* MEMBER_NONE: the places of all estates are going to be given to others. */
+static uint16_t find_needless_estate(const struct placement *placement,
+                                     const struct members *members, const struct list *holders,
+                                     const struct differences *now) {
+    if (placement->regions == NULL) {
+        return now->extra.count > now->missing.count &&
+                       estate_is(members, now->extra.items[now->missing.count])
+                   ? now->extra.items[now->missing.count]
+                   : MEMBER_NONE;
+    }
+    for (size_t i = 0; i < holders->count; i++) {
+        if (estate_is(members, holders->items[i])) {
+            return holders->items[i];
+        }
+    }
+    return MEMBER_NONE;
+}
+
+enum lone_change passage_find_lone(const struct placement *placement, const struct members *members,
+                                   uint16_t partition, uint32_t *place) {
+    const struct list holders = find_holders(placement, partition);
+    const struct list wanted = find_wanted(placement, partition);
+    const struct differences now = compare(placement, members, partition, MEMBER_SELF);
+    const uint16_t estate = find_needless_estate(placement, members, &holders, &now);
+    if (holders.count > 0 && now.heir == MEMBER_NONE && wanted.count > 0 &&
+        wanted.items[0] == MEMBER_SELF) {
+        *place = passage_place_of(placement, partition, holders.items[0]);
+        return LONE_BEGINS;
+    }
+    if (now.heir == MEMBER_SELF && estate != MEMBER_NONE) {
+        *place = passage_place_of(placement, partition, estate);
+        return LONE_ESTATE_ENDS;
+    }
+    if (placement->regions == NULL || now.missing.count > 0 ||
+        passage_count_places(placement, partition, MEMBER_SELF) < 2) {
+        return LONE_NONE;
+    }
+    *place = (partition + 1U) * placement->n - 1;
+    while (placement->places[*place] != MEMBER_SELF) {
+        --*place;
+    }
+    return LONE_SPARE_ENDS;
+}
