@@ -114,6 +114,11 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenarios/owners/scenario_strict_voters.c \
 	src/sim/scenarios/owners/scenario_takeovers.c \
 	src/sim/scenarios/owners/scenario_turns.c \
+	src/sim/scenarios/regions/region_stage.c \
+	src/sim/scenarios/regions/region_stage.h \
+	src/sim/scenarios/regions/scenario_region_members.c \
+	src/sim/scenarios/regions/scenario_regions.c \
+	src/sim/scenarios/regions/scenario_surveys.c \
 	src/sim/scenarios/replicas/scenario_amnesia.c \
 	src/sim/scenarios/replicas/scenario_background.c \
 	src/sim/scenarios/replicas/scenario_cache.c \
@@ -247,7 +252,8 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/replica/replica_pin.c replication/replica/joins/replica_trees.c replication/replica/joins/replica_join.c \
 	replication/replica/joins/replica_resume.c replication/replica/replica_table.c \
 	replication/owner/strict/election.c replication/reap/husks.c replication/cluster/peers/seeds.c \
-	replication/rebalance/hidden_moves.c
+	replication/rebalance/hidden_moves.c replication/rebalance/replace.c replication/owner/owners.c \
+	replication/owner/common/surveys.c replication/requests/common/coordinator.c replication/requests/common/far_write.c
 tests_cluster_check_planted_CPPFLAGS = $(AM_CPPFLAGS) -DRD_PLANTED_BUGS
 tests_cluster_check_planted_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 endif

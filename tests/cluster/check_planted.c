@@ -123,6 +123,13 @@ static const struct finder finders[] = {
     BY_SCENARIO(DAMAGE_KEEPS_THE_VECTOR, "damage_keeps_the_vector",
                 "holds \"a=0 b=0 c=0 d=0 e=0 f=0 g=0"),
     BY_SCENARIO(DELETED_TREE_LEAVES_NODES, "row_number_used_again", "leaked:"),
+    BY_SCENARIO(FAR_WRITE_ON_ONE_COPY, "far_write_on_one_copy", "expected '0', got '1'"),
+    BY_SCENARIO(BLOCKED_CLIENT_SLEEPS, "blocked_client_sleeps", "the client's node is told"),
+    BY_SCENARIO(FOLDS_ON_NEAR_AGREEMENT, "folds_on_near_agreement", "HGET k n: expected '16'"),
+    BY_SCENARIO(SURVEY_OVERTAKES_THE_LOG, "survey_overtakes_the_log", "HGET k n: expected '5'"),
+    BY_SCENARIO(FAR_ANSWER_COUNTS, "far_answer_counts", "got 'ok'"),
+    BY_SCENARIO(NO_HINTS_FOR_FAR_HOMES, "cut_between_regions", "HLEN cart: expected '51'"),
+    BY_SCENARIO(REBUILT_FROM_FAR_HOMES, "rebuilt_from_far_homes", "its status has changed"),
     BY_SCENARIO(LATE_WRITE, "machine_is_suspended",
                 "the write that was acknowledged during the pause stays"),
 };

@@ -8,7 +8,7 @@
  *   seen    of its row and of the open entries of its log. Each removal that it has computed is in it
  *
  * So once the owner's copy covers `seen` of all, what is in `stored` of all can be folded. That stays
- * true, and the next increment uses it. tests/models/regions.py checks this with random schedules.
+ * true, and the next increment uses it. tests/models/surveys.py checks this with random schedules.
  *
  * Results are kept in memory only. A key for which there is no room keeps its increments longer. */
 #ifndef RD_REPLICATION_OWNER_COMMON_SURVEYS_H

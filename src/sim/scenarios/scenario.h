@@ -34,6 +34,9 @@ const struct scenario *scenario_list_strict_voters(size_t *count);
 const struct scenario *scenario_list_strict_outages(size_t *count);
 const struct scenario *scenario_list_shortcuts(size_t *count);
 const struct scenario *scenario_list_distance(size_t *count);
+const struct scenario *scenario_list_regions(size_t *count);
+const struct scenario *scenario_list_surveys(size_t *count);
+const struct scenario *scenario_list_region_members(size_t *count);
 
 /* How many there are in all lists. */
 size_t scenario_count(void);

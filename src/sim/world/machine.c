@@ -658,6 +658,8 @@ void machine_add_stats(struct node_stats *sum, const struct node *node) {
     node_stats(node, &one);
     sum->read_repairs += one.read_repairs;
     sum->hints_kept += one.hints_kept;
+    sum->far_bytes += one.far_bytes;
+    sum->surveys += one.surveys;
     sum->hints_delivered += one.hints_delivered;
     sum->hints_dropped += one.hints_dropped;
     sum->hints_refused += one.hints_refused;

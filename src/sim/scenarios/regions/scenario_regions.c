@@ -1,0 +1,273 @@
+/* Scenarios: requests in a cluster with regions, and cuts between these. */
+#include <stdio.h>
+#include <string.h>
+
+#include "sim/cluster_strict.h"
+#include "sim/scenarios/regions/region_stage.h"
+#include "sim/scenarios/scenario.h"
+#include "sim/scenarios/scenario_trees.h"
+
+static struct op *ask_about_all(struct cluster *c, unsigned node, enum client_op kind) {
+    return cluster_ask(c, &(struct op){.kind = kind, .node = node - 1, .count = 100});
+}
+
+/* ---- local speed ----------------------------------------------------------------------------- */
+
+static void use_each_kind(struct cluster *c, unsigned node) {
+    const struct op *read = regions_quickly(c, cluster_get_later(c, node, "plain"));
+    regions_quickly(c, cluster_dynset_later(c, node, "plain", "w", read));
+    regions_quickly(c, cluster_set_later(c, node, "plain", "v"));
+    regions_quickly(c, cluster_command_later(c, node, "INCR sum"));
+    regions_quickly(c,
+                    cluster_command_later(c, node, "HINCRBY cart total 1\nHSET cart n%u 1", node));
+    regions_quickly(c, cluster_command_later(c, node, "SADD tags red"));
+    regions_quickly(c, cluster_command_later(c, node, "HGETALL cart"));
+    regions_quickly(c, ask_about_all(c, node, CLIENT_COUNT));
+    regions_quickly(c, ask_about_all(c, node, CLIENT_SCAN));
+}
+
+static void flush(struct cluster *c, unsigned node) {
+    struct op page = {.kind = CLIENT_FLUSH, .node = node - 1, .count = 100};
+    do {
+        page.cursor = regions_quickly(c, cluster_ask(c, &page))->next_cursor;
+    } while (page.cursor != 0);
+}
+
+static void tell_local_speed(struct cluster *model) {
+    for (int is_whole = 0; is_whole < 2; is_whole++) {
+        struct world_conf conf = regions_conf(model, 4, 3, 0);
+        conf.node.partitioner = is_whole ? PARTITIONER_DATABASE : PARTITIONER_CRC16;
+        struct cluster *c = regions_begin(&conf, conf.nodes);
+        for (unsigned node = 1; node <= conf.nodes; node++) {
+            use_each_kind(c, node);
+        }
+        cluster_elapse_ms(c, REGIONS_TRIP_MS / 2 + 5);
+        regions_ask(c, 1, "GET sum", "7");
+        regions_ask_all(c, "HGET cart total", "7");
+        cluster_expect_true(c, cluster_await(c, ask_about_all(c, 7, CLIENT_COUNT))->number == 5,
+                            "each key is counted once");
+        flush(c, 5);
+        cluster_elapse_ms(c, REGIONS_TRIP_MS);
+        regions_ask_all(c, "HLEN cart", "0");
+        cluster_expect_true(c, shown_stats(c).hints_kept == 0, "no hint was needed");
+        cluster_stop(&c);
+    }
+}
+
+static void tell_far_answer(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 3, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    cluster_crash(c, 2);
+    cluster_crash(c, 3);
+    cluster_elapse_ms(c, 1000);
+    cluster_expect_outcome(c, cluster_get_later(c, 1, "founded"), RD_ENOQUORUM);
+    cluster_expect_outcome(c, cluster_set_later(c, 1, "k", "v"), RD_ENOQUORUM);
+    regions_ask(c, 4, "INCR sum", "1");
+    cluster_stop(&c);
+}
+
+static void tell_context_from_afar(struct cluster *model) {
+    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    cluster_dynset(c, 1, "k", "sibling", NULL);
+    for (unsigned far = 4; far <= 6; far++) {
+        cluster_lose_writes(c, 1, far);
+    }
+    const struct op *written = cluster_dynset(c, 1, "k", "old", NULL);
+    cluster_dynset(c, 4, "k", NULL, written);
+    cluster_release(c);
+    regions_heal(c);
+    cluster_expect_everywhere(c, "k", "sibling");
+    cluster_stop(&c);
+}
+
+/* ---- cuts ------------------------------------------------------------------------------------ */
+
+/* Both sides fill one cart, for longer than it takes to give the other side up. */
+static void shop_through_a_cut(const struct world_conf *conf, bool is_silent) {
+    const unsigned last = conf->region_sizes[0];
+    const unsigned far = conf->nodes;
+    struct cluster *c = regions_begin(conf, conf->nodes);
+    regions_ask(c, 1, "HSET cart " TREE_PAIRS("1"), "12");
+    regions_ask(c, 1, "SET old v", "OK");
+    cluster_elapse_ms(c, REGIONS_TRIP_MS);
+    regions_cut(c, last, is_silent);
+    regions_ask(c, far, "HDEL cart a b", "2");
+    regions_ask(c, far, "DEL old", "1");
+    for (unsigned i = 0; i < 20; i++) {
+        for (unsigned node = 1; node <= far; node += far - 1) {
+            regions_quickly(c, cluster_command_later(c, node, "HSET cart %u.%u 1", node, i));
+            regions_quickly(c, cluster_command_later(c, node, "HINCRBY cart total 1"));
+            regions_quickly(c, cluster_command_later(c, node, "INCR sum"));
+            regions_quickly(c, cluster_set_later(c, node, node == 1 ? "here" : "there", "v"));
+        }
+        cluster_elapse_ms(c, (uint64_t)i * 40);
+    }
+    regions_heal(c);
+    regions_ask_all(c, "HLEN cart", "51");
+    regions_ask_all(c, "HGET cart total", "40");
+    regions_ask_all(c, "GET sum", "40");
+    regions_ask_all(c, "GET old", "(nil)");
+    cluster_expect_everywhere(c, "here", "v");
+    cluster_expect_everywhere(c, "there", "v");
+    cluster_expect_true(c, cluster_repair(c) == 0, "the hints have made all replicas equal");
+    cluster_stop(&c);
+}
+
+static void tell_cut(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 3, 0);
+    shop_through_a_cut(&conf, true);
+    conf.node.partitioner = PARTITIONER_DATABASE;
+    shop_through_a_cut(&conf, false);
+}
+
+static void tell_one_replica(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 1, 0);
+    shop_through_a_cut(&conf, false);
+    conf = regions_conf(model, 1, 1, 0);
+    conf.node.partitioner = PARTITIONER_DATABASE;
+    shop_through_a_cut(&conf, true);
+}
+
+static void tell_backlog(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 5, 3, 0);
+    char key[16];
+    char value[1000] = {0};
+    unsigned homes[PREFLIST_MAX_N];
+    conf.node.max_hint_bytes = 4 * sizeof value;
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    (void)regions_near(c, 1, "k", homes);
+    regions_cut(c, 5, false);
+    for (unsigned i = 0; i < 150; i++) {
+        (void)snprintf(key, sizeof key, "k%u", i);
+        regions_quickly(c, cluster_set_later(c, 1 + i % 5, key, "v"));
+    }
+    cluster_expect_true(c, shown_stats(c).hints_dropped > 0, "max-hints is reached");
+    cluster_crash(c, homes[1]);
+    cluster_crash(c, homes[2]);
+    cluster_elapse_ms(c, 1000);
+    memset(value, 'v', sizeof value - 1);
+    cluster_expect_true(c, cluster_set(c, homes[0], "k", value)->stand_ins == 1,
+                        "a fallback replica has room");
+    cluster_restart(c, homes[1]);
+    cluster_restart(c, homes[2]);
+    regions_heal(c);
+    (void)cluster_repair(c);
+    cluster_expect(c, 8, "k149", "v");
+    cluster_stop(&c);
+}
+
+static void tell_forgetting(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 1, 0);
+    conf.node.tombstone_grace_ms = 0;
+    conf.node.hinted_handoff = false;
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    regions_cut(c, 3, false);
+    cluster_del(c, 1, "founded");
+    cluster_elapse_ms(c, 20000);
+    cluster_expect_stored(c, 1, "founded", "{}");
+    regions_heal(c);
+    (void)cluster_repair(c);
+    cluster_elapse_ms(c, 20000);
+    for (unsigned node = 1; node <= conf.nodes; node++) {
+        cluster_expect_stored(c, node, "founded", "nothing");
+    }
+    cluster_stop(&c);
+}
+
+/* ---- what comes from afar -------------------------------------------------------------------- */
+
+static void tell_one_copy(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 1, 0);
+    unsigned homes[PREFLIST_MAX_N];
+    conf.node.partitioner = PARTITIONER_DATABASE;
+    conf.node.read_repair = conf.node.hinted_handoff = false;
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    (void)regions_near(c, 1, "k", homes);
+    regions_ask(c, homes[0], "INCR sum", "1");
+    cluster_lose_writes(c, 4, homes[1]);
+    cluster_lose_writes(c, 4, homes[2]);
+    regions_ask(c, 4, "SET k far", "OK");
+    cluster_elapse_ms(c, REGIONS_TRIP_MS);
+    regions_ask(c, homes[0], "SETNX k near", "0");
+    cluster_crash(c, homes[0]);
+    cluster_expect_reply(c, cluster_command_later(c, homes[1], "SETNX k near"), "0");
+    cluster_stop(&c);
+}
+
+/* A follower that is behind its owner asks the far region for the same key, which is then cut off. */
+static void tell_far_pull(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 1, 0);
+    unsigned homes[PREFLIST_MAX_N];
+    conf.node.partitioner = PARTITIONER_DATABASE;
+    conf.node.read_repair = conf.node.hinted_handoff = false;
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    (void)regions_near(c, 1, "k", homes);
+    regions_ask(c, homes[0], "HSET k " TREE_PAIRS("1"), "12");
+    cluster_elapse_ms(c, REGIONS_TRIP_MS);
+    cluster_crash(c, homes[2]);
+    cluster_lose(c, 4, homes[1], WIRE_WRITE, 1);
+    cluster_keep(c, homes[1], 4, WIRE_PULL, UINT32_MAX);
+    regions_ask(c, 4, "HSET k a 2", "0");
+    regions_ask(c, 4, "HSET k a 3", "0");
+    cluster_elapse_ms(c, REGIONS_TRIP_MS);
+    regions_cut(c, 3, true);
+    regions_ask(c, homes[0], "HINCRBY k a 1", "4");
+    cluster_expect_true(c, cluster_release(c) > 0, "a pull from the far region was under way");
+    cluster_stop(&c);
+}
+
+static void tell_blocked_client(struct cluster *model) {
+    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    struct op *pop = cluster_command_later(c, 2, "BLPOP jobs 0");
+    pop->waits_us = 1;
+    cluster_expect_reply(c, pop, "(nil)");
+    regions_ask(c, 5, "RPUSH jobs a", "1");
+    cluster_elapse_ms(c, REGIONS_TRIP_MS / 2 + 10);
+    cluster_expect_true(c, world_filled(cluster_world(c), 1) == 1, "the client's node is told");
+    regions_ask(c, 2, "LPOP jobs", "a");
+    cluster_stop(&c);
+}
+
+/* ---- strict databases ------------------------------------------------------------------------ */
+
+static void tell_strict(struct cluster *model) {
+    const struct world_conf conf = regions_conf(model, 3, 3, 1);
+    const struct op strict = {.database = 2};
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    cluster_expect_outcome(c, cluster_make_strict_later(c, 4, 2), RD_OK);
+    cluster_await_votes(c, 2);
+    cluster_expect_reply(c, cluster_send_later(c, 7, &strict, "RPUSH jobs a b c"), "3");
+    struct op *first = cluster_send_later(c, 1, &strict, "LPOP jobs");
+    struct op *second = cluster_send_later(c, 4, &strict, "LPOP jobs");
+    cluster_expect_outcome(c, first, RD_OK);
+    cluster_expect_outcome(c, second, RD_OK);
+    regions_cut(c, 3, false);
+    cluster_elapse_ms(c, 2000);
+    cluster_expect_outcome(c, cluster_send_later(c, 1, &strict, "LPOP jobs"), RD_ENOQUORUM);
+    regions_ask(c, 1, "INCR sum", "1");
+    cluster_expect_reply(c, cluster_send_later(c, 4, &strict, "LPOP jobs"), "c");
+    regions_heal(c);
+    cluster_expect_reply(c, cluster_send_later(c, 1, &strict, "LPOP jobs"), "(nil)");
+    cluster_stop(&c);
+}
+
+static const struct scenario scenarios[] = {
+    {"regions_serve_at_local_speed", "no request waits for another region", 0, tell_local_speed},
+    {"far_answer_counts", "R and W count only near replicas", 0, tell_far_answer},
+    {"context_from_afar", "a deletion finds the write that it names", 0, tell_context_from_afar},
+    {"cut_between_regions", "both sides serve without a pause, and merge", 0, tell_cut},
+    {"one_replica_in_a_region", "it serves alone, and passes its writes on", 0, tell_one_replica},
+    {"backlog_fails_local_writes", "far hints leave room for near ones", 0, tell_backlog},
+    {"forgets_within_a_region", "a deletion is kept until all regions have it", 0, tell_forgetting},
+    {"far_write_on_one_copy", "what a write has relied on outlives its owner", 0, tell_one_copy},
+    {"local_command_awaits_a_far_pull", "a pull from afar gives way", 0, tell_far_pull},
+    {"blocked_client_sleeps", "a write from afar wakes it", 0, tell_blocked_client},
+    {"strict_across_regions", "a job is popped once, and a minority waits", 0, tell_strict},
+};
+
+const struct scenario *scenario_list_regions(size_t *count) {
+    *count = sizeof scenarios / sizeof *scenarios;
+    return scenarios;
+}

@@ -1,0 +1,126 @@
+/* Scenarios: counters in a cluster with regions (replication/owner/common/surveys.h). */
+#include "sim/scenarios/regions/region_stage.h"
+#include "sim/scenarios/scenario.h"
+#include "sim/scenarios/scenario_trees.h"
+
+static void increment(struct cluster *c, unsigned node, unsigned times, uint64_t pause_ms) {
+    for (unsigned i = 0; i < times; i++) {
+        regions_quickly(c, cluster_command_later(c, node, "HINCRBY k n 1"));
+        cluster_elapse_ms(c, pause_ms);
+    }
+}
+
+/* What one more `command` through n1 sends to the other regions. */
+static uint64_t bytes_across(struct cluster *c, const char *command) {
+    const uint64_t before = shown_stats(c).far_bytes;
+    regions_quickly(c, cluster_command_later(c, 1, "%s", command));
+    cluster_elapse_ms(c, 10);
+    return shown_stats(c).far_bytes - before;
+}
+
+static void tell_near_agreement(struct cluster *model) {
+    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    increment(c, 1, 30, 20);
+    cluster_elapse_ms(c, REGIONS_TRIP_MS);
+    regions_cut(c, 3, true);
+    regions_ask(c, 4, "HDEL k n", "1");
+    increment(c, 1, 16, 20);
+    regions_heal(c);
+    regions_ask_all(c, "HGET k n", "16");
+    cluster_stop(&c);
+}
+
+static void tell_never_folded(struct cluster *model) {
+    const struct world_conf conf = regions_conf(model, 3, 1, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    increment(c, 1, 20, 20);
+    const uint64_t early = bytes_across(c, "HINCRBY k n 1");
+    for (unsigned i = 0; i < 80; i++) {
+        increment(c, 1, 1, 10);
+        increment(c, 4, 1, 10);
+    }
+    cluster_expect_true(c, bytes_across(c, "HINCRBY k n 1") < 3 * early,
+                        "a counter that is busy in both regions stays short");
+    increment(c, 1, 40, 300);
+    cluster_expect_true(c, bytes_across(c, "HINCRBY k n 1") < 3 * early, "and so does a slow one");
+    cluster_elapse_ms(c, REGIONS_TRIP_MS);
+    regions_ask_all(c, "HGET k n", "223");
+    cluster_stop(&c);
+}
+
+/* The far owner has computed a removal, which no row has yet when the survey comes. */
+static void tell_overtaking(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 1, 3, 0);
+    unsigned far[PREFLIST_MAX_N];
+    conf.node.partitioner = PARTITIONER_DATABASE;
+    conf.network.far_us = 3000;
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    (void)regions_near(c, 2, "k", far);
+    increment(c, 1, 4, 10);
+    regions_ask(c, far[0], "INCR other", "1");
+    cluster_elapse_ms(c, 5);
+    cluster_keep(c, far[0], far[1], WIRE_OWNERS, UINT32_MAX);
+    cluster_keep(c, far[0], far[2], WIRE_OWNERS, UINT32_MAX);
+    struct op *removal = cluster_command_later(c, far[0], "HDEL k n");
+    increment(c, 1, 4, 1);
+    cluster_elapse_ms(c, 12);
+    cluster_expect_true(c, shown_stats(c).surveys > 0 && !removal->answered,
+                        "a survey has ended while the removal is open");
+    increment(c, 1, 1, 0);
+    cluster_release(c);
+    cluster_expect_reply(c, removal, "1");
+    cluster_elapse_ms(c, 1000);
+    regions_ask_all(c, "HGET k n", "5");
+    cluster_stop(&c);
+}
+
+/* Each start of a node is a new actor. */
+static void tell_restarts(struct cluster *model) {
+    const struct world_conf conf = regions_conf(model, 1, 1, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    uint64_t most_siblings[2] = {0};
+    for (unsigned i = 0; i < 16; i++) {
+        cluster_crash(c, 1);
+        cluster_restart(c, 1);
+        cluster_await_up(c, 1);
+        cluster_elapse_ms(c, 1000);
+        for (unsigned k = 0; k < 4; k++) {
+            const unsigned node = k == 0 ? 2 : 1;
+            regions_quickly(c, cluster_command_later(c, node, "INCR {k}sum\nHINCRBY k n 1"));
+            cluster_elapse_ms(c, 2 * (uint64_t)REGIONS_TRIP_MS);
+        }
+        struct object sum = tree_object(&(struct tree_stage){c, "{k}sum"}, 1);
+        most_siblings[i / 8] = most(most_siblings[i / 8], sum.count);
+        object_free(&sum);
+    }
+    cluster_expect_true(c, most_siblings[1] <= most_siblings[0], "the parts are gathered");
+    regions_ask_all(c, "GET {k}sum", "64");
+    regions_ask_all(c, "HGET k n", "64");
+    cluster_stop(&c);
+}
+
+static void tell_repeated_add(struct cluster *model) {
+    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    regions_ask(c, 1, "SADD k red", "1");
+    cluster_elapse_ms(c, REGIONS_TRIP_MS);
+    regions_ask(c, 4, "SREM k red", "1");
+    regions_ask(c, 1, "SADD k red", "0");
+    cluster_elapse_ms(c, REGIONS_TRIP_MS);
+    regions_ask_all(c, "SISMEMBER k red", "1");
+    cluster_stop(&c);
+}
+
+static const struct scenario scenarios[] = {
+    {"folds_on_near_agreement", "a far removal takes what it has seen", 0, tell_near_agreement},
+    {"counter_is_never_folded", "surveys keep it short", 0, tell_never_folded},
+    {"survey_overtakes_the_log", "its answer has the open entries too", 0, tell_overtaking},
+    {"counter_outlives_restarts", "regions gather its parts", 0, tell_restarts},
+    {"repeated_add_in_regions", "it wins against a removal on its way", 0, tell_repeated_add},
+};
+
+const struct scenario *scenario_list_surveys(size_t *count) {
+    *count = sizeof scenarios / sizeof *scenarios;
+    return scenarios;
+}
