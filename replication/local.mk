@@ -17,6 +17,7 @@ replication_libreplication_a_SOURCES = \
 	replication/node_places.c \
 	replication/node_private.h \
 	replication/node_ready.c \
+	replication/node_regions.c \
 	replication/node_remove.c \
 	replication/node_restored.c \
 	replication/node_scan.c \

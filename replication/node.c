@@ -128,6 +128,7 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
     peers_init_secrets(&node->peers);
     messages_init(&node->messages, core, &node->peers);
     subscribers_init(&node->subscribers, core, &node->peers);
+    node->messages.placement = node->subscribers.placement = &node->placement;
     node->notices.messages = &node->messages;
     users_init(&node->users, core, &node->peers, &node->birth);
     budget_init(&node->budget, core->conf.handoff_rate, 0);

@@ -251,7 +251,7 @@ struct node_status {
     uint64_t incarnation;      /* under which it issues dots (actors.h); new after each start */
     uint64_t clock_waits_ms;   /* how far its time is ahead of clocks that were set back */
     enum level level_possible; /* that all members understand; at least the one in use */
-    bool has_links;    /* to all members, whose clocks it knows; or the cluster is not founded */
+    bool has_links;    /* to all near members, and knows the clocks; or nothing is founded */
     bool awaits_users; /* since its start it has compared users with no member, and still can */
     bool may_end;      /* after node_begin_stop: no request is left, and no member to wait for */
 };
@@ -266,7 +266,7 @@ void node_status(const struct node *node, struct instant now, struct node_status
 /* Whether a request would be served now. Suspect members do not count for a quorum. */
 struct readiness {
     /* RD_OK: any key can be read and written with the configured R and W, or by the majority of its
-     * strict database. Else RD_EREMOVED, RD_ECLUSTERDOWN, RD_ENOQUORUM, RD_EFULL, the error of the
+     * strict database, unless the cluster has regions. Else RD_EREMOVED, RD_ECLUSTERDOWN, RD_ENOQUORUM, RD_EFULL, the error of the
      * node's own disk, or RD_ELOADING while the node is being rebuilt. */
     enum rd_err err;
     char reason[256];            /* a sentence without keys or addresses; empty with RD_OK */
@@ -299,6 +299,7 @@ struct member_view {
     struct sentinel_presence sentinel;
     uint16_t cluster_port;
     char zone[RING_ZONE_BYTES];
+    bool is_far; /* it is in another region than this node */
     uint32_t vnodes;
     uint32_t group; /* the replica group by which it is placed; 0: none */
     enum member_state state;
@@ -330,6 +331,35 @@ size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out,
 /* With regions that list has only near members (cluster/placement.h). This writes the other home
  * replicas to `out` (room for PREFLIST_MAX_N), and returns how many. */
 size_t node_far_homes(const struct node *node, uint16_t partition, uint16_t *out);
+
+/* Writes the home replicas of all regions to `out` (room for PREFLIST_MAX_N), in the same order on
+ * all nodes, and returns how many. */
+size_t node_homes(const struct node *node, uint16_t partition, uint16_t *out);
+
+/* How many home replicas a key has, and how many of them count for R and W at this node. Without
+ * regions both are N. */
+struct replica_counts {
+    uint32_t all, near;
+};
+
+/* Counts them in one partition: the others differ only while replicas move. */
+struct replica_counts node_count_replicas(const struct node *node);
+
+struct region_view {
+    char name[RING_ZONE_BYTES];
+    bool is_own; /* of this node; then the times are 0 */
+    uint32_t members, members_up;
+    uint32_t replicas;      /* that it has of a key: the mean, rounded down */
+    uint64_t round_trip_us; /* to its nearest member, as last measured; 0: not yet */
+    /* The age of the oldest write that this node has yet to bring to any of its members. While none
+     * of them is up, at least the time since one was heard. */
+    uint64_t behind_ms;
+};
+
+/* Describes the next region, this node's first; false: there is no more, or the cluster has none.
+ * `*cursor` is 0 at first. O(members x requests in flight). */
+bool node_next_region(const struct node *node, struct instant now, size_t *cursor,
+                      struct region_view *out);
 
 /* A replica of a partition that moves from or to this node. */
 struct transfer_view {

@@ -27,7 +27,8 @@ static bool has_quorum(const struct coordinator *co, uint16_t partition) {
     return complete > 0 && counted >= needed;
 }
 
-/* Says so if a strict database has no majority. */
+/* Says so if a strict database has no majority. With regions the node stays ready: a load balancer
+ * would take all nodes of a region that is cut off from the clients of ordinary databases. */
 static void check_strict_databases(const struct node *node, struct readiness *out) {
     const struct database_set *strict = &node->core.strictness.strict;
     for (uint32_t at = database_set_next(strict, 0);
@@ -35,7 +36,7 @@ static void check_strict_databases(const struct node *node, struct readiness *ou
          at = database_set_next(strict, at + 1)) {
         const struct vote_count count = owners_count_votes(node->owners, at, MEMBER_NONE);
         out->strict_failing += count.votes < count.needed;
-        if (count.votes >= count.needed || out->err != RD_OK)
+        if (count.votes >= count.needed || out->err != RD_OK || node->core.conf.has_regions)
             continue;
         out->err = RD_ENOQUORUM;
         snprintf(

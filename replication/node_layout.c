@@ -43,6 +43,7 @@ static void compute_placement(struct node *node) {
         node->layout_hash = hash;
         node->layout_epoch = is_born ? node->birth.epoch + node->birth.seats : 0;
         node->layout_moves = node->birth.moves;
+        node_warn_of_regions(node);
     } else
         effects_log(node->core.effects, LOG_WARNING, "The placement could not be computed: %s",
                     rd_err_text(err));

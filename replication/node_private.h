@@ -152,6 +152,8 @@ struct node {
     struct applicant applicants[APPLICANTS];
     struct claim claim;
     struct removals removals;
+    uint32_t warned_zones; /* what node_warn_of_regions has logged */
+    bool warned_of_region;
     bool stops;         /* see node_stop.c */
     uint64_t worked_us; /* when it has last had a request since */
 };
@@ -296,6 +298,23 @@ void node_note_same_layout(struct node *node, uint16_t member);
 
 /* What a handshake has brought to light. The link may be gone afterwards. */
 void node_on_news(struct node *node, const struct peers_news *news);
+
+/* Whether `index` is up, and for how long it has been silent (node_view.c). */
+enum member_state node_state_of(const struct node *node, uint16_t index, struct instant now,
+                                uint64_t *heard_ms);
+
+/* Whether `member` is joining, leaving or gone. */
+enum member_status node_status_of(const struct node *node, const struct member *member);
+
+/* The name of the region of `member`, borrowed until the next step; empty: the cluster has no
+ * regions, or the member's entry has not arrived (node_regions.c). */
+struct resp_slice node_region_of(const struct node *node, uint16_t member);
+
+/* True if that is another one than this node's. Unlike placement_is_far it needs no placement. */
+bool node_is_far(const struct node *node, uint16_t member);
+
+/* Logs, once, what is probably a mistake in the zones of a cluster with regions. */
+void node_warn_of_regions(struct node *node);
 
 /* Computes the placement anew, as far as what it rests on has changed. */
 void node_place_anew(struct node *node);

@@ -1,4 +1,4 @@
-/* DYNCLUSTER REMOVE: a member is told that another one is gone for good (estate.h).
+/* DYNCLUSTER REMOVE: a member is told that another one, or a whole region, is gone for good (estate.h).
  * DYNCLUSTER ADOPTED: and that nobody waits for its disk.
  * DYNCLUSTER LEAVE: a member is told to leave (transfer_status.c).
  * DYNCLUSTER JOIN: a fresh node is told whose cluster to join (peers.h, node_places.c).
@@ -109,7 +109,98 @@ static enum rd_err await_disk(struct node *node, const struct node_id *gone,
     return birth_raise(&node->birth, estate, LAYOUT_LEAVING);
 }
 
-void node_remove(struct node *node, const struct client_request *client) {
+/* ---- a region -------------------------------------------------------------------------------- */
+
+/* True if `member` is, or was, in the region that `client` names. */
+static bool is_named(const struct node *node, uint16_t member,
+                     const struct client_request *client) {
+    const struct node_id *id = &node->members.items[member].id;
+    const struct resp_slice name = {client->key, client->key_len};
+    return name.len > 0 && resp_slice_compare(node_region_of(node, member), name) == 0 &&
+           !node_id_is_estate(id) && certificate_names(&node->birth.certificate, id);
+}
+
+static bool is_to_be_removed(const struct node *node, uint16_t member,
+                             const struct client_request *client) {
+    return is_named(node, member, client) &&
+           certificate_has_holder(&node->birth.certificate, &node->members.items[member].id);
+}
+
+/* Why the command makes no sense at this node; NULL: it does. */
+static const char *find_wrong_region(const struct node *node, const struct client_request *client) {
+    bool is_known = false;
+    if (!node->core.conf.has_regions)
+        return "this cluster has no regions";
+    if (node->birth.state != BIRTH_BORN || node->birth.gone)
+        return "this node is not a member: ask one that is";
+    if (is_named(node, MEMBER_SELF, client))
+        return "this node is in that region: ask a node of a region that stays";
+    if (node->removals.count == REMOVALS_MAX)
+        return "too many such commands are waiting for this node's disk: try again later";
+    for (uint16_t i = 0; i < node->members.count; i++)
+        is_known |= is_named(node, i, client);
+    return is_known ? NULL : "no member is in that region (INFO dynamo lists the regions)";
+}
+
+/* True if all members of the region may be removed; else `why` says why not. */
+static bool may_remove_region(const struct node *node, const struct client_request *client,
+                              char why[REPLACE_REASON_BYTES]) {
+    char hex[NODE_ID_HEX + 1];
+    unsigned count = 0;
+    for (uint16_t i = 0; i < node->members.count; i++) {
+        if (!is_to_be_removed(node, i, client))
+            continue;
+        count++;
+        if (peers_reachable(&node->peers, i)) {
+            text_hex(node->members.items[i].id.bytes, NODE_ID_BYTES, hex);
+            snprintf(why, REPLACE_REASON_BYTES,
+                     "node %.8s of that region is still connected. Nodes that run are removed with "
+                     "DYNCLUSTER LEAVE, which loses nothing",
+                     hex);
+            return false;
+        }
+        if (!node_is_down(node, i, why) || !accepts_loss(node, i, client, why) ||
+            !replace_may(&node->replace, i, REPLACE_FORCED, why))
+            return false;
+    }
+    if (node->members.count + count > REPLACE_MOST_NAMES)
+        snprintf(why, REPLACE_REASON_BYTES, "the cluster's list of replaced members is full");
+    else if (count > 0 && !client->forced)
+        snprintf(why, REPLACE_REASON_BYTES,
+                 "writes that this region has acknowledged and not yet sent would be lost, and its "
+                 "%u nodes could not come back. If it is gone for good, add FORCE",
+                 count);
+    else
+        return true;
+    return false;
+}
+
+/* Members that are gone already are passed over, so the command can be repeated. */
+static void remove_region(struct node *node, const struct client_request *client) {
+    char why[REPLACE_REASON_BYTES] = "";
+    const char *wrong = find_wrong_region(node, client);
+    enum rd_err err = RD_OK;
+    if (wrong != NULL || !may_remove_region(node, client, why)) {
+        answer(node, client->tag, RD_EREFUSED, wrong != NULL ? wrong : why);
+        return;
+    }
+    for (uint16_t i = 0; i < node->members.count && err == RD_OK; i++) {
+        if (!is_to_be_removed(node, i, client))
+            continue;
+        const struct node_id gone = node->members.items[i].id, estate = estate_of(&gone);
+        err = birth_replace(&node->birth, &gone, &estate);
+        if (err == RD_OK && overrules_voters(node, client))
+            err = birth_raise(&node->birth, &gone, LAYOUT_LEFT);
+    }
+    if (err == RD_OK)
+        let_wait(node, client, node->birth.row);
+    else
+        answer(node, client->tag, err, rd_err_text(err));
+}
+
+/* ---- the commands ---------------------------------------------------------------------------- */
+
+static void remove_member(struct node *node, const struct client_request *client) {
     char why[REPLACE_REASON_BYTES] = "", hex[NODE_ID_HEX + 1] = "";
     struct removals *removals = &node->removals;
     struct resp_slice text = {(const uint8_t *)hex, client->key_len};
@@ -139,6 +230,10 @@ void node_remove(struct node *node, const struct client_request *client) {
         return;
     }
     let_wait(node, client, node->birth.row);
+}
+
+void node_remove(struct node *node, const struct client_request *client) {
+    (client->of_region ? remove_region : remove_member)(node, client);
 }
 
 /* Why the estate of `member` cannot be closed; NULL: it is, or can be. */

@@ -13,8 +13,8 @@ const struct node_live *node_live(const struct node *node) {
     return &node->live;
 }
 
-static enum member_state state_of(const struct node *node, uint16_t index, struct instant now,
-                                  uint64_t *heard_ms) {
+enum member_state node_state_of(const struct node *node, uint16_t index, struct instant now,
+                                uint64_t *heard_ms) {
     *heard_ms = 0;
     if (index == MEMBER_SELF)
         return MEMBER_UP;
@@ -33,7 +33,7 @@ static enum member_state state_of(const struct node *node, uint16_t index, struc
     return MEMBER_DOWN;
 }
 
-static enum member_status status_of(const struct node *node, const struct member *member) {
+enum member_status node_status_of(const struct node *node, const struct member *member) {
     if (node_id_is_estate(&member->id) ||
         (node->birth.state == BIRTH_BORN &&
          !certificate_has_holder(&node->birth.certificate, &member->id)))
@@ -74,13 +74,14 @@ void node_member(const struct node *node, size_t index, struct instant now,
                                 .cluster_port = member->cluster_port,
                                 .vnodes = member->vnodes,
                                 .group = group_of(node, member),
-                                .status = status_of(node, member),
+                                .status = node_status_of(node, member),
                                 .level = birth_level_of(&node->birth, (uint16_t)index),
+                                .is_far = node_is_far(node, (uint16_t)index),
                                 .self = index == MEMBER_SELF};
     out->twice = out->status == MEMBER_REMOVED && left_by == MEMBER_NONE &&
                  members_find(&node->members, &estate) != MEMBER_NONE;
     memcpy(out->zone, member->zone, sizeof(out->zone));
-    out->state = state_of(node, (uint16_t)index, now, &out->heard_ms);
+    out->state = node_state_of(node, (uint16_t)index, now, &out->heard_ms);
     if (index != MEMBER_SELF) {
         struct hint_sum owed = hints_owed(&node->hints, (uint16_t)index);
         out->hints_pending = owed.count;
@@ -103,6 +104,10 @@ size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out,
 
 size_t node_far_homes(const struct node *node, uint16_t partition, uint16_t *out) {
     return placement_far(&node->placement, partition, out);
+}
+
+size_t node_homes(const struct node *node, uint16_t partition, uint16_t *out) {
+    return placement_homes(&node->placement, partition, out);
 }
 
 bool node_transfer(const struct node *node, uint16_t partition, struct transfer_view *out) {
@@ -179,9 +184,9 @@ uint64_t node_unstored_bytes(const struct node *node) {
 static bool has_links(const struct node *node) {
     bool all = true;
     for (uint16_t i = 0; i < node->members.count && node->birth.state == BIRTH_BORN; i++)
-        all = all &&
-              (i == MEMBER_SELF || status_of(node, &node->members.items[i]) == MEMBER_REMOVED ||
-               peers_reachable(&node->peers, i));
+        all = all && (i == MEMBER_SELF ||
+                      node_status_of(node, &node->members.items[i]) == MEMBER_REMOVED ||
+                      peers_reachable(&node->peers, i) || node_is_far(node, i));
     return all && !node_compares_clocks(node);
 }
 
@@ -190,10 +195,10 @@ static void count_members(const struct node *node, struct node_stats *out) {
     uint64_t heard_ms;
     out->members = out->members_up = 0;
     for (uint16_t i = 0; i < node->members.count; i++) {
-        if (status_of(node, &node->members.items[i]) == MEMBER_REMOVED)
+        if (node_status_of(node, &node->members.items[i]) == MEMBER_REMOVED)
             continue;
         out->members++;
-        out->members_up += state_of(node, i, node->core.now, &heard_ms) == MEMBER_UP;
+        out->members_up += node_state_of(node, i, node->core.now, &heard_ms) == MEMBER_UP;
     }
 }
 
@@ -216,7 +221,8 @@ static void get_stats(const struct node *node, struct node_stats *out) {
     out->members_joining = 0;
     for (size_t i = 0; i < node->placement.count; i++)
         out->members_joining +=
-            status_of(node, &node->members.items[node->placement.to_member[i]]) == MEMBER_JOINING;
+            node_status_of(node, &node->members.items[node->placement.to_member[i]]) ==
+            MEMBER_JOINING;
     out->transfers_pending = transfer_pending(&node->transfer);
     out->conversions_pending = conversions_pending(node->owners);
     out->born = node->birth.state == BIRTH_BORN;

@@ -105,6 +105,7 @@ struct client_request {
     bool all_databases; /* ... or of any */
     bool exact;         /* SCAN: the caller keeps after_key, so the page may end anywhere */
     bool forced;     /* REMOVE: even if others may lack some of what the member had acknowledged */
+    bool of_region;  /* REMOVE: `key` names a region, and all its members are meant */
     uint32_t losing; /* REMOVE, forced: and if nobody else has anything of so many partitions */
 };
 

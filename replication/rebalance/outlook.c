@@ -2,6 +2,7 @@
 #include "replication/rebalance/outlook.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -70,6 +71,15 @@ static size_t number_members(struct draft *draft, const struct ring_member **out
     return all;
 }
 
+/* Fresh nodes of which only the region is given get a zone each. */
+static void name_zone(const struct draft *draft, size_t index, char out[RING_ZONE_BYTES]) {
+    const char *zone = draft->change->zone;
+    const size_t len = strlen(zone);
+    memcpy(out, zone, RING_ZONE_BYTES);
+    if (draft->placement->regions != NULL && strchr(zone, '/') == NULL)
+        (void)snprintf(out + len, RING_ZONE_BYTES - len, "/new-%zu", index);
+}
+
 /* Lists all nodes there are and will be, and of them (by `names`) the members that are to have places. */
 static enum rd_err list_nodes(struct draft *draft, const struct node_id *gone,
                               struct ring_member **members, uint16_t **names, size_t *count) {
@@ -92,7 +102,7 @@ static enum rd_err list_nodes(struct draft *draft, const struct node_id *gone,
         struct ring_member fresh = {.vnodes = change->vnodes};
         fresh.id = fresh.placement = invent_id((uint32_t)i);
         fresh.group = i < old_count ? 0 : group_of(draft, i - old_count);
-        memcpy(fresh.zone, change->zone, sizeof(fresh.zone));
+        name_zone(draft, i, fresh.zone);
         const struct ring_member *member = i < old_count ? old[i] : &fresh;
         *node = (struct outlook_node){.id = member->id, .fresh = i >= old_count};
         if (change->kind != OUTLOOK_JOIN && node_id_compare(&node->id, gone) == 0) {

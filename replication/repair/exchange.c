@@ -122,7 +122,15 @@ void exchange_mark(struct exchange *x, uint16_t member) {
     if (!grow_pairs(x) || member >= x->pair_count)
         return;
     hasten(x, member, LEAST_INTERVAL_US);
-    x->pairs[member].wanted = true;
+    struct exchange_pair *pair = &x->pairs[member];
+    pair->wanted = true;
+    pair->marked_begun = pair->begun;
+    if (pair->marked_us == 0)
+        pair->marked_us = x->core->now.mono_us;
+}
+
+uint64_t exchange_marked_us(const struct exchange *x, uint16_t member) {
+    return member < x->pair_count ? x->pairs[member].marked_us : 0;
 }
 
 static bool shares_any(const struct exchange *x, uint32_t partition, uint16_t member) {
@@ -238,7 +246,9 @@ void exchange_end(struct exchange *x, bool whole) {
         pair->next_us = x->core->now.mono_us + around(x, pair->interval_us);
     if (whole && pair->wanted) /* asked for again meanwhile */
         pair->next_us = x->core->now.mono_us;
-    pair->wanted = pair->wanted || !whole || s->more;
+    if (whole && !s->more && !s->of_keys && !s->fills && pair->begun > pair->marked_begun)
+        pair->marked_us = 0;
+    pair->wanted = pair->wanted || !whole || s->more || pair->marked_us != 0;
     bool all = whole && !s->more && !s->moved && !s->of_keys;
     pair->passes += all && !s->fills;
     pair->urgent &= !all || s->fills;

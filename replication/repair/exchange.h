@@ -56,6 +56,8 @@ struct exchange_pair {          /* by member index */
     uint64_t passes;            /* exchanges driven from here that left nothing out */
     uint64_t begun;             /* those that were begun from here, */
     uint64_t filled;            /* and the last of them that filled places, and left nothing out */
+    uint64_t marked_us;         /* of the first mark that no exchange has made up for; 0: none */
+    uint64_t marked_begun;      /* `begun` at the last mark */
     struct flow pages, mending; /* of slots being listed, and keys being mended */
 };
 
@@ -112,6 +114,9 @@ void exchange_met(struct exchange *x, uint16_t member);
 
 /* `member` needs an exchange with this node: writes for it were dropped. */
 void exchange_mark(struct exchange *x, uint16_t member);
+
+/* Since when that is so, in monotonic us; 0: an exchange that began later has come to its end. */
+uint64_t exchange_marked_us(const struct exchange *x, uint16_t member);
 
 /* An operator wants exchanges now, of `partition` or (UINT32_MAX) all: returns how many will be begun. */
 unsigned exchange_repair(struct exchange *x, uint32_t partition);

@@ -46,7 +46,9 @@ static void tell(struct messages *messages, uint16_t member) {
     if (hearer == NULL || !peers_say(messages->peers, member, &msg))
         return;
     bool answers = messages->told || messages->told_tracks;
-    hearer->owes = answers && peers_healthy(messages->peers, member) ? messages->listen : 0;
+    hearer->owes = answers && messages_awaits(messages->peers, messages->placement, member)
+                       ? messages->listen
+                       : 0;
 }
 
 static void tell_all(struct messages *messages, bool listens, bool tracks) {

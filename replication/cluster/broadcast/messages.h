@@ -7,8 +7,8 @@
  *
  * A client that has been told that it is subscribed is to get what is published anywhere from then
  * on. So the first subscription of a node waits until the members in reach have said that they know
- * (HEARD), MESSAGES_PATIENCE_US at most. When nobody listens any more the others are told so only
- * after MESSAGES_LINGER_US: who comes meanwhile need not wait.
+ * (HEARD), MESSAGES_PATIENCE_US at most. Other regions are not waited for. When nobody listens any
+ * more the others are told so only after MESSAGES_LINGER_US: who comes meanwhile need not wait.
  *
  * Messages of one node come in the order in which they were published there, or not at all: they
  * are numbered, go over one link as long as that stands, and one that comes behind a later one is
@@ -25,6 +25,7 @@
 #include <stdint.h>
 
 #include "replication/cluster/peers/peers.h"
+#include "replication/cluster/placement.h"
 #include "replication/core/core.h"
 #include "replication/core/message.h"
 #include "replication/core/wire.h"
@@ -47,8 +48,9 @@ struct hearer {
 };
 
 struct messages {
-    struct core *core;   /* borrowed */
-    struct peers *peers; /* borrowed */
+    struct core *core;                 /* borrowed */
+    struct peers *peers;               /* borrowed */
+    const struct placement *placement; /* borrowed; NULL: all members are near */
     struct hearer *hearers;
     uint16_t hearer_count;
     bool listens;                 /* clients of this node do */
@@ -84,6 +86,13 @@ struct sentinel_presence messages_sentinel_of(const struct messages *messages, u
 
 /* Tells the clients of this node that cache keys, if any do, that all keys may have changed. */
 void messages_empty_caches(const struct messages *messages);
+
+/* True if a subscription waits until `member` knows of it. `placement` may be NULL. */
+static inline bool messages_awaits(const struct peers *peers, const struct placement *placement,
+                                   uint16_t member) {
+    return peers_healthy(peers, member) &&
+           (placement == NULL || !placement_is_far(placement, member));
+}
 
 /* True if clients of any node listen to channels, as far as this node knows. */
 static inline bool messages_anybody_listens(const struct messages *messages) {

@@ -137,8 +137,8 @@ static uint64_t serve(struct subscribers *subscribers, uint16_t member) {
         send_next(subscribers, member, out);
     if (out->has < subscribers->change && out->behind_us == 0)
         out->behind_us = now_us;
-    const bool awaited =
-        peers_healthy(subscribers->peers, member) && now_us - out->behind_us < MESSAGES_PATIENCE_US;
+    const bool awaited = messages_awaits(subscribers->peers, subscribers->placement, member) &&
+                         now_us - out->behind_us < MESSAGES_PATIENCE_US;
     return awaited ? out->has : subscribers->change;
 }
 

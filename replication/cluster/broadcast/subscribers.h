@@ -9,7 +9,8 @@
  *
  * The driver numbers the changes, and holds back the reply to a SUBSCRIBE or UNSUBSCRIBE until the
  * members have its change (NOTICE_SUBSCRIBERS_KNOWN). A member that is not healthy, or has been
- * behind for MESSAGES_PATIENCE_US, is not waited for until it has caught up. */
+ * behind for MESSAGES_PATIENCE_US, is not waited for until it has caught up. Nor is one in another
+ * region. */
 #ifndef RD_REPLICATION_CLUSTER_BROADCAST_SUBSCRIBERS_H
 #define RD_REPLICATION_CLUSTER_BROADCAST_SUBSCRIBERS_H
 
@@ -20,8 +21,9 @@
 #define SUBSCRIBERS_RESEND_US 10000000
 
 struct subscribers {
-    struct core *core;   /* borrowed */
-    struct peers *peers; /* borrowed */
+    struct core *core;                 /* borrowed */
+    struct peers *peers;               /* borrowed */
+    const struct placement *placement; /* borrowed; NULL: all members are near */
     struct subscriber_counts own;
     struct subscriber_counts elsewhere; /* the sums of all other members' counts */
     struct subscriber_peer *members;    /* owned, by index */
