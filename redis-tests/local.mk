@@ -30,6 +30,9 @@ redis_tests_connections_check_connection_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/cluster/check_groups
 redis_tests_cluster_check_groups_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/cluster/check_regions
+redis_tests_cluster_check_regions_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/types/check_strings
 redis_tests_types_check_strings_LDADD = $(REDIS_TEST_LIBS)
 
@@ -224,7 +227,7 @@ check_PROGRAMS += redis-tests/server/check_web
 redis_tests_server_check_web_LDADD = $(REDIS_TEST_LIBS)
 
 # Not part of make check: scripts/test --long page runs it.
-EXTRA_DIST += redis-tests/page
+EXTRA_DIST += redis-tests/page redis-tests/regions
 
 check_PROGRAMS += redis-tests/commands/check_excess
 redis_tests_commands_check_excess_LDADD = $(REDIS_TEST_LIBS)

@@ -62,6 +62,16 @@ groups:
           description: "{{ $labels.instance }} keeps them as hints. Bring the member back, or replace it."
           manual: doc/operate/health.md#hints
 
+      - alert: RedynamoRegionBehind
+        expr: redynamo_region_behind_seconds > 60
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Region {{ $labels.peer_region }} is {{ $value | humanizeDuration }} behind {{ $labels.instance }}."
+          description: "Check the network between the regions, and that all nodes of that region are up."
+          manual: doc/operate/regions.md#watch-them
+
       - alert: RedynamoHintsAlmostFull
         expr: redynamo_hint_bytes / (redynamo_max_hint_bytes > 0) > 0.8
         for: 5m

@@ -211,6 +211,15 @@ const struct member_view *topology_members(const struct topology *topology, size
     return topology->members;
 }
 
+bool topology_shows(const struct topology *topology, size_t member) {
+    bool is_shown = !topology->members[member].is_far;
+    for (size_t i = 0; i < topology->range_count && !is_shown; i++) {
+        const struct topology_range *range = &topology->ranges[i];
+        is_shown = preflist_contains(range->nodes, range->node_count, (uint16_t)member);
+    }
+    return is_shown && topology->members[member].status != MEMBER_REMOVED;
+}
+
 const struct topology_range *topology_ranges(const struct topology *topology, size_t *count) {
     *count = topology->range_count;
     return topology->ranges;

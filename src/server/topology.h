@@ -45,6 +45,10 @@ enum rd_err topology_update(struct topology *topology, const struct node *node, 
 /* The members in order of id, as of the last update. Borrowed until the next. */
 const struct member_view *topology_members(const struct topology *topology, size_t *count);
 
+/* True if clients are told of the member with this index: it has not been removed, and is in this
+ * node's region or has slots that this region lacks. */
+bool topology_shows(const struct topology *topology, size_t member);
+
 /* The ranges in order of slot, as of the last update. Borrowed until the next. */
 const struct topology_range *topology_ranges(const struct topology *topology, size_t *count);
 

@@ -678,6 +678,28 @@ size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out,
     return count;
 }
 
+size_t node_homes(const struct node *node, uint16_t partition, uint16_t *out) {
+    size_t homes = 0;
+    (void)node_preflist(node, partition, out, fake_of(node)->n, &homes);
+    return homes;
+}
+
+/* The fake has no regions. */
+size_t node_far_homes(const struct node *node, uint16_t partition, uint16_t *out) {
+    (void)node, (void)partition, (void)out;
+    return 0;
+}
+
+struct replica_counts node_count_replicas(const struct node *node) {
+    return (struct replica_counts){fake_of(node)->n, fake_of(node)->n};
+}
+
+bool node_next_region(const struct node *node, struct instant now, size_t *cursor,
+                      struct region_view *out) {
+    (void)node, (void)now, (void)cursor, (void)out;
+    return false;
+}
+
 void node_prefetch(const struct node *node, const struct resp_slice *keys, size_t count) {
     (void)node, (void)keys, (void)count;
 }

@@ -164,8 +164,8 @@ static const struct command dyncluster_subcommands[] = {
                 "partitions, and it cannot come back with its old data. FORCE: also if some of "
                 "what it had acknowledged may be lost with it. LOSING: also if no other replica "
                 "is left of that number of partitions, which start empty; without it the reply "
-                "says how many they are.",
-     .syntax = "node-id [FORCE [LOSING partitions]]"},
+                "says how many they are. REGION: all members of a region, which must be down.",
+     .syntax = "<gone: <node: node-id [FORCE [LOSING partitions]]>|<region: REGION name [FORCE]>>"},
     {"dyncluster|repair", cmd_dyncluster_repair, -2, .flags = ADMIN | ANYTIME, .group = "dynamo",
      .since = "0.1.0", .complexity = "O(N) where N is the number of partitions",
      .summary = "Has this node compare its replicas with all others that it can reach, now; "

@@ -114,6 +114,7 @@ struct config {
     struct node_address *seeds;    /* owned */
     size_t seed_count;
     char *zone;
+    bool regions;
     int64_t vnodes;
     int64_t replica_group;
 

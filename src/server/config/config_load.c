@@ -126,6 +126,13 @@ static const char *check_strict_databases(const struct config *config) {
     return NULL;
 }
 
+/* The names of regions appear in INFO, between commas. */
+static bool names_region(const char *zone) {
+    const size_t len =
+        strspn(zone, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
+    return len > 0 && zone[len] == '/' && zone[len + 1] != 0;
+}
+
 static const char *check_all(const struct config *config) {
     uint64_t partitions = (uint64_t)config->partitions;
     if ((partitions & (partitions - 1)) != 0) {
@@ -158,6 +165,10 @@ static const char *check_all(const struct config *config) {
     if (config->cluster_announce_hostname[0] != '\0' &&
         !config_is_host(config->cluster_announce_hostname)) {
         return "'cluster-announce-hostname' is no name of a host";
+    }
+    if (config->regions && !names_region(config->zone)) {
+        return "with 'regions' yes, 'zone' must be REGION/ZONE, such as eu/1. The name of a region "
+               "has letters, digits, dots, hyphens and underscores";
     }
     if (config->failure_timeout_ms <= config->gossip_interval_ms) {
         return "'failure-timeout' must be above 'gossip-interval'";

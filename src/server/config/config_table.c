@@ -254,7 +254,13 @@ static const struct config_directive directives[] = {
      "starts a cluster of its own; one with an empty dir joins that of its seeds. A node ignores\n"
      "itself, so all nodes may have the same list."},
     {"zone", CONFIG_TEXT, CONFIG_AT_START, AT(zone), "", 0, RING_ZONE_BYTES - 1, NULL, NULL,
-     "The failure domain of this node; replicas are spread over zones first."},
+     "The failure domain of this node; replicas are spread over zones first. With regions it is\n"
+     "REGION/ZONE, such as eu/1."},
+    {"regions", CONFIG_BOOL, CONFIG_AT_BIRTH, AT(regions), "no", 0, 0, NULL, NULL,
+     "yes: the nodes are at distant sites, and a command waits only for the replicas of its own\n"
+     "region, except in a strict database. Each zone has one replica of a key, up to\n"
+     "replication-factor in all. Two regions can pop the same job: read doc/operate/regions.md.\n"
+     "Fixed when the cluster is founded."},
     {"vnodes", CONFIG_INT, CONFIG_AT_START, AT(vnodes), "256", 1, 4096, NULL, NULL,
      "Virtual nodes of this node; a bigger machine takes more."},
     {"replica-group", CONFIG_INT, CONFIG_AT_START, AT(replica_group), "0", 0, RING_MAX_GROUP, NULL,

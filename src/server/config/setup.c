@@ -84,6 +84,7 @@ void setup_node_conf(const struct config *config, struct node_conf *out) {
     memcpy(out->other_secret, secrets.other, sizeof out->other_secret);
     out->members_by_birth = secrets.by_birth;
     snprintf(out->zone, sizeof out->zone, "%s", config->zone);
+    out->has_regions = config->regions;
     out->n = (uint32_t)config->replication_factor;
     out->r = (uint32_t)config->read_quorum;
     out->w = (uint32_t)config->write_quorum;

@@ -274,12 +274,36 @@ static void put_transfers(struct scrapes *scrapes) {
     }
 }
 
+static void put_regions(struct scrapes *scrapes) {
+    struct exposition *text = &scrapes->text;
+    const struct survey *survey = &scrapes->survey;
+    static const char *const families[][2] = {
+        {"redynamo_region_members", "Members in the region."},
+        {"redynamo_region_members_up", "Those of them that are up."},
+        {"redynamo_region_replicas", "Home replicas that the region has of a key."},
+        {"redynamo_region_round_trip_seconds", "The round trip from this node to the region."},
+        {"redynamo_region_behind_seconds",
+         "The age of the oldest write that this node has yet to bring to a member in the region."},
+    };
+    for (size_t f = 0; f < COUNT(families); f++) {
+        exposition_family(text, families[f][0], METRIC_GAUGE, families[f][1]);
+        for (size_t i = 0; i < survey->region_count; i++) {
+            const struct region_view *region = &survey->regions[i];
+            const double values[COUNT(families)] = {
+                region->members, region->members_up, region->replicas,
+                (double)region->round_trip_us / 1e6, (double)region->behind_ms / 1e3};
+            exposition_label(text, "peer_region", region->name);
+            exposition_sample(text, values[f]);
+        }
+    }
+}
+
 /* ---- slices ---------------------------------------------------------------------------------- */
 
 /* A family of histograms is declared at the end of the step before them. */
 static void (*const steps[])(struct scrapes *scrapes) = {
-    put_fields,  put_commands,    put_command_times, put_errors,     put_databases,
-    take_survey, put_peer_gauges, put_peers,         put_peer_times, put_transfers};
+    put_fields,      put_commands, put_command_times, put_errors,    put_databases, take_survey,
+    put_peer_gauges, put_peers,    put_peer_times,    put_transfers, put_regions};
 
 /* Answers the first in the queue. */
 static void finish(struct scrapes *scrapes) {

@@ -132,14 +132,27 @@ static void write_member(struct resp_writer *w, const struct survey_member *memb
     write_transfers(w, "out", &member->transfers[SURVEY_OUT]);
 }
 
+static void write_regions(struct resp_writer *w, const struct survey *survey) {
+    resp_write_array(w, survey->region_count);
+    for (size_t i = 0; i < survey->region_count; i++) {
+        const struct region_view *region = &survey->regions[i];
+        resp_write_map(w, 7);
+        write_word(w, "name", region->name);
+        write_number(w, "isOwn", region->is_own);
+        write_number(w, "members", region->members);
+        write_number(w, "membersUp", region->members_up);
+        write_number(w, "replicas", region->replicas);
+        write_number(w, "roundTripUs", region->round_trip_us);
+        write_number(w, "behindMs", region->behind_ms);
+    }
+}
+
 /* For each partition the indices of its home replicas. */
 static void write_ring(struct resp_writer *w, const struct node *node) {
-    const uint32_t n = node_live(node)->conf->n;
     resp_write_array(w, node_live(node)->conf->partitions);
     for (uint32_t p = 0; p < node_live(node)->conf->partitions; p++) {
         uint16_t list[PREFLIST_MAX_N];
-        size_t homes = 0;
-        (void)node_preflist(node, (uint16_t)p, list, n, &homes);
+        const size_t homes = node_homes(node, (uint16_t)p, list);
         resp_write_array(w, homes);
         for (size_t i = 0; i < homes; i++) {
             resp_write_int(w, list[i]);
@@ -153,7 +166,7 @@ static enum rd_err write_cluster(struct server *server, struct resp_writer *w) {
     if (survey_take(server, &survey) != RD_OK) {
         return RD_ENOMEM;
     }
-    resp_write_map(w, 4);
+    resp_write_map(w, 5);
     resp_write_text(w, "members");
     resp_write_open(w, &members);
     for (size_t i = 0; i < survey.count; i++) {
@@ -167,6 +180,8 @@ static enum rd_err write_cluster(struct server *server, struct resp_writer *w) {
     write_number(w, "bytesPerSecond", survey.pace.bytes_per_s);
     resp_write_text(w, "secondsLeft");
     resp_write_int(w, survey.pace.eta_s);
+    resp_write_text(w, "regions");
+    write_regions(w, &survey);
     survey_free(&survey);
     return RD_OK;
 }

@@ -32,8 +32,14 @@ enum rd_err survey_take(struct server *server, struct survey *out) {
     struct instant now = clock_now();
     struct survey survey = {.count = *node_live(node)->member_count};
     survey.members = calloc(survey.count, sizeof *survey.members);
-    if (survey.members == NULL) {
+    survey.regions = calloc(survey.count, sizeof *survey.regions);
+    if (survey.members == NULL || survey.regions == NULL) {
+        survey_free(&survey);
         return RD_ENOMEM;
+    }
+    size_t cursor = 0;
+    while (node_next_region(node, now, &cursor, &survey.regions[survey.region_count])) {
+        survey.region_count++;
     }
     for (size_t i = 0; i < survey.count; i++) {
         struct survey_member *member = &survey.members[i];
@@ -59,6 +65,7 @@ enum rd_err survey_take(struct server *server, struct survey *out) {
 
 void survey_free(struct survey *survey) {
     free(survey->members);
+    free(survey->regions);
     *survey = (struct survey){0};
 }
 

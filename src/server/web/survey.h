@@ -1,5 +1,5 @@
 /* What metrics and the status page show beyond the fields of INFO: each member with its hints,
- * transfers and response times, and the times of each command. */
+ * transfers and response times, each region, and the times of each command. */
 #ifndef RD_SERVER_WEB_SURVEY_H
 #define RD_SERVER_WEB_SURVEY_H
 
@@ -32,6 +32,8 @@ struct survey_member {
 struct survey {
     struct survey_member *members; /* owned; by the indices of node_member */
     size_t count;
+    struct region_view *regions; /* owned; this node's first */
+    size_t region_count;
     struct transfer_pace pace;
 };
 

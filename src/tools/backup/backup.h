@@ -46,7 +46,7 @@ struct backup {
     struct members members;     /* all that the node knew of, */
     struct buf holders;         /* and the ids of those that were members */
     struct database_set strict; /* its strict databases */
-    unsigned replicas;          /* replication-factor */
+    unsigned replicas;          /* of a key */
 };
 
 /* The path of the newest file of a backup that has files; borrowed from it. */

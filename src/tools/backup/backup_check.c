@@ -82,6 +82,27 @@ static enum rd_err note_members(struct backup *backup, const struct certificate 
     return err;
 }
 
+static bool has_zone(const struct certificate *certificate, const struct member *member) {
+    return member->zone[0] != '\0' && certificate_has_holder(certificate, &member->id) &&
+           !node_id_is_estate(&member->id);
+}
+
+/* With regions a key has one replica in each zone at most. */
+static unsigned count_replicas(const struct backup *backup, const struct node_conf *conf,
+                               const struct certificate *certificate) {
+    const struct member *members = backup->members.items;
+    unsigned zones = 0;
+    for (uint16_t i = 0; conf->has_regions && i < backup->members.count; i++) {
+        bool is_new = has_zone(certificate, &members[i]);
+        for (uint16_t j = 0; j < i && is_new; j++) {
+            is_new = !has_zone(certificate, &members[j]) ||
+                     strcmp(members[j].zone, members[i].zone) != 0;
+        }
+        zones += is_new;
+    }
+    return conf->has_regions && zones < conf->n ? zones : conf->n;
+}
+
 static enum rd_err note_birth(struct backup *backup, const struct block_row *row) {
     char unused[STORE_REASON_BYTES];
     struct node_conf conf = {0};
@@ -94,7 +115,7 @@ static enum rd_err note_birth(struct backup *backup, const struct block_row *row
         err = birth_read_born(&conf, birth, &certificate, &synced, &entries, unused);
         err = err == RD_OK ? note_members(backup, &certificate, entries) : err;
         backup->cluster = certificate.cluster;
-        backup->replicas = conf.n;
+        backup->replicas = count_replicas(backup, &conf, &certificate);
         backup->strict = certificate.strictness.strict;
         certificate_free(&certificate);
     }

@@ -92,6 +92,50 @@ static const struct reply *ask(struct connection *connection, const char *comman
     return reply;
 }
 
+/* ---- regions --------------------------------------------------------------------------------- */
+
+/* The value behind `label`, such as ",nodes=", times `scale`; -1: there is none. */
+static int64_t region_figure(const char *line, const char *label, double scale) {
+    const char *at = strstr(line, label);
+    const double value = at != NULL ? strtod(at + strlen(label), NULL) * scale + 0.5 : -1;
+    return value >= 0 && value <= (double)MOST_FIGURE ? (int64_t)value : -1;
+}
+
+static bool read_region(const char *info, size_t index, struct report_region *out) {
+    static const char prefix[] = "name=";
+    char name[32];
+    char line[2 * sizeof out->name] = "";
+    snprintf(name, sizeof name, "region%zu", index);
+    info_text(info, name, line, sizeof line);
+    if (strncmp(line, prefix, strlen(prefix)) != 0) {
+        return false;
+    }
+    const char *value = line + strlen(prefix);
+    snprintf(out->name, sizeof out->name, "%.*s", (int)strcspn(value, ","), value);
+    out->nodes = region_figure(line, ",nodes=", 1);
+    out->nodes_up = region_figure(line, ",nodes_up=", 1);
+    out->replicas = region_figure(line, ",replicas=", 1);
+    out->round_trip_ms = region_figure(line, ",round_trip_ms=", 1);
+    out->behind_ms = region_figure(line, ",behind_seconds=", 1000);
+    return true;
+}
+
+/* There is room for as many regions as there are members. */
+static void note_regions(const char *info, bool is_first, struct cluster_report *report) {
+    struct report_region region;
+    for (size_t i = 0; i < report->count && read_region(info, i, &region); i++) {
+        if (is_first && i == report->region_count) {
+            report->regions[report->region_count++] = region;
+        }
+        for (size_t j = 0; j < report->region_count; j++) {
+            struct report_region *known = &report->regions[j];
+            if (strcmp(known->name, region.name) == 0 && region.behind_ms > known->behind_ms) {
+                known->behind_ms = region.behind_ms;
+            }
+        }
+    }
+}
+
 /* ---- one member ------------------------------------------------------------------------------ */
 
 static void add(int64_t *sum, int64_t number) {
@@ -118,7 +162,8 @@ static void sum_transfers(const struct reply *transfers, struct report_member *m
 }
 
 /* The sections are asked for one by one: a plain INFO would count the keys of the whole cluster. */
-static void ask_member(struct connection *connection, struct report_member *member) {
+static void ask_member(struct connection *connection, struct cluster_report *report,
+                       struct report_member *member) {
     static const char *const sections[] = {"dynamo", "persistence", "memory"};
     for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
         const struct reply *info =
@@ -127,6 +172,7 @@ static void ask_member(struct connection *connection, struct report_member *memb
             return;
         }
         const char *text = (const char *)info->text.data;
+        note_regions(text, member == report->members, report);
         info_text(text, "strict_databases", member->strict, sizeof member->strict);
         info_text(text, "strict_without_vote", member->without_vote, sizeof member->without_vote);
         for (enum report_figure figure = 0; figure < FIGURE_TRANSFERS_IN; figure++) {
@@ -163,7 +209,8 @@ bool cluster_report_address(const struct report_member *member, bool tls,
     return true;
 }
 
-static void visit_member(struct connection_options options, struct report_member *member) {
+static void visit_member(struct connection_options options, struct cluster_report *report,
+                         struct report_member *member) {
     char address[REPORT_ADDRESS_BYTES];
     if (!cluster_report_address(member, options.tls, address)) {
         snprintf(member->error, sizeof member->error, "its address is not known");
@@ -171,7 +218,7 @@ static void visit_member(struct connection_options options, struct report_member
     }
     options.address = address;
     struct connection *connection = connection_open(&options);
-    ask_member(connection, member);
+    ask_member(connection, report, member);
     connection_close(&connection);
 }
 
@@ -198,7 +245,8 @@ bool cluster_report_list(struct connection *connection, struct cluster_report *r
         return false;
     }
     report->members = nodes->count > 0 ? calloc(nodes->count, sizeof *report->members) : NULL;
-    if (report->members == NULL) {
+    report->regions = nodes->count > 0 ? calloc(nodes->count, sizeof *report->regions) : NULL;
+    if (report->members == NULL || report->regions == NULL) {
         snprintf(error, REPORT_ERROR_BYTES, "%s",
                  nodes->count > 0 ? rd_err_text(RD_ENOMEM) : "the node lists no members");
         return false;
@@ -218,13 +266,13 @@ bool cluster_report_gather(const struct connection_options *from, struct cluster
     struct connection *connection = connection_open(from);
     const bool listed = cluster_report_list(connection, out, error);
     if (listed) {
-        ask_member(connection, &out->members[0]);
+        ask_member(connection, out, &out->members[0]);
     }
     connection_close(&connection);
     for (size_t i = 1; i < out->count; i++) {
         struct report_member *member = &out->members[i];
         if (cluster_report_is_up(member)) {
-            visit_member(*from, member);
+            visit_member(*from, out, member);
         }
     }
     return listed;
@@ -232,6 +280,7 @@ bool cluster_report_gather(const struct connection_options *from, struct cluster
 
 void cluster_report_free(struct cluster_report *report) {
     free(report->members);
+    free(report->regions);
     buf_free(&report->problems);
     *report = (struct cluster_report){0};
 }

@@ -45,9 +45,17 @@ struct report_member {
     char strict[256], without_vote[256]; /* numbers of databases, with commas */
 };
 
+struct report_region {
+    char name[272];
+    int64_t nodes, nodes_up, replicas, round_trip_ms; /* as the first member sees them */
+    int64_t behind_ms;                                /* the most that any member says */
+};
+
 struct cluster_report {
     struct report_member *members; /* owned; the first is the node that was asked for the list */
     size_t count;
+    struct report_region *regions; /* owned; the first member's comes first */
+    size_t region_count;
     struct buf problems; /* sentences with advice, each ended by a zero; empty: all is well */
 };
 

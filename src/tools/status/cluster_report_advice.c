@@ -7,7 +7,8 @@
 
 #include "tools/status/cluster_report.h"
 
-#define LOW_RESERVES 3 /* with less free space than so many reserves the node's log warns, too */
+#define LOW_RESERVES 3  /* with less free space than so many reserves the node's log warns, too */
+#define BEHIND_MS 10000 /* from so much on a region needs attention */
 
 /* The sentences about one member. */
 struct advice {
@@ -112,11 +113,31 @@ static void advise_on_storage(struct advice *advice) {
     }
 }
 
+static enum rd_err advise_on_region(const struct report_region *region, struct buf *problems) {
+    if (region->nodes_up == 0) {
+        return buf_printf(
+            problems,
+            "Region %s is cut off, or down. If it is lost for good: DYNCLUSTER REMOVE "
+            "REGION %s FORCE (doc/operate/regions.md).%c",
+            region->name, region->name, 0);
+    }
+    if (region->behind_ms >= BEHIND_MS) {
+        return buf_printf(problems,
+                          "Region %s is %" PRId64 " s behind. It catches up when all its nodes are "
+                          "up and in reach.%c",
+                          region->name, region->behind_ms / 1000, 0);
+    }
+    return RD_OK;
+}
+
 enum rd_err cluster_report_advise(struct cluster_report *report) {
     struct advice advice = {.member = &report->members[0], .problems = &report->problems};
     if (strcmp(advice.member->status, "removed") == 0) {
         say(&advice, "was removed or replaced, so its view is outdated. Ask another node.");
         return advice.err;
+    }
+    for (size_t i = 0; i < report->region_count && advice.err == RD_OK; i++) {
+        advice.err = advise_on_region(&report->regions[i], &report->problems);
     }
     for (size_t i = 0; i < report->count; i++) {
         advice.member = &report->members[i];

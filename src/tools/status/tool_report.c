@@ -9,6 +9,7 @@
 #define ANSWER_S 5 /* a node that is silent for so long is reported */
 #define CELL_BYTES 48
 #define ROW "%-*s  %-8.8s  %-7s  %-7s  %5s  %9s  %9s  %7s  %s\n"
+#define REGION_ROW "%-*s  %8s  %8s  %10s  %9s\n"
 
 /* The problem behind `previous`, or with NULL the first; NULL: there is no more. */
 static const char *next_problem(const struct cluster_report *report, const char *previous) {
@@ -70,6 +71,24 @@ static void print_transfers(const struct report_member *member) {
     printf(".\n");
 }
 
+static void print_regions(const struct cluster_report *report) {
+    int width = (int)strlen("REGION");
+    for (size_t i = 0; i < report->region_count; i++) {
+        const int len = (int)strlen(report->regions[i].name);
+        width = len > width ? len : width;
+    }
+    printf("\n" REGION_ROW, width, "REGION", "NODES UP", "REPLICAS", "ROUND TRIP", "BEHIND");
+    for (size_t i = 0; i < report->region_count; i++) {
+        const struct report_region *region = &report->regions[i];
+        char cells[4][CELL_BYTES];
+        snprintf(cells[0], CELL_BYTES, "%" PRId64 " of %" PRId64, region->nodes_up, region->nodes);
+        snprintf(cells[1], CELL_BYTES, "%" PRId64 " ms", region->round_trip_ms);
+        snprintf(cells[2], CELL_BYTES, "%.1f s", (double)region->behind_ms / 1000);
+        printf(REGION_ROW, width, region->name, cells[0], count_cell(region->replicas, cells[3]),
+               i > 0 ? cells[1] : "-", cells[2]);
+    }
+}
+
 static void print_screen(const struct cluster_report *report) {
     int width = (int)strlen("ADDRESS");
     for (size_t i = 0; i < report->count; i++) {
@@ -80,6 +99,9 @@ static void print_screen(const struct cluster_report *report) {
            "HINTS", "ZONE");
     for (size_t i = 0; i < report->count; i++) {
         print_row(&report->members[i], width, report->members[0].figures[FIGURE_PARTITIONS]);
+    }
+    if (report->region_count > 0) {
+        print_regions(report);
     }
     if (report->members[0].strict[0] != 0) {
         printf("\nStrict databases: %s\n", report->members[0].strict);
@@ -132,6 +154,16 @@ static void print_object(const struct report_member *member) {
     printf("}");
 }
 
+static void print_region_object(const struct report_region *region) {
+    print_string("{\"name\": ", region->name);
+    print_number("nodes", region->nodes);
+    print_number("nodes_up", region->nodes_up);
+    print_number("replicas", region->replicas);
+    print_number("round_trip_ms", region->round_trip_ms);
+    print_number("behind_ms", region->behind_ms);
+    printf("}");
+}
+
 static void print_json(const struct cluster_report *report) {
     const char *first = next_problem(report, NULL);
     printf("{\"ok\": %s,\n \"problems\": [", first == NULL ? "true" : "false");
@@ -142,6 +174,13 @@ static void print_json(const struct cluster_report *report) {
     for (size_t i = 0; i < report->count; i++) {
         printf(i == 0 ? "\n  " : ",\n  ");
         print_object(&report->members[i]);
+    }
+    if (report->region_count > 0) {
+        printf("],\n \"regions\": [");
+    }
+    for (size_t i = 0; i < report->region_count; i++) {
+        printf(i == 0 ? "\n  " : ",\n  ");
+        print_region_object(&report->regions[i]);
     }
     printf("]}\n");
 }

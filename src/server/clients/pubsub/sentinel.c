@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/values/ring/database.h"
 #include "replication/values/ring/preflist.h"
 #include "server/clients/client_state.h"
@@ -75,15 +76,19 @@ static bool reaches_homes(const struct node *node, const struct candidates *cand
 }
 
 /* True if this node cannot serve, and others may. The larger side of a partition keeps its clients
- * while it has quorums: they may use other databases. */
+ * while it has quorums: they may use other databases. With regions only the own one counts. */
 static bool is_cut_off(const struct node *node, const struct node_status *status,
                        const struct candidates *candidates) {
-    const uint32_t up = status->stats.members_up;
-    if (up == status->stats.members) {
+    struct region_view own = {.members = status->stats.members,
+                              .members_up = status->stats.members_up};
+    size_t cursor = 0;
+    (void)node_next_region(node, clock_now(), &cursor, &own);
+    if (own.members_up == own.members) {
         return false;
     }
-    return up < status->settings.r || up < status->settings.w ||
-           (2 * up <= status->stats.members && !reaches_homes(node, candidates));
+    const uint64_t quorum = most(status->settings.r, status->settings.w);
+    return own.members_up < least(quorum, node_count_replicas(node).near) ||
+           (2 * own.members_up <= own.members && !reaches_homes(node, candidates));
 }
 
 bool sentinel_find_master(const struct server *server, bool tls, struct member_view *out) {
@@ -97,7 +102,7 @@ bool sentinel_find_master(const struct server *server, bool tls, struct member_v
     }
     for (size_t i = 0; i < candidates.count; i++) {
         node_member(node, candidates.members[i], now, out);
-        if (out->state == MEMBER_UP && out->status == MEMBER_MEMBER &&
+        if (out->state == MEMBER_UP && out->status == MEMBER_MEMBER && !out->is_far &&
             sentinel_port(out, tls) != 0 && (status.stats.open || !out->self)) {
             return true;
         }
@@ -113,7 +118,7 @@ bool sentinel_guess_master(struct server *server, bool tls, struct member_view *
     size_t count = 0;
     for (size_t i = 0; i < candidates.count; i++) {
         node_member(node, candidates.members[i], now, out);
-        if (!out->self && out->state != MEMBER_UP && out->status == MEMBER_MEMBER &&
+        if (!out->self && out->state != MEMBER_UP && out->status == MEMBER_MEMBER && !out->is_far &&
             sentinel_port(out, tls) != 0 && out->address.host[0] != '\0') {
             candidates.members[count++] = candidates.members[i];
         }
@@ -157,7 +162,7 @@ bool sentinel_find_replica(const struct server *server, const struct client *cli
                            const struct member_view *master, size_t index,
                            struct member_view *out) {
     node_member(driver_node(server->driver), index, clock_now(), out);
-    return out->state == MEMBER_UP && out->status == MEMBER_MEMBER &&
+    return out->state == MEMBER_UP && out->status == MEMBER_MEMBER && !out->is_far &&
            (out->sentinel.port != 0 || out->sentinel.tls_port != 0) &&
            sentinel_port(out, sentinel_uses_tls(client)) != 0 &&
            memcmp(out->id.bytes, master->id.bytes, sizeof out->id.bytes) != 0;
@@ -167,7 +172,7 @@ uint16_t sentinel_find_other(const struct server *server, const struct client *c
                              struct member_view *out) {
     const bool tls = sentinel_uses_tls(client);
     node_member(driver_node(server->driver), index, clock_now(), out);
-    if (out->self || out->status == MEMBER_REMOVED) {
+    if (out->self || out->is_far || out->status == MEMBER_REMOVED) {
         return 0;
     }
     if (client != NULL && client->at_sentinel_port) {

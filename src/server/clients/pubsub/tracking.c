@@ -9,6 +9,7 @@
 #include <string.h>
 #include <utlist.h>
 
+#include "base/bounds.h"
 #include "exec/types/values.h"
 #include "replication/node.h"
 #include "replication/values/ring/database.h"
@@ -130,8 +131,8 @@ static void on_gathered(void *arg, const struct key_timer *timer) {
 
 static void gather(struct tracking *tracking, struct resp_slice key, uint64_t fingerprint) {
     struct key_timer *timer = key_timers_find(&tracking->gathering, key);
-    const struct node_live *live = node_live(driver_node(tracking->clients->server->driver));
-    const uint32_t n = *live->member_count < live->conf->n ? *live->member_count : live->conf->n;
+    const struct node *node = driver_node(tracking->clients->server->driver);
+    const uint64_t n = least(*node_live(node)->member_count, node_count_replicas(node).near);
     if (timer == NULL && n > 1) {
         timer = key_timers_add(&tracking->gathering, key, TRACKING_GATHER_MS);
     }

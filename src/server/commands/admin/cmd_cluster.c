@@ -251,7 +251,7 @@ enum call_progress cmd_cluster_nodes(struct call *call) {
     struct buf lines = {0};
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < count && err == RD_OK; i++) {
-        if (members[i].status != MEMBER_REMOVED) {
+        if (topology_shows(topology, i)) {
             err = add_node_line(topology, &members[i], i, came_by_tls(call), wall_ms, &lines);
         }
     }
@@ -289,7 +289,7 @@ static enum rd_err take_census(const struct topology *topology, struct census *o
         }
     }
     for (size_t i = 0; i < member_count; i++) {
-        if (members[i].status != MEMBER_REMOVED) {
+        if (topology_shows(topology, i)) {
             out->known++;
             out->masters += leads[i];
             out->last = i + 1;

@@ -111,10 +111,8 @@ enum call_progress cmd_dyncluster_hints(struct call *call) {
 static void write_partition(struct resp_writer *w, const struct node *node, uint16_t partition,
                             const struct node_id *ids) {
     uint16_t list[PREFLIST_MAX_N];
-    size_t homes = 0;
     uint32_t partitions = node_live(node)->conf->partitions;
-    size_t count = node_preflist(node, partition, list, PREFLIST_MAX_N, &homes);
-    count = homes < count ? homes : count;
+    const size_t count = node_homes(node, partition, list);
     uint16_t first = slot_first(partition, partitions);
     resp_write_map(w, 4);
     resp_write_text(w, "partition");
@@ -188,7 +186,29 @@ static enum call_progress told_about_removal(struct call *call, uint32_t part,
     return told_about_node(call, part, reply);
 }
 
+static enum call_progress ask_to_remove(struct call *call, struct client_request *request) {
+    call->number = request->forced;
+    call->on_reply = told_about_removal;
+    const enum rd_err err = call_submit(call, 0, request);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+}
+
+static enum call_progress remove_region(struct call *call) {
+    if (call->argc < 4 || call->argc > 5 || (call->argc == 5 && !call_arg_is(call, 4, "force"))) {
+        return call_error(call, "ERR syntax error");
+    }
+    struct client_request request = {.op = CLIENT_REMOVE,
+                                     .key = call->argv[3].data,
+                                     .key_len = call->argv[3].len,
+                                     .forced = call->argc == 5,
+                                     .of_region = true};
+    return ask_to_remove(call, &request);
+}
+
 enum call_progress cmd_dyncluster_remove(struct call *call) {
+    if (call_arg_is(call, 2, "region")) {
+        return remove_region(call);
+    }
     struct client_request request = {.op = CLIENT_REMOVE,
                                      .key = call->argv[2].data,
                                      .key_len = call->argv[2].len,
@@ -205,10 +225,7 @@ enum call_progress cmd_dyncluster_remove(struct call *call) {
         return call_errorf(call, "ERR LOSING wants a number of partitions, 0 to %d", SLOT_COUNT);
     }
     request.losing = (uint32_t)losing;
-    call->number = request.forced;
-    call->on_reply = told_about_removal;
-    const enum rd_err err = call_submit(call, 0, &request);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+    return ask_to_remove(call, &request);
 }
 
 static enum call_progress make_strict_if_empty(struct call *call, const struct scan_result *keys) {

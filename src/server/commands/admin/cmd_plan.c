@@ -1,5 +1,6 @@
 /* DYNCLUSTER PLAN: what a change of members would move; see replication/rebalance/outlook.h. */
 #include <stdio.h>
+#include <string.h>
 
 #include "replication/node.h"
 #include "server/clients/call.h"
@@ -51,6 +52,11 @@ static bool read_options(struct call *call, struct outlook_change *change) {
             call_error(call, "ERR syntax error");
             return false;
         }
+    }
+    if (call_server(call)->config->regions && strcspn(change->zone, "/") == 0) {
+        call_error(call, "ERR this cluster has regions: add ZONE REGION/ZONE, or ZONE REGION for "
+                         "nodes in a new zone each");
+        return false;
     }
     return true;
 }

@@ -86,6 +86,22 @@ static enum rd_err info_clocks(struct server *server, struct buf *out) {
     return err;
 }
 
+static enum rd_err info_regions(struct server *server, struct buf *out) {
+    const struct node *node = driver_node(server->driver);
+    const struct instant now = driver_now(server->driver);
+    struct region_view region;
+    size_t cursor = 0;
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; err == RD_OK && node_next_region(node, now, &cursor, &region); i++) {
+        err = buf_printf(out,
+                         "region%zu:name=%s,nodes=%u,nodes_up=%u,replicas=%u,round_trip_ms=%llu,"
+                         "behind_seconds=%.3f\r\n",
+                         i, region.name, region.members, region.members_up, region.replicas,
+                         ULL((region.round_trip_us + 500) / 1000), (double)region.behind_ms / 1e3);
+    }
+    return err;
+}
+
 static enum rd_err put_list(struct server *server, enum info_list list,
                             const struct info_facts *facts, uint64_t keys, struct buf *out) {
     switch (list) {
@@ -97,6 +113,8 @@ static enum rd_err put_list(struct server *server, enum info_list list,
         return info_latencystats(server, out);
     case INFO_DATABASES:
         return info_databases(server, facts, keys, out);
+    case INFO_REGIONS:
+        return info_regions(server, out);
     case INFO_CLOCKS:
         break;
     }

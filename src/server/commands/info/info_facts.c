@@ -156,16 +156,9 @@ const char *info_role(const struct server *server) {
 
 static bool is_home_of(const struct node *node, uint32_t database) {
     uint16_t list[PREFLIST_MAX_N];
-    size_t homes = 0;
     const uint16_t partition =
         slot_partition(strictness_slot(database), node_live(node)->conf->partitions);
-    const size_t count = node_preflist(node, partition, list, PREFLIST_MAX_N, &homes);
-    for (size_t i = 0; i < least(count, homes); i++) {
-        if (list[i] == 0) { /* this node */
-            return true;
-        }
-    }
-    return false;
+    return preflist_contains(list, node_homes(node, partition, list), 0); /* this node */
 }
 
 static void show_databases(const struct database_set *set, struct info_databases *out) {

@@ -544,6 +544,14 @@ static const struct info_field dynamo_fields[] = {
           "The age of the oldest hint that this node keeps: how far another replica lags "
           "behind.",
           .metric = "replication_lag"),
+    LIST("region", INFO_REGIONS,
+         "For each [region](../operate/regions.md#watch-them), this node's first: its `name`, "
+         "`nodes`, `nodes_up`, the `replicas` that it has of a key, `round_trip_ms` and "
+         "`behind_seconds`."),
+    COUNTER("far_write_bytes", node.far_bytes, BYTES,
+            "Bytes of writes that this node sent to other regions, without hints and repairs."),
+    COUNTER("counter_surveys", node.surveys, PLAIN,
+            "How often this node asked the other regions about a busy counter, to keep it small."),
 };
 
 #define FIELDS(list) (list), sizeof(list) / sizeof((list)[0])

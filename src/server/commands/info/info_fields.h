@@ -41,7 +41,14 @@ enum info_unit {
 /* The C type of a member of struct info_facts. */
 enum info_type { INFO_U64, INFO_U32, INFO_I64, INFO_BOOL, INFO_DOUBLE, INFO_TEXT, INFO_CHARS };
 
-enum info_list { INFO_COMMANDS, INFO_ERRORS, INFO_PERCENTILES, INFO_DATABASES, INFO_CLOCKS };
+enum info_list {
+    INFO_COMMANDS,
+    INFO_ERRORS,
+    INFO_PERCENTILES,
+    INFO_DATABASES,
+    INFO_CLOCKS,
+    INFO_REGIONS
+};
 
 struct info_field {
     const char *name;

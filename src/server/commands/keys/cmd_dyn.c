@@ -217,18 +217,22 @@ enum call_progress cmd_dyndel(struct call *call) {
 
 /* ---- DYNQUORUM -------------------------------------------------------------------------------------- */
 
+/* With regions it shows what counts here: R and W are capped by the near replicas. */
 static enum call_progress show_quorum(struct call *call) {
     const struct client *client = call->client;
-    const struct node_conf *conf = node_live(driver_node(call_server(call)->driver))->conf;
-    const uint32_t n = conf->n, r = conf->r, w = conf->w;
+    const struct node *node = driver_node(call_server(call)->driver);
+    const struct node_conf *conf = node_live(node)->conf;
+    const uint32_t n = node_count_replicas(node).near;
+    const uint32_t r = client->r != 0 ? client->r : conf->r;
+    const uint32_t w = client->w != 0 ? client->w : conf->w;
     struct resp_writer *writer = call_reply(call);
     resp_write_map(writer, 4);
     resp_write_text(writer, "n");
     resp_write_int(writer, n);
     resp_write_text(writer, "r");
-    resp_write_int(writer, client->r != 0 ? client->r : r);
+    resp_write_int(writer, r < n ? r : n);
     resp_write_text(writer, "w");
-    resp_write_int(writer, client->w != 0 ? client->w : w);
+    resp_write_int(writer, w < n ? w : n);
     resp_write_text(writer, "monotonic");
     resp_write_bool(writer, client->monotonic);
     return CALL_DONE;

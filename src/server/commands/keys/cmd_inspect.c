@@ -6,6 +6,7 @@
 #include "replication/node.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
+#include "replication/values/ring/preflist.h"
 #include "replication/version/hlc.h"
 #include "server/clients/call.h"
 #include "server/clock.h"
@@ -171,6 +172,20 @@ enum call_progress cmd_dynreplicas(struct call *call) {
 
 /* ---- DYNPREFLIST ------------------------------------------------------------------------------------ */
 
+/* As node_preflist, with the home replicas of other regions behind the near ones. `list` has room
+ * for all members. */
+static size_t list_all_regions(const struct node *node, uint16_t partition, uint16_t *list,
+                               size_t *homes) {
+    uint16_t far[PREFLIST_MAX_N];
+    const size_t far_count = node_far_homes(node, partition, far);
+    const size_t count =
+        node_preflist(node, partition, list, *node_live(node)->member_count - far_count, homes);
+    memmove(list + *homes + far_count, list + *homes, (count - *homes) * sizeof(*list));
+    memcpy(list + *homes, far, far_count * sizeof(*list));
+    *homes += far_count;
+    return count + far_count;
+}
+
 enum call_progress cmd_dynpreflist(struct call *call) {
     const struct node *node = driver_node(call_server(call)->driver);
     size_t members = *node_live(node)->member_count;
@@ -182,7 +197,7 @@ enum call_progress cmd_dynpreflist(struct call *call) {
         slot_of_key(node_live(node)->conf->partitioner, call->argv[1].data, call->argv[1].len);
     uint16_t partition = slot_partition(slot, node_live(node)->conf->partitions);
     size_t homes = 0;
-    size_t count = node_preflist(node, partition, list, members, &homes);
+    size_t count = list_all_regions(node, partition, list, &homes);
     struct resp_writer *w = call_reply(call);
     resp_write_map(w, 3);
     resp_write_text(w, "slot");

@@ -148,7 +148,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
 static enum call_progress reply_all(struct call *call) {
     struct node_status status;
     const struct node *node = driver_node(call_server(call)->driver);
-    const uint32_t n = node_live(node)->conf->n;
+    const uint32_t n = node_count_replicas(node).all;
     node_status(node, driver_now(call_server(call)->driver), &status);
     uint64_t up = status.stats.members_up < n ? status.stats.members_up : n;
     resp_write_int(call_reply(call), up > 0 ? (int64_t)up - 1 : 0);

@@ -3,6 +3,7 @@
 const PERIOD_MS = 2000;
 const KEPT_SAMPLES = 31; // a minute
 const MEMBER_COLOURS = 6;
+const BEHIND_MS = 10000; // from so much on the verdict names a region
 const NAMED_MEMBERS = 3; // in one sentence of the verdict
 
 const state = {
@@ -31,7 +32,7 @@ function naming(members, one, many) {
 
 /** What needs attention, the worst first. A part that was refused has no fields, and adds nothing. */
 function problems(now, earlier) {
-  const {node, cluster: {members = []}} = now;
+  const {node, cluster: {members = [], regions = []}} = now;
   const having = word => members.filter(member => member.state === word || member.status === word);
   const grows = (...fields) => fields.some(field => rate(field, earlier, now) > 0);
   return [
@@ -39,10 +40,13 @@ function problems(now, earlier) {
     ['bad', node.store_writable === 0 && 'The disk of this node takes no writes.'],
     ['bad', node.disk_full === 1 && 'The disk of this node is full. It accepts only writes that remove data.'],
     ['bad', node.maxmemory_full === 1 && 'This node is above maxmemory and has nothing to evict. Writes that add data get -OOM.'],
+    ...regions.map(region => ['bad', region.membersUp === 0 && `Region ${region.name} is cut off, or down.`]),
     ['bad', naming(having('down'), 'is down', 'are down')],
     ['bad', grows('quorum_failures_read', 'quorum_failures_write') &&
             'In the last minute requests failed because too few replicas answered.'],
     ['warn', naming(having('suspect'), 'is slow or not responding', 'are slow or not responding')],
+    ...regions.map(region => ['warn', region.behindMs >= BEHIND_MS &&
+                                      `Region ${region.name} is ${duration(region.behindMs / 1000)} behind.`]),
     ['warn', members.length === 0 && node.members_up < node.members && 'Not all members are up.'],
     ['warn', node.strict_without_vote && `This node has no vote yet in strict database ${node.strict_without_vote}. ` +
              'It gets one when all other home replicas are online.'],
@@ -127,6 +131,15 @@ function showTransfers({members, bytesPerSecond, secondsLeft}) {
     note(`${size(bytesPerSecond)} a second${secondsLeft > 0 ? `, about ${duration(secondsLeft)} left` : ''}`)]);
 }
 
+function showRegions({cluster: {regions = []}}) {
+  show('regions', regions.length > 0 && table(
+    ['Region', 'Members up:number', 'Replicas:number', 'Round trip:number', 'Behind:number'],
+    regions.map(region => [[region.name, region.isOwn === 1 && small('this region')],
+                           `${region.membersUp} of ${region.members}`, count(region.replicas),
+                           region.roundTripUs > 0 ? duration(region.roundTripUs / 1e6) : '–',
+                           region.behindMs > 0 ? duration(region.behindMs / 1000) : '–'])));
+}
+
 function showRing() {
   const partition = byId('partition').valueAsNumber;
   const holders = state.ring[partition]?.map(member => member.address).join(', ');
@@ -190,7 +203,9 @@ function showSlow({slow}) {
 
 function showAll() {
   const [earlier, now] = [state.samples[0], state.samples.at(-1)];
-  for (const part of [showVerdict, showFigures, showCluster, showRepairs, showLatency, showSlow]) part(now, earlier);
+  for (const part of [showVerdict, showFigures, showCluster, showRegions, showRepairs, showLatency, showSlow]) {
+    part(now, earlier);
+  }
 }
 
 async function refresh() {

@@ -149,6 +149,7 @@ static const struct {
     {"zone rack-1", "zone", "rack-1"},
     {"vnodes 512", "vnodes", "512"},
     {"replica-group 7", "replica-group", "7"},
+    {"regions no", "regions", "no"},
     {"replication-factor 5", "replication-factor", "5"},
     {"read-quorum 1", "read-quorum", "1"},
     {"write-quorum 3", "write-quorum", "3"},
@@ -309,6 +310,10 @@ END_TEST
 
 /* ---- what belongs together ---------------------------------------------------------------------------- */
 
+#define NO_REGION                                                                                  \
+    "with 'regions' yes, 'zone' must be REGION/ZONE, such as eu/1. The name of a region "          \
+    "has letters, digits, dots, hyphens and underscores"
+
 static const struct {
     const char *text, *reason; /* NULL: fine */
 } together[] = {
@@ -322,6 +327,12 @@ static const struct {
     {"sentinel-port 6379", "test.conf, line 1: 'sentinel-port' must differ from the other ports"},
     {"sentinel-tls-port 26379",
      "test.conf, line 1: 'sentinel-tls-port' sends clients to 'tls-port': set that too"},
+    {"regions yes", "test.conf, line 1: " NO_REGION},
+    {"regions yes\nzone eu", "test.conf, line 2: " NO_REGION},
+    {"regions yes\nzone eu/", "test.conf, line 2: " NO_REGION},
+    {"regions yes\nzone /1", "test.conf, line 2: " NO_REGION},
+    {"regions yes\nzone e,u/1", "test.conf, line 2: " NO_REGION},
+    {"regions yes\nzone eu-west.1/a/b", NULL},
     {"partitions 1000", "test.conf, line 1: 'partitions' must be a power of two"},
     {"read-quorum 3\n# and\nreplication-factor 2\nport 7000",
      "test.conf, line 3: 'read-quorum' must not be above 'replication-factor'"},
