@@ -1,0 +1,160 @@
+"""A cluster with regions on loopback. Each node's peer port lies behind a relay, which delays what
+passes between two regions, and loses it during a cut."""
+import asyncio
+import contextlib
+import threading
+import time
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from typing import Any
+
+from .servers import Client, Node, ask, free_port, info
+
+PEER_PORT_OFFSET = 10000
+CHUNK_BYTES = 1 << 20
+PIPELINE = 200
+
+
+def wait_for(holds: Callable[[], bool], what: str, limit_s: float = 120) -> float:
+    """Returns how many seconds it took; raises TimeoutError."""
+    begin = time.monotonic()
+    while not holds():
+        if time.monotonic() - begin > limit_s:
+            raise TimeoutError(f"not within {limit_s} s: {what}")
+        time.sleep(0.05)
+    return time.monotonic() - begin
+
+
+def pipeline(client: Client, commands: Iterable[Sequence[str]]) -> list[Any]:
+    """The replies to commands whose words have no spaces."""
+    lines = [" ".join(command).encode() + b"\r\n" for command in commands]
+    replies = []
+    for first in range(0, len(lines), PIPELINE):
+        some = lines[first:first + PIPELINE]
+        client.socket.sendall(b"".join(some))
+        replies += [client.reply() for _ in some]
+    return replies
+
+
+def list_in_info(node: Node, section: str, prefix: str) -> list[dict[str, str]]:
+    """The lines `prefix`0:a=1,b=2 and so on."""
+    lines = (line.split(":", 1) for line in ask(node, "INFO", section).splitlines() if ":" in line)
+    return [dict(pair.split("=") for pair in value.split(",")) for name, value in lines
+            if name.startswith(prefix) and name[len(prefix):].isdigit()]
+
+
+def regions_of(node: Node) -> dict[str, dict[str, str]]:
+    """The regions as `node` sees them, by name."""
+    return {region["name"]: region for region in list_in_info(node, "dynamo", "region")}
+
+
+def keys_of(node: Node) -> int:
+    """Of how many keys it has a replica."""
+    return sum(int(database["keys"]) for database in list_in_info(node, "keyspace", "db"))
+
+
+class Sites:
+    """The nodes of all regions, and the network between them. Use it in a `with` statement."""
+
+    def __init__(self, binary: str, folder: str, round_trip_ms: float, *directives: str) -> None:
+        self.binary, self.folder, self.directives = binary, folder, directives
+        self.delay_s = round_trip_ms / 2000
+        self.nodes: dict[str, list[Node]] = {}
+        self.cut_off: set[str] = set()  # regions that reach no other
+        self.far_bytes = 0  # that have passed between regions, in both directions
+        self.relay_ports: dict[Node, int] = {}
+        self.region_of_id: dict[bytes, str] = {}
+        self.loop = asyncio.new_event_loop()
+
+    def __enter__(self) -> "Sites":
+        threading.Thread(target=self.loop.run_forever, daemon=True).start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for region in list(self.nodes):
+            self.destroy(region)
+
+    def all_nodes(self) -> list[Node]:
+        return [node for nodes in self.nodes.values() for node in nodes]
+
+    def add(self, counts: dict[str, int]) -> None:
+        """Starts so many nodes in each new region, each in a zone of its own, and waits until all
+        are members and have their data."""
+        for region, count in counts.items():
+            self.nodes[region] = [self.make_node(region, 1 + zone) for zone in range(count)]
+        for region in counts:
+            for node in self.nodes[region]:
+                for seed in self.all_nodes():
+                    node.directives += ["--seed", f"127.0.0.1:{self.relay_ports[seed]}"]
+                node.start()
+                wait_for(partial(self.learn_id, node, region), "a node starts")
+        wait_for(self.is_settled, "all nodes are members")
+
+    def destroy(self, region: str) -> None:
+        for node in self.nodes.pop(region):
+            node.kill()
+            node.remove()
+
+    def is_settled(self) -> bool:
+        nodes = self.all_nodes()
+        fields = "cluster_open", "members", "members_up", "members_joining", "transfers_pending"
+        return all(info(node, *fields) == [1, len(nodes), len(nodes), 0, 0] for node in nodes)
+
+    def make_node(self, region: str, zone: int) -> Node:
+        node = Node(self.folder, self.binary, "everysec", copies=3)
+        listening = asyncio.start_server(partial(self.link, node, region), "127.0.0.1", free_port())
+        relay = asyncio.run_coroutine_threadsafe(listening, self.loop).result()
+        self.relay_ports[node] = relay.sockets[0].getsockname()[1]
+        node.directives = ["--regions", "yes", "--zone", f"{region}/{zone}", *self.directives,
+                           "--cluster-announce-bus-port", str(self.relay_ports[node])]
+        return node
+
+    def learn_id(self, node: Node, region: str) -> bool:
+        with contextlib.suppress(OSError):
+            self.region_of_id[bytes.fromhex(ask(node, "CLUSTER", "MYID"))] = region
+            return True
+        return False
+
+    # ---- the relay ----
+
+    def is_cut(self, ends: set[str]) -> bool:
+        return len(ends) > 1 and not ends.isdisjoint(self.cut_off)
+
+    def find_dialler(self, greeting: bytes) -> str | None:
+        """The region of the first node id in it."""
+        found = [(greeting.index(node_id), region)
+                 for node_id, region in list(self.region_of_id.items()) if node_id in greeting]
+        return min(found)[1] if found else None
+
+    async def link(self, node: Node, region: str, reader: asyncio.StreamReader,
+                   writer: asyncio.StreamWriter) -> None:
+        with contextlib.suppress(OSError):
+            greeting = await reader.read(CHUNK_BYTES)
+            dialler = self.find_dialler(greeting)
+            if dialler is not None and not self.is_cut(ends := {dialler, region}):
+                answers, requests = await asyncio.open_connection(
+                    "127.0.0.1", node.port + PEER_PORT_OFFSET)
+                await asyncio.gather(self.pass_on(reader, requests, ends, greeting),
+                                     self.pass_on(answers, writer, ends, b""))
+        writer.close()
+
+    async def pass_on(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter,
+                      ends: set[str], data: bytes) -> None:
+        """A connection that has lost bytes is silent, and ends when the cut does."""
+        def write(data: bytes) -> None:
+            if not writer.is_closing():
+                writer.write(data)
+
+        delay_s = self.delay_s if len(ends) > 1 else 0
+        with contextlib.suppress(OSError):
+            while (data := data or await reader.read(CHUNK_BYTES)) and not self.is_cut(ends):
+                if len(ends) > 1:
+                    self.far_bytes += len(data)
+                    self.loop.call_later(delay_s, write, data)
+                else:
+                    write(data)
+                data = b""
+        await asyncio.sleep(2 * delay_s)
+        while self.is_cut(ends):
+            await asyncio.sleep(0.05)
+        writer.close()
