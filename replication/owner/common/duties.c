@@ -19,10 +19,9 @@ static enum duty duty_of(const struct owners *owners, uint16_t number) {
     const uint8_t place = homes_place(&homes, MEMBER_SELF);
     if (place == homes.count || (place > 0 && !has_owned))
         return DUTY_NONE;
-    uint16_t all[PREFLIST_MAX_N]; /* another region may have changed the expiry, too */
-    for (size_t i = placement_homes(co->placement, homes.partition, all); i > 0; i--)
-        if (!coordinator_healthy(co, all[i - 1]) ||
-            member_is_filling(&co->members->items[all[i - 1]]))
+    for (uint8_t i = 0; i < homes.count; i++)
+        if (!coordinator_healthy(co, homes.members[i]) ||
+            member_is_filling(&co->members->items[homes.members[i]]))
             return DUTY_LATER;
     const bool can = coordinator_is_home(co, homes.partition) && co->core->store_err == RD_OK &&
                      !mirror_is_closing(co->mirror, homes.partition);
