@@ -1,13 +1,14 @@
 /* Which place goes from whom to whom next, so that a partition gets the homes that it is to have.
  *
- * A function of the placement: all nodes that know the same, of any release, find the same. A living
- * holder gives its own place. The heir (estate.h) decides on all others, free ones and those of
- * estates, so each place has one history.
+ * A function of the placement: all nodes that know the same, of any release, find the same. A
+ * living holder gives its own place. The heir (estate.h) decides on all others, free ones and those
+ * of estates, so each place has one history.
  *
  * With regions no place goes from one living member to another region, where it would stand for
- * other writes. It ends in its own, and a free one is made in the other. And whoever is to count for
- * a region's quorums must be filled from that region. So the heir gives a free place to the region's
- * first home, which then has two, and gives one on. Only a region's first home is filled from afar.
+ * other writes. It ends in its own, and a free one is made in the other. And whoever is to count
+ * for a region's quorums must be filled from that region. So the heir gives a free place to the
+ * region's first home, which then has two, and gives one on. Only a region's first home is filled
+ * from afar.
  */
 #ifndef RD_REPLICATION_REBALANCE_PASSAGE_H
 #define RD_REPLICATION_REBALANCE_PASSAGE_H

@@ -124,6 +124,11 @@ tests_unit_replication_values_check_preflist_SOURCES = tests/unit/replication/va
 tests_unit_replication_values_check_preflist_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_replication_values_check_preflist_LDFLAGS = $(OOM_LDFLAGS)
 
+check_PROGRAMS += tests/unit/replication/values/check_seating
+tests_unit_replication_values_check_seating_SOURCES = tests/unit/replication/values/check_seating.c tests/unit/members_make.h
+tests_unit_replication_values_check_seating_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_replication_values_check_seating_LDFLAGS = $(OOM_LDFLAGS)
+
 EXTRA_PROGRAMS += tests/fuzz/fuzz_object
 tests_fuzz_fuzz_object_LDADD = $(UP_TO_VALUES)
 tests_fuzz_fuzz_object_LDFLAGS = $(FUZZ_LDFLAGS)

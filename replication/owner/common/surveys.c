@@ -84,7 +84,7 @@ void surveys_free(struct surveys *surveys) {
     }
 }
 
-/* If results that wait for their next increment made room, many keys in turn would never get one. */
+/* If results that wait for their next increment made room, keys in turn would never get one. */
 static bool make_room(struct surveys *surveys, size_t bytes) {
     const uint64_t now_us = co_of(surveys)->core->now.mono_us;
     while (surveys->bytes + bytes > MOST_BYTES && surveys->line != NULL &&

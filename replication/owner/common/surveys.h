@@ -5,10 +5,10 @@
  * asks for two vectors, in the background:
  *
  *   stored  of its row. Each removal that it computes from now on sees that much
- *   seen    of its row and of the open entries of its log. Each removal that it has computed is in it
+ *   seen    of its row and the open entries of its log. Each removal that it has computed is in it
  *
- * So once the owner's copy covers `seen` of all, what is in `stored` of all can be folded. That stays
- * true, and the next increment uses it. tests/models/surveys.py checks this with random schedules.
+ * So once the owner's copy covers `seen` of all, what is in `stored` of all can be folded. That
+ * stays true, and the next increment uses it. tests/models/surveys.py checks this.
  *
  * Results are kept in memory only. A key for which there is no room keeps its increments longer. */
 #ifndef RD_REPLICATION_OWNER_COMMON_SURVEYS_H
