@@ -93,6 +93,7 @@ struct ormap_write {
     size_t count;
     bool clears;             /* all else goes, with the EXPIREs: DEL, or a command that replaces */
     bool sets_expiry;        /* EXPIRE or PERSIST: all that is there goes by `key_expires_ms` */
+    bool renews;             /* that gets the stamp of the newest EXPIRE (values/lifetime.h) */
     uint64_t key_expires_ms; /* what new siblings inherit */
 
     /* Only for increments: */

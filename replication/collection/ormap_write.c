@@ -70,8 +70,11 @@ static enum rd_err change_name(struct writer *writer, const struct btree_entry *
 static enum rd_err context_after(const struct writer *writer, const struct ormap_context *old,
                                  struct ormap_context *out) {
     const struct ormap_write *write = writer->write;
-    const struct ormap_expiry expiry = {writer->write->dot, write->stamp, write->key_expires_ms,
-                                        old->vector};
+    struct resp_slice before = old->expiries;
+    struct ormap_expiry newest;
+    const bool renews = write->renews && ormap_expiry_next(&before, &newest);
+    const struct ormap_expiry expiry = {write->dot, renews ? newest.stamp : write->stamp,
+                                        write->key_expires_ms, old->vector};
     *out = (struct ormap_context){0};
     const enum rd_err err =
         vector_raise(writer->arena, old->vector, &writer->write->dot, &out->vector);

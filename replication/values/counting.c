@@ -352,9 +352,11 @@ static enum rd_err make_part(const struct part *part, const struct counter_chang
 
 static enum rd_err make_expire(struct plan *plan, const struct dot *dot) {
     struct sibling *ttl = &plan->added[ADDS_EXPIRE];
+    const struct lifetimes *old = &plan->ledger.lifetimes;
+    const bool renews = plan->change->renews && old->count > 0;
     struct version seen = {0};
     *ttl = (struct sibling){.dot = *dot,
-                            .stamp = plan->stamp,
+                            .stamp = renews ? old->ttls[0]->stamp : plan->stamp,
                             .key_expires_ms = plan->change->expires_ms,
                             .kind = KIND_TTL};
     enum rd_err err = version_copy(&plan->ledger.object->version, &seen);

@@ -25,6 +25,7 @@ struct counter_change {
     struct resp_slice value;    /* borrowed: the result of the increment */
     uint64_t was_ms;            /* the key's expiry as it was read; 0: never, or there was no key */
     uint64_t expires_ms;        /* the key's expiry from now on */
+    bool renews;                /* that gets the stamp of the newest EXPIRE (lifetime.h) */
     bool is_agreed;             /* all home replicas are known to have just the object */
 };
 

@@ -7,7 +7,8 @@
  * with it, and an increment that turns up late does not escape.
  *
  * That inherited expiry may be too early, if the key was prolonged meanwhile. A replica that sees
- * this has the EXPIRE written again (owner/common/duties.h).
+ * this has the EXPIRE written again (owner/common/duties.h). That keeps its stamp, so it overrules
+ * no later one that has not arrived yet.
  *
  * The elements of a collection follow the same rules (collection/ormap.h).
  *

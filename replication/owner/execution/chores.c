@@ -61,6 +61,7 @@ enum rd_err chores_renew(const struct coordinator *co, struct draft *draft, bool
         rmw_place_forget(place, place->value);
     } else {
         draft->was_ms = early_ms;
+        draft->renews = true;
         place->expires_ms = lifetime_last_ms(&draft->basis);
         place->changed = true;
     }

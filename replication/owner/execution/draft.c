@@ -340,6 +340,7 @@ static enum rd_err describe_change(const struct draft *draft, const struct draft
     write->clears = elements->replaced || (is_empty && !has_hidden);
     write->key_expires_ms = draft->expires_ms;
     write->sets_expiry = !write->clears && (is_empty || draft->expires_ms != draft->was_ms);
+    write->renews = draft->renews;
     write->is_agreed = draft->standing.is_agreed;
     const enum rd_err err = list_changes(draft, arena, write, &has_increments);
     if (err == RD_OK && has_long_element(write, draft->setting.core->conf.max_object_bytes))
@@ -355,6 +356,7 @@ static struct counter_change describe_count(const struct draft *draft) {
                                    .value = {draft->shown->bytes, draft->shown->len},
                                    .was_ms = draft->was_ms,
                                    .expires_ms = draft->expires_ms,
+                                   .renews = draft->renews,
                                    .is_agreed = draft->standing.is_agreed};
 }
 

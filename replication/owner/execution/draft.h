@@ -62,6 +62,7 @@ struct draft {
     bool collects;     /* its elements are written, which stay beside whatever there is */
     bool counts;       /* likewise the change of a counter, whose value is `shown` */
     bool adopts;
+    bool renews;              /* its EXPIRE repeats one, and keeps the stamp of that */
     bool lacks_nodes;         /* it could not be opened, and is shown as absent */
     bool is_purged;           /* some of a large collection has expired, which is worth a write */
     uint64_t was_count;       /* of its elements */

@@ -195,7 +195,7 @@ static void tell_one_copy(struct cluster *model) {
     cluster_stop(&c);
 }
 
-/* A follower that is behind its owner asks the far region for the same key, which is then cut off. */
+/* A follower that is behind its owner pulls the same key from a region that is then cut off. */
 static void tell_far_pull(struct cluster *model) {
     struct world_conf conf = regions_conf(model, 3, 1, 0);
     unsigned homes[PREFLIST_MAX_N];
@@ -227,6 +227,24 @@ static void tell_blocked_client(struct cluster *model) {
     cluster_elapse_ms(c, REGIONS_TRIP_MS / 2 + 10);
     cluster_expect_true(c, world_filled(cluster_world(c), 1) == 1, "the client's node is told");
     regions_ask(c, 2, "LPOP jobs", "a");
+    cluster_stop(&c);
+}
+
+/* n1 writes beside a far EXPIRE, and so writes that again while a far PERSIST is on its way. */
+static void tell_renewal(struct cluster *model) {
+    const struct world_conf conf = regions_conf(model, 1, 1, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    for (unsigned ms = 0; ms < 200; ms += 10) {
+        regions_ask(c, 2, "DEL {k}sum k\nINCR {k}sum\nHSET k a 1", ms == 0 ? "0 1 1" : "2 1 1");
+        regions_ask(c, 2, "PEXPIRE {k}sum 50000\nPEXPIRE k 50000", "1 1");
+        cluster_elapse_ms(c, REGIONS_TRIP_MS);
+        regions_ask(c, 2, "PEXPIRE {k}sum 90000\nPEXPIRE k 90000", "1 1");
+        regions_ask(c, 1, "INCR {k}sum\nHSET k b 1", "2 1");
+        cluster_elapse_ms(c, ms);
+        regions_ask(c, 2, "PERSIST {k}sum\nPERSIST k", "1 1");
+        cluster_elapse_ms(c, 100000);
+        regions_ask_all(c, "GET {k}sum\nHLEN k", "2 2");
+    }
     cluster_stop(&c);
 }
 
@@ -264,6 +282,7 @@ static const struct scenario scenarios[] = {
     {"far_write_on_one_copy", "what a write has relied on outlives its owner", 0, tell_one_copy},
     {"local_command_awaits_a_far_pull", "a pull from afar gives way", 0, tell_far_pull},
     {"blocked_client_sleeps", "a write from afar wakes it", 0, tell_blocked_client},
+    {"renewal_overrules_a_far_persist", "it keeps the stamp of its EXPIRE", 0, tell_renewal},
     {"strict_across_regions", "a job is popped once, and a minority waits", 0, tell_strict},
 };
 

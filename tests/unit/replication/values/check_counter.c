@@ -99,7 +99,8 @@ static void set(struct copy *copy, const char *text, uint64_t stamp) {
 static struct counter_change change_of(const struct copy *copy, const char *text,
                                        struct increment increment) {
     const uint64_t expires_ms = view_of(copy).expires_ms;
-    return (struct counter_change){increment, slice_of(text), expires_ms, expires_ms, copy->agreed};
+    return (struct counter_change){increment,  slice_of(text), expires_ms,
+                                   expires_ms, false,          copy->agreed};
 }
 
 static void write_change(struct copy *copy, const struct counter_change *change, uint64_t stamp) {
