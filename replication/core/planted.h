@@ -37,6 +37,8 @@
     X(OPEN_ROWS_SPREAD, "an owner applies an entry before a follower has accepted it")             \
     X(DEPOSED_OWNER_WRITES, "a replica takes entries of an epoch below its promise")               \
     X(READ_WITHOUT_A_ROUND, "an owner answers a read before a majority has heard from it")         \
+    X(SENDERS_HASH_IS_BELIEVED, "an owner takes any hash in a command for its own")                \
+    X(REPLY_STAYS_AT_THE_OWNER, "the reply of a write without an entry gets into no later one")    \
     X(APPLIED_WITHOUT_A_MAJORITY, "one of five replicas applies an entry as it arrives")           \
     X(NO_OP_RESTS_ON_ONE_COPY, "a write that changes nothing passes nothing on")                   \
     X(HALF_A_TRANSACTION, "a new owner goes by its rows, and adopts no changes")                   \

@@ -304,6 +304,7 @@ static void note_result(const struct batch *batch, const struct command *command
     else
         session_add(session, command, command->keeps_reply || !is_done,
                     has_followers ? update : NULL);
+    session->has_unsent &= !RD_PLANTED(owners->core, REPLY_STAYS_AT_THE_OWNER);
 }
 
 /* Keeps what is to outlast the command's place in the queue. */
@@ -316,21 +317,30 @@ static void keep_keys(const struct batch *batch, struct command *command) {
         parking_keep(batch->owners, batch->term, command);
 }
 
-/* Moves the commands of the batch from the queue to its entry, and appends that. */
+/* Moves the commands of the batch from the queue to its entry, and appends that.
+ *
+ * Confirmed commands that have changed nothing, and have seen no open entry, are answered at once.
+ * Another owner may compute them again, until a later result of their sender is in its log: that
+ * brings theirs along. */
 static void append(const struct batch *batch, struct entry *entry) {
+    const bool is_logged = !entry->is_confirmed || batch->term->unreleased != NULL;
     struct packer update = {.out = &entry->sessions};
     struct command **end = &entry->commands;
     for (uint32_t i = 0; i < batch->count; i++) {
         keep_keys(batch, batch->commands[i]);
         struct command *command = queue_take(batch->owners, batch->partition);
         assert(command == batch->commands[i]);
-        note_result(batch, command, &update);
+        note_result(batch, command, is_logged ? &update : NULL);
         command->running.is_computed = true;
         entry->is_barrier |= command->task == TASK_BARRIER;
         *end = command;
         end = &command->running.next;
         if (command->sending.state == COMMAND_SENT)
             sender_note_computed(batch->owners, command);
+    }
+    if (!is_logged) {
+        term_answer(batch->owners, batch->partition, entry);
+        return;
     }
     if (!update.has_failed) {
         term_append(batch->owners, batch->partition, entry);

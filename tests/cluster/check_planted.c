@@ -70,6 +70,8 @@ static const struct finder finders[] = {
                 "vote->synced.promised <= following->promised"),
     BY_SCENARIO(READ_WITHOUT_A_ROUND, "read_without_a_round", "it does not answer alone"),
     BY_SCENARIO(READ_WITHOUT_A_ROUND, "strict_read_without_a_round", "it does not answer alone"),
+    BY_SCENARIO(SENDERS_HASH_IS_BELIEVED, "sender_confirms_its_command", "expected '11', got '2'"),
+    BY_SCENARIO(REPLY_STAYS_AT_THE_OWNER, "reply_without_an_entry", "no other one has the reply"),
     BY_SCENARIO(APPLIED_WITHOUT_A_MAJORITY, "applied_without_a_majority",
                 "expected '0b 0', got '0b 0a'"),
     BY_SCENARIO(APPLIED_WITHOUT_A_MAJORITY, "strict_applied_without_a_majority",

@@ -18,7 +18,8 @@
 #define HAS_OPTIONS 32U /* numbers follow that are mostly 0 */
 #define IS_PARKED 64U   /* the id of that stands for its order and its other keys */
 #define IS_IN_ORDER 128U
-#define ALL_FLAGS 255U
+#define HAS_HASH 256U
+#define ALL_FLAGS 511U
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
@@ -155,7 +156,10 @@ void command_pack(struct packer *packer, const struct command *command) {
                             (command->monotonic ? MONOTONIC : 0) |
                             (command->keeps_reply ? KEEPS_REPLY : 0) |
                             (command->resumes ? RESUMES : 0) | (has_options ? HAS_OPTIONS : 0) |
-                            (is_parked ? IS_PARKED : 0) | (command->is_in_order ? IS_IN_ORDER : 0));
+                            (is_parked ? IS_PARKED : 0) | (command->is_in_order ? IS_IN_ORDER : 0) |
+                            (command->hash != 0 ? HAS_HASH : 0));
+    if (command->hash != 0)
+        pack_number(packer, command->hash);
     pack_number(packer, command->task);
     pack_number(packer, command->id);
     pack_number(packer, command->after == 0 ? 0 : command->id - command->after);
@@ -209,6 +213,7 @@ enum rd_err command_unpack(struct unpacker *unpacker, const struct core *core,
     out->keeps_reply = (flags & KEEPS_REPLY) != 0;
     out->resumes = (flags & RESUMES) != 0;
     out->is_in_order = (flags & IS_IN_ORDER) != 0;
+    out->hash = (flags & HAS_HASH) != 0 ? unpack_number(unpacker, UINT64_MAX) : 0;
     out->task = (enum task)unpack_number(unpacker, TASKS - 1);
     out->id = unpack_number(unpacker, INT64_MAX);
     const uint64_t distance = unpack_number(unpacker, out->id);

@@ -134,6 +134,7 @@ struct command {
     uint64_t id;        /* rises with each command that this node sends */
     uint64_t after;     /* the id of its predecessor, if that was open; else 0 */
     uint64_t parked_id; /* not 0: the owner keeps its order under this id (parking.h) */
+    uint64_t hash;      /* of its sender's rows when it was sent (comparison.h); 0: none */
     bool keeps_reply;   /* its result goes into the log */
     bool is_in_order;   /* with a small W: all commands before it have gone through an owner */
     struct result result;

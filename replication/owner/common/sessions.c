@@ -95,10 +95,13 @@ void session_add(struct session *session, const struct command *command, bool is
     if (packer.has_failed)
         buf_truncate(&session->results, begin);
     if (is_kept && update != NULL) {
-        const size_t len = buf_len(&session->results) - begin;
+        const size_t from = session->has_unsent ? 0 : begin;
+        const size_t len = buf_len(&session->results) - from;
         pack_item(update, session, command->id,
-                  (struct resp_slice){len > 0 ? buf_data(&session->results) + begin : NULL, len});
+                  (struct resp_slice){len > 0 ? buf_data(&session->results) + from : NULL, len});
     }
+    if (is_kept)
+        session->has_unsent = update == NULL;
     keep(session, command->id, result->verdict, (struct resp_slice){0});
 }
 

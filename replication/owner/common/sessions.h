@@ -28,6 +28,7 @@ struct session {
     uint64_t received, answered; /* the highest ids */
     uint16_t member;             /* through which the sender is reached */
     bool is_present;             /* it has sent something */
+    bool has_unsent;             /* the followers lack results that are to be kept */
 };
 
 /* Zeroed: there are none. */
@@ -52,7 +53,7 @@ struct session *sessions_open(struct sessions *sessions, uint64_t sender, uint32
 void session_confirm(struct session *session, uint64_t floor);
 
 /* Notes the result of a command behind session->last. If it `is_kept` it is also appended to
- * `update`, unless that is NULL. */
+ * `update`, with those that are unsent. `update` NULL: it is unsent from now on. */
 void session_add(struct session *session, const struct command *command, bool is_kept,
                  struct packer *update);
 

@@ -14,9 +14,9 @@
 #include "replication/owner/execution/context_put.h"
 #include "replication/owner/execution/long_command.h"
 #include "replication/owner/execution/readiness.h"
-#include "replication/owner/execution/repeated_adds.h"
 #include "replication/owner/execution/reservation.h"
 #include "replication/owner/execution/room.h"
+#include "replication/owner/execution/unanimity.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/common/together.h"
 #include "replication/values/ring/key_order.h"
@@ -469,12 +469,13 @@ static bool may_change(const struct batch *batch) {
 /* True if a majority has said, since its commands came, that this is the owner and has all. */
 static bool is_confirmed(const struct batch *batch) {
     const struct term *term = batch->term;
-    if (term == NULL || term->homes.count == 1 || term->homes.is_strict)
+    if (term == NULL || term->homes.is_strict)
         return false;
     for (uint32_t i = 0; i < batch->count; i++) {
         const struct command *command = batch->commands[i];
         if (command->running.is_skipped || command->result.verdict != VERDICT_DONE ||
-            comparison_count_confirming(batch->owners, term, command) < term->homes.majority)
+            (term->homes.count > 1 &&
+             comparison_count_confirming(batch->owners, term, command) < term->homes.majority))
             return false;
     }
     return true;
@@ -569,7 +570,7 @@ static enum rd_err conclude(struct batch *batch, struct entry **out) {
     if (err != RD_OK || batch->must_repeat ||
         (batch->spoiled < batch->count && repeats_spoiled(batch)))
         return err;
-    return repeated_adds_settle(batch) ? make_entry(batch, out) : RD_OK;
+    return unanimity_settle(batch) ? make_entry(batch, out) : RD_OK;
 }
 
 /* Error: as of working_key_await. */

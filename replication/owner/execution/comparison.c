@@ -23,12 +23,28 @@ static bool can_ask(const struct owners *owners, const struct term *term) {
     return true;
 }
 
-static bool is_worth_waiting(const struct owners *owners, const struct term *term,
-                             uint64_t serial) {
+static bool has_senders_hash(const struct term *term, const struct command *command) {
+    return command->hash != 0 && command->running.serial >= term->trust_serial;
+}
+
+uint64_t comparison_confirming_sender(const struct owners *owners, const struct term *term,
+                                      const struct command *command) {
+    return has_senders_hash(term, command) &&
+                   command->hash == partition_hash(owners, term->homes.number)
+               ? command->sender
+               : 0;
+}
+
+static bool is_awaited(const struct follower *follower, uint64_t serial, uint64_t sender) {
+    return follower->is_enrolled && follower->equal_serial < serial && follower->process != sender;
+}
+
+static bool is_worth_waiting(const struct owners *owners, const struct term *term, uint64_t serial,
+                             uint64_t sender) {
     uint64_t distance_us = 0;
     for (uint8_t place = 0; place < term->homes.count; place++) {
         const struct follower *follower = &term->followers[place];
-        if (!follower->is_enrolled || follower->equal_serial >= serial)
+        if (!is_awaited(follower, serial, sender))
             continue;
         if (follower->answered_serial >= serial)
             return false;
@@ -38,20 +54,28 @@ static bool is_worth_waiting(const struct owners *owners, const struct term *ter
     return owners_now_us(owners) - term->asked_us < OWNERS_TICK_US + distance_us;
 }
 
-bool comparison_ask(struct owners *owners, const struct partition *partition, uint64_t serial) {
+bool comparison_ask(struct owners *owners, const struct partition *partition, uint64_t serial,
+                    uint64_t sender) {
     struct term *term = partition->term;
-    if (term->asked_serial >= serial)
-        return is_worth_waiting(owners, term, serial);
+    uint32_t places = 0;
+    for (uint8_t place = 0; place < term->homes.count; place++) {
+        const struct follower *follower = &term->followers[place];
+        if (is_awaited(follower, serial, sender) && follower->asked_serial < serial)
+            places |= UINT32_C(1) << place;
+    }
+    if (places == 0)
+        return is_worth_waiting(owners, term, serial, sender);
     if (!can_ask(owners, term))
         return false;
     struct owner_message question = partition_message(partition, MESSAGE_COMPARE, term->epoch);
-    question.compare.serial = term->asked_serial = ++owners->serial;
+    question.compare.serial = ++owners->serial;
     term->asked_us = owners_now_us(owners);
     for (uint8_t place = 0; place < term->homes.count; place++) {
-        if (term->followers[place].is_enrolled) {
-            outbox_send(&owners->outbox, term->homes.members[place], &question);
-            liveness_note_asked(&owners->liveness, term->homes.members[place]);
-        }
+        if ((places >> place & 1) == 0)
+            continue;
+        term->followers[place].asked_serial = question.compare.serial;
+        outbox_send(&owners->outbox, term->homes.members[place], &question);
+        liveness_note_asked(&owners->liveness, term->homes.members[place]);
     }
     return true;
 }
@@ -61,7 +85,7 @@ void comparison_on_hash(struct owners *owners, struct partition *partition, uint
     struct term *term = partition->term;
     const uint8_t place = homes_place(&term->homes, member);
     const uint64_t serial = message->compare.serial, hash = message->compare.hash;
-    if (place == term->homes.count || serial > term->asked_serial)
+    if (place == term->homes.count || serial > term->followers[place].asked_serial)
         return;
     struct follower *follower = &term->followers[place];
     if (!follower->is_enrolled || serial <= follower->answered_serial ||
@@ -79,12 +103,15 @@ void comparison_on_hash(struct owners *owners, struct partition *partition, uint
 uint8_t comparison_count_confirming(const struct owners *owners, const struct term *term,
                                     const struct command *command) {
     const uint64_t hash = partition_hash(owners, term->homes.number);
+    const uint64_t sender =
+        has_senders_hash(term, command) && command->hash == hash ? command->sender : 0;
     uint8_t count = 1;
     for (uint8_t place = 0; place < term->homes.count; place++) {
         const struct follower *follower = &term->followers[place];
-        count += follower->is_enrolled && follower->equal_hash == hash &&
-                 (follower->equal >= command->running.index ||
-                  follower->equal_serial >= command->running.serial);
+        const bool has_answered = follower->equal >= command->running.index ||
+                                  follower->equal_serial >= command->running.serial;
+        count += follower->is_enrolled &&
+                 (follower->process == sender || (has_answered && follower->equal_hash == hash));
     }
     return count;
 }

@@ -26,6 +26,7 @@ static struct resp_slice key_of(const struct command *command) {
 static void restart(struct owners *owners, struct command *command) {
     command->running.serial = ++owners->serial;
     command->running.index = owners->partitions[command->partition]->log.last + 1;
+    command->hash = 0;
 }
 
 void readiness_begin(struct owners *owners, const struct partition *partition,
@@ -47,6 +48,7 @@ void readiness_note_pages(struct owners *owners, struct command *command) {
 struct demand {
     uint64_t index;  /* their hashes count from this entry on */
     uint64_t serial; /* or from this COMPARE on; UINT64_MAX: none counts */
+    uint64_t sender; /* or if this is their process; 0: none's is */
     uint64_t stored; /* and if they have stored this one */
     uint8_t count;   /* of replicas, with the owner */
     bool is_fresh;   /* what was found before it came does not count */
@@ -87,6 +89,10 @@ static struct demand demand_of(const struct owners *owners, const struct term *t
     demand.serial = demand.is_fresh && !running->has_pages && !is_chore
                         ? most(running->serial, term->trust_serial)
                         : UINT64_MAX;
+    if (demand.serial != UINT64_MAX)
+        demand.sender = RD_PLANTED(owners->core, SENDERS_HASH_IS_BELIEVED)
+                            ? command->sender
+                            : comparison_confirming_sender(owners, term, command);
     if (!demand.is_fresh && RD_PLANTED(owners->core, OWNER_TRUSTS_ITS_COPY))
         demand.index = 0;
     return demand;
@@ -109,7 +115,8 @@ static bool is_verified(const struct owners *owners, const struct term *term,
         if (place == term->place)
             continue;
         if (follower->is_enrolled &&
-            (follower->equal >= demand->index || follower->equal_serial >= demand->serial) &&
+            (follower->equal >= demand->index || follower->equal_serial >= demand->serial ||
+             follower->process == demand->sender) &&
             follower->stored >= demand->stored) {
             count++;
             out->is_agreed &= follower->stored >= last_change(owners, term);
@@ -374,7 +381,7 @@ static enum readiness ask_followers(struct owners *owners, const struct command 
     const struct partition *partition = owners->partitions[command->partition];
     return partition->log.last >= demand->index ||
                    (demand->serial != UINT64_MAX &&
-                    comparison_ask(owners, partition, demand->serial))
+                    comparison_ask(owners, partition, demand->serial, demand->sender))
                ? AWAITS_ANSWERS
                : NEEDS_ENTRY;
 }
@@ -410,6 +417,8 @@ enum readiness readiness_judge(struct owners *owners, const struct homes *homes,
         return AWAITS_ANSWERS;
     if (rows != READY) { /* the followers can answer while the disk does */
         const struct demand demand = demand_of(owners, term, command);
+        if (demand.sender != 0 && is_verified(owners, term, &demand, &out->standing))
+            return AWAITS_ANSWERS;
         return ask_followers(owners, command, &demand);
     }
     return term != NULL ? judge_as_owner(owners, term, command, out)

@@ -104,15 +104,12 @@ enum rd_err follower_on_round(struct owners *owners, struct partition *partition
     return RD_OK;
 }
 
-/* Having promised, it accepts nothing from an earlier owner that the hash would not show. */
 void follower_on_compare(struct owners *owners, const struct partition *partition, uint16_t member,
                          const struct owner_message *message) {
-    const struct following *following = &partition->following;
     struct owner_message answer = partition_message(partition, MESSAGE_HASH, message->epoch);
     answer.compare.serial = message->compare.serial;
-    if (following->promised == message->epoch && following->leader == member &&
-        has_log_of_epoch(partition))
-        answer.compare.hash = partition_hash(owners, partition->number);
+    if (partition->following.leader == member)
+        answer.compare.hash = partition_followers_hash(owners, partition, message->epoch);
     outbox_send(&owners->outbox, member, &answer);
 }
 

@@ -330,10 +330,8 @@ void term_wake(struct owners *owners, const struct entry *entry) {
 }
 
 /* `err`, unless it is RD_OK: what those that were computed are told instead, with `text`. */
-static void release(struct owners *owners, struct partition *partition, enum rd_err err,
-                    const char *text) {
-    struct entry *entry = partition->term->unreleased;
-    partition->term->unreleased = entry->next;
+static void answer_commands(struct owners *owners, struct partition *partition, struct entry *entry,
+                            enum rd_err err, const char *text) {
     while (entry->commands != NULL) {
         struct command *command = entry->commands;
         struct session *session = sessions_find(&partition->log.sessions, command->sender);
@@ -352,6 +350,20 @@ static void release(struct owners *owners, struct partition *partition, enum rd_
         }
         command_unref(&owners->commands, command);
     }
+}
+
+void term_answer(struct owners *owners, struct partition *partition, struct entry *entry) {
+    partition->term->active_us = owners_now_us(owners);
+    answer_commands(owners, partition, entry, RD_OK, NULL);
+    entry_free(&owners->keys, entry);
+}
+
+/* As answer_commands, of the first entry that is not answered yet. */
+static void release(struct owners *owners, struct partition *partition, enum rd_err err,
+                    const char *text) {
+    struct entry *entry = partition->term->unreleased;
+    partition->term->unreleased = entry->next;
+    answer_commands(owners, partition, entry, err, text);
     if (err == RD_OK || err == RD_EUNKNOWN)
         term_wake(owners, entry);
 }

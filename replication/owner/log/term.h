@@ -31,6 +31,9 @@ bool term_has_room(const struct partition *partition);
 /* Takes over an entry with its commands, appends it to the log, and sends it. */
 void term_append(struct owners *owners, struct partition *partition, struct entry *entry);
 
+/* Answers the commands of an entry that needs no place in the log, and frees it. */
+void term_answer(struct owners *owners, struct partition *partition, struct entry *entry);
+
 /* Commits, applies, answers and settles as far as it can. May end the term. `homes`: as they are
  * now. */
 void term_advance(struct owners *owners, struct partition *partition, const struct homes *homes);

@@ -5,6 +5,8 @@
 
 #include "replication/values/elements/elements_private.h"
 
+#define MANY_INCREMENTS 4 /* of one writer; folding leaves two */
+
 /* What stands for an element that could not be read. */
 static const struct element unknown = {.name = {(const uint8_t *)"", 0},
                                        .value = {(const uint8_t *)"", 0}};
@@ -174,6 +176,20 @@ static const struct increment *sum_increments(struct elements *elements,
     return sum;
 }
 
+static bool has_many_increments(const struct elements *elements, const struct overlay_slot *slot) {
+    struct element_base *base = &elements->state->by_name.base;
+    struct btree_entry entry;
+    struct ormap_sibling sibling;
+    uint32_t own = 0, foreign = 0;
+    if (!slot->is_in_base || base->array != NULL ||
+        element_base_entry(base, slot->rank, &entry) != RD_OK)
+        return false;
+    while (ormap_sibling_next(&entry.value, &sibling))
+        if (sibling.increments > 0)
+            ++*(sibling.dot.actor.incarnation == elements->writer ? &own : &foreign);
+    return own >= MANY_INCREMENTS || foreign > ORMAP_FOREIGN_INCREMENTS;
+}
+
 /* `increment` NULL: it is none. */
 static enum rd_err put(struct elements *elements, struct element element,
                        const struct increment *increment) {
@@ -190,6 +206,8 @@ static enum rd_err put(struct elements *elements, struct element element,
     if (increment != NULL &&
         (element.increment = sum_increments(elements, &slot, increment)) == NULL)
         return RD_ENOMEM;
+    if (increment != NULL && !elements->is_crowded)
+        elements->is_crowded = has_many_increments(elements, &slot);
     if (state->has_scores)
         elements_move_member(elements, &slot, &element);
     state->first_expiry_ms = lifetime_earlier(state->first_expiry_ms, element.expires_ms);

@@ -1,18 +1,16 @@
 /* Scenarios: the work that an owner saves while all is well, and what happens when it is not. */
-#include <assert.h>
-
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/scenario_shown.h"
 #include "sim/scenarios/stage.h"
+#include "sim/world/stored.h"
 
 #define KEY "{k}c"
 #define FIELDS 20
 #define VALUE_BYTES 150
 #define HASH_BYTES ((uint64_t)FIELDS * VALUE_BYTES) /* its row has more */
 
-static struct stage begin(const struct cluster *model, bool is_whole) {
-    struct world_conf conf = stage_conf(NULL, is_whole);
-    assert(model == NULL);
+static struct stage begin(struct cluster *model, bool is_whole) {
+    struct world_conf conf = stage_conf(model, is_whole);
     conf.node.anti_entropy = conf.node.read_repair = false;
     conf.node.tree_node_entries = 0;
     return stage_begin(&conf);
@@ -88,6 +86,69 @@ static void tell_confirmed_read(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+/* B's hash makes a majority with A's rows. Once B alone has a SET, it shows A what it lacks. */
+static void tell_senders_hash(struct cluster *model) {
+    struct stage s = begin(model, false);
+    cluster_lose_messages(s.cluster, s.a, CLUSTER_ANY, MESSAGE_COMPARE);
+    const uint64_t began_ms = shown_wall_ms(s.cluster);
+    stage_ask(&s, s.b, "INCR " KEY, "1");
+    cluster_expect_true(s.cluster, shown_wall_ms(s.cluster) - began_ms < 12, "nobody is asked");
+    cluster_release(s.cluster);
+    cluster_elapse_ms(s.cluster, 20);
+    cluster_lose(s.cluster, s.b, s.a, WIRE_WRITE, 1);
+    cluster_expect_outcome(s.cluster, cluster_set_later(s.cluster, s.b, KEY, "10"), RD_OK);
+    stage_ask(&s, s.b, "INCR " KEY, "11");
+    cluster_release(s.cluster);
+    stage_end(&s, "0 0", NULL);
+}
+
+/* B gets neither reply from A, which logs only the second command and dies. */
+static void tell_unlogged_reply(struct cluster *model) {
+    struct stage s = begin(model, false);
+    s.connection = 1;
+    cluster_lose_messages(s.cluster, s.a, s.b, MESSAGE_RESULT);
+    struct op *nothing = stage_send(&s, s.b, "SETNX {k}x 1");
+    cluster_elapse_ms(s.cluster, 5);
+    struct op *deletion = stage_send(&s, s.b, "GETDEL {k}x");
+    cluster_elapse_ms(s.cluster, 10);
+    cluster_expect_true(s.cluster, !nothing->answered, "the replies are lost");
+    cluster_crash_losing_unsynced(s.cluster, s.a);
+    cluster_expect_reply(s.cluster, nothing, "0");
+    cluster_expect_reply(s.cluster, deletion, "0");
+    cluster_release(s.cluster);
+    stage_ask(&s, s.b, "SETNX {k}x 0", "1");
+    stage_end(&s, "0 0", NULL);
+}
+
+/* ---- increments ------------------------------------------------------------------------------ */
+
+static uint64_t row_bytes(const struct stage *s) {
+    struct blob *key = NULL;
+    struct stored_copy copy;
+    cluster_expect_true(s->cluster,
+                        blob_new(KEY, sizeof KEY - 1, &key) == RD_OK &&
+                            stored_copies(cluster_world(s->cluster), key, &copy, 1) == 1,
+                        "A has a row");
+    const uint64_t bytes = copy.object.collection->summary.bytes;
+    object_free(&copy.object);
+    blob_unref(key);
+    return bytes;
+}
+
+/* The hash of B is enough for each command, but not for folding. */
+static void tell_folding(struct cluster *model) {
+    struct stage s = begin(model, false);
+    uint64_t few_bytes = 0;
+    for (int i = 1; i <= 30; i++) {
+        cluster_command(s.cluster, s.b, "HINCRBY " KEY " f 1");
+        cluster_elapse_ms(s.cluster, 5);
+        few_bytes = i == 3 ? row_bytes(&s) : few_bytes;
+    }
+    cluster_expect_true(s.cluster, row_bytes(&s) < 2 * few_bytes, "increments are folded");
+    stage_ask(&s, s.b, "HGET " KEY " f", "30");
+    stage_end(&s, "0 0", NULL);
+}
+
 /* ---- members that are added again ------------------------------------------------------------ */
 
 static uint64_t rows_written(const struct stage *s) {
@@ -139,6 +200,12 @@ static const struct scenario scenarios[] = {
     {"comparison_is_lost", "an empty entry follows if no hash comes", 0, tell_lost_comparison},
     {"confirmed_read_sees_an_open_write", "only what shows no open write saves its round", 0,
      tell_confirmed_read},
+    {"sender_confirms_its_command", "a follower's hash saves a round trip, if it is the owner's", 0,
+     tell_senders_hash},
+    {"reply_without_an_entry", "the next entry of its sender brings it to the followers", 0,
+     tell_unlogged_reply},
+    {"sender_alone_folds_nothing", "the owner asks all followers when increments pile up", 0,
+     tell_folding},
     {"repeated_add_writes_nothing", "a member that is there is not written while all are in reach",
      0, tell_repeated_add},
     {"repeated_add_misses_a_removal", "it wins against a removal that only one replica has", 0,

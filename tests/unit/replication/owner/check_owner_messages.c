@@ -81,6 +81,7 @@ START_TEST(a_command_comes_back_and_no_part_of_it_does) {
     sent.keeps_reply = sent.resumes = true;
     sent.waits_us = 1000000;
     sent.reserves_ms = 300;
+    sent.hash = UINT64_MAX - 2;
     pack_command(&bytes, sent, KEY, "order");
     for (size_t len = 0; len < buf_len(&bytes); len++)
         ck_assert_int_eq(unpack_command((struct resp_slice){buf_data(&bytes), len}, &got),
@@ -89,6 +90,7 @@ START_TEST(a_command_comes_back_and_no_part_of_it_does) {
     ck_assert(got.id == sent.id && got.after == sent.after && got.connection == sent.connection);
     ck_assert(got.keeps_reply && got.resumes && !got.only_reads && !got.monotonic);
     ck_assert(got.waits_us == sent.waits_us && got.reserves_ms == sent.reserves_ms);
+    ck_assert(got.hash == sent.hash);
     buf_free(&bytes);
 }
 END_TEST

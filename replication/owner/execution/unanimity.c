@@ -1,7 +1,8 @@
-/* See repeated_adds.h. */
-#include "replication/owner/execution/repeated_adds.h"
+/* See unanimity.h. */
+#include "replication/owner/execution/unanimity.h"
 
 #include "replication/owner/execution/comparison.h"
+#include "replication/values/counting.h"
 #include "replication/values/elements_tree.h"
 
 /* To wait for a follower that is further away takes longer than to write. */
@@ -11,6 +12,12 @@ static bool only_repeats(const struct draft *draft) {
     return draft->place.changed && draft->place.value == NULL && draft->made == NULL &&
            draft->place.expires_ms == draft->was_ms &&
            elements_have_only_repeated_members(&draft->elements);
+}
+
+static bool waits_to_fold(const struct draft *draft) {
+    if (!draft->place.changed || draft->standing.missing == 0)
+        return false;
+    return draft->is_counter ? counting_is_crowded(&draft->basis) : draft->elements.is_crowded;
 }
 
 static bool have_all_confirmed(const struct batch *batch) {
@@ -37,16 +44,29 @@ static bool may_ask_all(const struct batch *batch) {
     return true;
 }
 
-bool repeated_adds_settle(struct batch *batch) {
-    bool has_repeats = false, has_others = false;
+/* False if they are asked. */
+static bool goes_on_without_all(struct batch *batch) {
+    if (!may_ask_all(batch))
+        return true;
+    for (uint32_t i = 0; i < batch->count; i++)
+        batch->commands[i]->running.asks_all_until_us =
+            owners_now_us(batch->owners) + OWNERS_TICK_US;
+    return false;
+}
+
+bool unanimity_settle(struct batch *batch) {
+    bool has_repeats = false, has_others = false, would_fold = false;
     for (const struct draft *draft = batch->drafts; draft != NULL; draft = draft->next) {
         const bool repeats = only_repeats(draft);
         has_repeats |= repeats;
         has_others |= draft->place.changed && !repeats;
+        would_fold |= waits_to_fold(draft);
     }
-    if (!has_repeats || batch->term == NULL || batch->spoiled < batch->count)
+    if (!(has_repeats || would_fold) || batch->term == NULL || batch->spoiled < batch->count)
         return true;
     const bool is_strict = batch->homes->is_strict; /* nothing is written there but by its log */
+    if (would_fold && !is_strict && batch->homes->count > 1 && !goes_on_without_all(batch))
+        return false;
     if (!is_strict && (batch->owners->core->conf.has_regions || /* a removal may be on its way */
                        !liveness_has_all_members(&batch->owners->liveness)))
         return true;
@@ -55,10 +75,5 @@ bool repeated_adds_settle(struct batch *batch) {
             draft->place.changed &= !only_repeats(draft);
         return true;
     }
-    if (has_others || !may_ask_all(batch))
-        return true;
-    for (uint32_t i = 0; i < batch->count; i++)
-        batch->commands[i]->running.asks_all_until_us =
-            owners_now_us(batch->owners) + OWNERS_TICK_US;
-    return false;
+    return !has_repeats || has_others || goes_on_without_all(batch);
 }
