@@ -145,6 +145,13 @@ struct btree_summarizer {
     struct resp_slice highest_mark;
 };
 
+/* What edits have left alone: a new node begins and ends with so many entries of the one that has
+ * this checksum. Zeroed: nothing is known. */
+struct btree_kept {
+    uint64_t checksum;
+    uint32_t head, tail;
+};
+
 /* What is to become of one row. */
 struct btree_row {
     enum btree_fate {
@@ -153,12 +160,14 @@ struct btree_row {
         BTREE_DROP /* an inner node: it is to be erased with all below it, at any later time */
     } fate;
     uint64_t number;
-    struct blob *row; /* of BTREE_WRITE: a reference */
+    struct blob *row;       /* of BTREE_WRITE: a reference, */
+    struct btree_kept kept; /* and what it has of the row that it replaces */
 };
 
 /* What edits make of a tree. Zeroed: nothing. */
 struct btree_update {
     struct blob *root;      /* a reference */
+    struct btree_kept kept; /* of the old root */
     struct btree_row *rows; /* owned; no number occurs twice */
     size_t count, cap;
     uint64_t last_number; /* for the pager, in the same commit */

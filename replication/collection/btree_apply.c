@@ -57,7 +57,8 @@ static enum rd_err note(struct writer *writer, enum btree_fate fate, uint64_t nu
         update->rows = rows;
         update->cap = cap;
     }
-    update->rows[update->count++] = (struct btree_row){fate, number, blob_ref(row)};
+    update->rows[update->count++] =
+        (struct btree_row){.fate = fate, .number = number, .row = blob_ref(row)};
     return RD_OK;
 }
 
@@ -95,6 +96,14 @@ static struct resp_slice separator(const struct btree_node *all, uint32_t first)
         key.len = bytes_common_len(before.data, key.data, least(before.len, key.len)) + 1;
     }
     return key;
+}
+
+/* Of a node that is cut from the run. */
+static struct btree_kept kept_in(const struct run *run, const struct btree_node *node) {
+    const struct btree_change *change = &run->change;
+    return change->child.count > 0 && node->count == run->draft.count
+               ? (struct btree_kept){change->child.checksum, change->head, change->tail}
+               : (struct btree_kept){0};
 }
 
 static size_t summarize(const struct btree_summarizer *summarizer, const struct run *run,
@@ -141,7 +150,10 @@ static enum rd_err write_node(struct writer *writer, struct run *run, uint32_t f
     run->number = 0;
     err = note(writer, BTREE_WRITE, child.number, row);
     blob_unref(row);
-    return err == RD_OK ? btree_draft_add_child(parent, &child) : err;
+    if (err != RD_OK)
+        return err;
+    writer->update.rows[writer->update.count - 1].kept = kept_in(run, &node);
+    return btree_draft_add_child(parent, &child);
 }
 
 /* Writes the run as one or more children of `parent`. It is empty afterwards. */
@@ -349,7 +361,7 @@ static struct blob *take_back(struct btree_update *update, uint64_t number) {
     for (size_t i = update->count; i-- > 0;) {
         if (update->rows[i].number == number) {
             struct blob *row = update->rows[i].row;
-            update->rows[i] = (struct btree_row){BTREE_ERASE, number, NULL};
+            update->rows[i] = (struct btree_row){.fate = BTREE_ERASE, .number = number};
             return row;
         }
     }
@@ -406,6 +418,7 @@ static enum rd_err write_root(struct writer *writer, const struct run *root) {
     if (row_len > 0) {
         btree_node_write(&all, 0, all.count, row);
         top.checksum = btree_node_checksum((struct resp_slice){row, row_len});
+        writer->update.kept = kept_in(root, &all);
     }
     bytes_put_le32(bytes, len);
     btree_child_write(&top, bytes + sizeof len);

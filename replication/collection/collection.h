@@ -79,6 +79,7 @@ struct collection {
     uint64_t last_number;
     struct ormap_summary summary; /* of all elements */
     struct ormap_times expiry;    /* no element expires before or after these */
+    struct btree_kept kept;       /* of the root of the elements that it was made of */
     /* Until it is settled: */
     struct collection *base; /* a reference; NULL: it was made of nothing, or is settled */
     struct blob *slices;     /* a reference: what leads from `base` to it, encoded; or NULL */

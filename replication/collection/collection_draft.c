@@ -30,9 +30,10 @@ static enum rd_err add_rows(struct collection *version, const struct btree_row *
     if (all == NULL)
         return RD_ENOMEM;
     version->rows = all;
-    for (size_t i = 0; i < count; i++)
-        all[version->row_count++] =
-            (struct btree_row){rows[i].fate, rows[i].number, blob_ref(rows[i].row)};
+    for (size_t i = 0; i < count; i++) {
+        all[version->row_count++] = rows[i];
+        (void)blob_ref(rows[i].row);
+    }
     sort_items(all, version->row_count,
                &(const struct sort_order){sizeof *all, number_of, by_number});
     return RD_OK;
@@ -102,6 +103,7 @@ enum rd_err version_draft_edit(struct version_draft *draft, enum collection_tree
     if (err == RD_OK) {
         set_root(draft, tree, update.root);
         version->last_number = update.last_number;
+        version->kept = tree == TREE_ELEMENTS ? update.kept : version->kept;
     }
     btree_update_free(&update);
     return err;
@@ -121,8 +123,9 @@ enum rd_err version_draft_drop_tree(struct version_draft *draft, enum collection
     return err;
 }
 
+/* Without a number there has never been one. */
 static bool has_nodes(const struct collection *version) {
-    for (unsigned tree = 0; tree < COLLECTION_TREES; tree++)
+    for (unsigned tree = 0; version->last_number != 0 && tree < COLLECTION_TREES; tree++)
         if (btree_has_nodes(version->roots[tree]))
             return true;
     return false;
@@ -154,6 +157,8 @@ enum rd_err version_draft_finish(struct version_draft *draft, enum rd_err err,
         name_tree(draft);
         err = collection_encode(version, out);
     }
+    if (err == RD_OK)
+        (*out)->kept = version->kept;
     if (err == RD_OK && version_draft_keeps_base(draft)) {
         (*out)->base = collection_ref(version->base);
         (*out)->slices = version->slices;

@@ -55,7 +55,8 @@ enum rd_err version_draft_finish(struct version_draft *draft, enum rd_err err,
 
 /* The row that gets rid of a child of an inner node, which is not empty. */
 static inline struct btree_row row_that_drops(const struct btree_child *child) {
-    return (struct btree_row){child->height > 0 ? BTREE_DROP : BTREE_ERASE, child->number, NULL};
+    return (struct btree_row){.fate = child->height > 0 ? BTREE_DROP : BTREE_ERASE,
+                              .number = child->number};
 }
 
 /* ---- collection_join.c ----------------------------------------------------------------------- */

@@ -92,8 +92,8 @@ static void change_row(void *arg, uint64_t tree_id, const struct btree_row *chan
         MUST(node.height > 0);
         for (uint32_t i = 0; i < node.count; i++) {
             const struct btree_child child = btree_node_child(&node, i);
-            const struct btree_row below = {child.height > 0 ? BTREE_DROP : BTREE_ERASE,
-                                            child.number, NULL};
+            const struct btree_row below = {.fate = child.height > 0 ? BTREE_DROP : BTREE_ERASE,
+                                            .number = child.number};
             if (child.number != 0)
                 change_row(replica, tree_id, &below);
         }

@@ -9,7 +9,6 @@
 #include "replication/values/delta.h"
 #include "replication/values/object_elements.h"
 #include "replication/values/patch/row_patch.h"
-#include "replication/values/patch/tree_patch.h"
 
 static struct resp_slice bytes_of(const struct blob *blob) {
     return (struct resp_slice){blob->bytes, blob->len};
@@ -62,12 +61,6 @@ enum rd_err key_change_describe(struct key_change *change) {
     change->digest = object_digest(&change->object);
     change->has_nodes = object_has_nodes(&change->object);
     return object_encode_row(&change->object, &change->row);
-}
-
-void key_change_find_patch(struct key_change *change, const struct object *base) {
-    const struct blob *old = object_has_nodes(base) ? NULL : object_collection_row(base);
-    if (old != NULL && change->row->len >= ROW_PATCH_LEAST_BYTES)
-        change->patch = tree_patch_make(TREE_ROW_OBJECT, old, change->row);
 }
 
 enum rd_err key_change_export(const struct key_change *change, const struct collection *since,

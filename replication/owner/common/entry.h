@@ -92,10 +92,6 @@ void entry_free(struct working_set *keys, struct entry *entry);
  * RD_ETOOBIG. */
 enum rd_err key_change_describe(struct key_change *change);
 
-/* Gives a change whose `row` has a collection without nodes its patch, if that is short. `base`:
- * the object that it was made of. */
-void key_change_find_patch(struct key_change *change, const struct object *base);
-
 /* Encodes object_export of the change's object. Errors likewise. */
 enum rd_err key_change_export(const struct key_change *change, const struct collection *since,
                               struct blob **out);

@@ -8,6 +8,8 @@
 #include "replication/values/elements_tree.h"
 #include "replication/values/hll.h"
 #include "replication/values/lifetime.h"
+#include "replication/values/patch/row_patch.h"
+#include "replication/values/patch/tree_patch.h"
 #include "replication/values/stream/stream.h"
 
 /* ---- opening --------------------------------------------------------------------------------- */
@@ -408,6 +410,17 @@ static enum rd_err make_collection_delta(const struct draft *draft, struct key_c
     return key_change_export(out, is_known ? since : NULL, &out->delta);
 }
 
+/* For the journal and the followers, of a collection without nodes. */
+static void make_patch(const struct draft *draft, struct key_change *out) {
+    const struct object *base = &draft->basis;
+    const struct blob *old = object_has_nodes(base) ? NULL : object_collection_row(base);
+    if (old == NULL || out->row->len < ROW_PATCH_LEAST_BYTES)
+        return;
+    out->patch = tree_patch_of_leaf((struct leaf_row){old, base->collection},
+                                    (struct leaf_row){out->row, out->object.collection});
+    assert(!draft->setting.access.checks_writes || row_patch_is_right(old, out->patch, out->row));
+}
+
 /* Fills all of a zeroed `*out` but its key. */
 static enum rd_err build(struct draft *draft, const struct draft_making *making,
                          struct key_change *out) {
@@ -421,12 +434,15 @@ static enum rd_err build(struct draft *draft, const struct draft_making *making,
     if (err == RD_OK)
         err = key_change_describe(out);
     draft->lacks_nodes = replica_lacks_nodes(err);
-    if (err != RD_OK || !writes || draft->setting.is_alone)
+    if (err != RD_OK || !writes)
         return err;
-    if (out->has_nodes)
+    if (out->object.collection != NULL && !out->has_nodes &&
+        (making->is_logged || draft->setting.is_alone))
+        make_patch(draft, out);
+    else if (draft->setting.is_alone)
+        return RD_OK;
+    else if (out->has_nodes)
         err = make_collection_delta(draft, out);
-    else if (out->object.collection != NULL && making->is_logged)
-        key_change_find_patch(out, &draft->basis);
     else if (!draft->adopts && out->digest != draft->digest)
         out->delta = delta_make(&draft->basis, &out->object);
     if (out->delta != NULL)

@@ -108,7 +108,7 @@ static void change_row(void *arg, uint64_t tree_id, const struct btree_row *row)
     const struct node_name name = {tree_id, row->number, trees->entry->slot};
     if (row->fate == BTREE_DROP && RD_PLANTED(trees->replica->core, DELETED_TREE_LEAVES_NODES))
         return;
-    tree_cache_change(trees->replica->tree_cache, &trees->user, &name, row->fate, row->row);
+    tree_cache_change(trees->replica->tree_cache, &trees->user, &name, row);
 }
 
 enum rd_err replica_trees_settle(struct replica *replica, struct replica_entry *entry) {

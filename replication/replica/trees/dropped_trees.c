@@ -19,8 +19,9 @@ static enum rd_err erase_top(struct dropped_trees *dropped, const struct node_na
         const struct btree_child child = btree_node_child(&node, i);
         const struct node_name name = {top->tree_id, child.number, top->slot};
         if (child.number != 0 && child.number != top->number)
-            tree_cache_change(cache, &dropped->user, &name,
-                              child.height > 0 ? BTREE_DROP : BTREE_ERASE, NULL);
+            tree_cache_change(
+                cache, &dropped->user, &name,
+                &(struct btree_row){.fate = child.height > 0 ? BTREE_DROP : BTREE_ERASE});
     }
     if (err == RD_OK)
         tree_cache_erase_dropped(cache, &dropped->user, top);

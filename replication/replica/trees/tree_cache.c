@@ -3,6 +3,8 @@
 
 #include <utlist.h>
 
+#include "replication/values/patch/row_patch.h"
+#include "replication/values/patch/tree_patch.h"
 #include "replication/version/bytes.h"
 
 #define FIRST_BUCKETS 256
@@ -21,6 +23,8 @@ struct cached_node {
     struct tree_user *reader; /* that has it among its `fetched`; or NULL */
     bool is_dirty;            /* it is among a user's `dirty`: */
     bool has_new_row;
+    struct blob *old_row; /* a reference: the one before, if edits have made that of it; or NULL */
+    struct btree_kept kept; /* what they have left of it */
     enum listing listing;
     bool is_committing, is_idle;
     struct cached_node *prev, *next; /* among the idle, the loading or the spare ones */
@@ -104,6 +108,7 @@ static void leave_idle(struct tree_cache *cache, struct cached_node *node) {
 static void evict(struct tree_cache *cache, struct cached_node *node) {
     leave_idle(cache, node);
     set_row(cache, node, NULL, RD_EAGAIN);
+    blob_unref(node->old_row);
     LL_DELETE2(*bucket_of(cache, &node->name), node, next_in_bucket);
     cache->count--;
     LL_PREPEND(cache->spare, node);
@@ -293,36 +298,68 @@ static struct cached_node *make_dirty(struct tree_cache *cache, struct tree_user
     return node;
 }
 
+static void forget_old_row(struct cached_node *node) {
+    blob_unref(node->old_row);
+    node->old_row = NULL;
+}
+
+/* Notes what stays of the row that was last flushed, through all versions of one commit. */
+static void note_kept(struct cached_node *node, struct btree_kept kept) {
+    const struct blob *row = node->row;
+    if (row == NULL || kept.checksum == 0 ||
+        (node->has_new_row &&
+         kept.checksum != btree_node_checksum((struct resp_slice){row->bytes, row->len}))) {
+        forget_old_row(node);
+    } else if (!node->has_new_row) {
+        node->old_row = blob_ref(node->row);
+        node->kept = kept;
+    } else {
+        node->kept.head = (uint32_t)least(node->kept.head, kept.head);
+        node->kept.tail = (uint32_t)least(node->kept.tail, kept.tail);
+    }
+}
+
 void tree_cache_change(struct tree_cache *cache, struct tree_user *user,
-                       const struct node_name *name, enum btree_fate fate, struct blob *row) {
+                       const struct node_name *name, const struct btree_row *row) {
     struct cached_node *node = make_dirty(cache, user, name);
-    if (fate == BTREE_DROP) {
+    if (row->fate == BTREE_DROP) {
         node->listing = LISTING_IS_ADDED;
         return;
     }
+    note_kept(node, row->kept);
     node->has_new_row = true;
-    set_row(cache, node, fate == BTREE_WRITE ? row : NULL, RD_ECORRUPT);
+    set_row(cache, node, row->fate == BTREE_WRITE ? row->row : NULL, RD_ECORRUPT);
 }
 
 void tree_cache_erase_dropped(struct tree_cache *cache, struct tree_user *user,
                               const struct node_name *name) {
-    tree_cache_change(cache, user, name, BTREE_ERASE, NULL);
+    tree_cache_change(cache, user, name, &(struct btree_row){.fate = BTREE_ERASE});
     find(cache, name)->listing = LISTING_IS_REMOVED;
 }
 
-/* Takes `value` over. */
+/* Takes `value` and `patch` over. */
 static void put(struct tree_cache *cache, const struct cached_node *node, uint8_t space,
-                struct blob *value) {
+                struct blob *value, struct blob *patch) {
     struct effect *effect = effects_push(cache->core->effects, EFF_STORE_PUT);
     effect->store_put.at = row_key_of(&node->name, space);
     effect->store_put.value = value;
+    effect->store_put.patch = patch;
+}
+
+static void put_row(struct tree_cache *cache, struct cached_node *node) {
+    struct blob *patch = NULL;
+    if (node->old_row != NULL && node->row->len >= ROW_PATCH_LEAST_BYTES)
+        patch = tree_patch_of_node(node->old_row, node->row, node->kept);
+    assert(!cache->core->conf.checks_writes || row_patch_is_right(node->old_row, patch, node->row));
+    put(cache, node, SPACE_TREE_NODES, blob_ref(node->row), patch);
+    forget_old_row(node);
 }
 
 static void put_listing(struct tree_cache *cache, const struct cached_node *node) {
     struct blob *value = NULL;
     if (node->listing == LISTING_IS_ADDED && blob_new("", 1, &value) != RD_OK)
         abort(); /* see row_key_of */
-    put(cache, node, SPACE_DROPPED_NODES, value);
+    put(cache, node, SPACE_DROPPED_NODES, value, NULL);
     cache->has_dropped |= value != NULL;
 }
 
@@ -332,7 +369,7 @@ uint64_t tree_cache_flush(struct tree_cache *cache, struct tree_user *user) {
         struct cached_node *node = user->dirty;
         user->dirty = node->next_dirty;
         if (node->has_new_row)
-            put(cache, node, SPACE_TREE_NODES, blob_ref(node->row));
+            put_row(cache, node);
         if (node->listing != LISTING_STAYS)
             put_listing(cache, node);
         bytes +=
@@ -352,6 +389,7 @@ void tree_cache_revert(struct tree_cache *cache, struct tree_user *user) {
         user->dirty = node->next_dirty;
         if (node->has_new_row)
             set_row(cache, node, NULL, RD_EAGAIN);
+        forget_old_row(node);
         node->is_dirty = node->has_new_row = false;
         node->listing = LISTING_STAYS;
         release(cache, node);

@@ -71,9 +71,9 @@ void tree_cache_got(struct tree_cache *cache, uint64_t token, enum rd_err err, s
 /* Sees to it that so many changes cannot fail. Error: RD_ENOMEM. */
 enum rd_err tree_cache_reserve(struct tree_cache *cache, size_t count);
 
-/* Changes a node, and takes a reference of its own to `row`. */
+/* Changes a node as `row` says, whose number is not looked at. Takes a reference of its own. */
 void tree_cache_change(struct tree_cache *cache, struct tree_user *user,
-                       const struct node_name *name, enum btree_fate fate, struct blob *row);
+                       const struct node_name *name, const struct btree_row *row);
 
 /* Erases a node that was dropped, and takes it off the list of those. */
 void tree_cache_erase_dropped(struct tree_cache *cache, struct tree_user *user,

@@ -46,7 +46,7 @@ static inline void note(struct walk *walk, enum kind_of_step kind, size_t len) {
     }
 }
 
-/* Only for bytes that have been compared. */
+/* Only for bytes that are known to be the same. */
 static inline void keep(struct walk *walk, size_t len) {
     note(walk, KEEP, len);
     walk->old += len;
@@ -62,7 +62,7 @@ static inline void replace(struct walk *walk, size_t old_len, size_t new_len) {
     walk->now += new_len;
 }
 
-/* Only for `len` bytes of numbers that have been found to have grown by `more`. */
+/* Only for `len` bytes of numbers that are known to have grown by `more`. */
 static inline void shift(struct walk *walk, size_t len, uint32_t more) {
     note(walk, more != 0 ? SHIFT : KEEP, len);
     if (len > 0 && more != 0) {

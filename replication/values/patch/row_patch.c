@@ -177,3 +177,17 @@ enum rd_err row_patch_apply(const struct blob *old, struct resp_slice patch, str
     }
     return RD_OK;
 }
+
+bool row_patch_is_right(const struct blob *old, const struct blob *patch, const struct blob *now) {
+    struct blob *made = NULL;
+    if (patch == NULL) {
+        return true;
+    }
+    const enum rd_err err =
+        row_patch_apply(old, (struct resp_slice){patch->bytes, patch->len}, &made);
+    const bool is_right =
+        err == RD_OK ? made->len == now->len && memcmp(made->bytes, now->bytes, now->len) == 0
+                     : err == RD_ENOMEM;
+    blob_unref(made);
+    return is_right;
+}

@@ -32,4 +32,7 @@ bool row_patch_is_of(const struct blob *old, struct resp_slice patch);
  * or one of another value), RD_ENOMEM. */
 enum rd_err row_patch_apply(const struct blob *old, struct resp_slice patch, struct blob **out);
 
+/* For checks: false if `patch`, which may be NULL, makes anything else of `old` than `now`. */
+bool row_patch_is_right(const struct blob *old, const struct blob *patch, const struct blob *now);
+
 #endif

@@ -1,7 +1,7 @@
 /* Patches of heads and nodes; see tree_patch.h.
  *
- * This knows where nodes lie in a row, and entries in a node. Should that be wrong, patches get
- * longer or are not found: only bytes that were compared are kept. */
+ * This knows where nodes lie in a row, and entries in a node. Should that be wrong, the patches of
+ * tree_patch_make get longer or are not found: it keeps only bytes that it has compared. */
 #include "replication/values/patch/tree_patch.h"
 
 #include "base/bounds.h"
@@ -156,6 +156,21 @@ static bool have_grown(const struct walk *index, size_t len, uint32_t more) {
     return differs == 0;
 }
 
+/* Keeps the next `count` entries, which are the same in both. */
+static void keep_entries(struct walk *index, struct walk *entries, struct node_cursor *old,
+                         struct node_cursor *now, uint32_t count) {
+    if (count == 0) {
+        return;
+    }
+    const uint32_t more = now->offset - old->offset, end = end_of(old, old->next + count - 1);
+    shift(index, (size_t)count * PATCH_NUMBER_BYTES, more);
+    keep(entries, end - old->offset);
+    old->next += count;
+    now->next += count;
+    old->offset = end;
+    now->offset = end + more;
+}
+
 /* Keeps the entries up to the next one that differs. The last one whose bytes are all the same may
  * have become longer. */
 static void keep_equal(struct walk *index, struct walk *entries, struct node_cursor *old,
@@ -177,12 +192,7 @@ static void keep_equal(struct walk *index, struct walk *entries, struct node_cur
         index->failed = true;
         return;
     }
-    shift(index, len, more);
-    keep(entries, end - old->offset);
-    old->next += count;
-    now->next += count;
-    old->offset = end;
-    now->offset = end + more;
+    keep_entries(index, entries, old, now, count);
 }
 
 /* Drops, adds or replaces one entry. */
@@ -203,16 +213,31 @@ static void change_entry(struct walk *index, struct walk *entries, struct node_c
     replace(entries, old_len - common, new_len - common);
 }
 
+/* Has the node end before its last `count` entries. */
+static void hide_tail(struct node_cursor *node, uint32_t count) {
+    node->count -= count;
+    node->bytes = node->count > 0 ? end_of(node, node->count - 1) : 0;
+}
+
 /* Goes on to the end of the entries of both. The steps of these wait behind those of the index. */
-static void walk_nodes(struct walk *walk, struct node_cursor old, struct node_cursor now) {
+static void walk_nodes(struct walk *walk, struct node_cursor old, struct node_cursor now,
+                       struct btree_kept kept) {
     uint8_t steps[ROOM_BYTES];
     struct walk entries = {old.entries, now.entries, steps, steps + sizeof steps, false};
     replace(walk, (size_t)(old.index - walk->old), (size_t)(now.index - walk->now));
-    keep_equal(walk, &entries, &old, &now);
-    while (!walk->failed && !entries.failed && (old.next < old.count || now.next < now.count)) {
-        change_entry(walk, &entries, &old, &now);
-        keep_equal(walk, &entries, &old, &now);
+    keep_entries(walk, &entries, &old, &now, kept.head);
+    hide_tail(&old, kept.tail);
+    hide_tail(&now, kept.tail);
+    for (bool differs = kept.checksum != 0;
+         !walk->failed && !entries.failed && (old.next < old.count || now.next < now.count);
+         differs = !differs) {
+        if (differs) {
+            change_entry(walk, &entries, &old, &now);
+        } else {
+            keep_equal(walk, &entries, &old, &now);
+        }
     }
+    keep_entries(walk, &entries, &old, &now, walk->failed || entries.failed ? 0 : kept.tail);
     walk->failed |= entries.failed;
     note_bytes(walk, steps, (size_t)(entries.to - steps));
     walk->old = entries.old;
@@ -230,8 +255,47 @@ struct blob *tree_patch_make(enum tree_row kind, const struct blob *old, const s
     open_row(kind, now, after);
     for (size_t i = 0; i < HEAD_ROOTS && !walk.failed; i++) {
         if (before[i].index != NULL && after[i].index != NULL) {
-            walk_nodes(&walk, before[i], after[i]);
+            walk_nodes(&walk, before[i], after[i], (struct btree_kept){0});
         }
     }
     return walk_end(&walk, old, now, steps);
+}
+
+/* ---- of edits -------------------------------------------------------------------------------- */
+
+static uint64_t checksum_of(const struct node_cursor *node) {
+    return bytes_get_u64(node->entries + node->bytes);
+}
+
+static struct blob *patch_of_edit(const struct blob *old, struct node_cursor before,
+                                  const struct blob *now, struct node_cursor after,
+                                  struct btree_kept kept) {
+    uint8_t steps[ROOM_BYTES];
+    if (before.index == NULL || after.index == NULL) {
+        return NULL;
+    }
+    if (kept.checksum != checksum_of(&before)) {
+        kept = (struct btree_kept){0}; /* there was a version in between, or no edit */
+    }
+    assert((uint64_t)kept.head + kept.tail <= least(before.count, after.count));
+    struct walk walk = walk_begin(old, now, steps, least(now->len / 2, sizeof steps));
+    walk_nodes(&walk, before, after, kept);
+    return walk_end(&walk, old, now, steps);
+}
+
+struct blob *tree_patch_of_node(const struct blob *old, const struct blob *now,
+                                struct btree_kept kept) {
+    return patch_of_edit(old, open_node((struct resp_slice){old->bytes, old->len}), now,
+                         open_node((struct resp_slice){now->bytes, now->len}), kept);
+}
+
+/* The root of the elements is the last thing before the row's checksum. */
+static struct node_cursor open_leaf(struct leaf_row leaf) {
+    const size_t len = leaf.collection->roots[TREE_ELEMENTS].len;
+    return open_root(
+        (struct resp_slice){leaf.row->bytes + leaf.row->len - PATCH_CHECKSUM_BYTES - len, len});
+}
+
+struct blob *tree_patch_of_leaf(struct leaf_row old, struct leaf_row now) {
+    return patch_of_edit(old.row, open_leaf(old), now.row, open_leaf(now), now.collection->kept);
 }
