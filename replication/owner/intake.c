@@ -51,6 +51,7 @@ static enum rd_err take_command(struct owners *owners, struct partition *partiti
     if (err == RD_OK && command->id > most(session->received, session->floor)) {
         session->received = command->id;
         queue_add(owners, partition, command, session->member, false);
+        partition_make_due(owners, partition);
     } else if (err == RD_OK && command->id > session->floor && command->id <= session->answered) {
         term_recall_result(partition, session, command);
         term_send_result(owners, partition, session, command->id, &command->result);

@@ -43,7 +43,7 @@ static struct packer *open_message(struct owners *owners, struct partition *part
     return outbox_open(&owners->outbox, route->via, &message);
 }
 
-/* A node's own commands share their structs with its executor. */
+/* A node's own commands share their structs with its executor, which is about to run. */
 static void queue_own(struct owners *owners, struct partition *partition, struct command *first) {
     struct route *route = &partition->route;
     if (!is_own_term(partition, route->epoch))
@@ -156,6 +156,7 @@ static void run_here(struct owners *owners, struct partition *partition, struct 
     owners->unfenced_until_us =
         owners_now_us(owners) + UNFENCED_TIMEOUTS * owners_timeout_us(owners);
     queue_add(owners, partition, command, command->sending.from.member, true);
+    partition_make_due(owners, partition);
 }
 
 static enum rd_err describe(const struct command *command, struct write_order *order) {

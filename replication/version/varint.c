@@ -46,8 +46,8 @@ size_t varint_write_long(uint8_t *at, uint64_t value) {
 }
 
 /* The bytes behind the first eight, all of which have said that more follow. */
-static enum rd_err get_rest(const uint8_t *bytes, size_t len, size_t *at, uint64_t low,
-                            uint64_t *out) {
+static inline enum rd_err get_rest(const uint8_t *bytes, size_t len, size_t *at, uint64_t low,
+                                   uint64_t *out) {
     const size_t left = len - *at;
     if (left <= 8 || bytes[*at + 8] == 0) {
         return RD_EPROTO;
@@ -61,18 +61,9 @@ static enum rd_err get_rest(const uint8_t *bytes, size_t len, size_t *at, uint64
     return RD_OK;
 }
 
-enum rd_err varint_get_long(const uint8_t *bytes, size_t len, size_t *at, uint64_t *out) {
-    const size_t left = len - *at;
-    uint64_t word = MORE_BITS;
-    assert(*at <= len);
-    if (left >= sizeof word) {
-        memcpy(&word, bytes + *at, sizeof word);
-        word = le64toh(word);
-    } else {
-        for (size_t i = left; i-- > 0;) {
-            word = word << 8 | bytes[*at + i];
-        }
-    }
+/* `word`: the next eight bytes, with MORE_BITS in the place of those that are missing. */
+static inline enum rd_err get_from_word(const uint8_t *bytes, size_t len, size_t *at, uint64_t word,
+                                        uint64_t *out) {
     const uint64_t ends = ~word & MORE_BITS;
     if (ends == 0) {
         return get_rest(bytes, len, at, close_gaps(word), out);
@@ -84,4 +75,24 @@ enum rd_err varint_get_long(const uint8_t *bytes, size_t len, size_t *at, uint64
     *out = close_gaps(word & (ends ^ (ends - 1)));
     *at += last + 1;
     return RD_OK;
+}
+
+/* Apart, so that the usual case saves no registers. */
+__attribute__((noinline)) static enum rd_err get_near_end(const uint8_t *bytes, size_t len,
+                                                          size_t *at, uint64_t *out) {
+    uint64_t word = MORE_BITS;
+    assert(*at <= len);
+    for (size_t i = len; i-- > *at;) {
+        word = word << 8 | bytes[i];
+    }
+    return get_from_word(bytes, len, at, word, out);
+}
+
+enum rd_err varint_get_long(const uint8_t *bytes, size_t len, size_t *at, uint64_t *out) {
+    uint64_t word;
+    if (*at + sizeof word > len) {
+        return get_near_end(bytes, len, at, out);
+    }
+    memcpy(&word, bytes + *at, sizeof word);
+    return get_from_word(bytes, len, at, le64toh(word), out);
 }

@@ -2,6 +2,7 @@
 #include "replication/owner/common/message.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "replication/version/bytes.h"
 #include "replication/version/varint.h"
@@ -50,8 +51,16 @@ void pack_raw(struct packer *packer, struct resp_slice bytes) {
 }
 
 void pack_bytes(struct packer *packer, struct resp_slice bytes) {
-    pack_number(packer, bytes.len);
-    pack_raw(packer, bytes);
+    uint8_t *at;
+    if (packer->has_failed ||
+        buf_reserve(packer->out, VARINT_MAX_BYTES + bytes.len, &at) != RD_OK) {
+        packer->has_failed = true;
+        return;
+    }
+    const size_t head_len = varint_write(at, bytes.len);
+    buf_commit(packer->out, head_len + bytes.len);
+    if (bytes.len > 0)
+        memcpy(at + head_len, bytes.data, bytes.len);
 }
 
 static inline struct resp_slice unpack_raw(struct unpacker *unpacker, uint64_t len) {
@@ -91,22 +100,30 @@ void message_end(struct packer *packer, size_t payload_at) {
         bytes_put_le32((uint8_t *)buf_data(packer->out) + payload_at - LENGTH_BYTES, (uint32_t)len);
 }
 
-/* It works on a copy of the unpacker, which can stay in registers. */
+/* It reads through a cursor of its own, which can stay in a register. */
 bool message_unpack(struct unpacker *unpacker, uint32_t partitions, struct owner_message *out) {
-    struct unpacker rest = *unpacker;
+    const uint8_t *bytes = unpacker->bytes.data;
+    const size_t len = unpacker->bytes.len;
+    size_t at = unpacker->at;
+    uint64_t kind = 0;
+    const bool had_failed = unpacker->has_failed;
     *out = (struct owner_message){0};
-    out->kind = (enum owner_message_kind)unpack_number(&rest, MESSAGE_KINDS - 1);
-    out->partition = unpack_number(&rest, partitions - 1);
-    out->epoch = unpack_number(&rest, MESSAGE_MOST_COUNTED);
-    const unsigned count = kinds[out->kind].numbers, counted = kinds[out->kind].counted;
-    for (unsigned i = 0; i < count; i++)
-        out->numbers[i] =
-            unpack_number(&rest, (counted >> i & 1) != 0 ? MESSAGE_MOST_COUNTED : UINT64_MAX);
-    const struct resp_slice length = unpack_raw(&rest, LENGTH_BYTES);
-    if (length.data != NULL)
-        out->payload = unpack_raw(&rest, bytes_get_le32(length.data));
-    *unpacker = rest;
-    return !rest.has_failed;
+    unpacker->has_failed = true;
+    if (had_failed || varint_get(bytes, len, &at, &kind) != RD_OK || kind >= MESSAGE_KINDS ||
+        varint_get(bytes, len, &at, &out->partition) != RD_OK || out->partition >= partitions ||
+        varint_get(bytes, len, &at, &out->epoch) != RD_OK || out->epoch > MESSAGE_MOST_COUNTED)
+        return false;
+    out->kind = (enum owner_message_kind)kind;
+    for (unsigned i = 0; i < kinds[kind].numbers; i++)
+        if (varint_get(bytes, len, &at, &out->numbers[i]) != RD_OK ||
+            (out->numbers[i] > MESSAGE_MOST_COUNTED && (kinds[kind].counted >> i & 1) != 0))
+            return false;
+    if (len - at < LENGTH_BYTES || bytes_get_le32(bytes + at) > len - at - LENGTH_BYTES)
+        return false;
+    out->payload = (struct resp_slice){bytes + at + LENGTH_BYTES, bytes_get_le32(bytes + at)};
+    unpacker->at = at + LENGTH_BYTES + out->payload.len;
+    unpacker->has_failed = false;
+    return true;
 }
 
 const char *message_name(enum owner_message_kind kind) {

@@ -81,7 +81,6 @@ void queue_add(struct owners *owners, struct partition *partition, struct comman
     queue->last = command;
     command->refs++;
     owners->queued_count++;
-    partition_make_due(owners, partition);
 }
 
 static void take(struct owners *owners, struct command_queue *queue, struct command *command) {

@@ -12,7 +12,7 @@
 /* Takes a reference of the command, acquires its keys, and adds it to the term's queue, or to the
  * commands that run without an owner. `member`: as in struct running. If its keys are wrong, or
  * there is no memory for them, it is queued with its error. One that was parked gets back what it
- * had. */
+ * had. The caller sees to it that the partition is run. */
 void queue_add(struct owners *owners, struct partition *partition, struct command *command,
                uint16_t member, bool is_unfenced);
 

@@ -528,6 +528,48 @@ static bool has_moved(const struct term *term, const struct homes *homes) {
            memcmp(homes->members, term->homes.members, homes->count * sizeof(uint16_t)) != 0;
 }
 
+static void commit(const struct owners *owners, struct partition *partition) {
+    const struct term *term = partition->term;
+    struct oplog *log = &partition->log;
+    const uint8_t voters =
+        RD_PLANTED(owners->core, OPEN_ROWS_SPREAD) ||
+                (log->commit == 0 && RD_PLANTED(owners->core, RECOVERED_IS_NOT_COMMITTED))
+            ? 1
+            : term->homes.majority;
+    const uint64_t own = vote_accepted(partition);
+    log->commit =
+        most(log->commit,
+             least(own, reached_by(term, offsetof(struct follower, accepted), own, voters)));
+}
+
+/* Errors: as of oplog_apply. */
+static enum rd_err advance_entries(struct owners *owners, struct partition *partition,
+                                   const struct homes *homes) {
+    struct term *term = partition->term;
+    struct oplog *log = &partition->log;
+    if (log->commit < log->last)
+        commit(owners, partition);
+    const enum rd_err err = oplog_apply(&owners->keys, log);
+    if (err != RD_OK)
+        return err;
+    for (struct entry *entry = owners->core->conf.has_regions ? term->unspread : NULL;
+         entry != NULL && entry->index <= log->stored; entry = entry->next)
+        fan_out_far(owners, entry);
+    while (term->unspread != NULL && spread(owners, partition, term->unspread, homes))
+        term->unspread = term->unspread->next;
+    const uint64_t stored = stored_by(partition, term->homes.majority);
+    while (term->unreleased != NULL && release_next(owners, partition, stored))
+        continue;
+    uint64_t settled =
+        term->unreleased != NULL ? least(stored, term->unreleased->index - 1) : stored;
+    settled = term->unspread != NULL ? least(settled, term->unspread->index - 1) : settled;
+    if (log->entries != NULL && log->entries->index <= settled) {
+        term->settled = settled;
+        oplog_settle(&owners->keys, log, settled);
+    }
+    return RD_OK;
+}
+
 void term_advance(struct owners *owners, struct partition *partition, const struct homes *homes) {
     struct term *term = partition->term;
     struct oplog *log = &partition->log;
@@ -538,34 +580,11 @@ void term_advance(struct owners *owners, struct partition *partition, const stru
     }
     if (!term->is_draining && (has_moved(term, homes) || term_count_enrolled(term) < majority))
         term_review(owners, partition, homes);
-    const uint8_t voters =
-        RD_PLANTED(owners->core, OPEN_ROWS_SPREAD) ||
-                (log->commit == 0 && RD_PLANTED(owners->core, RECOVERED_IS_NOT_COMMITTED))
-            ? 1
-            : majority;
-    const uint64_t own = vote_accepted(partition);
-    log->commit =
-        most(log->commit,
-             least(own, reached_by(term, offsetof(struct follower, accepted), own, voters)));
-    const enum rd_err err = oplog_apply(&owners->keys, log);
+    const enum rd_err err =
+        log->entries != NULL ? advance_entries(owners, partition, homes) : RD_OK;
     if (err != RD_OK) {
         term_fail(owners, partition, err);
         return;
-    }
-    for (struct entry *entry = owners->core->conf.has_regions ? term->unspread : NULL;
-         entry != NULL && entry->index <= log->stored; entry = entry->next)
-        fan_out_far(owners, entry);
-    while (term->unspread != NULL && spread(owners, partition, term->unspread, homes))
-        term->unspread = term->unspread->next;
-    const uint64_t stored = stored_by(partition, majority);
-    while (term->unreleased != NULL && release_next(owners, partition, stored))
-        continue;
-    uint64_t settled =
-        term->unreleased != NULL ? least(stored, term->unreleased->index - 1) : stored;
-    settled = term->unspread != NULL ? least(settled, term->unspread->index - 1) : settled;
-    if (log->entries != NULL && log->entries->index <= settled) {
-        term->settled = settled;
-        oplog_settle(&owners->keys, log, settled);
     }
     if (term->told_commit < log->commit &&
         (term->homes.is_strict ? term->told_commit < log->last_change : majority > 2))
