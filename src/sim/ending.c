@@ -44,11 +44,29 @@ static void read_and_repair(struct run *run) {
     world_elapse(run->world, 2 * SECOND_US);
 }
 
+/* A damaged row is found by a read in its own region, and may have to be repaired from another. */
+static void repair_across_regions(struct run *run) {
+    for (uint32_t k = 0; k < run->plan.keys; k++) {
+        struct op request = {
+            .kind = CLIENT_READ, .key = workload_key(k), .r = run->plan.world.node.n};
+        for (uint32_t region = 0; region < plan_region_count(&run->plan); region++) {
+            request.node = plan_region_machine(&run->plan, region, k);
+            (void)run_ask(run, &request);
+        }
+        blob_unref(request.key);
+    }
+    check_antientropy(run->world, &run->plan, &run->violation);
+}
+
 void ending_repair(struct run *run) {
     check_reaper_stops(run->world, &run->violation);
     if (run->plan.world.node.anti_entropy && run_fine(run)) {
         check_antientropy(run->world, &run->plan, &run->violation);
     }
+    if (plan_has_regions(&run->plan) && faults_losses(run->faults)->count > 0 && run_fine(run)) {
+        repair_across_regions(run);
+    }
+    run->equal_us = plan_has_regions(&run->plan) ? world_now_us(run->world) : 0;
     read_and_repair(run); /* finds damaged rows that the scrub has not come to */
 }
 
@@ -87,7 +105,8 @@ static void judge_history(struct run *run) {
                                              .nodes = world_nodes(run->world),
                                              .history = history,
                                              .losses = faults_losses(run->faults),
-                                             .drops = kept_drops(run->kept)});
+                                             .drops = kept_drops(run->kept),
+                                             .equal_us = run->equal_us});
     world_stats(run->world, &nodes);
     judge.renames = nodes.fresh_incarnations;
     for (uint32_t k = 0; k < judge.key_count; k++) {
@@ -100,6 +119,7 @@ static void judge_history(struct run *run) {
     }
     check_scans(&judge, history);
     check_accepted(&judge, history);
+    check_local(&judge, history);
     facts_add(&run->facts, &judge.facts);
     if (buf_len(&judge.violation) > 0) {
         mem_append(&run->violation, buf_data(&judge.violation), buf_len(&judge.violation));

@@ -382,6 +382,8 @@ static void collect(const struct run *run, struct fuzz_result *out) {
     out->sometimes[SOMETIMES_MOVE_IN_A_CUT] = faults_episodes(run->faults, EPISODE_MOVE);
     out->sometimes[SOMETIMES_EMPTY_NODES] = faults_episodes(run->faults, EPISODE_EMPTY_NODES);
     out->sometimes[SOMETIMES_OUTAGE] = faults_episodes(run->faults, EPISODE_OUTAGE);
+    out->sometimes[SOMETIMES_REGION_CUT] = faults_region_cuts(run->faults);
+    out->sometimes[SOMETIMES_SURVEY] = nodes.surveys;
     out->sometimes[SOMETIMES_BEYOND] = run->plan.beyond;
     out->facts = run->facts;
     out->longest_us = run->longest_us;

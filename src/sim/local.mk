@@ -41,6 +41,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/checks/check_identical.c \
 	src/sim/checks/check_kept.c src/sim/checks/check_kept.h \
 	src/sim/checks/check_left.c src/sim/checks/check_left.h \
+	src/sim/checks/check_local.c \
 	src/sim/checks/check_quorum.c \
 	src/sim/checks/check_reaped.c \
 	src/sim/checks/check_scan.c \
@@ -166,9 +167,11 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/workload/faults_episodes.c \
 	src/sim/workload/faults_internal.h \
 	src/sim/workload/faults_members.c \
+	src/sim/workload/faults_regions.c \
 	src/sim/workload/faults_strict.c \
 	src/sim/workload/losses.c src/sim/workload/losses.h \
 	src/sim/workload/plan.c src/sim/workload/plan.h \
+	src/sim/workload/plan_regions.c \
 	src/sim/workload/workload.c src/sim/workload/workload.h \
 	src/sim/world/agreement.c src/sim/world/agreement.h \
 	src/sim/world/clock.c src/sim/world/clock.h \

@@ -26,6 +26,7 @@ struct run {
     uint64_t longest_us;  /* a node took to answer */
     uint64_t unreadable;  /* keys of which only damaged copies were left */
     uint64_t adopted;     /* objects that came back from the disks of lost nodes */
+    uint64_t equal_us;    /* since when all regions are equal; 0: not yet, or there are none */
     bool grown;           /* all machines run that are to */
     bool judged;          /* what clients were promised no longer counts replicas */
     FILE *trace;

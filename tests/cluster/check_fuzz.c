@@ -68,6 +68,14 @@ START_TEST(strict_replies_have_one_order) {
 }
 END_TEST
 
+START_TEST(holds_with_regions) {
+    struct fuzz_result result;
+    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_REGIONS}, &result);
+    ck_assert_msg(result.passed, "seed %d --regions: %s", _i, result.violation);
+    ck_assert_uint_gt(result.sometimes[SOMETIMES_REGION_CUT], 0);
+}
+END_TEST
+
 START_TEST(differs_from_seed_to_seed) {
     struct fuzz_result first, second;
     fuzz_run(&(struct fuzz_order){.seed = 1}, &first);
@@ -98,6 +106,7 @@ int main(void) {
     tcase_add_loop_test(tcase, strict_replies_have_one_order, 1, 1 + test_share(8));
     if (!test_is_slow()) {
         tcase_add_test(tcase, differs_from_seed_to_seed);
+        tcase_add_loop_test(tcase, holds_with_regions, 1, 3);
         tcase_add_loop_test(tcase, holds_without_a_sync_of_each_commit, 35, 45);
     }
     tcase_add_test(tcase, is_not_changed_by_a_trace);

@@ -109,7 +109,7 @@ enum checker { ACKNOWLEDGED, QUORUM, SIBLINGS, ACCEPTED };
 static inline const char *verdict(enum checker checker, struct op *last) {
     static char text[400];
     struct judge judge;
-    judge_init(&judge, &(struct judge_input){&plan, 3, &history, &losses, &drops});
+    judge_init(&judge, &(struct judge_input){&plan, 3, &history, &losses, &drops, 0});
     if (checker == ACKNOWLEDGED) {
         check_acknowledged(&judge, &judge.keys[0], last);
     } else if (checker == QUORUM) {

@@ -59,6 +59,8 @@ struct app {
     const struct app_type *type;
     uint32_t database;
     bool is_strict;          /* that database is: no fault excuses anything */
+    uint32_t region;         /* where its clients are, or most of them */
+    bool is_shared;          /* the others are in all regions */
     char tag[24];            /* "{queue7}" */
     struct app_call **calls; /* owned, each too; in the order in which they were sent */
     size_t count, cap;

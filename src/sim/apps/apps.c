@@ -180,6 +180,15 @@ static void advance(struct apps *apps, uint64_t number) {
     }
 }
 
+/* The node that a client of `node` uses for the instance. */
+static uint32_t choose_node(struct apps *apps, const struct app *app, uint32_t node) {
+    const bool is_there = world_conf_region(&apps->plan->world, node) == app->region;
+    if (is_there || (app->is_shared && prng_chance(&apps->prng, 1, 2))) {
+        return node;
+    }
+    return plan_region_machine(apps->plan, app->region, node);
+}
+
 static void send_step(struct apps *apps, uint32_t i, const struct step *step) {
     struct app_client *client = &apps->clients[i];
     struct app *app = step->app;
@@ -189,7 +198,8 @@ static void send_step(struct apps *apps, uint32_t i, const struct step *step) {
     apps->pipelines = mem_grow(apps->pipelines, &apps->pipeline_cap, apps->pipeline_count + 1,
                                sizeof *apps->pipelines);
     struct pipeline *pipeline = &apps->pipelines[apps->pipeline_count++];
-    *pipeline = (struct pipeline){.count = step->count, .client = i, .node = client->node};
+    *pipeline = (struct pipeline){
+        .count = step->count, .client = i, .node = choose_node(apps, app, client->node)};
     app->calls =
         mem_grow(app->calls, &app->cap, app->count + step->count, sizeof(struct app_call *));
     for (size_t k = 0; k < step->count; k++) {
@@ -215,6 +225,21 @@ void apps_answer(struct apps *apps, const struct op *op) {
 
 /* ---- what clients do ------------------------------------------------------------------------- */
 
+/* Applications that need one order are used from one region, as the manual says, or are strict. Of
+ * the others two instances in three are used from all. */
+static void place_instance(struct apps *apps, struct app *app) {
+    const struct app_type *type = app->type;
+    const bool merges = type == &app_ranking || type == &app_cart || type == &app_tags ||
+                        type == &app_counters || type == &app_document || type == &app_filter;
+    const uint32_t founders = world_nodes(apps->world) - apps->plan->late;
+    uint32_t node = (uint32_t)prng_below(&apps->prng, world_nodes(apps->world));
+    if (world_state(apps->world, node) == NODE_OFF) {
+        node %= founders; /* its region may not be there for long */
+    }
+    app->region = world_conf_region(&apps->plan->world, node);
+    app->is_shared = app->is_strict || (merges && prng_chance(&apps->prng, 2, 3));
+}
+
 /* `kind`: an enum plan_app, or APP_KINDS for registers. */
 static struct app *new_instance(struct apps *apps, int kind, bool is_strict) {
 #define APP_TYPE(name, lower, text) &app_##lower,
@@ -225,6 +250,9 @@ static struct app *new_instance(struct apps *apps, int kind, bool is_strict) {
     *app = (struct app){.type = types[kind],
                         .database = is_strict ? PLAN_STRICT_DATABASE : apps->plan->app_database,
                         .is_strict = is_strict};
+    if (plan_has_regions(apps->plan)) {
+        place_instance(apps, app);
+    }
     snprintf(app->tag, sizeof app->tag, "{%s%zu}", names[kind], apps->count);
     apps->instances = mem_grow(apps->instances, &apps->cap, apps->count + 1, sizeof(struct app *));
     apps->instances[apps->count++] = app;

@@ -38,11 +38,12 @@ static uint32_t loss_key(const struct app *app, const char *key) {
     return number;
 }
 
-static uint32_t machines_that_lost(const struct audit *audit, const char *key, uint64_t since_us,
-                                   uint64_t until_us) {
+static uint32_t machines_that_lost(const struct audit *audit, uint32_t region, const char *key,
+                                   uint64_t since_us, uint64_t until_us) {
     return audit->losses->count == 0 || audit->app->is_strict
                ? 0
-               : losses_count(audit->losses, loss_key(audit->app, key), since_us, until_us);
+               : losses_count(audit->losses, plan_region_holders(audit->plan, region),
+                              loss_key(audit->app, key), since_us, until_us);
 }
 
 bool audit_has_lost_a_row(const struct audit *audit, uint64_t until_us) {
@@ -51,7 +52,7 @@ bool audit_has_lost_a_row(const struct audit *audit, uint64_t until_us) {
     }
     const char *const *keys = audit->app->type->keys;
     for (size_t i = 0; i < APP_MOST_KEYS && keys[i] != NULL; i++) {
-        if (machines_that_lost(audit, keys[i], 0, until_us) > 0) {
+        if (machines_that_lost(audit, WORLD_ANY_REGION, keys[i], 0, until_us) > 0) {
             return true;
         }
     }
@@ -74,14 +75,15 @@ const struct op *audit_ask(struct audit *audit, const char *key, const char *for
     bool succeeded = false;
     for (unsigned tries = 0; tries < TRIES && !succeeded; tries++) {
         world_elapse(world, tries == 0 ? 0 : TRY_AGAIN_US);
-        request.node = (uint32_t)(world_history(world)->count % world_nodes(world));
+        request.node = plan_region_machine(audit->plan, audit->region, world_history(world)->count);
         op = world_ask(world, &request);
         while (!op->answered && world_step(world, op->asked_us + ANSWER_US)) {
         }
         succeeded = op->result != NULL && op->stand_ins == 0;
     }
-    const bool has_lost = key != NULL ? machines_that_lost(audit, key, 0, UINT64_MAX) > 0
-                                      : audit_has_lost_a_row(audit, UINT64_MAX);
+    const bool has_lost = key != NULL
+                              ? machines_that_lost(audit, WORLD_ANY_REGION, key, 0, UINT64_MAX) > 0
+                              : audit_has_lost_a_row(audit, UINT64_MAX);
     if (!succeeded && !has_lost) {
         audit_violated(audit, NULL, "not alive: after everything has healed, %.*s fails: %s",
                        (int)request.command->len, (const char *)request.command->bytes, op->text);
@@ -92,13 +94,14 @@ const struct op *audit_ask(struct audit *audit, const char *key, const char *for
 
 /* ---- quorums --------------------------------------------------------------------------------- */
 
-static uint32_t replicas(const struct audit *audit) {
-    return (uint32_t)least(audit->plan->world.node.n, audit->plan->world.nodes);
+/* Those that count for the op. */
+static uint32_t replicas(const struct audit *audit, const struct op *op) {
+    return plan_region_homes(audit->plan, op->region);
 }
 
 /* R and W are never more than the key had home replicas. */
 static uint32_t quorum(const struct audit *audit, const struct op *op, uint32_t configured) {
-    return (uint32_t)least(configured, op->homes > 0 ? op->homes : replicas(audit));
+    return (uint32_t)least(configured, op->homes > 0 ? op->homes : replicas(audit, op));
 }
 
 static uint32_t write_quorum(const struct audit *audit, const struct op *op) {
@@ -127,15 +130,19 @@ static bool was_unfenced(const struct op *op) {
 }
 
 bool audit_met_a_fault(const struct audit *audit, const struct op *op) {
-    return fault_times_meet(audit->times, FAULTS_AND_RECOVERY, op->asked_us, end_us(op));
+    return op->region == WORLD_ANY_REGION || /* the links between regions concern it, too */
+           fault_times_meet(audit->times, FAULTS_AND_RECOVERY, op->asked_us, end_us(op));
 }
 
 bool audit_may_rest_on_fallbacks(const struct audit *audit, const struct op *op) {
     const struct node_conf *conf = &audit->plan->world.node;
     /* A member that has given its place away, or has not got it yet, is one too. */
-    const bool lacks_a_home = op->homes > 0 && op->homes < replicas(audit) && was_unfenced(op);
+    const bool lacks_a_home = op->homes > 0 && op->homes < replicas(audit, op) && was_unfenced(op);
+    const uint64_t machines =
+        least(audit->plan->world.nodes,
+              (uint64_t)__builtin_popcountll(plan_region_machines(audit->plan, op->region)));
     const bool there_are_any = conf->sloppy_quorum && conf->hinted_handoff &&
-                               (audit->plan->world.nodes > conf->n || lacks_a_home);
+                               (machines > replicas(audit, op) || lacks_a_home);
     return !op->is_strict &&
            (op->result != NULL ? op->stand_ins > 0 : there_are_any && audit_met_a_fault(audit, op));
 }
@@ -149,8 +156,9 @@ enum excuse audit_may_be_lost(const struct audit *audit, const struct op *op, co
         return EXCUSE_POWER_FAILED;
     }
     const bool destroyed =
-        audit->losses->count > 0 && losses_count_with(audit->losses, loss_key(audit->app, key),
-                                                      op->asked_us, op->outages) >= copies;
+        audit->losses->count > 0 &&
+        losses_count_with(audit->losses, plan_region_holders(audit->plan, op->region),
+                          loss_key(audit->app, key), op->asked_us, op->outages) >= copies;
     return destroyed ? EXCUSE_COPIES_DESTROYED : EXCUSE_NONE;
 }
 
@@ -159,6 +167,12 @@ enum excuse audit_may_miss(const struct audit *audit, const struct op *earlier,
     if (earlier->is_strict) {
         return EXCUSE_NONE;
     }
+    if (earlier->region == WORLD_ANY_REGION || later->region == WORLD_ANY_REGION) {
+        return EXCUSE_NO_NEAR_REPLICA;
+    }
+    if (earlier->region != later->region) {
+        return EXCUSE_OTHER_REGION;
+    }
     const uint32_t both = write_quorum(audit, earlier) + read_quorum(audit, later);
     if (earlier->outages != 0) {
         return EXCUSE_POWER_FAILED;
@@ -166,11 +180,12 @@ enum excuse audit_may_miss(const struct audit *audit, const struct op *earlier,
     if (earlier->stand_ins > 0 || audit_may_rest_on_fallbacks(audit, later)) {
         return EXCUSE_FALLBACKS;
     }
-    if (both <= replicas(audit)) {
+    if (both <= replicas(audit, later)) {
         return EXCUSE_SMALL_QUORUMS;
     }
-    const uint32_t lost = machines_that_lost(audit, key, earlier->asked_us, end_us(later));
-    return both <= replicas(audit) + lost ? EXCUSE_COPIES_DESTROYED : EXCUSE_NONE;
+    const uint32_t lost =
+        machines_that_lost(audit, later->region, key, earlier->asked_us, end_us(later));
+    return both <= replicas(audit, later) + lost ? EXCUSE_COPIES_DESTROYED : EXCUSE_NONE;
 }
 
 /* ---- one order ------------------------------------------------------------------------------- */
@@ -199,7 +214,7 @@ static bool is_contested(const struct audit *audit, const struct app_call *call)
         const uint32_t count = (uint32_t)__builtin_popcountll(machines);
         if (count > 1 &&
             fault_times_meet(
-                audit->times, count > replicas(audit) ? FAULTS_AND_RECOVERY : FAULTS_THAT_PART,
+                audit->times, count > replicas(audit, op) ? FAULTS_AND_RECOVERY : FAULTS_THAT_PART,
                 least(op->asked_us, other->op->asked_us), most(end_us(op), end_us(other->op)))) {
             return true;
         }
@@ -207,9 +222,27 @@ static bool is_contested(const struct audit *audit, const struct app_call *call)
     return false;
 }
 
+/* Why the instance may have had another owner than that of the op's region. */
+static enum excuse may_have_two_owners(const struct audit *audit, const struct op *op) {
+    for (size_t i = 0; plan_has_regions(audit->plan) && i < audit->app->count; i++) {
+        const struct app_call *other = audit->app->calls[i];
+        if (call_may_have_written(other) && other->op->region == WORLD_ANY_REGION) {
+            return EXCUSE_NO_NEAR_REPLICA;
+        }
+        if (call_may_have_written(other) && other->op->region != op->region) {
+            return EXCUSE_OTHER_REGION;
+        }
+    }
+    return EXCUSE_NONE;
+}
+
 static enum excuse may_be_unseen(const struct audit *audit, const struct op *op) {
     if (op->is_strict) {
         return EXCUSE_NONE;
+    }
+    const enum excuse two_owners = may_have_two_owners(audit, op);
+    if (two_owners != EXCUSE_NONE) {
+        return two_owners;
     }
     const uint32_t w = write_quorum(audit, op);
     if (op->outages != 0) {
@@ -218,7 +251,7 @@ static enum excuse may_be_unseen(const struct audit *audit, const struct op *op)
     if (audit_may_rest_on_fallbacks(audit, op)) {
         return EXCUSE_FALLBACKS;
     }
-    if (w + least(w, read_quorum(audit, op)) <= replicas(audit)) {
+    if (w + least(w, read_quorum(audit, op)) <= replicas(audit, op)) {
         return EXCUSE_SMALL_QUORUMS;
     }
     return audit_has_lost_a_row(audit, end_us(op)) ? EXCUSE_COPIES_DESTROYED : EXCUSE_NONE;

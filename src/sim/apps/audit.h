@@ -20,6 +20,7 @@ struct audit {
     struct facts *facts;
     struct buf *violation; /* empty: none so far */
     const struct app *app;
+    uint32_t region; /* that audit_ask asks */
 };
 
 /* Notes a violation in the instance, if it is the first of the run. `call` may be NULL. */

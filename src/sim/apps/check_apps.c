@@ -46,9 +46,12 @@ static void compare_copies(struct audit *audit, const char *name) {
     blob_unref(key);
 }
 
-/* STRLEN reads the whole object, whatever its type. */
+/* STRLEN reads the whole object, whatever its type. It repairs the region that it runs in. */
 static void repair_copies(struct audit *audit, const char *name) {
-    (void)audit_ask(audit, name, "STRLEN @%s", name);
+    for (audit->region = 0; audit->region < plan_region_count(audit->plan); audit->region++) {
+        (void)audit_ask(audit, name, "STRLEN @%s", name);
+    }
+    audit->region = 0;
 }
 
 static bool has_gaps(const struct audit *audit, const char *name) {
@@ -96,12 +99,35 @@ static void read_whole_key(struct audit *audit, const char *name) {
                  {"set", "SMEMBERS", ""},       {"zset", "ZRANGE", "0 -1 WITHSCORES"},
                  {"list", "LRANGE", "0 -1"},    {"stream", "XRANGE", "- +"},
                  {"ReJSON-RL", "JSON.GET", ""}, {"MBbloom--", "BF.INFO", ""}};
-    const struct op *type =
-        audit->app->is_strict ? audit_ask(audit, name, "TYPE @%s\n", name) : NULL;
+    const struct op *type = audit_ask(audit, name, "TYPE @%s\n", name);
     for (size_t i = 0; type != NULL && i < sizeof reads / sizeof *reads; i++) {
         if (reply_is(type->result, reads[i].type)) {
             (void)audit_ask(audit, name, "%s @%s %s\n", reads[i].command, name, reads[i].range);
         }
+    }
+}
+
+static void read_strict_key(struct audit *audit, const char *name) {
+    if (audit->app->is_strict) {
+        read_whole_key(audit, name);
+    }
+}
+
+static void read_in_each_region(struct audit *audit, const char *name) {
+    for (audit->region = 0; audit->region < plan_region_count(audit->plan); audit->region++) {
+        read_whole_key(audit, name);
+    }
+    audit->region = 0;
+}
+
+/* Damage is found by a read in its own region, and may have to be repaired from another. */
+static void repair_across_regions(struct audit *audit, const struct apps *apps) {
+    if (!plan_has_regions(audit->plan) || audit->losses->count == 0) {
+        return;
+    }
+    for_each_key(audit, apps, read_in_each_region);
+    if (buf_len(audit->violation) == 0) {
+        check_antientropy(audit->world, audit->plan, audit->violation);
     }
 }
 
@@ -110,23 +136,26 @@ void check_strict_apps(struct audit *audit, const struct apps *apps) {
         .database = PLAN_STRICT_DATABASE, .is_strict = true, .tag = "{probe}"};
     audit->app = &probe;
     (void)audit_ask(audit, NULL, "INCR @alive");
-    for_each_key(audit, apps, read_whole_key);
+    for_each_key(audit, apps, read_strict_key);
     check_strict(world_history(audit->world), audit->facts, audit->violation);
 }
 
 void check_apps(struct audit *audit, const struct apps *apps) {
     size_t count;
     struct app *const *instances = apps_instances(apps, &count);
+    repair_across_regions(audit, apps);
     if (audit->losses->count > 0) {
         for_each_key(audit, apps, await_closed_gaps);
     }
     for (size_t i = 0; i < count && buf_len(audit->violation) == 0; i++) {
         audit->app = instances[i];
+        audit->region = (uint32_t)(i % plan_region_count(audit->plan));
         if (audit->app->type->check != NULL) {
             audit->app->type->check(audit);
         }
     }
     for_each_key(audit, apps, repair_copies);
+    repair_across_regions(audit, apps);
     world_elapse(audit->world, count > 0 ? REPAIR_US : 0);
     for_each_key(audit, apps, compare_copies);
     check_trees_in_the_end(audit->world, audit->violation);

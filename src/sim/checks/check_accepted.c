@@ -57,6 +57,9 @@ static enum excuse excuse_of(const struct op *op, const struct plan *plan) {
     if (op->stores_refused) {
         return EXCUSE_STORES_REFUSED;
     }
+    if (op->region == WORLD_ANY_REGION) {
+        return EXCUSE_NO_NEAR_REPLICA;
+    }
     if (op->was_joining) {
         return EXCUSE_STILL_JOINING;
     }

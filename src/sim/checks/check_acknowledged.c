@@ -12,13 +12,14 @@ static enum excuse may_be_destroyed(const struct judge *judge, const struct judg
                                     uint64_t until_us) {
     const struct op *op = write->op;
     const uint32_t key = workload_key_number(op->key);
-    const uint32_t lost = losses_count(judge->losses, key, op->asked_us, until_us);
+    const uint64_t holders = plan_region_holders(judge->plan, op->region);
+    const uint32_t lost = losses_count(judge->losses, holders, key, op->asked_us, until_us);
     if (lost >= write->w) {
         return EXCUSE_COPIES_DESTROYED;
     }
     const bool too_few =
         lost + outages_count(op) >= write->w &&
-        losses_count_with(judge->losses, key, op->asked_us, op->outages) >= write->w;
+        losses_count_with(judge->losses, holders, key, op->asked_us, op->outages) >= write->w;
     return op->discounted || too_few ? EXCUSE_POWER_FAILED : EXCUSE_NONE;
 }
 

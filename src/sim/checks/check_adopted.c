@@ -40,7 +40,7 @@ struct ending {
 bool check_adopted_suits(const struct plan *plan) {
     const struct world_conf *conf = &plan->world;
     return plan->late == 0 && plan->members_us == 0 && conf->nodes > conf->node.n &&
-           plan->strict_percent == 0;
+           plan->strict_percent == 0 && !plan_has_regions(plan);
 }
 
 static bool fine(const struct ending *ending) {

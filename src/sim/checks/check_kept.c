@@ -16,6 +16,7 @@
 #include "sim/workload/workload.h"
 #include "sim/world/mem.h"
 #include "sim/world/outages.h"
+#include "sim/world/stored.h"
 
 #define MOST_DOTS 8 /* of one write: two rounds or more, and retries; the newest are remembered */
 
@@ -242,13 +243,12 @@ static bool is_rerouted(struct kept *kept, uint32_t node, const struct node_id *
                         const struct look *hinted, const struct hint_owed *after) {
     const struct node *at = world_node(kept->from.world, node);
     uint16_t list[NETWORK_MAX_NODES];
-    size_t homes = 0;
     bool served = false;
     if (at == NULL) {
         return false;
     }
     uint16_t slot = node_slot(at, hinted->key->bytes, hinted->key->len);
-    node_preflist(at, slot_partition(slot, node_partitions(at)), list, NETWORK_MAX_NODES, &homes);
+    const size_t homes = stored_homes(at, slot_partition(slot, node_partitions(at)), list);
     for (size_t i = 0; i < homes; i++) {
         struct member_view view;
         node_member(at, list[i], world_instant(kept->from.world, node), &view);
@@ -401,14 +401,16 @@ void kept_answer(struct kept *kept, const struct op *op, struct buf *violation) 
         overlaps_another_try(world_history(kept->from.world), op)) {
         return; /* it may have gone before it was stored; the dots are those of another try */
     }
+    const uint64_t holders = plan_region_holders(kept->from.plan, op->region);
     for (uint32_t i = 0; i < nodes; i++) {
-        holding += !has_own_disk(kept, i) || holds(kept, i, op, written);
+        holding +=
+            (holders >> i & 1) != 0 && (!has_own_disk(kept, i) || holds(kept, i, op, written));
     }
     uint64_t now_us = world_now_us(kept->from.world);
-    uint32_t lost =
-        kept->from.losses == NULL
-            ? 0
-            : losses_count(kept->from.losses, workload_key_number(op->key), op->asked_us, now_us);
+    uint32_t lost = kept->from.losses == NULL
+                        ? 0
+                        : losses_count(kept->from.losses, holders, workload_key_number(op->key),
+                                       op->asked_us, now_us);
     if (holding + lost + outages_count(op) < (w < n ? w : n)) {
         mem_printf(violation,
                    "hollow: request %llu wrote %.*s and was told so when %u stores had it, with "

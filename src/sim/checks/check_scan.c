@@ -159,6 +159,8 @@ void check_scans(struct judge *judge, const struct history *history) {
             const struct reading earlier = judge_reading(judge, page);
             scan.reading.from_us = earlier.from_us;
             scan.reading.r = earlier.r < scan.reading.r ? earlier.r : scan.reading.r;
+            scan.reading.region =
+                earlier.region == scan.reading.region ? earlier.region : WORLD_ANY_REGION;
             scan.reading.why = excuse_or(scan.reading.why, earlier.why);
         }
         check_scan(judge, &scan);

@@ -39,6 +39,7 @@
     X(REPLACED, "replaced strings that do not come back")                                          \
     X(SCANNED, "keys that a scan must show")                                                       \
     X(ACCEPTED, "writes with W=1 that any node accepts")                                           \
+    X(LOCAL, "requests that wait for no other region")                                             \
     X(ADOPTED, "keys after the adoption of lost disks")
 
 /* X(name, text, page of the manual, its words) */
@@ -73,6 +74,12 @@
       "writes through it fail while their home replicas are offline")                              \
     X(TIME_RAN_OUT, "its time ran out while it waited for a node or a disk",                       \
       "doc/operate/health.md", "had not begun when `request-timeout` ran out, may be refused")     \
+    X(OTHER_REGION, "another region was involved", "doc/concepts/guarantees.md",                   \
+      "R, W and all promises about order hold within a region")                                    \
+    X(NO_NEAR_REPLICA, "its region had no home replica", "doc/concepts/guarantees.md",             \
+      "A region that has no home replica of a key uses those of another")                          \
+    X(FAR_CONTEXT, "its context came from another region", "doc/concepts/guarantees.md",           \
+      "whose context comes from another region")                                                   \
     X(COUNTER_JOINED,                                                                              \
       "a counter's parts were joined while only fallback replicas knew of a reset",                \
       "doc/concepts/types.md", "while the parts of the counter were made one number")

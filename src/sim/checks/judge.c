@@ -22,7 +22,8 @@ static uint32_t quorum_of(uint32_t asked, uint32_t usual, uint32_t n) {
 /* How many replicas the request asked for: never more than the key had homes, while the cluster was smaller. */
 static uint32_t quorum_then(const struct judge *judge, const struct op *op, uint32_t asked,
                             uint32_t usual) {
-    return quorum_of(asked, usual, op->homes > 0 && op->homes < judge->n ? op->homes : judge->n);
+    const uint32_t n = judge->n[op->region];
+    return quorum_of(asked, usual, op->homes > 0 && op->homes < n ? op->homes : n);
 }
 
 /* Of a sloppy quorum only the homes that answered count: what fallbacks keep reaches the homes some
@@ -45,7 +46,7 @@ static enum excuse shortfall(const struct op *op) {
 
 struct reading judge_reading(const struct judge *judge, const struct op *read) {
     return (struct reading){judge_r(judge, read), shortfall(read), read->asked_us,
-                            read->answered_us};
+                            read->answered_us, read->region};
 }
 
 bool judge_maybe_happened(const struct op *op) {
@@ -102,25 +103,35 @@ static const struct op *context_saw(const struct op *write, uint64_t id) {
 
 /* ---- pairs of writes ------------------------------------------------------------------------- */
 
+static bool is_one_region(uint32_t a, uint32_t b) {
+    return a == b && a != WORLD_ANY_REGION;
+}
+
+/* How many replicas of the region have lost their copy since the write. */
 static uint32_t lost_since(const struct judge *judge, const struct judged_write *write,
-                           uint64_t until_us) {
-    return losses_count(judge->losses, workload_key_number(write->op->key), write->op->asked_us,
-                        until_us);
+                           uint32_t region, uint64_t until_us) {
+    return losses_count(judge->losses, plan_region_holders(judge->plan, region),
+                        workload_key_number(write->op->key), write->op->asked_us, until_us);
 }
 
 /* EXCUSE_NONE if some replica that acknowledged `earlier` has surely acknowledged `later` too, and
  * still knew of the one when it met the other. */
 static enum excuse may_not_meet(const struct judge *judge, const struct judged_write *earlier,
                                 const struct judged_write *later) {
-    if (later->w + earlier->w <= judge->n) {
+    const uint32_t region = later->op->region, n = judge->n[region];
+    if (!is_one_region(earlier->op->region, region)) {
+        return EXCUSE_OTHER_REGION;
+    }
+    if (later->w + earlier->w <= n) {
         return EXCUSE_SMALL_QUORUMS;
     }
     const uint32_t homes = later->homes + earlier->homes;
-    if (homes <= judge->n) {
+    if (homes <= n) {
         return excuse_or(shortfall(earlier->op), shortfall(later->op));
     }
-    return homes > judge->n + lost_since(judge, earlier, later->op->answered_us) ? EXCUSE_NONE
-                                                                                 : EXCUSE_COPY_LOST;
+    return homes > n + lost_since(judge, earlier, region, later->op->answered_us)
+               ? EXCUSE_NONE
+               : EXCUSE_COPY_LOST;
 }
 
 /* EXCUSE_NONE if whoever was answered `seen` has seen all that there will ever be of `write`: a
@@ -135,7 +146,10 @@ static enum excuse may_be_written_anew(const struct judge *judge, const struct j
     if (!judge_acknowledged(op) || op->answered_us >= seen->asked_us) {
         return EXCUSE_SET_READ_EARLY;
     }
-    if (judge_r(judge, seen) + write->w <= judge->n) {
+    if (!is_one_region(op->region, seen->region)) {
+        return EXCUSE_OTHER_REGION;
+    }
+    if (judge_r(judge, seen) + write->w <= judge->n[op->region]) {
         return excuse_or(shortfall(seen), EXCUSE_SMALL_QUORUMS);
     }
     return shortfall(op);
@@ -237,19 +251,19 @@ static uint64_t flush_began_us(const struct op *last) {
     return last->asked_us;
 }
 
-/* True if a power failure may have taken back one of the pages up to `last`. */
+/* True if a power failure may have taken back one of the pages before `last`, or one has run in
+ * another region. */
 static bool flush_has_lost_a_page(const struct op *last) {
-    while (last != NULL && last->outages == 0) {
-        last = last->seen;
+    const struct op *page = last->seen;
+    while (page != NULL && page->outages == 0 && page->region == last->region) {
+        page = page->seen;
     }
-    return last != NULL;
+    return page != NULL;
 }
 
 /* What the pages of FLUSHALLs do to the write. They delete what they have read and nothing else: of a value that was not there any more they prove no
  * more than that R replicas know. */
 static void work_out_flushes(struct judge *judge, struct judged_write *write) {
-    uint32_t r = quorum_of(0, judge->plan->world.node.r, judge->n);
-    uint32_t w = quorum_of(0, judge->plan->world.node.w, judge->n);
     const struct op *op = write->op;
     for (size_t i = 0; i < judge->flush_count; i++) {
         const struct op *page = judge->flushes[i];
@@ -259,12 +273,16 @@ static void work_out_flushes(struct judge *judge, struct judged_write *write) {
                           judge_acknowledged(page) ? EXCUSE_NONE : EXCUSE_UNKNOWN_OUTCOME);
         }
         if (!judge_acknowledged(page) || page->next_cursor != 0 || !judge_acknowledged(op) ||
-            op->answered_us >= flush_began_us(page) || flush_has_lost_a_page(page->seen)) {
+            op->answered_us >= flush_began_us(page) || flush_has_lost_a_page(page)) {
             continue;
         }
         earliest(&write->superseded_us, page->answered_us);
-        if (write->homes + r > judge->n + lost_since(judge, write, page->answered_us)) {
-            earliest(&write->gone_us[homes_of(r < w ? r : w, page)], page->answered_us);
+        const uint32_t r = quorum_then(judge, page, 0, judge->plan->world.node.r);
+        const uint32_t w = quorum_then(judge, page, 0, judge->plan->world.node.w);
+        if (is_one_region(op->region, page->region) &&
+            write->homes + r >
+                judge->n[op->region] + lost_since(judge, write, op->region, page->answered_us)) {
+            earliest(&write->gone.us[op->region][homes_of(r < w ? r : w, page)], page->answered_us);
         }
     }
 }
@@ -303,7 +321,7 @@ static void work_out_reads(const struct judge *judge, const struct judged_key *k
         }
         if (read->monotonic && op->value_id != 0 && !write->same_id &&
             judge_shows(&read->object, write)) {
-            earliest(&write->there_us[judge_r(judge, read)], read->answered_us);
+            earliest(&write->there.us[read->region][judge_r(judge, read)], read->answered_us);
         }
     }
     const bool is_early = write->expired_us != JUDGE_NEVER &&
@@ -323,12 +341,13 @@ static void work_out_pair(const struct judge *judge, struct judged_write *other,
         (write->op->value == NULL || may_remove(judge, other, write))) {
         write->superseded_us = later->answered_us;
     }
-    if (later->answered_us >= write->gone_us[other->homes] || !is_to_remove(other, write)) {
+    if (later->answered_us >= write->gone.us[later->region][other->homes] ||
+        !is_to_remove(other, write)) {
         return;
     }
     const enum excuse excuse = may_survive(judge, other, write);
     if (excuse == EXCUSE_NONE) {
-        write->gone_us[other->homes] = later->answered_us;
+        write->gone.us[later->region][other->homes] = later->answered_us;
     }
     if (write->replacer == NULL || later->answered_us < write->replacer->op->answered_us) {
         write->replacer = other;
@@ -337,13 +356,15 @@ static void work_out_pair(const struct judge *judge, struct judged_write *other,
 }
 
 static void work_out(struct judge *judge, struct judged_key *key, struct judged_write *write) {
-    for (uint32_t w = 0; w <= JUDGE_MAX_N; w++) {
-        write->there_us[w] = write->gone_us[w] = JUDGE_NEVER;
+    for (uint32_t region = 0; region <= WORLD_ANY_REGION; region++) {
+        for (uint32_t w = 0; w <= judge->n[region]; w++) {
+            write->there.us[region][w] = write->gone.us[region][w] = JUDGE_NEVER;
+        }
     }
     write->removable_us = write->superseded_us = write->expired_us = JUDGE_NEVER;
     write->erasable_us = write->op->value == NULL ? write->op->asked_us : JUDGE_NEVER;
     if (judge_acknowledged(write->op)) {
-        write->there_us[write->homes] = write->op->answered_us;
+        write->there.us[write->op->region][write->homes] = write->op->answered_us;
     }
     for (size_t i = 0; i < key->write_count; i++) {
         work_out_pair(judge, &key->writes[i], write);
@@ -411,12 +432,16 @@ static void add(struct judge *judge, const struct op *op) {
 
 void judge_init(struct judge *judge, const struct judge_input *input) {
     const struct plan *plan = input->plan;
-    *judge =
-        (struct judge){.plan = plan,
-                       .losses = input->losses,
-                       .nodes = input->nodes,
-                       .n = plan->world.node.n < input->nodes ? plan->world.node.n : input->nodes,
-                       .key_count = plan->keys};
+    *judge = (struct judge){.plan = plan,
+                            .losses = input->losses,
+                            .nodes = input->nodes,
+                            .equal_us = input->equal_us,
+                            .key_count = plan->keys};
+    for (uint32_t region = 0; region <= WORLD_ANY_REGION; region++) {
+        judge->n[region] = plan_has_regions(plan)
+                               ? plan_region_homes(plan, region)
+                               : (uint32_t)least(plan->world.node.n, input->nodes);
+    }
     judge->keys = mem_zero(plan->keys * sizeof *judge->keys);
     for (size_t i = 0; i < input->history->count; i++) {
         add(judge, input->history->ops[i]);
@@ -448,43 +473,66 @@ void judge_free(struct judge *judge) {
 
 /* ---- what a reading must show ---------------------------------------------------------------- */
 
-/* The most replicas that knew before `before_us` what `times` (there_us or gone_us) dates. */
-static uint32_t knowing(const struct judge *judge, const uint64_t *times, uint64_t before_us) {
-    uint32_t w = judge->n;
-    while (w > 0 && times[w] >= before_us) {
-        w--;
-    }
-    return w;
+/* True if a reading that begins then shows what any region has. */
+static bool stands_for_all(const struct judge *judge, uint64_t from_us) {
+    return judge->equal_us != 0 && from_us >= judge->equal_us;
 }
 
-/* Why the reading need not meet one of them. `teller` is the write that they know it from. */
-static enum excuse may_not_hear(const struct judge *judge, const struct judged_write *write,
-                                uint32_t replicas, const struct op *teller,
-                                struct reading reading) {
-    if (replicas + reading.r <= judge->n) {
-        return excuse_or(excuse_or(shortfall(teller), reading.why), EXCUSE_SMALL_QUORUMS);
+/* Why the reading need not meet one of the replicas of its region that knew before it began.
+ * `teller` is the write that they know it from. */
+static enum excuse may_not_hear_there(const struct judge *judge, const struct judged_write *write,
+                                      const struct known_since *known, const struct op *teller,
+                                      struct reading reading) {
+    const uint32_t n = judge->n[reading.region];
+    uint32_t replicas = n;
+    while (replicas > 0 && known->us[reading.region][replicas] >= reading.from_us) {
+        replicas--;
     }
-    return replicas + reading.r > judge->n + lost_since(judge, write, reading.to_us)
+    if (replicas + reading.r <= n) {
+        const bool is_near = is_one_region(teller->region, reading.region);
+        return excuse_or(excuse_or(shortfall(teller), reading.why),
+                         is_near ? EXCUSE_SMALL_QUORUMS : EXCUSE_OTHER_REGION);
+    }
+    return replicas + reading.r > n + lost_since(judge, write, reading.region, reading.to_us)
                ? EXCUSE_NONE
                : EXCUSE_COPY_LOST;
 }
 
+/* The same of all regions. */
+static enum excuse may_not_hear(const struct judge *judge, const struct judged_write *write,
+                                const struct known_since *known, const struct op *teller,
+                                struct reading reading) {
+    if (!stands_for_all(judge, reading.from_us)) {
+        return reading.region == WORLD_ANY_REGION
+                   ? EXCUSE_NO_NEAR_REPLICA
+                   : may_not_hear_there(judge, write, known, teller, reading);
+    }
+    enum excuse of_teller = EXCUSE_NONE;
+    for (reading.region = 0; reading.region <= WORLD_ANY_REGION; reading.region++) {
+        reading.r = judge->n[reading.region];
+        const enum excuse excuse = may_not_hear_there(judge, write, known, teller, reading);
+        if (excuse == EXCUSE_NONE) {
+            return EXCUSE_NONE;
+        }
+        of_teller = reading.region == teller->region ? excuse : of_teller;
+    }
+    return of_teller;
+}
+
 enum excuse judge_may_miss(const struct judge *judge, const struct judged_write *write,
                            struct reading reading) {
-    return may_not_hear(judge, write, knowing(judge, write->there_us, reading.from_us), write->op,
-                        reading);
+    return may_not_hear(judge, write, &write->there, write->op, reading);
 }
 
 bool judge_is_gone(const struct judge *judge, const struct judged_write *write,
                    struct reading reading) {
-    const uint32_t replicas = knowing(judge, write->gone_us, reading.from_us);
-    return may_not_hear(judge, write, replicas, write->op, reading) == EXCUSE_NONE;
+    return may_not_hear(judge, write, &write->gone, write->op, reading) == EXCUSE_NONE;
 }
 
 enum excuse judge_may_return(const struct judge *judge, const struct judged_write *write,
                              struct reading reading) {
-    const uint32_t replicas = knowing(judge, write->gone_us, reading.from_us);
-    const enum excuse unheard = may_not_hear(judge, write, replicas, write->replacer->op, reading);
+    const enum excuse unheard =
+        may_not_hear(judge, write, &write->gone, write->replacer->op, reading);
     return unheard == EXCUSE_NONE ? EXCUSE_NONE : excuse_or(write->may_survive, unheard);
 }
 
@@ -505,7 +553,9 @@ enum excuse judge_may_uncover(const struct judge *judge, const struct judged_key
     for (size_t i = 0; last_write_wins(judge) && i < key->write_count; i++) {
         const struct op *op = key->writes[i].op;
         const bool over = judge_acknowledged(op) && op->answered_us < read->asked_us;
-        if (op->value == NULL && key->writes[i].happened_maybe && !over &&
+        const bool has_arrived =
+            is_one_region(op->region, read->region) || stands_for_all(judge, read->asked_us);
+        if (op->value == NULL && key->writes[i].happened_maybe && !(over && has_arrived) &&
             op->asked_us < read->answered_us) {
             return EXCUSE_LAST_WRITE_WINS;
         }

@@ -6,6 +6,8 @@
  * writes may have removed its value, from when on it must be there, and from when on it must be
  * gone. The stores only narrow that (drops.h). Times are true times.
  *
+ * Quorums meet only within a region. Once the regions have become equal, a reading stands for all.
+ *
  * Whatever a checker lets pass beyond that is a row of EXCUSES in facts.h, and is counted. */
 #ifndef RD_SIM_CHECKS_JUDGE_H
 #define RD_SIM_CHECKS_JUDGE_H
@@ -18,6 +20,11 @@
 
 #define JUDGE_MAX_N 16
 #define JUDGE_NEVER UINT64_MAX
+
+/* By region and by w: since when w replicas there surely know something. */
+struct known_since {
+    uint64_t us[WORLD_ANY_REGION + 1][JUDGE_MAX_N + 1];
+};
 
 struct judged_write {
     const struct op *op;
@@ -34,9 +41,8 @@ struct judged_write {
     struct judged_write *replacer; /* the first acknowledged write that was to replace it */
     enum excuse may_survive;       /* why `replacer` may have missed it */
     enum excuse may_miss;          /* why it may have missed a value whose replacer it is */
-    uint64_t there_us[JUDGE_MAX_N +
-                      1]; /* by w: since when w replicas surely have it or what replaced it */
-    uint64_t gone_us[JUDGE_MAX_N + 1]; /* by w: since when w replicas surely know it is replaced */
+    struct known_since there;      /* they have it, or what replaced it */
+    struct known_since gone;       /* it is replaced */
 };
 
 struct judged_key {
@@ -53,14 +59,16 @@ struct judge_input { /* all borrowed */
     const struct history *history; /* all that was asked, with the final reading */
     const struct losses *losses;
     const struct drops *drops; /* NULL: the stores were not watched */
+    uint64_t equal_us;         /* since when all regions are equal; 0: there are none */
 };
 
 struct judge {
     const struct plan *plan;
     const struct losses *losses;
-    uint32_t nodes;          /* of the cluster */
-    uint32_t n;              /* homes of a key */
-    struct judged_key *keys; /* owned; plan->keys of them */
+    uint32_t nodes;                   /* of the cluster */
+    uint32_t n[WORLD_ANY_REGION + 1]; /* homes of a key, by region */
+    uint64_t equal_us;                /* as in its input */
+    struct judged_key *keys;          /* owned; plan->keys of them */
     uint32_t key_count;
     const struct op **flushes; /* owned: pages of FLUSH that may have deleted something */
     size_t flush_count, flush_cap;
@@ -88,6 +96,7 @@ struct reading {
     uint32_t r;      /* home replicas that its answer stands for */
     enum excuse why; /* that is less than it asked for */
     uint64_t from_us, to_us;
+    uint32_t region; /* of those replicas */
 };
 
 /* That of one read, or one page. */
@@ -164,6 +173,9 @@ void refusals_note(struct refusals *refusals, struct world *world, struct op *op
 
 /* check_accepted.c: with sloppy quorums no write with W=1 was told that there is no quorum. */
 void check_accepted(struct judge *judge, const struct history *history);
+
+/* check_local.c: where only the links between regions fail, no request fails or waits for them. */
+void check_local(struct judge *judge, const struct history *history);
 
 /* check_identical.c, promise 3: the stores of all homes hold the same object under the key. */
 void check_identical(struct judge *judge, struct world *world, const struct judged_key *key);

@@ -82,6 +82,7 @@ void faults_start(struct faults *faults) {
         world_at(faults->world, world_now_us(faults->world) + faults->plan->members_us / 2,
                  FAULTS_MEMBERS, 0, faults->phase);
     }
+    faults_schedule_regions(faults, 0);
     schedule_next(faults);
 }
 
@@ -354,6 +355,10 @@ void faults_event(struct faults *faults, const struct sim_event *event) {
     }
     if (event->kind == FAULTS_EPISODE) {
         faults_step_episode(faults);
+        return;
+    }
+    if (event->kind == FAULTS_REGIONS) {
+        faults_step_regions(faults, (uint32_t)event->a);
         return;
     }
     if (event->kind == FAULTS_END) {

@@ -15,7 +15,8 @@ enum {
     FAULTS_START,
     FAULTS_OPERATOR,
     FAULTS_MEMBERS,
-    FAULTS_EPISODE
+    FAULTS_EPISODE,
+    FAULTS_REGIONS /* a: a bit for each machine of the region that is cut off; 0: none is */
 };
 
 /* Several faults that meet at a strict database (faults_episodes.c). */
@@ -64,6 +65,9 @@ uint64_t faults_leaves(const struct faults *faults);
 
 /* How many episodes of a kind have begun. */
 uint64_t faults_episodes(const struct faults *faults, enum episode_kind kind);
+
+/* How often a region was cut off. */
+uint64_t faults_region_cuts(const struct faults *faults);
 
 /* How many came, by kind. */
 const uint64_t *faults_counts(const struct faults *faults);

@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "base/text.h"
+#include "replication/values/ring/preflist.h"
 #include "sim/workload/faults_internal.h"
 #include "sim/workload/workload.h"
 #include "sim/world/mem.h"
@@ -324,16 +325,31 @@ static void move_away(struct faults *faults, uint32_t node) {
     world_at(faults->world, world_now_us(faults->world) + OPERATOR_US, FAULTS_OPERATOR, node, 0);
 }
 
+/* True if other replicas stay that the machine can be rebuilt from. The only one of a region is
+ * rebuilt from the other regions. */
+static bool has_spare_replicas(const struct faults *faults, uint32_t machine) {
+    const struct plan *plan = faults->plan;
+    const struct node *node = world_node(faults->world, machine);
+    uint16_t homes[PREFLIST_MAX_N];
+    size_t near = 0;
+    if (!plan_has_regions(plan)) {
+        return plan->world.node.w < plan_region_homes(plan, 0);
+    }
+    if (node == NULL || (plan->members_us > 0 && faults->leaving != 0)) {
+        return false;
+    }
+    node_preflist(node, 0, homes, PREFLIST_MAX_N, &near);
+    return plan->world.node.w < near || (near == 1 && node_far_homes(node, 0, homes) > 0);
+}
+
 /* Empties the disk of everything. Within the promise one at a time, and only where enough other replicas stay: the cluster lets it
  * in on no other terms. */
 static void empty_wholly(struct faults *faults, uint32_t node) {
-    const struct node_conf *conf = &faults->plan->world.node;
-    uint32_t nodes = world_nodes(faults->world);
     note_filled(faults);
     if (faults->emptied != 0 || any_unmounted(faults) || !faults_may_replace(faults) ||
         (faults->plan->members_us > 0 &&
          (world_state(faults->world, node) != NODE_RUNNING || faults_any_unborn(faults))) ||
-        conf->w >= (conf->n < nodes ? conf->n : nodes)) {
+        !has_spare_replicas(faults, node)) {
         return;
     }
     if (faults->counts[FAULT_EMPTIED] % 2 == 1 && !faults->plan->beyond &&

@@ -47,7 +47,7 @@ struct faults {
     uint64_t leaving_us; /* when the last one was told to leave */
     bool shrinks;        /* with that one a replica of each key ends */
     uint32_t fresh;      /* or was born nowhere when it was last looked at */
-    uint64_t joins, leaves;
+    uint64_t joins, leaves, region_cuts;
     struct episode episode;
     uint64_t episode_counts[EPISODE_KINDS];
     uint32_t elsewhere; /* bit i: machine i runs without its disk, at another port */
@@ -143,6 +143,14 @@ void faults_damage_vote(struct faults *faults, uint32_t node);
 
 /* FAULTS_EPISODE: the next step. */
 void faults_step_episode(struct faults *faults);
+
+/* ---- faults_regions.c ------------------------------------------------------------------------ */
+
+/* Has FAULTS_REGIONS come later with `cut_off`, if the plan has such faults. */
+void faults_schedule_regions(struct faults *faults, uint32_t cut_off);
+
+/* FAULTS_REGIONS: heals the region that is cut off, or else cuts one off. */
+void faults_step_regions(struct faults *faults, uint32_t cut_off);
 
 /* ---- faults_disk.c --------------------------------------------------------------------------- */
 

@@ -56,9 +56,11 @@ static uint32_t count_staying(struct faults *faults, uint32_t leaver) {
     return staying;
 }
 
-/* Notes, once, if the copies of `leaver` end with it, since fewer than N members stay. */
+/* Notes, once, if the copies of `leaver` end with it, since fewer than N members stay. With
+ * regions its own may be left with fewer, however many stay. */
 static void note_shrinking(struct faults *faults, uint32_t leaver) {
-    if (!faults->shrinks && count_staying(faults, leaver) < faults->plan->world.node.n) {
+    if (!faults->shrinks && (plan_has_regions(faults->plan) ||
+                             count_staying(faults, leaver) < faults->plan->world.node.n)) {
         faults->shrinks = true;
         losses_begin_shrinking(&faults->losses, leaver, faults->leaving_us);
     }

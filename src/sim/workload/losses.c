@@ -42,9 +42,9 @@ static uint64_t losers(const struct losses *losses, uint32_t key, uint64_t since
     return nodes;
 }
 
-uint32_t losses_count(const struct losses *losses, uint32_t key, uint64_t since_us,
-                      uint64_t until_us) {
-    uint64_t nodes = losers(losses, key, since_us, until_us);
+uint32_t losses_count(const struct losses *losses, uint64_t machines, uint32_t key,
+                      uint64_t since_us, uint64_t until_us) {
+    uint64_t nodes = machines & losers(losses, key, since_us, until_us);
     uint32_t count = (uint32_t)__builtin_popcountll(nodes);
     for (size_t i = 0; nodes != 0 && i < losses->shrinking_count; i++) {
         const struct shrinking *at = &losses->shrinkings[i];
@@ -55,9 +55,9 @@ uint32_t losses_count(const struct losses *losses, uint32_t key, uint64_t since_
     return count;
 }
 
-uint32_t losses_count_with(const struct losses *losses, uint32_t key, uint64_t since_us,
-                           uint64_t others) {
-    const uint64_t further = others & ~losers(losses, key, since_us, UINT64_MAX);
-    return losses_count(losses, key, since_us, UINT64_MAX) +
+uint32_t losses_count_with(const struct losses *losses, uint64_t machines, uint32_t key,
+                           uint64_t since_us, uint64_t others) {
+    const uint64_t further = machines & others & ~losers(losses, key, since_us, UINT64_MAX);
+    return losses_count(losses, machines, key, since_us, UINT64_MAX) +
            (uint32_t)__builtin_popcountll(further);
 }

@@ -41,12 +41,13 @@ void losses_add(struct losses *losses, uint32_t key, uint32_t node, uint64_t at_
 void losses_begin_shrinking(struct losses *losses, uint32_t node, uint64_t from_us);
 void losses_end_shrinking(struct losses *losses, uint64_t to_us);
 
-/* How many machines lost their row of the key from `since_us` to `until_us`, both included. */
-uint32_t losses_count(const struct losses *losses, uint32_t key, uint64_t since_us,
-                      uint64_t until_us);
+/* How many of the `machines` (a bit for each) lost their row of the key from `since_us` to
+ * `until_us`, both included. */
+uint32_t losses_count(const struct losses *losses, uint64_t machines, uint32_t key,
+                      uint64_t since_us, uint64_t until_us);
 
-/* The same until the end, together with the machines that have a bit in `others`. */
-uint32_t losses_count_with(const struct losses *losses, uint32_t key, uint64_t since_us,
-                           uint64_t others);
+/* The same until the end, together with those that have a bit in `others`. */
+uint32_t losses_count_with(const struct losses *losses, uint64_t machines, uint32_t key,
+                           uint64_t since_us, uint64_t others);
 
 #endif

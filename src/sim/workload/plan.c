@@ -574,7 +574,7 @@ static void draw_strict(struct plan *plan, enum plan_mode mode) {
     plan->fault_weights[FAULT_WIPE_ALL] = 0;
 }
 
-void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
+static void draw_in_one_region(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     static const enum plan_mode unsynced[] = {PLAN_AS_DRAWN,   PLAN_MEMBERS,  PLAN_REAPING,
                                               PLAN_MEMBERS,    PLAN_COUNTING, PLAN_TIGHT,
                                               PLAN_CONDITIONAL};
@@ -601,6 +601,13 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
         line_faults_up(plan);
     }
     fit_apps(plan);
+}
+
+void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
+    draw_in_one_region(plan, seed, mode == PLAN_REGIONS ? plan_regions_base(seed) : mode);
+    if (mode == PLAN_REGIONS) {
+        plan_regions_draw(plan);
+    }
 }
 
 #define PLAN_TEXT(name, text) text,
@@ -666,6 +673,7 @@ void plan_text(const struct plan *plan, struct buf *out) {
                node->conflict_resolution == CONFLICT_SIBLINGS ? "siblings" : "last-write-wins",
                node->max_siblings, node->tree_node_entries,
                node->tree_cache_bytes == 1 ? "no" : "a", world->group_size);
+    plan_regions_text(plan, out);
     mem_printf(out, "  %s quorums, hints %s, at most %llu bytes of them, %llu bytes/s\n",
                node->sloppy_quorum ? "sloppy" : "strict",
                node->hinted_handoff ? "kept" : "not kept", (unsigned long long)node->max_hint_bytes,

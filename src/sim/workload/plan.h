@@ -109,8 +109,9 @@ enum plan_mode {
     PLAN_CHURN,       /* machines lose their disks for good while others join and leave */
     PLAN_UNSYNCED,   /* one of the others without `appendfsync always`, and the power fails often */
     PLAN_SUSPENDING, /* nodes are suspended in the middle of requests, and nothing else */
-    PLAN_STRICT, /* most applications use a strict database, whose owners and disks fail often */
-    PLAN_SERIAL  /* nothing goes wrong, and each reply is compared with that of one node */
+    PLAN_STRICT,  /* most applications use a strict database, whose owners and disks fail often */
+    PLAN_REGIONS, /* one of the others, spread over regions whose links fail (plan_regions.c) */
+    PLAN_SERIAL   /* nothing goes wrong, and each reply is compared with that of one node */
 };
 
 /* What is away for hours in the middle of the attack, while hardly anybody asks. X(name, text) */
@@ -163,6 +164,9 @@ struct plan {
     bool has_episodes;       /* members change only in these (faults_episodes.c) */
     int64_t skew_us;         /* wall clocks are wrong by up to this */
     uint32_t sticky_percent; /* so many clients stay with one node while it answers */
+    uint64_t
+        region_fault_us; /* mean length of a fault of the links between regions; 0: none comes */
+    bool has_healthy_regions; /* nothing else goes wrong */
 };
 
 /* Draws the plan of `seed`. */
@@ -170,5 +174,39 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode);
 
 /* Appends the plan as readable lines. */
 void plan_text(const struct plan *plan, struct buf *out);
+
+/* ---- plan_regions.c --------------------------------------------------------------------------
+ *
+ * The functions that ask about a plan take any plan. One without regions has a single one, number 0.
+ * Where they take WORLD_ANY_REGION, it stands for the whole cluster. */
+
+/* The mode whose plan a seed of PLAN_REGIONS begins with. */
+enum plan_mode plan_regions_base(uint64_t seed);
+
+/* Spreads a plan of that mode over regions. */
+void plan_regions_draw(struct plan *plan);
+
+/* Appends a line about them, if there are any. */
+void plan_regions_text(const struct plan *plan, struct buf *out);
+
+/* True if the cluster has regions. */
+static inline bool plan_has_regions(const struct plan *plan) {
+    return plan->world.region_sizes[0] > 0;
+}
+
+/* How many there are; at least 1. */
+uint32_t plan_region_count(const struct plan *plan);
+
+/* A bit for each machine of the region. */
+uint64_t plan_region_machines(const struct plan *plan, uint32_t region);
+
+/* One of them. `drawn` is any number, and chooses it. */
+uint32_t plan_region_machine(const struct plan *plan, uint32_t region, uint64_t drawn);
+
+/* The most home replicas that a key ever has in the region. */
+uint32_t plan_region_homes(const struct plan *plan, uint32_t region);
+
+/* A bit for each machine that may come to hold one of the W copies of a write in the region. */
+uint64_t plan_region_holders(const struct plan *plan, uint32_t region);
 
 #endif

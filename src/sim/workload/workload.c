@@ -48,6 +48,16 @@ struct workload {
     uint64_t starts; /* so many; a turn that was due in an earlier one does not come */
 };
 
+/* Three clients in four stay in a region. */
+static uint32_t draw_node(struct workload *workload, uint32_t client) {
+    const struct plan *plan = workload->plan;
+    const uint32_t drawn = (uint32_t)prng_below(&workload->prng, world_nodes(workload->world));
+    if (!plan_has_regions(plan) || client % 4 == 3) {
+        return drawn;
+    }
+    return plan_region_machine(plan, client % plan_region_count(plan), drawn);
+}
+
 struct workload *workload_new(struct world *world, const struct plan *plan) {
     struct workload *workload = mem_zero(sizeof *workload);
     workload->world = world;
@@ -57,7 +67,7 @@ struct workload *workload_new(struct world *world, const struct plan *plan) {
     workload->clients = mem_zero(plan->clients * sizeof *workload->clients);
     for (uint32_t i = 0; i < plan->clients; i++) {
         struct client *client = &workload->clients[i];
-        client->node = (uint32_t)prng_below(&workload->prng, world_nodes(world));
+        client->node = draw_node(workload, i);
         client->sticky = prng_below(&workload->prng, 100) < plan->sticky_percent;
     }
     for (int i = 0; i < REQUEST_KINDS; i++) {
@@ -159,7 +169,7 @@ static uint32_t draw_quorum(struct workload *workload) {
 static void send(struct workload *workload, uint32_t i, struct op *request) {
     struct client *client = &workload->clients[i];
     if (!client->sticky || world_state(workload->world, client->node) == NODE_OFF) {
-        client->node = (uint32_t)prng_below(&workload->prng, world_nodes(workload->world));
+        client->node = draw_node(workload, i);
     }
     request->node = client->node;
     request->client = i;
@@ -169,7 +179,7 @@ static void send(struct workload *workload, uint32_t i, struct op *request) {
     blob_unref(request->value);
     if (op->answered) { /* nobody listens there */
         client->next = INTENT_NONE;
-        client->node = (uint32_t)prng_below(&workload->prng, world_nodes(workload->world));
+        client->node = draw_node(workload, i);
         schedule(workload, i, workload->plan->think_us);
         return;
     }
@@ -200,7 +210,7 @@ static void lose_patience(struct workload *workload, uint32_t i, uint64_t tag) {
     workload->given_up++;
     note_unknown(client, history_op(world_history(workload->world), tag));
     client->next = INTENT_NONE;
-    client->node = (uint32_t)prng_below(&workload->prng, world_nodes(workload->world));
+    client->node = draw_node(workload, i);
     schedule(workload, i, workload->plan->think_us);
 }
 

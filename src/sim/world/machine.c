@@ -19,6 +19,7 @@
 #include "replication/core/background.h"
 #include "replication/node_testing.h"
 #include "replication/values/ring/preflist.h"
+#include "replication/values/ring/region.h"
 #include "sim/world/mem.h"
 #include "sim/world/outages.h"
 #include "store/port.h"
@@ -101,11 +102,39 @@ static size_t homes_seen_by(struct world *world, uint32_t i, const struct blob *
     return homes;
 }
 
+/* Notes if machine `i` counts the replicas of another region for the op. A scan uses all partitions. */
+static void note_region(struct world *world, uint32_t i, struct op *op) {
+    const struct machine *machine = &world->machines[i];
+    const uint32_t partitions = node_partitions(machine->node);
+    const uint16_t first =
+        op->key == NULL
+            ? 0
+            : slot_partition(node_slot(machine->node, op->key->bytes, op->key->len), partitions);
+    for (uint32_t p = first; p < (op->key == NULL ? partitions : first + 1U); p++) {
+        uint16_t list[PREFLIST_MAX_N];
+        size_t homes = 0;
+        node_preflist(machine->node, (uint16_t)p, list, world->conf.node.n, &homes);
+        for (size_t k = 0; k < homes; k++) {
+            struct member_view view;
+            node_member(machine->node, list[k], clock_read(&machine->clock, world->now_us), &view);
+            if (region_compare(view.zone, machine->conf.zone) != 0) {
+                op->region = WORLD_ANY_REGION;
+            }
+        }
+        if (op->key == NULL && homes > 0 && (op->homes == 0 || homes < op->homes)) {
+            op->homes = (uint32_t)homes;
+        }
+    }
+}
+
 void machine_note_homes(struct world *world, uint32_t i, struct op *op) {
     struct node_id homes[PREFLIST_MAX_N];
     bool reads = op->kind == CLIENT_READ;
     size_t least = op->key == NULL ? 0 : homes_seen_by(world, i, op->key, reads ? NULL : homes);
     size_t count = least;
+    if (world->machines[i].conf.has_regions && world->machines[i].node != NULL) {
+        note_region(world, i, op);
+    }
     for (uint32_t k = 0; !reads && k < world->conf.nodes; k++) {
         const struct node *node = world->machines[k].node;
         struct node_id self = node == NULL ? (struct node_id){0} : node_self(node);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "replication/values/ring/preflist.h"
 #include "replication/values/ring/slot.h"
 #include "sim/world/mem.h"
 
@@ -35,14 +36,22 @@ static uint32_t machine_of(struct world *world, const struct node *node, uint16_
     return UINT32_MAX;
 }
 
+size_t stored_homes(const struct node *node, uint16_t partition, uint16_t *out) {
+    uint16_t far[PREFLIST_MAX_N];
+    size_t near_count = 0;
+    const size_t far_count = node_far_homes(node, partition, far);
+    node_preflist(node, partition, out, PREFLIST_MAX_N, &near_count);
+    memcpy(out + near_count, far, far_count * sizeof *far);
+    return near_count + far_count;
+}
+
 size_t stored_copies(struct world *world, const struct blob *key, struct stored_copy *out,
                      size_t max) {
     const struct node *node = world_node(world, 0);
-    uint16_t list[RING_MAX_MEMBERS];
-    size_t homes = 0;
+    uint16_t list[PREFLIST_MAX_N];
     uint16_t partition =
         slot_partition(node_slot(node, key->bytes, key->len), node_partitions(node));
-    node_preflist(node, partition, list, RING_MAX_MEMBERS, &homes);
+    const size_t homes = stored_homes(node, partition, list);
     for (size_t i = 0; i < homes && i < max; i++) {
         out[i] = (struct stored_copy){.machine = machine_of(world, node, list[i])};
         struct look look = {key, &out[i]};

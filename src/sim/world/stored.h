@@ -12,6 +12,10 @@ struct stored_copy {
     struct object object; /* owned; of a STORED_OBJECT */
 };
 
+/* Writes the home replicas of a partition in all regions, as `node` sees them, to `out` (room for
+ * PREFLIST_MAX_N), and returns how many. */
+size_t stored_homes(const struct node *node, uint16_t partition, uint16_t *out);
+
 /* Writes the copies of the key at its homes, as machine 0 (which must run, as must all others)
  * places them; returns how many, at most `max`. Free each object with object_free. */
 size_t stored_copies(struct world *world, const struct blob *key, struct stored_copy *out,

@@ -6,6 +6,7 @@
 #include "replication/cluster/member.h"
 #include "replication/core/strictness.h"
 #include "replication/values/ring/preflist.h"
+#include "sim/world/stored.h"
 
 /* UINT32_MAX: none runs that node. */
 static uint32_t find_machine(const struct world *world, const struct node_id *id) {
@@ -38,7 +39,7 @@ uint32_t votes_homes(const struct world *world, uint32_t database) {
         uint16_t homes[PREFLIST_MAX_N];
         size_t count = 0;
         if (node != NULL) {
-            node_preflist(node, partition_of(node, database), homes, PREFLIST_MAX_N, &count);
+            count = stored_homes(node, partition_of(node, database), homes);
         }
         machines |= (uint32_t)preflist_contains(homes, count, MEMBER_SELF) << i;
     }
@@ -73,9 +74,8 @@ size_t votes_count_if_all(const struct world *world, uint32_t database) {
         uint16_t homes[PREFLIST_MAX_N];
         size_t count = 0;
         if (node != NULL) {
-            node_preflist(node,
-                          slot_partition(node_slot(node, key, key_len), node_partitions(node)),
-                          homes, PREFLIST_MAX_N, &count);
+            count = stored_homes(
+                node, slot_partition(node_slot(node, key, key_len), node_partitions(node)), homes);
         }
         for (size_t k = 0; k < count; k++) {
             struct member_view view;

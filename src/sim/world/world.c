@@ -341,6 +341,7 @@ void world_at(struct world *world, uint64_t at_us, uint32_t kind, uint64_t a, ui
 
 struct op *world_ask(struct world *world, const struct op *request) {
     struct op *op = history_add(&world->history, request, world->now_us);
+    op->region = world_conf_region(&world->conf, op->node);
     if (op->command != NULL) {
         op->is_strict = world_is_strict(world, op->database);
         commands_prepare(&world->commands, op);

@@ -14,6 +14,7 @@
 #define WORLD_USER_KIND 1000
 
 #define WORLD_MOST_REGIONS 4
+#define WORLD_ANY_REGION WORLD_MOST_REGIONS /* in the place of a region's number: no single one */
 
 struct world_conf {
     uint64_t seed;

@@ -225,7 +225,7 @@ static bool identical(void) {
     struct history history = {0};
     struct losses losses = {0};
     struct judge judge;
-    judge_init(&judge, &(struct judge_input){&plan, 4, &history, &losses, NULL});
+    judge_init(&judge, &(struct judge_input){&plan, 4, &history, &losses, NULL, 0});
     struct judged_key judged = {.key = key};
     check_identical(&judge, cluster_world(c), &judged);
     bool fine = buf_len(&judge.violation) == 0;

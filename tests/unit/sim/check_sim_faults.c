@@ -366,7 +366,8 @@ START_TEST(a_wiped_node_is_the_same) {
     }
     uint64_t now_us = world_now_us(world);
     for (uint32_t key = 0; key < plan.keys; key++) {
-        ck_assert_uint_eq(losses_count(faults_losses(faults), key, now_us - 1000, now_us), 3);
+        ck_assert_uint_eq(
+            losses_count(faults_losses(faults), UINT64_MAX, key, now_us - 1000, now_us), 3);
     }
     faults_heal(faults);
     struct node_id after = node_self(world_node(world, 0));

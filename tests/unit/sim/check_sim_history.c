@@ -153,18 +153,18 @@ END_TEST
 
 START_TEST(machines_are_counted_not_rows) {
     struct losses losses = {0};
-    ck_assert_uint_eq(losses_count(&losses, 1, 0, UINT64_MAX), 0);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 1, 0, UINT64_MAX), 0);
     losses_add(&losses, 1, 0, 10);
     losses_add(&losses, 1, 0, 20);
     losses_add(&losses, 1, 63, 30);
     losses_add(&losses, 2, 5, 20);
-    ck_assert_uint_eq(losses_count(&losses, 1, 0, UINT64_MAX), 2);
-    ck_assert_uint_eq(losses_count(&losses, 1, 10, 20), 1); /* both ends are included */
-    ck_assert_uint_eq(losses_count(&losses, 1, 11, 19), 0);
-    ck_assert_uint_eq(losses_count(&losses, 2, 20, 20), 1);
-    ck_assert_uint_eq(losses_count(&losses, 3, 0, UINT64_MAX), 0);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 1, 0, UINT64_MAX), 2);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 1, 10, 20), 1); /* both ends are included */
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 1, 11, 19), 0);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 2, 20, 20), 1);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 3, 0, UINT64_MAX), 0);
     losses_free(&losses);
-    ck_assert_uint_eq(losses_count(&losses, 1, 0, UINT64_MAX), 0);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 1, 0, UINT64_MAX), 0);
 }
 END_TEST
 

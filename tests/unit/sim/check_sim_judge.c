@@ -228,7 +228,7 @@ START_TEST(keys_are_told_apart) {
     blob_unref(other);
     get(25, 30, NULL, NULL);
     struct judge judge;
-    judge_init(&judge, &(struct judge_input){&plan, 3, &history, &losses, NULL});
+    judge_init(&judge, &(struct judge_input){&plan, 3, &history, &losses, NULL, 0});
     ck_assert_uint_eq(judge.keys[0].write_count, 0);
     ck_assert_uint_eq(judge.keys[0].read_count, 1);
     ck_assert_uint_eq(judge.keys[1].write_count, 1);
@@ -291,7 +291,7 @@ static const char *empty_scan(uint64_t from, uint64_t to) {
     static char text[400];
     struct judge judge;
     add((struct op){.kind = CLIENT_SCAN}, from, to, RD_OK);
-    judge_init(&judge, &(struct judge_input){&plan, 3, &history, &losses, NULL});
+    judge_init(&judge, &(struct judge_input){&plan, 3, &history, &losses, NULL, 0});
     check_scans(&judge, &history);
     snprintf(text, sizeof text, "%.*s", (int)buf_len(&judge.violation),
              buf_len(&judge.violation) == 0 ? "" : (const char *)buf_data(&judge.violation));

@@ -240,20 +240,20 @@ START_TEST(what_has_expired_may_be_left) {
 END_TEST
 
 START_TEST(losses_count_machines) {
-    ck_assert_uint_eq(losses_count(&losses, 0, 0, UINT64_MAX), 0);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 0, 0, UINT64_MAX), 0);
     for (uint32_t node = 0; node < 64; node++) {
         losses_add(&losses, 0, node, 100 + node);
         losses_add(&losses, 0, node, 300 + node);
         losses_add(&losses, 1, node, 500);
     }
-    ck_assert_uint_eq(losses_count(&losses, 0, 0, UINT64_MAX), 64);
-    ck_assert_uint_eq(losses_count(&losses, 0, 100, 100), 1);
-    ck_assert_uint_eq(losses_count(&losses, 0, 110, 119), 10);
-    ck_assert_uint_eq(losses_count(&losses, 0, 160, 301), 6);
-    ck_assert_uint_eq(losses_count(&losses, 0, 400, UINT64_MAX), 0);
-    ck_assert_uint_eq(losses_count(&losses, 2, 0, UINT64_MAX), 0);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 0, 0, UINT64_MAX), 64);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 0, 100, 100), 1);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 0, 110, 119), 10);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 0, 160, 301), 6);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 0, 400, UINT64_MAX), 0);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 2, 0, UINT64_MAX), 0);
     losses_free(&losses);
-    ck_assert_uint_eq(losses_count(&losses, 0, 0, UINT64_MAX), 0);
+    ck_assert_uint_eq(losses_count(&losses, UINT64_MAX, 0, 0, UINT64_MAX), 0);
 }
 END_TEST
 

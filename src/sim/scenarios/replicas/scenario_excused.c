@@ -98,7 +98,7 @@ void scenario_stamps_ahead_after_a_crash(struct cluster *c) {
     cluster_elapse_ms(c, 10000);
     write_numbered(c, 2, 3);
     cluster_expect(c, 3, "key0", "w3.");
-    judge_init(&judge, &(struct judge_input){&plan, 3, world_history(world), &losses, NULL});
+    judge_init(&judge, &(struct judge_input){&plan, 3, world_history(world), &losses, NULL, 0});
     check_quorum(&judge, &judge.keys[0]);
     cluster_expect_true(c, buf_len(&judge.violation) == 0, "that breaks no promise");
     judge_free(&judge);
@@ -145,7 +145,7 @@ static void expect_excused(struct cluster *c, const struct plan *plan,
                            const struct losses *losses) {
     const struct history *history = world_history(cluster_world(c));
     struct judge judge;
-    judge_init(&judge, &(struct judge_input){plan, plan->world.nodes, history, losses, NULL});
+    judge_init(&judge, &(struct judge_input){plan, plan->world.nodes, history, losses, NULL, 0});
     check_quorum(&judge, &judge.keys[0]);
     check_scans(&judge, history);
     cluster_expect_true(c, buf_len(&judge.violation) == 0, "that breaks no promise");
@@ -234,11 +234,13 @@ void scenario_last_good_copy_leaves(struct cluster *c) {
     places_await(c, 3, MEMBER_REMOVED);
     losses_end_shrinking(&losses, world_now_us(cluster_world(c)));
     cluster_expect_true(c, places_read(c, 1, "key0", 2)->err != RD_OK, "a read is an error");
-    cluster_expect_true(c, losses_count(&losses, 0, 0, JUDGE_NEVER) == 3,
+    cluster_expect_true(c, losses_count(&losses, UINT64_MAX, 0, 0, JUDGE_NEVER) == 3,
                         "three replicas are lost");
-    cluster_expect_true(c, losses_count(&losses, 1, 0, JUDGE_NEVER) == 0, "none of another key");
+    cluster_expect_true(c, losses_count(&losses, UINT64_MAX, 1, 0, JUDGE_NEVER) == 0,
+                        "none of another key");
     losses_add(&losses, 1, 2, since_us);
-    cluster_expect_true(c, losses_count(&losses, 1, 0, JUDGE_NEVER) == 1, "the leaver counts once");
+    cluster_expect_true(c, losses_count(&losses, UINT64_MAX, 1, 0, JUDGE_NEVER) == 1,
+                        "the leaver counts once");
     losses_free(&losses);
 }
 
