@@ -314,6 +314,9 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
         on_delay(node, link->member, msg);
         return RD_OK;
     case WIRE_PULL:
+        if (msg->pull.hint == 1)
+            hints_pulled(&node->hints, link->member, msg->pull.key);
+        return pulls_on_frame(&node->pulls, link->member, msg);
     case WIRE_PULL_ANSWER:
         return pulls_on_frame(&node->pulls, link->member, msg);
     case WIRE_SURVEY:

@@ -116,6 +116,13 @@ static bool merge_here(struct hints *hints, const struct delivery *place,
            replica_merge(hints->own, place->key, &copy, &asker) == RD_OK;
 }
 
+/* Before its target pulls a hint, it may ask each home replica, one after the other. */
+static uint64_t find_deadline_us(const struct hints *hints, bool is_pulled) {
+    const struct core *core = hints->core;
+    return now_us(hints) + 2 * core_timeout_us(core, now_us(hints)) +
+           (is_pulled ? core->conf.n * core->farthest_us : 0);
+}
+
 /* Sends one object to one target. A failure leaves it to a later pass. */
 static void send(struct hints *hints, uint16_t member, const struct node_id *target, bool must,
                  struct resp_slice key, const struct object *object, struct resp_slice bytes) {
@@ -132,7 +139,7 @@ static void send(struct hints *hints, uint16_t member, const struct node_id *tar
     place->bytes = bytes.len + key.len;
     place->since_us = now_us(hints);
     cargo_add(&hints->core->cargo, now_us(hints), bytes.len);
-    place->deadline_us = now_us(hints) + 2 * core_timeout_us(hints->core, now_us(hints));
+    place->deadline_us = find_deadline_us(hints, object_has_nodes(object));
     hints->on_the_way++;
     hints->streams[member].on_the_way++;
     hints->bytes_on_the_way += place->bytes;
@@ -366,6 +373,15 @@ void hints_answered(struct hints *hints, uint64_t id, uint16_t member, enum rd_e
         hint_receipts_add(&hints->receipts, &receipt);
     forget(hints, delivery);
     pump(hints);
+}
+
+void hints_pulled(struct hints *hints, uint16_t member, struct resp_slice key) {
+    for (size_t i = 0; i < hints->window_size; i++) {
+        struct delivery *at = &hints->window[i];
+        if (at->id != 0 && at->member == member &&
+            resp_slice_equal((struct resp_slice){at->key->bytes, at->key->len}, key))
+            at->deadline_us = find_deadline_us(hints, true);
+    }
 }
 
 void hints_lost(struct hints *hints, uint16_t member) {

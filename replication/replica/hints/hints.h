@@ -85,6 +85,9 @@ void hints_scanned(struct hints *hints, uint64_t number, enum rd_err err,
 /* `member` has answered the delivery `id`. */
 void hints_answered(struct hints *hints, uint64_t id, uint16_t member, enum rd_err err);
 
+/* `member` pulls a piece of the hint of `key`: its delivery is given more time. O(deliveries). */
+void hints_pulled(struct hints *hints, uint16_t member, struct resp_slice key);
+
 /* A member lost a link: what was on its way there is not awaited. */
 void hints_lost(struct hints *hints, uint16_t member);
 
