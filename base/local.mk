@@ -9,6 +9,7 @@ base_libbase_a_SOURCES = \
 	base/digits.h \
 	base/err.c base/err.h \
 	base/crc16.c base/hash.c base/hash.h \
+	base/hash_table.c base/hash_table.h \
 	base/md5.c \
 	base/pages.c base/pages.h \
 	base/pool.h \

@@ -757,7 +757,7 @@ void node_step(struct node *node, struct instant now, const struct event *event,
     if (!is_inflow)
         owners_flush(node->owners);
     together_join(effects);
-    if (event->kind == EV_TURN_END && node->tree_cache.count > 0)
+    if (event->kind == EV_TURN_END && node->tree_cache.table.count > 0)
         tree_cache_trim(&node->tree_cache);
     node->core.turns += event->kind == EV_TURN_END; /* all that was sent until here leaves now */
     node->core.effects = NULL;

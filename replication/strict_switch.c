@@ -151,7 +151,7 @@ static bool is_drained(const struct strict_switch *change, uint64_t state) {
         if (counts(co, member) && !peers_reachable(co->peers, member))
             return false;
     const struct hint_ledger *ledger = &change->hints->ledger;
-    return (ledger->counted && ledger->rows == 0 && change->hints->copies.entry_count == 0) ||
+    return (ledger->counted && ledger->rows == 0 && change->hints->copies.table.count == 0) ||
            RD_PLANTED(co->core, STRICT_BEFORE_A_HINT);
 }
 

@@ -56,8 +56,8 @@ struct tree_access {
     struct btree_shape shape;
     /* For a collection that gets its first node. 0: none may, and new versions have no base. */
     uint64_t unused_id;
-    /* For tests: each write is compared with the join of its delta, and keeps that and its base. */
-    bool checks_writes;
+    /* NULL, or in tests ormap_check_delta: is given each write, which keeps its delta and base. */
+    ormap_check_fn *check_write;
 };
 
 #define COLLECTION_NODE_BYTES 4096

@@ -133,7 +133,7 @@ static bool has_nodes(const struct collection *version) {
 
 bool version_draft_keeps_base(const struct version_draft *draft) {
     const struct tree_access *access = draft->access;
-    return access->unused_id != 0 && (access->checks_writes || has_nodes(&draft->version));
+    return access->unused_id != 0 && (access->check_write != NULL || has_nodes(&draft->version));
 }
 
 /* A tree that has shrunk to one leaf is dropped as a whole when the version is settled. */

@@ -29,11 +29,11 @@ static enum rd_err remember_write(struct version_draft *draft, const struct orma
     const struct collection *base = draft->version.base;
     struct ormap_slices delta;
     const enum rd_err err = ormap_delta(draft->arena, &base->clock, update, &delta);
-    if (err == RD_OK && draft->access->checks_writes) {
+    if (err == RD_OK && draft->access->check_write != NULL) {
         struct collection_reader reader;
         collection_read(base, draft->access, &reader);
         const struct ormap map = {base->clock, reader.trees[TREE_ELEMENTS]};
-        ormap_check_delta(draft->arena, &map, update, &delta);
+        draft->access->check_write(draft->arena, &map, update, &delta);
     }
     return err == RD_OK ? remember_slices(draft, &delta) : err;
 }

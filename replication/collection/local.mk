@@ -22,6 +22,7 @@ replication_collection_libcollection_a_SOURCES = \
 	replication/collection/kind.h \
 	replication/collection/ormap.h \
 	replication/collection/ormap_bytes.h \
+	replication/collection/ormap_check.c \
 	replication/collection/ormap_context.c replication/collection/ormap_context.h \
 	replication/collection/ormap_increment.c \
 	replication/collection/ormap_private.h \

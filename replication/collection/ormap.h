@@ -123,10 +123,14 @@ enum rd_err ormap_purge(struct arena *arena, const struct ormap *map, const stru
 enum rd_err ormap_delta(struct arena *arena, const struct ormap_slices *clock,
                         const struct ormap_update *update, struct ormap_slices *out);
 
+/* ---- ormap_check.c: for the simulator and tests ----------------------------------------------- */
+
+typedef void ormap_check_fn(struct arena *arena, const struct ormap *map,
+                            const struct ormap_update *update, const struct ormap_slices *delta);
+
 /* Asserts that a replica with the same map makes the same update of that delta, unless the join
  * fails. */
-void ormap_check_delta(struct arena *arena, const struct ormap *map,
-                       const struct ormap_update *update, const struct ormap_slices *delta);
+ormap_check_fn ormap_check_delta;
 
 /* ---- ormap_join.c: from slices to edits ------------------------------------------------------ */
 

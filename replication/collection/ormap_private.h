@@ -10,4 +10,8 @@ enum rd_err ormap_increment_add(struct arena *arena, const struct ormap *map,
                                 const struct ormap_write *write, const struct ormap_change *change,
                                 const struct ormap_sibling *put, struct resp_slice *out);
 
+/* The edits of an update, as slices without contexts. Error: RD_ENOMEM. */
+enum rd_err ormap_list_edits(struct arena *arena, const struct ormap_update *update,
+                             struct ormap_slices *out);
+
 #endif

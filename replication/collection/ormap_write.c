@@ -229,8 +229,8 @@ enum rd_err ormap_purge(struct arena *arena, const struct ormap *map, const stru
 /* ---- for other replicas ---------------------------------------------------------------------- */
 
 /* The edits as slices without a context. */
-static enum rd_err list_edits(struct arena *arena, const struct ormap_update *update,
-                              struct ormap_slices *out) {
+enum rd_err ormap_list_edits(struct arena *arena, const struct ormap_update *update,
+                             struct ormap_slices *out) {
     out->items = arena_alloc(arena, update->edit_count * sizeof *out->items);
     if (out->items == NULL)
         return RD_ENOMEM;
@@ -248,7 +248,7 @@ enum rd_err ormap_delta(struct arena *arena, const struct ormap_slices *clock,
     struct ormap_slices edits = {0}, delta = {0};
     struct ormap_overlay at = {.left_list = clock, .right_list = &edits};
     const struct ormap_slice *after = update->clock.items; /* they have all names */
-    enum rd_err err = list_edits(arena, update, &edits);
+    enum rd_err err = ormap_list_edits(arena, update, &edits);
     while (err == RD_OK && update->has_new_clock && ormap_overlay_next(&at)) {
         struct ormap_slice *slice = &at.right;
         while (!btree_is_below(slice->range.low, after->range.high))
@@ -260,28 +260,4 @@ enum rd_err ormap_delta(struct arena *arena, const struct ormap_slices *clock,
     if (err == RD_OK)
         *out = delta;
     return err;
-}
-
-static void check_equal(const struct ormap_slices *a, const struct ormap_slices *b) {
-    struct ormap_overlay at = {.left_list = a, .right_list = b};
-    while (ormap_overlay_next(&at)) {
-        assert(ormap_context_equal(&at.left.context, &at.right.context));
-        assert(at.left.is_full == at.right.is_full && at.left.count == at.right.count);
-        for (size_t i = 0; i < at.left.count; i++)
-            assert(resp_slice_equal(at.left.elements[i].key, at.right.elements[i].key) &&
-                   resp_slice_equal(at.left.elements[i].value, at.right.elements[i].value));
-    }
-}
-
-void ormap_check_delta(struct arena *arena, const struct ormap *map,
-                       const struct ormap_update *update, const struct ormap_slices *delta) {
-    struct ormap_update joined;
-    struct ormap_slices own_edits, joined_edits;
-    if (ormap_join(arena, map, delta, &joined) != RD_OK ||
-        list_edits(arena, update, &own_edits) != RD_OK ||
-        list_edits(arena, &joined, &joined_edits) != RD_OK)
-        return;
-    assert(!joined.has_gap && joined.has_new_clock == update->has_new_clock);
-    check_equal(&update->clock, &joined.clock);
-    check_equal(&own_edits, &joined_edits);
 }

@@ -38,38 +38,24 @@ void key_record_merge_use(struct key_record *record, uint64_t used_ms, uint8_t f
 
 /* ---- the table ------------------------------------------------------------------------------- */
 
-static uint32_t hash_of(const struct key_usage *usage, struct resp_slice key) {
-    return (uint32_t)hash_xxh64(key.data, key.len, usage->seed);
-}
-
-static struct key_record **bucket_of(const struct key_usage *usage, uint32_t hash) {
-    return &usage->buckets[hash & (usage->bucket_count - 1)];
+static uint64_t hash_of(const struct key_usage *usage, struct resp_slice key) {
+    return hash_xxh64(key.data, key.len, usage->seed);
 }
 
 struct key_record *key_usage_find(const struct key_usage *usage, struct resp_slice key) {
-    if (usage->count == 0) {
+    if (usage->table.count == 0) {
         return NULL;
     }
-    const uint32_t hash = hash_of(usage, key);
-    struct key_record *record = *bucket_of(usage, hash);
-    while (record != NULL &&
-           (record->hash != hash || resp_slice_compare(key_record_name(record), key) != 0)) {
-        record = record->next;
+    struct hash_node *node = hash_table_find(&usage->table, hash_of(usage, key));
+    while (node != NULL && !resp_slice_equal(key_record_name((struct key_record *)node), key)) {
+        node = hash_node_next(node);
     }
-    return record;
-}
-
-static void link_record(struct key_usage *usage, struct key_record *record) {
-    struct key_record **bucket = bucket_of(usage, record->hash);
-    record->next = *bucket;
-    *bucket = record;
+    return (struct key_record *)node;
 }
 
 static bool grow(struct key_usage *usage) {
-    struct key_record **old = usage->buckets;
-    const uint32_t old_count = usage->bucket_count;
-    const uint32_t count = old_count == 0 ? FIRST_BUCKETS : 2 * old_count;
-    if (count < old_count) {
+    const size_t count = most(FIRST_BUCKETS, 2 * usage->table.bucket_count);
+    if (count > UINT32_MAX) {
         return false;
     }
     for (size_t i = 0; i < KEY_LISTS; i++) {
@@ -80,39 +66,25 @@ static bool grow(struct key_usage *usage) {
         }
         usage->lists[i].items = items;
     }
-    struct key_record **buckets = calloc(count, sizeof(struct key_record *));
-    if (buckets == NULL) {
-        return false;
-    }
-    usage->buckets = buckets;
-    usage->bucket_count = count;
-    for (uint32_t i = 0; i < old_count; i++) {
-        for (struct key_record *record = old[i], *next; record != NULL; record = next) {
-            next = record->next;
-            link_record(usage, record);
-        }
-    }
-    free(old);
-    return true;
+    return hash_table_resize(&usage->table, count);
 }
 
 /* Finds the record, or adds one without a row. NULL without memory. */
 static struct key_record *open_record(struct key_usage *usage, struct resp_slice key) {
     struct key_record *record = key_usage_find(usage, key);
-    if (record != NULL || (usage->count == usage->bucket_count && !grow(usage))) {
+    if (record != NULL || (hash_table_is_full(&usage->table) && !grow(usage))) {
         return record;
     }
-    record = malloc(sizeof(*record) + key.len);
+    record = malloc(most(sizeof(*record), offsetof(struct key_record, key) + key.len));
     if (record == NULL) {
         return NULL;
     }
     *record = (struct key_record){
-        .hash = hash_of(usage, key), .key_len = (uint32_t)key.len, .list = KEYS_UNLISTED};
+        .node.hash = hash_of(usage, key), .key_len = (uint32_t)key.len, .list = KEYS_UNLISTED};
     if (key.len > 0) {
         memcpy(record->key, key.data, key.len);
     }
-    link_record(usage, record);
-    usage->count++;
+    hash_table_add(&usage->table, &record->node);
     return record;
 }
 
@@ -120,33 +92,26 @@ static void drop_if_empty(struct key_usage *usage, struct key_record *record) {
     if (record->row.bytes > 0 || usage->keeps_deleted) {
         return;
     }
-    struct key_record **at = bucket_of(usage, record->hash);
-    while (*at != record) {
-        at = &(*at)->next;
-    }
-    *at = record->next;
-    usage->count--;
+    hash_table_remove(&usage->table, &record->node);
     free(record);
 }
 
 void key_usage_drop_deleted(struct key_usage *usage) {
     usage->keeps_deleted = false;
-    for (uint32_t i = 0; i < usage->bucket_count; i++) {
-        for (struct key_record *record = usage->buckets[i], *next; record != NULL; record = next) {
-            next = record->next;
-            drop_if_empty(usage, record);
-        }
+    for (struct hash_node *node = hash_table_walk(&usage->table, NULL), *next; node != NULL;
+         node = next) {
+        next = hash_table_walk(&usage->table, node);
+        drop_if_empty(usage, (struct key_record *)node);
     }
 }
 
 void key_usage_clear(struct key_usage *usage) {
-    for (uint32_t i = 0; i < usage->bucket_count; i++) {
-        for (struct key_record *record = usage->buckets[i], *next; record != NULL; record = next) {
-            next = record->next;
-            free(record);
-        }
+    for (struct hash_node *node = hash_table_walk(&usage->table, NULL), *next; node != NULL;
+         node = next) {
+        next = hash_table_walk(&usage->table, node);
+        free(node);
     }
-    free(usage->buckets);
+    hash_table_free(&usage->table);
     for (size_t i = 0; i < KEY_LISTS; i++) {
         free(usage->lists[i].items);
     }

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "base/hash_table.h"
 #include "base/prng.h"
 #include "resp/slice.h"
 
@@ -41,10 +42,9 @@ struct row_usage {
 enum key_list { KEYS_EXPIRING, KEYS_LASTING, KEY_LISTS, KEYS_UNLISTED = KEY_LISTS };
 
 struct key_record {
-    struct key_record *next; /* in its bucket */
+    struct hash_node node;
     struct row_usage row;
-    uint64_t used_ms; /* when it was last read or written */
-    uint32_t hash;
+    uint64_t used_ms;  /* when it was last read or written */
     uint32_t position; /* in its list */
     uint32_t key_len;
     uint8_t list;      /* enum key_list. Not listed: keys that are deleted or leaving */
@@ -60,10 +60,8 @@ struct key_records {
 
 /* Zeroed but for `seed`: it is empty. */
 struct key_usage {
-    uint64_t seed;               /* of the hashes */
-    struct key_record **buckets; /* owned, with their records */
-    uint32_t bucket_count;       /* 0, or a power of two */
-    uint32_t count;
+    uint64_t seed;           /* of the hashes */
+    struct hash_table table; /* the records are owned */
     struct key_records lists[KEY_LISTS];
     uint64_t bytes;         /* of all keys */
     uint64_t leaving_bytes; /* of those that are leaving */

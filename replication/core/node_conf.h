@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/blob.h"
+#include "replication/collection/ormap.h"
 #include "replication/core/planted.h"
 #include "replication/values/ring/database_set.h"
 #include "replication/values/ring/ring.h"
@@ -84,7 +85,7 @@ struct node_conf {
     uint32_t anti_entropy_interval_ms; /* of a pair of replicas, on average */
     uint64_t tombstone_grace_ms;       /* a deletion is remembered at least so long */
     bool trace;                        /* emit TRACE_DEBUG lines */
-    bool checks_writes;                /* only for tests: as in struct tree_access */
+    ormap_check_fn *check_write;       /* only for tests: as in struct tree_access */
     bool has_no_owners; /* only for tests: all commands run unfenced, as without a majority */
     enum planted_bug planted_bug; /* read only where RD_PLANTED_BUGS is defined: tests of tests */
     uint64_t hash_secret; /* random: so nobody can choose keys that are hard to find in memory */

@@ -10,14 +10,14 @@
 #include <stdint.h>
 
 #include "base/blob.h"
+#include "base/hash_table.h"
 #include "resp/slice.h"
 
 #define WATCHED_FEW 1024 /* powers of two */
 #define WATCHED_MANY 65536
 
 struct watched_key {
-    struct watched_key *next; /* of the bucket */
-    uint64_t hash;
+    struct hash_node node;
     struct blob *key; /* the caller's reference */
     bool in_use;      /* it is in the table */
     bool touched;     /* since it was added */
@@ -25,10 +25,8 @@ struct watched_key {
 
 /* Zeroed: no keys. */
 struct watched {
-    uint64_t secret;              /* of the hashes: for the owner to set, before the first key */
-    struct watched_key **buckets; /* owned; NULL while there are no keys */
-    uint64_t bucket_count;        /* WATCHED_FEW, WATCHED_MANY or 0 */
-    uint64_t count;
+    uint64_t secret;         /* of the hashes: for the owner to set, before the first key */
+    struct hash_table table; /* without buckets while there are no keys */
 };
 
 /* Adds `entry`, with its key set, untouched. False, and nothing changed: another one watches that key, or there is no memory. Borrows it until

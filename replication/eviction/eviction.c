@@ -93,7 +93,7 @@ void eviction_scanned(struct eviction *eviction, uint64_t token, enum rd_err err
 
 void eviction_met(struct eviction *eviction, uint16_t member) {
     reports_met(&eviction->reports, member);
-    if (eviction->core->limit.usage.count > 0) {
+    if (eviction->core->limit.usage.table.count > 0) {
         recall_want(&eviction->recall);
     }
 }

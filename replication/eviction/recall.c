@@ -27,7 +27,7 @@ void recall_reset(struct recall *recall) {
 
 static bool is_due(const struct recall *recall) {
     const struct key_usage *usage = &recall->co->core->limit.usage;
-    return recall->is_wanted || usage->arrived_count > usage->count / LEAST_ARRIVED_SHARE;
+    return recall->is_wanted || usage->arrived_count > usage->table.count / LEAST_ARRIVED_SHARE;
 }
 
 static bool is_watching(const struct recall *recall) {
@@ -76,7 +76,7 @@ void recall_run(struct recall *recall) {
         core->limit.usage.arrived_count = 0;
         recall->member = MEMBER_SELF + 1;
         recall->page = 1;
-        if (core->limit.usage.count == 0 || core->conf.n == 1) {
+        if (core->limit.usage.table.count == 0 || core->conf.n == 1) {
             recall->member = MEMBER_SELF; /* it shares no key */
         } else {
             ask(recall);
@@ -137,9 +137,10 @@ static bool is_news_to(const struct coordinator *co, uint16_t member,
 }
 
 static enum rd_err add_bucket(const struct coordinator *co, uint16_t member,
-                              const struct key_record *record, struct buf *uses) {
+                              const struct hash_node *node, struct buf *uses) {
     enum rd_err err = RD_OK;
-    for (; record != NULL && err == RD_OK; record = record->next) {
+    for (; node != NULL && err == RD_OK; node = node->next) {
+        const struct key_record *record = (const struct key_record *)node;
         uint8_t use[USE_BYTES];
         if (is_news_to(co, member, record)) {
             bytes_put_u64(use, record->used_ms);
@@ -159,16 +160,17 @@ static void answer(const struct recall *recall, uint16_t member, uint64_t page, 
     struct buf uses = {0};
     enum rd_err err = RD_OK;
     uint64_t bucket = page - 1;
-    while (err == RD_OK && bucket < usage->bucket_count && bucket - (page - 1) < PAGE_BUCKETS &&
-           buf_len(&uses) < PAGE_BYTES) {
-        err = add_bucket(co, member, usage->buckets[bucket++], &uses);
+    while (err == RD_OK && bucket < usage->table.bucket_count &&
+           bucket - (page - 1) < PAGE_BUCKETS && buf_len(&uses) < PAGE_BYTES) {
+        err = add_bucket(co, member, usage->table.buckets[bucket++], &uses);
     }
-    const struct wire_msg msg = {.kind = WIRE_USAGE,
-                                 .usage = {.state = co->core->limit.own_state,
-                                           .answers = page,
-                                           .next = bucket < usage->bucket_count ? bucket + 1 : 0,
-                                           .knows = has_census && !is_watching(recall),
-                                           .uses = resp_slice_of(&uses)}};
+    const struct wire_msg msg = {
+        .kind = WIRE_USAGE,
+        .usage = {.state = co->core->limit.own_state,
+                  .answers = page,
+                  .next = bucket < usage->table.bucket_count ? bucket + 1 : 0,
+                  .knows = has_census && !is_watching(recall),
+                  .uses = resp_slice_of(&uses)}};
     if (err == RD_OK) {
         (void)peers_say(co->peers, member, &msg);
     }

@@ -308,7 +308,7 @@ void reap_check(const struct reap *reap) {
         assert(part->open == open);
         assert(reap->busy || part->next == part->count);
     }
-    assert(watched == reap->core->watched.count);
+    assert(watched == reap->core->watched.table.count);
     uint32_t rounds = 0;
     for (const struct reap_round *at = reap->rounds; at != NULL; at = at->next) {
         assert(at->count > 0);

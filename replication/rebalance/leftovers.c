@@ -154,7 +154,7 @@ void leftovers_tick(struct leftovers *leftovers) {
         leftovers->since_us = now_us(leftovers);
     }
     if (leftovers->clearing && leftovers->asked_us + PATIENCE_US <= now_us(leftovers) &&
-        (leftovers->open == 0 || leftovers->replica->entry_count == 0))
+        (leftovers->open == 0 || leftovers->replica->table.count == 0))
         end_partition(leftovers); /* an answer was lost: there was no memory for it */
     if (leftovers->placement->wanted.preflist == NULL || core->view.leaves == NULL ||
         core->store_err != RD_OK)

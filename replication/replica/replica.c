@@ -707,16 +707,14 @@ static void check_entry(const struct replica *replica, const struct replica_entr
 }
 
 void replica_check(const struct replica *replica) {
-    uint64_t count = 0, born = 0, counted = 0;
-    for (uint32_t i = 0; i < replica->bucket_count; i++) {
+    uint64_t born = 0, counted = 0;
+    hash_table_check(&replica->table);
+    for (size_t i = 0; i < replica->table.bucket_count; i++)
         counted += replica->births[i];
-        for (const struct replica_entry *entry = replica->buckets[i]; entry != NULL;
-             entry = entry->next_in_bucket) {
-            assert((entry->hash & (replica->bucket_count - 1)) == i);
-            check_entry(replica, entry);
-            born += entry->born;
-            count++;
-        }
+    for (struct hash_node *node = NULL; (node = hash_table_walk(&replica->table, node)) != NULL;) {
+        const struct replica_entry *entry = (const struct replica_entry *)node;
+        check_entry(replica, entry);
+        born += entry->born;
     }
-    assert(count == replica->entry_count && born == counted);
+    assert(born == counted);
 }

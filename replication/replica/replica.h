@@ -18,6 +18,7 @@
 #ifndef RD_REPLICATION_REPLICA_REPLICA_H
 #define RD_REPLICATION_REPLICA_REPLICA_H
 
+#include "base/hash_table.h"
 #include "base/pool.h"
 #include "replication/cluster/member.h"
 #include "replication/core/core.h"
@@ -97,21 +98,20 @@ struct replica_answer {
 #define REPLICA_LOST 1024 /* a power of two */
 
 struct replica {
-    struct core *core;              /* borrowed */
-    struct hint_ledger *ledger;     /* borrowed; NULL: these are the node's own copies */
-    struct mirror *mirror;          /* borrowed; set by node among these */
-    struct tree_cache *tree_cache;  /* borrowed; NULL: collections stay one leaf */
-    struct pull_port *pulls;        /* borrowed; NULL: nobody is asked for what a merge lacks */
-    struct tree_jobs *jobs;         /* borrowed; NULL: long work is done in a step */
-    struct entry_trees *waiting;    /* list: entries on which somebody waits for nodes or a pull */
-    bool has_due;                   /* one of them can go on */
-    uint8_t space;                  /* of its rows, as struct row_key says it */
-    bool bound;                     /* some of the dirty entries are (replica_bind) */
-    struct replica_entry **buckets; /* by hash of the key; the entries are owned */
-    uint32_t *births;               /* owned, as many: see replica_is_crowded */
-    uint32_t bucket_count;          /* a power of two, or 0 */
-    struct replica_entry *loading;  /* list, in the order in which the store was asked */
-    struct replica_entry *dirty;    /* list */
+    struct core *core;             /* borrowed */
+    struct hint_ledger *ledger;    /* borrowed; NULL: these are the node's own copies */
+    struct mirror *mirror;         /* borrowed; set by node among these */
+    struct tree_cache *tree_cache; /* borrowed; NULL: collections stay one leaf */
+    struct pull_port *pulls;       /* borrowed; NULL: nobody is asked for what a merge lacks */
+    struct tree_jobs *jobs;        /* borrowed; NULL: long work is done in a step */
+    struct entry_trees *waiting;   /* list: entries on which somebody waits for nodes or a pull */
+    bool has_due;                  /* one of them can go on */
+    uint8_t space;                 /* of its rows, as struct row_key says it */
+    bool bound;                    /* some of the dirty entries are (replica_bind) */
+    struct hash_table table;       /* of the entries, which are owned */
+    uint32_t *births;              /* owned, one for each bucket: see replica_is_crowded */
+    struct replica_entry *loading; /* list, in the order in which the store was asked */
+    struct replica_entry *dirty;   /* list */
     struct replica_entry *committing; /* list: rows in batches that are not done */
     struct replica_answer *answers;   /* queue, owned */
     size_t answer_head, answer_count, answer_cap;
@@ -121,9 +121,8 @@ struct replica {
     struct replica_gather *gathers; /* list: those that are not answered, owned */
     uint64_t next_token;            /* of store reads */
     uint64_t lost[REPLICA_LOST];    /* hashes of keys whose row is known to be damaged */
-    uint64_t entry_count;
-    bool any_lost;         /* else `lost` is not looked at, which would wait for memory */
-    uint64_t packed_bytes; /* see node_unstored_bytes */
+    bool any_lost;                  /* else `lost` is not looked at, which would wait for memory */
+    uint64_t packed_bytes;          /* see node_unstored_bytes */
     struct pool spare_entries, spare_waiters;
 };
 

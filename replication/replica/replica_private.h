@@ -48,9 +48,8 @@ struct waiter {
 };
 
 struct replica_entry {
-    struct replica_entry *next_in_bucket;
-    uint64_t hash;    /* of the key */
-    struct blob *key; /* owned reference */
+    struct hash_node node; /* with the hash of the key */
+    struct blob *key;      /* owned reference */
     uint16_t slot;
     bool loaded, dirty;
     bool bound;           /* dirty, and changed together with others (replica_bind) */

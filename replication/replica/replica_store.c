@@ -48,7 +48,7 @@ static void fail_waiters(struct replica *replica, struct replica_entry *entry, e
 
 /* Where the key's hash stands if its row is known to be damaged. */
 static uint64_t *lost_place(struct replica *replica, const struct replica_entry *entry) {
-    return &replica->lost[entry->hash % REPLICA_LOST];
+    return &replica->lost[entry->node.hash % REPLICA_LOST];
 }
 
 /* A damaged row counts as lost: what this node wrote under it may be forgotten, so nothing is
@@ -58,9 +58,9 @@ static void lost_row(struct replica *replica, const struct replica_entry *entry)
     struct core *core = replica->core;
     uint64_t *place = lost_place(replica, entry);
     core->stats.corrupt_rows++;
-    if (*place == entry->hash)
+    if (*place == entry->node.hash)
         return;
-    *place = entry->hash;
+    *place = entry->node.hash;
     replica->any_lost = true;
     if (entry->hint != NULL) {
         replica_hint_lost(replica);
@@ -236,7 +236,7 @@ static enum rd_err flush_entry(struct replica *replica, struct replica_entry *en
     *bytes += entry->key->len + (value == NULL ? 0 : value->len);
     if (entry->hint == NULL && value != NULL)
         cargo_add(&replica->core->cargo, replica->core->now.mono_us, value->len);
-    if (replica->any_lost && *lost_place(replica, entry) == entry->hash)
+    if (replica->any_lost && *lost_place(replica, entry) == entry->node.hash)
         *lost_place(replica, entry) = 0;
     entry->stored_digest = effect->store_put.new_digest;
     entry->stored_live = effect->store_put.is_live;

@@ -16,25 +16,15 @@ static struct resp_slice text_of(const struct replica_entry *entry) {
     return (struct resp_slice){entry->key->bytes, entry->key->len};
 }
 
-static struct replica_entry **bucket_of(const struct replica *replica, uint64_t hash) {
-    return &replica->buckets[hash & (replica->bucket_count - 1)];
-}
-
-static void table_add(struct replica *replica, struct replica_entry *entry) {
-    struct replica_entry **bucket = bucket_of(replica, entry->hash);
-    entry->next_in_bucket = *bucket;
-    *bucket = entry;
-}
-
 /* Keys that are new to the store, by place. There are as many counters as keys in flight, or more,
  * so that hardly ever more than a few share one. */
 static uint32_t *births_at(const struct replica *replica, uint64_t place) {
     uint64_t spread = hash_spread(place, hash_factor(replica->core->conf.hash_secret));
-    return &replica->births[spread & (replica->bucket_count - 1)];
+    return &replica->births[spread & (replica->table.bucket_count - 1)];
 }
 
 bool replica_births_full(const struct replica *replica, uint64_t place) {
-    return replica->bucket_count > 0 && *births_at(replica, place) >= KEY_PLACE_MOST;
+    return replica->table.bucket_count > 0 && *births_at(replica, place) >= KEY_PLACE_MOST;
 }
 
 void replica_note_birth(struct replica *replica, struct replica_entry *entry) {
@@ -56,28 +46,20 @@ bool replica_is_crowded(const struct replica *replica, const struct replica_entr
 /* Doubles the table; without memory it stays as it is, correct and slower. Only the first buckets
  * are needed. Error: RD_ENOMEM. */
 static enum rd_err table_grow(struct replica *replica) {
-    uint32_t before = replica->bucket_count;
-    uint32_t count = before == 0 ? FIRST_BUCKETS : before * 2;
-    struct replica_entry **buckets = calloc(count, sizeof(*buckets));
+    struct hash_table *table = &replica->table;
+    const size_t count = table->bucket_count == 0 ? FIRST_BUCKETS : 2 * table->bucket_count;
     uint32_t *births = calloc(count, sizeof(*births));
-    struct replica_entry **old = replica->buckets;
-    if (buckets == NULL || births == NULL) {
-        free(buckets);
+    if (births == NULL || !hash_table_resize(table, count)) {
         free(births);
-        return before == 0 ? RD_ENOMEM : RD_OK;
+        return table->bucket_count == 0 ? RD_ENOMEM : RD_OK;
     }
     free(replica->births);
     replica->births = births;
-    replica->buckets = buckets;
-    replica->bucket_count = count;
-    for (uint32_t i = 0; i < before; i++)
-        for (struct replica_entry *entry = old[i], *next; entry != NULL; entry = next) {
-            next = entry->next_in_bucket;
-            table_add(replica, entry);
-            if (entry->born)
-                ++*births_at(replica, entry->place);
-        }
-    free(old);
+    for (struct hash_node *node = NULL; (node = hash_table_walk(table, node)) != NULL;) {
+        const struct replica_entry *entry = (const struct replica_entry *)node;
+        if (entry->born)
+            ++*births_at(replica, entry->place);
+    }
     return RD_OK;
 }
 
@@ -87,11 +69,10 @@ uint64_t replica_hash(const struct replica *replica, struct resp_slice key) {
 
 struct replica_entry *replica_find_hashed(const struct replica *replica, struct resp_slice key,
                                           uint64_t hash) {
-    struct replica_entry *entry = replica->bucket_count == 0 ? NULL : *bucket_of(replica, hash);
-    while (entry != NULL && (entry->hash != hash || entry->key->len != key.len ||
-                             (key.len > 0 && memcmp(entry->key->bytes, key.data, key.len) != 0)))
-        entry = entry->next_in_bucket;
-    return entry;
+    struct hash_node *node = hash_table_find(&replica->table, hash);
+    while (node != NULL && !resp_slice_equal(text_of((struct replica_entry *)node), key))
+        node = hash_node_next(node);
+    return (struct replica_entry *)node;
 }
 
 struct replica_entry *replica_find(const struct replica *replica, struct resp_slice key,
@@ -101,7 +82,7 @@ struct replica_entry *replica_find(const struct replica *replica, struct resp_sl
 }
 
 bool replica_in_flight(const struct replica *replica, struct resp_slice key) {
-    return replica->entry_count > 0 &&
+    return replica->table.count > 0 &&
            replica_find_hashed(replica, key, replica_hash(replica, key)) != NULL;
 }
 
@@ -109,11 +90,7 @@ bool replica_in_flight(const struct replica *replica, struct resp_slice key) {
 void replica_detach(struct replica *replica, struct replica_entry *entry) {
     if (entry->detached)
         return;
-    struct replica_entry **at = bucket_of(replica, entry->hash);
-    while (*at != entry)
-        at = &(*at)->next_in_bucket;
-    *at = entry->next_in_bucket;
-    replica->entry_count--;
+    hash_table_remove(&replica->table, &entry->node);
     entry->detached = true;
     if (entry->born)
         --*births_at(replica, entry->place);
@@ -155,7 +132,7 @@ void replica_unpin(struct replica *replica, struct replica_entry *entry) {
 
 struct replica_entry *replica_entry_new(struct replica *replica, struct blob *key, uint16_t slot,
                                         uint64_t hash) {
-    if (replica->entry_count >= replica->bucket_count && table_grow(replica) != RD_OK)
+    if (hash_table_is_full(&replica->table) && table_grow(replica) != RD_OK)
         return NULL;
     struct replica_entry *entry = pool_take(&replica->spare_entries, sizeof(*entry));
     if (entry == NULL)
@@ -166,11 +143,10 @@ struct replica_entry *replica_entry_new(struct replica *replica, struct blob *ke
         return NULL;
     }
     entry->key = blob_ref(key);
-    entry->hash = hash;
+    entry->node.hash = hash;
     entry->slot = slot;
     entry->tail = &entry->first;
-    table_add(replica, entry);
-    replica->entry_count++;
+    hash_table_add(&replica->table, &entry->node);
     return entry;
 }
 
@@ -197,10 +173,12 @@ void replica_pin_again(struct replica_entry *entry) {
 }
 
 void replica_free_table(struct replica *replica) {
-    for (uint32_t i = 0; i < replica->bucket_count; i++)
-        while (replica->buckets[i] != NULL)
-            entry_free(replica, replica->buckets[i]);
-    free(replica->buckets);
+    for (struct hash_node *node = hash_table_walk(&replica->table, NULL), *next; node != NULL;
+         node = next) {
+        next = hash_table_walk(&replica->table, node);
+        entry_free(replica, (struct replica_entry *)node);
+    }
+    hash_table_free(&replica->table);
     free(replica->births);
 }
 

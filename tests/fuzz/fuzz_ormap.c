@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* Nothing is ever settled: each version has its nodes from its bases. */
 static const struct tree_access access = {
-    .shape = {COLLECTION_NODE_BYTES, 2}, .unused_id = 1, .checks_writes = true};
+    .shape = {COLLECTION_NODE_BYTES, 2}, .unused_id = 1, .check_write = ormap_check_delta};
 
 static void must(enum rd_err err) {
     assert(err == RD_OK);

@@ -143,7 +143,8 @@ void replica_store_version(struct replica *replica, struct collection *version) 
 const struct tree_access *replica_access(struct replica *replica) {
     struct rig *rig = replica->rig;
     struct tree_access *access = rig_alloc(rig, sizeof *access);
-    *access = (struct tree_access){&replica->source, rig->shape, ++rig->tree_ids, true};
+    *access =
+        (struct tree_access){&replica->source, rig->shape, ++rig->tree_ids, ormap_check_delta};
     return access;
 }
 

@@ -27,7 +27,7 @@ void setup(void) {
 
 void teardown(void) {
     replica_check(&replica);
-    ck_assert_uint_eq(replica.entry_count, 0); /* entries go when nobody needs them */
+    ck_assert_uint_eq(replica.table.count, 0); /* entries go when nobody needs them */
     ck_assert_ptr_null(replica.loading);
     ck_assert_ptr_null(replica.committing);
     replica_free(&replica);

@@ -13,47 +13,25 @@ static uint64_t hash_of(const struct working_set *set, struct resp_slice name) {
     return replica_hash(set->co->replica, name);
 }
 
-static struct working_key **bucket_of(const struct working_set *set, uint64_t hash) {
-    return &set->buckets[hash & (set->bucket_count - 1)];
-}
-
-/* Without memory the table stays as it is, which is only slower. */
-static void grow(struct working_set *set) {
-    const uint32_t before = set->bucket_count;
-    const uint32_t count = before == 0 ? FIRST_BUCKETS : 2 * before;
-    struct working_key **old = set->buckets;
-    struct working_key **buckets = calloc(count, sizeof(*buckets));
-    if (buckets == NULL)
-        return;
-    set->buckets = buckets;
-    set->bucket_count = count;
-    for (uint32_t i = 0; i < before; i++) {
-        for (struct working_key *key = old[i], *next; key != NULL; key = next) {
-            next = key->next;
-            key->next = *bucket_of(set, key->hash);
-            *bucket_of(set, key->hash) = key;
-        }
-    }
-    free(old);
-}
-
 static struct working_key *find(const struct working_set *set, struct resp_slice name,
                                 uint64_t hash, bool is_hint) {
-    struct working_key *key = set->count == 0 ? NULL : *bucket_of(set, hash);
-    while (key != NULL && (key->hash != hash || key->is_hint != is_hint ||
-                           !resp_slice_equal(working_key_name(key), name)))
-        key = key->next;
-    return key;
+    for (struct hash_node *node = hash_table_find(&set->table, hash); node != NULL;
+         node = hash_node_next(node)) {
+        struct working_key *key = (struct working_key *)node;
+        if (key->is_hint == is_hint && resp_slice_equal(working_key_name(key), name))
+            return key;
+    }
+    return NULL;
 }
 
 struct working_key *working_set_find(const struct working_set *set, struct resp_slice name,
                                      bool is_hint) {
-    return set->count == 0 ? NULL : find(set, name, hash_of(set, name), is_hint);
+    return set->table.count == 0 ? NULL : find(set, name, hash_of(set, name), is_hint);
 }
 
 static struct replica_entry *pin(const struct working_set *set, const struct working_key *key) {
     const struct asker asker = {.kind = ASKER_OWNERS, .partition = key->partition};
-    return replica_pin(working_set_replica(set, key), key->name, key->slot, key->hash, &asker);
+    return replica_pin(working_set_replica(set, key), key->name, key->slot, key->node.hash, &asker);
 }
 
 /* A row that could not be read is tried again for whoever comes next. */
@@ -77,12 +55,11 @@ struct working_key *working_set_acquire(struct working_set *set, struct resp_sli
         key->refs++;
         return key;
     }
-    if (set->count >= set->bucket_count)
-        grow(set);
-    key = set->bucket_count == 0 ? NULL : pool_take(&set->spare, sizeof(*key));
+    key = hash_table_make_room(&set->table, FIRST_BUCKETS) ? pool_take(&set->spare, sizeof(*key))
+                                                           : NULL;
     if (key == NULL)
         return NULL;
-    *key = (struct working_key){.hash = hash,
+    *key = (struct working_key){.node.hash = hash,
                                 .name = blob_ref(shared_name),
                                 .slot = slot,
                                 .partition = partition_of_key(set->co->core, name, slot),
@@ -95,9 +72,7 @@ struct working_key *working_set_acquire(struct working_set *set, struct resp_sli
         pool_give(&set->spare, key);
         return NULL;
     }
-    key->next = *bucket_of(set, hash);
-    *bucket_of(set, hash) = key;
-    set->count++;
+    hash_table_add(&set->table, &key->node);
     return key;
 }
 
@@ -110,11 +85,7 @@ static void forget_rebase(struct working_key *key) {
 }
 
 static void free_key(struct working_set *set, struct working_key *key) {
-    struct working_key **at = bucket_of(set, key->hash);
-    while (*at != key)
-        at = &(*at)->next;
-    *at = key->next;
-    set->count--;
+    hash_table_remove(&set->table, &key->node);
     forget_rebase(key);
     replica_unpin(working_set_replica(set, key), key->row);
     blob_unref(key->name);
@@ -223,15 +194,16 @@ void working_key_overlay(struct working_key *key, const struct object *object, u
 }
 
 void working_set_touch(const struct working_set *set) {
-    for (uint32_t i = 0; set->count > 0 && i < set->bucket_count; i++)
-        for (const struct working_key *key = set->buckets[i]; key != NULL; key = key->next)
-            watched_touch(&set->co->core->watched, key->name);
+    for (struct hash_node *node = NULL; (node = hash_table_walk(&set->table, node)) != NULL;)
+        watched_touch(&set->co->core->watched, ((const struct working_key *)node)->name);
 }
 
 void working_set_free(struct working_set *set) {
-    for (uint32_t i = 0; i < set->bucket_count; i++)
-        while (set->buckets[i] != NULL)
-            free_key(set, set->buckets[i]);
-    free(set->buckets);
+    for (struct hash_node *node = hash_table_walk(&set->table, NULL), *next; node != NULL;
+         node = next) {
+        next = hash_table_walk(&set->table, node);
+        free_key(set, (struct working_key *)node);
+    }
+    hash_table_free(&set->table);
     pool_free(&set->spare);
 }

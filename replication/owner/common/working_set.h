@@ -6,6 +6,7 @@
 #ifndef RD_REPLICATION_OWNER_COMMON_WORKING_SET_H
 #define RD_REPLICATION_OWNER_COMMON_WORKING_SET_H
 
+#include "base/hash_table.h"
 #include "base/pool.h"
 #include "replication/owner/common/partition_number.h"
 #include "replication/requests/common/coordinator.h"
@@ -43,8 +44,7 @@ struct key_rebase {
 };
 
 struct working_key {
-    struct working_key *next; /* in its bucket */
-    uint64_t hash;
+    struct hash_node node;
     struct blob *name; /* a reference */
     uint16_t slot, partition;
     bool is_hint; /* this node is a fallback replica of it, and the row is its hint */
@@ -64,9 +64,8 @@ struct working_key {
 
 /* Zeroed but for `co`: it is empty. */
 struct working_set {
-    struct coordinator *co;       /* borrowed */
-    struct working_key **buckets; /* owned */
-    uint32_t bucket_count, count;
+    struct coordinator *co;  /* borrowed */
+    struct hash_table table; /* the keys are owned */
     struct pool spare;
 };
 

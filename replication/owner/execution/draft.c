@@ -418,7 +418,8 @@ static void make_patch(const struct draft *draft, struct key_change *out) {
         return;
     out->patch = tree_patch_of_leaf((struct leaf_row){old, base->collection},
                                     (struct leaf_row){out->row, out->object.collection});
-    assert(!draft->setting.access.checks_writes || row_patch_is_right(old, out->patch, out->row));
+    assert(draft->setting.access.check_write == NULL ||
+           row_patch_is_right(old, out->patch, out->row));
 }
 
 /* Fills all of a zeroed `*out` but its key. */

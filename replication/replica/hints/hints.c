@@ -412,7 +412,7 @@ bool hints_are_none(const struct hints *hints) {
     for (size_t i = 0; i < ledger->target_count; i++)
         if (ledger->targets[i].owed)
             return false;
-    return ledger->counted && !ledger->wrong && ledger->rows == 0 && hints->copies.entry_count == 0;
+    return ledger->counted && !ledger->wrong && ledger->rows == 0 && hints->copies.table.count == 0;
 }
 
 struct hint_sum hints_owed(const struct hints *hints, uint16_t index) {

@@ -15,8 +15,8 @@
 enum listing { LISTING_STAYS, LISTING_IS_ADDED, LISTING_IS_REMOVED };
 
 struct cached_node {
+    struct hash_node link;
     struct node_name name;
-    struct cached_node *next_in_bucket;
     struct blob *row;         /* a reference; NULL: then `err` says why */
     enum rd_err err;          /* RD_EAGAIN: only the store knows */
     uint64_t token;           /* of its read; 0: none is under way */
@@ -33,47 +33,28 @@ struct cached_node {
 
 /* ---- the table ------------------------------------------------------------------------------- */
 
-static struct cached_node **bucket_of(const struct tree_cache *cache,
-                                      const struct node_name *name) {
-    return &cache->buckets[(name->tree_id + name->number) & (cache->bucket_count - 1)];
+static uint64_t hash_of(const struct node_name *name) {
+    return name->tree_id + name->number;
 }
 
+/* Of two names with the same hash and number the trees are the same, too. */
 static struct cached_node *find(const struct tree_cache *cache, const struct node_name *name) {
-    struct cached_node *node = cache->count > 0 ? *bucket_of(cache, name) : NULL;
-    while (node != NULL &&
-           (node->name.number != name->number || node->name.tree_id != name->tree_id))
-        node = node->next_in_bucket;
-    return node;
-}
-
-/* Without memory the table stays as it is, which is only slower. */
-static void grow(struct tree_cache *cache) {
-    const size_t before = cache->bucket_count, count = most(FIRST_BUCKETS, 2 * before);
-    struct cached_node **old = cache->buckets;
-    struct cached_node **buckets = calloc(count, sizeof(struct cached_node *));
-    if (buckets == NULL)
-        return;
-    cache->buckets = buckets;
-    cache->bucket_count = count;
-    for (size_t i = 0; i < before; i++) {
-        for (struct cached_node *node = old[i], *next; node != NULL; node = next) {
-            next = node->next_in_bucket;
-            LL_PREPEND2(*bucket_of(cache, &node->name), node, next_in_bucket);
-        }
-    }
-    free(old);
+    struct hash_node *link = hash_table_find(&cache->table, hash_of(name));
+    while (link != NULL && ((struct cached_node *)link)->name.number != name->number)
+        link = hash_node_next(link);
+    return (struct cached_node *)link;
 }
 
 enum rd_err tree_cache_reserve(struct tree_cache *cache, size_t count) {
-    if (cache->bucket_count == 0)
-        grow(cache);
+    if (cache->table.bucket_count == 0 && !hash_table_resize(&cache->table, FIRST_BUCKETS))
+        return RD_ENOMEM;
     for (; cache->spare_count < count; cache->spare_count++) {
         struct cached_node *node = malloc(sizeof *node);
         if (node == NULL)
             return RD_ENOMEM;
         LL_PREPEND(cache->spare, node);
     }
-    return cache->bucket_count > 0 ? RD_OK : RD_ENOMEM;
+    return RD_OK;
 }
 
 /* One has been reserved. */
@@ -81,11 +62,9 @@ static struct cached_node *add(struct tree_cache *cache, const struct node_name 
     struct cached_node *node = cache->spare;
     cache->spare = node->next;
     cache->spare_count--;
-    if (cache->count >= cache->bucket_count)
-        grow(cache);
-    *node = (struct cached_node){.name = *name, .err = RD_EAGAIN};
-    LL_PREPEND2(*bucket_of(cache, name), node, next_in_bucket);
-    cache->count++;
+    (void)hash_table_make_room(&cache->table, FIRST_BUCKETS);
+    *node = (struct cached_node){.link.hash = hash_of(name), .name = *name, .err = RD_EAGAIN};
+    hash_table_add(&cache->table, &node->link);
     return node;
 }
 
@@ -109,8 +88,7 @@ static void evict(struct tree_cache *cache, struct cached_node *node) {
     leave_idle(cache, node);
     set_row(cache, node, NULL, RD_EAGAIN);
     blob_unref(node->old_row);
-    LL_DELETE2(*bucket_of(cache, &node->name), node, next_in_bucket);
-    cache->count--;
+    hash_table_remove(&cache->table, &node->link);
     LL_PREPEND(cache->spare, node);
     cache->spare_count++;
 }
@@ -174,14 +152,16 @@ void tree_cache_trim(struct tree_cache *cache) {
 }
 
 void tree_cache_free(struct tree_cache *cache) {
-    for (size_t i = 0; i < cache->bucket_count; i++)
-        while (cache->buckets[i] != NULL)
-            evict(cache, cache->buckets[i]);
+    for (struct hash_node *link = hash_table_walk(&cache->table, NULL), *next; link != NULL;
+         link = next) {
+        next = hash_table_walk(&cache->table, link);
+        evict(cache, (struct cached_node *)link);
+    }
     for (struct cached_node *node = cache->spare, *next; node != NULL; node = next) {
         next = node->next;
         free(node);
     }
-    free(cache->buckets);
+    hash_table_free(&cache->table);
     *cache = (struct tree_cache){0};
 }
 
@@ -193,7 +173,7 @@ struct tree_access tree_cache_access(struct tree_cache *cache, struct tree_sourc
         .source = source,
         .shape = {COLLECTION_NODE_BYTES, entries != 0 ? entries : UINT32_MAX},
         .unused_id = most(id, 1) | (is_hint ? TREE_OF_HINT : 0),
-        .checks_writes = cache->core->conf.checks_writes};
+        .check_write = cache->core->conf.check_write};
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -350,7 +330,8 @@ static void put_row(struct tree_cache *cache, struct cached_node *node) {
     struct blob *patch = NULL;
     if (node->old_row != NULL && node->row->len >= ROW_PATCH_LEAST_BYTES)
         patch = tree_patch_of_node(node->old_row, node->row, node->kept);
-    assert(!cache->core->conf.checks_writes || row_patch_is_right(node->old_row, patch, node->row));
+    assert(cache->core->conf.check_write == NULL ||
+           row_patch_is_right(node->old_row, patch, node->row));
     put(cache, node, SPACE_TREE_NODES, blob_ref(node->row), patch);
     forget_old_row(node);
 }

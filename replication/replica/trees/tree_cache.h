@@ -9,6 +9,7 @@
 #ifndef RD_REPLICATION_REPLICA_TREES_TREE_CACHE_H
 #define RD_REPLICATION_REPLICA_TREES_TREE_CACHE_H
 
+#include "base/hash_table.h"
 #include "replication/core/core.h"
 
 #define TREE_CACHE_DEFAULT_BYTES (UINT64_C(64) << 20)
@@ -35,9 +36,8 @@ struct node_name {
 
 /* Zeroed but for `core`: it is empty. */
 struct tree_cache {
-    struct core *core;            /* borrowed */
-    struct cached_node **buckets; /* the nodes are owned */
-    size_t bucket_count, count;
+    struct core *core;       /* borrowed */
+    struct hash_table table; /* the nodes are owned */
     uint64_t bytes;
     struct cached_node *idle;       /* list, the one that was used longest ago first */
     struct cached_node *loading;    /* list, in the order in which the store was asked */

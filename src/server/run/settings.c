@@ -112,7 +112,7 @@ struct memory_plan settings_plan_memory(const struct server *server, uint64_t re
 
 void settings_fit_memory(struct server *server) {
     const struct memory_limit *limit = node_live(driver_node(server->driver))->limit;
-    server->memory_plan = settings_plan_memory(server, limit->usage.count);
+    server->memory_plan = settings_plan_memory(server, limit->usage.table.count);
     store_fit_memory(server->store, server->memory_plan.cache_bytes,
                      server->memory_plan.memtable_bytes);
 }

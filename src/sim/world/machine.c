@@ -603,7 +603,7 @@ static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_out
 
 static enum rd_err make_node(struct world *world, struct machine *machine) {
     struct node_conf conf = machine->conf;
-    conf.checks_writes = true;
+    conf.check_write = ormap_check_delta;
     struct node_setup setup = {
         .view = port_view(machine->disk.store), .rmw = compute, .rmw_arg = machine};
     for (int k = 0; k < 4; k++) {

@@ -14,12 +14,8 @@
 #include <stdint.h>
 
 #include "base/hash.h"
+#include "base/hash_table.h"
 #include "base/prefetch.h"
-
-struct hash_node {
-    struct hash_node *next; /* in its bucket */
-    uint64_t hash;
-};
 
 struct hash_index {
     uint64_t *buckets;  /* owned, mapped: an address, and above it a bit for each kind of hash */

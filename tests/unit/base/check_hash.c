@@ -1,6 +1,7 @@
-/* base/hash: vectors of the standards, a naive CRC. */
+/* base/hash: vectors of the standards, a naive CRC. base/hash_table: compared with an array. */
 #include "base/hash.h"
 
+#include "base/hash_table.h"
 #include "base/prng.h"
 #include "base/text.h"
 #include "tests/lib/run.h"
@@ -143,6 +144,53 @@ START_TEST(random_bytes_differ) {
 }
 END_TEST
 
+static bool table_has(const struct hash_table *table, const struct hash_node *wanted) {
+    const struct hash_node *node = hash_table_find(table, wanted->hash);
+    while (node != NULL && node != wanted)
+        node = node->hash == wanted->hash ? hash_node_next(node) : NULL;
+    return node != NULL;
+}
+
+/* Nodes i and i ^ 1 have the same hash, and many others the same bucket. */
+START_TEST(table_has_what_was_added) {
+    enum { NODES = 300 };
+    struct hash_node nodes[NODES];
+    bool is_in[NODES] = {0};
+    struct hash_table table = {0};
+    struct prng prng;
+    size_t wrong = 0, count = 0;
+    prng_seed(&prng, 1);
+    for (size_t i = 0; i < NODES; i++)
+        nodes[i].hash = i / 2 * 48;
+    ck_assert(!table_has(&table, nodes) && hash_table_walk(&table, NULL) == NULL);
+    for (int step = 0; step < 5000; step++) {
+        const size_t i = prng_below(&prng, NODES);
+        if (is_in[i]) {
+            hash_table_remove(&table, &nodes[i]);
+        } else if (is_in[i ^ 1] && step % 2 == 0) {
+            hash_table_replace(&table, &nodes[i ^ 1], &nodes[i]);
+            is_in[i ^ 1] = false;
+        } else if (hash_table_make_room(&table, 2)) {
+            hash_table_add(&table, &nodes[i]);
+        }
+        is_in[i] = !is_in[i];
+        hash_table_check(&table);
+        wrong += table.count > table.bucket_count;
+        for (size_t k = 0; k < NODES; k++)
+            wrong += table_has(&table, &nodes[k]) != is_in[k];
+    }
+    for (struct hash_node *node = hash_table_walk(&table, NULL), *next; node != NULL; node = next) {
+        next = hash_table_walk(&table, node);
+        hash_table_remove(&table, node);
+        wrong += !is_in[node - nodes];
+        count++;
+    }
+    ck_assert_uint_eq(wrong, 0);
+    ck_assert(count > 0 && table.count == 0);
+    hash_table_free(&table);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("hash");
     TCase *tcase = tcase_create("hash");
@@ -154,6 +202,7 @@ int main(void) {
     tcase_add_test(tcase, crc16_is_redis_clusters);
     tcase_add_test(tcase, equal_means_all_bytes);
     tcase_add_test(tcase, random_bytes_differ);
+    tcase_add_test(tcase, table_has_what_was_added);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

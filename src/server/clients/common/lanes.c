@@ -4,50 +4,20 @@
  * All claims behind these wait. So the claim before it says whether a claim may be granted. */
 #include "server/clients/common/lanes.h"
 
-#include <stdlib.h>
-
-#define FIRST_BUCKET_BITS 10
+#define FIRST_BUCKETS 1024
 
 enum rd_err lanes_init(struct lanes *lanes) {
-    *lanes = (struct lanes){.bucket_bits = FIRST_BUCKET_BITS};
-    lanes->buckets = (struct lane_claim **)calloc(1U << FIRST_BUCKET_BITS, sizeof *lanes->buckets);
-    return lanes->buckets == NULL ? RD_ENOMEM : RD_OK;
+    *lanes = (struct lanes){0};
+    return hash_table_resize(&lanes->table, FIRST_BUCKETS) ? RD_OK : RD_ENOMEM;
 }
 
 void lanes_free(struct lanes *lanes) {
-    free((void *)lanes->buckets);
-    *lanes = (struct lanes){0};
+    hash_table_free(&lanes->table);
 }
 
-/* Where the last claim of a lane is linked, or would be. */
-static struct lane_claim **last_of(const struct lanes *lanes, uint64_t lane) {
-    struct lane_claim **at =
-        &lanes->buckets[lane * UINT64_C(0x9e3779b97f4a7c15) >> (64 - lanes->bucket_bits)];
-    while (*at != NULL && (*at)->lane != lane) {
-        at = &(*at)->next_in_bucket;
-    }
-    return at;
-}
-
-/* Doubles the table; without memory it stays as it is, correct and slower. */
-static void grow(struct lanes *lanes) {
-    const size_t count = (size_t)1 << lanes->bucket_bits;
-    struct lane_claim **old = lanes->buckets;
-    struct lane_claim **buckets = (struct lane_claim **)calloc(2 * count, sizeof *buckets);
-    if (buckets == NULL) {
-        return;
-    }
-    lanes->buckets = buckets;
-    lanes->bucket_bits++;
-    for (size_t i = 0; i < count; i++) {
-        while (old[i] != NULL) {
-            struct lane_claim *claim = old[i];
-            old[i] = claim->next_in_bucket;
-            claim->next_in_bucket = NULL;
-            *last_of(lanes, claim->lane) = claim;
-        }
-    }
-    free((void *)old);
+/* No two lanes have the same hash. The swap puts the well mixed bits of the product lowest. */
+static uint64_t hash_of(uint64_t lane) {
+    return __builtin_bswap64(lane * UINT64_C(0x9e3779b97f4a7c15));
 }
 
 /* The state that a claim which has waited until now can have. */
@@ -70,23 +40,21 @@ static void grant_from(struct lane_claim *claim, lane_grant_fn *on_grant) {
 }
 
 bool lanes_enter(struct lanes *lanes, struct lane_claim *claim) {
-    if (lanes->lane_count >> lanes->bucket_bits != 0) {
-        grow(lanes);
-    }
-    struct lane_claim **at = last_of(lanes, claim->lane);
-    struct lane_claim *last = *at;
+    const uint64_t hash = hash_of(claim->lane);
+    struct lane_claim *last = (struct lane_claim *)hash_table_find(&lanes->table, hash);
     if (last != NULL && last->owner == claim->owner) {
         return false;
     }
     claim->previous = last;
     claim->next = NULL;
-    claim->next_in_bucket = last != NULL ? last->next_in_bucket : NULL;
+    claim->node.hash = hash;
     claim->state = (uint8_t)judge(claim);
-    *at = claim;
     if (last != NULL) {
         last->next = claim;
+        hash_table_replace(&lanes->table, &last->node, &claim->node);
     } else {
-        lanes->lane_count++;
+        (void)hash_table_make_room(&lanes->table, FIRST_BUCKETS);
+        hash_table_add(&lanes->table, &claim->node);
     }
     return true;
 }
@@ -108,10 +76,8 @@ void lanes_leave(struct lanes *lanes, struct lane_claim *claim, lane_grant_fn *o
         claim->next->previous = before;
         grant_from(claim->next, on_grant);
     } else if (before != NULL) {
-        before->next_in_bucket = claim->next_in_bucket;
-        *last_of(lanes, claim->lane) = before;
+        hash_table_replace(&lanes->table, &claim->node, &before->node);
     } else {
-        *last_of(lanes, claim->lane) = claim->next_in_bucket;
-        lanes->lane_count--;
+        hash_table_remove(&lanes->table, &claim->node);
     }
 }

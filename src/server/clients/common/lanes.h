@@ -18,23 +18,22 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "base/hash_table.h"
 
 enum claim_state { CLAIM_WAITS, CLAIM_HOLDS, CLAIM_READS, CLAIM_CHAINED };
 
-/* Its owner fills in the first four, and does not move it from lanes_enter to lanes_leave. */
+/* Its owner fills in the four behind `node`, and does not move it from lanes_enter to lanes_leave. */
 struct lane_claim {
+    struct hash_node node; /* of the last one of a lane */
     uint64_t lane;
     void *owner;
     bool reads, can_follow;
     uint8_t state;                      /* enum claim_state */
     struct lane_claim *previous, *next; /* in its lane */
-    struct lane_claim *next_in_bucket;  /* of the last one of a lane */
 };
 
 struct lanes {
-    struct lane_claim **buckets; /* owned: the last claim of each lane */
-    unsigned bucket_bits;
-    size_t lane_count;
+    struct hash_table table; /* the last claim of each lane */
 };
 
 /* Is told of a claim that has been granted. It must not change the lanes. */

@@ -223,7 +223,7 @@ static void evicted_keys_count_once(struct cluster *c) {
         evicted += world_notices(cluster_world(c), node - 1).evicted;
         expect_nearly_full(c, node);
     }
-    const uint64_t left = node_live(node_of(c, 1))->limit->usage.count;
+    const uint64_t left = node_live(node_of(c, 1))->limit->usage.table.count;
     cluster_expect_true(c, evicted + left == MANY, "each key is there, or was announced once");
     cluster_expect_true(c, stats.tombstones_reaped == evicted, "and has left no row behind");
 }

@@ -31,7 +31,7 @@ struct side {
 
 /* One leaf, but versions know their bases, so that they have deltas. */
 static const struct tree_access one_leaf = {
-    .shape = {UINT32_MAX, UINT32_MAX}, .unused_id = 1, .checks_writes = true};
+    .shape = {UINT32_MAX, UINT32_MAX}, .unused_id = 1, .check_write = ormap_check_delta};
 
 static void free_side(struct side *side) {
     object_free(&side->object);

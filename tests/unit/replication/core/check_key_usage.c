@@ -46,7 +46,7 @@ static bool agrees(const struct key_usage *usage, const struct model *keys) {
     }
     return usage->bytes == bytes && usage->lists[KEYS_EXPIRING].count == listed[KEYS_EXPIRING] &&
            usage->lists[KEYS_LASTING].count == listed[KEYS_LASTING] &&
-           (usage->keeps_deleted || usage->count == records);
+           (usage->keeps_deleted || usage->table.count == records);
 }
 
 START_TEST(sizes_follow_rows) {

@@ -623,7 +623,7 @@ static void story_without_memory(unsigned n) {
         ck_assert_uint_le(told[i] + refused[i], 1);
     if (told[2] == 1 && err[2] == RD_OK)
         ck_assert(rows);
-    ck_assert_uint_eq(replica.entry_count, 0);
+    ck_assert_uint_eq(replica.table.count, 0);
     blob_unref(key);
 }
 

@@ -178,7 +178,7 @@ START_TEST(a_put_without_memory_does_nothing) {
     remember("A2 Z4 | A2@5=a Z4@9=z");
     for (fail_at = 1; !done && fail_at < 30; fail_at++) {
         done = put("k", "new", 1);
-        ck_assert_uint_eq(replica.entry_count, done);
+        ck_assert_uint_eq(replica.table.count, done);
     }
     ck_assert_uint_gt(fail_at, 3);
     fail_at = 0;

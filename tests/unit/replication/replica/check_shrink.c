@@ -258,7 +258,7 @@ START_TEST(keys_are_watched) {
         watched_remove(&watched, &entries[i]);
         blob_unref(entries[i].key);
     }
-    MUST(watched.buckets == NULL);
+    MUST(watched.table.buckets == NULL);
 }
 END_TEST
 

@@ -46,7 +46,7 @@ START_TEST(any_allocation_may_fail) {
         fake_settle(fake);
         ck_assert_uint_eq(fake->server.clients->count, 1);
         ck_assert_uint_eq(fake->server.clients->tickets.open, 0);
-        ck_assert_uint_eq(fake->server.clients->lanes.lane_count, 0);
+        ck_assert_uint_eq(fake->server.clients->lanes.table.count, 0);
         ck_assert_ptr_null(fake->server.clients->orphans);
         ck_assert_str_eq(fake_ask(fake, other, "PING"), "+PONG\r\n");
         if (!failed) {

@@ -166,7 +166,7 @@ START_TEST(each_command_has_one_reply) {
         buf_free(&received);
     }
     ck_assert_uint_eq(fake->server.clients->tickets.open, 0);
-    ck_assert_uint_eq(fake->server.clients->lanes.lane_count, 0);
+    ck_assert_uint_eq(fake->server.clients->lanes.table.count, 0);
     ck_assert_uint_eq(fake->server.clients->first->in_flight, 0);
     close(fd);
     fake_free(fake);

@@ -42,7 +42,7 @@ START_TEST(followers_go_when_the_one_before_is_chained) {
         ck_assert(owners[3].runs == (i == 3));
         lanes_leave(&lanes, &owners[i].claim, on_grant);
     }
-    ck_assert_uint_eq(lanes.lane_count, 0);
+    ck_assert_uint_eq(lanes.table.count, 0);
     lanes_free(&lanes);
 }
 END_TEST
@@ -114,13 +114,13 @@ START_TEST(grows_and_survives_a_failure_to_grow) {
         enter(&lanes, &owners[i], (struct lane_claim){.lane = i});
     }
     ck_assert_int_eq(oom_stop(), 1);
-    ck_assert_uint_ge(1U << lanes.bucket_bits, MANY);
+    ck_assert_uint_ge(lanes.table.bucket_count, MANY);
     for (size_t i = 0; i < MANY; i++) {
         running += owners[i].runs;
         lanes_leave(&lanes, &owners[i].claim, on_grant);
     }
     ck_assert_uint_eq(running, MANY);
-    ck_assert_uint_eq(lanes.lane_count, 0);
+    ck_assert_uint_eq(lanes.table.count, 0);
     lanes_free(&lanes);
 }
 END_TEST
