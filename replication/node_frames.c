@@ -248,16 +248,15 @@ static void expect_values(const struct request **requests, size_t count) {
 static enum rd_err on_stored(struct node *node, uint16_t member, struct resp_slice acks) {
     uint64_t ids[TOGETHER], rounds[TOGETHER];
     const struct request *requests[TOGETHER];
-    size_t at = 0;
     for (size_t count = TOGETHER; count == TOGETHER;) {
-        for (count = 0; count < TOGETHER && acks_next(acks, &at, &ids[count], &rounds[count]);)
+        for (count = 0; count < TOGETHER && acks_next(&acks, &ids[count], &rounds[count]);)
             count++;
         expect_values(requests, coordinator_expect(&node->co, ids, count, requests));
         for (size_t i = 0; i < count; i++)
             route_write_answer(node, ids[i],
                                &(struct write_answer){.member = member, .round = rounds[i]});
     }
-    return at == acks.len ? RD_OK : RD_EPROTO;
+    return acks.len == 0 ? RD_OK : RD_EPROTO;
 }
 
 static void on_count(struct node *node, uint16_t member, const struct wire_msg *question) {

@@ -12,7 +12,7 @@
 
 #include "base/hash.h"
 #include "replication/values/ring/ring.h"
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 
 void layout_free(struct layout *layout) {
     free(layout->members);
@@ -181,7 +181,7 @@ void layout_give(struct layout *layout, uint32_t place) {
 /* ---- packed ---------------------------------------------------------------------------------------- */
 
 static enum rd_err pack_names(const struct layout *layout, struct buf *out) {
-    enum rd_err err = varint_put(out, layout->member_count);
+    enum rd_err err = append_number(out, layout->member_count);
     for (size_t i = 0; err == RD_OK && i < layout->member_count; i++) {
         uint8_t status = (uint8_t)layout->members[i].status;
         err = buf_append(out, layout->members[i].id.bytes, NODE_ID_BYTES);
@@ -189,7 +189,7 @@ static enum rd_err pack_names(const struct layout *layout, struct buf *out) {
             err = buf_append(out, &status, 1);
     }
     if (err == RD_OK)
-        err = varint_put(out, layout->holder_count);
+        err = append_number(out, layout->holder_count);
     for (size_t i = 0; err == RD_OK && i < layout->holder_count; i++)
         err = buf_append(out, layout->holders[i].bytes, NODE_ID_BYTES);
     return err;
@@ -204,11 +204,11 @@ static enum rd_err pack_place(const struct layout *layout, uint32_t place, bool 
     uint16_t holder = ahead ? at->next : at->holder;
     if (version == 0)
         return RD_OK;
-    enum rd_err err = varint_put(out, place - *last);
+    enum rd_err err = append_number(out, place - *last);
     if (err == RD_OK)
-        err = varint_put(out, version);
+        err = append_number(out, version);
     if (err == RD_OK)
-        err = varint_put(out, holder == LAYOUT_NOBODY ? 0 : holder + 1u);
+        err = append_number(out, holder == LAYOUT_NOBODY ? 0 : holder + 1u);
     *last = place;
     return err;
 }

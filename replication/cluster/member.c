@@ -9,8 +9,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/version/bytes.h"
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 
 void members_free(struct members *members) {
     free(members->items);
@@ -149,7 +148,7 @@ enum rd_err members_encode_one(const struct member *member, struct buf *out) {
                                 member->address.port, member->cluster_port, tls_synced};
     enum rd_err err = buf_append(out, member->id.bytes, NODE_ID_BYTES);
     for (size_t i = 0; err == RD_OK && i < sizeof(numbers) / sizeof(numbers[0]); i++)
-        err = varint_put(out, numbers[i]);
+        err = append_number(out, numbers[i]);
     if (err == RD_OK)
         err = put_text(out, member->address.host);
     if (err == RD_OK)

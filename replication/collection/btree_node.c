@@ -13,8 +13,7 @@
 #include "replication/collection/btree_node.h"
 
 #include "base/hash.h"
-#include "replication/version/bytes.h"
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 #include "replication/version/vector.h"
 
 #define HEADER_BYTES 5
@@ -240,12 +239,6 @@ bool btree_node_is_valid(struct resp_slice row) {
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
-static uint8_t *put_slice(uint8_t *at, struct resp_slice slice) {
-    if (slice.len > 0)
-        memcpy(at, slice.data, slice.len);
-    return at + slice.len;
-}
-
 size_t btree_child_len(const struct btree_child *child) {
     return AT_SUMMARY + child->summary.len + child->mark.len;
 }
@@ -256,7 +249,7 @@ void btree_child_write(const struct btree_child *child, uint8_t *at) {
     bytes_put_u64(at + AT_CHECKSUM, child->checksum);
     bytes_put_le32(at + AT_BYTES, child->bytes);
     at[AT_SUMMARY_LEN] = (uint8_t)child->summary.len;
-    put_slice(put_slice(at + AT_SUMMARY, child->summary), child->mark);
+    put_bytes(put_bytes(at + AT_SUMMARY, child->summary), child->mark);
 }
 
 void btree_draft_free(struct btree_draft *draft) {
@@ -306,7 +299,7 @@ static enum rd_err add_key(struct btree_draft *draft, struct resp_slice key, siz
     if (err != RD_OK)
         return err;
     bytes_put_le32(index, (uint32_t)buf_len(&draft->entries));
-    *value = put_slice(put_slice(at, length), key);
+    *value = put_bytes(put_bytes(at, length), key);
     return RD_OK;
 }
 
@@ -314,7 +307,7 @@ enum rd_err btree_draft_add(struct btree_draft *draft, const struct btree_entry 
     uint8_t *value;
     const enum rd_err err = add_key(draft, entry->key, entry->value.len, &value);
     if (err == RD_OK)
-        put_slice(value, entry->value);
+        put_bytes(value, entry->value);
     return err;
 }
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 
 void client_reply_release(struct client_reply *reply) {
     object_free(&reply->object);
@@ -43,13 +43,12 @@ void client_reply_see(const struct client_glance *glance, struct client_reply *o
 }
 
 enum rd_err client_reply_take_key(const struct buf *keys, size_t *at, struct resp_slice *out) {
-    uint64_t len;
     if (*at >= buf_len(keys))
         return RD_ENOTFOUND;
-    if (varint_get(buf_data(keys), buf_len(keys), at, &len) != RD_OK || len > buf_len(keys) - *at)
+    struct resp_slice rest = bytes_from(resp_slice_of(keys), *at);
+    if (!take_string(&rest, out))
         return RD_EREFUSED;
-    *out = (struct resp_slice){buf_data(keys) + *at, (size_t)len};
-    *at += (size_t)len;
+    *at = buf_len(keys) - rest.len;
     return RD_OK;
 }
 
@@ -61,9 +60,7 @@ bool client_reply_next_key(const struct buf *keys, size_t *at, struct resp_slice
 
 enum rd_err client_reply_add_key(struct buf *keys, struct resp_slice key) {
     size_t before = buf_len(keys);
-    enum rd_err err = varint_put(keys, key.len);
-    if (err == RD_OK)
-        err = buf_append(keys, key.data, key.len);
+    const enum rd_err err = append_string(keys, key);
     if (err != RD_OK)
         buf_truncate(keys, before);
     return err;

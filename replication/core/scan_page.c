@@ -5,7 +5,7 @@
 
 #include "base/hash.h"
 #include "replication/values/ring/key_order.h"
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 
 static struct resp_slice blob_slice(const struct blob *blob) {
     return (struct resp_slice){blob->bytes, blob->len};
@@ -59,11 +59,6 @@ uint64_t scan_place(struct resp_slice key) {
 
 /* ---- pages --------------------------------------------------------------------------------------- */
 
-static enum rd_err put(struct buf *page, struct resp_slice bytes) {
-    enum rd_err err = varint_put(page, bytes.len);
-    return err == RD_OK ? buf_append(page, bytes.data, bytes.len) : err;
-}
-
 enum rd_err scan_page_add(struct buf *page, struct resp_slice key, struct resp_slice value,
                           bool samples) {
     struct object object;
@@ -75,9 +70,9 @@ enum rd_err scan_page_add(struct buf *page, struct resp_slice key, struct resp_s
         return err == RD_ENOMEM ? err : RD_ECORRUPT;
     err = object_encode(&object, &bytes);
     if (err == RD_OK)
-        err = put(page, key);
+        err = append_string(page, key);
     if (err == RD_OK)
-        err = put(page, resp_slice_of(&bytes));
+        err = append_string(page, resp_slice_of(&bytes));
     if (err != RD_OK)
         buf_truncate(page, before);
     buf_free(&bytes);
@@ -85,21 +80,12 @@ enum rd_err scan_page_add(struct buf *page, struct resp_slice key, struct resp_s
     return err;
 }
 
-static enum rd_err take(struct resp_slice page, size_t *at, struct resp_slice *out) {
-    uint64_t len;
-    if (varint_get(page.data, page.len, at, &len) != RD_OK || len > page.len - *at)
-        return RD_EPROTO;
-    *out = (struct resp_slice){page.data + *at, (size_t)len};
-    *at += (size_t)len;
-    return RD_OK;
-}
-
 enum rd_err scan_page_next(struct resp_slice page, size_t *at, struct scan_entry *out) {
-    size_t next = *at;
+    struct resp_slice rest = bytes_from(page, *at);
     struct scan_entry entry;
-    if (take(page, &next, &entry.key) != RD_OK || take(page, &next, &entry.object) != RD_OK)
+    if (!take_string(&rest, &entry.key) || !take_string(&rest, &entry.object))
         return RD_EPROTO;
-    *at = next;
+    *at = page.len - rest.len;
     *out = entry;
     return RD_OK;
 }

@@ -8,18 +8,6 @@
 #define WISH_HEAD 13 /* length, digest, flags */
 #define FENCE_BYTES (NODE_ID_BYTES + 16)
 
-static void put_u32(uint8_t *at, uint32_t number) {
-    for (unsigned k = 0; k < 4; k++)
-        at[k] = (uint8_t)(number >> (24 - 8 * k));
-}
-
-static uint32_t get_u32(const uint8_t *at) {
-    uint32_t number = 0;
-    for (unsigned k = 0; k < 4; k++)
-        number = number << 8 | at[k];
-    return number;
-}
-
 static void move(struct resp_slice *at, size_t bytes) {
     at->data += bytes;
     at->len -= bytes;
@@ -28,7 +16,7 @@ static void move(struct resp_slice *at, size_t bytes) {
 enum rd_err reap_pack_wish(struct buf *out, const struct reap_wish *wish) {
     uint8_t head[WISH_HEAD];
     size_t before = buf_len(out);
-    put_u32(head, (uint32_t)wish->key.len);
+    bytes_put_u32(head, (uint32_t)wish->key.len);
     bytes_put_u64(head + 4, wish->digest);
     head[12] = wish->gone;
     enum rd_err err = buf_append(out, head, sizeof head);
@@ -42,7 +30,7 @@ enum rd_err reap_pack_wish(struct buf *out, const struct reap_wish *wish) {
 enum rd_err reap_unpack_wish(struct resp_slice *at, struct reap_wish *out) {
     if (at->len < WISH_HEAD)
         return RD_EPROTO;
-    uint32_t len = get_u32(at->data);
+    uint32_t len = bytes_get_u32(at->data);
     if (len > at->len - WISH_HEAD || at->data[12] > 1)
         return RD_EPROTO;
     *out = (struct reap_wish){.key = {at->data + WISH_HEAD, len},
@@ -70,7 +58,7 @@ enum rd_err reap_count_wishes(struct resp_slice items, uint32_t most, uint32_t *
 enum rd_err reap_pack_vector(struct buf *out, uint32_t index, const struct version *kept) {
     uint8_t head[4];
     size_t before = buf_len(out);
-    put_u32(head, index);
+    bytes_put_u32(head, index);
     enum rd_err err = buf_append(out, head, sizeof head);
     if (err == RD_OK)
         err = version_encode(kept, out);
@@ -86,7 +74,7 @@ enum rd_err reap_unpack_vector(struct resp_slice *at, uint32_t *index, struct ve
     enum rd_err err = version_decode(at->data + 4, at->len - 4, out, &taken);
     if (err != RD_OK)
         return err;
-    *index = get_u32(at->data);
+    *index = bytes_get_u32(at->data);
     move(at, 4 + taken);
     return RD_OK;
 }

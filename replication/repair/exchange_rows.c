@@ -5,7 +5,7 @@
 
 #include "replication/repair/exchange_private.h"
 #include "replication/values/ring/key_order.h"
-#include "replication/version/bytes.h"
+#include "replication/version/codec.h"
 
 #define PAGE_ROWS SCAN_MAX_ROWS
 #define PAGE_BYTES 262144
@@ -236,8 +236,7 @@ static void serve_page(struct exchange *x, struct exchange_serve *serve, enum rd
             add_to_sums(x, &serve->found, serve->range, serve->slot, rows[i].key, digest);
             continue;
         }
-        for (unsigned k = 0; k < 4; k++)
-            head[k] = (uint8_t)(rows[i].key.len >> (24 - 8 * k));
+        bytes_put_u32(head, (uint32_t)rows[i].key.len);
         bytes_put_u64(head + 4, digest);
         err = buf_append(&out, head, sizeof head);
         if (err == RD_OK && rows[i].key.len > 0)
@@ -457,16 +456,11 @@ bool exchange_list(struct exchange *x) {
 }
 
 static bool unpack_row(struct resp_slice *at, struct resp_slice *key, uint64_t *digest) {
-    if (at->len < 12)
+    struct resp_slice rest = *at, len;
+    if (!take_bytes(&rest, 4, &len) || !take_word(&rest, digest) ||
+        !take_bytes(&rest, bytes_get_u32(len.data), key))
         return false;
-    size_t len = (size_t)at->data[0] << 24 | (size_t)at->data[1] << 16 | (size_t)at->data[2] << 8 |
-                 at->data[3];
-    *digest = bytes_get_u64(at->data + 4);
-    if (len > at->len - 12)
-        return false;
-    *key = (struct resp_slice){at->data + 12, len};
-    at->data += 12 + len;
-    at->len -= 12 + len;
+    *at = rest;
     return true;
 }
 

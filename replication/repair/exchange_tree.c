@@ -25,8 +25,7 @@ static enum rd_err pack_above(struct buf *out, const struct tree_node *node) {
     unsigned filled = node->kind == TREE_OF_FILLED ? TREE_ROOTS_FILLED : 0;
     bytes_put_u64(bytes + 3, node->hash << 16);
     bytes[0] = (uint8_t)(TREE_ROOTS_MARK | filled | node->level);
-    bytes[1] = (uint8_t)(node->index >> 8);
-    bytes[2] = (uint8_t)node->index;
+    bytes_put_u16(bytes + 1, (uint16_t)node->index);
     return buf_append(out, bytes, TREE_ROOTS_BYTES);
 }
 
@@ -39,7 +38,7 @@ static bool unpack_above(struct resp_slice *at, struct tree_node *out) {
     *out = (struct tree_node){.kind =
                                   (b[0] & TREE_ROOTS_FILLED) != 0 ? TREE_OF_FILLED : TREE_OF_SHARED,
                               .level = b[0] & (TREE_ROOTS_FILLED - 1),
-                              .index = (uint32_t)(b[1] << 8 | b[2]),
+                              .index = bytes_get_u16(b + 1),
                               .hash = bytes_get_u64(hash)};
     at->data += TREE_ROOTS_BYTES;
     at->len -= TREE_ROOTS_BYTES;
@@ -49,13 +48,10 @@ static bool unpack_above(struct resp_slice *at, struct tree_node *out) {
 enum rd_err exchange_pack(struct buf *out, const struct tree_node *node) {
     if (node->kind != TREE_OF_ROWS)
         return pack_above(out, node);
-    uint8_t bytes[TREE_NODE_BYTES] = {(uint8_t)(node->partition >> 8),
-                                      (uint8_t)node->partition,
-                                      node->level,
-                                      (uint8_t)(node->index >> 24),
-                                      (uint8_t)(node->index >> 16),
-                                      (uint8_t)(node->index >> 8),
-                                      (uint8_t)node->index};
+    uint8_t bytes[TREE_NODE_BYTES];
+    bytes_put_u16(bytes, node->partition);
+    bytes[2] = node->level;
+    bytes_put_u32(bytes + 3, node->index);
     bytes_put_u64(bytes + 7, node->hash);
     return buf_append(out, bytes, sizeof bytes);
 }
@@ -67,9 +63,9 @@ bool exchange_unpack(struct resp_slice *at, struct tree_node *out) {
     if (at->len < TREE_NODE_BYTES)
         return false;
     out->kind = TREE_OF_ROWS;
-    out->partition = (uint16_t)(b[0] << 8 | b[1]);
+    out->partition = bytes_get_u16(b);
     out->level = b[2];
-    out->index = (uint32_t)b[3] << 24 | (uint32_t)b[4] << 16 | (uint32_t)b[5] << 8 | b[6];
+    out->index = bytes_get_u32(b + 3);
     out->hash = bytes_get_u64(b + 7);
     at->data += TREE_NODE_BYTES;
     at->len -= TREE_NODE_BYTES;

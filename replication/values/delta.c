@@ -15,8 +15,7 @@
 
 #include "base/bounds.h"
 #include "base/hash.h"
-#include "replication/version/bytes.h"
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 
 #define STRING_FORMAT 16
 #define CHECKSUM_BYTES 8
@@ -63,11 +62,9 @@ static enum rd_err put_runs(const struct blob *old, const struct blob *now, stru
             break;
         if (buf_len(out) + (to - from) > now->len / 2)
             return RD_ETOOBIG;
-        err = varint_put(out, from - at);
+        err = append_number(out, from - at);
         if (err == RD_OK)
-            err = varint_put(out, to - from);
-        if (err == RD_OK)
-            err = buf_append(out, now->bytes + from, to - from);
+            err = append_string(out, (struct resp_slice){now->bytes + from, to - from});
         at = to;
     }
     return err;
@@ -138,26 +135,15 @@ struct string_delta {
     uint64_t len, sum; /* of the new value */
 };
 
-/* Takes a length at *at, and as many bytes behind it. Error: RD_EPROTO. */
-static enum rd_err take_bytes(struct resp_slice from, size_t *at, struct resp_slice *out) {
-    uint64_t len;
-    if (varint_get(from.data, from.len, at, &len) != RD_OK || len > from.len - *at)
-        return RD_EPROTO;
-    *out = (struct resp_slice){from.data + *at, (size_t)len};
-    *at += (size_t)len;
-    return RD_OK;
-}
-
 static enum rd_err take_apart(struct resp_slice bytes, struct string_delta *out) {
     size_t at = 1;
-    if (!delta_is(bytes) || dot_read(bytes.data, bytes.len, &at, &out->old) != RD_OK ||
-        take_bytes(bytes, &at, &out->emptied) != RD_OK ||
-        varint_get(bytes.data, bytes.len, &at, &out->len) != RD_OK || out->len > MOST_BYTES ||
-        bytes.len - at < CHECKSUM_BYTES)
+    if (!delta_is(bytes) || dot_read(bytes.data, bytes.len, &at, &out->old) != RD_OK)
         return RD_EPROTO;
-    out->sum = bytes_get_u64(bytes.data + at);
-    at += CHECKSUM_BYTES;
-    out->runs = (struct resp_slice){bytes.data + at, bytes.len - at};
+    struct resp_slice rest = bytes_from(bytes, at);
+    if (!take_string(&rest, &out->emptied) || !take_number(&rest, &out->len) ||
+        out->len > MOST_BYTES || !take_word(&rest, &out->sum))
+        return RD_EPROTO;
+    out->runs = rest;
     return RD_OK;
 }
 
@@ -172,15 +158,14 @@ static const struct blob *find_string(const struct object *object, const struct 
 /* Fills `value` with the old bytes and the new ones. Errors: RD_EPROTO, RD_EAGAIN. */
 static enum rd_err fill(struct blob *value, const struct blob *old,
                         const struct string_delta *delta) {
-    size_t kept = least(old->len, value->len), place = 0, at = 0;
+    size_t kept = least(old->len, value->len), place = 0;
     assert(value->len == delta->len);
     memcpy(value->bytes, old->bytes, kept);
     memset(value->bytes + kept, 0, value->len - kept);
-    while (at < delta->runs.len) {
+    for (struct resp_slice rest = delta->runs; rest.len > 0;) {
         uint64_t stay;
         struct resp_slice run;
-        if (varint_get(delta->runs.data, delta->runs.len, &at, &stay) != RD_OK ||
-            take_bytes(delta->runs, &at, &run) != RD_OK || stay > value->len - place ||
+        if (!take_number(&rest, &stay) || !take_string(&rest, &run) || stay > value->len - place ||
             run.len > value->len - place - stay)
             return RD_EPROTO;
         memcpy(value->bytes + place + stay, run.data, run.len);

@@ -3,40 +3,25 @@
 #include "replication/values/roster.h"
 
 #include "base/hash.h"
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 
 /* No clock gets there, and a stamp below it can always be outbid. */
 #define STAMP_END (UINT64_C(1) << 63)
 
-static enum rd_err put_bytes(struct buf *out, struct resp_slice bytes) {
-    enum rd_err err = varint_put(out, bytes.len);
-    return err != RD_OK ? err : buf_append(out, bytes.data, bytes.len);
-}
-
-static bool take_bytes(struct resp_slice from, size_t *at, struct resp_slice *out) {
-    uint64_t len;
-    if (varint_get(from.data, from.len, at, &len) != RD_OK || len > from.len - *at)
-        return false;
-    *out = (struct resp_slice){from.data + *at, (size_t)len};
-    *at += (size_t)len;
-    return true;
-}
-
 enum rd_err roster_add(struct buf *roster, const struct roster_entry *entry) {
-    enum rd_err err = put_bytes(roster, entry->name);
+    enum rd_err err = append_string(roster, entry->name);
     if (err == RD_OK)
-        err = varint_put(roster, entry->stamp);
-    return err != RD_OK ? err : put_bytes(roster, entry->text);
+        err = append_number(roster, entry->stamp);
+    return err != RD_OK ? err : append_string(roster, entry->text);
 }
 
 bool roster_next(struct resp_slice roster, size_t *at, struct roster_entry *out) {
     struct roster_entry entry;
-    size_t end = *at;
-    if (end >= roster.len || !take_bytes(roster, &end, &entry.name) ||
-        varint_get(roster.data, roster.len, &end, &entry.stamp) != RD_OK ||
-        !take_bytes(roster, &end, &entry.text))
+    struct resp_slice rest = bytes_from(roster, *at);
+    if (!take_string(&rest, &entry.name) || !take_number(&rest, &entry.stamp) ||
+        !take_string(&rest, &entry.text))
         return false;
-    *at = end;
+    *at = roster.len - rest.len;
     *out = entry;
     return true;
 }

@@ -1,5 +1,5 @@
-/* 64-bit integers as 8 bytes, big-endian: what stands on wires and disks where a varint would be
- * longer. And where two strings of bytes begin to differ. */
+/* Integers of a fixed width, as they stand in frames and on disks: big-endian, unless the name says
+ * `le`. And where two strings of bytes begin to differ. */
 #ifndef RD_REPLICATION_VERSION_BYTES_H
 #define RD_REPLICATION_VERSION_BYTES_H
 
@@ -18,6 +18,45 @@ static inline uint64_t bytes_get_u64(const uint8_t *at) {
     uint64_t big;
     memcpy(&big, at, sizeof big);
     return be64toh(big);
+}
+
+/* The same of 4 bytes. */
+static inline void bytes_put_u32(uint8_t *at, uint32_t value) {
+    const uint32_t ordered = htobe32(value);
+    memcpy(at, &ordered, sizeof ordered);
+}
+
+/* Reads what bytes_put_u32 has written. */
+static inline uint32_t bytes_get_u32(const uint8_t *at) {
+    uint32_t ordered;
+    memcpy(&ordered, at, sizeof ordered);
+    return be32toh(ordered);
+}
+
+/* The same of 2 bytes. */
+static inline void bytes_put_u16(uint8_t *at, uint16_t value) {
+    const uint16_t ordered = htobe16(value);
+    memcpy(at, &ordered, sizeof ordered);
+}
+
+/* Reads what bytes_put_u16 has written. */
+static inline uint16_t bytes_get_u16(const uint8_t *at) {
+    uint16_t ordered;
+    memcpy(&ordered, at, sizeof ordered);
+    return be16toh(ordered);
+}
+
+/* The same of 8 bytes, little-endian. */
+static inline void bytes_put_le64(uint8_t *at, uint64_t value) {
+    const uint64_t ordered = htole64(value);
+    memcpy(at, &ordered, sizeof ordered);
+}
+
+/* Reads what bytes_put_le64 has written. */
+static inline uint64_t bytes_get_le64(const uint8_t *at) {
+    uint64_t ordered;
+    memcpy(&ordered, at, sizeof ordered);
+    return le64toh(ordered);
 }
 
 /* The same of 4 bytes, little-endian: what indexes are made of. */

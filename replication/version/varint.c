@@ -9,16 +9,6 @@
 
 #define MORE_BITS UINT64_C(0x8080808080808080)
 
-enum rd_err varint_put(struct buf *out, uint64_t value) {
-    uint8_t *at;
-    enum rd_err err = buf_reserve(out, VARINT_MAX_BYTES, &at);
-    if (err != RD_OK) {
-        return err;
-    }
-    buf_commit(out, varint_write(at, value));
-    return RD_OK;
-}
-
 /* Puts the low 7 bits of each byte side by side. */
 static uint64_t close_gaps(uint64_t word) {
     word = (word & 0x007f007f007f007f) | (word & 0x7f007f007f007f00) >> 1;

@@ -10,9 +10,6 @@
 
 #define VARINT_MAX_BYTES 10
 
-/* Appends `value`. Error: RD_ENOMEM. */
-enum rd_err varint_put(struct buf *out, uint64_t value);
-
 /* varint_write for values of more than 56 bits: hashes, and other random numbers. */
 size_t varint_write_long(uint8_t *at, uint64_t value);
 

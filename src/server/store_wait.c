@@ -56,7 +56,7 @@ static enum rd_err await(struct store *store, struct completion *completion) {
 
 enum rd_err store_walk_page(struct store_walk *walk) {
     const struct store_range range = {.space = walk->space, .last_slot = SLOT_COUNT - 1};
-    struct store_cursor cursor = {.slot = walk->slot};
+    struct store_key cursor = {.slot = walk->slot};
     struct completion completion = {.walk = walk};
     if (walk->key != NULL) {
         cursor.key = walk->key->bytes;

@@ -41,13 +41,13 @@ void port_scan(struct store *store, const struct store_scan_order *order) {
                                       .places = order->places,
                                       .only_live = order->only_live,
                                       .first_place = order->first_place};
-    struct store_cursor after = {.slot = order->after_slot};
+    struct store_key after = {.slot = order->after_slot};
     if (order->after_key != NULL) {
         after.key = order->after_key->bytes;
         after.key_len = order->after_key->len;
     }
     if (order->due) {
-        const struct store_due_cursor behind = {order->due_after_ms, after};
+        const struct store_due behind = {order->due_after_ms, after};
         store_scan_due(store, order->due_before_ms, order->after_key == NULL ? NULL : &behind,
                        order->max_rows, order->max_bytes, order->token);
         return;

@@ -17,6 +17,7 @@
 
 #include "base/prefetch.h"
 #include "replication/core/level.h"
+#include "replication/version/bytes.h"
 #include "store/common/timing.h"
 #include "store/store_engine.h"
 
@@ -280,11 +281,7 @@ bool store_leaf_mend(struct store *store, const struct store_key *at) {
         key[0] >= STORE_LEAVES_PER_SLOT) {
         return false;
     }
-    uint64_t change = 0;
-    for (unsigned i = 1; i < STORE_LEAF_MEND_BYTES; i++) {
-        change = change << 8 | key[i];
-    }
-    change_leaf(store, at->slot, key[0], change);
+    change_leaf(store, at->slot, key[0], bytes_get_u64(key + 1));
     return true;
 }
 
@@ -611,17 +608,6 @@ void store_commit(struct store *store, uint64_t token) {
     conclude(store, token, err);
 }
 
-static struct store_key cursor_key(enum store_space space, const struct store_cursor *cursor) {
-    struct store_key key = {.space = space,
-                            .slot = cursor->slot,
-                            .key = cursor->key,
-                            .key_len = cursor->key_len,
-                            .sub = cursor->sub,
-                            .sub_len = cursor->sub_len};
-    key_check(&key);
-    return key;
-}
-
 /* Without memory to put a scan off, everybody waits for the commit. */
 static void scan(struct store *store, struct scan_order *order) {
     while (!store_begin_scan(store, order)) {
@@ -630,8 +616,7 @@ static void scan(struct store *store, struct scan_order *order) {
 }
 
 void store_scan(struct store *store, const struct store_range *range,
-                const struct store_cursor *cursor, size_t max_rows, size_t max_bytes,
-                uint64_t token) {
+                const struct store_key *cursor, size_t max_rows, size_t max_bytes, uint64_t token) {
     checked(store);
     assert((unsigned)range->space < STORE_SPACES && range->last_slot < SLOT_COUNT);
     assert(range->first_slot <= range->last_slot && max_rows > 0);
@@ -640,12 +625,14 @@ void store_scan(struct store *store, const struct store_range *range,
         .token = token, .max_rows = max_rows, .max_bytes = max_bytes, .range = *range};
     order.from_start = cursor == NULL || cursor->key == NULL || cursor->slot < range->first_slot;
     if (!order.from_start) {
-        order.behind.at = cursor_key(range->space, cursor);
+        order.behind.at = *cursor;
+        order.behind.at.space = range->space;
+        key_check(&order.behind.at);
     }
     scan(store, &order);
 }
 
-void store_scan_due(struct store *store, uint64_t before_ms, const struct store_due_cursor *cursor,
+void store_scan_due(struct store *store, uint64_t before_ms, const struct store_due *cursor,
                     size_t max_rows, size_t max_bytes, uint64_t token) {
     checked(store);
     assert(max_rows > 0);
@@ -656,7 +643,9 @@ void store_scan_due(struct store *store, uint64_t before_ms, const struct store_
                                .before_ms = before_ms > INT64_MAX ? INT64_MAX : before_ms,
                                .from_start = cursor == NULL};
     if (cursor != NULL) {
-        order.behind = (struct store_due){cursor->due_ms, cursor_key(STORE_OBJECTS, &cursor->at)};
+        assert(cursor->at.space == STORE_OBJECTS);
+        key_check(&cursor->at);
+        order.behind = *cursor;
     }
     scan(store, &order);
 }

@@ -87,19 +87,18 @@ enum rd_err store_put(struct store *store, const struct store_put *put);
  * empty one writes a little, so that a driver without other writes can find out that the disk takes them again. */
 void store_commit(struct store *store, uint64_t token);
 
-/* Asks for up to `max_rows` rows and about `max_bytes` of values of a range, in order of (slot, key, sub), behind `cursor`
- * (NULL: from the start). At least one row comes if there is one; but with range->places, where many rows have just been erased, the last one of a page may
+/* Asks for up to `max_rows` rows and about `max_bytes` of values of a range, in order of (slot, key, sub), behind `cursor`,
+ * whose space is ignored (NULL, or without a key: from the start). At least one row comes if there is one; but with range->places, where many rows have just been erased, the last one of a page may
  * be an address alone, as in store_scan_due. Among many tombstones, a scan that is `only_live`
  * costs what it shows (live_index.h). */
 void store_scan(struct store *store, const struct store_range *range,
-                const struct store_cursor *cursor, size_t max_rows, size_t max_bytes,
-                uint64_t token);
+                const struct store_key *cursor, size_t max_rows, size_t max_bytes, uint64_t token);
 
 /* Asks for up to `max_rows` object rows and about `max_bytes` of values whose due_ms is in 1..before_ms, in order of (due_ms, slot, key,
  * sub), behind `cursor` (NULL: from the start); answered by on_scan. At least one row comes if there is one; but where many rows have just been erased
  * the last one of a page may be an address alone (err RD_ENOTFOUND, no value): there is nothing up to there, and the scan goes on behind it. `max_bytes` 0:
  * values are not wanted, and no disk is read for them; rows may come without (err RD_OK, as if they were live). */
-void store_scan_due(struct store *store, uint64_t before_ms, const struct store_due_cursor *cursor,
+void store_scan_due(struct store *store, uint64_t before_ms, const struct store_due *cursor,
                     size_t max_rows, size_t max_bytes, uint64_t token);
 
 /* Delivers what is finished, at most `max` completions, and returns how many it delivered. Must not be called from a handler. */

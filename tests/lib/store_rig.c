@@ -300,7 +300,7 @@ void rig_expect_error(struct rig *rig, struct store_key at, enum rd_err err) {
 }
 
 struct rig_rows rig_scan(struct rig *rig, enum store_space space, uint16_t first, uint16_t last,
-                         const struct store_cursor *cursor, size_t max_rows, size_t max_bytes) {
+                         const struct store_key *cursor, size_t max_rows, size_t max_bytes) {
     struct store_range range = {.space = space, .first_slot = first, .last_slot = last};
     store_scan(rig->store, &range, cursor, max_rows, max_bytes, RIG_TOKEN);
     return wait_answer(rig).rows;
@@ -314,7 +314,7 @@ struct rig_rows rig_scan_due(struct rig *rig, uint64_t before_ms, size_t max_row
     return rig_scan_due_behind(rig, NULL, before_ms, max_rows, SIZE_MAX);
 }
 
-struct rig_rows rig_scan_due_behind(struct rig *rig, const struct store_due_cursor *cursor,
+struct rig_rows rig_scan_due_behind(struct rig *rig, const struct store_due *cursor,
                                     uint64_t before_ms, size_t max_rows, size_t max_bytes) {
     store_scan_due(rig->store, before_ms, cursor, max_rows, max_bytes, RIG_TOKEN);
     return wait_answer(rig).rows;
@@ -330,6 +330,10 @@ void rig_rows_free(struct rig_rows *rows) {
     *rows = (struct rig_rows){0};
 }
 
-struct store_cursor rig_behind(const struct store_row *row) {
-    return (struct store_cursor){row->slot, row->key, row->key_len, row->sub, row->sub_len};
+struct store_key rig_behind(const struct store_row *row) {
+    return (struct store_key){.slot = row->slot,
+                              .key = row->key,
+                              .key_len = row->key_len,
+                              .sub = row->sub,
+                              .sub_len = row->sub_len};
 }

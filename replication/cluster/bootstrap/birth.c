@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 
 #define MALFORMED "the certificate of its cluster cannot be decoded"
 #define RETRY_US 100000
@@ -587,7 +587,7 @@ enum rd_err birth_flush(struct birth *birth, struct buf *out) {
     if (err == RD_OK && birth->state == BIRTH_UNBORN && is_outcast(birth))
         err = buf_append(out, &outcast, 1);
     if (err == RD_OK && birth->state == BIRTH_BOUND) {
-        err = varint_put(out, birth->promise_count);
+        err = append_number(out, birth->promise_count);
         for (size_t i = 0; err == RD_OK && i < birth->promise_count; i++)
             err = buf_append(out, birth->promises[i].proposer.bytes, NODE_ID_BYTES);
         if (err == RD_OK)

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 
 #define ROW_SYNCED 1  /* the node has taken another's places, and has been filled */
 #define ROW_MEMBERS 2 /* the members' last entries are there */
@@ -38,15 +38,10 @@ bool birth_row_settings(const struct blob *row, struct node_conf *conf) {
     return true;
 }
 
-static enum rd_err put_part(struct buf *out, const struct buf *part) {
-    enum rd_err err = varint_put(out, buf_len(part));
-    return err != RD_OK ? err : buf_append(out, buf_data(part), buf_len(part));
-}
-
 static enum rd_err put_databases(struct buf *out, const struct database_set *set) {
     struct buf packed = {0};
     enum rd_err err = database_set_pack(set, &packed);
-    err = err != RD_OK ? err : put_part(out, &packed);
+    err = err != RD_OK ? err : append_string(out, resp_slice_of(&packed));
     buf_free(&packed);
     return err;
 }
@@ -70,13 +65,13 @@ enum rd_err birth_born_row(const struct node_conf *conf, const struct certificat
     if (err == RD_OK)
         err = buf_append(out, head, sizeof(head));
     if (err == RD_OK)
-        err = put_part(out, &records);
+        err = append_string(out, resp_slice_of(&records));
     if (err == RD_OK && known != NULL)
-        err = put_part(out, &entries);
+        err = append_string(out, resp_slice_of(&entries));
     if (err == RD_OK && has_layout)
-        err = put_part(out, &changes);
+        err = append_string(out, resp_slice_of(&changes));
     if (err == RD_OK && certificate->level > LEVEL_FIRST)
-        err = varint_put(out, certificate->level);
+        err = append_number(out, certificate->level);
     if (err == RD_OK && has_strict)
         err = put_databases(out, &certificate->strictness.strict);
     if (err == RD_OK && has_strict)
@@ -137,26 +132,12 @@ static enum rd_err compare_settings(const struct node_conf *conf,
     return refuse_number("partitions", (unsigned)born[3] << 8 | born[4], conf->partitions, reason);
 }
 
-/* Takes what put_part has written from the front of `rest`. */
-static bool take_part(struct resp_slice *rest, struct resp_slice *part) {
-    size_t at = 0;
-    uint64_t len;
-    if (varint_get(rest->data, rest->len, &at, &len) != RD_OK || len > rest->len - at)
-        return false;
-    *part = (struct resp_slice){rest->data + at, (size_t)len};
-    *rest = (struct resp_slice){part->data + len, rest->len - at - (size_t)len};
-    return true;
-}
-
 /* Takes the level from the front of `rest`. */
 static bool take_level(struct resp_slice *rest, enum level *level) {
-    size_t at = 0;
     uint64_t number;
-    if (varint_get(rest->data, rest->len, &at, &number) != RD_OK || number == LEVEL_FIRST ||
-        number >= LEVELS)
+    if (!take_number(rest, &number) || number == LEVEL_FIRST || number >= LEVELS)
         return false;
     *level = (enum level)number;
-    *rest = (struct resp_slice){rest->data + at, rest->len - at};
     return true;
 }
 
@@ -178,10 +159,12 @@ enum rd_err birth_read_born(const struct node_conf *conf, const struct blob *row
     if (flags > (ROW_SYNCED | ROW_MEMBERS | ROW_LAYOUT | ROW_LEVEL | ROW_STRICT))
         return RD_ECORRUPT;
     struct resp_slice rest = {row->bytes + HEAD_BYTES, row->len - HEAD_BYTES};
-    if (!take_part(&rest, &records) || ((flags & ROW_MEMBERS) != 0 && !take_part(&rest, &known)) ||
-        ((flags & ROW_LAYOUT) != 0 && !take_part(&rest, &changes)) ||
+    if (!take_string(&rest, &records) ||
+        ((flags & ROW_MEMBERS) != 0 && !take_string(&rest, &known)) ||
+        ((flags & ROW_LAYOUT) != 0 && !take_string(&rest, &changes)) ||
         ((flags & ROW_LEVEL) != 0 && !take_level(&rest, &level)) ||
-        ((flags & ROW_STRICT) != 0 && (!take_part(&rest, &strict) || !take_part(&rest, &marked))) ||
+        ((flags & ROW_STRICT) != 0 &&
+         (!take_string(&rest, &strict) || !take_string(&rest, &marked))) ||
         strictness_unpack(strict, marked, conf->partitioner, &strictness) != RD_OK)
         return RD_ECORRUPT;
     err = successors_merge(&successors, records, &any, &all);

@@ -3,8 +3,7 @@
 
 #include <assert.h>
 
-#include "replication/version/bytes.h"
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 
 static void say_one(struct peers *peers, const struct ack *ack) {
     struct wire_msg msg = {.kind = WIRE_WRITE_ANSWER};
@@ -49,11 +48,10 @@ void acks_send(struct acks *acks, struct peers *peers) {
     acks->count = 0;
 }
 
-bool acks_next(struct resp_slice list, size_t *at, uint64_t *id, uint64_t *round) {
-    size_t behind = *at + 8;
-    if (list.len - *at <= 8 || varint_get(list.data, list.len, &behind, round) != RD_OK)
+bool acks_next(struct resp_slice *rest, uint64_t *id, uint64_t *round) {
+    struct resp_slice at = *rest;
+    if (!take_word(&at, id) || !take_number(&at, round))
         return false;
-    *id = bytes_get_u64(list.data + *at);
-    *at = behind;
+    *rest = at;
     return true;
 }

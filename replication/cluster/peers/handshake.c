@@ -8,7 +8,7 @@
 #include <strings.h>
 
 #include "base/text.h"
-#include "replication/version/bytes.h"
+#include "replication/version/codec.h"
 
 /* What a greeting names as the oldest protocol. It is that of release 0.1.0, although such peers are
  * refused: so they answer, and this node learns whether they have a cluster, and tells them what
@@ -247,17 +247,12 @@ static uint8_t *put(uint8_t *at, const void *bytes, size_t len) {
     return at + len;
 }
 
-static uint8_t *put_number(uint8_t *at, uint64_t number) {
-    bytes_put_u64(at, number);
-    return at + 8;
-}
-
 static uint8_t *put_facts(uint8_t *at, const struct handshake_facts *facts) {
     const struct node_id none = {{0}};
     at = put(at, facts->node.bytes, NODE_ID_BYTES);
     at = put(at, facts->nonce, HANDSHAKE_NONCE_BYTES);
-    at = put_number(at, facts->process);
-    at = put_number(at, facts->generation);
+    at = put_word(at, facts->process);
+    at = put_word(at, facts->generation);
     *at++ = facts->born;
     return put(at, facts->born ? facts->cluster.bytes : none.bytes, NODE_ID_BYTES);
 }
@@ -272,6 +267,6 @@ void handshake_prove(const char *secret, bool by_dialler, const struct handshake
     at = put_facts(at, dialler);
     at = put_facts(at, acceptor);
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
-        at = put_number(at, numbers[i]);
+        at = put_word(at, numbers[i]);
     hash_hmac(secret, strlen(secret), text, (size_t)(at - text), out);
 }

@@ -14,8 +14,7 @@
 #include "replication/requests/read/op_read.h"
 #include "replication/values/object_elements.h"
 #include "replication/values/ring/slot.h"
-#include "replication/version/bytes.h"
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 
 #define LONGEST_KEY 512 /* others are worth a request of their own */
 #define LONGEST_ROW (GLANCES_BYTES / 4)
@@ -92,8 +91,7 @@ static void put_key(struct compare *compare, uint64_t digest, const struct row_n
     uint8_t *at = compare->keys + compare->len;
     struct resp_slice key = row->key;
     bytes_put_u64(at, digest);
-    at[8] = (uint8_t)(row->slot >> 8);
-    at[9] = (uint8_t)row->slot;
+    bytes_put_u16(at + 8, row->slot);
     at += 10 + varint_write(at + 10, key.len);
     if (key.len > 0)
         memmove(at, key.data, key.len);
@@ -102,15 +100,10 @@ static void put_key(struct compare *compare, uint64_t digest, const struct row_n
 
 /* Takes the first key off `left`. */
 static bool take_key(struct resp_slice *left, uint64_t *digest, struct row_name *row) {
-    size_t at = 10;
-    uint64_t len;
-    if (left->len < 10 || varint_get(left->data, left->len, &at, &len) != RD_OK ||
-        len > left->len - at)
+    struct resp_slice slot;
+    if (!take_word(left, digest) || !take_bytes(left, 2, &slot) || !take_string(left, &row->key))
         return false;
-    *digest = bytes_get_u64(left->data);
-    row->slot = (uint16_t)(left->data[8] << 8 | left->data[9]);
-    row->key = (struct resp_slice){left->data + at, (size_t)len};
-    *left = (struct resp_slice){row->key.data + len, left->len - at - (size_t)len};
+    row->slot = bytes_get_u16(slot.data);
     return row->slot < SLOT_COUNT;
 }
 

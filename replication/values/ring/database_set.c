@@ -4,6 +4,8 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "replication/version/bytes.h"
+
 #define LONGEST_SHOWN sizeof(",16382,...")
 
 bool database_set_add(struct database_set *set, uint32_t number) {
@@ -49,7 +51,8 @@ enum rd_err database_set_pack(const struct database_set *set, struct buf *out) {
     enum rd_err err = RD_OK;
     for (uint32_t at = database_set_next(set, 0); at < DATABASE_MOST && err == RD_OK;
          at = database_set_next(set, at + 1)) {
-        const uint8_t bytes[2] = {(uint8_t)(at >> 8), (uint8_t)at};
+        uint8_t bytes[2];
+        bytes_put_u16(bytes, (uint16_t)at);
         err = buf_append(out, bytes, sizeof(bytes));
     }
     return err;
@@ -61,7 +64,7 @@ enum rd_err database_set_unpack(struct resp_slice bytes, struct database_set *ou
     if (bytes.len % 2 != 0)
         return RD_EPROTO;
     for (size_t at = 0; at < bytes.len; at += 2) {
-        const uint32_t number = (uint32_t)bytes.data[at] << 8 | bytes.data[at + 1];
+        const uint32_t number = bytes_get_u16(bytes.data + at);
         if (number < least || number >= DATABASE_SCRIPTS)
             return RD_EPROTO;
         (void)database_set_add(out, number);

@@ -8,8 +8,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/version/bytes.h"
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 
 #define TAG_BYTES 8
 #define NOTE_HEAD_BYTES (STREAM_ID_BYTES + 4)
@@ -91,13 +90,6 @@ void *stream_room(struct elements *elements, size_t bytes) {
         elements->err = RD_ENOMEM;
     }
     return room;
-}
-
-static uint8_t *put_bytes(uint8_t *at, struct resp_slice bytes) {
-    if (bytes.len > 0) {
-        memcpy(at, bytes.data, bytes.len);
-    }
-    return at + bytes.len;
 }
 
 struct resp_slice stream_note_name(struct elements *elements, struct resp_slice group,
@@ -203,22 +195,17 @@ bool stream_remove(struct elements *elements, struct stream_id id) {
 }
 
 bool stream_strings_next(struct stream_strings *strings, struct resp_slice *out) {
-    const struct resp_slice value = strings->value;
-    uint64_t len;
-    if (strings->left == 0 || varint_get(value.data, value.len, &strings->at, &len) != RD_OK ||
-        len > value.len - strings->at) {
+    if (strings->left == 0 || !take_string(&strings->rest, out)) {
         return false;
     }
-    *out = (struct resp_slice){value.data + strings->at, (size_t)len};
-    strings->at += (size_t)len;
     strings->left--;
     return true;
 }
 
 bool stream_strings_open(struct resp_slice value, struct stream_strings *out) {
     struct resp_slice string;
-    *out = (struct stream_strings){.value = value};
-    if (varint_get(value.data, value.len, &out->at, &out->left) != RD_OK) {
+    *out = (struct stream_strings){.value = value, .rest = value};
+    if (!take_number(&out->rest, &out->left)) {
         return false;
     }
     struct stream_strings trial = *out;
@@ -282,9 +269,9 @@ void stream_add(struct elements *elements, struct stream_state *state, struct st
     state->adding->last = state->last = id;
     state->added++;
     stream_id_put(name, id);
-    uint8_t *value = name + STREAM_ID_BYTES, *at = value + varint_write(value, count);
+    uint8_t *value = name + STREAM_ID_BYTES, *at = put_number(value, count);
     for (size_t i = 0; i < count; i++) {
-        at = put_bytes(at + varint_write(at, strings[i].len), strings[i]);
+        at = put_string(at, strings[i]);
     }
     bytes_put_u64(at, state->adding->tag);
     (void)elements_put(elements, (struct resp_slice){name, STREAM_ID_BYTES},

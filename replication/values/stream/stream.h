@@ -120,8 +120,7 @@ bool stream_remove(struct elements *elements, struct stream_id id);
 
 /* A walk over the fields and values of an entry. */
 struct stream_strings {
-    struct resp_slice value;
-    size_t at;
+    struct resp_slice value, rest;
     uint64_t left; /* how many are still to come */
 };
 

@@ -245,11 +245,6 @@ void producers_add(struct stream_producers *producers, uint64_t now_ms,
 
 /* ---- IDMPAUTO -------------------------------------------------------------------------------- */
 
-static void put_le64(uint8_t *at, uint64_t number) {
-    bytes_put_le32(at, (uint32_t)number);
-    bytes_put_le32(at + 4, (uint32_t)(number >> 32));
-}
-
 void producers_auto_iid(const struct resp_slice *strings, size_t count,
                         uint8_t out[PRODUCERS_AUTO_IID_BYTES]) {
     uint64_t sums[2] = {0};
@@ -257,7 +252,7 @@ void producers_auto_iid(const struct resp_slice *strings, size_t count,
     for (size_t i = 0; i + 1 < count; i += 2) {
         uint8_t len[NUMBER_BYTES];
         uint64_t hash[2];
-        put_le64(len, strings[i].len);
+        bytes_put_le64(len, strings[i].len);
         const struct iovec parts[] = {{(void *)strings[i].data, strings[i].len},
                                       {len, sizeof len},
                                       {(void *)strings[i + 1].data, strings[i + 1].len}};
@@ -269,6 +264,6 @@ void producers_auto_iid(const struct resp_slice *strings, size_t count,
     }
     for (size_t half = 0; half < 2; half++) {
         const uint64_t other = xors[1 - half];
-        put_le64(out + half * NUMBER_BYTES, sums[half] ^ (other << 1 | other >> 63));
+        bytes_put_le64(out + half * NUMBER_BYTES, sums[half] ^ (other << 1 | other >> 63));
     }
 }

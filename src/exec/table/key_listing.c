@@ -62,7 +62,7 @@ static const char *parse_option(const struct value_op *op, size_t index, struct 
     out->type = KIND_STRING;
     while (out->type <= KIND_LAST &&
            ((out->type != KIND_STRING && !kind_is_collection(out->type)) ||
-            !value_arg_is(op, index + 1, value_kind_name(out->type)))) {
+            !value_arg_is(op, index + 1, kind_name(out->type)))) {
         out->type++;
     }
     return NULL;

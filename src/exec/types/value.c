@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "base/text.h"
+#include "replication/version/codec.h"
 
 #define MOST_ARGUMENTS (1u << 20)
 
@@ -197,14 +198,8 @@ void value_apply(const struct value_op *op, struct rmw_place *place) {
 }
 
 static uint8_t *put_u32(uint8_t *at, uint32_t number) {
-    for (int i = 0; i < 4; i++) {
-        at[i] = (uint8_t)(number >> (8 * i));
-    }
+    bytes_put_le32(at, number);
     return at + 4;
-}
-
-static uint32_t get_u32(const uint8_t *at) {
-    return (uint32_t)at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
 }
 
 /* The form: the number of arguments, and each with its length before it. */
@@ -219,11 +214,7 @@ uint64_t value_args_bytes(const struct resp_slice *argv, size_t argc) {
 uint8_t *value_put_args(uint8_t *at, const struct resp_slice *argv, size_t argc) {
     at = put_u32(at, (uint32_t)argc);
     for (size_t i = 0; i < argc; i++) {
-        at = put_u32(at, (uint32_t)argv[i].len);
-        if (argv[i].len > 0) {
-            memcpy(at, argv[i].data, argv[i].len);
-        }
-        at += argv[i].len;
+        at = put_bytes(put_u32(at, (uint32_t)argv[i].len), argv[i]);
     }
     return at;
 }
@@ -245,7 +236,7 @@ enum rd_err value_take_args_in(struct resp_slice bytes, size_t *at, struct resp_
     if (bytes.len - here < 4) {
         return RD_EREFUSED;
     }
-    uint32_t count = get_u32(bytes.data + here);
+    uint32_t count = bytes_get_le32(bytes.data + here);
     here += 4;
     if (count == 0 || count > MOST_ARGUMENTS || count > (bytes.len - here) / 4) {
         return RD_EREFUSED;
@@ -256,12 +247,12 @@ enum rd_err value_take_args_in(struct resp_slice bytes, size_t *at, struct resp_
         return RD_ENOMEM;
     }
     for (uint32_t i = 0; i < count; i++) {
-        if (bytes.len - here < 4 || get_u32(bytes.data + here) > bytes.len - here - 4) {
+        if (bytes.len - here < 4 || bytes_get_le32(bytes.data + here) > bytes.len - here - 4) {
             value_free_args(args, room);
             return RD_EREFUSED;
         }
-        args[i] =
-            (struct resp_slice){.data = bytes.data + here + 4, .len = get_u32(bytes.data + here)};
+        args[i] = (struct resp_slice){.data = bytes.data + here + 4,
+                                      .len = bytes_get_le32(bytes.data + here)};
         here += 4 + args[i].len;
     }
     *argv = args;

@@ -13,18 +13,10 @@
 
 #define LISTPACK_EMPTY_BYTES 7
 
-const char *value_kind_name(enum kind kind) {
-    static const char *const names[] = {
-        [KIND_STRING] = "string",  [KIND_HASH] = "hash",      [KIND_SET] = "set",
-        [KIND_ZSET] = "zset",      [KIND_LIST] = "list",      [KIND_STREAM] = "stream",
-        [KIND_JSON] = "ReJSON-RL", [KIND_BLOOM] = "MBbloom--"};
-    return names[kind];
-}
-
 const char *value_type_name(const struct blob *value, const struct elements *elements) {
     if (value != NULL)
         return "string";
-    return value_collects(elements) ? value_kind_name(elements->kind) : "none";
+    return value_collects(elements) ? kind_name(elements->kind) : "none";
 }
 
 static bool parse_integer(struct resp_slice text, int64_t *out) {

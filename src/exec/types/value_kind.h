@@ -15,9 +15,6 @@ static inline bool value_is_there(const struct value_op *op) {
     return op->value != NULL || value_collects(op->elements);
 }
 
-/* Redis's name for a kind: string, hash, set, zset, list, stream, ReJSON-RL, MBbloom--. */
-const char *value_kind_name(enum kind kind);
-
 /* The same for what a place holds; none, if there is nothing. */
 const char *value_type_name(const struct blob *value, const struct elements *elements);
 

@@ -146,8 +146,8 @@ static struct blob *encode(const struct old_key *key, const struct old_object *o
     assert(count > 0);
     mem_must(buf_append(&row, &format, sizeof format));
     mem_must(version_encode(&version, &row));
-    mem_must(varint_put(&row, 0));
-    mem_must(varint_put(&row, count));
+    mem_must(append_number(&row, 0));
+    mem_must(append_number(&row, count));
     for (const struct old_element *at = object->newest; at != NULL; at = at->older)
         append_sibling(key, &version, &at->sibling, &row);
     bytes_put_u64(checksum, hash_xxh64(buf_data(&row), buf_len(&row), 0));

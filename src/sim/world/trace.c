@@ -130,8 +130,8 @@ static void forward(struct buf *out, const struct wire_msg *msg) {
 
 static size_t count_acks(struct resp_slice acks) {
     uint64_t id, round;
-    size_t at = 0, count = 0;
-    while (acks_next(acks, &at, &id, &round)) {
+    size_t count = 0;
+    while (acks_next(&acks, &id, &round)) {
         count++;
     }
     return count;

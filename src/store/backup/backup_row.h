@@ -8,6 +8,7 @@
 #include "base/buf.h"
 #include "replication/core/store_port.h"
 #include "replication/values/ring/key_order.h"
+#include "replication/version/bytes.h"
 #include "resp/slice.h"
 #include "store/block/block.h"
 
@@ -48,15 +49,14 @@ static inline bool backup_reads(const uint8_t leaf_set[BACKUP_LEAF_SET_BYTES],
 /* Writes that of a row of STORE_NODES. */
 static inline void backup_node_name(const struct store_key *at,
                                     uint8_t out[BACKUP_NODE_NAME_BYTES]) {
-    out[0] = (uint8_t)(at->slot >> 8);
-    out[1] = (uint8_t)at->slot;
+    bytes_put_u16(out, at->slot);
     memcpy(out + 2, at->key, TREE_NODE_KEY_BYTES);
 }
 
 /* The row of a name, which may be any bytes, and is borrowed. */
 static inline struct store_key backup_node_address(const uint8_t name[BACKUP_NODE_NAME_BYTES]) {
     return (struct store_key){.space = STORE_NODES,
-                              .slot = (uint16_t)((name[0] << 8 | name[1]) % SLOT_COUNT),
+                              .slot = bytes_get_u16(name) % SLOT_COUNT,
                               .key = name + 2,
                               .key_len = TREE_NODE_KEY_BYTES};
 }

@@ -6,7 +6,7 @@
 
 #include "replication/values/ring/key_order.h"
 #include "replication/values/ring/slot.h"
-#include "replication/version/bytes.h"
+#include "replication/version/codec.h"
 #include "store/common/row.h"
 
 #define LONG_KEY 255u
@@ -25,18 +25,6 @@ size_t block_row_bytes(const struct block_row *row) {
     return HEAD_BYTES + 8 * numbers + row->at.key_len + row->at.sub_len + row->value_len;
 }
 
-static uint8_t *put_number(uint8_t *to, uint64_t number) {
-    bytes_put_u64(to, number);
-    return to + 8;
-}
-
-static uint8_t *put_bytes(uint8_t *to, const void *bytes, size_t len) {
-    if (len > 0) {
-        memcpy(to, bytes, len);
-    }
-    return to + len;
-}
-
 void block_row_write(const struct block_row *row, uint8_t *to) {
     const struct store_key *at = &row->at;
     bool wide = is_long(row);
@@ -48,23 +36,23 @@ void block_row_write(const struct block_row *row, uint8_t *to) {
     *to++ = (uint8_t)key_len;
     *to++ = (uint8_t)(value_len >> 8);
     *to++ = (uint8_t)value_len;
-    to = put_number(to, row->place);
+    to = put_word(to, row->place);
     if (wide) {
-        to = put_number(to, at->key_len);
-        to = put_number(to, row->value_len);
+        to = put_word(to, at->key_len);
+        to = put_word(to, row->value_len);
     }
     if (at->sub_len > 0) {
-        to = put_number(to, at->sub_len);
+        to = put_word(to, at->sub_len);
     }
     if (at->space == STORE_OBJECTS) {
-        to = put_number(to, row->digest);
+        to = put_word(to, row->digest);
     }
     if (row->due_ms != 0) {
-        to = put_number(to, row->due_ms);
+        to = put_word(to, row->due_ms);
     }
-    to = put_bytes(to, at->key, at->key_len);
-    to = put_bytes(to, at->sub, at->sub_len);
-    put_bytes(to, row->value, row->value_len);
+    to = put_bytes(to, (struct resp_slice){at->key, at->key_len});
+    to = put_bytes(to, (struct resp_slice){at->sub, at->sub_len});
+    put_bytes(to, (struct resp_slice){row->value, row->value_len});
 }
 
 /* What is behind the head. Its numbers are only read if there are so many bytes. */

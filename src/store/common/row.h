@@ -17,12 +17,6 @@ struct row_value {
     bool live;       /* objects; else false */
 };
 
-/* A place in the order of due rows. */
-struct store_due {
-    uint64_t due_ms;
-    struct store_key at;
-};
-
 /* The order of (space, place, key, sub), bytes compared as unsigned, a prefix before what it begins: negative, 0 or positive,
  * as memcmp. That of keys alone is replication/values/ring/key_order.h's. */
 int row_compare(const struct store_key *a, const struct store_key *b);

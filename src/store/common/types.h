@@ -73,19 +73,10 @@ struct store_row {
     uint64_t due_ms;
 };
 
-/* Where a scan goes on: behind this row. Zeroed (and key NULL): from the start of the range. */
-struct store_cursor {
-    uint16_t slot;
-    const void *key; /* borrowed during store_scan */
-    size_t key_len;
-    const void *sub;
-    size_t sub_len;
-};
-
-/* Where a scan of due rows goes on: behind the row of that due time and address. */
-struct store_due_cursor {
+/* A place in the order of due rows. */
+struct store_due {
     uint64_t due_ms;
-    struct store_cursor at; /* with a key */
+    struct store_key at;
 };
 
 struct store_range {

@@ -11,7 +11,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "replication/version/bytes.h"
+#include "replication/version/codec.h"
 
 #define LONG 255u
 
@@ -64,18 +64,6 @@ size_t record_bytes(const struct batch *batch) {
     return bytes;
 }
 
-static uint8_t *put_number(uint8_t *to, uint64_t number) {
-    bytes_put_u64(to, number);
-    return to + 8;
-}
-
-static uint8_t *put_bytes(uint8_t *to, const void *bytes, size_t len) {
-    if (len > 0) {
-        memcpy(to, bytes, len);
-    }
-    return to + len;
-}
-
 /* All but the value. */
 static inline uint8_t *put_head(uint8_t *to, const struct batch_row *row) {
     const struct store_key *at = &row->at;
@@ -86,30 +74,30 @@ static inline uint8_t *put_head(uint8_t *to, const struct batch_row *row) {
                      (row->patch != NULL ? IS_PATCH : 0);
     uint64_t key_len = at->key_len < LONG ? at->key_len : LONG;
     uint64_t slot = at->slot | ((unsigned)at->space > SPACE ? HIGH_SPACE : 0);
-    to = put_number(to, (uint64_t)flags << 56 | slot << 40 | key_len << 32 |
-                            (value == NULL ? 0 : value->len));
+    to = put_word(to, (uint64_t)flags << 56 | slot << 40 | key_len << 32 |
+                          (value == NULL ? 0 : value->len));
     if (key_len == LONG) {
-        to = put_number(to, at->key_len);
+        to = put_word(to, at->key_len);
     }
     if (at->sub_len > 0) {
-        to = put_number(to, at->sub_len);
+        to = put_word(to, at->sub_len);
     }
     if (at->space == STORE_OBJECTS) {
-        to = put_number(to, row->old_digest);
-        to = put_number(to, row->now.digest);
+        to = put_word(to, row->old_digest);
+        to = put_word(to, row->now.digest);
     }
     if (row->now.due_ms != 0) {
-        to = put_number(to, row->now.due_ms);
+        to = put_word(to, row->now.due_ms);
     }
-    to = put_bytes(to, at->key, at->key_len);
-    return put_bytes(to, at->sub, at->sub_len);
+    to = put_bytes(to, (struct resp_slice){at->key, at->key_len});
+    return put_bytes(to, (struct resp_slice){at->sub, at->sub_len});
 }
 
 void record_write(const struct batch *batch, uint8_t *to) {
     for (size_t i = 0; i < batch->count; i++) {
         const struct blob *value = written(&batch->rows[i]);
         to = put_head(to, &batch->rows[i]);
-        to = value == NULL ? to : put_bytes(to, value->bytes, value->len);
+        to = value == NULL ? to : put_bytes(to, (struct resp_slice){value->bytes, value->len});
     }
 }
 
@@ -141,7 +129,7 @@ size_t record_gather(const struct batch *batch, uint8_t *to, struct iovec *parts
             parts[count++] = (struct iovec){value->bytes, value->len};
             from = to;
         } else if (value != NULL) {
-            to = put_bytes(to, value->bytes, value->len);
+            to = put_bytes(to, (struct resp_slice){value->bytes, value->len});
         }
     }
     parts[count++] = (struct iovec){from, (size_t)(to - from)};

@@ -1,5 +1,6 @@
 /* Gives statements of the sqlite engine what is shown of keys and elements; see sqlite_shown.h. */
 #include "base/show.h"
+#include "base/text.h"
 #include "replication/collection/json_element.h"
 #include "replication/collection/score.h"
 #include "replication/values/ring/database.h"
@@ -36,16 +37,8 @@ static int bind_bytes(sqlite3_stmt *stmt, int index, struct resp_slice bytes) {
                : sqlite_file_bind(stmt, index, bytes.data, bytes.len);
 }
 
-const char *shown_type_name(enum kind kind) {
-    static const char *const names[] = {
-        [KIND_STRING] = "string",  [KIND_HASH] = "hash",      [KIND_SET] = "set",
-        [KIND_ZSET] = "zset",      [KIND_LIST] = "list",      [KIND_STREAM] = "stream",
-        [KIND_JSON] = "ReJSON-RL", [KIND_BLOOM] = "MBbloom--"};
-    return names[kind];
-}
-
 static int bind_type(sqlite3_stmt *stmt, int index, const struct sibling *sibling) {
-    const char *name = sibling == NULL ? NULL : shown_type_name((enum kind)sibling->kind);
+    const char *name = sibling == NULL ? NULL : kind_name((enum kind)sibling->kind);
     return sqlite3_bind_text(stmt, index, name, -1, SQLITE_STATIC);
 }
 
@@ -67,9 +60,11 @@ int shown_bind(sqlite3_stmt *stmt, int first, const struct store_key *at,
 }
 
 static enum rd_err put_hex(struct resp_slice bytes, struct buf *out) {
-    enum rd_err err = RD_OK;
-    for (size_t i = 0; i < bytes.len && err == RD_OK; i++) {
-        err = buf_printf(out, "%02x", bytes.data[i]);
+    uint8_t *at;
+    const enum rd_err err = buf_reserve(out, 2 * bytes.len + 1, &at);
+    if (err == RD_OK) {
+        text_hex(bytes.data, bytes.len, (char *)at);
+        buf_commit(out, 2 * bytes.len);
     }
     return err;
 }

@@ -160,7 +160,7 @@ static enum rd_err write_siblings(struct shown_tables *tables, const struct show
                                             .value = lost.value};
             sqlite3_bind_int64(put, 3, number++);
             sqlite_file_bind_time(put, 4, hlc_wall_ms(lost.stamp));
-            sqlite3_bind_text(put, 7, shown_type_name(kind), -1, SQLITE_STATIC);
+            sqlite3_bind_text(put, 7, kind_name(kind), -1, SQLITE_STATIC);
             err = shown_put_part(tables, put, kind, entry.key, &element);
         }
     }

@@ -86,7 +86,7 @@ static enum rd_err write_siblings(struct shown_tables *tables, const struct show
             const struct element element = {.value = {sibling->value->bytes, sibling->value->len}};
             sqlite3_bind_int64(put, 3, i);
             sqlite_file_bind_time(put, 4, hlc_wall_ms(sibling->stamp));
-            sqlite3_bind_text(put, 7, shown_type_name((enum kind)sibling->kind), -1, SQLITE_STATIC);
+            sqlite3_bind_text(put, 7, kind_name((enum kind)sibling->kind), -1, SQLITE_STATIC);
             err = shown_put_part(tables, put, KIND_STRING, element.name, &element);
         }
     }

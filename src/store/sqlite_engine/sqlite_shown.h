@@ -83,9 +83,6 @@ enum rd_err shown_write_node(struct shown_tables *tables, const struct shown *sh
 
 /* ---- for sqlite_node.c ----------------------------------------------------------------------- */
 
-/* As TYPE says it; static storage. */
-const char *shown_type_name(enum kind kind);
-
 /* Steps `list`; `*listed`: it stands on a row. Errors as sqlite_file_error. */
 enum rd_err shown_step_list(sqlite3_stmt *list, bool *listed);
 

@@ -320,9 +320,7 @@ enum rd_err catalogue_drop_list(struct catalogue *catalogue, uint64_t id) {
 
 static uint64_t number_checksum(uint64_t number) {
     uint8_t bytes[8];
-    for (int i = 0; i < 8; i++) {
-        bytes[i] = (uint8_t)(number >> (8 * i));
-    }
+    bytes_put_le64(bytes, number);
     return hash_xxh64(bytes, sizeof bytes, 1);
 }
 
@@ -361,12 +359,10 @@ static uint64_t slot_checksum(uint16_t slot, uint32_t live, const uint8_t *bytes
 
 /* Returns how many bytes that are. */
 static size_t slot_pack(const struct catalogue_slot *data, uint8_t bytes[SLOT_BYTES]) {
-    for (int i = 0; i < LEAVES_BYTES; i++) {
-        bytes[i] = (uint8_t)(data->leaves[i / 8] >> (8 * (i % 8)));
+    for (size_t i = 0; i < STORE_LEAVES_PER_SLOT; i++) {
+        bytes_put_le64(bytes + 8 * i, data->leaves[i]);
     }
-    for (int i = 0; i < ABOVE_BYTES; i++) {
-        bytes[LEAVES_BYTES + i] = (uint8_t)(data->above >> (8 * i));
-    }
+    bytes_put_le32(bytes + LEAVES_BYTES, data->above);
     return data->above != 0 ? SLOT_BYTES : LEAVES_BYTES;
 }
 
@@ -383,12 +379,10 @@ static enum rd_err read_slot(sqlite3_stmt *stmt, uint16_t *slot, struct catalogu
     }
     *slot = (uint16_t)number;
     *out = (struct catalogue_slot){.live = live};
-    for (int i = 0; i < LEAVES_BYTES; i++) {
-        out->leaves[i / 8] |= (uint64_t)bytes[i] << (8 * (i % 8));
+    for (size_t i = 0; i < STORE_LEAVES_PER_SLOT; i++) {
+        out->leaves[i] = bytes_get_le64(bytes + 8 * i);
     }
-    for (size_t i = LEAVES_BYTES; i < len; i++) {
-        out->above |= (uint32_t)bytes[i] << (8 * (i - LEAVES_BYTES));
-    }
+    out->above = len == SLOT_BYTES ? bytes_get_le32(bytes + LEAVES_BYTES) : 0;
     return RD_OK;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "replication/version/bytes.h"
 #include "store/common/sqlite_file.h"
 
 #define PAGE_BYTES 4096u
@@ -27,12 +28,11 @@ struct pages {
 };
 
 static uint32_t number_at(const struct pages *pages, size_t at) {
-    const uint8_t *p = pages->page + at;
-    return (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | p[3];
+    return bytes_get_u32(pages->page + at);
 }
 
 static unsigned short_at(const struct pages *pages, size_t at) {
-    return (unsigned)pages->page[at] << 8 | pages->page[at + 1];
+    return bytes_get_u16(pages->page + at);
 }
 
 static enum rd_err load(struct pages *pages, uint32_t number) {

@@ -145,7 +145,7 @@ bool scan_key(struct connection *connection, struct resp_slice name, struct buf 
     const char *type = reply == NULL ? "" : (const char *)reply->text.data;
     enum kind kind = KIND_HASH;
     while (kind <= KIND_STREAM &&
-           (!kind_is_collection(kind) || strcmp(type, value_kind_name(kind)) != 0)) {
+           (!kind_is_collection(kind) || strcmp(type, kind_name(kind)) != 0)) {
         kind++;
     }
     if (kind > KIND_STREAM) {

@@ -144,7 +144,7 @@ START_TEST(sizes_at_the_edges) {
     ck_assert_mem_eq(rows.rows[0].key, big, BIG);
     ck_assert_mem_eq(rows.rows[0].sub, big, BIG / 2);
     ck_assert_uint_eq(rows.rows[1].value->len, 0); /* their places are so */
-    const struct store_cursor cursor = rig_behind(&rows.rows[1]);
+    const struct store_key cursor = rig_behind(&rows.rows[1]);
     struct rig_rows rest = rig_scan(&rig, STORE_OBJECTS, 0, 16383, &cursor, 10, SIZE_MAX);
     ck_assert(rest.count == 1 && rest.end);
     ck_assert_uint_eq(rest.rows[0].value->len, BIG);
@@ -341,13 +341,13 @@ static void fill_for_scans(void) {
 }
 
 START_TEST(scans_go_through_slots_in_order) {
-    struct store_cursor zero = {0};
-    struct store_cursor at_b = {.slot = 7, .key = "b", .key_len = 1};
-    struct store_cursor at_bx = {.slot = 7, .key = "b", .key_len = 1, .sub = "x", .sub_len = 1};
-    struct store_cursor at_none = {.slot = 8, .key = "", .key_len = 0};
-    struct store_cursor at_empty = {.slot = 7, .key = "", .key_len = 0};
-    struct store_cursor at_last = {.slot = 16383, .key = "m", .key_len = 1};
-    struct store_cursor before = {.slot = 3, .key = "q", .key_len = 1};
+    struct store_key zero = {0};
+    struct store_key at_b = {.slot = 7, .key = "b", .key_len = 1};
+    struct store_key at_bx = {.slot = 7, .key = "b", .key_len = 1, .sub = "x", .sub_len = 1};
+    struct store_key at_none = {.slot = 8, .key = "", .key_len = 0};
+    struct store_key at_empty = {.slot = 7, .key = "", .key_len = 0};
+    struct store_key at_last = {.slot = 16383, .key = "m", .key_len = 1};
+    struct store_key before = {.slot = 3, .key = "q", .key_len = 1};
     rig_open(&rig, (enum rig_engine)_i);
     expect_rows(rig_scan(&rig, STORE_OBJECTS, 0, 16383, NULL, 100, 100000), "", true);
     fill_for_scans();
@@ -409,7 +409,7 @@ START_TEST(a_long_slot_page_by_page) {
             break;
         }
         ck_assert_uint_eq(page.count, PAGE);
-        struct store_cursor behind = rig_behind(&page.rows[page.count - 1]);
+        struct store_key behind = rig_behind(&page.rows[page.count - 1]);
         struct rig_rows more = rig_scan(&rig, STORE_OBJECTS, 0, 100, &behind, PAGE, SIZE_MAX);
         rig_rows_free(&page);
         page = more;
@@ -430,7 +430,7 @@ START_TEST(due_rows_come_earliest_first) {
     expect_rows(rig_scan_due(&rig, 95, 3), "16383:m 7:a|y 7:", true);
     expect_rows(rig_scan_due(&rig, 95, 2), "16383:m 7:a|y", false);
     expect_rows(rig_scan_due_behind(&rig, NULL, 95, 10, 1), "16383:m", false);
-    struct store_due_cursor behind = {94, {.slot = 7, .key = "a", .key_len = 1}};
+    struct store_due behind = {94, {.slot = 7, .key = "a", .key_len = 1}};
     expect_rows(rig_scan_due_behind(&rig, &behind, 95, 10, SIZE_MAX), "7:a|y 7:", true);
     behind.at.sub = "y";
     behind.at.sub_len = 1;

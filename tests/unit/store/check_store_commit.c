@@ -187,7 +187,7 @@ START_TEST(scans_are_put_off) {
         .space = STORE_OBJECTS, .first_slot = 7, .last_slot = 7};
     struct scanned seen = {0};
     const unsigned first = 0;
-    struct store_cursor behind = {.slot = 7, .key = malloc(sizeof first), .key_len = sizeof first};
+    struct store_key behind = {.slot = 7, .key = malloc(sizeof first), .key_len = sizeof first};
     memcpy((void *)behind.key, &first, sizeof first);
     store_scan(rig.store, &range, &behind, 2 * MANY, 1 << 20, 0);
     free((void *)behind.key);

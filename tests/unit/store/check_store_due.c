@@ -59,7 +59,7 @@ static unsigned scan_all(struct rig *rig, unsigned *pages) {
     *pages = 1;
     while (!rows.end) {
         struct store_row last = rows.rows[rows.count - 1];
-        const struct store_due_cursor behind = {
+        const struct store_due behind = {
             last.due_ms, {.slot = last.slot, .key = last.key, .key_len = last.key_len}};
         ck_assert_uint_le(rows.count, 2);
         found += rows.rows[0].err == RD_OK;
@@ -144,7 +144,7 @@ START_TEST(a_scan_by_address_stops_among_them_if_it_may) {
     unsigned pages = 1;
     while (!rows.end) {
         struct store_row last = rows.rows[0];
-        const struct store_cursor behind = {
+        const struct store_key behind = {
             .slot = last.slot, .key = last.key, .key_len = last.key_len};
         ck_assert_uint_eq(rows.count, 1);
         ck_assert_int_eq(last.err, RD_ENOTFOUND);

@@ -485,7 +485,7 @@ START_TEST(the_loop_scans_no_huge_row) {
     ask_from_huge();
     struct rig_rows rest = rig_scan_answer(&rig);
     ck_assert(rest.count == ROWS - HUGE_ROW && rest.end);
-    const struct store_cursor cursor = rig_behind(rest.rows);
+    const struct store_key cursor = rig_behind(rest.rows);
     struct rig_rows behind = rig_scan(&rig, STORE_OBJECTS, 0, ROWS * 50, &cursor, ROWS, SIZE_MAX);
     ck_assert_uint_eq(behind.count, rest.count - 1);
     rig_rows_free(&behind);

@@ -51,8 +51,8 @@ static unsigned scan_all(struct model *model, size_t max_rows) {
     struct rig_rows rows = {0};
     unsigned pages = 0, wrong = 0;
     for (; !rows.end; pages++) {
-        const struct store_cursor behind =
-            rows.count > 0 ? rig_behind(&rows.rows[rows.count - 1]) : (struct store_cursor){0};
+        const struct store_key behind =
+            rows.count > 0 ? rig_behind(&rows.rows[rows.count - 1]) : (struct store_key){0};
         store_scan(model->rig.store, &range, &behind, max_rows, SIZE_MAX, RIG_TOKEN);
         rig_rows_free(&rows);
         rows = rig_scan_answer(&model->rig);

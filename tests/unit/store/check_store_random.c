@@ -151,7 +151,7 @@ static void random_scan(struct prng *prng) {
     struct rig_rows before = {0}; /* the cursor borrows from it */
     for (int pages = 0; !end; pages++) {
         ck_assert_int_lt(pages, ROWS + 2);
-        struct store_cursor cursor = {0};
+        struct store_key cursor = {0};
         if (before.count > 0) {
             cursor = rig_behind(&before.rows[before.count - 1]);
         }
@@ -192,8 +192,7 @@ static void random_due(struct prng *prng) {
             }
             if (n == rows.count) {
                 ck_assert(n == max_rows && !rows.end);
-                struct store_due_cursor cursor = {rows.rows[n - 1].due_ms,
-                                                  rig_behind(&rows.rows[n - 1])};
+                struct store_due cursor = {rows.rows[n - 1].due_ms, rig_behind(&rows.rows[n - 1])};
                 struct rig_rows next =
                     rig_scan_due_behind(&rig, &cursor, before, max_rows, SIZE_MAX);
                 rig_rows_free(&rows);

@@ -1,6 +1,7 @@
 /* Parses paths by recursive descent, which JSON_PATH_MOST_NESTING bounds. See json_path.h. */
 #include "exec/types/json/json_path.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #include "base/bounds.h"
@@ -115,21 +116,17 @@ static bool parse_quoted(struct parser *parser, bool is_pattern, struct resp_sli
     return keep(parser, err, &plain, out);
 }
 
-static bool is_digit(int byte) {
-    return byte >= '0' && byte <= '9';
-}
-
 /* False: there is none. One that is beyond any array is made smaller. */
 static bool take_integer(struct parser *parser, int64_t *out) {
     (void)skip_space(parser);
     const size_t first = parser->at;
     const bool is_negative = take(parser, "-");
     uint64_t size = 0;
-    if (!is_digit(peek(parser))) {
+    if (!isdigit(peek(parser))) {
         parser->at = first;
         return false;
     }
-    for (; is_digit(peek(parser)); parser->at++)
+    for (; isdigit(peek(parser)); parser->at++)
         size = least(size * 10 + (uint64_t)(peek(parser) - '0'), UINT32_MAX);
     *out = is_negative ? -(int64_t)size : (int64_t)size;
     return true;

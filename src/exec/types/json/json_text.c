@@ -2,6 +2,7 @@
  * applications may match them. See json_text.h. */
 #include "exec/types/json/json_text.h"
 
+#include <ctype.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -267,14 +268,10 @@ static bool read_string(struct reader *reader, struct json_value *value) {
                             keep(reader, resp_slice_of(&reader->quoted), &value->text));
 }
 
-static bool is_digit(int byte) {
-    return byte >= '0' && byte <= '9';
-}
-
 static bool take_digits(struct reader *reader) {
-    if (!is_digit(peek(reader)))
+    if (!isdigit(peek(reader)))
         return refuse_next(reader, "invalid number", "EOF while parsing a value");
-    while (is_digit(peek(reader)))
+    while (isdigit(peek(reader)))
         advance(reader);
     return true;
 }
@@ -299,7 +296,7 @@ static bool read_number(struct reader *reader, struct json_value *value) {
     (void)take(reader, '-');
     if (!take(reader, '0') && !take_digits(reader))
         return false;
-    if (is_digit(peek(reader)))
+    if (isdigit(peek(reader)))
         return refuse(reader, "invalid number");
     if (take(reader, '.') && !take_digits(reader))
         return false;
@@ -412,7 +409,7 @@ static bool read_value(struct reader *reader, uint32_t depth, struct json_value 
         return read_string(reader, value);
     if (next == '{' || next == '[')
         return read_container(reader, depth + 1, value);
-    if (next == '-' || is_digit(next))
+    if (next == '-' || isdigit(next))
         return read_number(reader, value);
     if (next == 't' || next == 'f')
         return read_word(reader, next == 't' ? "true" : "false", JSON_BOOLEAN, value);

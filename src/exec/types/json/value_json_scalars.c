@@ -121,8 +121,8 @@ void value_json_arithmetic(struct value_op *op) {
 /* ---- strings --------------------------------------------------------------------------------- */
 
 /* Two canonical strings make a third without the quotes between them. */
-static void append_string(struct json_call *call, const struct document_node *node,
-                          const void *arg) {
+static void append_to_string(struct json_call *call, const struct document_node *node,
+                             const void *arg) {
     const struct resp_slice old = node->value.body;
     const struct resp_slice more = *(const struct resp_slice *)arg;
     struct document *document = &call->document;
@@ -156,7 +156,7 @@ static void append_to_strings(struct json_call *call) {
             !value_fits(op, call->matches[i].value.body.len - 2, text.root->text.len - 2))
             return;
     if (json_call_may_write(call, &text, JSON_TYPE_BIT(JSON_STRING), 0))
-        json_call_change_each(call, JSON_TYPE_BIT(JSON_STRING), "not a string", append_string,
+        json_call_change_each(call, JSON_TYPE_BIT(JSON_STRING), "not a string", append_to_string,
                               &text.root->text);
 }
 

@@ -18,7 +18,7 @@ static void view_json(const struct element_sibling *sibling, struct sibling_view
 
 bool sibling_view(const struct element_sibling *sibling, struct sibling_view *out) {
     struct stream_id id;
-    *out = (struct sibling_view){.type = value_kind_name(sibling->kind),
+    *out = (struct sibling_view){.type = kind_name(sibling->kind),
                                  .value = sibling->value,
                                  .expires_ms = sibling->expires_ms};
     if (sibling->kind == KIND_STRING || sibling->kind == KIND_LIST || sibling->value.data == NULL) {

@@ -34,7 +34,6 @@ static void say_write(unsigned peer, const char *name, uint64_t id) {
 
 START_TEST(acknowledgements_of_one_commit_leave_together) {
     uint64_t id, round;
-    size_t at = 0;
     say_write(1, "k", 7);
     say_write(2, "l", 9);
     say_write(1, "m", 8);
@@ -43,13 +42,13 @@ START_TEST(acknowledgements_of_one_commit_leave_together) {
     struct wire_msg answer = rig_take(&rig, 1, WIRE_STORED);
     uint64_t sum = 0;
     for (int i = 0; i < 2; i++) {
-        ck_assert(acks_next(answer.stored.acks, &at, &id, &round));
+        ck_assert(acks_next(&answer.stored.acks, &id, &round));
         ck_assert_uint_eq(round, 2);
         sum += id;
     }
     ck_assert_uint_eq(sum, 15);
-    ck_assert(!acks_next(answer.stored.acks, &at, &id, &round));
-    ck_assert_uint_eq(at, answer.stored.acks.len);
+    ck_assert(!acks_next(&answer.stored.acks, &id, &round));
+    ck_assert_uint_eq(answer.stored.acks.len, 0);
     ck_assert_uint_eq(rig_take(&rig, 2, WIRE_STORED).stored.acks.len, 9);
     ck_assert_uint_eq(rig.frame_count, 0);
 }

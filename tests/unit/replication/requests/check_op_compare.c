@@ -2,8 +2,7 @@
  * peers. */
 #include <string.h>
 
-#include "replication/version/bytes.h"
-#include "replication/version/varint.h"
+#include "replication/version/codec.h"
 #include "tests/lib/node_rig.h"
 #include "tests/lib/node_rig_oom.h"
 #include "tests/lib/node_rig_words.h"
@@ -312,7 +311,7 @@ static void pack(struct buf *out, const char *key, uint64_t digest) {
     head[8] = (uint8_t)(slot >> 8);
     head[9] = (uint8_t)slot;
     ck_assert_int_eq(buf_append(out, head, sizeof(head)), RD_OK);
-    ck_assert_int_eq(varint_put(out, strlen(key)), RD_OK);
+    ck_assert_int_eq(append_number(out, strlen(key)), RD_OK);
     ck_assert_int_eq(buf_append(out, key, strlen(key)), RD_OK);
 }
 

@@ -2,6 +2,7 @@
 #include "replication/version/varint.h"
 
 #include "base/prng.h"
+#include "replication/version/codec.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 
@@ -25,7 +26,7 @@ static const struct {
 
 START_TEST(spells_known_numbers) {
     struct buf buf = {0};
-    ck_assert_int_eq(varint_put(&buf, spellings[_i].value), RD_OK);
+    ck_assert_int_eq(append_number(&buf, spellings[_i].value), RD_OK);
     ck_assert_uint_eq(buf_len(&buf), spellings[_i].len);
     ck_assert_mem_eq(buf_data(&buf), spellings[_i].bytes, spellings[_i].len);
 
@@ -77,7 +78,7 @@ START_TEST(reads_one_after_the_other) {
     uint64_t values[200];
     for (int i = 0; i < 200; i++) {
         values[i] = prng_u64(&prng) >> prng_below(&prng, 64);
-        ck_assert_int_eq(varint_put(&buf, values[i]), RD_OK);
+        ck_assert_int_eq(append_number(&buf, values[i]), RD_OK);
     }
     size_t at = 0;
     for (int i = 0; i < 200; i++) {
@@ -112,10 +113,41 @@ END_TEST
 START_TEST(survives_a_failing_allocation) {
     struct buf buf = {0};
     oom_fail_at(1);
-    enum rd_err err = varint_put(&buf, 5);
+    enum rd_err err = append_number(&buf, 5);
     ck_assert_int_eq(oom_stop(), 1);
     ck_assert_int_eq(err, RD_ENOMEM);
     ck_assert_uint_eq(buf_len(&buf), 0);
+}
+END_TEST
+
+START_TEST(fixed_widths_have_their_byte_order) {
+    uint8_t bytes[26];
+    bytes_put_u16(bytes, 0x0102);
+    bytes_put_u32(bytes + 2, 0x03040506);
+    bytes_put_u64(bytes + 6, 0x0708090a0b0c0d0e);
+    bytes_put_le32(bytes + 14, 0x1211100f);
+    bytes_put_le64(bytes + 18, 0x1a19181716151413);
+    for (size_t i = 0; i < sizeof bytes; i++)
+        ck_assert_uint_eq(bytes[i], i + 1);
+    ck_assert_uint_eq(bytes_get_u16(bytes + 1), 0x0203);
+    ck_assert_uint_eq(bytes_get_u32(bytes + 1), 0x02030405);
+    ck_assert_uint_eq(bytes_get_le64(bytes + 1), 0x0908070605040302);
+}
+END_TEST
+
+START_TEST(takes_what_was_put_and_nothing_cut_off) {
+    uint8_t bytes[2 * VARINT_MAX_BYTES + 16];
+    const uint8_t *end = put_string(put_word(put_number(bytes, 300), 7), resp_slice_text("abc"));
+    ck_assert_mem_eq(bytes, "\xac\2\0\0\0\0\0\0\0\7\3abc", 14);
+    for (const uint8_t *cut = bytes; cut <= end; cut++) {
+        struct resp_slice rest = bytes_between(bytes, cut), string = {0};
+        uint64_t number = 0, word = 0;
+        const bool is_whole =
+            take_number(&rest, &number) && take_word(&rest, &word) && take_string(&rest, &string);
+        ck_assert(is_whole == (cut == end));
+        ck_assert(!is_whole || (number == 300 && word == 7 && rest.len == 0 &&
+                                resp_slice_equal(string, resp_slice_text("abc"))));
+    }
 }
 END_TEST
 
@@ -130,6 +162,8 @@ int main(void) {
     tcase_add_loop_test(tcase, reads_one_after_the_other, 0, 5);
     tcase_add_loop_test(tcase, accepts_only_what_it_would_write, 0, 5);
     tcase_add_test(tcase, survives_a_failing_allocation);
+    tcase_add_test(tcase, fixed_widths_have_their_byte_order);
+    tcase_add_test(tcase, takes_what_was_put_and_nothing_cut_off);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
