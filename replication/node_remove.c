@@ -1,4 +1,4 @@
-/* DYNCLUSTER REMOVE: a member is told that another one, or a whole region, is gone for good (estate.h).
+/* DYNCLUSTER REMOVE: a member is told that another one, or a region, is gone for good (estate.h).
  * DYNCLUSTER ADOPTED: and that nobody waits for its disk.
  * DYNCLUSTER LEAVE: a member is told to leave (transfer_status.c).
  * DYNCLUSTER JOIN: a fresh node is told whose cluster to join (peers.h, node_places.c).

@@ -6,7 +6,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
-from typing import Any
+from typing import Any, Self
 
 from .servers import Client, Node, ask, free_port, info
 
@@ -66,7 +66,7 @@ class Sites:
         self.region_of_id: dict[bytes, str] = {}
         self.loop = asyncio.new_event_loop()
 
-    def __enter__(self) -> "Sites":
+    def __enter__(self) -> Self:
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
         return self
 

@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "bench"))
-from lib.servers import Client, Node, ask, info  # noqa: E402
-from lib.sites import Sites, keys_of, pipeline, regions_of, wait_for  # noqa: E402
+from lib.servers import Client, Node, ask, info
+from lib.sites import Sites, keys_of, pipeline, regions_of, wait_for
 
 STRICT = 2
 CARTS = 8
