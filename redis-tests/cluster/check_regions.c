@@ -88,6 +88,15 @@ START_TEST(clients_see_their_region_and_operators_all) {
 }
 END_TEST
 
+static void check_advice(const struct node *node) {
+    struct buf says = {0};
+    (void)proc_run(&says, "'%s' status --from 127.0.0.1:%d", proc_built("src/redynamo-tools"),
+                   node->port);
+    ck_assert_uint_eq(count_in((const char *)buf_data(&says), "REMOVE REGION us FORCE"), 1);
+    ck_assert_uint_eq(count_in((const char *)buf_data(&says), "DYNCLUSTER REPLACE"), 0);
+    buf_free(&says);
+}
+
 START_TEST(a_lost_region_is_removed) {
     static const struct exchange refused[] = {
         {"DYNCLUSTER REMOVE REGION", "-ERR syntax error"},
@@ -108,6 +117,7 @@ START_TEST(a_lost_region_is_removed) {
                 "DYNCLUSTER REMOVE REGION us");
     expect(&client, "*name=us,nodes=2,nodes_up=0,*", "INFO dynamo");
     ck_assert_uint_eq(count_in(ask(&client, "INFO dynamo"), "behind_seconds=0.000"), 1);
+    check_advice(&c->nodes[0]);
     expect_soon(&client, "+OK", "DYNCLUSTER REMOVE REGION us FORCE");
     expect_soon(&client, "+OK", "DYNCLUSTER REMOVE REGION us FORCE");
     WAIT_FOR(node_info(&c->nodes[1], "members") == 2);

@@ -130,6 +130,19 @@ static enum rd_err advise_on_region(const struct report_region *region, struct b
     return RD_OK;
 }
 
+/* Such a member is not named: replacing it would be bad advice. */
+static bool is_in_silent_region(const struct cluster_report *report,
+                                const struct report_member *member) {
+    for (size_t i = 0; i < report->region_count; i++) {
+        const struct report_region *region = &report->regions[i];
+        const size_t len = strlen(region->name);
+        if (strncmp(member->zone, region->name, len) == 0 && member->zone[len] == '/') {
+            return region->nodes_up == 0;
+        }
+    }
+    return false;
+}
+
 enum rd_err cluster_report_advise(struct cluster_report *report) {
     struct advice advice = {.member = &report->members[0], .problems = &report->problems};
     if (strcmp(advice.member->status, "removed") == 0) {
@@ -141,7 +154,9 @@ enum rd_err cluster_report_advise(struct cluster_report *report) {
     }
     for (size_t i = 0; i < report->count; i++) {
         advice.member = &report->members[i];
-        advise_on_membership(&advice);
+        if (!is_in_silent_region(report, advice.member)) {
+            advise_on_membership(&advice);
+        }
         if (advice.member->answered) {
             advise_on_service(&advice, report->members[0].figures[FIGURE_MEMBERS_UP]);
             advise_on_storage(&advice);
