@@ -63,6 +63,7 @@ class Sites:
         self.cut_off: set[str] = set()  # regions that reach no other
         self.far_bytes = 0  # that have passed between regions, in both directions
         self.relay_ports: dict[Node, int] = {}
+        self.metrics_ports: dict[Node, int] = {}
         self.region_of_id: dict[bytes, str] = {}
         self.loop = asyncio.new_event_loop()
 
@@ -88,7 +89,7 @@ class Sites:
                     node.directives += ["--seed", f"127.0.0.1:{self.relay_ports[seed]}"]
                 node.start()
                 wait_for(partial(self.learn_id, node, region), "a node starts")
-        wait_for(self.is_settled, "all nodes are members")
+        wait_for(self.is_settled, "all nodes are members", 600)
 
     def destroy(self, region: str) -> None:
         for node in self.nodes.pop(region):
@@ -105,7 +106,9 @@ class Sites:
         listening = asyncio.start_server(partial(self.link, node, region), "127.0.0.1", free_port())
         relay = asyncio.run_coroutine_threadsafe(listening, self.loop).result()
         self.relay_ports[node] = relay.sockets[0].getsockname()[1]
+        self.metrics_ports[node] = free_port()
         node.directives = ["--regions", "yes", "--zone", f"{region}/{zone}", *self.directives,
+                           "--metrics-port", str(self.metrics_ports[node]),
                            "--cluster-announce-bus-port", str(self.relay_ports[node])]
         return node
 

@@ -6,8 +6,10 @@ usage: redis-tests/regions/run.py REDYNAMO-SERVER
 The steps build on each other, so the first that fails ends the run. No step asserts a time: what
 must not wait for another region is done while that is cut off.
 """
+import http.client
 import itertools
 import os
+import re
 import sys
 import tempfile
 import threading
@@ -104,6 +106,12 @@ class Story:
     def sees(self, region: str, field: str) -> float:
         return float(regions_of(self.first("eu"))[region][field])
 
+    def fetch(self, region: str, path: str) -> str:
+        connection = http.client.HTTPConnection("127.0.0.1",
+                                                self.sites.metrics_ports[self.first(region)])
+        connection.request("GET", path)
+        return connection.getresponse().read().decode()
+
     def cut_off(self, region: str) -> None:
         self.sites.cut_off = {region}
         wait_for(lambda: self.sees(region, "nodes_up") == 0, "the cut is seen")
@@ -133,6 +141,10 @@ class Story:
         wait_for(lambda: self.sees("us", "behind_seconds") > 8, "the region falls behind")
         let_work([*ordinary, self.shoppers[STRICT]], 5)  # eu and asia are a majority
         assert is_error(connect(self.first("us"), STRICT).ask("GET", "orders"))
+        wait_for(lambda: self.fetch("us", "/ready") == "ready\n", "the minority stays ready")
+        behind = re.search(r'^redynamo_region_behind_seconds{peer_region="us"} (.*)$',
+                           self.fetch("eu", "/metrics"), re.MULTILINE)
+        assert behind is not None and float(behind.group(1)) > 8
         self.heal()
         let_work(self.shoppers, 10)
         for shopper in self.shoppers:

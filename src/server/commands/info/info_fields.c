@@ -550,7 +550,7 @@ static const struct info_field dynamo_fields[] = {
          "`behind_seconds`."),
     COUNTER("far_write_bytes", node.far_bytes, BYTES,
             "Bytes of writes that this node sent to other regions, without hints and repairs."),
-    COUNTER("counter_surveys", node.surveys, PLAIN,
+    COUNTER("far_surveys", node.surveys, PLAIN,
             "How often this node asked the other regions about a busy counter, to keep it small."),
 };
 
