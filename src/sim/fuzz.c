@@ -86,7 +86,7 @@ static void on_row(void *arg, uint32_t node, const struct effect *put) {
                  workload_is_key(put->store_put.at.key) &&
                  !erases_a_leftover(world_node(run->world, node), put);
     dots_see(run->dots, put, &run->violation);
-    apps_see(run->apps, put);
+    apps_see(run->apps, node, put);
     if (!run->judged) {
         kept_see(run->kept, node, put, &run->violation);
     }

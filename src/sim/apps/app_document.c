@@ -82,19 +82,32 @@ struct notes {
     struct ledger ledger;
 };
 
-/* True if an addition has replied that it found no parent, and has written nothing. Only a
- * destroyed row can take the parent: without one the addition counts, and will be missed. */
-static bool has_lost_its_parent(const struct audit *audit, const struct app_call *call,
-                                const struct resp_words *reply) {
-    return (reply->count < 2 || reply->items[1].data == NULL) &&
-           audit_has_lost_a_row(audit, call->op->answered ? call->op->answered_us : UINT64_MAX);
+/* Why an addition may have replied that it found no parent, and have written nothing. Without a
+ * reason it counts, and will be missed. */
+static enum excuse may_lack_its_parent(const struct audit *audit, const struct app_call *call,
+                                       const struct resp_words *reply) {
+    const struct op *op = call->op;
+    const uint32_t partial = audit->app->partial_regions;
+    if (reply->count >= 2 && reply->items[1].data != NULL) {
+        return EXCUSE_NONE;
+    }
+    if (audit_has_lost_a_row(audit, op->answered ? op->answered_us : UINT64_MAX)) {
+        return EXCUSE_COPIES_DESTROYED;
+    }
+    const bool is_partial =
+        op->region == WORLD_ANY_REGION ? partial != 0 : (partial >> op->region & 1) != 0;
+    return is_partial ? EXCUSE_FETCHED_IN_PART : EXCUSE_NONE;
 }
 
 static void note(void *arg, const struct app_call *call, const struct resp_words *reply) {
     struct notes *notes = arg;
     struct ledger *ledger = &notes->ledger;
     const struct resp_slice name = resp_slice_text(call->name);
-    if (call->verb == PUT && !has_lost_its_parent(notes->audit, call, reply)) {
+    const enum excuse excuse =
+        call->verb == PUT ? may_lack_its_parent(notes->audit, call, reply) : EXCUSE_NONE;
+    if (excuse != EXCUSE_NONE) {
+        (void)facts_must_hold(notes->audit->facts, FACT_JSON, excuse);
+    } else if (call->verb == PUT) {
         ledger_add(ledger, ENTRY_PUT, call, name, call->number);
     } else if (call->verb == REMOVE && reply_number(reply->items[0]) > 0) {
         ledger_add(ledger, ENTRY_REMOVED, call, name, 0);

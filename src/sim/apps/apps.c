@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "replication/values/counter.h"
+#include "replication/values/object_elements.h"
 #include "sim/apps/app.h"
 #include "sim/world/mem.h"
 #include "sim/world/reply.h"
@@ -359,11 +360,25 @@ static bool has_joined_parts(const struct blob *row) {
     return joined;
 }
 
-void apps_see(struct apps *apps, const struct effect *put) {
+static bool is_in_ranges(const struct blob *row) {
+    struct object object;
+    if (object_decode(row->bytes, row->len, &object) != RD_OK) {
+        return false;
+    }
+    const bool is = object.collection != NULL && object.collection->clock.count > 1;
+    object_free(&object);
+    return is;
+}
+
+void apps_see(struct apps *apps, uint32_t node, const struct effect *put) {
     struct resp_slice key = {put->store_put.at.key->bytes, put->store_put.at.key->len};
     struct app *app = instance_of(apps, key);
     if (app == NULL || put->store_put.value == NULL) {
         return;
+    }
+    if (app->type == &app_document && app->is_shared && !app->is_strict &&
+        put->store_put.at.space == STORE_OBJECTS && is_in_ranges(put->store_put.value)) {
+        app->partial_regions |= UINT32_C(1) << world_conf_region(&apps->plan->world, node);
     }
     if (app->type == &app_counters && put->store_put.at.space == STORE_OBJECTS) {
         app->has_joined_counter |= has_joined_parts(put->store_put.value);

@@ -31,7 +31,7 @@ void apps_stop(struct apps *apps);
  * node stores a row. */
 void apps_answer(struct apps *apps, const struct op *op);
 void apps_event(struct apps *apps, const struct sim_event *event);
-void apps_see(struct apps *apps, const struct effect *put);
+void apps_see(struct apps *apps, uint32_t node, const struct effect *put);
 
 /* All instances so far, oldest first. Borrowed. */
 struct app *const *apps_instances(const struct apps *apps, size_t *count);
