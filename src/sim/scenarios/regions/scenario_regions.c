@@ -129,6 +129,23 @@ static void tell_one_replica(struct cluster *model) {
     shop_through_a_cut(&conf, true);
 }
 
+static void tell_long_hint(struct cluster *model) {
+    const struct world_conf conf = regions_conf(model, 3, 1, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    for (unsigned i = 0; i < 150; i++) {
+        if (i == 20) {
+            cluster_elapse_ms(c, 1000);
+            regions_cut(c, 3, false);
+        }
+        cluster_command(c, 1, "HSET cart item%u 1", i);
+    }
+    regions_heal(c);
+    cluster_elapse_ms(c, 10000);
+    regions_ask_all(c, "HLEN cart", "150");
+    cluster_expect_true(c, shown_stats(c).hints_pending == 0, "the hint is delivered");
+    cluster_stop(&c);
+}
+
 static void tell_backlog(struct cluster *model) {
     struct world_conf conf = regions_conf(model, 5, 3, 0);
     char key[16];
@@ -277,6 +294,7 @@ static const struct scenario scenarios[] = {
     {"context_from_afar", "a deletion finds the write that it names", 0, tell_context_from_afar},
     {"cut_between_regions", "both sides serve without a pause, and merge", 0, tell_cut},
     {"one_replica_in_a_region", "it serves alone, and passes its writes on", 0, tell_one_replica},
+    {"hint_takes_many_round_trips", "its delivery waits for the last piece", 0, tell_long_hint},
     {"backlog_fails_local_writes", "far hints leave room for near ones", 0, tell_backlog},
     {"forgets_within_a_region", "a deletion is kept until all regions have it", 0, tell_forgetting},
     {"far_write_on_one_copy", "what a write has relied on outlives its owner", 0, tell_one_copy},
