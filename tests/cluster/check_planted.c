@@ -131,6 +131,8 @@ static const struct finder finders[] = {
     BY_SCENARIO(SURVEY_OVERTAKES_THE_LOG, "survey_overtakes_the_log", "HGET k n: expected '5'"),
     BY_SCENARIO(FAR_ANSWER_COUNTS, "far_answer_counts", "got 'ok'"),
     BY_SCENARIO(NO_HINTS_FOR_FAR_HOMES, "cut_between_regions", "HLEN cart: expected '51'"),
+    BY_SEEDS(NO_HINTS_FOR_FAR_HOMES, REGIONS, 6, "lost:"),
+    BY_SEEDS(FOLDS_ON_NEAR_AGREEMENT, REGIONS, 6, "back:"),
     BY_SCENARIO(REBUILT_FROM_FAR_HOMES, "rebuilt_from_far_homes", "its status has changed"),
     BY_SCENARIO(LATE_WRITE, "machine_is_suspended",
                 "the write that was acknowledged during the pause stays"),
