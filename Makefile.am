@@ -19,7 +19,7 @@ dist_man_MANS =
 dist_check_SCRIPTS =
 BUILT_SOURCES =
 CLEANFILES = $(EXTRA_PROGRAMS)
-EXTRA_DIST = LICENSE .clang-format .clang-tidy .ci/run doc scripts/deps scripts/experiment-tables scripts/format scripts/lint scripts/lint.exempt scripts/musl scripts/seeds scripts/test
+EXTRA_DIST = LICENSE .clang-format .clang-tidy .ci/run doc scripts/deps scripts/experiment-tables scripts/format scripts/lint scripts/lint-units scripts/lint.exempt scripts/musl scripts/seeds scripts/test
 EXTRA_DIST += scripts/picture scripts/quickstart scripts/release scripts/speed-plot
 
 # Packages, the image, and their tests.

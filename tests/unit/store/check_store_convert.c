@@ -24,14 +24,14 @@ static char reason[STORE_REASON_BYTES];
 static char path[PATH_MAX];
 static unsigned steps_left; /* 0: the process does not die */
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker's names */
+/* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker's names */
 int __real_rename(const char *from, const char *to);
 int __wrap_rename(const char *from, const char *to);
 int __real_unlink(const char *name);
 int __wrap_unlink(const char *name);
 int __real_unlinkat(int folder, const char *name, int flags);
 int __wrap_unlinkat(int folder, const char *name, int flags);
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
 static void step(void) {
     if (steps_left > 0 && --steps_left == 0) {
