@@ -19,7 +19,9 @@ compat_libcompat_a_SOURCES = \
 SHOWN_TEXT = tests/unit/shown_text.c tests/unit/shown_text.h
 
 dist_check_SCRIPTS += tests/models/conversion.py
+if PLAIN
 TESTS += tests/models/conversion.py
+endif
 
 check_PROGRAMS += tests/unit/compat/check_old_rows
 tests_unit_compat_check_old_rows_SOURCES = tests/unit/compat/check_old_rows.c $(SHOWN_TEXT)

@@ -292,4 +292,6 @@ tests_fuzz_fuzz_owners_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_owners_LDFLAGS = $(FUZZ_LDFLAGS)
 
 dist_check_SCRIPTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py
+if PLAIN
 TESTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py
+endif

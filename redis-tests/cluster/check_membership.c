@@ -107,7 +107,9 @@ START_TEST(a_seed_that_is_not_met_is_named) {
     struct cluster *other = cluster_make(1, ""), *lonely = cluster_make(1, "");
     struct client client;
     proc_temp_dir(certificates);
-    certificates_make(certificates);
+    if (strstr(bad_seeds[_i].theirs, "tls") != NULL) {
+        certificates_make(certificates);
+    }
     snprintf(text, sizeof text, bad_seeds[_i].theirs, certificates, certificates, certificates);
     node_configure(&other->nodes[0], other, text);
     node_start(&other->nodes[0]);

@@ -80,15 +80,13 @@ static const char *send_line(struct client *client) {
 
 /* printf into a buffer, replacing what is there. */
 static void print(struct buf *to, const char *format, va_list args) {
-    va_list again;
-    uint8_t *at;
-    va_copy(again, args);
-    int len = vsnprintf(NULL, 0, format, again);
-    va_end(again);
+    char *text; /* vsnprintf would count the length byte by byte: slow with values of megabytes */
+    const int len = vasprintf(&text, format, args);
+    ck_assert_int_ge(len, 0);
     buf_truncate(to, 0);
-    ck_assert_int_eq(buf_reserve(to, (size_t)len + 1, &at), RD_OK);
-    vsnprintf((char *)at, (size_t)len + 1, format, args);
-    buf_commit(to, (size_t)len);
+    ck_assert_int_eq(buf_append(to, text, (size_t)len + 1), RD_OK);
+    buf_truncate(to, (size_t)len);
+    free(text);
 }
 
 const char *ask(struct client *client, const char *format, ...) {

@@ -52,6 +52,45 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/checks/judge.c src/sim/checks/judge.h \
 	src/sim/checks/model.c src/sim/checks/model.h \
 	src/sim/checks/serial_order.c src/sim/checks/serial_order.h \
+	src/sim/scenarios/scenario_clients.c src/sim/scenarios/scenario_clients.h \
+	src/sim/workload/adopting.c src/sim/workload/adopting.h \
+	src/sim/workload/drops.c src/sim/workload/drops.h \
+	src/sim/workload/fault_times.c src/sim/workload/fault_times.h \
+	src/sim/workload/faults.c src/sim/workload/faults.h \
+	src/sim/workload/faults_basics.c \
+	src/sim/workload/faults_disk.c \
+	src/sim/workload/faults_episodes.c \
+	src/sim/workload/faults_internal.h \
+	src/sim/workload/faults_members.c \
+	src/sim/workload/faults_regions.c \
+	src/sim/workload/faults_strict.c \
+	src/sim/workload/losses.c src/sim/workload/losses.h \
+	src/sim/workload/plan.c src/sim/workload/plan.h \
+	src/sim/workload/plan_regions.c \
+	src/sim/workload/workload.c src/sim/workload/workload.h \
+	src/sim/world/agreement.c src/sim/world/agreement.h \
+	src/sim/world/clock.c src/sim/world/clock.h \
+	src/sim/world/commands.c src/sim/world/commands.h \
+	src/sim/world/disk.c src/sim/world/disk.h \
+	src/sim/world/history.c src/sim/world/history.h \
+	src/sim/world/history_text.c \
+	src/sim/world/machine.c src/sim/world/machine.h \
+	src/sim/world/mem.c src/sim/world/mem.h \
+	src/sim/world/network.c src/sim/world/network.h \
+	src/sim/world/outages.c src/sim/world/outages.h \
+	src/sim/world/queue.c src/sim/world/queue.h \
+	src/sim/world/reply.c src/sim/world/reply.h \
+	src/sim/world/stored.c src/sim/world/stored.h \
+	src/sim/world/trace.c src/sim/world/trace.h \
+	src/sim/world/trees.c src/sim/world/trees.h \
+	src/sim/world/votes.c src/sim/world/votes.h \
+	src/sim/world/world.c src/sim/world/world.h \
+	src/sim/world/world_conf.h
+
+# A library of their own, so that a build whose tests need neither does not compile them.
+EXTRA_LIBRARIES = src/sim/libscenarios.a
+CLEANFILES += src/sim/libscenarios.a
+src_sim_libscenarios_a_SOURCES = \
 	src/sim/experiments/experiment.c src/sim/experiments/experiment.h \
 	src/sim/experiments/experiment_anti_entropy.c \
 	src/sim/experiments/experiment_availability.c \
@@ -73,7 +112,6 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/experiments/results.c src/sim/experiments/results.h \
 	src/sim/scenarios/old_rows.c src/sim/scenarios/old_rows.h \
 	src/sim/scenarios/scenario.c src/sim/scenarios/scenario.h \
-	src/sim/scenarios/scenario_clients.c src/sim/scenarios/scenario_clients.h \
 	src/sim/scenarios/scenario_list.c \
 	src/sim/scenarios/scenario_list_owners.c \
 	src/sim/scenarios/scenario_list_strict.c \
@@ -157,44 +195,11 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenarios/types/scenario_tree_damage.c \
 	src/sim/scenarios/types/scenario_tree_owners.c \
 	src/sim/scenarios/types/scenario_tree_repair.c \
-	src/sim/scenarios/types/scenario_waiting.c \
-	src/sim/workload/adopting.c src/sim/workload/adopting.h \
-	src/sim/workload/drops.c src/sim/workload/drops.h \
-	src/sim/workload/fault_times.c src/sim/workload/fault_times.h \
-	src/sim/workload/faults.c src/sim/workload/faults.h \
-	src/sim/workload/faults_basics.c \
-	src/sim/workload/faults_disk.c \
-	src/sim/workload/faults_episodes.c \
-	src/sim/workload/faults_internal.h \
-	src/sim/workload/faults_members.c \
-	src/sim/workload/faults_regions.c \
-	src/sim/workload/faults_strict.c \
-	src/sim/workload/losses.c src/sim/workload/losses.h \
-	src/sim/workload/plan.c src/sim/workload/plan.h \
-	src/sim/workload/plan_regions.c \
-	src/sim/workload/workload.c src/sim/workload/workload.h \
-	src/sim/world/agreement.c src/sim/world/agreement.h \
-	src/sim/world/clock.c src/sim/world/clock.h \
-	src/sim/world/commands.c src/sim/world/commands.h \
-	src/sim/world/disk.c src/sim/world/disk.h \
-	src/sim/world/history.c src/sim/world/history.h \
-	src/sim/world/history_text.c \
-	src/sim/world/machine.c src/sim/world/machine.h \
-	src/sim/world/mem.c src/sim/world/mem.h \
-	src/sim/world/network.c src/sim/world/network.h \
-	src/sim/world/outages.c src/sim/world/outages.h \
-	src/sim/world/queue.c src/sim/world/queue.h \
-	src/sim/world/reply.c src/sim/world/reply.h \
-	src/sim/world/stored.c src/sim/world/stored.h \
-	src/sim/world/trace.c src/sim/world/trace.h \
-	src/sim/world/trees.c src/sim/world/trees.h \
-	src/sim/world/votes.c src/sim/world/votes.h \
-	src/sim/world/world.c src/sim/world/world.h \
-	src/sim/world/world_conf.h
+	src/sim/scenarios/types/scenario_waiting.c
 
 bin_PROGRAMS += src/redynamo-sim
 src_redynamo_sim_SOURCES = src/redynamo-sim.c
-src_redynamo_sim_LDADD = $(UP_TO_SIM)
+src_redynamo_sim_LDADD = src/sim/libscenarios.a $(UP_TO_SIM)
 
 check_PROGRAMS += tests/unit/sim/check_sim_queue tests/unit/sim/check_sim_clock \
 	tests/unit/sim/check_sim_network tests/unit/sim/check_sim_disk tests/unit/sim/check_experiment
@@ -202,7 +207,7 @@ tests_unit_sim_check_sim_queue_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 tests_unit_sim_check_sim_clock_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 tests_unit_sim_check_sim_network_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 tests_unit_sim_check_sim_disk_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
-tests_unit_sim_check_experiment_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
+tests_unit_sim_check_experiment_LDADD = $(TEST_LIBS) src/sim/libscenarios.a $(UP_TO_SIM)
 
 check_PROGRAMS += tests/unit/sim/check_sim_judge tests/unit/sim/check_sim_checkers tests/unit/sim/check_sim_faults \
 	tests/unit/sim/check_sim_kept
@@ -234,7 +239,7 @@ tests_cluster_check_fuzz_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 check_LIBRARIES += tests/lib/libgolden.a
 tests_lib_libgolden_a_SOURCES = tests/lib/golden.c tests/lib/golden.h
 tests_cluster_check_requests_LDADD = tests/lib/libgolden.a $(TEST_LIBS) $(UP_TO_SIM)
-tests_cluster_check_scenarios_LDADD = tests/lib/libgolden.a $(TEST_LIBS) $(UP_TO_SIM)
+tests_cluster_check_scenarios_LDADD = tests/lib/libgolden.a $(TEST_LIBS) src/sim/libscenarios.a $(UP_TO_SIM)
 EXTRA_DIST += tests/cluster/traces
 
 if PLANTED
@@ -258,5 +263,5 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/rebalance/hidden_moves.c replication/rebalance/replace.c replication/owner/owners.c \
 	replication/owner/common/surveys.c replication/requests/common/coordinator.c replication/requests/common/far_write.c
 tests_cluster_check_planted_CPPFLAGS = $(AM_CPPFLAGS) -DRD_PLANTED_BUGS
-tests_cluster_check_planted_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
+tests_cluster_check_planted_LDADD = $(TEST_LIBS) src/sim/libscenarios.a $(UP_TO_SIM)
 endif
