@@ -1,7 +1,6 @@
 """Part engines: one node with storage-engine sqlite beside one with blocks."""
 import statistics
 import time
-from typing import Any
 
 from measure import Table, alternate
 from servers import Bench, Group, ask, settle
@@ -11,8 +10,6 @@ SECONDS = 0.5  # of a measurement, at most: there are 16 questions, two sides an
 ROUNDS = 3  # at most
 TARGET = 0.5  # of the other engine's requests per second, with few keys
 ENGINES = ("sqlite", "blocks")
-
-Results = tuple[list[dict[str, Any]], list[dict[str, Any]]]
 
 
 def make_nodes(bench: Bench, table: Table, keys: int) -> list[Group]:
@@ -28,17 +25,8 @@ def make_nodes(bench: Bench, table: Table, keys: int) -> list[Group]:
     return pair
 
 
-def cell(results: Results) -> str:
-    """As the table of doc/reference/performance.md has it."""
-    ours, theirs = ([result["ops_per_s"] for result in side] for side in results)
-    ratio = statistics.median(a / b if b else 0 for a, b in zip(ours, theirs, strict=True))
-    return f"{statistics.median(ours) / 1000:.0f}k / {statistics.median(theirs) / 1000:.0f}k = {ratio:.2f}"
-
-
 def engines(bench: Bench, table: Table) -> None:
-    """Measures, and ends with the rows of the table in doc/reference/performance.md."""
     o = bench.options
-    rows: dict[str, list[str]] = {}
     for keys in o.engine_keys:
         table.heading("engines", f"N=R=W=1, {short(keys)}; ours: sqlite, theirs: blocks; requests/s")
         pair = make_nodes(bench, table, keys)
@@ -53,11 +41,6 @@ def engines(bench: Bench, table: Table) -> None:
                     spent = [statistics.median(result["server_us"] for result in side) for side in results]
                     table.compare(f"{test.upper()} P{pipeline} {fsync} {short(keys)}", results,
                                   TARGET if keys <= 100000 else None, note=f"server us {spent[0]:.1f}, theirs {spent[1]:.1f}")
-                    rows.setdefault(f"{test.upper()}, pipeline {pipeline}", []).append(cell(results))
         for group in pair:
             group.servers[0].kill()  # nobody needs what a clean stop would write
         bench.drop(*pair)
-    columns = [f"{short(keys)}, `{fsync}`" for keys in o.engine_keys for fsync in o.modes]
-    print("\n| sqlite / blocks | " + " | ".join(columns) + " |\n|" + "---|" * (len(columns) + 1))
-    for name, cells in rows.items():
-        print(f"| {name} | " + " | ".join(cells) + " |")

@@ -58,7 +58,8 @@ def strict(bench: Bench, table: Table) -> None:
 NEAR, FAR = "10.78.0.1", "10.78.0.2"
 DATABASES = range(1, 40)
 CLONE_NEWNET = 0x40000000
-FAILOVER = ("--databases", "40", "--strict-databases", *map(str, DATABASES))
+ORDINARY = ("--databases", "40")
+FAILOVER = (*ORDINARY, "--strict-databases", *map(str, DATABASES))
 
 
 def wait_after(group: Group, fault: Callable[[], object]) -> float:
@@ -83,8 +84,8 @@ def wait_after(group: Group, fault: Callable[[], object]) -> float:
     return waited
 
 
-def after_signal(bench: Bench, number: signal.Signals) -> float:
-    group = bench.nodes(3, "everysec", *FAILOVER)
+def after_signal(bench: Bench, number: signal.Signals, directives: tuple[str, ...]) -> float:
+    group = bench.nodes(3, "everysec", *directives)
     try:
         return wait_after(group, lambda: group.servers[-1].process.send_signal(number))
     finally:
@@ -141,11 +142,14 @@ def in_new_thread(function: Callable[[], float]) -> float:
 
 
 def failover(bench: Bench, table: Table) -> None:
-    faults = [("kill -9", 0.2, lambda: after_signal(bench, signal.SIGKILL)), ("a pause", 1, lambda: after_signal(bench, signal.SIGSTOP))]
+    faults: list[tuple[str, float, Callable[[], float]]] = [
+        (f"{kind}, after {fault}", limit_s, functools.partial(after_signal, bench, number, directives))
+        for kind, directives in (("ordinary", ORDINARY), ("strict", FAILOVER))
+        for fault, limit_s, number in (("kill -9", 0.2, signal.SIGKILL), ("a pause", 1, signal.SIGSTOP))]
     if os.geteuid() == 0:
-        faults.append(("a partition", 1, lambda: in_new_thread(lambda: after_partition(bench))))
-    table.heading("failover", "ms that a client of another node waits when the owner of a strict database fails; a partition needs root")
+        faults.append(("strict, after a partition", 1, lambda: in_new_thread(lambda: after_partition(bench))))
+    table.heading("failover", "ms that a client of another node waits when the owner of a database fails; a partition needs root")
     for name, limit_s, measure in faults:
         waits = [measure() for _ in range(bench.options.rounds)]
-        table.add(f"after {name}", 1000 * statistics.median(waits), 1000 * limit_s, [wait / limit_s for wait in waits], 1,
+        table.add(name, 1000 * statistics.median(waits), 1000 * limit_s, [wait / limit_s for wait in waits], 1,
                   f"longest: {1000 * max(waits):.0f} ms", most=True)
