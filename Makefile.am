@@ -89,11 +89,6 @@ base/%.o resp/%.o compat/%.o replication/%.o src/exec/%.o src/net/%.o src/server
 # In a link -fno-lto wins even against a later -flto=auto. tests/linked checks the result.
 %/redynamo-server %/hotpath: NO_LTO =
 
-# For scripts/quickstart: the same server, but its objects lack the ordinary code that only other programs link.
-only-server: LTO_CFLAGS := $(LTO_CFLAGS:-ffat-lto-objects=)
-only-server: src/redynamo-server
-.PHONY: only-server
-
 src/exec/lua/%.o tests/unit/exec/lua/check_script.o: AM_CPPFLAGS += $(LUA_CFLAGS)
 
 # The tests' own files are half of what a fresh build compiles, and need no optimizing: scripts/test gives TEST_CFLAGS.
