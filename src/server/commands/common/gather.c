@@ -11,10 +11,10 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
-#include "exec/types/value.h"
 #include "replication/values/object.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/keyspace.h"
+#include "server/commands/common/collection_read.h"
 #include "server/commands/common/digest_tries.h"
 #include "server/commands/common/reading.h"
 #include "server/config/config.h"
@@ -189,11 +189,7 @@ static void take_answer(struct call *call, struct gather_state *state, uint32_t 
 
 static enum rd_err ask_type(struct call *call, uint32_t index) {
     const struct resp_slice argv[] = {resp_slice_text("type"), *key_at(call, index)};
-    struct client_request request = {.op = CLIENT_RMW, .key = argv[1].data, .key_len = argv[1].len};
-    enum rd_err err = value_pack(argv, 2, 2, &request.value);
-    err = err != RD_OK ? err : call_submit(call, index | PART_TYPE, &request);
-    blob_unref(request.value);
-    return err;
+    return collection_read_ask(call, index | PART_TYPE, argv, 2);
 }
 
 /* No later read of the call is brief, since this one may be put off and made again. */
