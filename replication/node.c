@@ -93,7 +93,9 @@ static enum rd_err init_self(struct node *node) {
 
 static void init_trees(struct node *node, const struct cluster *cluster) {
     node->tree_cache.core = &node->core;
-    dropped_trees_init(&node->dropped_trees, &node->tree_cache);
+    node->staging.cache = &node->tree_cache;
+    node->replica.staging = node->hints.copies.staging = &node->staging;
+    dropped_trees_init(&node->dropped_trees, &node->staging);
     pulls_init(&node->pulls, cluster, &node->replica, &node->hints.copies);
     node->replica.tree_cache = node->hints.copies.tree_cache = &node->tree_cache;
     node->replica.pulls = &node->pulls.port;
@@ -204,6 +206,7 @@ void node_free(struct node **node) {
     scan_jobs_free(&at->scan_jobs);
     hints_free(&at->hints);
     dropped_trees_free(&at->dropped_trees);
+    staging_free(&at->staging);
     tree_cache_free(&at->tree_cache);
     op_compare_free(&at->compares);
     coordinator_free(&at->co);
@@ -353,6 +356,7 @@ static void tick_trees(struct node *node) {
     replica_tick(&node->replica);
     replica_tick(&node->hints.copies);
     pulls_tick(&node->pulls);
+    staging_tick(&node->staging);
     dropped_trees_tick(&node->dropped_trees);
 }
 
@@ -578,6 +582,7 @@ static void emit_batch(struct node *node) {
     size_t first = core->effects->count;
     size_t rows = replica_flush(&node->replica, batch.token, &bytes);
     rows += replica_flush(&node->hints.copies, batch.token, &bytes);
+    rows += staging_flush(&node->staging);
     rows += dropped_trees_flush(&node->dropped_trees);
     expired_fields_note_writes(&node->eviction.fields, first);
     if (core->limit.bytes != 0)
@@ -628,6 +633,8 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool s
     replica_stored(&node->replica, token, err);
     replica_stored(&node->hints.copies, token, err);
     owners_on_commit(node->owners, err);
+    if (staging_stored(&node->staging, err))
+        tree_jobs_go_on(&node->tree_jobs);
     if (batch.sync)
         syncs_stored(&node->co, synced, op_sync_answer);
 }
@@ -802,5 +809,6 @@ bool node_needs_commit(const struct node *node) {
             must_store_birth(node) || must_store_users(node) || replica_dirty(&node->replica) ||
             replica_dirty(&node->hints.copies) || scrub_dirty(&node->scrub) ||
             (owners_have_due_votes(node->owners) && may_try_store(node)) ||
-            dropped_trees_are_dirty(&node->dropped_trees) || syncs_wanted(&node->co.syncs));
+            staging_is_dirty(&node->staging) || dropped_trees_are_dirty(&node->dropped_trees) ||
+            syncs_wanted(&node->co.syncs));
 }

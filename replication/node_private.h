@@ -110,6 +110,7 @@ struct node {
     struct dropped_trees dropped_trees;
     struct pulls pulls;
     struct tree_jobs tree_jobs;
+    struct staging staging;
     struct placement placement;
     struct owners *owners; /* owned */
     struct strict_switch strict_switch;

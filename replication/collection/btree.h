@@ -29,7 +29,8 @@ struct btree_pager {
     enum rd_err (*load)(struct btree_pager *pager, uint64_t number, struct blob **out);
     /* Is told the range of a node that is damaged, which is borrowed. NULL: nobody cares. */
     void (*on_damage)(struct btree_pager *pager, struct btree_range range);
-    uint64_t last_number; /* the highest that a node ever had; none is used twice */
+    uint64_t last_number; /* new nodes get those behind it; none is used twice */
+    bool copies_on_write; /* a node that changes is erased, and written under a new number */
 };
 
 /* When a node is split. One long entry may exceed `node_bytes`, and so may three children. */

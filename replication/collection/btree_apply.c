@@ -340,11 +340,12 @@ static enum rd_err take(struct writer *writer, struct run *run, const struct btr
     }
     if (err == RD_OK)
         err = btree_open(writer->tree, &old, &run->change.node);
-    if (err == RD_OK && run->number != 0)
+    if (err == RD_OK && (run->number != 0 || writer->tree->pager->copies_on_write))
         err = note(writer, BTREE_ERASE, old.number, NULL);
+    else
+        run->number = old.number;
     if (err != RD_OK)
         return err;
-    run->number = run->number != 0 ? run->number : old.number;
     run->change.child = old;
     run->change.child.count = is_first ? old.count : 0;
     if (run->draft.height == 0)

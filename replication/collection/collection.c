@@ -22,7 +22,7 @@ void collection_forget_changes(struct collection *version) {
     free(version->rows);
     blob_unref(version->slices);
     version->rows = NULL;
-    version->row_count = 0;
+    version->row_count = version->staged_count = 0;
     version->slices = NULL;
 }
 

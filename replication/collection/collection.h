@@ -56,6 +56,9 @@ struct tree_access {
     struct btree_shape shape;
     /* For a collection that gets its first node. 0: none may, and new versions have no base. */
     uint64_t unused_id;
+    /* Unless it is 0, stored nodes stay as they are: each changed one is written under a new number
+     * behind this one. No other version of the tree may use the next 2^32. */
+    uint64_t first_number;
     /* NULL, or in tests ormap_check_delta: is given each write, which keeps its delta and base. */
     ormap_check_fn *check_write;
 };
@@ -85,6 +88,7 @@ struct collection {
     struct blob *slices;     /* a reference: what leads from `base` to it, encoded; or NULL */
     struct btree_row *rows;  /* owned, by number */
     size_t row_count;
+    size_t staged_count; /* the replica has seen to the writes and erasures of so many first rows */
     /* Private: the clock lies in one of these. */
     struct ormap_slice only_range;
     struct arena arena;
@@ -317,6 +321,10 @@ bool collection_covers(const struct collection *copy, const struct collection *o
 /* True if `version` (may be NULL) can be read and settled while `stored` (may be NULL) is what the
  * source has: it was made of that, or needs no stored node. */
 bool collection_follows(const struct collection *version, const struct collection *stored);
+
+/* True if settling `version` in place of `stored` brings the rows of `part` into the store. */
+bool collection_settles_with(const struct collection *part, const struct collection *version,
+                             const struct collection *stored);
 
 /* Is told of each row, in the order in which they are to be changed. It cannot fail. */
 typedef void collection_row_fn(void *arg, uint64_t tree_id, const struct btree_row *row);

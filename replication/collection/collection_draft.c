@@ -8,6 +8,8 @@ void version_draft_begin(struct version_draft *draft, struct collection *base,
     draft->version.clock = base->clock;
     draft->version.tree_id = base->tree_id;
     draft->version.last_number = base->last_number;
+    if (access->first_number != 0 && base->last_number - access->first_number > UINT32_MAX)
+        draft->version.last_number = access->first_number; /* `base` was not made with `access` */
     draft->version.base = base;
     memcpy(draft->version.roots, base->roots, sizeof base->roots);
 }

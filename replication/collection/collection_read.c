@@ -47,8 +47,12 @@ void collection_read(const struct collection *collection, const struct tree_acce
     out->collection = collection;
     out->source = access->source;
     for (unsigned tree = 0; tree < COLLECTION_TREES; tree++) {
-        out->pagers[tree] = (struct collection_pager){
-            {.load = load, .on_damage = on_damage, .last_number = collection->last_number}, out};
+        out->pagers[tree] =
+            (struct collection_pager){{.load = load,
+                                       .on_damage = on_damage,
+                                       .last_number = collection->last_number,
+                                       .copies_on_write = access->first_number != 0},
+                                      out};
         out->trees[tree] =
             (struct btree){collection->roots[tree], &out->pagers[tree].pager, access->shape};
     }

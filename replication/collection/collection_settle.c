@@ -19,6 +19,18 @@ bool collection_follows(const struct collection *version, const struct collectio
     return !collection_has_nodes(version) || find_origin(version, stored) != NULL;
 }
 
+bool collection_settles_with(const struct collection *part, const struct collection *version,
+                             const struct collection *stored) {
+    const struct collection *origin = find_origin(version, stored);
+    while (version != origin && version != part)
+        version = version->base;
+    return version != origin;
+}
+
+static bool is_staged(const struct collection *version, size_t row) {
+    return row < version->staged_count && version->rows[row].fate != BTREE_DROP;
+}
+
 /* Returns how many rows that takes. `change` may be NULL. */
 static size_t drop_trees(const struct collection *stored, collection_row_fn *change, void *arg) {
     size_t count = 0;
@@ -42,7 +54,8 @@ size_t collection_count_rows(const struct collection *version, const struct coll
     const struct collection *origin = find_origin(version, stored);
     size_t count = collection_has_nodes(origin) ? 0 : drop_trees(stored, NULL, NULL);
     for (; version != origin; version = version->base)
-        count += version->row_count;
+        for (size_t i = 0; i < version->row_count; i++)
+            count += !is_staged(version, i);
     return count;
 }
 
@@ -62,7 +75,8 @@ void collection_settle(struct collection *version, const struct collection *stor
     }
     for (bool is_new = origin == NULL; oldest != NULL; oldest = at) {
         for (size_t i = 0; is_new && i < oldest->row_count; i++)
-            change(arg, oldest->tree_id, &oldest->rows[i]);
+            if (!is_staged(oldest, i))
+                change(arg, oldest->tree_id, &oldest->rows[i]);
         is_new |= oldest == origin;
         at = oldest->base;
         oldest->base = NULL;

@@ -128,6 +128,8 @@ struct read_report {
     uint64_t digest;         /* of all that they have together */
     uint32_t places;         /* a bit for each home replica that has, by its place */
     uint32_t missing;        /* bit `member % 32` for each one that has not */
+    uint32_t behind;         /* of `places`: those that have to pull a part of a collection, */
+    uint64_t behind_digest;  /* and the sum of their digests */
     uint8_t answers, copies; /* so many replicas have answered; so many with all of it */
     uint8_t fallbacks;       /* so many of them have counted for R */
     bool is_agreed;          /* all home replicas have all of it */

@@ -43,7 +43,8 @@ struct peeked_row {
  * They are neither replicated nor in Merkle trees. Their slot is that of their collection, and
  * their key is its tree id and their number, 8 bytes each, big-endian. */
 #define SPACE_TREE_NODES 4
-#define SPACE_DROPPED_NODES 5 /* one byte for each node that is to be erased with all below it */
+/* One byte for each node that is to be erased with all below it; and lists (node_list.h). */
+#define SPACE_DROPPED_NODES 5
 #define TREE_NODE_KEY_BYTES 16
 #define TREE_OF_HINT (UINT64_C(1) << 63) /* set in the id of a tree that belongs to a hint */
 

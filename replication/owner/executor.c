@@ -28,6 +28,7 @@
 
 #define LONG_ATTEMPT_US 16000
 #define SHORT_JOB_SHARE 8  /* of request-timeout: a job that ends within it extends nothing */
+#define BACKLOG_SHARE 4    /* of it: for so long commands wait behind short jobs without news */
 #define ANNOUNCED_US 40000 /* a longer delay is worth telling */
 
 /* ---- long work ------------------------------------------------------------------------------- */
@@ -43,18 +44,22 @@ void executor_announce_delays(struct owners *owners) {
     }
 }
 
+static void tell_peers(struct owners *owners, const struct partition *partition, uint64_t ms) {
+    struct owner_message busy = partition_message(partition, MESSAGE_BUSY, 0);
+    busy.busy.ms = ms;
+    for (uint16_t member = MEMBER_SELF + 1; member < owners->co->peers->peer_count; member++)
+        outbox_send(&owners->outbox, member, &busy);
+}
+
 /* Tells all peers if this node's work has grown. True: it is to pause, so that the frames leave. */
 static bool announce(struct owners *owners, struct partition *partition,
                      const struct homes *homes) {
     const uint64_t now_us = owners_now_us(owners), until_us = owners->core->cargo.until_us;
-    struct owner_message busy = partition_message(partition, MESSAGE_BUSY, 0);
     if (until_us < most(owners->announced_us, now_us) + ANNOUNCED_US ||
         owners->co->members->count == 1)
         return false;
     owners->announced_us = until_us;
-    busy.busy.ms = (until_us - now_us) / 1000;
-    for (uint16_t member = MEMBER_SELF + 1; member < owners->co->peers->peer_count; member++)
-        outbox_send(&owners->outbox, member, &busy);
+    tell_peers(owners, partition, (until_us - now_us) / 1000);
     for (uint8_t place = 0; place < homes->count; place++) /* they will have as much to do */
         liveness_note_busy(&owners->liveness, homes->members[place], until_us - now_us);
     executor_announce_delays(owners);
@@ -94,6 +99,28 @@ void executor_allow_for_jobs(struct owners *owners) {
         partition_open(owners, partition_of_key(owners->core, job.name.key, job.name.slot));
     if (partition != NULL)
         executor_allow_for(owners, partition, needed_us + job.effort_us / 2 - now_us);
+}
+
+/* When the command came that has waited longest; UINT64_MAX: none waits. */
+static uint64_t oldest_waiting_us(const struct partition *partition) {
+    uint64_t oldest_us = UINT64_MAX;
+    for (const struct command *at = partition->queue.first; at != NULL; at = at->running.next)
+        oldest_us = at->running.is_lost ? oldest_us : least(oldest_us, at->running.queued_us);
+    for (const struct command *at = partition->term->parked; at != NULL; at = at->sending.next)
+        oldest_us = least(oldest_us, at->running.queued_us);
+    return oldest_us;
+}
+
+/* A job has ended. Those of one key run one after the other, so short ones may together outlast the
+ * last command. Then the commands of this partition get their time anew. No other deadline moves,
+ * and none does once jobs stop ending. */
+static void allow_for_backlog(struct owners *owners, struct partition *partition) {
+    const uint64_t now_us = owners_now_us(owners);
+    const uint64_t since_us = most(oldest_waiting_us(partition), partition->route.busy_us);
+    if (since_us > now_us || now_us - since_us < owners_timeout_us(owners) / BACKLOG_SHARE)
+        return;
+    partition->route.busy_us = now_us;
+    tell_peers(owners, partition, 0);
 }
 
 /* Counts the time of a computed batch, whose `entry` may be NULL, and extends the deadlines by it.
@@ -283,6 +310,8 @@ static bool choose_in_order(struct batch *batch) {
             return readiness == NEEDS_ENTRY;
         if (readiness == NEEDS_READS)
             read_ahead(batch, command);
+        if (readiness == AWAITS_PULL)
+            executor_allow_for(batch->owners, batch->partition, 2 * (uint64_t)ANNOUNCED_US);
         if (readiness != READY && readiness != FAILS && !makes_way(batch, command, &passer))
             break;
         add(batch, command, readiness != READY);
@@ -365,9 +394,13 @@ bool executor_run(struct owners *owners, struct partition *partition, const stru
         const bool wants_entry = choose_in_order(&batch);
         if (batch.count == 0 && !wants_entry)
             break;
+        const bool ends_a_job =
+            batch.computed_count > 0 && batch_leader(&batch)->running.job != NULL;
         struct entry *entry =
             batch.computed_count > 0 ? batch_compute(&batch) : entry_new(partition->number, 0);
         goes_on = batch.computed_count > 0 ? account_for(&batch, entry) : entry != NULL;
+        if (entry != NULL && ends_a_job)
+            allow_for_backlog(owners, partition);
         if (entry != NULL)
             append(&batch, entry);
         has_appended |= entry != NULL;

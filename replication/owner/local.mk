@@ -29,6 +29,7 @@ replication_owner_libowner_a_SOURCES = \
 	replication/owner/common/working_set.c replication/owner/common/working_set.h \
 	replication/owner/execution/batch.c replication/owner/execution/batch.h \
 	replication/owner/execution/batch_state.h \
+	replication/owner/execution/catch_up.c replication/owner/execution/catch_up.h \
 	replication/owner/execution/chores.c replication/owner/execution/chores.h \
 	replication/owner/execution/comparison.c replication/owner/execution/comparison.h \
 	replication/owner/execution/context_put.c replication/owner/execution/context_put.h \

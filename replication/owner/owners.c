@@ -473,6 +473,8 @@ static void run_partition(struct owners *owners, struct partition *partition) {
         term_advance(owners, partition, &homes);
     if (partition->following.previews != NULL)
         previews_advance(owners, partition);
+    if (partition->term != NULL && partition->term->previews != NULL)
+        previews_send(owners, partition);
     while (partition->term != NULL && executor_run(owners, partition, &homes) &&
            partition->term != NULL)
         term_advance(owners, partition, &homes);
@@ -727,8 +729,10 @@ static void free_partition(struct owners *owners, struct partition *partition) {
     DL_FOREACH_SAFE(partition->unfenced_entries, entry, next) {
         entry_free(&owners->keys, entry);
     }
-    if (partition->term != NULL)
+    if (partition->term != NULL) {
         reservations_end(owners, partition->term, 0);
+        previews_withdraw(partition->term, NULL);
+    }
     vote_free(partition->vote);
     free(partition->term);
     free(partition);

@@ -21,6 +21,7 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/hints/hint_receipts.c replication/replica/hints/hint_receipts.h \
 	replication/replica/hints/hints.c replication/replica/hints/hints.h \
 	replication/replica/joins/entry_trees.h \
+	replication/replica/joins/long_decode.c replication/replica/joins/long_decode.h \
 	replication/replica/joins/long_join.c replication/replica/joins/long_join.h \
 	replication/replica/joins/pull_port.h \
 	replication/replica/joins/pulls.c replication/replica/joins/pulls.h \
@@ -29,8 +30,10 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/joins/replica_trees.c \
 	replication/replica/joins/tree_job.c replication/replica/joins/tree_job.h \
 	replication/replica/trees/dropped_trees.c replication/replica/trees/dropped_trees.h \
+	replication/replica/trees/node_list.c replication/replica/trees/node_list.h \
 	replication/replica/trees/node_meter.c replication/replica/trees/node_meter.h \
 	replication/replica/trees/node_snapshot.c replication/replica/trees/node_snapshot.h \
+	replication/replica/trees/staging.c replication/replica/trees/staging.h \
 	replication/replica/trees/tree_cache.c replication/replica/trees/tree_cache.h
 
 check_PROGRAMS += tests/unit/replication/replica/check_hint_ledger

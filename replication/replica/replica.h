@@ -102,6 +102,7 @@ struct replica {
     struct hint_ledger *ledger;    /* borrowed; NULL: these are the node's own copies */
     struct mirror *mirror;         /* borrowed; set by node among these */
     struct tree_cache *tree_cache; /* borrowed; NULL: collections stay one leaf */
+    struct staging *staging;       /* borrowed; set if `jobs` is */
     struct pull_port *pulls;       /* borrowed; NULL: nobody is asked for what a merge lacks */
     struct tree_jobs *jobs;        /* borrowed; NULL: long work is done in a step */
     struct entry_trees *waiting;   /* list: entries on which somebody waits for nodes or a pull */

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "replication/owner/common/sessions.h"
+#include "replication/replica/joins/long_decode.h"
 #include "replication/values/delta.h"
 #include "replication/values/object_elements.h"
 #include "replication/values/patch/row_patch.h"
@@ -24,6 +25,9 @@ struct entry *entry_new(uint16_t partition, size_t room) {
 void key_change_let_go(struct working_set *keys, struct key_change *change) {
     object_free(&change->object);
     object_free(&change->sent);
+    if (change->parts != NULL)
+        long_decode_free(change->parts);
+    change->parts = NULL;
     if (change->key == NULL)
         return;
     if (change->key->overlay == &change->object)
@@ -172,24 +176,48 @@ bool entry_list_keys(struct resp_slice payload, void (*take)(void *arg, struct r
     return !unpacker.has_failed && !unpack_has_more(&unpacker) && sessions_can_apply(update);
 }
 
-static enum rd_err unpack_change(struct working_set *keys, struct unpacker *unpacker,
-                                 struct entry *entry) {
+/* Gives the entry one more change, which has only its key. Errors: RD_EPROTO, RD_ENOMEM. */
+static enum rd_err add_change(struct working_set *keys, struct entry *entry,
+                              struct resp_slice name) {
     const struct core *core = keys->co->core;
     struct key_change *change = &entry->changes[entry->count];
-    const struct packed_change packed = take_change(unpacker);
-    const struct resp_slice name = packed.name, bytes = packed.bytes;
-    if (unpacker->has_failed)
-        return RD_EPROTO;
     const uint16_t slot = slot_of_key(core->conf.partitioner, name.data, name.len);
     if (partition_of_key(core, name, slot) != entry->partition)
         return RD_EPROTO;
-    change->form = packed.form;
-    change->base_digest = packed.digest;
     change->key = working_set_acquire(keys, name, NULL, slot, false);
     if (change->key == NULL)
         return RD_ENOMEM;
     change->name = blob_ref(change->key->name);
     entry->count++;
+    return RD_OK;
+}
+
+enum rd_err entry_begin_delta(struct working_set *keys, uint16_t partition, struct resp_slice name,
+                              size_t len, struct entry **out) {
+    struct entry *entry = entry_new(partition, 1);
+    enum rd_err err = entry != NULL ? add_change(keys, entry, name) : RD_ENOMEM;
+    if (err == RD_OK)
+        err = long_decode_new(len, &entry->changes[0].parts);
+    if (err != RD_OK) {
+        entry_free(keys, entry);
+        return err;
+    }
+    entry->changes[0].form = FORM_DELTA;
+    entry->bytes = len;
+    *out = entry;
+    return RD_OK;
+}
+
+static enum rd_err unpack_change(struct working_set *keys, struct unpacker *unpacker,
+                                 struct entry *entry) {
+    struct key_change *change = &entry->changes[entry->count];
+    const struct packed_change packed = take_change(unpacker);
+    const struct resp_slice name = packed.name, bytes = packed.bytes;
+    const enum rd_err err = unpacker->has_failed ? RD_EPROTO : add_change(keys, entry, name);
+    if (err != RD_OK)
+        return err;
+    change->form = packed.form;
+    change->base_digest = packed.digest;
     entry->bytes += sizeof(*change) + name.len + bytes.len;
     if (change->form == FORM_PREVIEWED)
         change->preview = packed.digest;
@@ -265,6 +293,17 @@ static enum rd_err apply_patch(struct key_change *change) {
     return RD_OK;
 }
 
+/* Errors: as of long_decode_take. */
+static enum rd_err decode_parts(const struct working_set *keys, struct key_change *change) {
+    const enum rd_err err = long_decode_take(change->parts, keys->co->replica, change->key->row,
+                                             &change->sent, &change->delta);
+    if (err == RD_OK) {
+        long_decode_free(change->parts);
+        change->parts = NULL;
+    }
+    return err;
+}
+
 /* Errors: RD_ENOMEM; replica_lacks_nodes; any other: it does not fit. */
 static enum rd_err resolve_change(const struct working_set *keys, bool resets,
                                   struct key_change *change) {
@@ -274,9 +313,12 @@ static enum rd_err resolve_change(const struct working_set *keys, bool resets,
         return apply_patch(change);
     if (change->form == FORM_PREVIEWED)
         return RD_EREFUSED; /* only an ENTRY may have that form */
+    enum rd_err err = change->parts != NULL ? decode_parts(keys, change) : RD_OK;
+    if (err != RD_OK)
+        return err;
     /* What only the log has that is being replaced must not get into a collection. */
     const bool with_overlay = !resets || change->sent.collection == NULL;
-    enum rd_err err = working_set_view(keys, change->key, with_overlay, &view, &digest);
+    err = working_set_view(keys, change->key, with_overlay, &view, &digest);
     if (err != RD_OK)
         return err;
     /* Of an earlier attempt. Two long joins that were both done again would never be ready at

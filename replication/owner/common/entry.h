@@ -24,11 +24,12 @@ enum change_wakes { WAKES_NOBODY, WAKES_ONE, WAKES_ALL };
 /* The new object of one key. All pointers are references, or NULL. */
 struct key_change {
     struct blob *name;
-    struct working_key *key;  /* until the change is applied */
-    struct object object;     /* likewise; empty while it has only arrived */
-    struct object sent;       /* a delta or head that has arrived, until `object` is made of it */
-    struct replica_join join; /* of that */
-    struct blob *row;         /* the encoding of the object */
+    struct working_key *key;   /* until the change is applied */
+    struct object object;      /* likewise; empty while it has only arrived */
+    struct object sent;        /* a delta or head that has arrived, until `object` is made of it */
+    struct replica_join join;  /* of that */
+    struct long_decode *parts; /* owned: of a preview, until they have been made `sent` */
+    struct blob *row;          /* the encoding of the object */
     struct blob *delta;
     struct blob *patch; /* leads to `row`, of a collection without nodes */
     uint64_t base_digest, digest;
@@ -111,6 +112,11 @@ void entry_pack(struct packer *packer, const struct entry *entry, uint64_t proto
 /* Makes an entry of `payload`, and acquires its keys. Errors: RD_EPROTO, RD_ENOMEM. */
 enum rd_err entry_unpack(struct working_set *keys, uint16_t partition, struct resp_slice payload,
                          struct entry **out);
+
+/* Makes an entry with one change of the key `name`, whose delta of `len` bytes is still to be added
+ * to its `parts`. Errors: RD_EPROTO, RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err entry_begin_delta(struct working_set *keys, uint16_t partition, struct resp_slice name,
+                              size_t len, struct entry **out);
 
 /* Calls `take`, unless it is NULL, with the key of each change of a packed entry. False: that is
  * malformed; the objects are not looked at. */

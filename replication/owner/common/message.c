@@ -41,8 +41,8 @@ static const struct {
     [MESSAGE_REPORT] = {"REPORT", 2, 0},
     [MESSAGE_COMPARE] = {"COMPARE", 1, 0},
     [MESSAGE_HASH] = {"HASH", 2, 0},
-    [MESSAGE_PREVIEW] = {"PREVIEW", 1, 0},
-    [MESSAGE_PREVIEWED] = {"PREVIEWED", 1, 0},
+    [MESSAGE_PREVIEW] = {"PREVIEW", 3, 0x06},
+    [MESSAGE_PREVIEWED] = {"PREVIEWED", 2, 0},
 };
 
 void pack_raw(struct packer *packer, struct resp_slice bytes) {

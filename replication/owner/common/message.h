@@ -49,8 +49,8 @@ enum owner_message_kind {
     MESSAGE_COMPARE, /* asks a follower for the hash of its rows */
     MESSAGE_HASH,    /* answers that */
     /* Long commands, from PARKING_PROTOCOL on (preview.h) */
-    MESSAGE_PREVIEW,   /* changes that a later entry is going to have */
-    MESSAGE_PREVIEWED, /* answers that, when the follower has joined them */
+    MESSAGE_PREVIEW,   /* a part of a change that a later entry is going to have */
+    MESSAGE_PREVIEWED, /* answers that, and once more when the follower has joined all parts */
     MESSAGE_KINDS
 };
 
@@ -115,7 +115,7 @@ struct owner_message {
             uint64_t whole;            /* a bit for each key of that entry that it needs whole */
         } ack;
         struct {
-            uint64_t ms;
+            uint64_t ms; /* 0: commands of the partition wait behind jobs, and one has just ended */
         } busy;
         struct {
             uint64_t attempt, homes_hash;
@@ -141,8 +141,12 @@ struct owner_message {
             uint64_t hash;   /* HASH only; 0: the speaker does not follow this epoch */
         } compare;           /* COMPARE, HASH */
         struct {
-            uint64_t serial; /* rises with each one that the owner sends */
-        } preview;           /* PREVIEW, PREVIEWED */
+            uint64_t serial;      /* rises with each change that the owner sends */
+            uint64_t offset, len; /* of this part in its delta, and of all of that */
+        } preview;
+        struct {
+            uint64_t serial, is_joined;
+        } previewed;
     };
     struct resp_slice payload; /* borrowed */
 };

@@ -34,6 +34,15 @@ enum part {
     PART_EXPIRY
 };
 
+/* How far a follower has got with the previews (preview.h), by their serials. */
+struct preview_progress {
+    uint64_t sending, offset; /* of the last part that it was sent, and where that ended */
+    uint64_t sent;            /* the last one of which it was sent all */
+    uint32_t open_parts;      /* that it has not answered */
+    uint64_t answered_us;
+    uint64_t joined, joined_us; /* the last one that it has joined, and when */
+};
+
 /* A home replica, as the owner sees it. */
 struct follower {
     uint64_t process;  /* that it had when the epoch was proposed; no later one may join it */
@@ -49,8 +58,7 @@ struct follower {
     uint64_t whole;                         /* bits of the keys that it needs whole */
     uint64_t since_us;                      /* when it was last enrolled or dropped */
     uint64_t polled_us;                     /* when it last was, had everything, or got further */
-    uint64_t preview_sent;                  /* the serial of the last preview that it was sent, */
-    uint64_t previewed, previewed_us;       /* of the last that it has joined, and when */
+    struct preview_progress preview;
 };
 
 /* One epoch, at its owner. */
@@ -71,6 +79,7 @@ struct term {
     uint64_t asked_us;                /* when the last COMPARE was sent */
     uint64_t active_us;               /* when the last entry was appended */
     struct command *parked;           /* list, owned (parking.h) */
+    struct queued_preview *previews;  /* list, owned (preview.h) */
     struct reservation *reservations; /* list, owned (reservation.h) */
     struct follower followers[];      /* by place; the owner's is not used */
 };
@@ -94,6 +103,7 @@ struct following {
     uint64_t arrived_bytes;
     struct entry *previews;       /* list, owned (preview.h): `index` is the serial of each, and
                              * `stored_us` when it was joined */
+    uint64_t part_us;             /* when a part of one last came */
     uint64_t acked, acked_stored; /* as this replica has last said */
     uint64_t rejected, whole;     /* for the next acknowledgement, as in struct owner_message */
     bool owes_ack;

@@ -20,6 +20,16 @@ struct key_turn {
     uint64_t ticket;
 };
 
+/* Which followers have a large key (catch_up.h). Times are monotonic. */
+struct catch_up {
+    uint32_t current;  /* places of those that have been found to */
+    bool is_awaited;   /* writes wait, since they are too few */
+    uint64_t since_us; /* since when they are; 0: they are enough */
+    uint64_t read_us;  /* when the last reading ended */
+    uint64_t digest;   /* its `behind_digest`, */
+    uint64_t moved_us; /* and when that last changed */
+};
+
 /* A read of a key at the other replicas (readiness.h). */
 struct key_reading {
     uint64_t serial;       /* at which the last one that has ended began; 0: there was none */
@@ -30,6 +40,7 @@ struct key_reading {
     uint32_t voters;    /* places of which a majority must answer the open one; 0: any do */
     struct object seen; /* all that they have brought */
     struct read_report report;
+    struct catch_up catch_up;
     bool has_news;       /* the last one has brought something that was not known */
     enum rd_err err;     /* of the last one, */
     char *text;          /* owned: and its sentence, or NULL */

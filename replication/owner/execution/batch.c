@@ -166,7 +166,7 @@ static enum rd_err find_place(void *arg, struct resp_slice name, struct rmw_plac
     const bool is_new = key != NULL && key->draft == NULL;
     if (key == NULL || (is_new && add_draft(batch, key) == NULL))
         return RD_ENOMEM;
-    bool is_ready = readiness_allows(key, clearance) &&
+    bool is_ready = readiness_allows(batch->owners, key, clearance) &&
                     (batch->term == NULL || !reservation_excludes(batch->owners, key, command));
     if (is_new && is_ready) {
         const enum rd_err err = open_draft(batch, key->draft, clearance);

@@ -16,6 +16,7 @@ struct clearance {
     struct key_standing standing; /* of all keys then */
     uint64_t serial;              /* a reading counts if it began at this one or later, */
     uint8_t r;                    /* with this quorum */
+    const struct term *writes_in; /* borrowed; NULL: it only reads, replaces, or has no owner */
 };
 
 /* Commands of one slot that are computed one after the other on the same drafts, and written as one

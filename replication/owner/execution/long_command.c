@@ -34,7 +34,7 @@ struct long_command {
     uint64_t after_stamp; /* as of its drafts */
     struct draft_making making;
     struct rmw_output out;
-    struct preview preview;
+    struct previews previews;
     uint32_t count, named_count;
     struct draft_start starts[];
 };
@@ -123,6 +123,12 @@ static enum rd_err work(struct tree_job *job, rmw_fn *rmw, void *rmw_arg) {
         err = compute(run, rmw, rmw_arg);
     for (uint32_t i = 0; i < run->count && err == RD_OK && !run->out.is_void; i++)
         err = draft_make_ahead(run->starts[i].draft, &run->making);
+    for (uint32_t i = 0; i < run->count; i++) {
+        const struct key_change *made = err == RD_OK ? run->starts[i].draft->made : NULL;
+        /* What is going to be refused must not fill the disk first. */
+        job->inputs[i].result =
+            made != NULL && run->no_room == RD_OK ? made->object.collection : NULL;
+    }
     return err;
 }
 
@@ -138,27 +144,20 @@ static bool has_long_join(const struct long_command *run, const struct draft *dr
              object_node_bytes(&draft->basis) >= nodes * BACKGROUND_BYTES_PER_NODE));
 }
 
-static void send_preview(struct long_command *run, struct partition *partition) {
-    struct entry *entry = entry_new(partition->number, run->count);
-    for (uint32_t i = 0; entry != NULL && i < run->count; i++) {
-        if (!has_long_join(run, run->starts[i].draft))
-            continue;
-        entry->changes[entry->count] = *run->starts[i].draft->made;
-        entry->changes[entry->count++].name = run->starts[i].key->name;
+static void add_previews(struct long_command *run, struct partition *partition) {
+    for (const struct draft_start *start = run->starts; start < run->starts + run->count; start++) {
+        struct key_change *made = start->draft->made;
+        if (has_long_join(run, start->draft))
+            made->preview =
+                previews_add(run->owners, partition, &run->previews, start->key->name, made->delta);
     }
-    if (entry != NULL && entry->count > 0)
-        run->preview = preview_send(run->owners, partition, entry);
-    free(entry); /* its changes are borrowed */
-    for (uint32_t i = 0; i < run->count; i++)
-        if (has_long_join(run, run->starts[i].draft))
-            run->starts[i].draft->made->preview = run->preview.serial;
 }
 
 static void on_end(struct tree_job *job) {
     struct long_command *run = (struct long_command *)job;
     struct partition *partition = run->owners->partitions[run->partition];
     if (job->err == RD_OK && !run->is_unfenced && partition->term != NULL)
-        send_preview(run, partition);
+        add_previews(run, partition);
     partition_make_due(run->owners, partition);
 }
 
@@ -247,8 +246,8 @@ bool long_command_holds_up(const struct command *command) {
     const struct long_command *run = running->job;
     if (run != NULL)
         return !run->job.has_ended ||
-               preview_is_awaited(run->owners, run->owners->partitions[run->partition],
-                                  &run->preview);
+               previews_are_awaited(run->owners, run->owners->partitions[run->partition],
+                                    &run->previews);
     for (uint32_t i = 0; i < running->key_count; i++)
         if (running->keys[i]->reserved_by != NULL)
             return true;
@@ -317,7 +316,11 @@ void long_command_end(struct command *command) {
     command->running.job = NULL;
     for (uint32_t i = 0; i < run->count; i++)
         run->starts[i].key->reserved_by = NULL;
-    if (run->owners->core->effects != NULL) /* else the node is being freed */
-        partition_make_due(run->owners, run->owners->partitions[run->partition]);
+    if (run->owners->core->effects != NULL) { /* else the node is being freed */
+        struct partition *partition = run->owners->partitions[run->partition];
+        if (partition->term != NULL)
+            previews_withdraw(partition->term, &run->previews);
+        partition_make_due(run->owners, partition);
+    }
     tree_job_abandon(&run->job);
 }

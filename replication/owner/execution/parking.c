@@ -6,6 +6,7 @@
 
 #include <utlist.h>
 
+#include "replication/owner/execution/catch_up.h"
 #include "replication/owner/execution/long_command.h"
 
 /* A parked command loses up to a tick. So one that waits for a row is given some time first. */
@@ -29,6 +30,7 @@ static bool lacks_rows(const struct command *command) {
     for (uint32_t i = command->running.key_count; i > 0; i--) {
         const struct working_key *key = command->running.keys[i - 1];
         if (replica_pin_state(key->row) == PIN_LOADING ||
+            (catch_up_is_awaited(key) && command_may_write(command)) ||
             (key->reading != NULL && key->reading->open_serial != 0 &&
              replica_is_catching_up(key->row)))
             return true;

@@ -1,59 +1,150 @@
-/* Changes that followers join ahead of their entry. See preview.h. */
+/* Changes that followers join ahead of their entry. See preview.h.
+ *
+ * The payload of the first part begins with the key. A follower keeps each preview as an entry with
+ * one change, and only the last of them can lack parts. */
 #include "replication/owner/execution/preview.h"
 
 #include <utlist.h>
 
+#include "replication/core/pacing/distance.h"
+#include "replication/replica/joins/long_decode.h"
+
 #define ANSWER_SHARE 2 /* of request-timeout: by then a follower has answered, or said it is busy */
-#define MOST_PREVIEWS 16 /* that a follower keeps of one partition */
+
+#define PART_BYTES_PER_NODE 64 /* of `long_work_nodes`: 256 KB */
+#define LEAST_PART_BYTES 256
+#define OPEN_PARTS 8      /* to a near follower, */
+#define MOST_OPEN_SCALE 4 /* and so many times that to a far one */
+
+/* What a follower keeps of one partition. */
+#define MOST_PREVIEWS 256
+#define MOST_BYTES (UINT64_C(1) << 30)
 
 /* ---- the owner ------------------------------------------------------------------------------- */
 
-struct preview preview_send(struct owners *owners, struct partition *partition,
-                            const struct entry *entry) {
-    struct term *term = partition->term;
-    struct preview preview = {.serial = ++owners->serial, .sent_us = owners_now_us(owners)};
-    struct owner_message message = partition_message(partition, MESSAGE_PREVIEW, term->epoch);
-    message.preview.serial = preview.serial;
-    for (uint8_t place = 0; place < term->homes.count; place++) {
-        const uint16_t member = term->homes.members[place];
-        const uint64_t protocol = peers_protocol(owners->co->peers, member);
-        if (!term->followers[place].is_enrolled || protocol < PARKING_PROTOCOL)
-            continue;
-        entry_pack(outbox_open(&owners->outbox, member, &message), entry, protocol, 0, 0);
-        outbox_close(&owners->outbox);
-        term->followers[place].preview_sent = preview.serial;
-        preview.places |= UINT32_C(1) << place;
-    }
-    return preview;
+struct queued_preview {
+    struct queued_preview *prev, *next;
+    uint64_t serial;
+    uint32_t places;
+    struct blob *name, *delta; /* references */
+};
+
+static uint32_t find_receivers(const struct owners *owners, const struct term *term) {
+    uint32_t places = 0;
+    for (uint8_t place = 0; place < term->homes.count; place++)
+        if (term->followers[place].is_enrolled &&
+            peers_protocol(owners->co->peers, term->homes.members[place]) >= PARKING_PROTOCOL)
+            places |= UINT32_C(1) << place;
+    return places;
 }
 
-static bool is_at_work(const struct owners *owners, uint16_t member, uint64_t sent_us) {
+uint64_t previews_add(struct owners *owners, struct partition *partition, struct previews *previews,
+                      struct blob *name, struct blob *delta) {
+    struct term *term = partition->term;
+    struct queued_preview *queued = malloc(sizeof *queued);
+    if (queued == NULL)
+        return 0;
+    previews->last = ++owners->serial;
+    previews->first = previews->first != 0 ? previews->first : previews->last;
+    previews->begun_us = owners_now_us(owners);
+    previews->places = find_receivers(owners, term);
+    *queued = (struct queued_preview){.serial = previews->last,
+                                      .places = previews->places,
+                                      .name = blob_ref(name),
+                                      .delta = blob_ref(delta)};
+    DL_APPEND(term->previews, queued);
+    return queued->serial;
+}
+
+/* Answers that were lost are not waited for beyond the end of the queue. */
+void previews_withdraw(struct term *term, const struct previews *previews) {
+    for (struct queued_preview *queued = term->previews, *next; queued != NULL; queued = next) {
+        next = queued->next;
+        if (previews != NULL &&
+            (queued->serial < previews->first || queued->serial > previews->last))
+            continue;
+        DL_DELETE(term->previews, queued);
+        blob_unref(queued->name);
+        blob_unref(queued->delta);
+        free(queued);
+    }
+    for (uint8_t place = 0; term->previews == NULL && place < term->homes.count; place++)
+        term->followers[place].preview.open_parts = 0;
+}
+
+static void send_part(struct owners *owners, const struct partition *partition, uint8_t place,
+                      const struct queued_preview *queued) {
+    struct term *term = partition->term;
+    struct preview_progress *progress = &term->followers[place].preview;
+    const uint64_t part_bytes =
+        most(owners->core->conf.long_work_nodes * (uint64_t)PART_BYTES_PER_NODE, LEAST_PART_BYTES);
+    const uint64_t offset = progress->sending == queued->serial ? progress->offset : 0;
+    const struct resp_slice part = {queued->delta->bytes + offset,
+                                    least(part_bytes, queued->delta->len - offset)};
+    struct owner_message message = partition_message(partition, MESSAGE_PREVIEW, term->epoch);
+    message.preview.serial = queued->serial;
+    message.preview.offset = offset;
+    message.preview.len = queued->delta->len;
+    struct packer *packer = outbox_open(&owners->outbox, term->homes.members[place], &message);
+    if (offset == 0)
+        pack_bytes(packer, (struct resp_slice){queued->name->bytes, queued->name->len});
+    pack_raw(packer, part);
+    outbox_close(&owners->outbox);
+    progress->sending = queued->serial;
+    progress->offset = offset + part.len;
+    progress->open_parts++;
+    if (progress->offset == queued->delta->len)
+        progress->sent = queued->serial;
+}
+
+static void send_parts(struct owners *owners, const struct partition *partition, uint8_t place) {
+    const struct term *term = partition->term;
+    const struct preview_progress *progress = &term->followers[place].preview;
+    const uint64_t far_us = peers_far_us(owners->co->peers, term->homes.members[place]);
+    const uint64_t most_open = OPEN_PARTS * least(distance_scale(far_us), MOST_OPEN_SCALE);
+    const struct queued_preview *queued = term->previews;
+    while (queued != NULL && progress->open_parts < most_open) {
+        if (queued->serial > progress->sent && (queued->places >> place & 1) != 0)
+            send_part(owners, partition, place, queued);
+        else
+            queued = queued->next;
+    }
+}
+
+void previews_send(struct owners *owners, struct partition *partition) {
+    for (uint8_t place = 0; place < partition->term->homes.count; place++)
+        if (partition->term->followers[place].is_enrolled)
+            send_parts(owners, partition, place);
+}
+
+static bool is_at_work(const struct owners *owners, uint16_t member, uint64_t since_us) {
     const struct liveness *liveness = &owners->liveness;
     return !liveness_is_silent(liveness, member) &&
-           owners_now_us(owners) - sent_us < owners_timeout_us(owners) / ANSWER_SHARE +
-                                                 liveness_delay_us(liveness, member, sent_us);
+           owners_now_us(owners) - since_us < owners_timeout_us(owners) / ANSWER_SHARE +
+                                                  liveness_delay_us(liveness, member, since_us);
 }
 
 /* The log has to keep all entries for a follower that is behind, and has little room. So the owner
  * waits for it too, but only as long again as the majority took: then their results expire. */
-bool preview_is_awaited(const struct owners *owners, const struct partition *partition,
-                        const struct preview *preview) {
+bool previews_are_awaited(const struct owners *owners, const struct partition *partition,
+                          const struct previews *previews) {
     const struct term *term = partition->term;
-    uint64_t last_us = preview->sent_us;
+    uint64_t last_us = previews->begun_us;
     uint8_t done = 1, at_work = 0;
     for (uint8_t place = 0; term != NULL && place < term->homes.count; place++) {
         const struct follower *follower = &term->followers[place];
-        if ((preview->places >> place & 1) == 0 || !follower->is_enrolled)
+        if ((previews->places >> place & 1) == 0 || !follower->is_enrolled)
             continue;
-        if (follower->previewed >= preview->serial) {
+        if (follower->preview.joined >= previews->last) {
             done++;
-            last_us = most(last_us, follower->previewed_us);
+            last_us = most(last_us, follower->preview.joined_us);
         } else {
-            at_work += is_at_work(owners, term->homes.members[place], preview->sent_us);
+            at_work += is_at_work(owners, term->homes.members[place],
+                                  most(previews->begun_us, follower->preview.answered_us));
         }
     }
     return at_work > 0 && (done < term->homes.majority ||
-                           owners_now_us(owners) - last_us < last_us - preview->sent_us);
+                           owners_now_us(owners) - last_us < last_us - previews->begun_us);
 }
 
 static void on_previewed(struct owners *owners, struct partition *partition, uint16_t member,
@@ -64,30 +155,91 @@ static void on_previewed(struct owners *owners, struct partition *partition, uin
     const uint8_t place = homes_place(&term->homes, member);
     if (place == term->homes.count)
         return;
-    term->followers[place].previewed =
-        most(term->followers[place].previewed, message->preview.serial);
-    term->followers[place].previewed_us = owners_now_us(owners);
+    struct preview_progress *progress = &term->followers[place].preview;
+    progress->answered_us = owners_now_us(owners);
+    if (message->previewed.is_joined != 0) {
+        progress->joined = most(progress->joined, message->previewed.serial);
+        progress->joined_us = owners_now_us(owners);
+    } else if (progress->open_parts > 0) {
+        progress->open_parts--;
+    }
     partition_make_due(owners, partition);
 }
 
 /* ---- a follower ------------------------------------------------------------------------------ */
 
+static void answer(struct owners *owners, const struct partition *partition, uint64_t serial,
+                   bool is_joined) {
+    const struct following *following = &partition->following;
+    struct owner_message message =
+        partition_message(partition, MESSAGE_PREVIEWED, following->promised);
+    message.previewed.serial = serial;
+    message.previewed.is_joined = is_joined;
+    outbox_send(&owners->outbox, following->leader, &message);
+}
+
+static bool lacks_parts(const struct entry *preview) {
+    const struct long_decode *parts = preview->changes[0].parts;
+    return parts != NULL && long_decode_missing_bytes(parts) > 0;
+}
+
+static void drop(struct owners *owners, struct following *following, struct entry *preview) {
+    DL_DELETE(following->previews, preview);
+    entry_free(&owners->keys, preview);
+}
+
+static bool has_room_for(const struct following *following, uint64_t bytes) {
+    unsigned count = 0;
+    for (const struct entry *at = following->previews; at != NULL; at = at->next, count++)
+        bytes += at->bytes;
+    return count < MOST_PREVIEWS && bytes <= MOST_BYTES;
+}
+
+/* Begins a preview with its first part, and takes the key off that. Error: RD_EPROTO. */
+static enum rd_err begin_preview(struct owners *owners, struct partition *partition,
+                                 const struct owner_message *message, struct resp_slice *part) {
+    struct following *following = &partition->following;
+    struct entry *last = following->previews != NULL ? following->previews->prev : NULL;
+    struct unpacker unpacker = {.bytes = *part};
+    const struct resp_slice name = unpack_bytes(&unpacker);
+    if (unpacker.has_failed)
+        return RD_EPROTO;
+    *part = (struct resp_slice){part->data + unpacker.at, part->len - unpacker.at};
+    if (last != NULL && last->index >= message->preview.serial)
+        return RD_OK;
+    if (last != NULL && lacks_parts(last))
+        drop(owners, following, last);
+    if (!has_room_for(following, message->preview.len))
+        return RD_OK;
+    struct entry *preview = NULL;
+    const enum rd_err err =
+        entry_begin_delta(&owners->keys, partition->number, name, message->preview.len, &preview);
+    if (err != RD_OK)
+        return err == RD_EPROTO ? err : RD_OK;
+    preview->index = message->preview.serial;
+    DL_APPEND(following->previews, preview);
+    return RD_OK;
+}
+
+/* A part that does not follow the one before gets no answer, so the owner soon stops sending. */
 static enum rd_err on_preview(struct owners *owners, struct partition *partition, uint16_t member,
                               const struct owner_message *message) {
     struct following *following = &partition->following;
-    struct entry *entry;
-    unsigned count;
-    DL_COUNT(following->previews, entry, count);
-    if (following->promised != message->epoch || following->leader != member ||
-        count == MOST_PREVIEWS)
+    struct resp_slice part = message->payload;
+    if (following->promised != message->epoch || following->leader != member)
         return RD_OK;
-    const enum rd_err err =
-        entry_unpack(&owners->keys, partition->number, message->payload, &entry);
-    if (err != RD_OK)
-        return err == RD_EPROTO ? err : RD_OK;
-    entry->index = message->preview.serial;
-    DL_APPEND(following->previews, entry);
+    if (message->preview.offset == 0 && begin_preview(owners, partition, message, &part) != RD_OK)
+        return RD_EPROTO;
+    const struct entry *last = following->previews != NULL ? following->previews->prev : NULL;
     partition_make_due(owners, partition);
+    if (last == NULL || last->index != message->preview.serial || !lacks_parts(last) ||
+        long_decode_added_bytes(last->changes[0].parts) != message->preview.offset)
+        return RD_OK;
+    if (part.len > long_decode_missing_bytes(last->changes[0].parts))
+        return RD_EPROTO;
+    long_decode_add(last->changes[0].parts, part);
+    following->part_us = owners_now_us(owners);
+    answer(owners, partition, last->index, false);
     return RD_OK;
 }
 
@@ -100,12 +252,12 @@ enum rd_err preview_on_message(struct owners *owners, struct partition *partitio
 }
 
 /* NULL: there is none. */
-static struct key_change *find_change(const struct following *following,
-                                      const struct key_change *wanted) {
+static struct entry *find_preview(const struct following *following,
+                                  const struct key_change *wanted) {
     for (struct entry *preview = following->previews; preview != NULL; preview = preview->next)
-        for (uint32_t i = 0; preview->index == wanted->preview && i < preview->count; i++)
-            if (preview->changes[i].key == wanted->key && preview->changes[i].form == FORM_DELTA)
-                return &preview->changes[i];
+        if (preview->index == wanted->preview && preview->changes[0].key == wanted->key &&
+            preview->changes[0].form == FORM_DELTA && !lacks_parts(preview))
+            return preview;
     return NULL;
 }
 
@@ -115,43 +267,40 @@ bool previews_complete(struct partition *partition, struct entry *entry) {
         const struct key_change named = entry->changes[i];
         if (named.form != FORM_PREVIEWED)
             continue;
-        struct key_change *sent = find_change(&partition->following, &named);
-        if (sent == NULL)
+        struct entry *preview = find_preview(&partition->following, &named);
+        if (preview == NULL)
             return false;
-        entry->changes[i] = *sent;
-        entry->bytes += sent->delta->len;
-        *sent = named;
+        entry->changes[i] = preview->changes[0];
+        entry->bytes += preview->bytes;
+        preview->changes[0] = named;
     }
     return true;
 }
 
-/* False: it waits for rows or a job. The changes may have been made of entries that have arrived,
- * so these go first. */
+/* False: it waits for parts, rows or a job. The change may have been made of entries that have
+ * arrived, so these go first. */
 static bool join_preview(struct owners *owners, struct partition *partition,
                          struct entry *preview) {
     const struct following *following = &partition->following;
     const enum pin_state state = entry_pin_state(preview);
     uint64_t whole = 0;
-    if (following->arrived != NULL || state == PIN_LOADING ||
+    if (following->arrived != NULL || lacks_parts(preview) || state == PIN_LOADING ||
         (state == PIN_LOADED &&
          entry_resolve(&owners->keys, preview, following->leader, &whole) == RD_ELOADING))
         return false;
-    for (uint32_t i = 0; i < preview->count; i++) /* one that has failed begins anew in its entry */
-        preview->changes[i].join = (struct replica_join){0};
-    struct owner_message answer =
-        partition_message(partition, MESSAGE_PREVIEWED, following->promised);
-    answer.preview.serial = preview->index;
-    outbox_send(&owners->outbox, following->leader, &answer);
+    preview->changes[0].join = (struct replica_join){0}; /* one that has failed begins anew */
+    answer(owners, partition, preview->index, true);
     preview->stored_us = owners_now_us(owners);
     return true;
 }
 
 /* True if its entry has come, or is not going to. */
-static bool is_spent(const struct owners *owners, const struct entry *preview) {
-    const uint64_t joined_us = preview->stored_us;
-    return preview->count == 0 || preview->changes[0].form == FORM_PREVIEWED ||
-           (joined_us != 0 &&
-            owners_now_us(owners) - joined_us >= core_timeout_us(owners->core, joined_us));
+static bool is_spent(const struct owners *owners, const struct following *following,
+                     const struct entry *preview) {
+    const uint64_t idle_us = lacks_parts(preview) ? following->part_us : preview->stored_us;
+    return preview->changes[0].form == FORM_PREVIEWED ||
+           (idle_us != 0 &&
+            owners_now_us(owners) - idle_us >= core_timeout_us(owners->core, idle_us));
 }
 
 void previews_advance(struct owners *owners, struct partition *partition) {
@@ -159,11 +308,9 @@ void previews_advance(struct owners *owners, struct partition *partition) {
     bool goes_on = true;
     for (struct entry *preview = following->previews, *next; preview != NULL; preview = next) {
         next = preview->next;
-        if (is_spent(owners, preview)) {
-            DL_DELETE(following->previews, preview);
-            entry_free(&owners->keys, preview);
-        } else if (goes_on && preview->stored_us == 0) {
+        if (is_spent(owners, following, preview))
+            drop(owners, following, preview);
+        else if (goes_on && preview->stored_us == 0)
             goes_on = join_preview(owners, partition, preview);
-        }
     }
 }

@@ -1,7 +1,10 @@
 /* Followers accept entries in their order. While they joined the delta of a long command, all later
- * commands of the partition would wait for them. So the owner sends such changes ahead, as a
+ * commands of the partition would wait for them. So the owner sends each such change ahead, as a
  * preview, and appends the entry when the followers have joined them. The entry then only names
- * the preview, and each follower takes the changes out of that.
+ * the previews, and each follower takes the changes out of these.
+ *
+ * A preview travels in parts, of which only a few are unanswered at a time. So no step copies much,
+ * and other frames pass between them.
  *
  * A preview changes no row and no log. A follower that lacks one takes its entry for lost, and is
  * sent that again with all changes. */
@@ -10,20 +13,27 @@
 
 #include "replication/owner/common/state.h"
 
-/* What the owner knows of one. Zeroed: none was sent. */
-struct preview {
-    uint64_t serial;
-    uint64_t sent_us;
-    uint32_t places; /* of the followers that it was sent to */
+/* What the owner knows of those of one command. Zeroed: there are none. */
+struct previews {
+    uint64_t first, last; /* serials */
+    uint64_t begun_us;
+    uint32_t places; /* of the followers that get them */
 };
 
-/* Sends the changes of `entry`, which is in no log, to the term's followers. */
-struct preview preview_send(struct owners *owners, struct partition *partition,
-                            const struct entry *entry);
+/* Queues the delta of the key `name` for the term's followers, as one more of `*previews`, and
+ * takes references to both. Returns its serial; 0 without memory. */
+uint64_t previews_add(struct owners *owners, struct partition *partition, struct previews *previews,
+                      struct blob *name, struct blob *delta);
+
+/* Sends the parts that there is room for. */
+void previews_send(struct owners *owners, struct partition *partition);
 
 /* True while followers are worth waiting for. */
-bool preview_is_awaited(const struct owners *owners, const struct partition *partition,
-                        const struct preview *preview);
+bool previews_are_awaited(const struct owners *owners, const struct partition *partition,
+                          const struct previews *previews);
+
+/* Takes them out of the term's queue; all if `previews` is NULL. */
+void previews_withdraw(struct term *term, const struct previews *previews);
 
 /* Takes a PREVIEW or a PREVIEWED. Error: RD_EPROTO. */
 enum rd_err preview_on_message(struct owners *owners, struct partition *partition, uint16_t member,

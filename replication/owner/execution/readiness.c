@@ -2,6 +2,7 @@
 #include "replication/owner/execution/readiness.h"
 
 #include "replication/owner/common/sender.h"
+#include "replication/owner/execution/catch_up.h"
 #include "replication/owner/execution/comparison.h"
 #include "replication/owner/execution/long_command.h"
 
@@ -165,10 +166,18 @@ static bool needs_reading(const struct working_key *key, const struct clearance 
     return !clearance->is_verified || replica_is_damaged(key->row);
 }
 
-bool readiness_allows(const struct working_key *key, const struct clearance *clearance) {
+/* Of a key that has been read. */
+static bool awaits_followers(const struct owners *owners, const struct working_key *key,
+                             const struct clearance *clearance) {
+    return clearance->writes_in != NULL && catch_up_is_needed(owners, clearance->writes_in, key);
+}
+
+bool readiness_allows(const struct owners *owners, const struct working_key *key,
+                      const struct clearance *clearance) {
     return replica_pin_state(key->row) == PIN_LOADED && key->reserved_by == NULL &&
            (!needs_reading(key, clearance) ||
-            (has_reading(key, clearance) && key->reading->err == RD_OK));
+            (has_reading(key, clearance) && key->reading->err == RD_OK &&
+             !awaits_followers(owners, key, clearance)));
 }
 
 struct key_standing readiness_standing(const struct working_key *key,
@@ -256,6 +265,8 @@ void readiness_on_read(struct owners *owners, struct working_key *key, struct cl
     if (reading->err == RD_OK && reading->voters != 0 &&
         __builtin_popcount(reading->report.places & reading->voters) < homes.majority)
         reading->err = RD_ENOQUORUM;
+    if (reading->err == RD_OK)
+        catch_up_on_read(owners, reading);
     reading->serial = reading->open_serial;
     reading->r = reading->open_r;
     reading->discards = reading->open_discards;
@@ -386,6 +397,25 @@ static enum readiness ask_followers(struct owners *owners, const struct command 
                : NEEDS_ENTRY;
 }
 
+/* Of a command whose readings are there. */
+static enum readiness judge_followers(struct owners *owners, const struct term *term,
+                                      const struct command *command,
+                                      const struct clearance *clearance) {
+    enum readiness readiness = READY;
+    for (uint32_t i = 0; i < command->running.key_count; i++) {
+        struct working_key *key = command->running.keys[i];
+        if (!awaits_followers(owners, key, clearance))
+            continue;
+        if (catch_up_wants_reading(owners, key))
+            begin_reading(owners, &term->homes, term, key, clearance->r);
+        if (readiness != AWAITS_PULL)
+            readiness = object_node_bytes(replica_held(key->row)) >= CARGO_LEAST_BYTES
+                            ? AWAITS_PULL
+                            : AWAITS_ANSWERS;
+    }
+    return readiness;
+}
+
 static enum readiness judge_as_owner(struct owners *owners, struct term *term,
                                      struct command *command, struct clearance *out) {
     const struct demand demand = demand_of(owners, term, command);
@@ -400,6 +430,10 @@ static enum readiness judge_as_owner(struct owners *owners, struct term *term,
     if (!out->is_verified && term->homes.count == 1)
         return AWAITS_ANSWERS;
     const enum readiness readings = judge_readings(owners, term, command, out);
+    if (!out->is_verified && command->task == TASK_ORDER && command_may_write(command))
+        out->writes_in = term;
+    if (readings == READY && out->writes_in != NULL)
+        return judge_followers(owners, term, command, out);
     if (readings != NEEDS_READS || out->is_verified || is_compared(owners, term, &demand))
         return readings;
     return ask_followers(owners, command, &demand);

@@ -21,6 +21,7 @@
 enum readiness {
     READY,
     AWAITS_ANSWERS, /* of the disk or of peers */
+    AWAITS_PULL,    /* of a follower, which may take longer than request-timeout (catch_up.h) */
     NEEDS_ENTRY,    /* the followers are to be sent one, so that they answer */
     NEEDS_READS,    /* readiness_read is to be called */
     FAILS           /* it has been given its error */
@@ -47,7 +48,8 @@ void readiness_read(struct owners *owners, const struct homes *homes, const stru
                     const struct command *command, const struct clearance *clearance);
 
 /* True if a key that a command has found may be used at once. */
-bool readiness_allows(const struct working_key *key, const struct clearance *clearance);
+bool readiness_allows(const struct owners *owners, const struct working_key *key,
+                      const struct clearance *clearance);
 
 /* What is known of a key that is ready, for a write that W replicas are to have. `digest`: of its
  * view. */

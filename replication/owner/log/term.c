@@ -10,6 +10,7 @@
 #include "replication/owner/execution/comparison.h"
 #include "replication/owner/execution/fan_out.h"
 #include "replication/owner/execution/parking.h"
+#include "replication/owner/execution/preview.h"
 #include "replication/owner/execution/queue.h"
 #include "replication/owner/execution/reservation.h"
 #include "replication/owner/log/vote.h"
@@ -97,7 +98,7 @@ void term_append(struct owners *owners, struct partition *partition, struct entr
             continue;
         if (follower->accepted + 1 == entry->index)
             follower->polled_us = owners_now_us(owners);
-        send_entry(owners, partition, place, entry, follower->preview_sent, 0);
+        send_entry(owners, partition, place, entry, follower->preview.sent, 0);
     }
     term->told_commit = log->commit;
     term->told_settled = term->settled;
@@ -290,6 +291,7 @@ void term_end(struct owners *owners, struct partition *partition) {
     while (partition->queue.first != NULL)
         command_unref(&owners->commands, queue_take(owners, partition));
     parking_forget(owners, term, 0);
+    previews_withdraw(term, NULL);
     reservations_end(owners, term, 0);
     for (struct entry *entry = term->unreleased; entry != NULL; entry = entry->next) {
         while (entry->commands != NULL) {

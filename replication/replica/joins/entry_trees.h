@@ -1,5 +1,5 @@
 /* What an entry has beside its row while its collection has nodes, or is waited for. Private to
- * replica_trees.c, replica_join.c and replica_resume.c. */
+ * this folder. */
 #ifndef RD_REPLICATION_REPLICA_JOINS_ENTRY_TREES_H
 #define RD_REPLICATION_REPLICA_JOINS_ENTRY_TREES_H
 

@@ -30,6 +30,7 @@ static enum rd_err work(struct tree_job *job, rmw_fn *rmw, void *rmw_arg) {
     if (err == RD_OK)
         err =
             collection_join(into, delta, &input->access, join->policy, &join->result, &join->lack);
+    job->inputs->result = join->result;
     collection_unref(into);
     collection_unref(delta);
     return err;

@@ -7,6 +7,7 @@
 
 #include "replication/core/question.h"
 #include "replication/replica/joins/entry_trees.h"
+#include "replication/replica/trees/staging.h"
 
 #define MIRROR_WAIT_SHARE 4 /* of request-timeout */
 #define MOST_DAMAGES 4096   /* of one entry; beyond that its disk counts as failed */
@@ -122,6 +123,8 @@ enum rd_err replica_trees_settle(struct replica *replica, struct replica_entry *
     const size_t count = collection_count_rows(held, settled);
     if (count > 0 && tree_cache_reserve(replica->tree_cache, count) != RD_OK)
         return RD_ENOMEM;
+    if (trees != NULL && replica->staging != NULL)
+        staging_settle(replica->staging, &trees->user, held, settled);
     collection_settle(held, settled, change_row, trees);
     replica_release_nodes(entry);
     if (trees != NULL)
@@ -133,6 +136,8 @@ enum rd_err replica_trees_settle(struct replica *replica, struct replica_entry *
 }
 
 uint64_t replica_trees_flush(struct replica *replica, struct replica_entry *entry) {
+    if (entry->trees != NULL && replica->staging != NULL)
+        staging_flush_settled(replica->staging, &entry->trees->user);
     return entry->trees != NULL && entry->trees->user.dirty != NULL
                ? tree_cache_flush(replica->tree_cache, &entry->trees->user)
                : 0;
@@ -142,6 +147,8 @@ void replica_trees_fail(struct replica *replica, struct replica_entry *entry) {
     struct entry_trees *trees = entry->trees;
     if (trees == NULL)
         return;
+    if (replica->staging != NULL)
+        staging_revert(replica->staging, &trees->user);
     if (trees->user.dirty != NULL)
         tree_cache_revert(replica->tree_cache, &trees->user);
     collection_unref(trees->settled);

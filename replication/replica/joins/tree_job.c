@@ -3,6 +3,7 @@
 
 #include <utlist.h>
 
+#include "replication/replica/trees/staging.h"
 #include "replication/values/object_elements.h"
 
 #define NODES_IN_A_STEP 1024
@@ -13,6 +14,9 @@
 #define MANY_NODES 32
 #define PRELOADED_BYTES (UINT64_C(256) << 20)
 #define CHILDREN 32 /* of an inner node, about */
+
+/* Ordinary writes count nodes from 1, and SQLite needs numbers below 2^63. */
+#define LEAST_FIRST_NUMBER (UINT64_C(1) << 61)
 
 /* ---- inputs ---------------------------------------------------------------------------------- */
 
@@ -30,6 +34,7 @@ enum rd_err tree_job_add(struct tree_job *job, struct replica_entry *entry,
     node_snapshot_init(&input->snapshot);
     input->access = replica_tree_access(job->replica, entry);
     input->access.source = &input->snapshot.source;
+    input->access.first_number = LEAST_FIRST_NUMBER | input->access.unused_id >> 2;
     enum rd_err err = object_copy(object, &input->original);
     if (err == RD_OK && !object_is_empty(object) &&
         (err = object_encode(object, &encoded)) == RD_OK)
@@ -128,8 +133,31 @@ static void hand_over(struct tree_job *job) {
     effects_push(core->effects, EFF_BACKGROUND)->background = &job->port;
 }
 
+/* False: no portion is left. */
+static bool stage_next(struct tree_job *job) {
+    struct replica *replica = job->replica;
+    const uint64_t now_us = replica->core->now.mono_us;
+    replica->jobs->effort_us += least(now_us - job->portion_us, job->portion_nodes * FETCH_US);
+    job->portion_us = now_us;
+    for (size_t i = 0; i < job->input_count; i++) {
+        const struct job_input *input = &job->inputs[i];
+        for (struct collection *version = input->result;
+             collection_has_nodes(version) && version != input->object.collection;
+             version = version->base) {
+            job->portion_nodes =
+                staging_begin_portion(replica->staging, version, replica_name(input->entry).slot);
+            job->awaited = job->portion_nodes > 0;
+            if (job->portion_nodes > 0)
+                return true;
+        }
+    }
+    return false;
+}
+
 /* False: it has ended. */
 static bool advance(struct tree_job *job) {
+    if (job->portion_nodes > 0)
+        return stage_next(job);
     const bool has_run = job->is_started && job->err != RD_EAGAIN;
     const bool wanted_nodes = !job->is_started || wants_nodes(job);
     size_t budget = NODES_IN_A_STEP;
@@ -144,7 +172,7 @@ static bool advance(struct tree_job *job) {
         return false;
     }
     if (!wanted_nodes && (has_run || job->err == RD_EAGAIN))
-        return false;
+        return job->err == RD_OK && stage_next(job);
     job->has_nodes_to_add = err == RD_EINCOMPLETE;
     hand_over(job);
     return true;

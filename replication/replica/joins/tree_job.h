@@ -2,8 +2,9 @@
  *
  * A job works on private copies of its objects, and on a snapshot of their nodes. It notes the
  * nodes that it lacks; the node adds these between its other work, and has the job begin again.
+ * Most nodes of a large result are stored before the job ends (staging.h).
  *
- *     started --> nodes are added <--> the work runs --> ended
+ *     started --> nodes are added <--> the work runs --> results are staged --> ended
  */
 #ifndef RD_REPLICATION_REPLICA_JOINS_TREE_JOB_H
 #define RD_REPLICATION_REPLICA_JOINS_TREE_JOB_H
@@ -16,6 +17,7 @@
 struct job_input {
     struct object object;      /* the private copy; */
     struct tree_access access; /* and how it is read */
+    struct collection *result; /* borrowed: the work may name the version that it has made of it */
     /* The rest is private. */
     struct replica_entry *entry; /* pinned */
     struct object original;
@@ -46,6 +48,8 @@ struct tree_job {
     struct tree_job *prev, *next;
     bool is_started, is_abandoned, has_nodes_to_add;
     uint32_t awaited;
+    size_t portion_nodes;          /* of the last portion that was staged; 0: none was, */
+    uint64_t portion_us;           /* and when it began */
     uint64_t started_us;           /* monotonic */
     uint64_t effort_us, paused_us; /* those of tree_jobs then */
 };
@@ -71,7 +75,7 @@ struct job_progress {
     struct row_name name; /* of its first key; borrowed */
     uint64_t started_us;  /* monotonic, but later by the pauses of the process since */
     /* For how long they have computed since, and what a sound disk takes for the nodes that they
-     * have had fetched. Time in which the disk stalls does not count. */
+     * have had fetched or staged. Time in which the disk stalls does not count. */
     uint64_t effort_us;
 };
 
@@ -100,7 +104,8 @@ struct collection *tree_job_bring_back(const struct job_input *input, struct col
 /* Frees the job, at once or when it has stopped running; `on_end` is not called any more. */
 void tree_job_abandon(struct tree_job *job);
 
-/* EV_BACKGROUND_DONE has come, or the replica has answered an ASKER_TREE_JOB. */
+/* EV_BACKGROUND_DONE has come, the replica has answered an ASKER_TREE_JOB, or the commit of a
+ * staged portion has ended. */
 void tree_jobs_go_on(struct tree_jobs *jobs);
 
 /* Nothing runs any more, and the node is about to be freed: from now on a job is freed when it is

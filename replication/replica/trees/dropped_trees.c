@@ -38,9 +38,48 @@ static void erase_tops(struct tree_user *user) {
     dropped->top_count = user->loading > 0 ? left : 0;
 }
 
-void dropped_trees_init(struct dropped_trees *dropped, struct tree_cache *cache) {
-    *dropped =
-        (struct dropped_trees){.user.on_loaded = erase_tops, .cache = cache, .may_have_work = true};
+/* If a stage has ended since the page was asked for, its head may have removed the list. */
+static bool may_get_a_head(const struct dropped_trees *dropped, const struct node_list_name *list) {
+    return list->kind == NODE_LIST_STAGED &&
+           (dropped->staging->ended_count != dropped->ended_stages ||
+            staging_has_tree(dropped->staging, list->first.tree_id));
+}
+
+/* The nodes of a damaged list stay on the disk. */
+static void erase_list(struct dropped_trees *dropped, const struct node_list_name *list,
+                       const struct blob *numbers) {
+    const size_t count = numbers != NULL ? numbers->len / NODE_LIST_NUMBER_BYTES : 0;
+    struct node_name name = list->first;
+    if (list->kind != NODE_LIST_STAGED && list->kind != NODE_LIST_REPLACED)
+        return;
+    dropped->may_have_work = true;
+    if (may_get_a_head(dropped, list) || tree_cache_reserve(dropped->cache, count) != RD_OK)
+        return;
+    for (size_t i = 0; i < count; i++) {
+        name.number = bytes_get_u64(numbers->bytes + i * NODE_LIST_NUMBER_BYTES);
+        tree_cache_change(dropped->cache, &dropped->user, &name,
+                          &(struct btree_row){.fate = BTREE_ERASE});
+    }
+    dropped->lists[dropped->list_count++] = *list;
+}
+
+static void take_row(struct dropped_trees *dropped, const struct scanned_row *row) {
+    if (row->err == RD_ENOTFOUND || row->key.len < TREE_NODE_KEY_BYTES)
+        return;
+    const struct node_name name = {bytes_get_u64(row->key.data), bytes_get_u64(row->key.data + 8),
+                                   row->slot};
+    if (row->key.len == TREE_NODE_KEY_BYTES)
+        dropped->tops[dropped->top_count++] = name;
+    else if (row->key.len == NODE_LIST_KEY_BYTES)
+        erase_list(dropped, &(struct node_list_name){name, row->key.data[TREE_NODE_KEY_BYTES]},
+                   row->value);
+}
+
+void dropped_trees_init(struct dropped_trees *dropped, const struct staging *staging) {
+    *dropped = (struct dropped_trees){.user.on_loaded = erase_tops,
+                                      .cache = staging->cache,
+                                      .staging = staging,
+                                      .may_have_work = true};
 }
 
 void dropped_trees_free(struct dropped_trees *dropped) {
@@ -57,6 +96,7 @@ void dropped_trees_tick(struct dropped_trees *dropped) {
         core->store_err != RD_OK)
         return;
     dropped->is_scanning = true;
+    dropped->ended_stages = dropped->staging->ended_count;
     dropped->may_have_work &= dropped->after_key != NULL;
     effects_push(core->effects, EFF_STORE_SCAN)->store_scan =
         (struct store_scan_order){.token = SCAN_TOKEN(SCAN_DROPPED, ++dropped->scan),
@@ -82,9 +122,7 @@ void dropped_trees_scanned(struct dropped_trees *dropped, uint64_t number, enum 
         blob_new(rows[count - 1].key.data, rows[count - 1].key.len, &dropped->after_key) == RD_OK)
         dropped->after_slot = rows[count - 1].slot;
     for (const struct scanned_row *row = rows; count > 0 && row < rows + count; row++)
-        if (row->err != RD_ENOTFOUND && row->key.len == TREE_NODE_KEY_BYTES)
-            dropped->tops[dropped->top_count++] = (struct node_name){
-                bytes_get_u64(row->key.data), bytes_get_u64(row->key.data + 8), row->slot};
+        take_row(dropped, row);
     dropped->may_have_work |=
         err != RD_OK || dropped->top_count > 0 || (!is_end && dropped->after_key == NULL);
     erase_tops(&dropped->user);
@@ -93,6 +131,9 @@ void dropped_trees_scanned(struct dropped_trees *dropped, uint64_t number, enum 
 bool dropped_trees_flush(struct dropped_trees *dropped) {
     dropped->is_committing = dropped_trees_are_dirty(dropped);
     (void)tree_cache_flush(dropped->cache, &dropped->user);
+    while (dropped->list_count > 0)
+        node_list_put(dropped->cache, &dropped->lists[--dropped->list_count],
+                      (struct resp_slice){0});
     return dropped->is_committing;
 }
 

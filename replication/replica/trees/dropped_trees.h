@@ -1,28 +1,34 @@
 /* Erases the subtrees that collections have dropped unread, as by DEL or LTRIM.
  *
  * The commit that drops one lists its top node in SPACE_DROPPED_NODES. Each round takes some of
- * these, erases them and their leaves, and lists their other children in their place. */
+ * these, erases them and their leaves, and lists their other children in their place. It also
+ * erases the single nodes of lists (node_list.h), unless they are staged for a head that may still
+ * come. */
 #ifndef RD_REPLICATION_REPLICA_TREES_DROPPED_TREES_H
 #define RD_REPLICATION_REPLICA_TREES_DROPPED_TREES_H
 
-#include "replication/replica/trees/tree_cache.h"
+#include "replication/replica/trees/node_list.h"
+#include "replication/replica/trees/staging.h"
 
 #define DROPPED_TREES_AT_ONCE 8
 
 struct dropped_trees {
-    struct tree_user user;    /* first: the cache knows its address */
-    struct tree_cache *cache; /* borrowed */
-    bool may_have_work;       /* no pass has shown the list to be empty since it last grew */
-    uint64_t scan;            /* the number of the last page that was asked for */
+    struct tree_user user;         /* first: the cache knows its address */
+    struct tree_cache *cache;      /* borrowed */
+    const struct staging *staging; /* borrowed */
+    uint64_t ended_stages;         /* its `ended_count` when the last page was asked for */
+    bool may_have_work;            /* no pass has shown the list to be empty since it last grew */
+    uint64_t scan;                 /* the number of the last page that was asked for */
     bool is_scanning, is_committing;
     struct blob *after_key; /* a reference: the pass goes on behind this; NULL: it begins */
     uint16_t after_slot;
-    struct node_name tops[DROPPED_TREES_AT_ONCE]; /* of this round */
-    size_t top_count;
+    struct node_name tops[DROPPED_TREES_AT_ONCE];       /* of this round */
+    struct node_list_name lists[DROPPED_TREES_AT_ONCE]; /* likewise */
+    size_t top_count, list_count;
 };
 
-/* Borrows the cache for its life. */
-void dropped_trees_init(struct dropped_trees *dropped, struct tree_cache *cache);
+/* Borrows `staging` and its cache for its life. */
+void dropped_trees_init(struct dropped_trees *dropped, const struct staging *staging);
 
 /* Frees all. */
 void dropped_trees_free(struct dropped_trees *dropped);
@@ -36,7 +42,7 @@ void dropped_trees_scanned(struct dropped_trees *dropped, uint64_t number, enum 
 
 /* True if dropped_trees_flush has something to emit. */
 static inline bool dropped_trees_are_dirty(const struct dropped_trees *dropped) {
-    return dropped->user.dirty != NULL;
+    return dropped->user.dirty != NULL || dropped->list_count > 0;
 }
 
 /* Emits the changes of a round as part of the next commit. False: there are none. */

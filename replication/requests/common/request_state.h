@@ -88,6 +88,7 @@ struct read_home {
     bool asked, answered, good;
     bool silent;     /* it has not answered, and is not waited for alone */
     bool damaged;    /* its row is: it has to be repaired, and counts for nothing */
+    bool is_behind;  /* for a command: it lacks writes of a collection with nodes */
     uint32_t number; /* in the quorum */
     uint64_t asked_us;
     uint64_t asked_digest; /* what it was told is here already */

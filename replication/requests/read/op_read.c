@@ -381,7 +381,10 @@ static struct read_report make_report(const struct coordinator *co, const struct
         report.answers += is_good;
         report.copies += is_good && home->digest == report.digest;
         if (i < op->home_count && is_good && !home->filling) {
-            report.places |= coordinator_place_bit(co, request, home->member);
+            const uint32_t place = coordinator_place_bit(co, request, home->member);
+            report.places |= place;
+            report.behind |= home->is_behind ? place : 0;
+            report.behind_digest += home->is_behind ? home->digest : 0;
             agreeing += home->digest == report.digest;
         } else if (i < op->home_count) {
             report.missing |= UINT32_C(1) << home->member % 32;
@@ -521,6 +524,12 @@ static void count(struct coordinator *co, struct request *request, struct read_h
         go_on(co, request, !good);
 }
 
+/* `answer` is NULL if the replica has no row. */
+static bool lacks_writes_of(const struct object *answer, const struct object *known) {
+    return object_has_nodes(known) && (answer == NULL || answer->collection == NULL ||
+                                       !collection_covers(answer->collection, known->collection));
+}
+
 /* Takes what a replica said into the merged object. Returns whether the answer was a good one. */
 static bool take(struct coordinator *co, struct op_read *op, struct read_home *home,
                  const struct read_answer *answer) {
@@ -536,6 +545,7 @@ static bool take(struct coordinator *co, struct op_read *op, struct read_home *h
         home->digest = home->asked_digest;
         return home->asked_digest != 0;
     }
+    home->is_behind = op->for_command && lacks_writes_of(answer->object, &op->merged);
     if (answer->object == NULL)
         return true;
     if (object_merge(&op->merged, answer->object, &result) != RD_OK)

@@ -61,7 +61,8 @@ bool read_repair_all(struct coordinator *co, struct request *request) {
         bool wait = op->monotonic && home->good;
         if (home->fallback && (!wait || is_owed_to_nobody(op)))
             continue; /* it has what it was given */
-        if (!read_repair_is_due(op, home, digest) || !(co->core->conf.read_repair || wait))
+        if (!read_repair_is_due(op, home, digest) ||
+            !(co->core->conf.read_repair || wait || home->is_behind))
             continue;
         bool sent = (encoded != NULL || object_encode_blob(&op->merged, &encoded) == RD_OK) &&
                     repair(co, request, home, encoded, wait ? request_id(request) : 0);

@@ -1,6 +1,8 @@
 /* sim/check_trees: see check_trees.h. */
 #include "sim/checks/check_trees.h"
 
+#include "replication/replica/trees/node_list.h"
+#include "replication/version/bytes.h"
 #include "sim/world/mem.h"
 #include "sim/world/trace.h"
 #include "sim/world/trees.h"
@@ -64,6 +66,19 @@ static void reach_dropped(struct trees *trees, struct stored_node name) {
     }
 }
 
+/* False if one of them is part of a tree already. */
+static bool reach_listed(struct trees *trees, const struct stored_node *list) {
+    bool are_spare = true;
+    for (size_t at = 0; list->row != NULL && at < list->row->len; at += NODE_LIST_NUMBER_BYTES) {
+        struct stored_node *node =
+            trees_node(trees, list->slot, list->tree_id, bytes_get_u64(list->row->bytes + at));
+        are_spare &= node == NULL || !node->is_reached;
+        if (node != NULL)
+            node->is_reached = true;
+    }
+    return are_spare;
+}
+
 static void check_disk(const struct disk *disk, struct buf *violation) {
     struct trees trees;
     trees_read(disk, &trees);
@@ -80,6 +95,9 @@ static void check_disk(const struct disk *disk, struct buf *violation) {
         if (is_whole && !scores_match(&reader.trees[TREE_ELEMENTS], &reader.trees[TREE_SCORES]))
             violated(violation, disk->node, "disordered", "the scores are not the members'", head);
     }
+    for (size_t i = 0; i < trees.list_count; i++)
+        if (!reach_listed(&trees, &trees.lists[i]))
+            violated(violation, disk->node, "torn", "a node of a tree is to be erased", NULL);
     for (size_t i = 0; i < trees.dropped_count; i++)
         reach_dropped(&trees, trees.dropped[i]);
     for (size_t i = 0; i < trees.node_count; i++)

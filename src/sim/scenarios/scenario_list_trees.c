@@ -84,6 +84,8 @@ static const struct scenario scenarios[] = {
      scenario_command_needs_two_cold_keys},
     {"follower_far_behind", "a follower that lacks half of a large set catches up for a write", 0,
      scenario_follower_far_behind},
+    {"follower_pulls_for_the_majority", "only the commands on that key wait for it", 0,
+     scenario_follower_pulls_for_the_majority},
     {"owner_far_behind", "a command waits for as long as its owner pulls the key", 0,
      scenario_owner_far_behind},
     {"handover_during_a_pull", "a replica gets its partition back only when it has caught up", 0,

@@ -109,6 +109,7 @@ void scenario_tree_is_transferred_in_pieces(struct cluster *model);
 void scenario_pull_cannot_begin(struct cluster *model);
 void scenario_command_needs_two_cold_keys(struct cluster *model);
 void scenario_follower_far_behind(struct cluster *model);
+void scenario_follower_pulls_for_the_majority(struct cluster *model);
 void scenario_owner_far_behind(struct cluster *model);
 void scenario_handover_during_a_pull(struct cluster *model);
 void scenario_takeover_with_open_versions(struct cluster *model);

@@ -298,6 +298,7 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
         break;
     case EFF_SEND:
         queue_out(machine, effect->send.link, effect->send.frame);
+        machine_note_backlog(world, i, effect->send.frame);
         break;
     case EFF_CLOSE:
         queue_out(machine, effect->close.link, NULL);
@@ -527,6 +528,7 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
         struct machine *machine = &world->machines[i];
         machine->told_until_us = most(machine->told_until_us, world->now_us + busy_us);
     }
+    machine_note_backlog(world, i, arrival->frame);
     machine_step(world, i, &event);
     resp_command_free(&reader);
 }

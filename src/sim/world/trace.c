@@ -228,7 +228,7 @@ enum wire_kind trace_frame_kind(const struct blob *frame) {
 }
 
 /* The messages are the frame's only argument, on its fifth line. */
-static struct unpacker open_messages(const struct blob *frame) {
+struct unpacker trace_frame_messages(const struct blob *frame) {
     const uint8_t *at = frame->bytes, *end = frame->bytes + frame->len - strlen("\r\n");
     for (unsigned line = 1; line < 5; line++) {
         at = (const uint8_t *)memchr(at, '\n', (size_t)(end - at)) + 1;
@@ -237,7 +237,7 @@ static struct unpacker open_messages(const struct blob *frame) {
 }
 
 uint64_t trace_frame_busy_us(const struct blob *frame) {
-    struct unpacker unpacker = open_messages(frame);
+    struct unpacker unpacker = trace_frame_messages(frame);
     struct owner_message message;
     uint64_t busy_us = 0;
     while (unpack_has_more(&unpacker) && message_unpack(&unpacker, SLOT_COUNT, &message)) {
@@ -249,7 +249,7 @@ uint64_t trace_frame_busy_us(const struct blob *frame) {
 }
 
 bool trace_frame_has_message(const struct blob *frame, enum owner_message_kind kind) {
-    struct unpacker unpacker = open_messages(frame);
+    struct unpacker unpacker = trace_frame_messages(frame);
     struct owner_message message;
     while (unpack_has_more(&unpacker) && message_unpack(&unpacker, SLOT_COUNT, &message)) {
         if (message.kind == kind) {

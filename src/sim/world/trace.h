@@ -52,6 +52,9 @@ void trace_text_frame(struct buf *out, const struct resp_slice *argv, size_t arg
 /* The kind of a frame that a node has made, by its name. */
 enum wire_kind trace_frame_kind(const struct blob *frame);
 
+/* The messages of such a frame, which is an OWNERS. They borrow it. */
+struct unpacker trace_frame_messages(const struct blob *frame);
+
 /* The longest work that such a frame, which is an OWNERS, announces; 0: none. */
 uint64_t trace_frame_busy_us(const struct blob *frame);
 

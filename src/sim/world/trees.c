@@ -2,6 +2,7 @@
 #include "sim/world/trees.h"
 
 #include "base/hash.h"
+#include "replication/replica/trees/node_list.h"
 #include "replication/values/hint.h"
 #include "replication/version/bytes.h"
 #include "sim/world/mem.h"
@@ -20,7 +21,7 @@ static int by_name(const void *left, const void *right) {
 static void add_node(struct stored_node **nodes, size_t *count, size_t *cap,
                      const struct store_row *row) {
     const uint8_t *key = row->key;
-    assert(row->key_len == TREE_NODE_KEY_BYTES);
+    assert(row->key_len >= TREE_NODE_KEY_BYTES);
     *nodes = mem_grow(*nodes, cap, *count + 1, sizeof **nodes);
     (*nodes)[(*count)++] = (struct stored_node){.slot = row->slot,
                                                 .tree_id = bytes_get_u64(key),
@@ -48,6 +49,8 @@ static void add_row(void *arg, enum store_space space, const struct store_row *r
     struct trees *trees = arg;
     if (space == STORE_NODES)
         add_node(&trees->nodes, &trees->node_count, &trees->node_cap, row);
+    else if (space == STORE_DROPPED && row->key_len == NODE_LIST_KEY_BYTES)
+        add_node(&trees->lists, &trees->list_count, &trees->list_cap, row);
     else if (space == STORE_DROPPED)
         add_node(&trees->dropped, &trees->dropped_count, &trees->dropped_cap, row);
     else if (row->value != NULL &&
@@ -91,6 +94,7 @@ void trees_free(struct trees *trees) {
     free(trees->heads);
     free(trees->nodes);
     free(trees->dropped);
+    free(trees->lists);
 }
 
 const struct stored_head *trees_find(const struct trees *trees, struct resp_slice key) {

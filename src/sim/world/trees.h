@@ -25,9 +25,10 @@ struct trees {
     struct tree_source source; /* of the nodes in `slot` */
     uint16_t slot;
     struct stored_node *nodes, *dropped; /* owned, in the order of their rows */
+    struct stored_node *lists;           /* owned: of single nodes (node_list.h) */
     struct stored_head *heads;           /* owned */
-    size_t node_count, dropped_count, head_count;
-    size_t node_cap, dropped_cap, head_cap;
+    size_t node_count, dropped_count, list_count, head_count;
+    size_t node_cap, dropped_cap, list_cap, head_cap;
 };
 
 /* Fills `*out` (overwritten). Free it with trees_free. */

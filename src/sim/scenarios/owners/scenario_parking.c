@@ -11,8 +11,7 @@
 
 enum { NODES = 5, LONG_NODES = 4, RUN_MS = 200, LONG_VALUE = 4000, PATIENCE_MS = 600000 };
 
-static struct stage begin(struct cluster *model, bool is_strict) {
-    struct world_conf conf = is_strict ? stage_conf_strict(model) : stage_conf(model, true);
+static struct stage begin_in(struct world_conf conf) {
     conf.node.long_work_nodes = LONG_NODES;
     conf.node.tree_node_entries = 2;
     conf.answer_us = (uint64_t)PATIENCE_MS * 1000;
@@ -21,6 +20,10 @@ static struct stage begin(struct cluster *model, bool is_strict) {
     cluster_elapse_ms(s.cluster, 1000);
     world_set_job_us(cluster_world(s.cluster), (uint64_t)RUN_MS * 1000);
     return s;
+}
+
+static struct stage begin(struct cluster *model, bool is_strict) {
+    return begin_in(is_strict ? stage_conf_strict(model) : stage_conf(model, true));
 }
 
 static uint64_t runs_at(struct stage *s, unsigned node) {
@@ -156,21 +159,22 @@ static void tell_followers_join(struct cluster *model) {
     }
 }
 
-/* The second time both followers lack the preview that the entry names. */
+/* The second time both followers lack the last parts of the preview that the entry names. */
 static void tell_preview_is_sent_once(struct cluster *model) {
     for (unsigned is_lost = 0; is_lost < 2; is_lost++) {
         struct stage s = begin(model, false);
         const struct node_stats before = stage_stats(&s, s.a);
+        struct op *op = stage_send(&s, s.a, "HSET {k}h n %0*d", 3000, 1);
         if (is_lost != 0) {
+            cluster_await_message(s.cluster, s.b, MESSAGE_PREVIEWED);
             cluster_lose_messages(s.cluster, s.a, s.b, MESSAGE_PREVIEW);
             cluster_lose_messages(s.cluster, s.a, s.c, MESSAGE_PREVIEW);
         }
-        cluster_expect_reply(s.cluster, stage_send(&s, s.a, "HSET {k}h n %0*d", LONG_VALUE, 1),
-                             "1");
+        cluster_expect_reply(s.cluster, op, "1");
         const uint64_t repeated = stage_stats(&s, s.a).entries_repeated - before.entries_repeated;
         cluster_expect_true(s.cluster, (repeated > 0) == (is_lost != 0),
                             "the entry is sent again only if it has to bring the delta");
-        stage_ask(&s, s.d, "HSTRLEN {k}h n\n", "4000");
+        stage_ask(&s, s.d, "HSTRLEN {k}h n\n", "3000");
         stage_end(&s, "0 0", NULL);
     }
 }
@@ -220,7 +224,31 @@ static void tell_script(struct cluster *model) {
     stage_end(&s, "0ab 0", NULL);
 }
 
+static void tell_backlog(struct cluster *model) {
+    enum { COMMANDS = 24, SHORT_RUN_US = 15000, LATE_US = 100000 };
+    struct stage s = begin_in(stage_conf(model, false));
+    const uint64_t timeout_us =
+        world_node_conf(cluster_world(s.cluster), 0)->request_timeout_ms * UINT64_C(1000);
+    struct op *ops[COMMANDS];
+    char other[32];
+    cluster_key_at(s.cluster, (const unsigned[]){s.a}, 1, other);
+    world_set_job_us(cluster_world(s.cluster), SHORT_RUN_US);
+    for (unsigned i = 0; i < COMMANDS; i++)
+        ops[i] = send_on(&s, sender_of(&s, i), 1 + i, LONG_COMMAND);
+    cluster_lose(s.cluster, s.a, CLUSTER_ANY, WIRE_WRITE, UINT32_MAX);
+    struct op *plain = cluster_await(s.cluster, cluster_set_later(s.cluster, s.a, other, "v"));
+    cluster_expect_true(s.cluster, plain->answered_us - plain->asked_us < timeout_us + LATE_US,
+                        "a request that waits for no job has kept its deadline");
+    cluster_expect_true(s.cluster, !ops[COMMANDS - 1]->answered, "the jobs have taken longer");
+    (void)cluster_release(s.cluster);
+    for (unsigned i = 0; i < COMMANDS; i++)
+        cluster_expect_outcome(s.cluster, ops[i], RD_OK);
+    stage_end(&s, "0 0", NULL);
+}
+
 static const struct scenario scenarios[] = {
+    {"backlog_of_short_jobs", "together they outlast request-timeout, and none fails", 0,
+     tell_backlog},
     {"job_holds_up_only_its_keys", "and its connection; commands on its keys keep their order", 0,
      tell_other_keys},
     {"parked_command_keeps_its_place", "a later command on one of its keys does not pass it", 0,

@@ -210,6 +210,38 @@ void scenario_follower_far_behind(struct cluster *model) {
     tree_end(&s, NULL);
 }
 
+/* The same, but each piece takes most of request-timeout. The second time reads do not repair. */
+void scenario_follower_pulls_for_the_majority(struct cluster *model) {
+    enum { FIELDS = 12, VALUE_BYTES = 100000, LONG_NODES = 1024 }; /* no command here is long */
+    for (unsigned run = 0; run < 2; run++) {
+        struct world_conf conf = large_conf(model, 3);
+        conf.node.long_work_nodes = LONG_NODES;
+        conf.node.read_repair = run == 0;
+        struct tree_stage s = tree_begin_with(&conf, FILL);
+        cluster_crash(s.c, 3);
+        for (unsigned i = 0; i < FIELDS; i++)
+            shown_run(s.c, 1, s.key, "HSET $k f%u %0*d", i, VALUE_BYTES, 1);
+        cluster_elapse_ms(s.c, 5000);
+        cluster_restart(s.c, 3);
+        cluster_await_up(s.c, 3);
+        cluster_crash(s.c, 2);
+        struct op *op = shown_send(s.c, 1 + 2 * run, s.key, "HSET $k new 1");
+        unsigned pieces = 0;
+        do {
+            cluster_keep(s.c, 1, 3, WIRE_PULL_ANSWER, UINT32_MAX);
+            struct op *other = shown_send(s.c, 3, s.key, "SADD {$k}other %u", pieces++);
+            cluster_elapse_ms(s.c, 300);
+            cluster_expect_true(s.c, other->answered, "another key has not waited for the pull");
+            cluster_expect_reply(s.c, other, "1");
+        } while (cluster_release(s.c) > 0);
+        cluster_expect_reply(s.c, op, "1");
+        cluster_expect_true(s.c, pieces > 3, "n3 has pulled for long");
+        expect_count(&s, 3, sizeof TREE_FIELDS + FIELDS);
+        cluster_restart(s.c, 2);
+        tree_end(&s, NULL);
+    }
+}
+
 /* n1, the first home replica, has missed half of the members, and n2 is the owner. */
 static struct tree_stage begin_with_n1_behind(const struct world_conf *conf) {
     struct tree_stage s = begin_large(conf);
