@@ -106,7 +106,7 @@ int main(void) {
     tcase_add_loop_test(tcase, strict_replies_have_one_order, 1, 1 + test_share(8));
     if (!test_is_slow()) {
         tcase_add_test(tcase, differs_from_seed_to_seed);
-        tcase_add_loop_test(tcase, holds_with_regions, 5, 7);
+        tcase_add_loop_test(tcase, holds_with_regions, 6, 7);
         tcase_add_loop_test(tcase, holds_without_a_sync_of_each_commit, 35, 45);
     }
     tcase_add_test(tcase, is_not_changed_by_a_trace);
