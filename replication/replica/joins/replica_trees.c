@@ -197,8 +197,10 @@ enum rd_err replica_stall(struct replica *replica, struct replica_entry *entry,
     if (trees->stalled_count >= ENTRY_MOST_STALLED && !is_owners &&
         waiter->asker.kind != ASKER_PULL && waiter->asker.kind != ASKER_TREE_JOB)
         return RD_EOVERLOADED;
-    /* A hint's backlog is pulled from its start each time, so its delivery waits for the end. */
-    if (waiter->stalled_us == 0 || (trees->is_pulling && replica_is_delivery(&waiter->asker)))
+    /* A hint's backlog is pulled from its start each time, so a delivery that has begun to pull
+     * waits for the end. Those behind it give up, or repeated ones would line up for ever. */
+    if (waiter->stalled_us == 0 ||
+        (trees->is_pulling && waiter->join.tried > 0 && replica_is_delivery(&waiter->asker)))
         waiter->stalled_us = most(replica->core->now.mono_us, 1);
     if (is_late(trees, waiter))
         return RD_ELOADING;
