@@ -5,8 +5,10 @@
 #include "replication/values/counting.h"
 #include "replication/values/elements_tree.h"
 
-/* To wait for a follower that is further away takes longer than to write. */
-#define NEAR_US 2000
+/* How much later than twice the quickest follower the slowest one may be expected to answer. Beyond
+ * the first a write is quicker than waiting. Folding is rare, and worth more. */
+#define REPEAT_SLACK_US 2000
+#define FOLD_SLACK_US DISTANCE_FAR_US
 
 static bool only_repeats(const struct draft *draft) {
     return draft->place.changed && draft->place.value == NULL && draft->made == NULL &&
@@ -28,29 +30,28 @@ static bool have_all_confirmed(const struct batch *batch) {
     return true;
 }
 
-static bool may_ask_all(const struct batch *batch) {
+/* False if they are asked. */
+static bool goes_on_without_all(struct batch *batch, uint64_t slack_us) {
     const struct owners *owners = batch->owners;
     const struct term *term = batch->term;
+    uint64_t nearest_us = DISTANCE_MOST_US, farthest_us = 0;
     if (term->unreleased != NULL || batch->busy_us != 0 ||
         batch_leader(batch)->running.asks_all_until_us != 0)
-        return false;
+        return true;
     for (uint8_t place = 0; place < term->homes.count; place++) {
         const uint16_t member = term->homes.members[place];
-        if (place != term->place &&
-            (!term->followers[place].is_enrolled || !peers_answers(owners->co->peers, member) ||
-             liveness_distance_us(&owners->liveness, member) > NEAR_US))
-            return false;
+        if (place == term->place)
+            continue;
+        if (!term->followers[place].is_enrolled || !peers_answers(owners->co->peers, member))
+            return true;
+        nearest_us = least(nearest_us, liveness_distance_us(&owners->liveness, member));
+        farthest_us = most(farthest_us, liveness_distance_us(&owners->liveness, member));
     }
-    return true;
-}
-
-/* False if they are asked. */
-static bool goes_on_without_all(struct batch *batch) {
-    if (!may_ask_all(batch))
+    if (farthest_us > 2 * nearest_us + slack_us)
         return true;
     for (uint32_t i = 0; i < batch->count; i++)
         batch->commands[i]->running.asks_all_until_us =
-            owners_now_us(batch->owners) + OWNERS_TICK_US;
+            owners_now_us(owners) + OWNERS_TICK_US + farthest_us;
     return false;
 }
 
@@ -65,7 +66,8 @@ bool unanimity_settle(struct batch *batch) {
     if (!(has_repeats || would_fold) || batch->term == NULL || batch->spoiled < batch->count)
         return true;
     const bool is_strict = batch->homes->is_strict; /* nothing is written there but by its log */
-    if (would_fold && !is_strict && batch->homes->count > 1 && !goes_on_without_all(batch))
+    if (would_fold && !is_strict && batch->homes->count > 1 &&
+        !goes_on_without_all(batch, FOLD_SLACK_US))
         return false;
     if (!is_strict && (batch->owners->core->conf.has_regions || /* a removal may be on its way */
                        !liveness_has_all_members(&batch->owners->liveness)))
@@ -75,5 +77,5 @@ bool unanimity_settle(struct batch *batch) {
             draft->place.changed &= !only_repeats(draft);
         return true;
     }
-    return !has_repeats || has_others || goes_on_without_all(batch);
+    return !has_repeats || has_others || goes_on_without_all(batch, REPEAT_SLACK_US);
 }
