@@ -335,7 +335,9 @@ static bool has_spare_replicas(const struct faults *faults, uint32_t machine) {
     if (!plan_has_regions(plan)) {
         return plan->world.node.w < plan_region_homes(plan, 0);
     }
-    if (node == NULL || (plan->members_us > 0 && faults->leaving != 0)) {
+    /* An empty node that is its own only seed founds another cluster. */
+    if (node == NULL || faults->leaving != 0 ||
+        world_node_conf(faults->world, machine)->seed_count == 1) {
         return false;
     }
     node_preflist(node, 0, homes, PREFLIST_MAX_N, &near);
