@@ -144,7 +144,7 @@ const struct tree_access *replica_access(struct replica *replica) {
     struct rig *rig = replica->rig;
     struct tree_access *access = rig_alloc(rig, sizeof *access);
     *access =
-        (struct tree_access){&replica->source, rig->shape, ++rig->tree_ids, ormap_check_delta};
+        (struct tree_access){&replica->source, rig->shape, ++rig->tree_ids, 0, ormap_check_delta};
     return access;
 }
 

@@ -131,7 +131,7 @@ static void keep_regions_healthy(struct plan *plan, struct prng *prng) {
     world->network.delay_mean_us /= 10;
     world->disk.get_mean_us = 1 + (world->disk.get_mean_us / 30);
     world->disk.commit_mean_us = 1 + (world->disk.commit_mean_us / 15);
-    world->node.long_work_nodes = 0; /* a command that is taken for long work is parked */
+    world->node.long_work_nodes = 0;       /* a command that is taken for long work is parked */
     plan->app_weights[APP_COUNTERS] += 60; /* they are folded only where followers keep up */
     if (prng_chance(prng, 1, 2)) {
         world->node.anti_entropy = false;
