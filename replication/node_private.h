@@ -308,7 +308,7 @@ enum member_state node_state_of(const struct node *node, uint16_t index, struct 
 enum member_status node_status_of(const struct node *node, const struct member *member);
 
 /* The name of the region of `member`, borrowed until the next step; empty: the cluster has no
- * regions, or the member's entry has not arrived (node_regions.c). */
+ * regions, or the member's entry has not arrived. */
 struct resp_slice node_region_of(const struct node *node, uint16_t member);
 
 /* True if that is another one than this node's. Unlike placement_is_far it needs no placement. */

@@ -8,22 +8,8 @@
 
 #define US_PER_MS 1000
 
-struct resp_slice node_region_of(const struct node *node, uint16_t member) {
-    const struct placement *placement = &node->placement;
-    if (!node->core.conf.has_regions) {
-        return resp_slice_text("");
-    }
-    return placement->regions != NULL && member < placement->known
-               ? resp_slice_text(placement->regions[member].name)
-               : region_of_zone(node->members.items[member].zone);
-}
-
 static bool is_in(const struct node *node, uint16_t member, struct resp_slice region) {
     return resp_slice_compare(node_region_of(node, member), region) == 0;
-}
-
-bool node_is_far(const struct node *node, uint16_t member) {
-    return !is_in(node, member, node_region_of(node, MEMBER_SELF));
 }
 
 struct replica_counts node_count_replicas(const struct node *node) {

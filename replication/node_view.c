@@ -46,6 +46,20 @@ enum member_status node_status_of(const struct node *node, const struct member *
                : MEMBER_MEMBER;
 }
 
+struct resp_slice node_region_of(const struct node *node, uint16_t member) {
+    const struct placement *placement = &node->placement;
+    if (!node->core.conf.has_regions) {
+        return resp_slice_text("");
+    }
+    return placement->regions != NULL && member < placement->known
+               ? resp_slice_text(placement->regions[member].name)
+               : region_of_zone(node->members.items[member].zone);
+}
+
+bool node_is_far(const struct node *node, uint16_t member) {
+    return resp_slice_compare(node_region_of(node, member), node_region_of(node, MEMBER_SELF)) != 0;
+}
+
 /* A founder keeps its first group, and a replacement inherits one, whatever their entries say. */
 static uint32_t group_of(const struct node *node, const struct member *member) {
     const struct certificate *born = &node->birth.certificate;
