@@ -144,4 +144,8 @@ void machine_run_job(struct world *world, uint32_t i);
  * ended, the time of the node's open commands in that partition begins again. */
 void machine_note_backlog(struct world *world, uint32_t node, const struct blob *frame);
 
+/* The same at an owner that reaches nobody, and so sends no such frame: `op` is being answered, and
+ * a job has ended there since it was asked. */
+void machine_note_job_answer(struct world *world, uint32_t node, const struct op *op);
+
 #endif

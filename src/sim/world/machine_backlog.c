@@ -39,3 +39,9 @@ void machine_note_backlog(struct world *world, uint32_t node, const struct blob 
         if (message.kind == MESSAGE_BUSY && message.busy.ms == 0)
             renew(world, node, message.partition);
 }
+
+void machine_note_job_answer(struct world *world, uint32_t node, const struct op *op) {
+    if (world->machines[node].job_ended_us > op->asked_us && op->key != NULL &&
+        is_command(world, op))
+        renew(world, node, partition_of_op(world, op));
+}
