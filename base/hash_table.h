@@ -54,7 +54,7 @@ static inline struct hash_node **hash_table_bucket(const struct hash_table *tabl
     return &table->buckets[hash & (table->bucket_count - 1)];
 }
 
-/* Adds a node, whose hash is set, and borrows it until it is removed. The table must have buckets. */
+/* Adds a node, whose hash is set, and borrows it until it is removed. The table needs buckets. */
 static inline void hash_table_add(struct hash_table *table, struct hash_node *node) {
     struct hash_node **bucket = hash_table_bucket(table, node->hash);
     node->next = *bucket;
@@ -101,8 +101,8 @@ static inline struct hash_node *hash_node_next(const struct hash_node *node) {
     return hash_node_seek(node->next, node->hash);
 }
 
-/* Walks over all nodes, by bucket: returns the one behind `node`, or for NULL the first. NULL: there
- * are no more. A node may be removed once the one behind it is known. */
+/* Walks over all nodes, by bucket: returns the one behind `node`, or for NULL the first. NULL:
+ * there are no more. A node may be removed once the one behind it is known. */
 struct hash_node *hash_table_walk(const struct hash_table *table, const struct hash_node *node);
 
 /* Asserts that each node is in its bucket, and that `count` is right. */

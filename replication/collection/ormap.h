@@ -123,7 +123,7 @@ enum rd_err ormap_purge(struct arena *arena, const struct ormap *map, const stru
 enum rd_err ormap_delta(struct arena *arena, const struct ormap_slices *clock,
                         const struct ormap_update *update, struct ormap_slices *out);
 
-/* ---- ormap_check.c: for the simulator and tests ----------------------------------------------- */
+/* ---- ormap_check.c: for the simulator and tests ---------------------------------------------- */
 
 typedef void ormap_check_fn(struct arena *arena, const struct ormap *map,
                             const struct ormap_update *update, const struct ormap_slices *delta);

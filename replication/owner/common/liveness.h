@@ -32,7 +32,7 @@ struct liveness {
     const struct roster **rosters; /* owned, by strict database: borrowed, or NULL */
 };
 
-/* The home replicas of a partition that share a log (placement_quorum), in order of preference. An index is called a place. */
+/* The home replicas that share a log (placement_quorum), by preference. An index is a place. */
 struct homes {
     uint16_t number;    /* of the partition (partition_number.h), */
     uint16_t partition; /* and of that of the ring */

@@ -22,7 +22,7 @@
 
 enum claim_state { CLAIM_WAITS, CLAIM_HOLDS, CLAIM_READS, CLAIM_CHAINED };
 
-/* Its owner fills in the four behind `node`, and does not move it from lanes_enter to lanes_leave. */
+/* Its owner fills in the four behind `node`, and keeps it in place until lanes_leave. */
 struct lane_claim {
     struct hash_node node; /* of the last one of a lane */
     uint64_t lane;
