@@ -65,6 +65,10 @@ void node_check_owners(const struct node *node) {
     owners_check(node->owners);
 }
 
+uint64_t node_renewed_us(const struct node *node, struct resp_slice key) {
+    return owners_renewed_us(node->owners, key);
+}
+
 struct voter_view node_view_voter(const struct node *node, uint32_t database) {
     return owners_view_voter(node->owners, database);
 }

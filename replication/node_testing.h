@@ -50,6 +50,9 @@ void node_check(const struct node *node);
 /* Those of its terms, logs, votes and senders alone, which is quick. */
 void node_check_owners(const struct node *node);
 
+/* As owners_renewed_us. */
+uint64_t node_renewed_us(const struct node *node, struct resp_slice key);
+
 /* As owners_view_voter. */
 struct voter_view node_view_voter(const struct node *node, uint32_t database);
 

@@ -214,6 +214,15 @@ static bool is_repeated(const struct batch *batch, const struct session *session
     return true;
 }
 
+/* True if it has been computed before, and it is not known yet whether W replicas get its write. */
+static bool awaits_copies(const struct batch *batch, const struct command *command) {
+    if (command->w <= batch->term->homes.majority || batch->term->unspread == NULL ||
+        command->only_reads || RD_PLANTED(batch->owners->core, REPLY_BEFORE_COPIES))
+        return false;
+    const struct session *session = sessions_find(&batch->partition->log.sessions, command->sender);
+    return session != NULL && command->id > session->floor && command->id <= session->last;
+}
+
 /* True unless its predecessor is known to be done. */
 static bool follows_an_open_one(const struct session *session, const struct command *command) {
     struct result result;
@@ -296,6 +305,8 @@ static bool choose_in_order(struct batch *batch) {
     for (struct command *command = batch->partition->queue.first;
          command != NULL && has_room(batch); command = command->running.next) {
         passer = passer != command ? passer : NULL;
+        if (awaits_copies(batch, command))
+            break;
         if (is_decided(batch, command)) {
             add(batch, command, true);
             continue;

@@ -205,6 +205,13 @@ void owners_check(const struct owners *owners) {
         check_partition(owners, vote->partition);
 }
 
+uint64_t owners_renewed_us(const struct owners *owners, struct resp_slice key) {
+    const uint16_t slot = slot_of_key(owners->core->conf.partitioner, key.data, key.len);
+    const struct partition *partition =
+        owners->partitions[partition_of_key(owners->core, key, slot)];
+    return partition != NULL ? partition->route.busy_us : 0;
+}
+
 struct voter_view owners_view_voter(const struct owners *owners, uint32_t database) {
     const struct partition *partition =
         owners->partitions[partition_of_database(&owners->core->conf, database)];

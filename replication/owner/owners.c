@@ -223,10 +223,15 @@ static void note_delay(struct owners *owners, uint16_t member, uint64_t since_us
 /* An owner passes on what a follower says, since its senders may have to wait for that one. */
 static void on_busy(struct owners *owners, struct partition *partition, uint16_t member,
                     uint64_t ms) {
+    struct homes homes;
     note_delay(owners, member, owners_now_us(owners), ms);
+    homes_find(&owners->liveness, partition->number, &homes);
+    if (homes_are_elsewhere(&owners->liveness, &homes, member) &&
+        (partition->route.sent == NULL || partition->route.via != member))
+        return;
     partition->route.busy_us = owners_now_us(owners);
     const struct term *term = partition->term;
-    if (term != NULL &&
+    if (ms > 0 && term != NULL &&
         (term->unreleased != NULL || term->parked != NULL || partition->queue.first != NULL))
         executor_allow_for(owners, partition, least(ms, CARGO_MOST_US / 1000) * 1000);
 }

@@ -169,6 +169,9 @@ bool owners_is_unsettled(const struct owners *owners, uint64_t until_us);
 /* Asserts the invariants (invariants.c). */
 void owners_check(const struct owners *owners);
 
+/* When the commands for `key` were last given their time anew (monotonic); 0: never. */
+uint64_t owners_renewed_us(const struct owners *owners, struct resp_slice key);
+
 /* What a checker compares between the replicas of a strict database. */
 struct voter_view owners_view_voter(const struct owners *owners, uint32_t database);
 

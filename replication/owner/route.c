@@ -425,7 +425,14 @@ void route_advance(struct owners *owners, struct partition *partition, const str
     release_impatient(owners, partition, homes);
     if (route->ready == NULL && route->sent == NULL)
         return;
-    if (route->is_valid && route->sent == NULL && is_outdated(owners, route, homes))
+    /* This node's region has got its first home replica, or lost its last. What is open is left to
+     * the old owner, since no other log has the replies. */
+    const bool has_moved = route->is_valid &&
+                           homes_are_elsewhere(&owners->liveness, homes, route->via) &&
+                           !RD_PLANTED(owners->core, FAR_OWNER_STAYS);
+    if (has_moved && route->sent != NULL)
+        return;
+    if (route->is_valid && route->sent == NULL && (has_moved || is_outdated(owners, route, homes)))
         route->is_valid = false;
     if (route->is_valid && route->ready != NULL)
         send_ready(owners, partition);
@@ -480,8 +487,9 @@ void route_on_lost(struct partition *partition, uint16_t member) {
 
 /* ---- what comes back ------------------------------------------------------------------------- */
 
-static enum rd_err on_result(struct owners *owners, struct route *route,
+static enum rd_err on_result(struct owners *owners, struct partition *partition,
                              struct resp_slice payload) {
+    struct route *route = &partition->route;
     struct unpacker unpacker = {.bytes = payload};
     struct command *command = route->sent;
     struct resp_slice bytes;
@@ -498,6 +506,8 @@ static enum rd_err on_result(struct owners *owners, struct route *route,
     command->result = result;
     command->sending.has_result = true;
     sender_take_results(owners, route);
+    if (route->sent == NULL && route->ready != NULL)
+        partition_make_due(owners, partition);
     return RD_OK;
 }
 
@@ -527,7 +537,10 @@ static void on_owner(struct owners *owners, struct partition *partition, uint16_
         (owner == MEMBER_SELF) != (member == MEMBER_SELF && is_own_term(partition, message->epoch)))
         return;
     const bool is_direct = owner != MEMBER_NONE && !liveness_is_silent(&owners->liveness, owner);
-    if (!is_direct && member == MEMBER_SELF)
+    struct homes homes;
+    homes_find(&owners->liveness, partition->number, &homes);
+    if ((!is_direct && member == MEMBER_SELF) ||
+        homes_are_elsewhere(&owners->liveness, &homes, member))
         return;
     route->is_valid = true;
     route->owner = owner;
@@ -593,7 +606,7 @@ enum rd_err route_on_message(struct owners *owners, struct partition *partition,
     } else if (message->epoch == route->epoch && route->via != MEMBER_SELF) {
         route->heard_us = owners_now_us(owners);
         if (message->kind == MESSAGE_RESULT)
-            return on_result(owners, route, message->payload);
+            return on_result(owners, partition, message->payload);
         if (route->is_valid)
             on_status(owners, partition, message);
     }

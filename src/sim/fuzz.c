@@ -36,9 +36,7 @@
 
 static void on_answer(void *arg, struct op *op) {
     struct run *run = arg;
-    uint64_t since_us = world_resumed_us(run->world, op->node);
-    since_us = most(since_us, most(op->asked_us, op->repeated_us));
-    uint64_t took_us = op->answered_us - since_us;
+    const uint64_t took_us = world_waited_us(run->world, op);
     if (op->err != RD_ECLOSED && took_us > run->longest_us) {
         run->longest_us = took_us;
     }

@@ -75,7 +75,6 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/world/history.c src/sim/world/history.h \
 	src/sim/world/history_text.c \
 	src/sim/world/machine.c src/sim/world/machine.h \
-	src/sim/world/machine_backlog.c \
 	src/sim/world/mem.c src/sim/world/mem.h \
 	src/sim/world/network.c src/sim/world/network.h \
 	src/sim/world/outages.c src/sim/world/outages.h \

@@ -55,6 +55,13 @@ bool homes_have_moved(const struct liveness *liveness, const struct homes *homes
 /* The place of `member`, or `count` if it has none. */
 uint8_t homes_place(const struct homes *homes, uint16_t member);
 
+/* True if `member` is of another region than they are, and so has to do with another log. */
+static inline bool homes_are_elsewhere(const struct liveness *liveness, const struct homes *homes,
+                                       uint16_t member) {
+    return !homes->is_strict && homes->count > 0 &&
+           !placement_same_region(liveness->co->placement, homes->members[0], member);
+}
+
 /* How long an owner may be silent, in microseconds. */
 uint64_t liveness_patience_us(const struct liveness *liveness);
 

@@ -512,6 +512,7 @@ void scenario_removal_beside_a_bad_disk(struct cluster *c);
 
 /* Of owners. They make their own clusters. `model` is NULL, or says which bug is planted. */
 void scenario_pop_outlives_its_owner(struct cluster *model);
+void scenario_reply_awaits_copies(struct cluster *model);
 void scenario_addition_is_repeated(struct cluster *model);
 void scenario_owner_comes_back(struct cluster *model);
 void scenario_open_rows_spread(struct cluster *model);

@@ -4,6 +4,8 @@
 static const struct scenario scenarios[] = {
     {"pop_outlives_its_owner", "a pop whose owner is killed or suspended gets its reply soon", 0,
      scenario_pop_outlives_its_owner},
+    {"reply_awaits_copies", "with W=3 a takeover loses no reply while all three live", 0,
+     scenario_reply_awaits_copies},
     {"addition_is_repeated", "an XADD with IDMP that is sent again after a takeover adds one entry",
      0, scenario_addition_is_repeated},
     {"owner_comes_back", "the first home replica gets its partition back without a failed command",

@@ -204,7 +204,6 @@ static void give_reply(struct world *world, uint32_t i, uint64_t tag, struct cli
     restart_successors(world, op);
     machine_note_homes(world, i, op);
     machine_note_times(world, op);
-    machine_note_job_answer(world, i, op);
     trace_mark(&world->trace, world->now_us, EFF_REPLY, i, tag << 8 | reply->err);
     if (op->wants_token && reply->err == RD_OK) {
         mem_must(node_seal(world->machines[i].node, op->key->bytes, op->key->len, &reply->object,
@@ -299,7 +298,6 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
         break;
     case EFF_SEND:
         queue_out(machine, effect->send.link, effect->send.frame);
-        machine_note_backlog(world, i, effect->send.frame);
         break;
     case EFF_CLOSE:
         queue_out(machine, effect->close.link, NULL);
@@ -529,7 +527,6 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
         struct machine *machine = &world->machines[i];
         machine->told_until_us = most(machine->told_until_us, world->now_us + busy_us);
     }
-    machine_note_backlog(world, i, arrival->frame);
     machine_step(world, i, &event);
     resp_command_free(&reader);
 }

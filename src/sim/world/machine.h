@@ -140,12 +140,4 @@ void machine_completion(struct world *world, uint32_t i, enum disk_lane lane);
 /* Runs the node's background job, and tells the node. */
 void machine_run_job(struct world *world, uint32_t i);
 
-/* `node` sends or receives a frame. If that says that a job of a partition with waiting commands has
- * ended, the time of the node's open commands in that partition begins again. */
-void machine_note_backlog(struct world *world, uint32_t node, const struct blob *frame);
-
-/* The same at an owner that reaches nobody, and so sends no such frame: `op` is being answered, and
- * a job has ended there since it was asked. */
-void machine_note_job_answer(struct world *world, uint32_t node, const struct op *op);
-
 #endif

@@ -397,6 +397,27 @@ uint64_t world_answer_us(const struct world *world, const struct op *op) {
            most(slow_disks_us(world, op), told_us);
 }
 
+/* When the node has last given a command its time anew, for jobs that it waits behind; 0: never. */
+static uint64_t renewed_us(const struct world *world, const struct op *op) {
+    const struct machine *machine = &world->machines[op->node];
+    if (machine->node == NULL || op->key == NULL ||
+        !(op->is_strict || world_keeps_order(world, op))) {
+        return 0;
+    }
+    const uint64_t then_us =
+        node_renewed_us(machine->node, (struct resp_slice){op->key->bytes, op->key->len});
+    const uint64_t ago_us = /* by its clock, which may drift */
+        (clock_read(&machine->clock, world->now_us).mono_us - then_us) * 8 / 9;
+    return then_us != 0 && ago_us < world->now_us ? world->now_us - ago_us : 0;
+}
+
+uint64_t world_waited_us(const struct world *world, const struct op *op) {
+    const uint64_t since_us =
+        most(most(op->asked_us, op->repeated_us),
+             most(world->machines[op->node].resumed_us, renewed_us(world, op)));
+    return world->now_us - since_us;
+}
+
 static bool is_held(const struct world *world, const struct op *op) {
     for (size_t k = world->first_open; op->connection != 0 && k + 1 < op->tag; k++) {
         if (world->history.ops[k]->connection == op->connection &&
@@ -412,9 +433,8 @@ const struct op *world_overdue(struct world *world) {
     for (size_t k = world->first_open; k < world->history.count; k++) {
         const struct op *op = world->history.ops[k];
         const struct machine *machine = &world->machines[op->node];
-        uint64_t since_us = most(machine->resumed_us, most(op->asked_us, op->repeated_us));
         if (!op->answered && machine->state == NODE_RUNNING &&
-            world->now_us - since_us > world_answer_us(world, op) && !is_held(world, op)) {
+            world_waited_us(world, op) > world_answer_us(world, op) && !is_held(world, op)) {
             return op;
         }
     }

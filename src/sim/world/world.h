@@ -133,6 +133,10 @@ uint64_t world_resumed_us(const struct world *world, uint32_t node);
  * and until the end of long work that its node has been told of. */
 uint64_t world_answer_us(const struct world *world, const struct op *op);
 
+/* How much of that time it has used until now. It begins again when the op is repeated, when its
+ * node resumes, and for a command when the node says so. */
+uint64_t world_waited_us(const struct world *world, const struct op *op);
+
 /* A request that has been without an answer for too long; NULL: there is none. */
 const struct op *world_overdue(struct world *world);
 

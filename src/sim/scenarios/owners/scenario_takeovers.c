@@ -52,6 +52,27 @@ void scenario_pop_outlives_its_owner(struct cluster *model) {
     }
 }
 
+/* A has computed a pop with W=3 when its frames are late. B takes over, and is asked for the reply
+ * before A has stored the first entry of the new epoch. */
+void scenario_reply_awaits_copies(struct cluster *model) {
+    struct stage s = begin(model, 3);
+    const unsigned others[] = {s.b, s.c, s.d};
+    stage_ask(&s, s.d, "RPUSH {k}jobs one two", "2");
+    cluster_lose_messages(s.cluster, s.a, s.d, MESSAGE_RESULT);
+    struct op *pop = stage_send(&s, s.d, "LPOP {k}jobs");
+    pop->w = 3;
+    cluster_await_message(s.cluster, s.a, MESSAGE_RESULT);
+    for (size_t i = 0; i < 3; i++) {
+        cluster_hold(s.cluster, s.a, others[i]);
+    }
+    cluster_await_message(s.cluster, s.b, MESSAGE_RESET);
+    cluster_elapse_ms(s.cluster, 10);
+    cluster_heal_all(s.cluster);
+    cluster_expect_reply(s.cluster, pop, "one");
+    cluster_release(s.cluster);
+    stage_end(&s, "0 0", NULL);
+}
+
 #define ADD_ONCE "XADD {k}log IDMP shop order-1 * item tea"
 
 /* A is killed or silenced at any moment of an XADD that it has from its own client. That client has

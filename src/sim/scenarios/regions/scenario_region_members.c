@@ -76,6 +76,32 @@ static void tell_new_region(struct cluster *model) {
     cluster_stop(&c);
 }
 
+/* n4 writes through an owner of the old region, and always has a command under way. The first
+ * replica of its own region comes from another node, so that owner has no reason to step down. */
+static void tell_far_owner(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 4, 0);
+    conf.node.tree_node_entries = 0; /* with short pieces a pull is slower than these writes */
+    struct cluster *c = regions_begin(&conf, 3);
+    unsigned near[PREFLIST_MAX_N];
+    start_all(c, 4, 7);
+    await_status(c, 4, 4, MEMBER_JOINING);
+    struct op *last = cluster_command(c, 4, "HSET cart first 1");
+    cluster_expect_true(c, last->answered_us - last->asked_us >= REGIONS_TRIP_MS * UINT64_C(1000),
+                        "its region has no replica yet");
+    for (unsigned i = 0; regions_near(c, 4, "cart", near) > 0 && near[0] <= 3; i++) {
+        cluster_expect_true(c, i < MOST_STEPS, "a place has moved");
+        struct op *next = cluster_command_later(c, 4, "HSET cart f%u 1", i);
+        cluster_elapse_ms(c, REGIONS_TRIP_MS / 2);
+        cluster_expect_reply(c, last, "1");
+        last = next;
+    }
+    struct op *behind = cluster_command_later(c, 4, "HSET cart behind 1");
+    cluster_expect_reply(c, last, "1");
+    cluster_expect_reply(c, behind, "1");
+    regions_ask(c, 4, "HSET cart last 1", "1");
+    cluster_stop(&c);
+}
+
 static void tell_lost_region(struct cluster *model) {
     const struct world_conf conf = regions_conf(model, 3, 3, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
@@ -182,6 +208,7 @@ static void tell_removal(struct cluster *model) {
 
 static const struct scenario scenarios[] = {
     {"new_region_slows_the_old", "it is filled while nobody waits for it", 0, tell_new_region},
+    {"commands_stay_with_a_far_owner", "they come home with the first replica", 0, tell_far_owner},
     {"region_is_lost", "it is removed, and added again", 0, tell_lost_region},
     {"regions_share_replicas", "more zones than N, beside a strict database", 0, tell_sharing},
     {"rebuilt_from_far_homes", "a rebuild needs its own region, and no other", 0, tell_rebuild},
