@@ -16,6 +16,9 @@
 static void mend(struct run *run, const struct left *left, const struct blob *key, uint32_t k) {
     struct op request = {
         .kind = CLIENT_READ, .key = (struct blob *)key, .r = run->plan.world.node.n};
+    if (plan_has_regions(&run->plan)) { /* a read asks its own region only */
+        request.node = left->damaged_at;
+    }
     run->unreadable++;
     check_left(left, run_ask(run, &request), &run->violation);
     if (run_fine(run) && !run_write_beside(run, k)) {

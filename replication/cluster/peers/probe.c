@@ -68,7 +68,8 @@ static void log_state(struct peers *peers, uint16_t member) {
 }
 
 void probe_tick(struct peers *peers) {
-    uint64_t farthest_us = 0;
+    const uint64_t before_us = peers->core->farthest_us;
+    uint64_t farthest_us = before_us - least(before_us, PEERS_TICK_US / DISTANCE_FALL_SHARE);
     for (uint16_t i = 0; i < peers->peer_count; i++) {
         if (i == MEMBER_SELF)
             continue;

@@ -12,6 +12,10 @@
 #define DISTANCE_REQUEST_TRIPS 10 /* a command may need so many, if it begins with a takeover */
 #define DISTANCE_WINDOW_US 4000   /* the round trip that a window is made for */
 
+/* The distance of the farthest peer falls by this share of the time that passes, at most. Requests
+ * divide their time among several tries, so it must not shrink much while they run. */
+#define DISTANCE_FALL_SHARE 200
+
 /* By how much a window grows for a peer at that distance; 1 for a near one. */
 static inline uint32_t distance_scale(uint64_t distance_us) {
     return (uint32_t)(1 + distance_us / DISTANCE_WINDOW_US);

@@ -74,8 +74,9 @@ void check_accepted(struct judge *judge, const struct history *history) {
         if (is_write_of_one(op, conf) && was_reached &&
             facts_must_hold(&judge->facts, FACT_ACCEPTED, excuse_of(op, judge->plan)) &&
             op->err == RD_ENOQUORUM) {
-            judge_violated(judge, "refused: request %llu, a write with W=1, found no quorum: %s",
-                           (unsigned long long)op->tag, op->text);
+            judge_violated(
+                judge, "refused: request %llu at %llu us, a write with W=1, found no quorum: %s",
+                (unsigned long long)op->tag, (unsigned long long)op->asked_us, op->text);
         }
     }
 }

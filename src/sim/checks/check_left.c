@@ -11,7 +11,10 @@ struct left left_look(struct world *world, const struct blob *key, bool lww) {
     struct left left = {0};
     size_t count = stored_copies(world, key, copies, JUDGE_MAX_N);
     for (size_t i = 0; i < count; i++) {
-        left.damaged += copies[i].state == STORED_DAMAGED;
+        if (copies[i].state == STORED_DAMAGED) {
+            left.damaged++;
+            left.damaged_at = copies[i].machine;
+        }
         mem_must(object_merge(&left.merged, &copies[i].object, NULL));
         object_free(&copies[i].object);
     }

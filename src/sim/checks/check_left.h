@@ -7,6 +7,7 @@
 
 struct left {
     uint32_t damaged;     /* copies that cannot be read */
+    uint32_t damaged_at;  /* a machine that has one */
     struct object merged; /* owned: what the others hold, merged */
 };
 

@@ -121,6 +121,30 @@ static void tell_cut(struct cluster *model) {
     shop_through_a_cut(&conf, false);
 }
 
+/* The regions are 300 ms apart, so a request has 3 s. A write with W=1 waits half of that for an
+ * owner, and the far nodes are lost meanwhile. */
+static void tell_shrinking_deadline(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 3, 0);
+    conf.network.far_us = 150000;
+    conf.node.partitioner = PARTITIONER_DATABASE;
+    conf.node.r = conf.node.w = 1;
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    unsigned near[PREFLIST_MAX_N];
+    (void)regions_near(c, 1, "k", near);
+    cluster_lose(c, CLUSTER_ANY, near[1], WIRE_OWNERS, UINT32_MAX);
+    struct op *write = cluster_set_later(c, near[1], "k", "v");
+    cluster_elapse_ms(c, 1200);
+    regions_cut(c, 3, false);
+    cluster_expect_outcome(c, write, RD_OK);
+    cluster_release(c);
+    cluster_elapse_ms(c, 60000);
+    cluster_expect_true(c,
+                        node_request_us(world_node(cluster_world(c), 0)) ==
+                            conf.node.request_timeout_ms * UINT64_C(1000),
+                        "in the end requests have request-timeout");
+    cluster_stop(&c);
+}
+
 static void tell_one_replica(struct cluster *model) {
     struct world_conf conf = regions_conf(model, 3, 1, 0);
     shop_through_a_cut(&conf, false);
@@ -295,6 +319,7 @@ static const struct scenario scenarios[] = {
     {"cut_between_regions", "both sides serve without a pause, and merge", 0, tell_cut},
     {"one_replica_in_a_region", "it serves alone, and passes its writes on", 0, tell_one_replica},
     {"hint_takes_many_round_trips", "its delivery waits for the last piece", 0, tell_long_hint},
+    {"cut_shortens_a_deadline", "a write that waits keeps its time", 0, tell_shrinking_deadline},
     {"backlog_fails_local_writes", "far hints leave room for near ones", 0, tell_backlog},
     {"forgets_within_a_region", "a deletion is kept until all regions have it", 0, tell_forgetting},
     {"far_write_on_one_copy", "what a write has relied on outlives its owner", 0, tell_one_copy},
