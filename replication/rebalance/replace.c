@@ -42,8 +42,8 @@ static uint16_t being_filled(const struct replace *replace, uint16_t gone) {
     return MEMBER_NONE;
 }
 
-/* So many synced homes have to be in reach of `count`. W, so that clients notice nothing; but where nobody comes there may not be so many, and enough to have all that was acknowledged
- * will do. */
+/* So many synced homes have to be in reach of `count`. W, so that clients notice nothing, or all
+ * others if W is all of them. Where nobody comes, enough to have all that was acknowledged will do. */
 static uint32_t least_homes(uint32_t w, uint32_t count, enum replace_for by) {
     assert(w >= 1 && w <= count);
     uint32_t all = count - w + 1;
@@ -52,7 +52,7 @@ static uint32_t least_homes(uint32_t w, uint32_t count, enum replace_for by) {
     if (by == REPLACE_FORCED)
         return 1;
     if (by != REPLACE_BY_NOBODY)
-        return w;
+        return w < count || count == 1 ? w : count - 1;
     return all < count ? all : count - 1;
 }
 

@@ -223,7 +223,7 @@ static struct exchange_session *session_new(struct exchange *x, uint16_t member)
     s->lane_count = (uint32_t)least(flow_most(&pair->pages), EXCHANGE_MOST_LANES);
     s->member = member;
     s->id = ++x->next_id & INT32_MAX;
-    s->progress_us = x->core->now.mono_us;
+    s->progress_us = s->advanced_us = x->core->now.mono_us;
     return s;
 }
 
@@ -283,11 +283,14 @@ static void pause_until(struct exchange *x, enum exchange_phase phase) {
 /* One step of the course. False: something is awaited, or the session has ended. */
 static bool advance(struct exchange *x) {
     struct exchange_session *s = x->session;
+    const uint64_t now_us = x->core->now.mono_us, passed_us = now_us - s->advanced_us;
     bool sent = true;
-    if (s->awaiting || s->due_us > x->core->now.mono_us)
+    s->advanced_us = now_us;
+    if (s->awaiting || s->due_us > now_us)
         return false;
-    if (!budget_open(x->budget, x->core->now.mono_us)) {
-        exchange_progress(x); /* held back is not dead */
+    if (!budget_open(x->budget, now_us)) {
+        /* Only that time does not count: an answer may have been lost long before. */
+        s->progress_us = least(s->progress_us + passed_us, now_us);
         return false;
     }
     switch (s->phase) {

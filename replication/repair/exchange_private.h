@@ -92,6 +92,7 @@ struct exchange_session {
     uint64_t asked;             /* which has this number */
     uint64_t due_us;            /* end of a pause */
     uint64_t progress_us;       /* when something last happened */
+    uint64_t advanced_us;       /* when it last tried to go on */
     bool more;                  /* not all that differs fitted in */
     bool failed;                /* a key could not be read, sent or stored */
     bool moved;                 /* a key was left alone because it was being written */

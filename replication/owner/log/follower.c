@@ -104,12 +104,14 @@ enum rd_err follower_on_round(struct owners *owners, struct partition *partition
     return RD_OK;
 }
 
-void follower_on_compare(struct owners *owners, const struct partition *partition, uint16_t member,
+void follower_on_compare(struct owners *owners, struct partition *partition, uint16_t member,
                          const struct owner_message *message) {
     struct owner_message answer = partition_message(partition, MESSAGE_HASH, message->epoch);
     answer.compare.serial = message->compare.serial;
     if (partition->following.leader == member)
         answer.compare.hash = partition_followers_hash(owners, partition, message->epoch);
+    if (partition->following.leader == member && partition->following.promised == message->epoch)
+        partition->following.heard_us = owners_now_us(owners); /* it may only serve reads */
     outbox_send(&owners->outbox, member, &answer);
 }
 

@@ -28,7 +28,7 @@ void follower_fail(struct owners *owners, struct partition *partition);
 void follower_drop_arrived(struct owners *owners, struct partition *partition);
 
 /* Answers a COMPARE of `member`. */
-void follower_on_compare(struct owners *owners, const struct partition *partition, uint16_t member,
+void follower_on_compare(struct owners *owners, struct partition *partition, uint16_t member,
                          const struct owner_message *message);
 
 #endif

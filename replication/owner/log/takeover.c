@@ -375,6 +375,8 @@ static enum rd_err on_promise(struct owners *owners, struct partition *partition
     if (message->promise.homes > PREFLIST_MAX_N || vote.head.epoch > message->epoch ||
         (vote.head.id == 0) != (vote.head.homes == 0))
         return RD_EPROTO;
+    if (candidacy == NULL && message->epoch > partition->owned_epoch)
+        say(owners, partition, member, MESSAGE_ENDED, message->epoch, 0); /* it need not wait */
     if (candidacy == NULL || candidacy->epoch != message->epoch)
         return RD_OK;
     if (is_outdated(owners, candidacy)) {

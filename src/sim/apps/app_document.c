@@ -63,46 +63,53 @@ static int64_t number_at(struct resp_slice text, size_t at) {
     return end > at ? reply_number((struct resp_slice){text.data + at, end - at}) : 0;
 }
 
+/* An item is one element of the collection. A note is two, which may arrive apart. */
+struct notes {
+    const struct audit *audit;
+    struct ledger items, objects;
+};
+
+static struct ledger *ledger_of(struct notes *notes, struct resp_slice name) {
+    return name.len > 0 && name.data[0] == 'n' ? &notes->objects : &notes->items;
+}
+
 /* Adds an entry for each member of the cart's text, at any depth, that is a number. */
-static void add_members(struct ledger *ledger, enum entry_kind kind, const struct app_call *call,
+static void add_members(struct notes *notes, enum entry_kind kind, const struct app_call *call,
                         struct resp_slice text) {
     size_t name = 0;
     for (size_t at = 0; at + 1 < text.len; at++) {
         if (text.data[at] == '"' && text.data[at + 1] != ':') {
             name = at + 1;
         } else if (text.data[at] == '"' && number_at(text, at + 2) > 0) {
-            ledger_add(ledger, kind, call, (struct resp_slice){text.data + name, at - name},
-                       number_at(text, at + 2));
+            const struct resp_slice member = {text.data + name, at - name};
+            ledger_add(ledger_of(notes, member), kind, call, member, number_at(text, at + 2));
         }
     }
 }
 
-struct notes {
-    const struct audit *audit;
-    struct ledger ledger;
-};
+static bool may_see_a_part(const struct audit *audit, const struct op *op) {
+    const uint32_t partial = audit->app->partial_regions;
+    return op->region == WORLD_ANY_REGION ? partial != 0 : (partial >> op->region & 1) != 0;
+}
 
 /* Why an addition may have replied that it found no parent, and have written nothing. Without a
  * reason it counts, and will be missed. */
 static enum excuse may_lack_its_parent(const struct audit *audit, const struct app_call *call,
                                        const struct resp_words *reply) {
     const struct op *op = call->op;
-    const uint32_t partial = audit->app->partial_regions;
     if (reply->count >= 2 && reply->items[1].data != NULL) {
         return EXCUSE_NONE;
     }
     if (audit_has_lost_a_row(audit, op->answered ? op->answered_us : UINT64_MAX)) {
         return EXCUSE_COPIES_DESTROYED;
     }
-    const bool is_partial =
-        op->region == WORLD_ANY_REGION ? partial != 0 : (partial >> op->region & 1) != 0;
-    return is_partial ? EXCUSE_FETCHED_IN_PART : EXCUSE_NONE;
+    return may_see_a_part(audit, op) ? EXCUSE_FETCHED_IN_PART : EXCUSE_NONE;
 }
 
 static void note(void *arg, const struct app_call *call, const struct resp_words *reply) {
     struct notes *notes = arg;
-    struct ledger *ledger = &notes->ledger;
     const struct resp_slice name = resp_slice_text(call->name);
+    struct ledger *ledger = ledger_of(notes, name);
     const enum excuse excuse =
         call->verb == PUT ? may_lack_its_parent(notes->audit, call, reply) : EXCUSE_NONE;
     if (excuse != EXCUSE_NONE) {
@@ -114,22 +121,28 @@ static void note(void *arg, const struct app_call *call, const struct resp_words
     } else if (call->verb == GET) {
         ledger_add(ledger, ENTRY_READ, call, name, number_at(reply->items[0], strlen("[")));
     } else if (call->verb == DRAIN) {
-        add_members(ledger, ENTRY_REMOVED, call, reply->items[0]);
-        ledger_add(ledger, ENTRY_DELETED, call, name, 0);
+        add_members(notes, ENTRY_REMOVED, call, reply->items[0]);
+        ledger_add(&notes->items, ENTRY_DELETED, call, name, 0);
+        ledger_add(&notes->objects, ENTRY_DELETED, call, name, 0);
+        if (may_see_a_part(notes->audit, call->op)) { /* such as a note that shows as {} */
+            notes->objects.removal = EXCUSE_FETCHED_IN_PART;
+        }
     }
 }
 
 static void check(struct audit *audit) {
-    struct notes notes = {audit, {.key = "cart", .what = "member", .fact = FACT_JSON}};
+    const struct ledger empty = {.key = "cart", .what = "member", .fact = FACT_JSON};
+    struct notes notes = {audit, empty, empty};
     struct resp_words words = {0};
     app_outcomes(audit->app, note, &notes);
-    const struct op *whole = audit_ask(audit, notes.ledger.key, "JSON.GET @cart");
+    const struct op *whole = audit_ask(audit, empty.key, "JSON.GET @cart");
     if (whole != NULL) {
         reply_words(whole->result, &words);
-        add_members(&notes.ledger, ENTRY_FOUND, NULL, words.items[0]);
+        add_members(&notes, ENTRY_FOUND, NULL, words.items[0]);
         resp_words_free(&words);
     }
-    ledger_check(&notes.ledger, audit, whole != NULL);
+    ledger_check(&notes.items, audit, whole != NULL);
+    ledger_check(&notes.objects, audit, whole != NULL);
 }
 
 const struct app_type app_document = {{"cart"}, 120, begin, NULL, check};

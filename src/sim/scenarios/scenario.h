@@ -288,6 +288,7 @@ void scenario_cost_of_exchange(struct cluster *c);
 void scenario_cost_in_a_large_slot(struct cluster *c);
 void scenario_large_slot_repaired_slowly(struct cluster *c);
 void scenario_scan_among_tombstones(struct cluster *c);
+void scenario_exchange_waits_in_vain(struct cluster *c);
 void scenario_cursor_restart(struct cluster *c);
 
 /* scenario_disks.c: disks that are cut short, put back, or not there for a while. */
@@ -513,6 +514,8 @@ void scenario_removal_beside_a_bad_disk(struct cluster *c);
 /* Of owners. They make their own clusters. `model` is NULL, or says which bug is planted. */
 void scenario_pop_outlives_its_owner(struct cluster *model);
 void scenario_reply_awaits_copies(struct cluster *model);
+void scenario_owner_only_reads(struct cluster *model);
+void scenario_candidate_gives_way(struct cluster *model);
 void scenario_addition_is_repeated(struct cluster *model);
 void scenario_owner_comes_back(struct cluster *model);
 void scenario_open_rows_spread(struct cluster *model);

@@ -387,12 +387,13 @@ uint64_t world_answer_us(const struct world *world, const struct op *op) {
     uint64_t more_us = op->kind == CLIENT_REPLACE || op->kind == CLIENT_JOIN
                            ? (uint64_t)world->conf.node.failure_timeout_ms * 1000
                            : 0;
-    more_us += op->kind == CLIENT_STRICT ? STRICT_PATIENCE_US + 2 * world->conf.answer_us : 0;
     const uint64_t told_us =
         most(world->machines[op->node].told_until_us, op->asked_us) - op->asked_us;
     const struct machine *machine = &world->machines[op->node];
     const uint64_t far_us = /* by its clock, which may drift */
         machine->far_until_us >= op->asked_us ? machine->far_more_us * 9 / 8 : 0;
+    more_us +=
+        op->kind == CLIENT_STRICT ? STRICT_PATIENCE_US + 2 * (world->conf.answer_us + far_us) : 0;
     return (world->conf.answer_us + far_us) * (looks ? SCAN_LOCATE_TIMEOUTS + 1 : 1) + more_us +
            most(slow_disks_us(world, op), told_us);
 }

@@ -73,6 +73,36 @@ void scenario_reply_awaits_copies(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+/* After a long rest A answers a read with that R. Then E, which does not hear A, asks B for the
+ * owner. */
+static void ask_after_a_read(struct cluster *model, uint32_t r) {
+    struct stage s = begin(model, 3);
+    cluster_silence(s.cluster, s.a, s.e);
+    cluster_elapse_ms(s.cluster, 6000);
+    struct op *read = stage_send(&s, s.a, "LLEN {k}jobs\n");
+    read->r = r;
+    cluster_expect_reply(s.cluster, read, "0");
+    const uint64_t before = shown_stats(s.cluster).owner_takeovers;
+    cluster_keep_messages(s.cluster, s.c, s.b, MESSAGE_PROMISE);
+    struct op *push = stage_send(&s, s.e, "RPUSH {k}jobs one");
+    cluster_elapse_ms(s.cluster, 4);
+    cluster_release(s.cluster);
+    cluster_expect_reply(s.cluster, push, "1");
+    cluster_expect_true(s.cluster, took_ms(push) < 50, "nobody's patience has to run out");
+    cluster_expect_true(s.cluster, r == 1 || shown_stats(s.cluster).owner_takeovers == before,
+                        "A stays the owner");
+    stage_end(&s, "0 0", NULL);
+}
+
+void scenario_owner_only_reads(struct cluster *model) {
+    ask_after_a_read(model, 2);
+}
+
+/* A has asked no follower. B stands, C promises, and B hears from A that it is at work. */
+void scenario_candidate_gives_way(struct cluster *model) {
+    ask_after_a_read(model, 1);
+}
+
 #define ADD_ONCE "XADD {k}log IDMP shop order-1 * item tea"
 
 /* A is killed or silenced at any moment of an XADD that it has from its own client. That client has

@@ -188,6 +188,19 @@ static void tell_rebuild(struct cluster *model) {
     cluster_stop(&c);
 }
 
+/* With two replicas in a region, W is all of them. */
+static void tell_rebuild_of_two(struct cluster *model) {
+    const struct world_conf conf = regions_conf(model, 3, 2, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    cluster_set(c, 4, "k", "v");
+    cluster_crash(c, 4);
+    cluster_wipe(c, 4);
+    cluster_restart(c, 4);
+    await_status(c, 5, 4, MEMBER_MEMBER);
+    cluster_expect_stored(c, 4, "k", "{v}");
+    cluster_stop(&c);
+}
+
 /* The heir is far, and the first of the region lacks what the removed member has acknowledged. */
 static void tell_removal(struct cluster *model) {
     const struct world_conf conf = forgetful_conf(model, 6);
@@ -212,6 +225,7 @@ static const struct scenario scenarios[] = {
     {"region_is_lost", "it is removed, and added again", 0, tell_lost_region},
     {"regions_share_replicas", "more zones than N, beside a strict database", 0, tell_sharing},
     {"rebuilt_from_far_homes", "a rebuild needs its own region, and no other", 0, tell_rebuild},
+    {"region_of_two_is_rebuilt", "the other replica is enough", 0, tell_rebuild_of_two},
     {"removal_in_a_region", "its quorums go on meeting", 0, tell_removal},
 };
 

@@ -53,6 +53,40 @@ void scenario_repair_in_the_background(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* The node with the lowest id, which begins all its exchanges. */
+static unsigned find_lowest(struct cluster *c) {
+    unsigned lowest = 1;
+    for (unsigned node = 2; node <= world_nodes(cluster_world(c)); node++) {
+        const struct node_id id = node_self(world_node(cluster_world(c), node - 1));
+        const struct node_id best = node_self(world_node(cluster_world(c), lowest - 1));
+        lowest = node_id_compare(&id, &best) < 0 ? node : lowest;
+    }
+    return lowest;
+}
+
+/* The exchange of two nodes has lost an answer. Now and then other background work uses up
+ * their small budgets. */
+void scenario_exchange_waits_in_vain(struct cluster *c) {
+    struct world_conf conf;
+    char key[32];
+    assert(c == NULL);
+    cluster_conf(&conf, 3);
+    conf.node.n = 2;
+    conf.node.handoff_rate = 200;
+    c = cluster_make(&conf);
+    cluster_form(c);
+    const unsigned homes[] = {find_lowest(c) % 3 + 1, (find_lowest(c) + 1) % 3 + 1};
+    cluster_key_at(c, homes, 2, key);
+    cluster_set(c, 1, key, "v");
+    cluster_elapse_ms(c, 10);
+    cluster_erase(c, homes[0], key);
+    cluster_lose(c, CLUSTER_ANY, CLUSTER_ANY, WIRE_READ, 1);
+    turn_on(c, 1000);
+    cluster_elapse_ms(c, 33000); /* two exchanges of 11 s, and 8 s of patience between them */
+    cluster_expect_stored(c, homes[0], key, "{v}");
+    cluster_stop(&c);
+}
+
 /* Rows vanish from one disk and are damaged on another. */
 void scenario_damaged_rows(struct cluster *c) {
     char name[32];
