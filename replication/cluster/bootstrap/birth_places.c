@@ -85,7 +85,7 @@ void birth_tell(struct birth *birth, uint16_t member) {
     const struct link *link = peers_link(birth->peers, peers_link_to(birth->peers, member));
     struct blob *frame = link == NULL ? NULL : make_born(birth, link, true, false);
     if (frame != NULL)
-        peers_send(birth->peers, member, frame);
+        peers_tell(birth->peers, member, frame);
     blob_unref(frame);
 }
 

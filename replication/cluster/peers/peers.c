@@ -182,14 +182,23 @@ bool peers_is_aware(const struct peers *peers, uint16_t member) {
                             (peer->incoming != NULL && peer->incoming->aware));
 }
 
-bool peers_send(struct peers *peers, uint16_t member, struct blob *frame) {
+static bool send_frame(struct peers *peers, uint16_t member, struct blob *frame, bool is_asked) {
     struct link *link = best_link(peers, member);
     if (link == NULL)
         return false;
     note_use(peers, link);
     send_on(peers, link, frame);
-    watch_asked(&peers->failure, &peers->peers[member].watch);
+    if (is_asked)
+        watch_asked(&peers->failure, &peers->peers[member].watch);
     return true;
+}
+
+bool peers_send(struct peers *peers, uint16_t member, struct blob *frame) {
+    return send_frame(peers, member, frame, true);
+}
+
+bool peers_tell(struct peers *peers, uint16_t member, struct blob *frame) {
+    return send_frame(peers, member, frame, false);
 }
 
 /* True for what is answered in any case, and soon. */
@@ -238,7 +247,7 @@ uint32_t peers_say_in_background(struct peers *peers, struct budget *budget, uin
     struct blob *frame;
     if (wire_encode(msg, &frame) != RD_OK)
         return 0;
-    uint32_t sent = peers_send(peers, member, frame) ? frame->len : 0;
+    uint32_t sent = send_frame(peers, member, frame, wants_answer(msg)) ? frame->len : 0;
     budget_spend(budget, sent);
     blob_unref(frame);
     return sent;

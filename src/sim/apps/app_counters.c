@@ -91,18 +91,25 @@ static void note(void *arg, const struct app_call *call, const struct resp_words
 }
 
 /* A reset or an increment that only fallback replicas know of is not part of the sum that the home
- * replicas make of a counter's parts meanwhile. */
+ * replicas make of a counter's parts meanwhile. Nor is one in another region. */
 static enum excuse resets_may_be_wrong(const struct audit *audit, size_t which) {
     bool is_reset = false, used_fallbacks = false;
+    uint32_t regions = 0;
     for (size_t i = 0; i < audit->app->count; i++) {
         const struct app_call *call = audit->app->calls[i];
         if (call->number == (int64_t)which && call_may_have_written(call)) {
             is_reset |= call->verb == RESET;
             used_fallbacks |= audit_may_rest_on_fallbacks(audit, call->op);
+            regions |= UINT32_C(1) << world_conf_region(&audit->plan->world, call->op->node);
         }
     }
-    return is_reset && used_fallbacks && audit->app->has_joined_counter ? EXCUSE_COUNTER_JOINED
-                                                                        : EXCUSE_NONE;
+    if (!is_reset || !audit->app->has_joined_counter) {
+        return EXCUSE_NONE;
+    }
+    if (used_fallbacks) {
+        return EXCUSE_COUNTER_JOINED;
+    }
+    return __builtin_popcount(regions) > 1 ? EXCUSE_COUNTER_JOINED_AFAR : EXCUSE_NONE;
 }
 
 static void check(struct audit *audit) {

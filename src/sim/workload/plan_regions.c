@@ -107,7 +107,7 @@ static void draw_layout(struct plan *plan, struct prng *prng) {
     world->node.r = (uint32_t)least(world->node.r, world->node.n);
     world->node.w = (uint32_t)least(world->node.w, world->node.n);
     if (world->node.most_senders > 0) {
-        world->node.most_senders = world->nodes + 1 + (uint32_t)prng_below(prng, 7);
+        world->node.most_senders = (uint32_t)(most(world->nodes + 1, 4) + prng_below(prng, 7));
     }
 }
 

@@ -87,6 +87,27 @@ void scenario_exchange_waits_in_vain(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* Nothing but exchanges and rounds of reaping goes on. A command may come at any moment. */
+void scenario_answer_needs_no_answer(struct cluster *c) {
+    struct world_conf conf;
+    assert(c == NULL);
+    cluster_conf(&conf, 4);
+    conf.node.partitions = 4;
+    conf.node.tombstone_grace_ms = 0;
+    c = cluster_make(&conf);
+    cluster_form(c);
+    turn_on(c, 1000);
+    for (unsigned i = 0; i < 200; i++) {
+        const struct op *op =
+            cluster_command(c, 1 + i % 4, i % 8 < 4 ? "INCR k%u" : "DEL k%u", i % 4);
+        cluster_expect_true(c, i < 4 || op->answered_us - op->asked_us < 15000,
+                            "it has not waited for a probe");
+        cluster_elapse_ms(c, 700 + i);
+    }
+    cluster_expect_true(c, totals(c).owner_takeovers == 0, "no owner has seemed silent");
+    cluster_stop(&c);
+}
+
 /* Rows vanish from one disk and are damaged on another. */
 void scenario_damaged_rows(struct cluster *c) {
     char name[32];
