@@ -32,11 +32,21 @@ static void add_slices(struct delta_writer *writer, const struct ormap_slices *s
     buf_free(&part);
 }
 
-static enum rd_err finish_delta(struct delta_writer *writer, struct collection **out) {
+/* The `parts`, which may be NULL, come last. They can be large, so they are copied only once. */
+static enum rd_err finish_delta(struct delta_writer *writer, const struct blob *const *parts,
+                                size_t count, struct collection **out) {
     struct blob *bytes = NULL;
-    enum rd_err err = writer->err;
-    if (err == RD_OK)
-        err = blob_new(buf_data(&writer->bytes), buf_len(&writer->bytes), &bytes);
+    size_t len = buf_len(&writer->bytes), room = len;
+    for (size_t i = 0; i < count; i++)
+        room += parts[i] != NULL ? VARINT_MAX_BYTES + (size_t)parts[i]->len : 0;
+    enum rd_err err = writer->err == RD_OK ? blob_alloc(room, &bytes) : writer->err;
+    if (err == RD_OK) {
+        uint8_t *at = (uint8_t *)memcpy(bytes->bytes, buf_data(&writer->bytes), len) + len;
+        for (size_t i = 0; i < count; i++)
+            if (parts[i] != NULL && parts[i]->len > 0)
+                at = put_string(at, (struct resp_slice){parts[i]->bytes, parts[i]->len});
+        blob_shorten(bytes, (size_t)(at - bytes->bytes));
+    }
     buf_free(&writer->bytes);
     if (err == RD_OK)
         err = collection_decode(bytes, (struct resp_slice){bytes->bytes, bytes->len}, true, out);
@@ -87,11 +97,9 @@ enum rd_err collection_export(const struct collection *version, const struct col
     struct delta_writer writer = begin_delta();
     if (origin != since && (since == NULL || !collection_is_blank(origin, (struct resp_slice){0})))
         add_origin(&writer, origin);
-    for (size_t i = 0; i < count; i++)
-        if (parts[i] != NULL)
-            add_encoded(&writer, (struct resp_slice){parts[i]->bytes, parts[i]->len});
+    const enum rd_err err = finish_delta(&writer, parts, count, out);
     free(parts);
-    return finish_delta(&writer, out);
+    return err;
 }
 
 /* ---- repair ---------------------------------------------------------------------------------- */
@@ -164,7 +172,7 @@ enum rd_err collection_diff(const struct collection *copy, const struct collecti
         err = buf_append(next, piece.from.data, piece.from.len);
     arena_free(&piece.arena);
     piece.writer.err = err != RD_OK ? err : piece.writer.err;
-    return finish_delta(&piece.writer, out);
+    return finish_delta(&piece.writer, NULL, 0, out);
 }
 
 enum rd_err collection_position_behind(const struct collection *copy, enum collection_tree tree,

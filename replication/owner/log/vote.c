@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "replication/cluster/identity.h"
 
@@ -196,22 +197,34 @@ void votes_interrupt(struct owners *owners) {
     votes->poll_us = UINT64_MAX;
 }
 
+/* NULL without memory. The log ends the record, and may be large, so it is copied only once. */
+static struct blob *make_row(struct vote_record record) {
+    const struct resp_slice log = record.packed;
+    struct buf head = {0};
+    struct packer packer = {.out = &head};
+    struct blob *row = NULL;
+    record.packed = (struct resp_slice){0};
+    vote_record_pack(&packer, &record);
+    if (!packer.has_failed && blob_alloc(buf_len(&head) + log.len, &row) == RD_OK) {
+        memcpy(row->bytes, buf_data(&head), buf_len(&head));
+        if (log.len > 0)
+            memcpy(row->bytes + buf_len(&head), log.data, log.len);
+    }
+    buf_free(&head);
+    return row;
+}
+
 static enum rd_err flush_one(struct owners *owners, struct vote *vote) {
     const struct partition *partition = vote->partition;
     struct vote_record record = vote_as_stored(owners, partition);
-    struct buf bytes = {0};
-    struct packer log = {.out = &vote->packed_next}, packer = {.out = &bytes};
-    struct blob *row = NULL;
+    struct packer log = {.out = &vote->packed_next};
     buf_free(&vote->packed_next);
     if (is_newest_in_memory(partition)) {
         vote_pack_newest_log(&log, partition);
         record.log = vote_newest_log(partition);
         record.packed = resp_slice_of(&vote->packed_next);
     }
-    vote_record_pack(&packer, &record);
-    if (!log.has_failed && !packer.has_failed)
-        (void)blob_new(buf_data(&bytes), buf_len(&bytes), &row);
-    buf_free(&bytes);
+    struct blob *row = log.has_failed ? NULL : make_row(record);
     if (row == NULL)
         return RD_ENOMEM;
     struct effect *put = effects_push(owners->core->effects, EFF_STORE_PUT);
