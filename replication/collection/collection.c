@@ -379,9 +379,9 @@ uint64_t collection_early_ms(const struct collection *collection) {
     const struct ormap_times *times = &collection->expiry;
     const unsigned kinds = collection->summary.kinds & ~(1u << KIND_HIDDEN);
     struct ormap_expiry expiry;
-    if (times->first_ms >= times->last_ms || collection->summary.own.first_ms != NEVER ||
+    if (times->first_ms == NEVER || collection->summary.own.first_ms != NEVER ||
         (kinds & (kinds - 1)) != 0 || !find_newest_expiry(collection, &expiry))
         return 0;
-    return (expiry.expires_ms != 0 ? expiry.expires_ms : NEVER) == times->last_ms ? times->first_ms
-                                                                                  : 0;
+    const uint64_t key_ms = expiry.expires_ms != 0 ? expiry.expires_ms : NEVER;
+    return times->first_ms < key_ms && times->last_ms <= key_ms ? times->first_ms : 0;
 }

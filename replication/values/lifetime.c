@@ -89,6 +89,28 @@ static bool is_intended(const struct object *object, uint64_t ms) {
     return false;
 }
 
+/* The newest EXPIRE of a counter, unless a SET has given it a value that this has not seen. */
+static const struct sibling *find_ruling_expire(const struct object *object) {
+    const struct lifetimes lifetimes = lifetimes_of(object);
+    const struct sibling *expire = lifetimes_newest(&lifetimes);
+    for (uint32_t i = 0; expire != NULL && i < object->count; i++) {
+        const struct sibling *at = &object->siblings[i];
+        if (at->kind != KIND_TTL && !at->part && !lifetime_covers(expire, &at->dot))
+            return NULL;
+    }
+    return expire;
+}
+
+uint64_t lifetime_renewed_ms(const struct object *object) {
+    if (object->collection != NULL && object->collection->summary.kinds != 0)
+        return collection_expires_ms(object->collection);
+    const struct sibling *expire = find_ruling_expire(object);
+    const uint64_t last_ms = lifetime_last_ms(object);
+    const bool is_later =
+        expire != NULL && lifetime_earlier(last_ms, expire->key_expires_ms) == last_ms;
+    return is_later ? expire->key_expires_ms : last_ms;
+}
+
 /* True of an object whose siblings are strings that expire at one time, or never,
  * as those of most counters do. */
 static bool are_strings_of_one_expiry(const struct object *object) {
@@ -112,8 +134,8 @@ uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms) {
     const uint64_t first_ms = first_of_counter(object);
     if (first_ms == 0 || expiry_passed(first_ms, wall_ms))
         return 0;
-    const uint64_t last_ms = lifetime_last_ms(object);
-    return first_ms != last_ms && is_intended(object, last_ms) ? first_ms : 0;
+    const uint64_t renewed_ms = lifetime_renewed_ms(object);
+    return first_ms != renewed_ms && is_intended(object, renewed_ms) ? first_ms : 0;
 }
 
 uint64_t lifetime_last_ms(const struct object *object) {

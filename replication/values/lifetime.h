@@ -46,10 +46,14 @@ bool lifetime_is_over(const struct lifetimes *lifetimes, const struct sibling *s
 uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms);
 
 /* When the first element expires, if it was written beside a PERSIST or a later EXPIRE, whose time
- * is lifetime_last_ms. Else 0. Also 0 where writing that time again would do more than prolong it:
+ * is lifetime_renewed_ms. Else 0. Also 0 where writing that time again would do more than prolong it:
  * something has expired, outlives the key, has an expiry of its own, or is a conflict that a write
  * would settle. */
 uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms);
+
+/* The expiry that all elements are to get, if lifetime_early_ms is not 0. None need have it yet:
+ * each may have been written anew beside the EXPIRE. */
+uint64_t lifetime_renewed_ms(const struct object *object);
 
 /* When the last sibling that can be read expires; 0: one never does. 1: nothing is left that says
  * when, as where only EXPIREs are. */

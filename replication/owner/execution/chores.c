@@ -41,7 +41,7 @@ static void remove_expired_fields(const struct core *core, struct draft *draft, 
     }
 }
 
-/* A renewal is computed as an EXPIRE from the earliest time of an element to the latest. */
+/* A renewal is computed as an EXPIRE from the earliest time of an element to that of the key. */
 enum rd_err chores_renew(const struct coordinator *co, struct draft *draft, bool is_owner) {
     const uint64_t now_ms = co->core->now.wall_us / 1000;
     struct rmw_place *place = &draft->place;
@@ -62,7 +62,7 @@ enum rd_err chores_renew(const struct coordinator *co, struct draft *draft, bool
     } else {
         draft->was_ms = early_ms;
         draft->renews = true;
-        place->expires_ms = lifetime_last_ms(&draft->basis);
+        place->expires_ms = lifetime_renewed_ms(&draft->basis);
         place->changed = true;
     }
     return RD_OK;

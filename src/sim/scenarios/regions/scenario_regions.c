@@ -289,6 +289,26 @@ static void tell_renewal(struct cluster *model) {
     cluster_stop(&c);
 }
 
+/* n1 writes the only part of a counter, and the only field of a hash, while n2 prolongs both. */
+static void tell_rewritten(struct cluster *model) {
+    static const char *const prolong[] = {"PERSIST {k}sum\nPERSIST k",
+                                          "PEXPIRE {k}sum 90000\nPEXPIRE k 90000"};
+    for (size_t i = 0; i < 2; i++) {
+        const struct world_conf conf = regions_conf(model, 1, 1, 0);
+        struct cluster *c = regions_begin(&conf, conf.nodes);
+        regions_ask(c, 1, "INCR {k}sum\nHSET k a 1", "1 1");
+        regions_ask(c, 1, "PEXPIRE {k}sum 30000\nPEXPIRE k 30000", "1 1");
+        cluster_elapse_ms(c, REGIONS_TRIP_MS);
+        regions_ask(c, 2, prolong[i], "1 1");
+        regions_ask(c, 1, "INCR {k}sum\nHSET k a 2", "2 0");
+        cluster_elapse_ms(c, 60000);
+        regions_ask_all(c, "GET {k}sum\nHGET k a", "2 2");
+        cluster_elapse_ms(c, 40000);
+        regions_ask_all(c, "EXISTS {k}sum k", i == 0 ? "2" : "0");
+        cluster_stop(&c);
+    }
+}
+
 /* ---- strict databases ------------------------------------------------------------------------ */
 
 static void tell_strict(struct cluster *model) {
@@ -326,6 +346,7 @@ static const struct scenario scenarios[] = {
     {"local_command_awaits_a_far_pull", "a pull from afar gives way", 0, tell_far_pull},
     {"blocked_client_sleeps", "a write from afar wakes it", 0, tell_blocked_client},
     {"renewal_overrules_a_far_persist", "it keeps the stamp of its EXPIRE", 0, tell_renewal},
+    {"all_is_rewritten_beside_persist", "the key is prolonged all the same", 0, tell_rewritten},
     {"strict_across_regions", "a job is popped once, and a minority waits", 0, tell_strict},
 };
 
