@@ -51,7 +51,6 @@ START_TEST(the_founding_decides) {
     struct cluster *c = cluster_start(1, changes[_i].founded);
     struct node *node = &c->nodes[0];
     struct client client;
-    struct buf says = {0};
     client_open(&client, node->port);
     expect(&client, "+OK", "SET key v");
     expect(&client, _i == 0 ? "[*" : "-ERR this cluster has no replica groups: leave out GROUP",
@@ -59,10 +58,7 @@ START_TEST(the_founding_decides) {
     client_close(&client);
     node_stop(node);
     node_configure(node, c, changes[_i].later);
-    const char *server = proc_built("src/redynamo-server");
-    ck_assert_int_eq(proc_run(&says, "timeout 20 '%s' '%s' 2>&1", server, node->conf), 1);
-    ck_assert_ptr_nonnull(strstr((const char *)buf_data(&says), changes[_i].error));
-    buf_free(&says);
+    node_expect_refusal(node, changes[_i].error);
     node_configure(node, c, changes[_i].founded);
     node_start(node);
     cluster_wait(c);

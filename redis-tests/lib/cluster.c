@@ -18,6 +18,15 @@ static void print(struct buf *to, const char *format, int number) {
     ck_assert_int_eq(buf_printf(to, format, number), RD_OK);
 }
 
+void node_expect_refusal(const struct node *node, const char *error) {
+    struct buf says = {0};
+    const char *server = proc_built("src/redynamo-server");
+    ck_assert_int_eq(proc_run(&says, "timeout 20 '%s' '%s' 2>&1", server, node->conf), 1);
+    const char *text = (const char *)buf_data(&says);
+    ck_assert_msg(strstr(text, error) != NULL, "%s", text);
+    buf_free(&says);
+}
+
 /* Time limits are far above what a healthy node needs, also with sanitizers on a machine that is busy. */
 void node_configure(struct node *node, const struct cluster *cluster, const char *directives) {
     struct buf text = {0};

@@ -57,6 +57,9 @@ void cluster_free(struct cluster **cluster);
 /* Writes the configuration of one node anew: seeds are the nodes of `cluster`. */
 void node_configure(struct node *node, const struct cluster *cluster, const char *directives);
 
+/* Starts a node that is off. Expects that it exits with 1, and has said `error`. */
+void node_expect_refusal(const struct node *node, const char *error);
+
 /* Starts the process and waits until it answers PING. */
 void node_start(struct node *node);
 

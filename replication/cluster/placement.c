@@ -68,7 +68,7 @@ static enum rd_err seat(const struct placement *placement, const struct guests *
     return placement_seat(placement, guests->members, guests->names, guests->count, out);
 }
 
-/* ---- regions --------------------------------------------------------------------------------------- */
+/* ---- regions --------------------------------------------------------------------------------- */
 
 static void name_region(struct placement *made, uint16_t member, const char *zone) {
     if (made->regions == NULL)
@@ -137,7 +137,7 @@ size_t placement_far(const struct placement *placement, uint16_t partition, uint
     return kept;
 }
 
-/* ---- members --------------------------------------------------------------------------------------- */
+/* ---- members --------------------------------------------------------------------------------- */
 
 static enum rd_err seat_founders(struct placement *made, const struct members *founders,
                                  const struct successors *successors, const struct members *known) {

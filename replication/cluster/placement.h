@@ -6,8 +6,9 @@
  * The homes of a partition have an order, and the first healthy one does most of its work. A joining member gets whichever place becomes free, mostly not the first. So
  * homes stand as they will when all places have moved (first_homes.h), and those that are to give theirs away stand last.
  *
- * With regions, the homes in a node's own region are *near*, and the others *far*. Requests count only near ones, except in a strict database. Where a region has no
- * living home, those of the first region that has one are near for it. Without regions all are near.
+ * With regions, the homes in a node's own region are *near*, and the others *far*. Requests count
+ * only near ones, except in a strict database. Where a region has no living home, those of the
+ * first region that has one are near for it. Without regions all are near.
  */
 #ifndef RD_REPLICATION_CLUSTER_PLACEMENT_H
 #define RD_REPLICATION_CLUSTER_PLACEMENT_H
@@ -111,9 +112,10 @@ static inline bool placement_is_far(const struct placement *placement, uint16_t 
     return !placement_same_region(placement, MEMBER_SELF, member);
 }
 
-/* As placement_homes by the numbers of their places, and a member is listed once for each place that it holds.
- * It can have several if it was given one that it did not hear of before it asked for another
- * (transfer.h). What only one node may do goes by this order, which no release or join changes. */
+/* As placement_homes by the numbers of their places, and a member is listed once for each place
+ * that it holds. It can have several if it was given one that it did not hear of before it asked
+ * for another (transfer.h). What only one node may do goes by this order, which no release or join
+ * changes. */
 size_t placement_holders(const struct placement *placement, uint16_t partition, uint16_t *out);
 
 /* Those who are to be its homes, in the order of preflist.h. */

@@ -85,8 +85,8 @@ struct client_request {
      * counts, whatever it lacks of later writes: of a busy key it always lacks some. */
     const struct object *goal;
 
-    /* REPLICAS, SYNC: so many copies are waited for, so other regions are asked only if this one has
-     * too few. 0: all are asked. */
+    /* REPLICAS, SYNC: so many copies are waited for, so other regions are asked only if this one
+     * has too few. 0: all are asked. */
     uint32_t copies;
 
     /* RMW of one key: if nothing is changed, this node, whose oldest client has waited for so long,

@@ -43,7 +43,8 @@ static uint16_t being_filled(const struct replace *replace, uint16_t gone) {
 }
 
 /* So many synced homes have to be in reach of `count`. W, so that clients notice nothing, or all
- * others if W is all of them. Where nobody comes, enough to have all that was acknowledged will do. */
+ * others if W is all of them. Where nobody comes, enough to have all that was acknowledged will
+ * do. */
 static uint32_t least_homes(uint32_t w, uint32_t count, enum replace_for by) {
     assert(w >= 1 && w <= count);
     uint32_t all = count - w + 1;

@@ -310,8 +310,8 @@ static void give_all_on(struct transfer *transfer, struct outboxes *boxes) {
 
 /* ---- estates --------------------------------------------------------------------------------------- */
 
-/* A partition of which nobody is left who had anything (REMOVE ... LOSING) begins anew. That must be
- * at one member alone, so all have to know the same. */
+/* A partition of which nobody is left who had anything (REMOVE ... LOSING) begins anew. That must
+ * be at one member alone, so all have to know the same. */
 static bool may_begin_anew(struct transfer *transfer) {
     if (transfer->closed_us != 0 || !transfer_all_know(transfer))
         return false;

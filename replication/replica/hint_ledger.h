@@ -60,8 +60,8 @@ struct hint_target *hint_ledger_find(const struct hint_ledger *ledger, const str
 /* Makes sure that all of `owed` have entries. Error: RD_ENOMEM. */
 enum rd_err hint_ledger_reserve(struct hint_ledger *ledger, const struct hint_owed *owed);
 
-/* True if the rows may grow by `bytes` that are `owed`. Hints on which no acknowledgement rests leave an eighth of
- * max-hints to those that must be kept. */
+/* True if the rows may grow by `bytes` that are `owed`. Hints on which no acknowledgement rests
+ * leave an eighth of max-hints to those that must be kept. */
 bool hint_ledger_has_room(const struct hint_ledger *ledger, const struct hint_owed *owed,
                           uint64_t bytes);
 

@@ -42,7 +42,8 @@ struct mirror {
 #define MIRROR_CLOSING                                                                             \
     2 /* no read-modify-write may begin here: the place is about to change hands */
 #define MIRROR_BROKEN 4 /* the place cannot be taken back, and the taker lacks rows that are here */
-/* The place is a new one in another region, and stands for none of this node's: only rows of strict databases wait for the taker. */
+/* The place is a new one in another region, and stands for none of this node's: only rows of strict
+ * databases wait for the taker. */
 #define MIRROR_UNAWAITED 8
 
 /* Starts with nothing on its way. Borrows both. */
@@ -88,7 +89,8 @@ static inline bool mirror_is_closing(const struct mirror *mirror, uint16_t parti
     return mirror->giving > 0 && (mirror->flags[partition] & MIRROR_CLOSING) != 0;
 }
 
-/* Sends a row that is being stored with `batch` to the taker of `partition`, if there is one: returns whether that is to be waited for, and then mirror_answered says when it is there. Where
+/* Sends a row that is being stored with `batch` to the taker of `partition`, if there is one:
+ * returns whether that is to be waited for, and then mirror_answered says when it is there. Where
  * it cannot be sent it never is. */
 bool mirror_send(struct mirror *mirror, uint16_t partition, struct blob *key, struct blob *row,
                  uint64_t batch);

@@ -46,9 +46,9 @@ bool lifetime_is_over(const struct lifetimes *lifetimes, const struct sibling *s
 uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms);
 
 /* When the first element expires, if it was written beside a PERSIST or a later EXPIRE, whose time
- * is lifetime_renewed_ms. Else 0. Also 0 where writing that time again would do more than prolong it:
- * something has expired, outlives the key, has an expiry of its own, or is a conflict that a write
- * would settle. */
+ * is lifetime_renewed_ms. Else 0. Also 0 where writing that time again would do more than prolong
+ * it: something has expired, outlives the key, has an expiry of its own, or is a conflict that a
+ * write would settle. */
 uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms);
 
 /* The expiry that all elements are to get, if lifetime_early_ms is not 0. None need have it yet:

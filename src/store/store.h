@@ -87,10 +87,11 @@ enum rd_err store_put(struct store *store, const struct store_put *put);
  * empty one writes a little, so that a driver without other writes can find out that the disk takes them again. */
 void store_commit(struct store *store, uint64_t token);
 
-/* Asks for up to `max_rows` rows and about `max_bytes` of values of a range, in order of (slot, key, sub), behind `cursor`,
- * whose space is ignored (NULL, or without a key: from the start). At least one row comes if there is one; but with range->places, where many rows have just been erased, the last one of a page may
- * be an address alone, as in store_scan_due. Among many tombstones, a scan that is `only_live`
- * costs what it shows (live_index.h). */
+/* Asks for up to `max_rows` rows and about `max_bytes` of values of a range, in order of (slot,
+ * key, sub), behind `cursor`, whose space is ignored (NULL, or without a key: from the start). At
+ * least one row comes if there is one; but with range->places, where many rows have just been
+ * erased, the last one of a page may be an address alone, as in store_scan_due. Among many
+ * tombstones, a scan that is `only_live` costs what it shows (live_index.h). */
 void store_scan(struct store *store, const struct store_range *range,
                 const struct store_key *cursor, size_t max_rows, size_t max_bytes, uint64_t token);
 

@@ -27,7 +27,8 @@ void acks_add(struct acks *acks, struct peers *peers, uint16_t member, uint64_t 
 /* Sends what has been gathered. */
 void acks_send(struct acks *acks, struct peers *peers);
 
-/* Takes the next acknowledgement from the front of a frame's list, and shortens `*rest`. False: there is none left, or the rest is none (*at stays). */
+/* Takes the next acknowledgement from the front of a frame's list, and shortens `*rest`. False:
+ * there is none left, or the rest is none (*at stays). */
 bool acks_next(struct resp_slice *rest, uint64_t *id, uint64_t *round);
 
 #endif

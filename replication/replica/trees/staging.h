@@ -32,8 +32,9 @@ struct staging {
 void staging_free(struct staging *staging);
 
 /* Begins the next portion of a version that a job has made, and returns how many nodes it has. None
- * may be on its way. 0: no portion is left, or the version is small, or the format has no lists yet, or memory or the disk has
- * failed; what is not staged goes with the head. Takes a reference to `version`. */
+ * may be on its way. 0: no portion is left, or the version is small, or the format has no lists
+ * yet, or memory or the disk has failed; what is not staged goes with the head. Takes a reference
+ * to `version`. */
 size_t staging_begin_portion(struct staging *staging, struct collection *version, uint16_t slot);
 
 /* True if staging_flush has something to emit. */

@@ -241,7 +241,8 @@ bool coordinator_is_home(const struct coordinator *co, uint16_t partition);
 /* How many near homes the partition has, if this node may answer as one; else 0. */
 size_t coordinator_homes_with_self(const struct coordinator *co, uint16_t partition);
 
-/* The homes of the request's key that count for its quorum (placement_quorum), as member indexes (room for PREFLIST_MAX_N) and their number. */
+/* The homes of the request's key that count for its quorum (placement_quorum), as member indexes
+ * (room for PREFLIST_MAX_N) and their number. */
 size_t coordinator_homes(const struct coordinator *co, const struct request *request,
                          uint16_t *out);
 

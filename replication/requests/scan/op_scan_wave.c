@@ -157,7 +157,8 @@ static void fail_quorum(struct coordinator *co, struct request *request, uint32_
                      partition, supply->needed);
 }
 
-/* A flush asks everybody in its region for hints, whoever is in reach now: what homes have missed is on its way to them, and would come behind it. */
+/* A flush asks everybody in its region for hints, whoever is in reach now: what homes have missed
+ * is on its way to them, and would come behind it. */
 static enum rd_err choose_hints(struct coordinator *co, struct op_scan *op, struct chosen *chosen) {
     enum rd_err err = RD_OK;
     for (uint16_t i = 0; err == RD_OK && i < co->members->count; i++)

@@ -89,7 +89,8 @@ static bool catch_up(struct coordinator *co, struct request *request) {
     return op->catching_up > 0;
 }
 
-/* Lists the near homes, and then all others that may know a dot. One from another region is on its way. */
+/* Lists the near homes, and then all others that may know a dot. One from another region is on its
+ * way. */
 static size_t list_witnesses(const struct coordinator *co, const struct request *request,
                              uint16_t list[RING_MAX_MEMBERS]) {
     const struct placement *placement = co->placement;

@@ -177,8 +177,8 @@ void plan_text(const struct plan *plan, struct buf *out);
 
 /* ---- plan_regions.c --------------------------------------------------------------------------
  *
- * The functions that ask about a plan take any plan. One without regions has a single one, number 0.
- * Where they take WORLD_ANY_REGION, it stands for the whole cluster. */
+ * The functions that ask about a plan take any plan. One without regions has a single one, number
+ * 0. Where they take WORLD_ANY_REGION, it stands for the whole cluster. */
 
 /* The mode whose plan a seed of PLAN_REGIONS begins with. */
 enum plan_mode plan_regions_base(uint64_t seed);

@@ -133,7 +133,8 @@ static void keep_regions_healthy(struct plan *plan, struct prng *prng) {
     world->disk.commit_mean_us = 1 + (world->disk.commit_mean_us / 15);
     world->node.long_work_nodes = 0;       /* a command that is taken for long work is parked */
     plan->app_weights[APP_COUNTERS] += 60; /* they are folded only where followers keep up */
-    if (prng_chance(prng, 1, 2)) {
+    /* What last-write-wins drops at one replica is no write, so no hint tells the others. */
+    if (prng_chance(prng, 1, 2) && world->node.conflict_resolution == CONFLICT_SIBLINGS) {
         world->node.anti_entropy = false;
         world->node.hinted_handoff = true;
         world->node.max_hint_bytes = UINT64_C(1) << 30;

@@ -102,7 +102,8 @@ static size_t homes_seen_by(struct world *world, uint32_t i, const struct blob *
     return homes;
 }
 
-/* Notes if machine `i` counts the replicas of another region for the op. A scan uses all partitions. */
+/* Notes if machine `i` counts the replicas of another region for the op. A scan uses all
+ * partitions. */
 static void note_region(struct world *world, uint32_t i, struct op *op) {
     const struct machine *machine = &world->machines[i];
     const uint32_t partitions = node_partitions(machine->node);

@@ -20,8 +20,8 @@ struct world_conf {
     uint64_t seed;
     uint32_t nodes;
     uint32_t zones; /* above 1: nodes are spread over so many */
-    /* So many machines in a row are in each region, with `zones` each, or one for each machine. All 0:
-     * the cluster has no regions. */
+    /* So many machines in a row are in each region, with `zones` each, or one for each machine. All
+     * 0: the cluster has no regions. */
     uint32_t region_sizes[WORLD_MOST_REGIONS];
     uint32_t group_size;   /* so many nodes in a row have one replica group; 0: none has any */
     struct node_conf node; /* of each; seeds and meta rows are filled in: every node is a seed */
