@@ -220,8 +220,7 @@ static void check_summaries(const struct btree *tree, const struct ormap_slices 
         const struct ormap_summary stored = ormap_summary_read(walk.child.summary);
         struct ormap_summary counted = ormap_summary_read(
             (struct resp_slice){bytes, ormap_summary_write(clock, &node, bytes)});
-        if (ormap_slices_at(clock, walk.child.range.low).context.expiries.len > 0 ||
-            clock->count > 1)
+        if (clock->count > 1 || (clock->count == 1 && clock->items[0].context.expiries.len > 0))
             counted.inherited = stored.inherited;
         MUST(resp_slice_equal(walk.child.summary,
                               (struct resp_slice){bytes, ormap_summary_encode(&counted, bytes)}));
