@@ -129,7 +129,10 @@ static enum excuse may_not_meet(const struct judge *judge, const struct judged_w
     if (homes <= n) {
         return excuse_or(shortfall(earlier->op), shortfall(later->op));
     }
-    return homes > n + lost_since(judge, earlier, region, later->op->answered_us)
+    /* The owner of a whole database answers for all, and a vanished row leaves no trace there. */
+    const bool is_owners =
+        judge->plan->world.node.partitioner == PARTITIONER_DATABASE && !later->op->with_context;
+    return (is_owners ? 1 : homes - n) > lost_since(judge, earlier, region, later->op->answered_us)
                ? EXCUSE_NONE
                : EXCUSE_COPY_LOST;
 }
