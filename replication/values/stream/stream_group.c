@@ -41,6 +41,23 @@ static uint32_t find_run(const struct stream_state *state, uint64_t tag) {
 
 /* ---- groups ------------------------------ */
 
+/* Where there is no room, the least mark goes: its run has most likely been trimmed away. */
+static void keep_other_mark(struct stream_group *group, struct group_mark mark) {
+    struct group_mark *lowest = group->others;
+    for (struct group_mark *at = group->others; at < group->others + group->other_count; at++) {
+        if (at->tag == mark.tag) {
+            at->id = stream_id_max(at->id, mark.id);
+            return;
+        }
+        lowest = stream_id_compare(at->id, lowest->id) < 0 ? at : lowest;
+    }
+    if (group->other_count < GROUP_OTHER_MARKS) {
+        group->others[group->other_count++] = mark;
+    } else if (stream_id_compare(mark.id, lowest->id) > 0) {
+        *lowest = mark;
+    }
+}
+
 static void merge_cursor(struct stream_group *group, struct resp_slice value) {
     struct stream_id last = stream_id_get(value.data + 8 + STREAM_ID_BYTES);
     group->floor = stream_id_min(group->floor, stream_id_get(value.data + 8));
@@ -53,6 +70,9 @@ static void merge_cursor(struct stream_group *group, struct resp_slice value) {
         if (run < group->state->run_count) {
             group->marks[run] =
                 stream_id_max(group->marks[run], stream_id_get(value.data + at + 8));
+        } else {
+            keep_other_mark(group, (struct group_mark){bytes_get_u64(value.data + at),
+                                                       stream_id_get(value.data + at + 8)});
         }
     }
 }
@@ -131,8 +151,8 @@ struct stream_group *group_list(struct elements *elements, const struct stream_s
 
 void group_save(const struct stream_group *group) {
     const struct stream_state *state = group->state;
-    size_t len =
-        CURSOR_BYTES + state->run_count * MARK_BYTES + (group->releases > 0 ? RELEASES_BYTES : 0);
+    size_t len = CURSOR_BYTES + (state->run_count + group->other_count) * MARK_BYTES +
+                 (group->releases > 0 ? RELEASES_BYTES : 0);
     uint8_t *value = stream_room(group->elements, len);
     if (value == NULL || group->marks == NULL) {
         return;
@@ -145,6 +165,11 @@ void group_save(const struct stream_group *group) {
         uint8_t *at = value + CURSOR_BYTES + i * MARK_BYTES;
         bytes_put_u64(at, state->runs[i].tag);
         stream_id_put(at + 8, group->marks[i]);
+    }
+    for (uint32_t i = 0; i < group->other_count; i++) {
+        uint8_t *at = value + CURSOR_BYTES + (state->run_count + i) * MARK_BYTES;
+        bytes_put_u64(at, group->others[i].tag);
+        stream_id_put(at + 8, group->others[i].id);
     }
     if (group->releases > 0) {
         bytes_put_u64(value + len - RELEASES_BYTES, group->releases);
@@ -165,6 +190,7 @@ void group_destroy(const struct stream_group *group) {
 void group_rewind(struct stream_group *group, const struct stream_id *after) {
     const struct stream_state *state = group->state;
     group->generation++;
+    group->other_count = 0;
     group->floor = after != NULL ? *after : STREAM_NONE;
     group->last = after != NULL ? *after : state->last;
     for (uint32_t i = 0; i < state->run_count && group->marks != NULL; i++) {

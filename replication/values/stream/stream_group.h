@@ -26,6 +26,13 @@
  * short command could take any amount of memory. */
 #define GROUP_NAME_MOST_BYTES 1024
 
+#define GROUP_OTHER_MARKS 4
+
+struct group_mark {
+    uint64_t tag; /* of a run */
+    struct stream_id id;
+};
+
 /* A group while a command works on it. Changes of the cursor are stored by group_save. */
 struct stream_group {
     struct elements *elements;        /* borrowed, like the next two */
@@ -37,6 +44,11 @@ struct stream_group {
     int64_t entries_read;    /* as Redis counts them, or GROUP_UNKNOWN */
     uint64_t releases;       /* so many entries have ever been released */
     struct stream_id *marks; /* one for each of state->runs */
+
+    /* Of runs that the state lacks. A fallback replica may know the cursor and not the run, which
+     * would be delivered again if its mark were dropped. */
+    struct group_mark others[GROUP_OTHER_MARKS];
+    uint32_t other_count;
 };
 
 struct stream_consumer {

@@ -552,6 +552,25 @@ START_TEST(group_skips_a_gap) {
 }
 END_TEST
 
+/* B is a fallback replica, which has only the change of the cursor. */
+START_TEST(a_mark_outlives_a_side_that_lacks_its_run) {
+    struct side a = {.actor = 1, .now_ms = 1000}, b = {.actor = 2, .now_ms = 2000};
+    unsigned delivered[STEPS] = {0};
+    run(&a, "xgroup create s g 0 mkstream");
+    run(&a, "xadd s * f n0");
+    count_entries(run(&a, "xreadgroup group g c streams s >"), delivered);
+    MUST(object_join(&b.object, &a.delta, &TREE_ACCESS_ONE_LEAF, GAP_IS_TAKEN, NULL) == RD_OK);
+    run(&b, "xadd s * f n1");
+    count_entries(run(&b, "xreadgroup group g c streams s >"), delivered);
+    meet(&a, &b);
+    count_entries(run(&a, "xreadgroup group g c streams s >"), delivered);
+    ck_assert_uint_eq(delivered[0], 1);
+    ck_assert_uint_eq(delivered[1], 1);
+    free_side(&a);
+    free_side(&b);
+}
+END_TEST
+
 static void expect_group(struct side *side, const char *read, const char *lag) {
     char text[64];
     snprintf(text, sizeof text, "entries-read\r\n%s\r\n$3\r\nlag\r\n%s\r\n", read, lag);
@@ -681,6 +700,7 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, an_entry_is_released_on_one_side_and_claimed_on_the_other);
     tcase_add_test(tcase, a_message_of_both_sides_is_not_added_again);
     tcase_add_loop_test(tcase, group_skips_a_gap, 0, test_share(40));
+    tcase_add_test(tcase, a_mark_outlives_a_side_that_lacks_its_run);
     tcase_add_test(tcase, lag_and_entries_read_are_as_in_redis_8);
     tcase_add_test(tcase, an_old_copy_begins_a_new_run);
     tcase_add_test(tcase, names_of_groups_and_consumers_have_a_limit);
