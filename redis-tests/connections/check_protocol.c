@@ -336,10 +336,11 @@ START_TEST(large_replies_that_nobody_reads) {
 }
 END_TEST
 
-/* Each client asks for 20 MB of a collection with nodes, and reads nothing for a while. It may take
- * 4 MB, and three times a reply of 1 MB. */
+/* Each client asks for 20 MB of a collection with nodes, and reads nothing for a while. 4 MB and a reply
+ * of 1 MB may be unsent. They stand in a buffer of 8 MB, which also counts with the part that the
+ * socket has taken, until it is full. Three more replies may be on their way. */
 START_TEST(listings_that_nobody_reads) {
-    enum { CLIENTS = 8, TIMES = 20, MB_EACH = 7 };
+    enum { CLIENTS = 8, TIMES = 20, MB_EACH = 8 + 3, PEAK_MB_EACH = 14 };
     static const char *const fills[] = {"'SADD', 'k', e", "'RPUSH', 'k', e", "'HSET', 'k', i, e"};
     static const char *const listings[] = {"SMEMBERS k", "LRANGE k 0 -1", "HGETALL k"};
     struct cluster *own = cluster_start(_i == 0 ? 1 : 3, "request-timeout 10000\n");
@@ -375,7 +376,7 @@ START_TEST(listings_that_nobody_reads) {
         raw_close(&readers[i]);
     }
     for (size_t i = 0; i < own->count && !test_is_slow(); i++) {
-        ck_assert_int_lt(peak_mb(own->nodes[i].pid) - before_mb[i], 2L * CLIENTS * MB_EACH);
+        ck_assert_int_lt(peak_mb(own->nodes[i].pid) - before_mb[i], (long)CLIENTS * PEAK_MB_EACH);
     }
     buf_free(&all);
     client_close(&c);
