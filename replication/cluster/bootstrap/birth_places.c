@@ -82,11 +82,9 @@ static struct blob *make_born(const struct birth *birth, const struct link *link
 }
 
 void birth_tell(struct birth *birth, uint16_t member) {
-    const struct link *link = peers_link(birth->peers, peers_link_to(birth->peers, member));
-    struct blob *frame = link == NULL ? NULL : make_born(birth, link, true, false);
-    if (frame != NULL)
-        peers_tell(birth->peers, member, frame);
-    blob_unref(frame);
+    struct link *link = peers_link(birth->peers, peers_link_to(birth->peers, member));
+    if (link != NULL)
+        birth_say_born(birth, link, true, false);
 }
 
 void birth_say_born(struct birth *birth, struct link *link, bool whole_text, bool wanted) {

@@ -197,10 +197,6 @@ bool peers_send(struct peers *peers, uint16_t member, struct blob *frame) {
     return send_frame(peers, member, frame, true);
 }
 
-bool peers_tell(struct peers *peers, uint16_t member, struct blob *frame) {
-    return send_frame(peers, member, frame, false);
-}
-
 /* True for what is answered in any case, and soon. */
 static bool wants_answer(const struct wire_msg *msg) {
     switch (msg->kind) {
@@ -226,16 +222,12 @@ void peers_moves(struct peers *peers, uint64_t link) {
 
 bool peers_say_around(struct peers *peers, uint16_t member, const struct wire_msg *msg,
                       struct blob *large) {
-    struct link *link = best_link(peers, member);
     struct blob *frame;
-    if (link == NULL || wire_encode_around(msg, large, &frame) != RD_OK)
+    if (wire_encode_around(msg, large, &frame) != RD_OK)
         return false;
-    send_on(peers, link, frame);
+    const bool is_sent = send_frame(peers, member, frame, wants_answer(msg));
     blob_unref(frame);
-    note_use(peers, link);
-    if (wants_answer(msg))
-        watch_asked(&peers->failure, &peers->peers[member].watch);
-    return true;
+    return is_sent;
 }
 
 bool peers_say(struct peers *peers, uint16_t member, const struct wire_msg *msg) {

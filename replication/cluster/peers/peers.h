@@ -351,9 +351,8 @@ const struct latency *peers_latency(const struct peers *peers, uint16_t member);
 uint32_t peers_slowness(const struct peers *peers, uint16_t member);
 
 /* Sends `frame` to `member` if it is reachable; says whether it was. The member counts as silent
- * until it is heard again, so peers_tell is for frames that get no answer. */
+ * until it is heard again, so the frame must be one that gets an answer. */
 bool peers_send(struct peers *peers, uint16_t member, struct blob *frame);
-bool peers_tell(struct peers *peers, uint16_t member, struct blob *frame);
 
 /* Encodes and sends. False also if memory is out: the frame is lost as any frame may be. */
 bool peers_say(struct peers *peers, uint16_t member, const struct wire_msg *msg);

@@ -108,10 +108,11 @@ void follower_on_compare(struct owners *owners, struct partition *partition, uin
                          const struct owner_message *message) {
     struct owner_message answer = partition_message(partition, MESSAGE_HASH, message->epoch);
     answer.compare.serial = message->compare.serial;
-    if (partition->following.leader == member)
+    if (partition->following.leader == member) {
         answer.compare.hash = partition_followers_hash(owners, partition, message->epoch);
-    if (partition->following.leader == member && partition->following.promised == message->epoch)
-        partition->following.heard_us = owners_now_us(owners); /* it may only serve reads */
+        if (partition->following.promised == message->epoch)
+            partition->following.heard_us = owners_now_us(owners); /* it may only serve reads */
+    }
     outbox_send(&owners->outbox, member, &answer);
 }
 

@@ -149,6 +149,12 @@ struct stream_group *group_list(struct elements *elements, const struct stream_s
     return groups;
 }
 
+static uint8_t *put_mark(uint8_t *at, uint64_t tag, struct stream_id id) {
+    bytes_put_u64(at, tag);
+    stream_id_put(at + 8, id);
+    return at + MARK_BYTES;
+}
+
 void group_save(const struct stream_group *group) {
     const struct stream_state *state = group->state;
     size_t len = CURSOR_BYTES + (state->run_count + group->other_count) * MARK_BYTES +
@@ -161,15 +167,12 @@ void group_save(const struct stream_group *group) {
     stream_id_put(value + 8, group->floor);
     stream_id_put(value + 8 + STREAM_ID_BYTES, group->last);
     bytes_put_u64(value + CURSOR_BYTES - 8, (uint64_t)group->entries_read);
+    uint8_t *at = value + CURSOR_BYTES;
     for (uint32_t i = 0; i < state->run_count; i++) {
-        uint8_t *at = value + CURSOR_BYTES + i * MARK_BYTES;
-        bytes_put_u64(at, state->runs[i].tag);
-        stream_id_put(at + 8, group->marks[i]);
+        at = put_mark(at, state->runs[i].tag, group->marks[i]);
     }
     for (uint32_t i = 0; i < group->other_count; i++) {
-        uint8_t *at = value + CURSOR_BYTES + (state->run_count + i) * MARK_BYTES;
-        bytes_put_u64(at, group->others[i].tag);
-        stream_id_put(at + 8, group->others[i].id);
+        at = put_mark(at, group->others[i].tag, group->others[i].id);
     }
     if (group->releases > 0) {
         bytes_put_u64(value + len - RELEASES_BYTES, group->releases);
