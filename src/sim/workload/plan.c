@@ -25,7 +25,8 @@ static void draw_cluster(struct plan *plan, struct prng *prng) {
     static const uint32_t partitions[] = {1, 8, 16, 32};
     static const uint32_t zones[] = {1, 1, 1, 2, 3};
     struct world_conf *world = &plan->world;
-    world_conf_default(world, pick(prng, nodes, sizeof nodes / sizeof *nodes), prng_u64(prng));
+    const uint64_t seed = prng_u64(prng); /* compilers evaluate arguments in different orders */
+    world_conf_default(world, pick(prng, nodes, sizeof nodes / sizeof *nodes), seed);
     world->check_every = 64;
     world->turn_us = prng_below(prng, 300);
     world->memory = true;
