@@ -375,7 +375,7 @@ START_TEST(listings_that_nobody_reads) {
         }
         raw_close(&readers[i]);
     }
-    for (size_t i = 0; i < own->count && !test_is_slow(); i++) {
+    for (size_t i = 0; i < own->count && !TEST_SANITIZED; i++) {
         ck_assert_int_lt(peak_mb(own->nodes[i].pid) - before_mb[i], (long)CLIENTS * PEAK_MB_EACH);
     }
     buf_free(&all);
