@@ -186,8 +186,8 @@ bool node_open_collection(struct node *node, struct instant now, struct client_r
                           struct object *out);
 
 /* How to read the object of `key` that node_open_collection has just returned, until the node is
- * next called. A tree node that memory does not have is not fetched: after RD_EAGAIN, or any other
- * error, the read is to be submitted as a command. */
+ * next called. A tree node that memory does not have is not fetched, nor so many that the read is
+ * work for a job: after RD_EAGAIN, or any other error, it is to be submitted as a command. */
 struct tree_access node_tree_access(struct node *node, struct resp_slice key);
 
 /* Records for eviction that a client reads `key`. Needed while any member has a `maxmemory`, that

@@ -83,11 +83,14 @@ static enum rd_err peek_tree_node(struct tree_source *source, uint64_t tree_id, 
 
 struct tree_access node_tree_access(struct node *node, struct resp_slice key) {
     tree_cache_evict(&node->tree_cache);
-    node->peeker =
-        (struct tree_peeker){.source.load = peek_tree_node,
-                             .cache = &node->tree_cache,
-                             .slot = slot_of_key(node->core.conf.partitioner, key.data, key.len)};
-    return tree_cache_access(&node->tree_cache, &node->peeker.source, false);
+    struct tree_peeker *peeker = &node->peeker;
+    peeker->source.load = peek_tree_node;
+    peeker->cache = &node->tree_cache;
+    peeker->slot = slot_of_key(node->core.conf.partitioner, key.data, key.len);
+    struct tree_access access = tree_cache_access(&node->tree_cache, &peeker->source, false);
+    node_meter_start(&peeker->meter, node->core.conf.long_work_nodes, NULL);
+    node_meter_attach(&peeker->meter, &peeker->metered, &access);
+    return access;
 }
 
 bool node_read_at_once(struct node *node, struct client_request *request) {

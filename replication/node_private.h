@@ -31,6 +31,7 @@
 #include "replication/replica/joins/tree_job.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/trees/dropped_trees.h"
+#include "replication/replica/trees/node_meter.h"
 #include "replication/requests/common/coordinator.h"
 #include "replication/requests/read/op_compare.h"
 #include "replication/requests/write/write_queue.h"
@@ -106,6 +107,8 @@ struct node {
         struct tree_source source; /* first */
         struct tree_cache *cache;
         uint16_t slot;
+        struct node_meter meter;
+        struct metered_source metered;
     } peeker; /* see node_tree_access */
     struct dropped_trees dropped_trees;
     struct pulls pulls;

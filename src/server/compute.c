@@ -21,6 +21,10 @@ uint64_t server_script_hold_us(const struct server *server) {
     return (uint64_t)(ms < MOST_HOLD_MS ? ms : MOST_HOLD_MS) * 1000;
 }
 
+bool server_has_long_scripts(const struct server *server) {
+    return server_script_hold_us(server) < (uint64_t)server->config->script_time_limit_ms * 1000;
+}
+
 /* The levels are those of the configuration. */
 void server_script_log(void *arg, int level, struct resp_slice text) {
     static const enum log_level levels[] = {LOG_DEBUG, LOG_VERBOSE, LOG_NOTICE, LOG_WARNING};
@@ -98,6 +102,7 @@ struct transaction_tools server_tools(struct server *server, const struct comman
                  (uint32_t)server->config->stream_idmp_maxsize},
         .engine = server->scripts,
         .partitioner = (enum partitioner)server->config->partitioner,
+        .has_long_scripts = server_has_long_scripts(server),
         .most_script_us = server_script_hold_us(server),
         .log = server_script_log,
         .log_arg = server,

@@ -21,6 +21,9 @@ enum rd_err server_compute(void *arg, const struct rmw_input *in, struct rmw_out
 /* The processor time for which a script may hold up the server's loop, in microseconds. */
 uint64_t server_script_hold_us(const struct server *server);
 
+/* True if a script that takes longer goes on in the background. */
+bool server_has_long_scripts(const struct server *server);
+
 /* redis.log, as script_host has it: `arg` is the server. */
 void server_script_log(void *arg, int level, struct resp_slice text);
 

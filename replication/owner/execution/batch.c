@@ -218,6 +218,7 @@ static enum rd_err compute_order(struct batch *batch, struct command *command,
                                  .places = places,
                                  .place_count = count,
                                  .is_unfenced = batch->term == NULL,
+                                 .may_want_job = limit != 0,
                                  .no_room = room_for_command(batch, command),
                                  .find = find_place,
                                  .find_arg = batch};

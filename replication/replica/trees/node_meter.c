@@ -33,7 +33,8 @@ static enum rd_err load(struct tree_source *source, uint64_t tree_id, uint64_t n
 static void on_damage(struct tree_source *source, enum collection_tree tree,
                       struct btree_range range) {
     struct tree_source *inner = ((const struct metered_source *)source)->inner;
-    inner->on_damage(inner, tree, range);
+    if (inner->on_damage != NULL)
+        inner->on_damage(inner, tree, range);
 }
 
 static enum rd_err expect_changes(struct tree_source *source, uint64_t count) {

@@ -199,6 +199,7 @@ struct transaction_tools {
     struct idmp_settings idmp;    /* stream-idmp-duration, stream-idmp-maxsize; or zeroed */
     struct script_engine *engine; /* NULL: orders with scripts are refused */
     bool is_in_job;               /* false: an order with TRANSACTION_JOB asks for one */
+    bool has_long_scripts;        /* one that takes `most_script_us` goes on in the background */
     enum partitioner partitioner;
     uint64_t most_script_us;                                   /* of processor time */
     const atomic_bool *cancelled;                              /* as of struct script_order */

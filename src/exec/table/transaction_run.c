@@ -14,9 +14,6 @@
 #include "replication/values/ring/database.h"
 #include "replication/version/bytes.h"
 
-/* The slowest commands, such as ZUNIONSTORE, do so many bytes of work in a microsecond. */
-#define WORK_PER_US 256
-
 /* A look at an element counts as so many bytes of work. Commands on several keys also sort or copy
  * what they look at, and those on streams decode it. */
 #define LOOK_BYTES 2
@@ -64,6 +61,16 @@ static uint64_t next_seed(struct run *run, struct elements *elements) {
     return elements != NULL ? elements_next_seed(elements) : 0;
 }
 
+/* Scripts are timed, and have their own way to a job. */
+static bool may_want_job(const struct run *run) {
+    return run->in->may_want_job && run->scripted == NULL;
+}
+
+/* About how long its commands have taken. */
+static uint64_t busy_us(const struct run *run) {
+    return (run->work + run->looks * VALUE_LOOK_WORK) / VALUE_WORK_PER_US;
+}
+
 /* Runs a command's function on one place (NULL: it has no key); the reply is in run->one. */
 static enum rd_err apply(struct run *run, const struct command *row, const struct resp_slice *argv,
                          size_t argc, struct rmw_place *place) {
@@ -76,7 +83,8 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
                           .value = place != NULL ? place->value : NULL,
                           .elements = place != NULL ? place->elements : NULL,
                           .expires_ms = place != NULL ? place->expires_ms : 0,
-                          .use = place != NULL ? place->use : (struct key_use){0}};
+                          .use = place != NULL ? place->use : (struct key_use){0},
+                          .may_want_job = may_want_job(run)};
     buf_reset(&run->one, TRANSACTION_KEPT_BYTES);
     op.seed = next_seed(run, op.elements);
     /* MGET: a key that holds something else than a string counts as absent. */
@@ -85,12 +93,14 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
     run->level = op.level > run->level ? op.level : run->level;
     if (err != RD_OK) {
         run->lacks_nodes = lacks_nodes(op.elements);
+        run->wants_job |= op.wants_job;
         return err;
     }
     run->work += buf_len(&run->one) + ((row->flags & COMMAND_FAST) == 0 ? value_len(&op) : 0) +
                  (op.next != NULL && op.next != op.value ? op.next->len : 0);
     if (op.elements != NULL) {
         op.elements->effort.looks += op.looks;
+        run->looks += run->in_script ? 0 : op.elements->effort.looks;
         run->work += take_effort(run, op.elements,
                                  op.elements->kind == KIND_STREAM ? STREAM_LOOK_BYTES : LOOK_BYTES);
     } else if (!run->in_script) {
@@ -151,7 +161,8 @@ static enum rd_err apply_to_all(struct run *run, const struct command *row,
                           .places = places,
                           .place_count = keys.count,
                           .work_left = &work_left,
-                          .seed = next_seed(run, NULL)};
+                          .seed = next_seed(run, NULL),
+                          .may_want_job = may_want_job(run)};
     enum rd_err err = places == NULL ? RD_ENOMEM : RD_OK;
     for (size_t i = 0; i < keys.count && err == RD_OK; i++) {
         places[i] = find_place(run, &argv[command_key(&keys, i)]);
@@ -164,6 +175,7 @@ static enum rd_err apply_to_all(struct run *run, const struct command *row,
                   : value_run(row->value, &op, run->proto, &run->one);
     }
     run->level = op.level > run->level ? op.level : run->level;
+    run->wants_job |= op.wants_job;
     uint64_t effort = 0;
     for (size_t i = 0; places != NULL && i < keys.count && places[i] != NULL; i++) {
         effort += take_effort(run, places[i]->elements, JOINT_LOOK_BYTES);
@@ -288,6 +300,26 @@ static enum rd_err check_watched(struct run *run, bool *same) {
     return err;
 }
 
+#define TOO_LONG "-ERR the transaction has run for longer than script-time-limit\r\n"
+
+/* Before each further command: stops a transaction that has become work for a job. */
+static enum rd_err check_length(struct run *run) {
+    struct scripted *scripted = run->scripted;
+    if (may_want_job(run) && busy_us(run) >= VALUE_STEP_WORK / VALUE_WORK_PER_US) {
+        run->wants_job = true;
+        return RD_EAGAIN;
+    }
+    if (scripted == NULL || !run->in->may_want_job || !run->tools->has_long_scripts ||
+        busy_us(run) < run->tools->most_script_us) {
+        return RD_OK;
+    }
+    scripted->stop = SCRIPTED_LATE;
+    scripted->stopped_at = buf_len(run->reply);
+    scripted->needs_job = true;
+    const enum rd_err err = buf_append(run->reply, TOO_LONG, sizeof TOO_LONG - 1);
+    return err != RD_OK ? err : RD_EFULL;
+}
+
 static enum rd_err run_all(struct run *run) {
     uint64_t count = 0;
     bool same;
@@ -310,6 +342,9 @@ static enum rd_err run_all(struct run *run) {
         if (err == RD_OK) {
             err = run_command(run, argv, argc);
             value_free_args(argv, room);
+        }
+        if (err == RD_OK && i + 1 < count) {
+            err = check_length(run);
         }
     }
     return err != RD_OK ? err : transaction_check_limits(run);
@@ -445,7 +480,8 @@ static enum rd_err run_transaction(const struct transaction_tools *tools,
         err = RD_EAGAIN;
         out->is_void = out->is_partial = false;
     }
-    out->busy_us = most(out->busy_us, run.work / WORK_PER_US);
+    out->busy_us = most(out->busy_us, busy_us(&run));
+    out->wants_job |= run.wants_job;
     out->only_reads = !run.writes;
     out->level = run.level;
     out->may_add = !run.needs_room || (first & ~3u) == TRANSACTION_MOVE_MARK;

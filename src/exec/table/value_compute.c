@@ -98,8 +98,14 @@ enum rd_err value_compute(const struct transaction_tools *tools, const struct rm
                           .elements = place->elements,
                           .seed = place->elements != NULL ? elements_next_seed(place->elements) : 0,
                           .expires_ms = place->expires_ms,
-                          .use = place->use};
+                          .use = place->use,
+                          .may_want_job = in->may_want_job};
+    if (op.elements != NULL) {
+        op.elements->effort.looks = 0; /* those of earlier commands */
+    }
     err = value_run(command_value(row, place->elements), &op, command.proto, &out->reply);
+    out->busy_us = value_busy_us(&op);
+    out->wants_job = op.wants_job;
     if (err == RD_OK) {
         value_apply(&op, place);
         out->only_reads = !command_writes(row);

@@ -11,6 +11,9 @@
 #include "base/text.h"
 #include "replication/version/codec.h"
 
+/* A whole batch of commands with so many takes a few hundredths of a second. */
+#define FEW_LOOKS 1024
+
 #define MOST_ARGUMENTS (1u << 20)
 
 bool value_checked(const struct value_op *op) {
@@ -105,7 +108,21 @@ bool value_may_work(struct value_op *op, uint64_t bytes) {
     if (op->work_left != NULL) {
         *op->work_left -= bytes;
     }
-    return true;
+    op->asked_work += bytes;
+    if (op->may_want_job && op->asked_work > VALUE_STEP_WORK) {
+        value_want_job(op);
+    }
+    return !op->wants_job;
+}
+
+void value_want_job(struct value_op *op) {
+    op->wants_job = true;
+    op->err = RD_EAGAIN;
+}
+
+uint64_t value_busy_us(const struct value_op *op) {
+    const uint64_t looks = op->looks + (op->elements != NULL ? op->elements->effort.looks : 0);
+    return looks < FEW_LOOKS ? 0 : looks * VALUE_LOOK_WORK / VALUE_WORK_PER_US;
 }
 
 void value_delete(struct value_op *op) {

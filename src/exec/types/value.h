@@ -26,6 +26,14 @@
 /* What the commands and options of Redis 8.2 and later, and those of Valkey, need. */
 #define VALUE_LEVEL_EXTENDED LEVEL_VOTERS
 
+/* Work is counted in bytes. The slowest commands, such as ZUNIONSTORE, do so many in a microsecond,
+ * and a look at an element takes as long as VALUE_LOOK_WORK of them. */
+#define VALUE_WORK_PER_US 256
+#define VALUE_LOOK_WORK 32
+
+/* What takes more is left to a background job, if one can be had. About 65 ms. */
+#define VALUE_STEP_WORK (UINT64_C(16) << 20)
+
 struct idmp_settings;
 
 struct value_op {
@@ -51,6 +59,10 @@ struct value_op {
     uint64_t seed; /* of what is left to chance; the same when the same order is computed again */
 
     uint64_t looks; /* what it has done beside the effort of its elements, in the same unit */
+
+    bool may_want_job;   /* as in struct rmw_input */
+    bool wants_job;      /* see value_want_job */
+    uint64_t asked_work; /* of value_may_work, so far */
 
     struct resp_writer w;
     enum rmw_change change;
@@ -98,8 +110,16 @@ struct blob *value_grown(struct value_op *op, size_t len);
 void value_put(struct rmw_place *place, struct blob *blob, uint64_t expires_ms);
 
 /* Before a function goes over many more bytes than its command and its reply have: takes them from
- * *op->work_left. False, and op->err is RD_ETOOLARGE, if so many are not left. */
+ * *op->work_left. False, and op->err is RD_ETOOLARGE, if so many are not left. False too if it has
+ * become work for a job. */
 bool value_may_work(struct value_op *op, uint64_t bytes);
+
+/* Gives up with RD_EAGAIN, to be computed again by a job. Only if op->may_want_job. */
+void value_want_job(struct value_op *op);
+
+/* About how long a command on one key has looked at its elements, whose effort was zero before it.
+ * 0: not long. */
+uint64_t value_busy_us(const struct value_op *op);
 
 /* Removes the key. */
 void value_delete(struct value_op *op);

@@ -303,6 +303,7 @@ static void evict(struct clients *clients) {
 }
 
 void clients_flush(struct clients *clients) {
+    clients->busy_us = 0;
     follow_config(clients);
     clients->now_us = driver_now(clients->server->driver).mono_us;
     call_run_settled(clients);

@@ -368,7 +368,8 @@ struct clients {
     struct client *first_starved, *last_starved; /* they wait for room in the pace's window */
     struct pace pace;
     struct large_line large_line;
-    uint64_t now_us; /* monotonic; as of the last bytes or answer that came */
+    uint64_t busy_us; /* for how long reads have computed in this turn of the loop */
+    uint64_t now_us;  /* monotonic; as of the last bytes or answer that came */
 
     struct resp_limits limits; /* shared by all readers; follow the configuration */
     bool open;                 /* no password was asked for when that was looked at last */

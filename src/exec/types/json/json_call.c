@@ -1,11 +1,16 @@
 /* What the commands on documents share. See json_call.h. */
 #include "exec/types/json/json_call.h"
 
+#include <assert.h>
+
 #include "base/bounds.h"
 #include "exec/types/value_kind.h"
 
 #define QUOTED_PATH_BYTES 160
 #define PATH_STEP_BYTES 4 /* parsing so many is a step: the result is many times as large */
+#define LOOKS_PER_STEP 4  /* at most, in a deep document */
+#define STEPS_WITHOUT_JOB (VALUE_STEP_WORK / VALUE_LOOK_WORK / LOOKS_PER_STEP)
+static_assert(STEPS_WITHOUT_JOB <= DOCUMENT_FREE_STEPS, "a job has more steps");
 
 bool json_call_open(struct value_op *op, const struct blob *string, struct elements *elements,
                     struct json_call *out) {
@@ -13,13 +18,17 @@ bool json_call_open(struct value_op *op, const struct blob *string, struct eleme
         return false;
     *out = (struct json_call){.op = op, .printer.document = &out->document};
     document_open(elements, &out->document);
+    if (op->may_want_job) /* its earlier keys have taken some */
+        out->document.steps_left = STEPS_WITHOUT_JOB - least(op->looks, STEPS_WITHOUT_JOB);
     out->has_root = document_root(&out->document, &out->root);
     return true;
 }
 
 void json_call_close(struct json_call *call) {
     struct value_op *op = call->op;
-    if (call->document.is_exhausted && call->document.has_changed) {
+    if (call->document.is_exhausted && op->may_want_job) {
+        value_want_job(op);
+    } else if (call->document.is_exhausted && call->document.has_changed) {
         op->err = RD_ETOOLARGE;
     } else if (call->document.is_exhausted && !op->replied) {
         resp_writer_cancel(&op->w);

@@ -27,6 +27,7 @@
 #include "server/server.h"
 
 #define KEPT_REPLY_BYTES 16384
+#define MOST_BUSY_US 20000 /* of reads on the node's own copies, in one turn of the loop */
 
 static struct value_op make_op(const struct call *call) {
     return (struct value_op){
@@ -161,17 +162,21 @@ static enum rd_err compute_here(struct call *call, struct object *object,
             call->clients, key,
             key_events_field_expiry(call->row, call->argv, call->argc, &elements));
     }
+    op.may_want_job = trees != NULL;
     err =
         value_run(command_value(call->row, &elements), &op, call->proto, &call->clients->computed);
+    call->clients->busy_us += value_busy_us(&op);
     elements_free(&elements);
     return err;
 }
 
 /* Computes on this node's own copy. False: it is left to the owner, which reads the nodes that are
  * not in memory here, and holds a long reply back while the connection has no room for it. It also
- * removes expired elements, which each read here would go over again. */
+ * removes expired elements, which each read here would go over again. And it lets other commands
+ * pass between long ones. */
 static bool compute_on_nodes(struct call *call, struct object *object) {
-    if (collection_has_expired_part(object->collection, call_time_ms(call)))
+    if (call->clients->busy_us >= MOST_BUSY_US ||
+        collection_has_expired_part(object->collection, call_time_ms(call)))
         return false;
     const struct tree_access trees =
         node_tree_access(driver_node(call_server(call)->driver), call->argv[call->row->first_key]);

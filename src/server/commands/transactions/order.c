@@ -347,9 +347,7 @@ static enum call_progress become_long(struct call *call) {
 
 static bool may_become_long(const struct call *call) {
     const struct order *order = call->state;
-    const struct server *server = call_server(call);
-    return order->stage == STAGE_AT_OWNER &&
-           server_script_hold_us(server) < (uint64_t)server->config->script_time_limit_ms * 1000;
+    return order->stage == STAGE_AT_OWNER && server_has_long_scripts(call_server(call));
 }
 
 #define OVERTAKEN                                                                                  \

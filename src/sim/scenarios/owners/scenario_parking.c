@@ -1,9 +1,11 @@
 /* Scenarios: a command that has to wait holds up only its own keys and its own connection
  * (replication/owner/execution/parking.h). The stage is that of stage.h, with one whole database,
  * which is strict in every second run. */
+#include "replication/core/background.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/scenario_trees.h"
 #include "sim/scenarios/stage.h"
+#include "sim/world/mem.h"
 
 /* It reads all leaves, and would show if it were applied twice. */
 #define LONG_COMMAND "HVALS {k}h\nHINCRBY {k}h n 1"
@@ -246,7 +248,50 @@ static void tell_backlog(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+/* Sends `head`, `times` times `middle`, and `tail` as one command or transaction. */
+static struct op *send_repeated(struct stage *s, const char *head, const char *middle,
+                                unsigned times, const char *tail) {
+    struct buf words = {0};
+    mem_must(buf_printf(&words, "%s", head));
+    for (unsigned i = 0; i < times; i++)
+        mem_must(buf_printf(&words, "%s", middle));
+    struct op *op =
+        stage_send(s, s->d, "%.*s%s", (int)buf_len(&words), (const char *)buf_data(&words), tail);
+    buf_free(&words);
+    return op;
+}
+
+static void expect_job(struct stage *s, struct op *op) {
+    cluster_elapse_ms(s->cluster, RUN_MS / 4);
+    expect_others_served(s, op);
+    cluster_expect_outcome(s->cluster, op, RD_OK);
+}
+
+/* None of these reads many different nodes, or changes many elements. */
+static void tell_long_computation(struct cluster *model) {
+    enum { LENGTH = 2000, SEARCHES = 300, STRING_BYTES = 2500, ARRAYS = 200, WILDCARDS = 400 };
+    struct world_conf conf = stage_conf(model, true);
+    conf.node.long_work_nodes = BACKGROUND_LEAST_NODES;
+    conf.answer_us = (uint64_t)PATIENCE_MS * 1000;
+    struct stage s = stage_begin(&conf);
+    world_set_job_us(cluster_world(s.cluster), (uint64_t)RUN_MS * 1000);
+
+    cluster_expect_reply(s.cluster, send_repeated(&s, "RPUSH {k}l", " a", LENGTH, ""), "2000");
+    expect_job(&s, send_repeated(&s, "INCR {k}n", "\nLREM {k}l 0 b", SEARCHES, ""));
+    stage_ask(&s, s.e, "GET {k}n\n", "1");
+
+    cluster_expect_reply(s.cluster, send_repeated(&s, "JSON.SET {k}j $ [", "[[1]],", ARRAYS, "1]"),
+                         "OK");
+    expect_job(&s, send_repeated(&s, "JSON.DEL {k}j $[", "*,", WILDCARDS, "*].none"));
+
+    cluster_expect_reply(s.cluster, send_repeated(&s, "SET {k}s ", "a", STRING_BYTES, ""), "OK");
+    expect_job(&s, stage_send(&s, s.d, "LCS {k}s {k}s LEN"));
+    stage_end(&s, "0 0", NULL);
+}
+
 static const struct scenario scenarios[] = {
+    {"long_computation_is_a_job", "also on small keys: searches, paths, LCS", 0,
+     tell_long_computation},
     {"backlog_of_short_jobs", "together they outlast request-timeout, and none fails", 0,
      tell_backlog},
     {"job_holds_up_only_its_keys", "and its connection; commands on its keys keep their order", 0,

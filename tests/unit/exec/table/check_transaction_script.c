@@ -65,6 +65,7 @@ static struct transaction_tools tools_of(const struct table *table) {
                                       .databases = 16,
                                       .max_bytes = MAX_BYTES,
                                       .engine = table->engine,
+                                      .has_long_scripts = true,
                                       .most_script_us = 50000};
 }
 
@@ -91,8 +92,11 @@ static void compute(struct table *table, const char *const *lines, size_t count)
     const struct transaction_tools tools = tools_of(table);
     struct blob *order = pack(lines, count, "{k}a");
     struct rmw_output out = {0};
-    const struct rmw_input in = {
-        .order = order, .now_ms = 1000, .places = table->places, .place_count = table->count};
+    const struct rmw_input in = {.order = order,
+                                 .now_ms = 1000,
+                                 .places = table->places,
+                                 .place_count = table->count,
+                                 .may_want_job = true};
     ck_assert_int_eq(transaction_run(&tools, &in, &out), RD_OK);
     buf_free(&table->reply);
     table->reply = out.reply;
@@ -153,6 +157,44 @@ START_TEST(a_stopped_script_changes_nothing) {
     compute(&table, lines, 3);
     ck_assert_int_eq(table.answer.outcome, TRANSACTION_LATE);
     ck_assert(table.answer.reply.data[0] == '-' && table.is_void);
+    close_table(&table);
+}
+END_TEST
+
+START_TEST(long_commands_beside_a_script_need_a_job) {
+    enum { LINES = 2000 };
+    const char *lines[LINES] = {"eval 'return 1' 0"};
+    for (size_t i = 1; i < LINES; i++) {
+        lines[i] = i % 2 == 0 ? "lrem {k}a 0 none" : "rpush {k}a a b c d";
+    }
+    struct table table;
+    open_table(&table);
+    add_place(&table, "{k}a");
+    compute(&table, lines, LINES);
+    ck_assert_int_eq(table.answer.outcome, TRANSACTION_LATE);
+    ck_assert(table.answer.needs_job && table.is_void);
+    close_table(&table);
+}
+END_TEST
+
+/* The owner ends a batch by that. */
+START_TEST(a_single_command_says_how_long_it_has_searched) {
+    static const char *const fill[] = {"eval 'for i = 1, 200 do redis.call(\"rpush\", KEYS[1], 1, "
+                                       "2, 3, 4, 5, 6, 7, 8) end' 1 {k}a"};
+    const struct resp_slice search[] = {resp_slice_text("lpos"), resp_slice_text("{k}a"),
+                                        resp_slice_text(_i == 0 ? "1" : "none")};
+    struct table table;
+    struct blob *order;
+    struct rmw_output out = {0};
+    open_table(&table);
+    add_place(&table, "{k}a");
+    compute(&table, fill, 1);
+    ck_assert_int_eq(value_pack(search, 3, 2, &order), RD_OK);
+    const struct rmw_input in = {.order = order, .places = table.places, .place_count = 1};
+    ck_assert_int_eq(transaction_compute(command_rows(), MAX_BYTES, &in, &out), RD_OK);
+    ck_assert_int_eq(out.busy_us > 0, _i);
+    buf_free(&out.reply);
+    blob_unref(order);
     close_table(&table);
 }
 END_TEST
@@ -437,6 +479,8 @@ int main(void) {
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, keys_that_were_not_named);
     tcase_add_test(tcase, a_stopped_script_changes_nothing);
+    tcase_add_test(tcase, long_commands_beside_a_script_need_a_job);
+    tcase_add_loop_test(tcase, a_single_command_says_how_long_it_has_searched, 0, 2);
     tcase_add_test(tcase, a_wrong_script_keeps_what_it_wrote);
     tcase_add_test(tcase, messages_come_with_the_answer);
     tcase_add_loop_test(tcase, facts_that_lie, 0, 2);
