@@ -11,8 +11,11 @@
 static struct cluster *cluster;
 static struct client client;
 
+/* To reach a limit takes up to a third of the usual wait, with a processor of its own. */
 static void connect_to_node(void) {
     client_open(&client, cluster->nodes[0].port);
+    ck_assert_int_eq(redisSetTimeout(client.redis, (struct timeval){.tv_sec = 4L * WAIT_SECONDS}),
+                     REDIS_OK);
     expect(&client, "+OK", "SELECT 1");
 }
 
