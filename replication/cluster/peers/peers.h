@@ -97,8 +97,8 @@ struct peer {                         /* by member index */
     struct latency_counts times; /* of its answers to reads and writes */
 };
 
-#define PEERS_WHY_BYTES 160 /* with the terminating zero */
-#define PEERS_UNMET_BYTES 320
+#define PEERS_WHY_BYTES 160                       /* with the terminating zero */
+#define PEERS_UNMET_BYTES (PEERS_WHY_BYTES + 224) /* with the seed, and what to do */
 
 struct seed {
     struct node_address address;
