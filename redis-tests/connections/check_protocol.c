@@ -336,9 +336,9 @@ START_TEST(large_replies_that_nobody_reads) {
 }
 END_TEST
 
-/* Each client asks for 20 MB of a collection with nodes, and reads nothing for a while. 4 MB and a reply
- * of 1 MB may be unsent. They stand in a buffer of 8 MB, which also counts with the part that the
- * socket has taken, until it is full. Three more replies may be on their way. */
+/* Each client asks for 20 MB of a collection with nodes, and reads nothing for a while. 4 MB and a
+ * reply of 1 MB may be unsent. They stand in a buffer of 8 MB, which also counts with the part that
+ * the socket has taken, until it is full. Three more replies may be on their way. */
 START_TEST(listings_that_nobody_reads) {
     enum { CLIENTS = 8, TIMES = 20, MB_EACH = 8 + 3, PEAK_MB_EACH = 14 };
     static const char *const fills[] = {"'SADD', 'k', e", "'RPUSH', 'k', e", "'HSET', 'k', i, e"};

@@ -300,7 +300,10 @@ static enum rd_err check_watched(struct run *run, bool *same) {
     return err;
 }
 
-#define TOO_LONG "-ERR the transaction has run for longer than script-time-limit\r\n"
+/* A client sees it only if its own node lets no script go on in the background. */
+#define TOO_LONG                                                                                   \
+    "-ERR this transaction with scripts took too much processor time. Nothing was written: split " \
+    "it up, or set script-time-limit above busy-reply-threshold on all nodes\r\n"
 
 /* Before each further command: stops a transaction that has become work for a job. */
 static enum rd_err check_length(struct run *run) {
