@@ -5,7 +5,8 @@ EXEC_LIBS = \
 	src/exec/commands/librows.a \
 	src/exec/table/libtable.a \
 	src/exec/lua/liblua.a \
-	src/exec/types/libtypes.a
+	src/exec/types/libtypes.a $(UTF8PROC_LIBS)
+src/exec/types/json/json_unicode.o: AM_CPPFLAGS += $(UTF8PROC_CFLAGS)
 
 # The rows of commands that belong to no type.
 noinst_LIBRARIES += src/exec/commands/librows.a

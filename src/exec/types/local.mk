@@ -45,7 +45,7 @@ tests_unit_exec_types_check_document_merges_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_exec_types_check_document_merges_LDFLAGS = $(OOM_LDFLAGS)
 
 EXTRA_PROGRAMS += tests/fuzz/fuzz_document
-tests_fuzz_fuzz_document_LDADD = src/exec/types/libtypes.a $(UP_TO_VALUES) -lm
+tests_fuzz_fuzz_document_LDADD = src/exec/types/libtypes.a $(UTF8PROC_LIBS) $(UP_TO_VALUES) -lm
 tests_fuzz_fuzz_document_LDFLAGS = $(FUZZ_LDFLAGS)
 EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_document/bloom \
