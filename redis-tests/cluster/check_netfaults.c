@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "redis-tests/lib/client.h"
 #include "redis-tests/lib/lab.h"
 #include "redis-tests/lib/run.h"
 #include "redis-tests/lib/shop.h"
@@ -226,6 +227,73 @@ START_TEST(everything_acknowledged_is_there) {
 }
 END_TEST
 
+#define OLD_COUNT 300
+#define NEW_COUNT 12
+#define CUT_OFF 4
+
+/* The command that adds an element is `before`, its number, and `after`. */
+static const struct collection {
+    const char *key, *before, *after, *count;
+} collections[] = {
+    {"hash", "HSET hash f", " v", "HLEN"},
+    {"set", "SADD set m", "", "SCARD"},
+    {"zset", "ZADD zset 1 m", "", "ZCARD"},
+    {"list", "RPUSH list i", "", "LLEN"},
+    {"stream", "XADD stream * f v", "", "XLEN"},
+    {"document", "JSON.SET document $.m", " 1", "JSON.OBJLEN"},
+};
+
+#define COLLECTION_COUNT (sizeof collections / sizeof *collections)
+
+static struct client connect_to(const struct lab *lab, size_t node) {
+    const struct client client = {
+        .redis = redisConnect(lab->addresses[node].host, lab->addresses[node].port)};
+    ck_assert(client.redis != NULL && client.redis->err == 0);
+    return client;
+}
+
+static void add_elements(struct client *client, int first, int count) {
+    for (const struct collection *at = collections; at < collections + COLLECTION_COUNT; at++)
+        for (int i = first; i < first + count; i++)
+            ck_assert(ask(client, "%s%0100d%s", at->before, i, at->after)[0] != '-');
+}
+
+static void expire_all(struct client *client, int seconds) {
+    for (const struct collection *at = collections; at < collections + COLLECTION_COUNT; at++)
+        expect(client, ":1", "EXPIRE %s %d", at->key, seconds);
+}
+
+/* The node that is cut off frees the elements. Its hints have additions first, and then the later
+ * expiry. */
+START_TEST(a_prolonged_collection_outlasts_a_cut) {
+    static const int side[LAB_NODES] = {1, 1, 1, 1, 2};
+    struct lab *lab = lab_open("replication-factor 5\nread-quorum 3\nwrite-quorum 3\n"
+                               "failure-timeout 3000\ntombstone-grace 1\n");
+    struct client client = connect_to(lab, 0);
+    expect(&client, "+OK", "JSON.SET document $ {}");
+    add_elements(&client, 0, OLD_COUNT);
+    expire_all(&client, 20);
+    expect_soon(&client, ":4", "WAIT 4 1000");
+    lab_divide(lab, side);
+    WAIT_FOR(lab_info(lab, 0, "members_up") == LAB_NODES - 1);
+    add_elements(&client, OLD_COUNT, NEW_COUNT);
+    expire_all(&client, 3600);
+    proc_sleep_ms(15000);
+    WAIT_FOR(lab_info(lab, CUT_OFF, "tombstones") >= (long long)COLLECTION_COUNT);
+    lab_heal_all(lab);
+    lab_wait(lab);
+    for (size_t node = 0; node < LAB_NODES; node++)
+        WAIT_FOR(lab_info(lab, node, "hints_pending") == 0);
+    client_close(&client);
+    client = connect_to(lab, CUT_OFF);
+    for (const struct collection *at = collections; at < collections + COLLECTION_COUNT; at++) {
+        expect(&client, ":312", "%s %s", at->count, at->key);
+    }
+    client_close(&client);
+    lab_close(&lab);
+}
+END_TEST
+
 int main(void) {
     if (test_is_slow()) { /* the code that it runs is that of the other tests */
         puts("left out with sanitizers, which scripts/test --long does not do");
@@ -242,5 +310,9 @@ int main(void) {
         tcase_set_timeout(own, 900);
     }
     tcase_add_test(own, everything_acknowledged_is_there);
+    TCase *expiry = tcase_create("expiry");
+    tcase_set_timeout(expiry, 300);
+    tcase_add_test(expiry, a_prolonged_collection_outlasts_a_cut);
+    suite_add_tcase(suite, expiry);
     return run_tests(suite);
 }

@@ -1,8 +1,16 @@
 /* Joining what other replicas send. See collection.h.
  *
- * A husk has given up its elements, and so counts as their removal. But another replica may have
- * prolonged them, by an EXPIRE that the husk has not seen: then the husk *yields*, and counts as a
- * copy that knows nothing. */
+ * A husk has freed its elements, but any other replica may have prolonged them. So a join must not
+ * make a removal of it, which would spread. What the other side brings decides:
+ * 1. An EXPIRE that the husk has not seen, and that outlasts it: the husk *yields*. It counts as a
+ *    copy that knows nothing, and so gets the elements again.
+ * 2. Nothing that outlasts it: it stays a husk, with the joined clock. It cannot compute the digest
+ *    of that state, and keeps its own. Of two husks with one clock the higher digest wins.
+ * 3. Elements that outlast it, from a side that has seen all its writes and has an EXPIRE: it
+ *    yields, since that side knows which of the expired elements are left.
+ * 4. Other such elements, or a tombstone: only now it counts as the removal of its elements. One
+ *    write is not enough for that, as the next may prolong them: the sender's copy is pulled. */
+#include "base/bounds.h"
 #include "replication/collection/collection_private.h"
 
 /* A join under way. */
@@ -70,23 +78,6 @@ static enum rd_err join_into_copy(struct collection *into, const struct ormap_sl
     return err;
 }
 
-static bool husk_yields(const struct collection *husk, const struct ormap_slices *other) {
-    struct ormap_overlay at = {.left_list = &husk->clock, .right_list = other};
-    struct ormap_expiry expiry;
-    while (ormap_overlay_next(&at))
-        for (struct resp_slice rest = at.right.context.expiries; ormap_expiry_next(&rest, &expiry);)
-            if (!vector_has(at.left.context.vector, &expiry.dot))
-                return true;
-    return false;
-}
-
-/* The copy that a husk counts as beside `other`. */
-static enum rd_err open_husk(const struct collection *husk, const struct ormap_slices *other,
-                             struct collection **out) {
-    return husk_yields(husk, other) ? collection_new_blank((struct resp_slice){0}, out)
-                                    : collection_drop_elements(husk, out);
-}
-
 enum rd_err collection_join_slices(struct collection *into, const struct ormap_slices *slices,
                                    const struct tree_access *access, struct collection **out) {
     struct collection *copy = NULL;
@@ -150,7 +141,89 @@ static enum rd_err keep_for_later(struct joining *joining, const struct ormap_sl
     return go_on(joining, err, next);
 }
 
-/* ---- deltas, copies and husks ---------------------------------------------------------------- */
+/* ---- husks ----------------------------------------------------------------------------------- */
+
+static bool is_prolonged(const struct collection *husk, const struct ormap_slices *other) {
+    struct ormap_overlay at = {.left_list = &husk->clock, .right_list = other};
+    struct ormap_expiry expiry;
+    while (ormap_overlay_next(&at))
+        for (struct resp_slice rest = at.right.context.expiries; ormap_expiry_next(&rest, &expiry);)
+            if (!vector_has(at.left.context.vector, &expiry.dot) &&
+                (expiry.expires_ms == 0 || expiry.expires_ms > husk->expiry.last_ms))
+                return true;
+    return false;
+}
+
+/* (3) Only the names that `other` is about count. */
+static bool knows_better(const struct ormap_slices *other, const struct collection *husk) {
+    struct ormap_overlay at = {.left_list = &husk->clock, .right_list = other};
+    bool has_expiry = false;
+    while (ormap_overlay_next(&at)) {
+        const struct ormap_context *theirs = &at.right.context;
+        if (theirs->vector.len > 0 && !vector_covers(theirs->vector, at.left.context.vector))
+            return false;
+        has_expiry |= theirs->expiries.len > 0;
+    }
+    return has_expiry;
+}
+
+static bool is_tombstone(const struct collection *copy) {
+    return copy->form == COLLECTION_COPY && copy->summary.kinds == 0 && copy->is_even;
+}
+
+static enum rd_err yield(struct joining *joining) {
+    struct collection *blank = NULL;
+    const enum rd_err err = collection_new_blank((struct resp_slice){0}, &blank);
+    return go_on(joining, err, blank);
+}
+
+/* (4) */
+static enum rd_err count_as_removal(struct joining *joining) {
+    struct collection *empty = NULL;
+    const enum rd_err err = collection_drop_elements(joining->copy, &empty);
+    return go_on(joining, err, empty);
+}
+
+/* (2) Makes the result so far a husk with `clock`, and the summary of `husk`. */
+static enum rd_err stay_husk(struct joining *joining, const struct collection *husk,
+                             const struct ormap_slices *clock, uint64_t last_ms) {
+    const struct collection fields = {.form = COLLECTION_HUSK,
+                                      .clock = *clock,
+                                      .summary = husk->summary,
+                                      .expiry.last_ms = last_ms};
+    struct collection *next = NULL;
+    const enum rd_err err = collection_encode(&fields, &next);
+    return go_on(joining, err, next);
+}
+
+/* Decides what the result so far, a husk, is beside slices that it does not cover. If it is a copy
+ * afterwards, they are still to be joined. */
+static enum rd_err meet_husk(struct joining *joining, const struct ormap_slices *slices) {
+    const struct ormap_slices none = {0};
+    struct collection *husk = joining->copy, *joined = NULL;
+    const bool fits = ormap_fits(&husk->clock, slices);
+    if (is_prolonged(husk, slices) || (!fits && joining->policy == GAP_IS_KEPT))
+        return yield(joining); /* a husk has no backlog */
+    if (!fits)
+        joining->lack = LACKS_WRITES;
+    if (!fits && joining->policy == GAP_STOPS)
+        return RD_OK;
+    enum rd_err err = collection_join_slices(husk, slices, joining->access, &joined);
+    if (err != RD_OK)
+        return err;
+    if (joined->expiry.last_ms <= husk->expiry.last_ms)
+        err = stay_husk(joining, husk, &joined->clock, husk->expiry.last_ms);
+    else if (knows_better(slices, husk))
+        err = yield(joining);
+    else if (joining->policy == GAP_STOPS && !ormap_fits(&none, slices))
+        joining->lack = LACKS_WRITES;
+    else
+        err = count_as_removal(joining);
+    collection_unref(joined);
+    return err;
+}
+
+/* ---- deltas, copies and heads ---------------------------------------------------------------- */
 
 static enum rd_err join_part(struct joining *joining, const struct ormap_slices *slices) {
     struct collection *next = NULL;
@@ -158,8 +231,8 @@ static enum rd_err join_part(struct joining *joining, const struct ormap_slices 
     if (joining->copy->form == COLLECTION_HUSK) {
         if (ormap_slices_cover(&joining->copy->clock, slices))
             return RD_OK;
-        err = open_husk(joining->copy, slices, &next);
-        if (go_on(joining, err, next) != RD_OK)
+        err = meet_husk(joining, slices);
+        if (err != RD_OK || joining->copy->form == COLLECTION_HUSK)
             return err;
     }
     if (!ormap_fits(&joining->copy->clock, slices)) {
@@ -196,19 +269,21 @@ static bool has_same_clock(const struct collection *a, const struct collection *
     return resp_slice_equal(a->encoded_clock, b->encoded_clock);
 }
 
-/* A husk takes no notice of slices that it covers, so one with the same clock is opened first. */
+static bool is_ahead(const struct collection *a, const struct collection *b) {
+    return ormap_slices_cover(&a->clock, &b->clock) && !ormap_slices_cover(&b->clock, &a->clock);
+}
+
 static enum rd_err join_whole(struct joining *joining, const struct collection *from) {
     const struct tree_access no_store = TREE_ACCESS_ONE_LEAF;
     struct collection_reader reader;
-    struct collection *next = NULL;
     struct btree_cursor cursor = {0};
     struct btree_entry entry;
     struct ormap_slices slices;
+    const struct collection *copy = joining->copy;
     enum rd_err err = RD_OK;
-    if (joining->copy->form == COLLECTION_HUSK && has_same_clock(joining->copy, from)) {
-        err = collection_drop_elements(joining->copy, &next);
-        err = go_on(joining, err, next);
-    }
+    if (copy->form == COLLECTION_HUSK && is_tombstone(from) && !is_ahead(copy, from) &&
+        !is_prolonged(copy, &from->clock))
+        err = count_as_removal(joining);
     if (err == RD_OK)
         err = collection_as_slices(&joining->arena, from, &slices);
     if (err == RD_OK)
@@ -221,41 +296,40 @@ static enum rd_err join_whole(struct joining *joining, const struct collection *
     return err;
 }
 
-static bool is_ahead(const struct collection *a, const struct collection *b) {
-    return ormap_slices_cover(&a->clock, &b->clock) && !ormap_slices_cover(&b->clock, &a->clock);
+/* For a husk whose clock is equal or concurrent. */
+static enum rd_err join_concurrent_husk(struct joining *joining, const struct collection *husk) {
+    struct collection *before = collection_ref(joining->copy), *empty = NULL;
+    const bool are_husks = before->form == COLLECTION_HUSK;
+    const bool wins = are_husks && before->summary.digest > husk->summary.digest;
+    const uint64_t last_ms = most(husk->expiry.last_ms, are_husks ? before->expiry.last_ms : 0);
+    enum rd_err err = are_husks ? count_as_removal(joining) : RD_OK;
+    if (err == RD_OK)
+        err = collection_drop_elements(husk, &empty);
+    if (err == RD_OK)
+        err = join_whole(joining, empty);
+    if (err == RD_OK && !is_tombstone(before) && joining->copy->expiry.last_ms <= last_ms)
+        err = stay_husk(joining, wins ? before : husk, &joining->copy->clock, last_ms);
+    collection_unref(empty);
+    collection_unref(before);
+    return err;
 }
 
-/* No husk yields to another: neither has elements to prolong. */
+/* The same rules from the other side. No husk yields to another: neither has elements. */
 static enum rd_err join_husk(struct joining *joining, const struct collection *husk) {
     const struct collection *copy = joining->copy;
-    struct collection *next = NULL;
-    enum rd_err err = RD_OK;
-    if (copy->form == COLLECTION_HUSK ? is_ahead(copy, husk) : husk_yields(husk, &copy->clock))
+    if (is_ahead(copy, husk) || copy->roots[TREE_BACKLOG].len > 0 ||
+        (copy->form == COLLECTION_COPY && is_prolonged(husk, &copy->clock)))
         return RD_OK;
-    if (is_ahead(husk, copy) && copy->roots[TREE_BACKLOG].len == 0) {
-        err = collection_reduce(husk, COLLECTION_HUSK, &next);
-        return go_on(joining, err, next);
-    }
-    if (copy->form == COLLECTION_HUSK) {
-        err = collection_drop_elements(copy, &next);
-        err = go_on(joining, err, next);
-    }
-    if (err != RD_OK || (err = collection_drop_elements(husk, &next)) != RD_OK)
-        return err;
-    err = join_whole(joining, next);
-    collection_unref(next);
-    return err;
+    return is_ahead(husk, copy) ? stay_husk(joining, husk, &husk->clock, husk->expiry.last_ms)
+                                : join_concurrent_husk(joining, husk);
 }
 
 /* A husk yields before it asks, so that it is sent the elements that it has given up. A clock that
  * is covered is joined, since its EXPIREs may differ. */
 static enum rd_err join_head(struct joining *joining, const struct collection *head) {
-    struct collection *next = NULL;
     enum rd_err err = RD_OK;
-    if (joining->copy->form == COLLECTION_HUSK && husk_yields(joining->copy, &head->clock)) {
-        err = open_husk(joining->copy, &head->clock, &next);
-        err = go_on(joining, err, next);
-    }
+    if (joining->copy->form == COLLECTION_HUSK && is_prolonged(joining->copy, &head->clock))
+        err = yield(joining);
     const bool covers = ormap_slices_cover(&joining->copy->clock, &head->clock);
     if (err == RD_OK && covers)
         err = join_part(joining, &head->clock);
@@ -289,6 +363,8 @@ enum rd_err collection_join(struct collection *into, const struct collection *fr
         collection_unref(joining.copy);
         return err;
     }
+    if (into->form == COLLECTION_HUSK && resp_slice_equal(into->encoded, joining.copy->encoded))
+        (void)go_on(&joining, RD_OK, collection_ref(into));
     *out = joining.copy;
     *lack = joining.lack;
     return RD_OK;

@@ -245,6 +245,26 @@ static bool is_about_elements(const struct draft *draft) {
            (elements_count(elements) > 0 && draft->expires_ms != draft->was_ms);
 }
 
+/* True if an expiry of the whole key has passed, and not just that of a field. */
+static bool has_passed_key_expiry(const struct collection *stored, uint64_t now_ms) {
+    struct ormap_expiry expiry;
+    for (size_t i = 0; i < stored->clock.count; i++) {
+        struct resp_slice rest = stored->clock.items[i].context.expiries;
+        while (ormap_expiry_next(&rest, &expiry))
+            if (expiry_passed(expiry.expires_ms, now_ms))
+                return true;
+    }
+    return stored->summary.inherited.first_ms < now_ms;
+}
+
+/* A replica that is out of reach may have prolonged the key. Nobody has asked for this write, so it
+ * waits until all are known to be equal. */
+static bool may_purge(const struct draft *draft) {
+    const struct draft_setting *setting = &draft->setting;
+    return setting->is_strict || setting->is_alone || draft->standing.is_agreed ||
+           !has_passed_key_expiry(draft->basis.collection, setting->core->now.wall_us / 1000);
+}
+
 enum rd_err draft_conclude(struct draft *draft) {
     struct rmw_place *place = &draft->place;
     if (draft->made != NULL)
@@ -252,7 +272,7 @@ enum rd_err draft_conclude(struct draft *draft) {
     draft->writes = draft->adopts || draft->conversion != NULL;
     if (!place->changed) {
         draft->expires_ms = draft->was_ms;
-        draft->collects = draft->is_purged && !draft->adopts;
+        draft->collects = draft->is_purged && !draft->adopts && may_purge(draft);
         draft->writes |= draft->collects;
         return elements_error(&draft->elements);
     }

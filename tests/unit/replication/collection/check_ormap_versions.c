@@ -228,6 +228,29 @@ START_TEST(a_husk_yields_to_an_expire_that_it_has_not_seen) {
 }
 END_TEST
 
+/* The husk meets another change first: as a delta, in a repair, or from a second husk. */
+START_TEST(a_husk_removes_nothing_that_is_prolonged_later) {
+    begin_with_an_expiry();
+    replica_repair(one, three);
+    make_husk(one);
+    const struct resp_slice addition = replica_put(two, "g", "0");
+    replica_repair(two, three);
+    replica_expire(three, 0);
+    if (_i == 0)
+        ck_assert_int_eq(replica_join(one, addition, GAP_STOPS), LACKS_NOTHING);
+    if (_i == 2)
+        make_husk(two);
+    if (_i > 0) {
+        replica_repair(one, two);
+        replica_repair(two, one);
+    }
+    ck_assert_int_eq(replica_copy(one)->form, COLLECTION_HUSK);
+    replica_repair(one, three);
+    replica_repair(three, one);
+    both_come_to(SIX " g=0");
+}
+END_TEST
+
 START_TEST(husks_with_concurrent_expires_become_equal) {
     begin_with_an_expiry();
     replica_expire(one, 110);
@@ -348,6 +371,7 @@ int main(void) {
     tcase_add_loop_test(tcase, a_hint_keeps_what_does_not_fit, 0, 2);
     tcase_add_test(tcase, each_piece_of_a_backlog_has_something);
     tcase_add_loop_test(tcase, a_husk_yields_to_an_expire_that_it_has_not_seen, 0, 2);
+    tcase_add_loop_test(tcase, a_husk_removes_nothing_that_is_prolonged_later, 0, 3);
     tcase_add_test(tcase, husks_with_concurrent_expires_become_equal);
     tcase_add_test(tcase, a_write_to_a_husk_begins_anew);
     tcase_add_loop_test(tcase, a_head_knows_when_all_expire_after_a_concurrent_removal, 0, 12);
