@@ -63,15 +63,10 @@ static int64_t number_at(struct resp_slice text, size_t at) {
     return end > at ? reply_number((struct resp_slice){text.data + at, end - at}) : 0;
 }
 
-/* An item is one element of the collection. A note is two, which may arrive apart. */
 struct notes {
-    const struct audit *audit;
-    struct ledger items, objects;
+    struct audit *audit;
+    struct ledger ledger;
 };
-
-static struct ledger *ledger_of(struct notes *notes, struct resp_slice name) {
-    return name.len > 0 && name.data[0] == 'n' ? &notes->objects : &notes->items;
-}
 
 /* Adds an entry for each member of the cart's text, at any depth, that is a number. */
 static void add_members(struct notes *notes, enum entry_kind kind, const struct app_call *call,
@@ -82,67 +77,59 @@ static void add_members(struct notes *notes, enum entry_kind kind, const struct 
             name = at + 1;
         } else if (text.data[at] == '"' && number_at(text, at + 2) > 0) {
             const struct resp_slice member = {text.data + name, at - name};
-            ledger_add(ledger_of(notes, member), kind, call, member, number_at(text, at + 2));
+            ledger_add(&notes->ledger, kind, call, member, number_at(text, at + 2));
         }
     }
 }
 
-static bool may_see_a_part(const struct audit *audit, const struct op *op) {
-    const uint32_t partial = audit->app->partial_regions;
-    return op->region == WORLD_ANY_REGION ? partial != 0 : (partial >> op->region & 1) != 0;
+/* The write of a transaction is its last command. */
+static bool was_refused(const struct resp_words *reply) {
+    return reply->count > 0 && resp_slice_begins(reply->items[reply->count - 1], "-LOADING ");
 }
 
-/* Why an addition may have replied that it found no parent, and have written nothing. Without a
- * reason it counts, and will be missed. */
-static enum excuse may_lack_its_parent(const struct audit *audit, const struct app_call *call,
-                                       const struct resp_words *reply) {
-    const struct op *op = call->op;
+static void note_addition(struct notes *notes, const struct app_call *call,
+                          const struct resp_words *reply) {
+    struct audit *audit = notes->audit;
+    const uint64_t until_us = call->op->answered ? call->op->answered_us : UINT64_MAX;
     if (reply->count >= 2 && reply->items[1].data != NULL) {
-        return EXCUSE_NONE;
+        ledger_add(&notes->ledger, ENTRY_PUT, call, resp_slice_text(call->name), call->number);
+    } else if (audit_has_lost_a_row(audit, until_us)) {
+        (void)facts_must_hold(audit->facts, FACT_JSON, EXCUSE_COPIES_DESTROYED);
+    } else if (call_has_reply(call)) {
+        audit_violated(audit, call, "ignored: an addition to @cart has no effect, and no error");
     }
-    if (audit_has_lost_a_row(audit, op->answered ? op->answered_us : UINT64_MAX)) {
-        return EXCUSE_COPIES_DESTROYED;
-    }
-    return may_see_a_part(audit, op) ? EXCUSE_FETCHED_IN_PART : EXCUSE_NONE;
 }
 
 static void note(void *arg, const struct app_call *call, const struct resp_words *reply) {
     struct notes *notes = arg;
     const struct resp_slice name = resp_slice_text(call->name);
-    struct ledger *ledger = ledger_of(notes, name);
-    const enum excuse excuse =
-        call->verb == PUT ? may_lack_its_parent(notes->audit, call, reply) : EXCUSE_NONE;
-    if (excuse != EXCUSE_NONE) {
-        (void)facts_must_hold(notes->audit->facts, FACT_JSON, excuse);
-    } else if (call->verb == PUT) {
-        ledger_add(ledger, ENTRY_PUT, call, name, call->number);
+    struct ledger *ledger = &notes->ledger;
+    if (was_refused(reply)) {
+        return;
+    }
+    if (call->verb == PUT) {
+        note_addition(notes, call, reply);
     } else if (call->verb == REMOVE && reply_number(reply->items[0]) > 0) {
         ledger_add(ledger, ENTRY_REMOVED, call, name, 0);
     } else if (call->verb == GET) {
         ledger_add(ledger, ENTRY_READ, call, name, number_at(reply->items[0], strlen("[")));
     } else if (call->verb == DRAIN) {
         add_members(notes, ENTRY_REMOVED, call, reply->items[0]);
-        ledger_add(&notes->items, ENTRY_DELETED, call, name, 0);
-        ledger_add(&notes->objects, ENTRY_DELETED, call, name, 0);
-        if (may_see_a_part(notes->audit, call->op)) { /* such as a note that shows as {} */
-            notes->objects.removal = EXCUSE_FETCHED_IN_PART;
-        }
+        ledger_add(ledger, ENTRY_DELETED, call, name, 0);
     }
 }
 
 static void check(struct audit *audit) {
-    const struct ledger empty = {.key = "cart", .what = "member", .fact = FACT_JSON};
-    struct notes notes = {audit, empty, empty};
+    struct notes notes = {audit, {.key = "cart", .what = "member", .fact = FACT_JSON}};
     struct resp_words words = {0};
     app_outcomes(audit->app, note, &notes);
-    const struct op *whole = audit_ask(audit, empty.key, "JSON.GET @cart");
+    const struct op *whole = audit_ask(audit, notes.ledger.key, "JSON.GET @cart");
     if (whole != NULL) {
         reply_words(whole->result, &words);
         add_members(&notes, ENTRY_FOUND, NULL, words.items[0]);
         resp_words_free(&words);
     }
-    ledger_check(&notes.items, audit, whole != NULL);
-    ledger_check(&notes.objects, audit, whole != NULL);
+    ledger_check(&notes.ledger, audit, whole != NULL);
 }
 
 const struct app_type app_document = {{"cart"}, 120, begin, NULL, check};

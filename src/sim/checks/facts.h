@@ -78,9 +78,6 @@
       "R, W and all promises about order hold within a region")                                    \
     X(NO_NEAR_REPLICA, "its region had no home replica", "doc/concepts/guarantees.md",             \
       "A region that has no home replica of a key uses those of another")                          \
-    X(FETCHED_IN_PART, "its region had fetched only a part of the key",                            \
-      "doc/concepts/guarantees.md",                                                                \
-      "A collection that is being fetched from another region can show in part")                   \
     X(FAR_CONTEXT, "its context came from another region", "doc/concepts/guarantees.md",           \
       "whose context comes from another region")                                                   \
     X(COUNTER_JOINED_AFAR, "a counter's parts were joined in another region",                      \

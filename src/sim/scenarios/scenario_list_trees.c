@@ -22,6 +22,8 @@ static const struct scenario scenarios[] = {
      scenario_del_takes_the_lowest_vector},
     {"plain_write_over_a_gap", "a plain DEL or SET takes no write that came after it", 0,
      scenario_plain_write_over_a_gap},
+    {"write_to_a_part_of_a_document", "a write whose path has not arrived yet gets an error", 0,
+     scenario_write_to_a_part_of_a_document},
     {"expire_in_pieces", "a key expires and is reaped though its EXPIRE has met a partial repair",
      0, scenario_expire_in_pieces},
     {"write_in_the_last_millisecond", "a key does not expire in the middle of a transaction", 0,

@@ -99,6 +99,7 @@ void scenario_scrub_counts_what_it_reads(struct cluster *model);
 void scenario_damage_keeps_the_vector(struct cluster *model);
 void scenario_group_skips_a_gap(struct cluster *model);
 void scenario_gap_that_nobody_can_fill(struct cluster *model);
+void scenario_write_to_a_part_of_a_document(struct cluster *model);
 
 /* scenario_tree_repair.c */
 void scenario_one_member_among_many(struct cluster *model);

@@ -12,6 +12,7 @@
  *    fresh id all the same, or the items of both sides would mix.
  * 3. A seed's values are *defaults*, which lose to any other sibling.
  * 4. A seed empties the ranges of its ids. On a copy with gaps it removes and overwrites nothing.
+ *    Other writes are refused there if their path may lead into a gap (json_call.h).
  * 5. A removal descends through all siblings, hidden ones too.
  * 6. Members are shown by their order, then by name. Overwriting one keeps its order.
  * 7. Increments add up. What is no number hides them.

@@ -136,10 +136,28 @@ bool json_call_find(struct json_call *call, size_t index) {
     return json_call_parse(call, index) && json_call_match(call, NULL);
 }
 
+bool json_call_is_static(const struct json_call *call) {
+    for (const struct json_step *step = call->path.steps; step != NULL; step = step->next) {
+        const struct json_selector *selector = step->selectors;
+        if (step->descends || selector->next != NULL ||
+            (selector->kind != SELECT_NAME && selector->kind != SELECT_INDEX))
+            return false;
+    }
+    return true;
+}
+
+bool json_call_has_all_matches(struct json_call *call) {
+    if (!call->document.elements->has_gaps || (call->match_count > 0 && json_call_is_static(call)))
+        return true;
+    value_error(call->op, "LOADING only a part of this document has arrived from other replicas, "
+                          "and this path may lead into the rest. Nothing has changed: try again");
+    return false;
+}
+
 bool json_call_find_to_change(struct json_call *call, size_t index) {
     if (!call->has_root)
         value_error(call->op, JSON_NO_KEY);
-    return call->has_root && json_call_find(call, index);
+    return call->has_root && json_call_find(call, index) && json_call_has_all_matches(call);
 }
 
 static bool is_of(const struct document_node *node, unsigned types) {

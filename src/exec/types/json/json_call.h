@@ -69,7 +69,14 @@ bool json_call_match(struct json_call *call, const struct json_step *until);
 /* Both, for the whole path. */
 bool json_call_find(struct json_call *call, size_t index);
 
-/* The same for a command that needs a document to change. */
+/* True if each step of the path leads to at most one child. Writes no error. */
+bool json_call_is_static(const struct json_call *call);
+
+/* For a write: checks that the path cannot have matches in a part of the document that this
+ * replica has yet to get. The write would leave those out, and nothing would tell its client. */
+bool json_call_has_all_matches(struct json_call *call);
+
+/* Both of json_call_find and that, for a command that needs a document to change. */
 bool json_call_find_to_change(struct json_call *call, size_t index);
 
 /* Checks the limits for writing `text` at each match of one of the `types`, or `below` it. */

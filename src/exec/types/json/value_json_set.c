@@ -14,21 +14,11 @@ struct plan {
     struct resp_slice name; /* PLAN_ADD: of the new member; the one match is its object */
 };
 
-/* The last step, if each one leads to at most one child; else NULL. */
-static const struct json_step *last_of_static(const struct json_step *step) {
-    for (;; step = step->next) {
-        const struct json_selector *selector = step->selectors;
-        if (step->descends || selector->next != NULL ||
-            (selector->kind != SELECT_NAME && selector->kind != SELECT_INDEX))
-            return NULL;
-        if (step->next == NULL)
-            return step;
-    }
-}
-
 static bool plan_addition(struct json_call *call, struct plan *plan) {
-    const struct json_step *last = last_of_static(call->path.steps);
-    if (last == NULL) {
+    const struct json_step *last = call->path.steps;
+    while (last->next != NULL)
+        last = last->next;
+    if (!json_call_is_static(call)) {
         value_error(call->op, "Err wrong static path");
         return false;
     }
@@ -38,7 +28,7 @@ static bool plan_addition(struct json_call *call, struct plan *plan) {
         value_error(call->op, "ERR array index out of range");
         return false;
     }
-    if (!json_call_match(call, last))
+    if (!json_call_match(call, last) || !json_call_has_all_matches(call))
         return false;
     if (call->match_count > 0 && call->matches->value.type == JSON_OBJECT)
         plan->action = PLAN_ADD;
@@ -57,6 +47,9 @@ static bool make_plan(struct json_call *call, size_t index, struct plan *plan) {
         return !call->op->replied;
     }
     if (!json_call_match(call, NULL))
+        return false;
+    const bool may_add = call->match_count == 0 && !plan->if_present && json_call_is_static(call);
+    if (!may_add && !json_call_has_all_matches(call))
         return false;
     if (call->match_count > 0 && !plan->if_absent) {
         plan->action = PLAN_OVERWRITE;
@@ -183,7 +176,7 @@ void value_json_mset(struct value_op *op) {
 static void remove_matches(struct json_call *call) {
     struct document_node node;
     int64_t removed = 0;
-    if (json_call_exists(call) && !json_call_find(call, 2))
+    if (json_call_exists(call) && !(json_call_find(call, 2) && json_call_has_all_matches(call)))
         return;
     for (size_t i = 0; i < call->match_count; i++) {
         if (json_call_current(call, i, &node)) {

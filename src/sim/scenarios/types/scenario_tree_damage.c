@@ -6,6 +6,10 @@
 #include "sim/world/mem.h"
 #include "sim/world/reply.h"
 
+#define CREATE_CART                                                                                \
+    "JSON.SET $k $ "                                                                               \
+    "'{\"a\":1,\"b\":1,\"c\":1,\"d\":1,\"e\":1,\"f\":1,\"g\":1,\"h\":1,\"y\":[],\"z\":{\"n\":0}}'" \
+    " NX"
 #define RANKING "ZADD $k 1 a 2 b 3 c 4 d 5 e 6 f 7 g 8 h 9 i 10 j 11 k 12 l"
 #define STORED "a=1 b=2 c=3 d=4 e=5 f=6 g=7 h=8 i=9 j=10 k=11 l=12"
 #define READ_ALL "ZRANGE $k 0 -1\nZMSCORE $k a b c d e f g h i j k l"
@@ -176,4 +180,31 @@ void scenario_gap_that_nobody_can_fill(struct cluster *model) {
     }
     tree_end(&s, (const char *)buf_data(&left));
     buf_free(&left);
+}
+
+/* The root has the lowest name, so it comes with the first piece. The objects in it come later. */
+void scenario_write_to_a_part_of_a_document(struct cluster *model) {
+    static const char *const writes[] = {
+        "JSON.SET $k $.z.milk 1",   "JSON.SET $k $.z.n 2 XX",  "JSON.MERGE $k $.z.tea 1",
+        "JSON.MSET $k $.z.milk 1",  "JSON.ARRAPPEND $k $.y 1", "JSON.NUMINCRBY $k $.z.n 1",
+        "JSON.NUMINCRBY $k $..n 1", "JSON.DEL $k $.z.n",       "JSON.CLEAR $k $.*"};
+    struct tree_stage s = tree_begin(model, NULL);
+    tree_isolate_all(&s);
+    tree_run(&s, 1, CREATE_CART);
+    tree_meet_briefly(&s, 1, 2);
+    shown_ask(s.c, 2, s.key, CREATE_CART "\nJSON.GET $k $.z $.y", "(nil) {\"$.z\":[],\"$.y\":[]}");
+    for (size_t i = 0; i < sizeof writes / sizeof *writes; i++) {
+        const struct op *op = cluster_await(s.c, shown_send(s.c, 2, s.key, "%s", writes[i]));
+        const struct blob *reply = op->result;
+        cluster_expect_true(
+            s.c,
+            reply != NULL &&
+                resp_slice_begins((struct resp_slice){reply->bytes, reply->len}, "-LOADING "),
+            "a write that cannot take effect gets an error");
+    }
+    tree_run(&s, 2, "JSON.SET $k $.paid true");
+    tree_heal(&s);
+    shown_ask(s.c, 2, s.key, "JSON.SET $k $.z.milk 1\nJSON.GET $k .z\nJSON.GET $k .paid",
+              "OK {\"n\":0,\"milk\":1} true");
+    tree_end(&s, NULL);
 }
