@@ -13,6 +13,7 @@ static const struct {
     [LEVEL_TREES] = {17, "0.3.0"},
     [LEVEL_STRICT] = {18, "0.4.0"},
     [LEVEL_VOTERS] = {19, "0.5.0"},
+    [LEVEL_IMPORTS] = {20, "0.6.0"},
 };
 
 enum level level_of_protocol(uint64_t protocol) {

@@ -34,6 +34,7 @@ enum level {
     LEVEL_STRICT = 4,   /* strict databases */
     LEVEL_VOTERS =
         5, /* the voters of strict databases are elected; the commands of release 0.5.0 */
+    LEVEL_IMPORTS = 6, /* Bloom filters with layers that RedisBloom has made */
     LEVELS
 };
 
@@ -42,7 +43,7 @@ enum level {
 #define LEVEL_LOWEST LEVEL_TREES
 
 /* What this release understands: the level of NODE_PROTOCOL_NEWEST. */
-#define LEVEL_HIGHEST LEVEL_VOTERS
+#define LEVEL_HIGHEST LEVEL_IMPORTS
 
 /* The newest level that a node understands whose newest protocol is `protocol`. */
 enum level level_of_protocol(uint64_t protocol);

@@ -179,9 +179,9 @@ static void queue(struct call *call, const struct command_keys *keys) {
         return;
     }
     transaction->has_local |= call->row->value == NULL;
-    if (*node_live(driver_node(call_server(call)->driver))->level < VALUE_LEVEL_EXTENDED &&
-        transaction->level == LEVEL_FIRST) {
-        transaction->level = command_level(call->row, argv, call->argc);
+    if (*node_live(driver_node(call_server(call)->driver))->level < LEVEL_HIGHEST) {
+        const enum level level = command_level(call->row, argv, call->argc);
+        transaction->level = level > transaction->level ? level : transaction->level;
     }
     if (!transaction->has_slot && keys->count > 0 && (call->row->flags & COMMAND_PUBSUB) == 0) {
         const struct resp_slice key = argv[command_key(keys, 0)];

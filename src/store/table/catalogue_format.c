@@ -9,8 +9,13 @@
 enum runs { NO_RUNS, SPARSE_RUNS, DENSE_RUNS, RUN_KINDS };
 
 static const int formats[SQLITE_FILE_LEVELS][RUN_KINDS] = {
-    {SQLITE_FILE_FORMAT, 10, 12},        {9, 11, 13}, {14, 15, 16}, {17, 18, 19}, {20, 21, 22},
-    {23, 24, SQLITE_FILE_NEWEST_FORMAT},
+    {SQLITE_FILE_FORMAT, 10, 12},
+    {9, 11, 13},
+    {14, 15, 16},
+    {17, 18, 19},
+    {20, 21, 22},
+    {23, 24, 25},
+    {26, 27, SQLITE_FILE_NEWEST_FORMAT},
 };
 
 /* Formats below SQLITE_FILE_FORMAT mean the same as that one. */
