@@ -31,7 +31,8 @@ static int port(void) {
 
 static const struct exchange resp3[] = {
     {"HELLO 3", "{\"server\": \"redis\", \"version\": \"8.4.0\", \"proto\": :3, \"id\": :*, "
-                "\"mode\": \"cluster\", \"role\": \"master\", \"modules\": []}"},
+                "\"mode\": \"cluster\", \"role\": \"master\", \"modules\": "
+                "[{\"name\": \"ReJSON\", *}, {\"name\": \"bf\", *}]}"},
     {"GET nosuch", "nil"},
     {"SET three v", "+OK"},
     {"MGET three nosuch", "[\"v\", nil]"},

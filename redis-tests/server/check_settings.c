@@ -245,6 +245,31 @@ static void stream_idmp_maxsize(struct client *c) {
     set(c, "stream-idmp-maxsize", "100");
 }
 
+static void bf_error_rate(struct client *c) {
+    set(c, "bf-error-rate", "1e-30");
+    expect(c, ":1", "BF.ADD exact x");
+    set(c, "bf-error-rate", "0.01");
+    expect(c, ":1", "BF.ADD usual x");
+    const long long usual_bytes = strtoll(ask(c, "BF.INFO usual SIZE") + 2, NULL, 10);
+    ck_assert_int_gt(strtoll(ask(c, "BF.INFO exact SIZE") + 2, NULL, 10), 5 * usual_bytes);
+}
+
+static void bf_initial_size(struct client *c) {
+    set(c, "bf-initial-size", "7");
+    expect(c, "[:1]", "EVAL \"return redis.call('BF.MADD', KEYS[1], 'x')\" 1 seven");
+    expect(c, "[:7]", "BF.INFO seven CAPACITY");
+    set(c, "bf-initial-size", "100");
+}
+
+static void bf_expansion_factor(struct client *c) {
+    set(c, "bf-expansion-factor", "5");
+    expect(c, "+OK", "BF.RESERVE fivefold 0.1 10");
+    expect(c, "[:5]", "BF.INFO fivefold EXPANSION");
+    set(c, "bf-expansion-factor", "0");
+    expect(c, "[:1, -ERR non scaling filter is full]", "BF.INSERT fixed CAPACITY 1 ITEMS a b");
+    set(c, "bf-expansion-factor", "2");
+}
+
 static void stream_idmp_duration(struct client *c) {
     set(c, "stream-idmp-duration", "7");
     expect(c, "*", "XADD brief IDMP p a * f v");
@@ -626,6 +651,9 @@ static const struct setting of_one[] = {
     {"script-time-limit", script_time_limit},
     {"stream-idmp-duration", stream_idmp_duration},
     {"stream-idmp-maxsize", stream_idmp_maxsize},
+    {"bf-error-rate", bf_error_rate},
+    {"bf-initial-size", bf_initial_size},
+    {"bf-expansion-factor", bf_expansion_factor},
     {"large-value-share", large_value_share},
     {"proto-max-bulk-len", proto_max_bulk_len},
     {"client-query-buffer-limit", client_query_buffer_limit},

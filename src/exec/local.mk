@@ -77,6 +77,7 @@ src_exec_types_libtypes_a_SOURCES = \
 	src/exec/types/bitmap/value_bits.c \
 	src/exec/types/bloom/bloom_commands.c src/exec/types/bloom/bloom_commands.h \
 	src/exec/types/bloom/bloom_filter.c src/exec/types/bloom/bloom_filter.h \
+	src/exec/types/bloom/bloom_settings.h \
 	src/exec/types/bloom/bloom_shape.c src/exec/types/bloom/bloom_shape.h \
 	src/exec/types/geo/geo.c src/exec/types/geo/geo.h \
 	src/exec/types/geo/geo_commands.c src/exec/types/geo/geo_commands.h \

@@ -84,6 +84,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/common/exec_reply.c src/server/commands/common/exec_reply.h \
 	src/server/commands/common/gather.c src/server/commands/common/gather.h \
 	src/server/commands/common/master_view.c src/server/commands/common/master_view.h \
+	src/server/commands/common/modules.c src/server/commands/common/modules.h \
 	src/server/commands/common/options.c src/server/commands/common/options.h \
 	src/server/commands/common/owner_read.c src/server/commands/common/owner_read.h \
 	src/server/commands/common/reading.c src/server/commands/common/reading.h \

@@ -17,6 +17,7 @@
 
 #include "base/blob.h"
 #include "base/buf.h"
+#include "exec/types/bloom/bloom_settings.h"
 #include "replication/core/message.h"
 #include "replication/core/rmw_port.h"
 #include "replication/values/ring/slot.h"
@@ -197,6 +198,7 @@ struct transaction_tools {
     const struct command_table *commands;
     uint64_t max_bytes;           /* proto-max-bulk-len */
     struct idmp_settings idmp;    /* stream-idmp-duration, stream-idmp-maxsize; or zeroed */
+    struct bloom_settings bloom;  /* the directives bf-*; or zeroed */
     struct script_engine *engine; /* NULL: orders with scripts are refused */
     bool is_in_job;               /* false: an order with TRANSACTION_JOB asks for one */
     bool has_long_scripts;        /* one that takes `most_script_us` goes on in the background */

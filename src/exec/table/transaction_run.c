@@ -80,6 +80,7 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
                           .now_ms = run->now_ms,
                           .max_bytes = run->tools->max_bytes,
                           .idmp = &run->tools->idmp,
+                          .bloom = &run->tools->bloom,
                           .value = place != NULL ? place->value : NULL,
                           .elements = place != NULL ? place->elements : NULL,
                           .expires_ms = place != NULL ? place->expires_ms : 0,

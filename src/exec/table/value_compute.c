@@ -94,6 +94,7 @@ enum rd_err value_compute(const struct transaction_tools *tools, const struct rm
                           .now_ms = in->now_ms,
                           .max_bytes = tools->max_bytes,
                           .idmp = &tools->idmp,
+                          .bloom = &tools->bloom,
                           .value = place->value,
                           .elements = place->elements,
                           .seed = place->elements != NULL ? elements_next_seed(place->elements) : 0,

@@ -34,6 +34,7 @@
 /* What takes more is left to a background job, if one can be had. About 65 ms. */
 #define VALUE_STEP_WORK (UINT64_C(16) << 20)
 
+struct bloom_settings;
 struct idmp_settings;
 
 struct value_op {
@@ -41,8 +42,9 @@ struct value_op {
     size_t argc;
     const char *name; /* of the command, lower case */
     uint64_t now_ms;
-    uint64_t max_bytes;               /* proto-max-bulk-len */
-    const struct idmp_settings *idmp; /* of a stream that has none yet; NULL: Redis's defaults */
+    uint64_t max_bytes;                 /* proto-max-bulk-len */
+    const struct idmp_settings *idmp;   /* of a stream that has none yet; NULL: Redis's defaults */
+    const struct bloom_settings *bloom; /* of a new filter; NULL or zeroed: Redis's defaults */
     bool checking; /* there is no value yet: only the arguments are to be looked at */
 
     struct rmw_place **

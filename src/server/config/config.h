@@ -80,6 +80,8 @@ struct config {
     char *sentinel_master_names;              /* separated by spaces */
     int64_t script_time_limit_ms, busy_reply_threshold_ms;
     int64_t stream_idmp_duration_s, stream_idmp_maxsize;
+    double bf_error_rate;
+    int64_t bf_initial_size, bf_expansion_factor;
 
     /* The process. */
     char *dir;

@@ -85,6 +85,8 @@ static size_t value_size(enum config_type type) {
         return sizeof(int64_t);
     case CONFIG_BYTES:
         return sizeof(uint64_t);
+    case CONFIG_FRACTION:
+        return sizeof(double);
     case CONFIG_TEXT:
         return sizeof(char *);
     case CONFIG_CHOICE:

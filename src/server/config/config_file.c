@@ -119,6 +119,58 @@ static enum rd_err add_user(struct config *config, const struct config_source *s
     return err;
 }
 
+/* RedisBloom takes names and values behind its path. Those of cuckoo filters mean nothing here. */
+static enum rd_err set_bloom_arguments(struct config *config, const struct config_source *source,
+                                       const struct resp_slice *words, size_t count,
+                                       char reason[CONFIG_REASON_BYTES]) {
+    static const char *const older_names[][2] = {{"error_rate", "bf-error-rate"},
+                                                 {"initial_size", "bf-initial-size"},
+                                                 {"cf_max_expansions", "cf-max-expansions"}};
+    enum rd_err err = RD_OK;
+    for (size_t at = 0; at < count && err == RD_OK; at += 2) {
+        struct resp_slice pair[2] = {words[at]};
+        for (size_t i = 0; i < sizeof older_names / sizeof *older_names; i++) {
+            if (config_word_is(words[at], older_names[i][0])) {
+                pair[0] = resp_slice_text(older_names[i][1]);
+            }
+        }
+        if (at + 1 == count ||
+            !(resp_slice_begins(pair[0], "bf-") || resp_slice_begins(pair[0], "cf-"))) {
+            return fail(reason, source, "'loadmodule': '%.*s' is no setting with a value",
+                        (int)words[at].len, (const char *)words[at].data);
+        }
+        pair[1] = words[at + 1];
+        err = config_apply(config, source, pair, 2, reason);
+    }
+    return err;
+}
+
+/* The configuration that comes with Redis 8 loads its four modules, used or not. RD_ENOTFOUND:
+ * `words`, which begin with the path, name another one. */
+static enum rd_err load_module(struct config *config, const struct config_source *source,
+                               const struct resp_slice *words, size_t count,
+                               char reason[CONFIG_REASON_BYTES]) {
+    char place[CONFIG_REASON_BYTES];
+    size_t folder_len = words[0].len;
+    while (folder_len > 0 && words[0].data[folder_len - 1] != '/') {
+        folder_len--;
+    }
+    const struct resp_slice file = {words[0].data + folder_len, words[0].len - folder_len};
+    const bool is_search = config_word_is(file, "redisearch.so");
+    if (config_word_is(file, "redisbloom.so")) {
+        return set_bloom_arguments(config, source, words + 1, count - 1, reason);
+    }
+    if (config_word_is(file, "rejson.so") || config_word_is(file, "librejson.so")) {
+        return RD_OK;
+    }
+    if (!is_search && !config_word_is(file, "redistimeseries.so")) {
+        return RD_ENOTFOUND;
+    }
+    place_of(source, place);
+    return buf_printf(&config->warnings, "%s: '%.*s' is not loaded: there are no commands %s.*\n",
+                      place, (int)file.len, (const char *)file.data, is_search ? "FT" : "TS");
+}
+
 enum rd_err config_apply(struct config *config, const struct config_source *source,
                          const struct resp_slice *words, size_t count,
                          char reason[CONFIG_REASON_BYTES]) {
@@ -130,6 +182,12 @@ enum rd_err config_apply(struct config *config, const struct config_source *sour
     }
     if (words[0].len == 4 && strncasecmp(name, "user", 4) == 0) {
         return add_user(config, source, words, count, reason);
+    }
+    if (count > 1 && config_word_is(words[0], "loadmodule")) {
+        const enum rd_err err = load_module(config, source, words + 1, count - 1, reason);
+        if (err != RD_ENOTFOUND) {
+            return err;
+        }
     }
     const struct config_directive *directive = config_find(name, words[0].len);
     if (directive == NULL) {

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/text.h"
+#include "exec/types/bloom/bloom_settings.h"
 #include "net/tls.h"
 #include "replication/core/key_usage.h"
 #include "replication/values/ring/preflist.h"
@@ -159,6 +160,14 @@ static const struct config_directive directives[] = {
      IDMP_MOST_MAXSIZE, NULL, NULL,
      "How many of its latest ids a stream remembers for each producer of XADD ... IDMP. It is\n"
      "taken and changed like stream-idmp-duration."},
+    {"bf-error-rate", CONFIG_FRACTION, CONFIG_MUTABLE, AT(bf_error_rate), "0.01", 0, 0, NULL, NULL,
+     "The share of false positives of a Bloom filter that is created without one, as by BF.ADD.\n"
+     "More than 0.25 counts as 0.25. A filter takes this and the next two values from its owner."},
+    {"bf-initial-size", CONFIG_INT, CONFIG_MUTABLE, AT(bf_initial_size), "100", 1,
+     BLOOM_MOST_CAPACITY, NULL, NULL, "How many items the first layer of such a filter holds."},
+    {"bf-expansion-factor", CONFIG_INT, CONFIG_MUTABLE, AT(bf_expansion_factor), "2", 0,
+     BLOOM_MOST_EXPANSION, NULL, NULL,
+     "How many times larger each next layer is. 0: the filter does not grow."},
 
     {"daemonize", CONFIG_BOOL, CONFIG_AT_START, AT(daemonize), "no", 0, 0, NULL, "Process",
      "yes: run in the background."},
@@ -433,7 +442,7 @@ static const struct config_stranger strangers[] = {
     ONLY("min-replicas-to-write", "0", "use 'write-quorum'"),
     ONLY("min-slaves-to-write", "0", "use 'write-quorum'"),
     REFUSED("rename-command", "commands cannot be renamed or disabled"),
-    REFUSED("loadmodule", "there are no modules"),
+    REFUSED("loadmodule", "no module can be loaded; JSON and Bloom filters are built in"),
     ONLY("bind-source-addr", "", "connections to peers leave from the address the system chooses"),
     ONLY("tls-replication", "no", "there are no masters; peers use 'tls-cluster'"),
     ONLY("tls-auth-clients-user", "off", NOT_YET),
@@ -457,6 +466,7 @@ static const struct config_stranger strangers[] = {
     IGNORED("bgsave_cpulist"),
     IGNORED("bio-cpulist"),
     IGNORED("bio_cpulist"),
+    IGNORED("cf-*"),
     IGNORED("close-on-replica-write"),
     IGNORED("close-on-slave-write"),
     IGNORED("cluster-allow-*"),
@@ -518,6 +528,7 @@ static const struct config_stranger strangers[] = {
     IGNORED("repl-*"),
     IGNORED("replica-*"),
     IGNORED("sanitize-dump-payload"),
+    IGNORED("search-*"),
     IGNORED("server-cpulist"),
     IGNORED("server_cpulist"),
     IGNORED("set-max-*"),
@@ -531,6 +542,7 @@ static const struct config_stranger strangers[] = {
     IGNORED("stream-*"),
     IGNORED("supervised"),
     IGNORED("syslog-*"),
+    IGNORED("ts-*"),
     IGNORED("unixsocketgroup"),
     IGNORED("unixsocketperm"),
     IGNORED("vset-*"),

@@ -11,6 +11,7 @@
 
 #include "base/text.h"
 #include "exec/types/event_classes.h"
+#include "resp/double_text.h"
 #include "resp/words.h"
 
 typedef enum rd_err setter(struct config *config, const struct config_directive *d,
@@ -113,6 +114,25 @@ static enum rd_err set_bytes(struct config *config, const struct config_directiv
         return refuse_range(d, reason);
     }
     *(uint64_t *)place(config, d) = value;
+    return RD_OK;
+}
+
+static enum rd_err set_fraction(struct config *config, const struct config_directive *d,
+                                const struct resp_slice *words, size_t count,
+                                char reason[CONFIG_REASON_BYTES]) {
+    char *end = NULL;
+    char *copy = word_copy(words);
+    (void)count;
+    if (copy == NULL) {
+        return RD_ENOMEM;
+    }
+    const double value = strtod(copy, &end);
+    const bool is_fraction = *end == '\0' && value > 0 && value < 1;
+    free(copy);
+    if (!is_fraction) {
+        return refuse(reason, "argument must be a number above 0 and below 1");
+    }
+    *(double *)place(config, d) = value;
     return RD_OK;
 }
 
@@ -323,11 +343,12 @@ enum rd_err config_value_set(struct config *config, const struct config_directiv
                              const struct resp_slice *words, size_t count,
                              char reason[CONFIG_REASON_BYTES]) {
     static setter *const setters[] = {
-        [CONFIG_BOOL] = set_bool,     [CONFIG_INT] = set_int,
-        [CONFIG_BYTES] = set_bytes,   [CONFIG_TEXT] = set_text,
-        [CONFIG_CHOICE] = set_choice, [CONFIG_ADDRESSES] = set_addresses,
-        [CONFIG_SEEDS] = set_seeds,   [CONFIG_OUTPUT_LIMITS] = set_output_limits,
-        [CONFIG_EVENTS] = set_events, [CONFIG_DATABASES] = set_databases,
+        [CONFIG_BOOL] = set_bool,         [CONFIG_INT] = set_int,
+        [CONFIG_BYTES] = set_bytes,       [CONFIG_TEXT] = set_text,
+        [CONFIG_CHOICE] = set_choice,     [CONFIG_ADDRESSES] = set_addresses,
+        [CONFIG_SEEDS] = set_seeds,       [CONFIG_OUTPUT_LIMITS] = set_output_limits,
+        [CONFIG_EVENTS] = set_events,     [CONFIG_DATABASES] = set_databases,
+        [CONFIG_FRACTION] = set_fraction,
     };
     if (takes_many(d->type) ? count == 0 : count != 1) {
         return refuse(reason, "wrong number of arguments");
@@ -406,6 +427,7 @@ static enum rd_err show_output_limits(const struct config_output_limit *limits, 
 enum rd_err config_value_show(const struct config *config, const struct config_directive *d,
                               struct buf *out) {
     const void *value = place(config, d);
+    char digits[DOUBLE_TEXT_BYTES];
     switch (d->type) {
     case CONFIG_BOOL:
         return buf_printf(out, "%s", *(const bool *)value ? "yes" : "no");
@@ -415,6 +437,8 @@ enum rd_err config_value_show(const struct config *config, const struct config_d
         return *(const int64_t *)value < 0
                    ? buf_printf(out, "%" PRId64 "%%", -*(const int64_t *)value)
                    : buf_printf(out, "%" PRIu64, *(const uint64_t *)value);
+    case CONFIG_FRACTION:
+        return buf_append(out, digits, double_text(*(const double *)value, digits));
     case CONFIG_TEXT:
         return buf_printf(out, "%s", *(char *const *)value);
     case CONFIG_CHOICE:

@@ -7,10 +7,6 @@
 #include "exec/types/row_words.h"
 #include "exec/types/value_kind.h"
 
-#define HIGHEST_ERROR_RATE 0.25 /* a higher one counts as this */
-
-static const struct bloom_settings defaults = {.capacity = 100, .expansion = 2, .error_rate = 0.01};
-
 /* True if the command is to go on, with a key that holds a filter or nothing. */
 static bool begin(struct value_op *op) {
     op->level = VALUE_LEVEL_EXTENDED;
@@ -18,6 +14,19 @@ static bool begin(struct value_op *op) {
 }
 
 /* ---- settings -------------------------------------------------------------------------------- */
+
+static double capped(double rate) {
+    return rate < BLOOM_HIGHEST_ERROR_RATE ? rate : BLOOM_HIGHEST_ERROR_RATE;
+}
+
+/* What a new filter has unless the command says otherwise. */
+static struct bloom_settings defaults_of(const struct value_op *op) {
+    if (op->bloom == NULL || op->bloom->capacity == 0)
+        return (struct bloom_settings){.capacity = 100, .expansion = 2, .error_rate = 0.01};
+    struct bloom_settings settings = *op->bloom;
+    settings.error_rate = capped(settings.error_rate);
+    return settings;
+}
 
 /* `outside`: the error for a number that is not between `low` and `high`. */
 static bool parse_count(struct value_op *op, size_t index, int64_t low, int64_t high,
@@ -38,7 +47,7 @@ static bool parse_rate(struct value_op *op, size_t index, const char *error, con
         value_error(op, error);
     else if (rate <= 0 || rate >= 1)
         value_error(op, outside);
-    *out = rate < HIGHEST_ERROR_RATE ? rate : HIGHEST_ERROR_RATE;
+    *out = capped(rate);
     return !op->replied;
 }
 
@@ -76,7 +85,7 @@ static bool create(struct value_op *op, struct bloom_filter *filter,
 }
 
 static void value_bf_reserve(struct value_op *op) {
-    struct bloom_settings settings = defaults;
+    struct bloom_settings settings = defaults_of(op);
     struct bloom_filter filter;
     if (!parse_reserve(op, &settings) || !begin(op))
         return;
@@ -122,13 +131,15 @@ static void add_items(struct value_op *op, size_t first, bool as_array,
 }
 
 static void value_bf_add(struct value_op *op) {
+    const struct bloom_settings settings = defaults_of(op);
     if (begin(op))
-        add_items(op, 2, false, &defaults);
+        add_items(op, 2, false, &settings);
 }
 
 static void value_bf_madd(struct value_op *op) {
+    const struct bloom_settings settings = defaults_of(op);
     if (begin(op))
-        add_items(op, 2, true, &defaults);
+        add_items(op, 2, true, &settings);
 }
 
 static void parse_insert_setting(struct value_op *op, size_t index, struct bloom_settings *out) {
@@ -149,7 +160,7 @@ static void parse_insert_setting(struct value_op *op, size_t index, struct bloom
 }
 
 static void value_bf_insert(struct value_op *op) {
-    struct bloom_settings settings = defaults;
+    struct bloom_settings settings = defaults_of(op);
     bool creates = true;
     bool scales = true;
     size_t at = 2;

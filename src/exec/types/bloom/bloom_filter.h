@@ -21,16 +21,8 @@
 #define RD_EXEC_TYPES_BLOOM_BLOOM_FILTER_H
 
 #include "base/buf.h"
+#include "exec/types/bloom/bloom_settings.h"
 #include "replication/values/elements/elements.h"
-
-#define BLOOM_MOST_CAPACITY (INT64_C(1) << 30)
-#define BLOOM_MOST_EXPANSION 32768
-
-struct bloom_settings {
-    uint64_t capacity;  /* of the first layer */
-    uint64_t expansion; /* each next one has so many times that; 0: there is no next */
-    double error_rate;  /* of all layers together */
-};
 
 /* One command's view. */
 struct bloom_filter {

@@ -11,6 +11,7 @@
 #include "server/clients/pubsub/sentinel.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/master_view.h"
+#include "server/commands/common/modules.h"
 #include "server/commands/info/info_facts.h"
 #include "server/config/config.h"
 #include "server/driver.h"
@@ -140,7 +141,11 @@ static enum call_progress say_hello(struct call *call) {
         resp_write_text(w, is_replica ? "replica" : info_role(call_server(call)));
     }
     resp_write_text(w, "modules");
-    resp_write_array(w, 0);
+    if (sentinel) {
+        resp_write_array(w, 0);
+    } else {
+        modules_write(call_server(call), w);
+    }
     return CALL_DONE;
 }
 

@@ -7,6 +7,7 @@
 #include "exec/table/command_table.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/sentinel.h"
+#include "server/commands/common/modules.h"
 #include "server/commands/info/info_facts.h"
 #include "server/commands/info/info_fields.h"
 
@@ -115,6 +116,8 @@ static enum rd_err put_list(struct server *server, enum info_list list,
         return info_databases(server, facts, keys, out);
     case INFO_REGIONS:
         return info_regions(server, out);
+    case INFO_MODULES:
+        return modules_put_info(server, out);
     case INFO_CLOCKS:
         break;
     }

@@ -366,6 +366,12 @@ static const struct info_field cpu_fields[] = {
             .metric = "cpu_user_main_thread", .decimals = 6),
 };
 
+static const struct info_field modules_fields[] = {
+    LIST("module", INFO_MODULES,
+         "For each module of Redis whose types are [built in](../concepts/json.md): its `name`, "
+         "and its version as `ver`."),
+};
+
 static const struct info_field commandstats_fields[] = {
     LIST("cmdstat_", INFO_COMMANDS,
          "For each command: its calls, their time in microseconds, and how many were rejected "
@@ -564,6 +570,7 @@ static const struct info_section sections[] = {
     {"Stats", true, 0, FIELDS(stats_fields)},
     {"Replication", true, 0, FIELDS(replication_fields)},
     {"CPU", true, INFO_NEEDS_CPU, FIELDS(cpu_fields)},
+    {"Modules", true, 0, FIELDS(modules_fields)},
     {"Commandstats", false, 0, FIELDS(commandstats_fields)},
     {"Errorstats", true, 0, FIELDS(errorstats_fields)},
     {"Latencystats", false, 0, FIELDS(latencystats_fields)},

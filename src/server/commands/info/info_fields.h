@@ -46,6 +46,7 @@ enum info_list {
     INFO_ERRORS,
     INFO_PERCENTILES,
     INFO_DATABASES,
+    INFO_MODULES,
     INFO_CLOCKS,
     INFO_REGIONS
 };

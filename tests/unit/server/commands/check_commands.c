@@ -527,6 +527,8 @@ START_TEST(info_has_sections) {
                                            "# Stats\r\n",
                                            "# Replication\r\n",
                                            "# CPU\r\n",
+                                           "# Modules\r\nmodule:name=ReJSON,ver=",
+                                           "\r\nmodule:name=bf,ver=",
                                            "# Errorstats\r\nerrorstat_ERR:count=1\r\n",
                                            "# Cluster\r\ncluster_enabled:1\r\n",
                                            "# Keyspace\r\ndb0:keys=5,",

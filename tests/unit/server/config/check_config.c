@@ -189,6 +189,12 @@ static const struct {
     {"script-time-limit 50", "script-time-limit", "50"},
     {"stream-idmp-duration 60", "stream-idmp-duration", "60"},
     {"stream-idmp-maxsize 500", "stream-idmp-maxsize", "500"},
+    {"bf-error-rate 1e-3", "bf-error-rate", "0.001"},
+    {"bf-initial-size 5000", "bf-initial-size", "5000"},
+    {"bf-expansion-factor 0", "bf-expansion-factor", "0"},
+    {"loadmodule /usr/lib/redis/modules/rejson.so", "bf-initial-size", "100"},
+    {"loadmodule redisbloom.so INITIAL_SIZE 400 ERROR_RATE 0.004", "bf-error-rate", "0.004"},
+    {"loadmodule ./redisbloom.so bf-expansion-factor 4", "bf-expansion-factor", "4"},
 };
 
 START_TEST(good_lines) {
@@ -199,6 +205,27 @@ START_TEST(good_lines) {
     ck_assert_uint_eq(buf_len(&config->warnings), 0);
     config_free(&config);
     ck_assert_ptr_null(config);
+}
+END_TEST
+
+START_TEST(the_modules_of_redis_8_are_accepted) {
+    struct config *config = fresh();
+    char reason[CONFIG_REASON_BYTES] = "";
+    const enum rd_err err = parse(config,
+                                  "loadmodule ./modules/redisbloom/redisbloom.so\n"
+                                  "loadmodule ./modules/redisearch/redisearch.so\n"
+                                  "loadmodule ./modules/redisjson/rejson.so\n"
+                                  "loadmodule ./modules/redistimeseries/redistimeseries.so\n"
+                                  "cf-bucket-size 2\nsearch-timeout 500\nts-num-threads 3\n",
+                                  reason);
+    ck_assert_msg(err == RD_OK, "%s", reason);
+    ck_assert_int_eq(buf_append(&config->warnings, "", 1), RD_OK);
+    const char *warnings = (const char *)buf_data(&config->warnings);
+    ck_assert_ptr_nonnull(
+        strstr(warnings, "line 2: 'redisearch.so' is not loaded: there are no commands FT.*"));
+    ck_assert_ptr_nonnull(strstr(warnings, "line 4: 'redistimeseries.so' is not loaded"));
+    ck_assert(strstr(warnings, "line 1") == NULL && strstr(warnings, "line 3") == NULL);
+    config_free(&config);
 }
 END_TEST
 
@@ -289,7 +316,14 @@ static const struct {
     {"user", "'user': wrong number of arguments", 1},
     {"rename-command FLUSHALL \"\"",
      "'rename-command' is refused: commands cannot be renamed or disabled", 1},
-    {"loadmodule /x.so", "'loadmodule' is refused: there are no modules", 1},
+    {"loadmodule /rejson.so/x.so",
+     "'loadmodule' is refused: no module can be loaded; JSON and Bloom filters are built in", 1},
+    {"loadmodule redisbloom.so port 1", "'loadmodule': 'port' is no setting with a value", 1},
+    {"loadmodule redisbloom.so ERROR_RATE", "'loadmodule': 'ERROR_RATE' is no setting with a value",
+     1},
+    {"bf-error-rate 1", "'bf-error-rate': argument must be a number above 0 and below 1", 1},
+    {"bf-error-rate nan", "'bf-error-rate': argument must be a number above 0 and below 1", 1},
+    {"bf-error-rate 0.1%", "'bf-error-rate': argument must be a number above 0 and below 1", 1},
     {"unixsocket /x.sock",
      "'unixsocket' is refused: there are no Unix sockets; clients would not find the server", 1},
     {"min-replicas-to-write 2", "'min-replicas-to-write' is refused: use 'write-quorum'", 1},
@@ -762,6 +796,7 @@ int main(void) {
     TCase *tc = tcase_create("parsing");
     tcase_add_loop_test(tc, good_lines, 0, (int)COUNT(good));
     tcase_add_test(tc, every_directive_is_tried);
+    tcase_add_test(tc, the_modules_of_redis_8_are_accepted);
     tcase_add_loop_test(tc, bad_lines, 0, (int)COUNT(bad));
     tcase_add_loop_test(tc, cross_checks, 0, (int)COUNT(together));
     tcase_add_test(tc, finish_fills_in);
