@@ -199,6 +199,7 @@ FUZZED_DECODERS = \
 	replication/owner/common/command.c replication/owner/common/entry.c replication/owner/common/message.c replication/owner/common/sessions.c \
 	replication/owner/common/roster.c replication/owner/log/vote_record.c \
 	replication/reap/reap_pack.c \
+	src/exec/types/json/json_cbor.c src/exec/types/json/json_regex.c src/exec/types/rdb/rdb_module.c \
 	replication/collection/btree_node.c replication/values/context.c replication/values/hint.c replication/values/object_codec.c
 
 EXTRA_DIST += \

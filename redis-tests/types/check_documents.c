@@ -8,6 +8,7 @@
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/run.h"
 #include "redis-tests/lib/show.h"
+#include "tests/lib/module_payloads.h"
 
 #define SQLITE_NODE 2
 
@@ -105,7 +106,11 @@ START_TEST(paths) {
          "\"$..[?(@==null)]\":[null]}"},
         {"JSON.GET k '$.b[?(@.t =~ \"(?i)^(s|L)w?or[a-e]{1,2}$\")].p'", "=[8.5,23]"},
         {"JSON.GET k '$.b[?(@.t =~ \"\\w+\\s\\b\\d\")].p'", "=[9]"},
-        {"JSON.GET k '$.b[?(@.t =~ \"(\")].p'", "=[]"},
+        {"JSON.GET k '$.b[?(@.t =~ \"(?is)[[:digit:]]|^LO\")].p'", "=[9,23]"},
+        {"JSON.GET k '$.b[?(@.t =~ \"(\")].p'",
+         "-ERR the pattern '(' is wrong or not supported, near position 1"},
+        {"JSON.MGET k k '$.b[?(@.t =~ \"(?x)S\")]'", "-ERR the pattern '(?x)S' is wrong *"},
+        {"JSON.DEL k '$.b[?(!(@.t =~ \"(?=S)\"))]'", "-ERR the pattern *"},
         {"JSON.GET k b[2].t", "=\"Lord\""},
         {"JSON.GET k .max .l[1] .max", "={\".max\":9,\".l[1]\":1}"},
         {"JSON.GET k .max $.no", "={\".max\":[9],\"$.no\":[]}"},
@@ -114,6 +119,50 @@ START_TEST(paths) {
         {"JSON.DEL k $.l[?(@>1]", "-Error occurred on position 9, *"},
         {"JSON.GET none $", "nil"}};
     PLAY_TEXTS(table);
+}
+END_TEST
+
+START_TEST(a_comparison_asks_each_of_several_values) {
+    static const struct exchange table[] = {
+        {"JSON.SET k $ '[{\"id\":1,\"t\":[\"new\",\"red\"]},{\"id\":2,\"t\":[\"red\"]},"
+         "{\"id\":3,\"t\":[\"old\",\"new\",7]},{\"id\":4,\"t\":[]}]'",
+         "+OK"},
+        {"JSON.GET k '$[?(@.t[*]==\"red\")].id'", "=[1,2]"},
+        {"JSON.GET k '$[?(\"red\"==@.t[*])].id'", "=[1,2]"},
+        {"JSON.GET k '$[?(@.t[*]!=\"red\")].id'", "=[3,4]"},
+        {"JSON.GET k '$[?(@..*>5)].id'", "=[3]"},
+        {"JSON.GET k '$[?(@.t[*]=~\"^n\")].id'", "=[1,3]"},
+        {"JSON.GET k '$[?(@.t[*]==$[2].t[*])].id'", "=[1,3]"}};
+    PLAY_TEXTS(table);
+}
+END_TEST
+
+START_TEST(inner_arrays_change_first) {
+    static const struct exchange table[] = {
+        {"JSON.SET k $ '{\"rows\":[[\"a\",\"b\"],[\"c\",\"d\"]]}'", "+OK"},
+        {"JSON.ARRTRIM k $..* 0 0", "[:1, :1, :1, nil, nil, nil, nil]"},
+        {"JSON.GET k", "={\"rows\":[[\"a\"]]}"},
+        {"JSON.SET k $ '{\"a\":[[1,2],{\"a\":[3,4]}]}'", "+OK"},
+        {"JSON.ARRPOP k $..a", "[\"{\\\"a\\\":[3]}\", \"4\"]"},
+        {"JSON.ARRPOP k ..*", "=2"},
+        {"JSON.GET k", "={\"a\":[]}"},
+        {"JSON.SET k $ [1,2]", "+OK"},
+        {"JSON.ARRPOP k .*", "-ERR Path '$.*' does not exist or not an array"}};
+    PLAY_TEXTS(table);
+}
+END_TEST
+
+/* Each text may be searched a few times, but not again and again. */
+START_TEST(the_limit_of_a_pattern_follows_the_bytes) {
+    static const char path[] = "$[?(@.text=~\"(?i).*parcel.*\")].id";
+    expect(&client, "+OK",
+           "EVAL \"local all = {} for i = 1, 2000 do all[i] = {id = i, text = string.rep('plain "
+           "words of a note ', 45) .. (i == 7 and 'Parcel' or '')} end "
+           "return redis.call('JSON.SET', KEYS[1], '$', cjson.encode(all))\" 1 k");
+    expect(&client, "\"[7]\"", "JSON.GET k '%s'", path);
+    expect(&client, "\"[7]\"", "EVAL \"return redis.call('JSON.GET', KEYS[1], ARGV[1])\" 1 k '%s'",
+           path);
+    expect(&client, "-TOOLARGE *", "JSON.GET k '$[?($[0].text=~\"(?i).*parcel.*\")].id'");
 }
 END_TEST
 
@@ -357,6 +406,25 @@ START_TEST(filters) {
 }
 END_TEST
 
+START_TEST(payloads_of_redis_8_are_restored) {
+    static const struct exchange table[] = {
+        {"RESTORE k 0 " PAYLOAD_DOCUMENT, "+OK"},
+        {"JSON.GET k", "=" PAYLOAD_DOCUMENT_TEXT},
+        {"RESTORE {f}1 100000 " PAYLOAD_FILTER, "+OK"},
+        {"INFO dynamo", "*cluster_level:6*"},
+        {"BF.MEXISTS {f}1 ada bob eve zed", "[:1, :1, :1, :0]"},
+        {"BF.MADD {f}1 ada zed", "[:0, :1]"},
+        {"BF.INFO {f}1", "[+Capacity, :8, +Size, :*, +Number of filters, :1, "
+                         "+Number of items inserted, :4, +Expansion rate, :2]"},
+        {"EVAL \"return redis.call('RESTORE', KEYS[1], 0, redis.call('DUMP', KEYS[2]))\" 2 "
+         "{f}2 {f}1",
+         "+OK"},
+        {"RENAME {f}2 {f}3", "+OK"},
+        {"BF.MEXISTS {f}3 eve zed ann", "[:1, :1, :0]"}};
+    PLAY_TEXTS(table);
+}
+END_TEST
+
 /* How many of `count` items, from `first` on, a command answers with 1. */
 static long long count_ones(const char *command, int first, int count) {
     return strtoll(ask(&client,
@@ -437,6 +505,9 @@ int main(void) {
     tcase_add_checked_fixture(tcase, connect_client, close_client);
     tcase_add_test(tcase, texts_are_read_strictly_and_printed_in_one_form);
     tcase_add_test(tcase, paths);
+    tcase_add_test(tcase, a_comparison_asks_each_of_several_values);
+    tcase_add_test(tcase, inner_arrays_change_first);
+    tcase_add_test(tcase, the_limit_of_a_pattern_follows_the_bytes);
     tcase_add_test(tcase, values_are_set_merged_and_removed);
     tcase_add_test(tcase, scalars_and_arrays_change_where_they_stand);
     tcase_add_test(tcase, limits);
@@ -445,6 +516,7 @@ int main(void) {
     tcase_add_test(tcase, a_strict_database_has_them_too);
     tcase_add_test(tcase, users_events_and_modules);
     tcase_add_test(tcase, filters);
+    tcase_add_test(tcase, payloads_of_redis_8_are_restored);
     tcase_add_loop_test(tcase, a_filter_has_its_error_rate, 0, 2);
     tcase_add_test(tcase, documents_are_imported_and_exported);
     tcase_add_test(tcase, the_views_of_sqlite_show_a_document);

@@ -63,6 +63,7 @@ src_exec_types_libtypes_a_SOURCES = \
 	src/exec/types/event_classes.c src/exec/types/event_classes.h \
 	src/exec/types/joins.c src/exec/types/joins.h \
 	src/exec/types/key_event_rules.h \
+	src/exec/types/murmur.c src/exec/types/murmur.h \
 	src/exec/types/places.c src/exec/types/places.h \
 	src/exec/types/row_words.h \
 	src/exec/types/shown_order.c src/exec/types/shown_order.h \
@@ -91,12 +92,14 @@ src_exec_types_libtypes_a_SOURCES = \
 	src/exec/types/json/document_sweep.c \
 	src/exec/types/json/document_write.c \
 	src/exec/types/json/json_call.c src/exec/types/json/json_call.h \
+	src/exec/types/json/json_cbor.c src/exec/types/json/json_cbor.h \
 	src/exec/types/json/json_commands.c src/exec/types/json/json_commands.h \
 	src/exec/types/json/json_path.c src/exec/types/json/json_path.h \
 	src/exec/types/json/json_path_match.c \
 	src/exec/types/json/json_print.c src/exec/types/json/json_print.h \
 	src/exec/types/json/json_regex.c src/exec/types/json/json_regex.h \
 	src/exec/types/json/json_text.c src/exec/types/json/json_text.h \
+	src/exec/types/json/json_unicode.c src/exec/types/json/json_unicode.h \
 	src/exec/types/json/json_values.h \
 	src/exec/types/json/value_json_arrays.c \
 	src/exec/types/json/value_json_read.c \

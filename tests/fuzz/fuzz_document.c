@@ -1,10 +1,12 @@
 /* JSON documents: the first line is a path, and the rest a text. Each is read or refused. A
  * document that was stored prints as a text that prints the same again, and the path finds values
- * in it, which can be removed. The whole is also taken for the inside of a payload of RESTORE. */
+ * in it, which can be removed. The whole is also taken for the inside of a payload of RESTORE,
+ * and for CBOR. */
 #include <assert.h>
 #include <string.h>
 
 #include "exec/types/bloom/bloom_filter.h"
+#include "exec/types/json/json_cbor.h"
 #include "exec/types/json/json_path.h"
 #include "exec/types/json/json_print.h"
 #include "exec/types/rdb/rdb_module.h"
@@ -71,6 +73,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct buf first = {0};
     struct buf second = {0};
     restore(data, size);
+    (void)json_cbor_to_text((struct resp_slice){data, size}, &first);
+    buf_free(&first);
     if (end == NULL)
         return 0;
     print_stored(bytes_between(end + 1, data + size), bytes_between(data, end), &first);

@@ -44,10 +44,23 @@ tests_unit_exec_types_check_document_merges_SOURCES = tests/unit/exec/types/chec
 tests_unit_exec_types_check_document_merges_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_exec_types_check_document_merges_LDFLAGS = $(OOM_LDFLAGS)
 
+# Patterns in paths, and what the modules of Redis 8 save.
+UP_TO_TYPES = src/exec/types/libtypes.a $(UTF8PROC_LIBS) $(UP_TO_VALUES) -lm
+check_PROGRAMS += tests/unit/exec/types/check_json_regex
+tests_unit_exec_types_check_json_regex_LDADD = $(TEST_LIBS) $(UP_TO_TYPES)
+
+check_PROGRAMS += tests/unit/exec/types/check_rdb_module
+tests_unit_exec_types_check_rdb_module_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+tests_unit_exec_types_check_rdb_module_LDFLAGS = $(OOM_LDFLAGS)
+EXTRA_DIST += tests/lib/module_payloads.h
+
 EXTRA_PROGRAMS += tests/fuzz/fuzz_document
-tests_fuzz_fuzz_document_LDADD = src/exec/types/libtypes.a $(UTF8PROC_LIBS) $(UP_TO_VALUES) -lm
+tests_fuzz_fuzz_document_LDADD = $(UP_TO_TYPES)
 tests_fuzz_fuzz_document_LDFLAGS = $(FUZZ_LDFLAGS)
 EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_document/bloom \
+	tests/fuzz/corpus/fuzz_document/cbor \
 	tests/fuzz/corpus/fuzz_document/filter \
+	tests/fuzz/corpus/fuzz_document/pattern \
+	tests/fuzz/corpus/fuzz_document/redisbloom \
 	tests/fuzz/corpus/fuzz_document/slices

@@ -9,6 +9,10 @@
  * is the description alone. It has the settings, the layer's number, and its shape. So each element
  * can be used without any other, and two nodes need not round alike.
  *
+ * An *imported* layer has the bits that RedisBloom has set, which lie all over it. It gets no new
+ * ones. New items go into its *twin*, a layer of our own with the same settings and number. The two
+ * share one capacity, so that the filter keeps its error rate. Imported layers need LEVEL_IMPORTS.
+ *
  * How concurrent writes merge:
  * 1. Readers OR the siblings of a chunk (ormap_sibling.h), and ask every layer. They find the
  *    layers by their names, since a count may have been removed.
@@ -35,6 +39,14 @@ struct bloom_facts {
     uint64_t capacity, bytes, layers, items, expansion;
 };
 
+/* A layer as RedisBloom has it. */
+struct bloom_import {
+    uint64_t number;       /* from 0 */
+    uint64_t bits, probes; /* an item has `probes` among so many bits */
+    uint64_t items;
+    struct resp_slice bytes; /* the lowest bit of each comes first */
+};
+
 enum bloom_outcome {
     BLOOM_KNOWN, /* the item was there, or seems so */
     BLOOM_ADDED,
@@ -48,6 +60,14 @@ void bloom_filter_close(struct bloom_filter *filter);
 
 /* Makes the first layer of a filter that has none. False: it would be too large. */
 bool bloom_filter_reserve(struct bloom_filter *filter, const struct bloom_settings *settings);
+
+/* Copies a layer of RedisBloom into `elements`, which do not have it. False: its figures, which may
+ * come from anywhere, are wrong or beyond the limits. */
+bool bloom_filter_import(struct elements *elements, const struct bloom_settings *settings,
+                         const struct bloom_import *import);
+
+/* True if the elements of a filter have an imported layer. */
+bool bloom_filter_is_imported(const struct elements *elements);
 
 /* False: the item has not been added. */
 bool bloom_filter_has(const struct bloom_filter *filter, struct resp_slice item);

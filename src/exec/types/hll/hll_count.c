@@ -7,30 +7,14 @@
 
 #include <math.h>
 
-#include "exec/types/rdb/rdb_string.h"
+#include "exec/types/murmur.h"
 
 #define SEED UINT64_C(0xadc83b19)
 #define Q (64 - HLL_INDEX_BITS)
 #define ALPHA 0.721347520444481703680 /* 1 / (2 ln 2) */
 
-static uint64_t murmur64a(struct resp_slice bytes) {
-    const uint64_t factor = UINT64_C(0xc6a4a7935bd1e995);
-    const unsigned shift = 47;
-    uint64_t hash = SEED ^ bytes.len * factor;
-    size_t at = 0;
-    for (; bytes.len - at >= 8; at += 8) {
-        uint64_t word = rdb_get_le(bytes.data + at, 8) * factor;
-        hash = (hash ^ (word ^ word >> shift) * factor) * factor;
-    }
-    if (at < bytes.len) {
-        hash = (hash ^ rdb_get_le(bytes.data + at, bytes.len - at)) * factor;
-    }
-    hash = (hash ^ hash >> shift) * factor;
-    return hash ^ hash >> shift;
-}
-
 uint8_t hll_rank(struct resp_slice element, size_t *index) {
-    uint64_t hash = murmur64a(element);
+    uint64_t hash = murmur_64a(element, SEED);
     *index = hash % HLL_REGISTERS;
     return (uint8_t)(1 + __builtin_ctzll(hash >> HLL_INDEX_BITS | UINT64_C(1) << Q));
 }

@@ -3,15 +3,19 @@
 
 #include <stdlib.h>
 
-void document_open(struct elements *elements, struct document *out) {
-    *out =
-        (struct document){.elements = elements,
+#include "base/bounds.h"
 
-                          .steps_left = DOCUMENT_FREE_STEPS + (uint64_t)DOCUMENT_STEPS_PER_VALUE *
-                                                                  elements_count(elements)};
+#define SHORT_STRING_BYTES 8 /* DOCUMENT_STEPS_PER_VALUE pay for a search in so many */
+#define FIRST_BUCKETS 64
+
+void document_open(struct elements *elements, struct document *out) {
+    const uint64_t steps = (uint64_t)DOCUMENT_STEPS_PER_VALUE * elements_count(elements);
+    *out = (struct document){
+        .elements = elements, .steps_left = DOCUMENT_FREE_STEPS + steps, .has_search_steps = true};
 }
 
 void document_close(struct document *document) {
+    hash_table_free(&document->searched);
     arena_free(&document->arena);
     buf_free(&document->scratch);
 }
@@ -20,6 +24,30 @@ bool document_spend(struct document *document, uint64_t steps) {
     document->is_exhausted |= steps > document->steps_left;
     document->steps_left -= document->is_exhausted ? 0 : steps;
     return !document->is_exhausted;
+}
+
+/* No two addresses have the same hash: both steps can be undone. */
+void document_allow_search(struct document *document, struct resp_slice text) {
+    const uint64_t product = (uintptr_t)text.data * UINT64_C(0x9e3779b97f4a7c15);
+    const uint64_t hash = product ^ product >> 32;
+    if (!document->has_search_steps || text.len <= SHORT_STRING_BYTES ||
+        hash_table_find(&document->searched, hash) != NULL)
+        return;
+    struct hash_node *node = arena_alloc(&document->arena, sizeof *node);
+    if (node == NULL || !hash_table_make_room(&document->searched, FIRST_BUCKETS)) {
+        elements_note(document->elements, RD_ENOMEM);
+        return;
+    }
+    node->hash = hash;
+    hash_table_add(&document->searched, node);
+    document->search_steps_left += text.len * DOCUMENT_SEARCH_STEPS_PER_BYTE;
+}
+
+bool document_spend_on_search(struct document *document, uint64_t steps) {
+    const uint64_t allowed = least(steps, document->search_steps_left);
+    document->search_steps_left -= allowed;
+    document->search_steps_spent += allowed;
+    return document_spend(document, steps - allowed);
 }
 
 void *document_alloc(struct document *document, size_t len) {

@@ -24,13 +24,15 @@
 #ifndef RD_EXEC_TYPES_JSON_DOCUMENT_H
 #define RD_EXEC_TYPES_JSON_DOCUMENT_H
 
+#include "base/hash_table.h"
 #include "exec/types/json/json_text.h"
 #include "replication/values/elements/elements.h"
 
 /* A command may look at so many values, and so many more for each one that the document has. */
 #define DOCUMENT_FREE_STEPS 250000
 #define DOCUMENT_STEPS_PER_VALUE 16
-#define DOCUMENT_STEP_BYTES 1024 /* going over so many bytes of a string counts as a look */
+#define DOCUMENT_STEP_BYTES 1024         /* going over so many bytes of a string counts as a look */
+#define DOCUMENT_SEARCH_STEPS_PER_BYTE 2 /* more for patterns, of each string that they search */
 
 #define DOCUMENT_MOST_BYTES ((size_t)512 << 20) /* that one command prints, or writes */
 
@@ -40,8 +42,12 @@ struct document {
     struct arena arena;        /* for the command, too */
     bool is_exhausted;         /* a limit was reached: what has been read since is not whole */
     bool has_changed;
-    uint64_t steps_left; /* see document_spend */
+    uint64_t steps_left;   /* see document_spend */
+    bool has_search_steps; /* see document_allow_search */
+    uint64_t search_steps_left, search_steps_spent;
+    const char *error; /* with is_exhausted: the reply, if the cause was no limit; in `arena` */
     /* The rest is private. */
+    struct hash_table searched; /* the hashes stand for the addresses of strings */
     uint64_t next_id;
     uint64_t found_id; /* where its range begins is known, until the first change: at */
     uint32_t found_index;
@@ -69,6 +75,13 @@ void document_close(struct document *document);
 
 /* Counts work against the limit. False: the document is exhausted. */
 bool document_spend(struct document *document, uint64_t steps);
+
+/* Before a pattern is searched in the text of a string: adds to search_steps_left, if the document
+ * has_search_steps. Each string counts once, so that the limit follows the document's size. */
+void document_allow_search(struct document *document, struct resp_slice text);
+
+/* As document_spend, but takes search_steps_left first. */
+bool document_spend_on_search(struct document *document, uint64_t steps);
 
 /* Returns `len` bytes that last until document_close; NULL without memory, which is noted. */
 void *document_alloc(struct document *document, size_t len);

@@ -2,6 +2,7 @@
 #include "exec/types/json/json_call.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 #include "base/bounds.h"
 #include "exec/types/value_kind.h"
@@ -20,13 +21,17 @@ bool json_call_open(struct value_op *op, const struct blob *string, struct eleme
     document_open(elements, &out->document);
     if (op->may_want_job) /* its earlier keys have taken some */
         out->document.steps_left = STEPS_WITHOUT_JOB - least(op->looks, STEPS_WITHOUT_JOB);
+    out->document.has_search_steps = !op->may_want_job;
     out->has_root = document_root(&out->document, &out->root);
     return true;
 }
 
 void json_call_close(struct json_call *call) {
     struct value_op *op = call->op;
-    if (call->document.is_exhausted && op->may_want_job) {
+    if (call->document.error != NULL && !call->document.has_changed && !op->replied) {
+        resp_writer_cancel(&op->w);
+        value_error(op, call->document.error);
+    } else if (call->document.is_exhausted && op->may_want_job) {
         value_want_job(op);
     } else if (call->document.is_exhausted && call->document.has_changed) {
         op->err = RD_ETOOLARGE;
@@ -126,7 +131,8 @@ bool json_call_match(struct json_call *call, const struct json_step *until) {
     const uint64_t steps_before = document->steps_left;
     buf_truncate(&call->found, 0);
     json_path_match(document, &call->root, call->path.steps, until, &call->found);
-    call->op->looks += steps_before - document->steps_left;
+    call->op->looks += steps_before - document->steps_left + document->search_steps_spent;
+    document->search_steps_spent = 0;
     call->matches = (const struct document_node *)(const void *)buf_data(&call->found);
     call->match_count = buf_len(&call->found) / sizeof *call->matches;
     return !document->is_exhausted && elements_error(document->elements) == RD_OK;
@@ -235,4 +241,88 @@ void json_call_change_each(struct json_call *call, unsigned types, const char *o
     }
     if (!has_entry)
         json_call_no_path(call, call->path.text, otherwise);
+}
+
+/* ---- inner values first ---------------------------------------------------------------------- */
+
+/* The entry of the reply for one match. */
+struct entry {
+    size_t index; /* of the match */
+    uint32_t depth;
+    size_t first, len; /* of its bytes; 0: there are none */
+};
+
+static int by_index(const void *left, const void *right) {
+    const struct entry *a = left;
+    const struct entry *b = right;
+    return (a->index > b->index) - (a->index < b->index);
+}
+
+static int deepest_first(const void *left, const void *right) {
+    const struct entry *a = left;
+    const struct entry *b = right;
+    return a->depth != b->depth ? (a->depth < b->depth) - (a->depth > b->depth) : by_index(a, b);
+}
+
+/* The entries are written to `bytes` in the order of the changes. */
+static void change_entries(struct json_call *call, struct entry *entries, unsigned types,
+                           json_entry_fn *change, const void *arg, struct buf *bytes) {
+    struct resp_writer *w = &call->op->w;
+    const struct resp_writer reply = *w;
+    struct document_node node;
+    resp_writer_init(w, bytes, reply.proto);
+    for (size_t i = 0; i < call->match_count && !call->document.is_exhausted; i++) {
+        entries[i].first = buf_len(bytes);
+        if (json_call_current(call, entries[i].index, &node) && is_of(&node, types))
+            change(call, &node, arg);
+        if (call->document.is_exhausted)
+            resp_writer_cancel(w);
+        else
+            elements_note(call->document.elements, resp_writer_end(w));
+        entries[i].len = buf_len(bytes) - entries[i].first;
+    }
+    *w = reply;
+}
+
+static void write_entries(struct json_call *call, const struct entry *entries,
+                          const struct buf *bytes, const char *otherwise) {
+    struct resp_writer *w = &call->op->w;
+    size_t count = call->match_count;
+    if (call->path.is_legacy) {
+        while (count > 0 && entries[count - 1].len == 0)
+            count--;
+        if (count > 0)
+            resp_write_raw(w, buf_data(bytes) + entries[count - 1].first, entries[count - 1].len);
+        else
+            json_call_no_path(call, call->path.text, otherwise);
+        return;
+    }
+    resp_write_array(w, count);
+    for (size_t i = 0; i < count; i++) {
+        if (entries[i].len > 0)
+            resp_write_raw(w, buf_data(bytes) + entries[i].first, entries[i].len);
+        else
+            resp_write_null(w);
+    }
+}
+
+void json_call_change_inner_first(struct json_call *call, unsigned types, const char *otherwise,
+                                  json_entry_fn *change, const void *arg) {
+    const size_t count = call->match_count;
+    struct buf bytes = {0};
+    if (count < 2) {
+        json_call_change_each(call, types, otherwise, change, arg);
+        return;
+    }
+    struct entry *entries = document_alloc(&call->document, count * sizeof *entries);
+    if (entries == NULL)
+        return;
+    for (size_t i = 0; i < count; i++)
+        entries[i] = (struct entry){.index = i, .depth = call->matches[i].depth};
+    qsort(entries, count, sizeof *entries, deepest_first);
+    change_entries(call, entries, types, change, arg, &bytes);
+    qsort(entries, count, sizeof *entries, by_index);
+    if (!call->document.is_exhausted)
+        write_entries(call, entries, &bytes, otherwise);
+    buf_free(&bytes);
 }

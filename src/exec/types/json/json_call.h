@@ -104,6 +104,11 @@ void json_call_each(struct json_call *call, unsigned types, json_entry_fn *write
 void json_call_change_each(struct json_call *call, unsigned types, const char *otherwise,
                            json_entry_fn *change, const void *arg);
 
+/* The same for a change that may remove other matches: those are changed before. The entries keep
+ * the order of the matches. */
+void json_call_change_inner_first(struct json_call *call, unsigned types, const char *otherwise,
+                                  json_entry_fn *change, const void *arg);
+
 /* How many children a container has. */
 uint32_t json_call_length(struct json_call *call, const struct document_node *container);
 

@@ -1,7 +1,11 @@
 /* Finds the values that a path leads to, depth first. See json_path.h.
  *
- * Filters compare as in RFC 9535: a path stands for its value if it has exactly one, numbers
- * compare by their values, and only numbers and strings have an order. */
+ * Filters compare as in RedisJSON: a comparison holds if it does for any value of its paths, and !=
+ * holds where == does not. Numbers compare by their values, and only numbers and strings have an
+ * order. */
+#include <stdio.h>
+
+#include "base/bounds.h"
 #include "exec/types/json/json_path.h"
 #include "exec/types/json/json_regex.h"
 
@@ -9,6 +13,7 @@
 #define MOST_RECURSION (3 * JSON_MOST_DEPTH)
 
 #define REGEX_STEPS 32 /* so much work of a pattern is a step */
+#define QUOTED_PATTERN_BYTES 80
 
 struct matcher {
     struct document *document;
@@ -24,32 +29,31 @@ struct matcher {
 struct search {
     struct matcher *matcher;
     const struct json_step *until;
-    struct buf *all; /* NULL: they are only counted, up to `enough` */
-    uint64_t count, enough;
-    struct document_node last;
+    struct buf *all; /* NULL: the search ends with the first one that passes */
+    bool is_found;
+    /* Of a side of a comparison; else all matches pass. */
+    const struct json_filter *comparison;
+    const struct document_node *current; /* what @ stands for */
+    const struct document_node *left;    /* NULL: this is the search for it */
 };
 
 static void follow(struct search *search, const struct json_step *step,
                    const struct document_node *node);
 
 static bool goes_on(const struct search *search) {
-    return search->count < search->enough && !search->matcher->document->is_exhausted;
+    return !search->is_found && !search->matcher->document->is_exhausted;
 }
 
 /* ---- filters --------------------------------------------------------------------------------- */
 
-/* Returns how many values it has, up to `enough`; `*out` is the last. */
-static uint64_t evaluate(struct matcher *matcher, const struct json_term *term,
-                         const struct document_node *current, uint64_t enough,
-                         struct document_node *out) {
-    struct search search = {.matcher = matcher, .enough = enough};
-    if (term->kind == TERM_LITERAL) {
-        *out = (struct document_node){.value = term->literal};
-        return 1;
-    }
-    follow(&search, term->steps, term->kind == TERM_ROOT ? matcher->root : current);
-    *out = search.last;
-    return search.count;
+static bool passes(const struct search *search, const struct document_node *node);
+
+/* True if a value of `term` passes. */
+static bool finds(struct search search, const struct json_term *term) {
+    if (term->kind == TERM_LITERAL)
+        return passes(&search, &(struct document_node){.value = term->literal});
+    follow(&search, term->steps, term->kind == TERM_ROOT ? search.matcher->root : search.current);
+    return search.is_found;
 }
 
 static bool decode(struct matcher *matcher, const struct json_element *string, struct buf *room,
@@ -80,27 +84,46 @@ static bool compare(struct matcher *matcher, const struct json_element *a,
     return true;
 }
 
-/* As in RedisJSON, nothing matches a pattern that is wrong. */
+static void refuse_pattern(struct document *document, struct resp_slice pattern, size_t at) {
+    char *error = document_alloc(document, JSON_ERROR_BYTES);
+    if (error != NULL)
+        (void)snprintf(error, JSON_ERROR_BYTES,
+                       "ERR the pattern '%.*s' is wrong or not supported, near position %zu",
+                       (int)least(pattern.len, QUOTED_PATTERN_BYTES), (const char *)pattern.data,
+                       at);
+    document->error = error;
+}
+
+static bool compile(struct matcher *matcher, const struct json_element *pattern) {
+    struct document *document = matcher->document;
+    struct resp_slice text;
+    size_t read_bytes = 0;
+    if (pattern->body.data == matcher->pattern.data && pattern->body.len == matcher->pattern.len)
+        return matcher->is_compiled;
+    if (!decode(matcher, pattern, &matcher->right, &text))
+        return false;
+    const enum rd_err err = json_regex_compile(text, &matcher->regex, &read_bytes);
+    elements_note(document->elements, err == RD_ENOMEM ? err : RD_OK);
+    if (err == RD_EPROTO)
+        refuse_pattern(document, text, read_bytes);
+    document->is_exhausted |= err == RD_ETOOLARGE || err == RD_EPROTO;
+    (void)document_spend(document, (text.len + json_regex_size(&matcher->regex)) / REGEX_STEPS);
+    matcher->pattern = pattern->body;
+    matcher->is_compiled = err == RD_OK;
+    return matcher->is_compiled;
+}
+
 static bool matches(struct matcher *matcher, const struct json_element *string,
                     const struct json_element *pattern) {
     struct document *document = matcher->document;
     struct resp_slice text;
-    if (pattern->body.data != matcher->pattern.data || pattern->body.len != matcher->pattern.len) {
-        if (!decode(matcher, pattern, &matcher->right, &text))
-            return false;
-        const enum rd_err err = json_regex_compile(text, &matcher->regex);
-        elements_note(document->elements, err == RD_ENOMEM ? err : RD_OK);
-        document->is_exhausted |= err == RD_ETOOLARGE;
-        (void)document_spend(document, (text.len + json_regex_size(&matcher->regex)) / REGEX_STEPS);
-        matcher->pattern = pattern->body;
-        matcher->is_compiled = err == RD_OK;
-    }
-    if (!matcher->is_compiled || !decode(matcher, string, &matcher->left, &text))
-        return false;
     uint64_t work = 0;
-    const bool is_found =
-        json_regex_find(&matcher->regex, text, (document->steps_left + 1) * REGEX_STEPS, &work);
-    return document_spend(document, work / REGEX_STEPS) && is_found;
+    if (!compile(matcher, pattern) || !decode(matcher, string, &matcher->left, &text))
+        return false;
+    document_allow_search(document, string->body);
+    const uint64_t steps = document->steps_left + document->search_steps_left + 1;
+    const bool is_found = json_regex_find(&matcher->regex, text, steps * REGEX_STEPS, &work);
+    return document_spend_on_search(document, work / REGEX_STEPS) && is_found;
 }
 
 static bool holds_between(struct matcher *matcher, enum json_test test,
@@ -111,33 +134,42 @@ static bool holds_between(struct matcher *matcher, enum json_test test,
         return matches(matcher, &a->value, &b->value);
     if (!compare(matcher, &a->value, &b->value, &order))
         return test != TEST_LESS && test != TEST_GREATER &&
-               document_equal(document, a, document, b) == (test != TEST_UNEQUAL);
+               document_equal(document, a, document, b);
     if (order == 0)
         return test == TEST_EQUAL || test == TEST_AT_MOST || test == TEST_AT_LEAST;
-    return test == TEST_UNEQUAL || (order < 0 ? test == TEST_LESS || test == TEST_AT_MOST
-                                              : test == TEST_GREATER || test == TEST_AT_LEAST);
+    return order < 0 ? test == TEST_LESS || test == TEST_AT_MOST
+                     : test == TEST_GREATER || test == TEST_AT_LEAST;
+}
+
+/* For != it looks for a pair that is equal. */
+static bool passes(const struct search *search, const struct document_node *node) {
+    const struct json_filter *comparison = search->comparison;
+    if (comparison == NULL)
+        return true;
+    if (search->left == NULL) {
+        struct search right = *search;
+        right.left = node;
+        return finds(right, &comparison->right);
+    }
+    const enum json_test test = comparison->test == TEST_UNEQUAL ? TEST_EQUAL : comparison->test;
+    return holds_between(search->matcher, test, search->left, node);
 }
 
 static bool holds(struct matcher *matcher, const struct json_filter *filter,
                   const struct document_node *current) {
-    struct document_node left;
-    struct document_node right;
+    struct search search = {.matcher = matcher, .current = current};
     if (!document_spend(matcher->document, 1))
         return false;
     if (filter->test == TEST_NOT)
         return !holds(matcher, filter->first, current);
-    if (filter->test == TEST_EXISTS)
-        return evaluate(matcher, &filter->left, current, 1, &left) > 0;
     if (filter->test == TEST_ALL || filter->test == TEST_ANY) {
         const struct json_filter *part = filter->first;
         while (part != NULL && holds(matcher, part, current) == (filter->test == TEST_ALL))
             part = part->next;
         return (part == NULL) == (filter->test == TEST_ALL);
     }
-    if (evaluate(matcher, &filter->left, current, 2, &left) != 1 ||
-        evaluate(matcher, &filter->right, current, 2, &right) != 1)
-        return filter->test == TEST_UNEQUAL;
-    return holds_between(matcher, filter->test, &left, &right);
+    search.comparison = filter->test == TEST_EXISTS ? NULL : filter;
+    return finds(search, &filter->left) != (filter->test == TEST_UNEQUAL);
 }
 
 /* ---- steps ----------------------------------------------------------------------------------- */
@@ -203,10 +235,10 @@ static void follow(struct search *search, const struct json_step *step,
     if (!document_spend(matcher->document, 1))
         return;
     if (step == search->until) {
-        search->count++;
-        search->last = *node;
         if (search->all != NULL)
             elements_note(matcher->document->elements, buf_append(search->all, node, sizeof *node));
+        else
+            search->is_found = passes(search, node);
         return;
     }
     if (!json_is_container(node->value.type))
@@ -224,7 +256,7 @@ void json_path_match(struct document *document, const struct document_node *root
                      const struct json_step *steps, const struct json_step *until,
                      struct buf *matches) {
     struct matcher matcher = {.document = document, .root = root};
-    struct search search = {&matcher, until, matches, .enough = UINT64_MAX};
+    struct search search = {.matcher = &matcher, .until = until, .all = matches};
     if (steps != NULL && steps->descends)
         (void)elements_have_all(document->elements);
     follow(&search, steps, root);

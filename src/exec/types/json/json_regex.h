@@ -1,8 +1,8 @@
 /* The regular expressions of `=~` in a path.
  *
- * They have . [] [^] ^ $ | () (?:) * + ? {m,n}, the escapes \d \w \s \b and their opposites, and
- * (?i) in front. Classes and cases are those of ASCII; characters are those of UTF-8. A search
- * takes time in proportion to text times pattern, and counts it. regexec(3) promises neither. */
+ * They are a subset of those of RedisJSON, which has Rust's; doc/concepts/json.md lists it. All
+ * else is refused. A search takes time in proportion to text times pattern, and counts it. Neither
+ * regexec(3) nor PCRE2 promises that: they give up on patterns such as ^(\w+\s?)*$. */
 #ifndef RD_EXEC_TYPES_JSON_JSON_REGEX_H
 #define RD_EXEC_TYPES_JSON_JSON_REGEX_H
 
@@ -16,12 +16,15 @@
 /* Zeroed: there is none. */
 struct json_regex {
     struct buf program, threads;
-    bool ignores_case;
+    bool ignores_case; /* in some part */
 };
 
-/* Makes `*regex` that of `pattern`, in the place of what it was. Errors: RD_ENOMEM, RD_EPROTO,
- * RD_ETOOLARGE; it cannot be searched with then. */
-enum rd_err json_regex_compile(struct resp_slice pattern, struct json_regex *regex);
+/* Makes `*regex` that of `pattern`, in the place of what it was. Errors: RD_ENOMEM, RD_ETOOLARGE;
+ * RD_EPROTO, and `*read_bytes` is how far it could be read. It cannot be searched with then. */
+enum rd_err json_regex_compile(struct resp_slice pattern, struct json_regex *regex,
+                               size_t *read_bytes);
+
+/* Frees what it holds; it can be compiled anew. */
 void json_regex_free(struct json_regex *regex);
 
 /* How many instructions it has. */

@@ -204,7 +204,7 @@ static void pop(struct json_call *call) {
     if (call->path.is_legacy && how.format != JSON_FORMAT_TEXT)
         value_error(op, "Legacy paths are supported only with FORMAT STRINGS");
     else
-        json_call_change_each(call, ARRAYS, NO_ARRAY, pop_item, &how);
+        json_call_change_inner_first(call, ARRAYS, NO_ARRAY, pop_item, &how);
 }
 
 void value_json_arrpop(struct value_op *op) {
@@ -228,7 +228,7 @@ static void trim(struct json_call *call) {
     int64_t bounds[2];
     if (json_call_integer(call, 3, &bounds[0]) && json_call_integer(call, 4, &bounds[1]) &&
         json_call_find_to_change(call, 2))
-        json_call_change_each(call, ARRAYS, NO_ARRAY, trim_array, bounds);
+        json_call_change_inner_first(call, ARRAYS, NO_ARRAY, trim_array, bounds);
 }
 
 void value_json_arrtrim(struct value_op *op) {

@@ -188,8 +188,7 @@ void value_restore(struct value_op *op) {
     uint64_t expires_ms;
     struct blob *next = NULL;
     bool collects = rdb_collects(op->argv[3]);
-    if (rdb_module_kind(op->argv[3]) != KIND_STRING)
-        op->level = VALUE_LEVEL_EXTENDED;
+    op->level = rdb_module_level(op->argv[3]);
     if (!parse_options(op, &options) || value_checked(op)) {
         return;
     }

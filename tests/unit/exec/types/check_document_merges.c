@@ -6,14 +6,16 @@
 
 #include "exec/table/command_table.h"
 #include "exec/types/json/json_commands.h"
+#include "exec/types/values.h"
 #include "replication/values/elements_tree.h"
 #include "resp/words.h"
+#include "tests/lib/module_payloads.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/ormap_rig.h"
 
 #define MOST_WORDS 16
-#define LINE_BYTES 512
+#define LINE_BYTES 1024
 
 static struct rig *rig;
 static struct replica *one, *two, *three;
@@ -39,8 +41,10 @@ static void end(void) {
 }
 
 static enum rd_err compute(const struct resp_words *words, struct elements *elements) {
+    static const struct command restore = {.name = "restore", .value = value_restore};
     const struct command *parent = NULL;
     const struct command *row = command_resolve(&json_rows, words->items, words->count, &parent);
+    row = row != NULL ? row : &restore;
     struct value_op op = {.argv = words->items,
                           .argc = words->count,
                           .name = row->name,
@@ -313,8 +317,10 @@ START_TEST(memory_runs_out) {
                                            "JSON.ARRPOP k $.l",
                                            "JSON.STRAPPEND k $.s '\"\\n\"'",
                                            "JSON.NUMINCRBY k $..x 1",
+                                           "JSON.ARRPOP k $..*",
+                                           "JSON.GET k '$[?@=~\"\\pL\"]'",
                                            "JSON.RESP k"};
-    begin_with("{\"o\":{\"x\":1},\"l\":[1,{\"x\":2}],\"s\":\"\\t1\"}");
+    begin_with("{\"o\":{\"x\":1},\"l\":[1,{\"x\":2}],\"s\":\"\\t1 of many words\"}");
     do {
         failing_at++;
         run(one, "%s", commands[_i]);
@@ -353,6 +359,29 @@ START_TEST(layers_by_counts_and_add_skips_set_bits) {
 }
 END_TEST
 
+START_TEST(both_sides_add_to_an_imported_filter) {
+    ck_assert_str_eq(run(one, "RESTORE k 0 %s", PAYLOAD_FILTER), "+OK");
+    meet();
+    run(one, "BF.MADD k a b c d e f g");
+    run(two, "BF.MADD k h i");
+    both_have("ada a g i zed", "*5\r\n:1\r\n:1\r\n:1\r\n:1\r\n:0");
+    ck_assert_str_eq(run(two, "BF.CARD k"), ":12");
+    ck_assert_str_eq(run(two, "BF.INFO k CAPACITY"), "*1\r\n:24");
+}
+END_TEST
+
+/* Only a chunk of the imported layer is left, without its count. */
+START_TEST(an_imported_item_is_added_beside_a_removal) {
+    ck_assert_str_eq(run(one, "RESTORE k 0 %s", PAYLOAD_FILTER), "+OK");
+    meet();
+    replica_delete(one);
+    ck_assert_str_eq(run(two, "BF.ADD k bob"), ":0");
+    both_have("bob", "*1\r\n:1");
+    ck_assert_str_eq(run(one, "BF.ADD k zed"), ":1");
+    both_have("bob zed", "*2\r\n:1\r\n:1");
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("document_merges");
     TCase *tcase = tcase_create("merges");
@@ -375,9 +404,11 @@ int main(void) {
     tcase_add_test(tcase, sweep_guts_a_loser);
     tcase_add_test(tcase, match_inside_a_match);
     tcase_add_test(tcase, a_cold_document_is_read_in_few_attempts);
-    tcase_add_loop_test(tcase, memory_runs_out, 0, 9);
+    tcase_add_loop_test(tcase, memory_runs_out, 0, 11);
     tcase_add_test(tcase, reader_asks_one_chain);
     tcase_add_test(tcase, layers_by_counts_and_add_skips_set_bits);
+    tcase_add_test(tcase, both_sides_add_to_an_imported_filter);
+    tcase_add_test(tcase, an_imported_item_is_added_beside_a_removal);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
