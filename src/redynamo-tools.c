@@ -30,9 +30,10 @@ static const struct tool {
      "changes the storage engine of a stopped node's data directory"},
     {"import", tool_import, 3, 32,
      "FILE.rdb|--from HOST:PORT --to HOST:PORT [--replace] [OPTION]...\n"
-     "        | --from HOST:PORT --to HOST:PORT --follow [--compare] [--flush] [OPTION]...\n"
-     "        | --from HOST:PORT --to HOST:PORT --compare [OPTION]...\n"
-     "        | APPEND-ONLY-FOLDER --to HOST:PORT [--flush] [OPTION]...",
+     "        | --from HOST:PORT --to HOST:PORT --follow [--compare] [--flush]\n"
+     "          [--skip-unsupported] [OPTION]...\n"
+     "        | --from HOST:PORT --to HOST:PORT --compare [--skip-unsupported] [OPTION]...\n"
+     "        | APPEND-ONLY-FOLDER --to HOST:PORT [--flush] [--skip-unsupported] [OPTION]...",
      "copies Redis or Valkey into a cluster, once or as a replica; or compares them"},
     {"export", tool_export, 2, 16, "--from HOST:PORT [OPTION]...",
      "writes the keys and functions of a cluster as commands for redis-cli --pipe"},

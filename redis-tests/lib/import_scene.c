@@ -101,3 +101,18 @@ void expect_equal(struct scene *s) {
                            s->cluster->nodes[0].port) == DONE,
                   "%s", show_text(&s->said));
 }
+
+void stop_import(struct scene *s, int status, const char *text) {
+    kill(s->import, SIGTERM);
+    expect_end(s, status, text);
+}
+
+void write_append_only(struct scene *s, const char *folder, const char *commands) {
+    ck_assert_int_eq(
+        proc_run(NULL,
+                 "cd %s && mkdir '%s' && cd './%s' && echo 'file 1.incr.aof seq 1 type i' "
+                 ">a.manifest && printf '%s' | awk '{ printf \"*%%d\\r\\n\", NF; for (i = 1; i <= "
+                 "NF; i++) printf \"$%%d\\r\\n%%s\\r\\n\", length($i), $i }' >1.incr.aof",
+                 s->redis.dir, folder, folder, commands),
+        0);
+}

@@ -58,6 +58,13 @@ void follow(struct scene *s);
 /* The import ends with that status, and has said `text`. */
 void expect_end(struct scene *s, int status, const char *text);
 
+/* Sends it SIGTERM, and then the same. */
+void stop_import(struct scene *s, int status, const char *text);
+
+/* Writes append-only files to a new folder in Redis's. `commands` is a format of printf(1), with a
+ * command on each line, whose words have no blanks. */
+void write_append_only(struct scene *s, const char *folder, const char *commands);
+
 /* Waits until the cluster has the writes of the scene's client of Redis. */
 void wait_until_applied(struct scene *s);
 

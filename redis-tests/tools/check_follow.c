@@ -420,7 +420,7 @@ START_TEST(only_the_end_of_append_only_files_may_be_missing) {
     }
     ck_assert_int_eq(proc_run(NULL, "cd %s && printf '" JSON_WRITES "' >2.aof", s.redis.dir), 0);
     start_import(&s, ".", "");
-    expect_end(&s, DONE, "Commands applied: 4.");
+    expect_end(&s, PARTLY, "Commands applied: 4.");
     expect(&s.client, "[\"[7]\", \"2\"]", "JSON.MGET d e .");
     expect(&s.client, ":3", "DEL a d e");
     /* Redis 6 has one file, with the commands behind the snapshot. */

@@ -18,22 +18,6 @@ static void import_to(struct scene *s, const char *source, int port, const char 
     start_import(s, source, all);
 }
 
-static void stop_import(struct scene *s, int status, const char *text) {
-    kill(s->import, SIGTERM);
-    expect_end(s, status, text);
-}
-
-/* Writes append-only files with these commands, whose words have no blanks, to a new folder. */
-static void write_append_only(struct scene *s, const char *folder, const char *commands) {
-    ck_assert_int_eq(
-        proc_run(NULL,
-                 "cd %s && mkdir '%s' && cd './%s' && echo 'file 1.incr.aof seq 1 type i' "
-                 ">a.manifest && printf '%s' | awk '{ printf \"*%%d\\r\\n\", NF; for (i = 1; i <= "
-                 "NF; i++) printf \"$%%d\\r\\n%%s\\r\\n\", length($i), $i }' >1.incr.aof",
-                 s->redis.dir, folder, folder, commands),
-        0);
-}
-
 /* ---- the source is never written ------------------------------------------------------------- */
 
 START_TEST(redis_is_not_imported_into_itself) {

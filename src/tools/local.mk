@@ -28,6 +28,7 @@ src_redynamo_tools_SOURCES += $(IMPORT_DECODERS) \
 	src/tools/import/importer.c src/tools/import/importer.h \
 	src/tools/import/key_table.c src/tools/import/key_table.h \
 	src/tools/import/key_values.c src/tools/import/key_values.h \
+	src/tools/import/recheck.c src/tools/import/recheck.h \
 	src/tools/import/replay.c src/tools/import/replay.h src/tools/import/replay_private.h \
 	src/tools/import/replay_batch.c src/tools/import/replay_keys.c src/tools/import/replay_slots.c \
 	src/tools/import/replica_link.c src/tools/import/replica_link.h
@@ -76,6 +77,10 @@ IMPORT_SCENE = redis-tests/lib/import_scene.c redis-tests/lib/import_scene.h
 check_PROGRAMS += redis-tests/tools/check_import_safety
 redis_tests_tools_check_import_safety_SOURCES = redis-tests/tools/check_import_safety.c $(IMPORT_SCENE)
 redis_tests_tools_check_import_safety_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/tools/check_import_verify
+redis_tests_tools_check_import_verify_SOURCES = redis-tests/tools/check_import_verify.c $(IMPORT_SCENE)
+redis_tests_tools_check_import_verify_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/tools/check_failover_watch
 tests_unit_tools_check_failover_watch_SOURCES = tests/unit/tools/check_failover_watch.c \

@@ -4,7 +4,9 @@
 
 #include <inttypes.h>
 
+#include "exec/types/json/document.h"
 #include "exec/types/rdb/rdb_collection.h"
+#include "exec/types/rdb/rdb_module.h"
 #include "replication/values/hll.h"
 #include "replication/values/stream/stream_group.h"
 #include "tools/transfer/transfer_sources.h"
@@ -111,6 +113,32 @@ static struct digest digest_of(const struct transfer_key *key, uint64_t expired_
     return digest;
 }
 
+/* The checksum of a document includes the order of its members, which JSON gives no meaning. */
+static bool are_equal_documents(struct resp_slice a, struct resp_slice b) {
+    const struct resp_slice payloads[] = {a, b};
+    struct elements elements[2];
+    struct document documents[2];
+    struct document_node roots[2];
+    bool is_equal = true;
+    if (rdb_module_kind(a) != KIND_JSON || rdb_module_kind(b) != KIND_JSON) {
+        return false;
+    }
+    for (size_t i = 0; i < 2; i++) {
+        elements_init(&elements[i], KIND_STRING, 0);
+        is_equal &=
+            rdb_restore_elements(payloads[i], TRANSFER_MOST_STRING_BYTES, &elements[i]) == RD_OK;
+        document_open(&elements[i], &documents[i]);
+        is_equal = is_equal && document_root(&documents[i], &roots[i]);
+    }
+    is_equal = is_equal && document_equal(&documents[0], &roots[0], &documents[1], &roots[1]);
+    for (size_t i = 0; i < 2; i++) {
+        is_equal &= !documents[i].is_exhausted && elements_error(&elements[i]) == RD_OK;
+        document_close(&documents[i]);
+        elements_free(&elements[i]);
+    }
+    return is_equal;
+}
+
 /* NULL: they are equal. */
 static const char *difference(const struct transfer_key *source, const struct transfer_key *copy,
                               uint64_t now_ms, uint64_t error_ms) {
@@ -122,7 +150,8 @@ static const char *difference(const struct transfer_key *source, const struct tr
     if (source->payload.len == 0 || copy->payload.len == 0) {
         return copy->payload.len == 0 ? "only the source has it" : "only the cluster has it";
     }
-    if (a.is_unreadable || b.is_unreadable || a.sum != b.sum) {
+    if (a.is_unreadable || b.is_unreadable ||
+        (a.sum != b.sum && !are_equal_documents(source->payload, copy->payload))) {
         return "the values differ";
     }
     bool is_close = source->expires_ms + error_ms >= copy->expires_ms &&
@@ -203,9 +232,48 @@ bool comparison_add_keys(struct comparison *comparison, struct key_values *value
     return false;
 }
 
+/* True if the user does without the key. A replay lists it when it tries to copy it. */
+static bool skip_unsupported(struct comparison *comparison, const struct transfer_key *key,
+                             struct key_facts *facts) {
+    char reason[SENDER_REASON_BYTES];
+    if (!comparison->cluster->skips_unsupported || !importer_lacks_type(key->payload, reason)) {
+        return false;
+    }
+    if (comparison->replay == NULL) {
+        transfer_list_key(cluster_transfer(comparison), key->db, key->name, reason);
+    }
+    facts->is_stale |= !facts->is_left_out;
+    return true;
+}
+
+static void check_key(struct comparison *comparison, const struct transfer_key *source,
+                      const struct transfer_key *copy, uint64_t now_ms) {
+    char line[SENDER_REASON_BYTES];
+    const struct source_key key = {source->db, source->name};
+    struct key_table *table = comparison->replay == NULL ? NULL : &comparison->replay->keys;
+    struct key_facts facts = table == NULL ? (struct key_facts){0} : key_table_get(table, key);
+    const char *reason =
+        facts.is_stale || (copy->payload.len == 0 && skip_unsupported(comparison, source, &facts))
+            ? NULL
+            : difference(source, copy, now_ms,
+                         comparison->source->has_times ? 0 : RELATIVE_ERROR_MS);
+    comparison->keys++;
+    if (reason != NULL) {
+        snprintf(line, sizeof line, "%s%s", reason,
+                 comparison->is_automatic ? ", so it is copied again" : "");
+        transfer_list_key(cluster_transfer(comparison), key.db, key.name, line);
+        comparison->differences++;
+        facts.is_stale = true;
+    }
+    if (table != NULL) {
+        facts.written_ms = 0;
+        facts.large_kb = key_table_large_kb(source->payload);
+        key_table_set(table, key, facts);
+    }
+}
+
 void comparison_check(struct comparison *comparison, const struct key_values *values) {
     struct transfer *transfer = cluster_transfer(comparison);
-    struct key_table *table = comparison->replay == NULL ? NULL : &comparison->replay->keys;
     struct key_values copies = {0};
     for (size_t i = 0; i < values->count; i++) {
         key_values_add(&copies, transfer,
@@ -214,18 +282,7 @@ void comparison_check(struct comparison *comparison, const struct key_values *va
     bool is_read = key_values_read_cluster(&copies, comparison->cluster);
     uint64_t now_ms = copies.now_ms > values->now_ms ? copies.now_ms : values->now_ms;
     for (size_t i = 0; is_read && i < values->count; i++) {
-        const struct source_key key = {values->keys[i].db, values->keys[i].name};
-        const char *reason = difference(&values->keys[i], &copies.keys[i], now_ms,
-                                        comparison->source->has_times ? 0 : RELATIVE_ERROR_MS);
-        comparison->keys++;
-        if (reason == NULL || (table != NULL && key_table_get(table, key).is_stale)) {
-            continue;
-        }
-        comparison->differences++;
-        transfer_list_key(transfer, key.db, key.name, reason);
-        if (table != NULL) {
-            key_table_mark_stale(table, key);
-        }
+        check_key(comparison, &values->keys[i], &copies.keys[i], now_ms);
     }
     comparison->scan = is_read ? comparison->next_scan : comparison->scan;
     key_values_free(&copies);
@@ -246,8 +303,10 @@ bool comparison_end(struct comparison *comparison) {
     struct transfer *transfer = cluster_transfer(comparison);
     struct library_sum source = {.transfer = {.take_library = add_library}};
     struct library_sum copy = source;
-    transfer_libraries_from(&source.transfer, comparison->source->connection);
-    transfer_libraries_from(&copy.transfer, comparison->cluster->sender.connection);
+    if (!comparison->is_automatic) {
+        transfer_libraries_from(&source.transfer, comparison->source->connection);
+        transfer_libraries_from(&copy.transfer, comparison->cluster->sender.connection);
+    }
     const char *error =
         transfer_goes_on(&source.transfer) ? copy.transfer.error : source.transfer.error;
     if (error[0] != 0) {

@@ -9,19 +9,21 @@
  *     }
  *
  * Each difference gets a line in the list of the importer's transfer. What expires within the next
- * second is not compared, nor is what replicas of Redis do not share either, such as idle times. */
+ * second is not compared, nor is what replicas of Redis do not share either, such as idle times,
+ * nor the order of the members in a JSON document. */
 #ifndef RD_TOOLS_IMPORT_COMPARISON_H
 #define RD_TOOLS_IMPORT_COMPARISON_H
 
 #include "tools/import/replay.h"
 
-/* Begins zeroed, but for the first three fields, which are borrowed. */
+/* Begins zeroed, but for the first four fields. The pointers are borrowed. */
 struct comparison {
     struct key_source *source;
     struct importer *cluster;
     /* NULL, or the replay that writes to the cluster. Then only its databases are compared, its
-     * stale keys are passed over, and a key that differs becomes stale. */
+     * stale keys are passed over, a key that differs becomes stale, and any other is checked. */
     struct replay *replay;
+    bool is_automatic; /* the user has not asked for it, and it leaves out the libraries */
     uint64_t keys, differences;
     /* The rest is private. */
     uint64_t db;

@@ -173,10 +173,30 @@ static void replay_files(struct aof_import *import) {
     }
 }
 
+/* Files have only the commands, so the result cannot be compared. Returns whether there are any. */
+static bool list_stale_keys(struct aof_import *import) {
+    const struct key_table *table = &import->replay.keys;
+    if (table->stale_count == 0 || !transfer_goes_on(import->transfer)) {
+        return false;
+    }
+    for (const struct key_entry *entry = table->all; entry != NULL; entry = entry->hh.next) {
+        if (entry->facts.is_stale) {
+            transfer_list_key(import->transfer, entry->key.db, entry->key.name,
+                              "it may differ from Redis's, since a command of a module wrote it");
+        }
+    }
+    transfer_say(import->transfer,
+                 "Keys that are listed because they may differ: %zu. For an exact copy, have Redis "
+                 "run BGREWRITEAOF after its last write, or import with --follow.",
+                 table->stale_count);
+    return true;
+}
+
 enum tool_status import_append_only(const struct import_options *options) {
     struct aof_import import = {.transfer = &import.replay.importer.sender.transfer};
     if (replay_open(&import.replay, &options->to)) {
         import.replay.flushes = options->flushes;
+        import.replay.importer.skips_unsupported = options->skips_unsupported;
         find_files(&import, options->path);
     }
     for (size_t i = 0; i < import.count && transfer_goes_on(import.transfer); i++) {
@@ -185,10 +205,12 @@ enum tool_status import_append_only(const struct import_options *options) {
     if (import.count > 0 && transfer_goes_on(import.transfer)) {
         replay_files(&import);
     }
+    const bool has_stale_keys = list_stale_keys(&import);
     replay_close(&import.replay);
     for (size_t i = 0; i < import.count; i++) {
         transfer_unmap(import.files[i].bytes);
     }
     free(import.files);
-    return transfer_end(import.transfer, "Imported");
+    const enum tool_status status = transfer_end(import.transfer, "Imported");
+    return has_stale_keys ? TOOL_PARTLY : status;
 }

@@ -2,7 +2,9 @@
  *
  * After the snapshot it works in *rounds*. Each asks the source for its offset, together with some
  * stale keys or keys to be compared; replays the stream up to exactly that offset; and then writes
- * or compares those keys. So the time since the last complete round began is the lag. */
+ * or compares those keys. So the time since the last complete round began is the lag.
+ *
+ * It is safe to switch only when no key is stale, unchecked or unsure (key_table.h). */
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -13,6 +15,7 @@
 #include "tools/import/comparison.h"
 #include "tools/import/failover_advice.h"
 #include "tools/import/import_modes.h"
+#include "tools/import/recheck.h"
 #include "tools/import/replica_link.h"
 #include "tools/transfer/transfer_sources.h"
 
@@ -50,7 +53,10 @@ struct follower {
     struct failover_watch failover;
     struct failover_advice advice;
     enum failover_risk risk; /* the last one that the user has been told of */
-    bool wants_comparison, is_comparing;
+    struct recheck recheck;
+    bool has_told_of_node;               /* that the recheck awaits */
+    bool wants_comparison, is_comparing; /* of all keys */
+    bool has_compared;                   /* the last round belonged to that comparison */
     struct comparison comparison;
     /* The replay's own. */
     void (*take_key)(struct transfer *transfer, const struct transfer_key *key);
@@ -114,6 +120,8 @@ static void take_signal(struct follower *follower, long wait_ms) {
 static void show_status(struct follower *follower, const struct replica_state *state) {
     char text[256];
     uint64_t applied_offset = follower->read_offset - buf_len(&follower->stream);
+    const struct key_table *table = &follower->replay.keys;
+    const size_t to_copy = table->stale_count + table->counts[KEY_QUEUE_UNSURE];
     int len = 0;
     if (state->arriving_bytes > 0 || follower->phase == LOADING) {
         len = snprintf(text, sizeof text, "Receiving a snapshot: %" PRIu64 " bytes",
@@ -121,10 +129,10 @@ static void show_status(struct follower *follower, const struct replica_state *s
     } else {
         len = snprintf(
             text, sizeof text,
-            "Lag: %.1f s, %" PRIu64 " bytes, %zu keys to copy. Commands: %" PRIu64,
+            "Lag: %.1f s, %" PRIu64 " bytes, %zu keys to copy, %zu to compare. Commands: %" PRIu64,
             (double)(now_ms() - follower->synced_ms) / 1000,
             state->generation == follower->generation ? state->received_offset - applied_offset : 0,
-            follower->replay.keys.stale_count, follower->transfer->commands);
+            to_copy, key_table_count_waiting(table) - to_copy, follower->transfer->commands);
     }
     if (follower->is_comparing) {
         snprintf(text + len, sizeof text - (size_t)len, ". Compared: %" PRIu64,
@@ -179,7 +187,7 @@ static void load_snapshot(struct follower *follower) {
     memcpy(follower->id, state.id, sizeof follower->id);
     follower->generation = state.generation;
     follower->synced_ms = state.snapshot_ms;
-    follower->wants_comparison |= follower->is_comparing;
+    follower->wants_comparison |= follower->is_comparing && !follower->comparison.is_automatic;
     follower->is_comparing = false;
     buf_truncate(&follower->stream, 0);
     aof_reader_free(&follower->reader);
@@ -261,31 +269,39 @@ static bool replay_through(struct follower *follower, struct key_values *values)
 
 /* ---- rounds ---------------------------------------------------------------------------------- */
 
-/* Chooses the keys that the round reads. True: they are to be compared. */
-static bool choose_keys(struct follower *follower, struct key_values *values) {
-    const struct key_table *table = &follower->replay.keys;
-    if (follower->wants_comparison && !follower->is_comparing && follower->phase >= IN_SYNC) {
-        follower->comparison = (struct comparison){.source = &follower->source,
-                                                   .cluster = &follower->replay.importer,
-                                                   .replay = &follower->replay};
-        follower->wants_comparison = false;
-        follower->is_comparing = true;
+static void begin_comparison(struct follower *follower) {
+    struct key_table *table = &follower->replay.keys;
+    if (table->has_overflowed) {
+        transfer_say(follower->transfer,
+                     "More keys were written than the import can remember, so it compares all "
+                     "keys. The pause is shorter if you stop the writes after that.");
     }
-    /* A few stale keys wait for the end of a comparison, or they could starve it. */
-    if (follower->is_comparing && table->stale_count < KEY_VALUES_USUAL) {
-        if (comparison_add_keys(&follower->comparison, values)) {
-            return true;
-        }
-        if (transfer_goes_on(follower->transfer) && transfer_goes_on(&follower->source.transfer)) {
-            comparison_end(&follower->comparison);
-            follower->is_comparing = false;
-        }
+    follower->comparison = (struct comparison){.source = &follower->source,
+                                               .cluster = &follower->replay.importer,
+                                               .replay = &follower->replay,
+                                               .is_automatic = table->has_overflowed};
+    follower->wants_comparison &= table->has_overflowed;
+    follower->is_comparing = true;
+    table->has_overflowed = false;
+}
+
+/* Chooses the keys that the round reads. A comparison of all keys gets every other round. */
+static void choose_keys(struct follower *follower, struct key_values *values) {
+    if ((follower->wants_comparison || follower->replay.keys.has_overflowed) &&
+        !follower->is_comparing && follower->phase >= IN_SYNC) {
+        begin_comparison(follower);
     }
-    for (const struct key_entry *entry = table->stale;
-         entry != NULL && values->count < KEY_VALUES_USUAL; entry = entry->next) {
-        key_values_add(values, follower->transfer, entry->key);
+    const bool compares = follower->is_comparing && !follower->has_compared;
+    follower->has_compared = compares && comparison_add_keys(&follower->comparison, values);
+    if (follower->has_compared) {
+        return;
     }
-    return false;
+    if (compares && transfer_goes_on(follower->transfer) &&
+        transfer_goes_on(&follower->source.transfer)) {
+        comparison_end(&follower->comparison);
+        follower->is_comparing = false;
+    }
+    recheck_choose(&follower->recheck, values, now_ms() >= follower->written_ms + QUIET_MS);
 }
 
 static void leave_safe(struct follower *follower, const char *why) {
@@ -351,30 +367,46 @@ static void become_safe(struct follower *follower) {
     transfer_say(follower->transfer,
                  "Safe to switch%s: the cluster has all writes of %s, which has taken none for a "
                  "second. End this import (Ctrl-C) before the application writes to the cluster.",
-                 follower->transfer->others_left_out > 0
-                     ? ", if the application can do without the modules that are listed"
+                 follower->transfer->others_left_out + follower->transfer->skipped > 0
+                     ? ", if the application can do without what is listed as left out"
                      : "",
                  source_address(follower));
     follower->phase = SAFE;
     follower->was_safe = true;
 }
 
+/* Says once that a node is needed; after a signal to stop, fails if it does not come. */
+static void tell_of_node(struct follower *follower) {
+    static const char why[] = "a node of the cluster is down, and may hold a write whose outcome "
+                              "is not known. Start that node, or remove it";
+    const bool is_awaited = follower->recheck.awaits_node;
+    if (is_awaited && follower->stop_ms != 0 && now_ms() > follower->stop_ms + STOP_WAIT_MS) {
+        transfer_fail(follower->transfer, "%s, and import again with --flush", why);
+    } else if (is_awaited && !follower->has_told_of_node) {
+        transfer_say(follower->transfer, "Not safe to switch: %s.", why);
+        follower->phase = follower->phase == SAFE ? IN_SYNC : follower->phase;
+    }
+    follower->has_told_of_node = is_awaited;
+}
+
 /* After a complete round. */
 static void advance(struct follower *follower, uint64_t began_ms) {
-    const size_t stale_count = follower->replay.keys.stale_count;
+    const struct key_table *table = &follower->replay.keys;
     follower->synced_ms = began_ms;
-    if (stale_count == 0) {
+    tell_of_node(follower);
+    if (table->stale_count == 0) {
         replica_link_acknowledge(follower->link, follower->read_offset);
     }
     if (follower->phase == CATCHING_UP && now_ms() - began_ms < IN_SYNC_MS &&
-        stale_count < KEY_VALUES_USUAL) {
+        table->counts[KEY_QUEUE_STALE] < KEY_VALUES_USUAL) {
         transfer_say(follower->transfer,
                      "In sync: the lag is below a second. To switch, stop the writes to %s.",
                      source_address(follower));
         follower->phase = IN_SYNC;
     }
-    const bool is_quiet = follower->phase >= IN_SYNC && stale_count == 0 &&
-                          !follower->is_comparing && !follower->wants_comparison &&
+    const bool is_quiet = follower->phase >= IN_SYNC && key_table_count_waiting(table) == 0 &&
+                          !table->has_overflowed && !follower->is_comparing &&
+                          !follower->wants_comparison &&
                           began_ms >= follower->written_ms + QUIET_MS;
     const bool is_last = is_quiet && follower->stop_ms != 0 && began_ms >= follower->stop_ms;
     if (rules_out_failover(follower, is_last) && is_quiet && (follower->phase != SAFE || is_last) &&
@@ -389,6 +421,11 @@ static void advance(struct follower *follower, uint64_t began_ms) {
 static void reconnect_source(struct follower *follower) {
     char before[sizeof follower->source.transfer.error];
     memcpy(before, follower->source.transfer.error, sizeof before);
+    if (follower->is_comparing && follower->comparison.is_automatic) {
+        /* Another process may answer now, for which the cursor of the scan means nothing. */
+        follower->replay.keys.has_overflowed = true;
+        follower->is_comparing = false;
+    }
     if (!key_source_open(&follower->source, &follower->options->from) &&
         follower->seen.is_streaming && strcmp(before, follower->source.transfer.error) != 0) {
         transfer_say(follower->transfer, "The lag cannot be measured: %s. Trying again.",
@@ -404,17 +441,19 @@ static bool run_round(struct follower *follower, const struct replica_state *sta
         reconnect_source(follower);
     }
     bool is_asked = transfer_goes_on(&follower->source.transfer) && state->is_streaming;
-    bool compares = is_asked && choose_keys(follower, &values);
+    if (is_asked) {
+        choose_keys(follower, &values);
+    }
     is_asked = is_asked && key_values_read_source(&values, &follower->source) &&
                strcmp(values.id, state->id) == 0;
     bool is_reached = is_asked ? replay_through(follower, &values)
                                : replay_until(follower, state->id, state->received_offset);
     const bool has_writes = follower->replay.writes != follower->writes;
     note_writes(follower, began_ms);
-    if (is_asked && is_reached && compares) {
+    if (is_asked && is_reached && follower->has_compared) {
         comparison_check(&follower->comparison, &values);
     } else if (is_asked && is_reached) {
-        replay_refresh(&follower->replay, values.keys, values.count);
+        recheck_finish(&follower->recheck, &values);
     }
     if (is_asked && is_reached && transfer_goes_on(follower->transfer)) {
         watch_failover(follower, (struct failover_round){values.info, follower->synced_ms, began_ms,
@@ -471,12 +510,11 @@ static bool step(struct follower *follower, long *wait_ms) {
         follower->phase = LOADING;
         replica_link_restart(follower->link);
     } else if (follower->generation > 0) {
-        follower->is_comparing &= !is_stopping;
+        follower->is_comparing &= !is_stopping || follower->comparison.is_automatic;
         follower->wants_comparison &= !is_stopping;
         memcpy(follower->id, state.id, sizeof follower->id);
         is_asked = run_round(follower, &state);
-        bool is_busy =
-            follower->is_comparing || follower->replay.keys.stale_count >= KEY_VALUES_USUAL;
+        bool is_busy = follower->is_comparing || follower->recheck.has_more;
         *wait_ms = !is_asked ? RETRY_MS / 4 : is_busy ? 0 : IDLE_MS;
     }
     if (is_stopping && !is_asked && now_ms() > follower->stop_ms + STOP_WAIT_MS) {
@@ -509,12 +547,14 @@ static void follow(struct follower *follower) {
 enum tool_status import_follow(const struct import_options *options) {
     struct follower follower = {.transfer = &follower.replay.importer.sender.transfer,
                                 .options = options,
+                                .recheck = {.replay = &follower.replay},
                                 .wants_comparison = options->compares};
     aof_reader_init(&follower.reader);
     if (replay_open(&follower.replay, &options->to) &&
         key_source_open(&follower.source, &options->from)) {
         follower.replay.source = &follower.source;
         follower.replay.flushes = options->flushes;
+        follower.replay.importer.skips_unsupported = options->skips_unsupported;
         follower.take_key = follower.transfer->take_key;
         follower.transfer->take_key = take_snapshot_key;
         follower.transfer->shown_us = timing_now_us();

@@ -9,7 +9,7 @@
 struct import_options {
     struct connection_options from, to;
     const char *path;
-    bool replaces, follows, compares, flushes;
+    bool replaces, follows, compares, flushes, skips_unsupported;
 };
 
 /* Follows a server as its replica, until SIGINT or SIGTERM. SIGUSR1 starts a comparison. */

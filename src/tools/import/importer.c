@@ -67,6 +67,18 @@ static void explain_module(struct resp_slice payload, char reason[SENDER_REASON_
     }
 }
 
+bool importer_lacks_type(struct resp_slice payload, char reason[SENDER_REASON_BYTES]) {
+    const bool is_array = payload.len > 0 && payload.data[0] == RDB_ARRAY;
+    const bool is_of_module =
+        payload.len > 0 && payload.data[0] == RDB_MODULE && rdb_module_kind(payload) == KIND_STRING;
+    if (is_of_module) {
+        explain_module(payload, reason);
+    } else if (is_array) {
+        snprintf(reason, SENDER_REASON_BYTES, "it is an array, a type that Redynamo does not have");
+    }
+    return is_of_module || is_array;
+}
+
 static void take_pieces(struct importer *importer, const struct transfer_key *key) {
     struct elements elements;
     struct pieces pieces = {
@@ -94,10 +106,9 @@ void importer_take_key(struct transfer *transfer, const struct transfer_key *key
     importer_select(importer, key->db);
     if (importer->no_db[0] != 0) {
         snprintf(reason, sizeof reason, "%s", importer->no_db);
-    } else if (key->payload.data[0] == RDB_MODULE && rdb_module_kind(key->payload) == KIND_STRING) {
-        explain_module(key->payload, reason);
-    } else if (key->payload.data[0] == RDB_ARRAY) {
-        snprintf(reason, sizeof reason, "it is an array, a type that Redynamo does not have");
+    } else if (importer_lacks_type(key->payload, reason)) {
+        transfer_leave_key(transfer, key->db, key->name, reason);
+        return;
     } else if (pieces_are_due(key->payload) &&
                sender_fits(&importer->sender, key->name.len, reason)) {
         take_pieces(importer, key);

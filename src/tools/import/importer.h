@@ -10,6 +10,7 @@ struct importer {
     uint64_t db;                     /* that was selected last */
     char no_db[SENDER_REASON_BYTES]; /* why that has failed, or empty */
     bool in_pieces;                  /* such a key is being sent */
+    bool skips_unsupported;          /* set by its user: --skip-unsupported has been given */
 };
 
 /* Makes one that is not connected yet. `replace`: it overwrites keys and libraries that exist. */
@@ -17,6 +18,9 @@ void importer_init(struct importer *importer, bool replace);
 
 /* Sends what is waiting and selects a database, unless it is selected. `no_db` has the result. */
 void importer_select(struct importer *importer, uint64_t db);
+
+/* True, with the reason, if Redynamo does not have the type of a payload, which may be empty. */
+bool importer_lacks_type(struct resp_slice payload, char reason[SENDER_REASON_BYTES]);
 
 /* Its transfer's take_key and take_library, for a user that puts its own in front of them. */
 void importer_take_key(struct transfer *transfer, const struct transfer_key *key);

@@ -206,37 +206,51 @@ static void read_alone(struct key_values *values, struct sender *sender, struct 
         snprintf(reason, sizeof reason, "%s", (const char *)reply->text.data);
         if (scan_key(sender->connection, key->name, &payload, reason)) {
             keep_payload(values, &sender->transfer, key, resp_slice_of(&payload));
-        } else {
+        } else if (sender_is_passing(resp_slice_text(reason))) {
+            sender->has_given_up = true;
+            transfer_fail(&sender->transfer, "%s does not answer reads: %s", sender->address,
+                          reason);
+        } else if (transfer_is_connected(&sender->transfer, sender->connection)) {
             transfer_stop_at_key(&sender->transfer, key->db, key->name, reason);
         }
     }
     buf_free(&payload);
 }
 
-bool key_values_read_cluster(struct key_values *values, struct importer *importer) {
+/* The keys are of one database, and at least one. */
+static void read_database(struct key_values *values, struct importer *importer,
+                          struct transfer_key *keys, size_t count) {
     struct sender *sender = &importer->sender;
-    if (values->count > 0) {
-        sender_flush(sender);
-        importer_select(importer, values->keys[0].db);
-    }
-    size_t count = importer->no_db[0] == 0 ? values->count : 0;
+    sender_flush(sender);
+    importer_select(importer, keys[0].db);
+    count = importer->no_db[0] == 0 ? count : 0;
     for (size_t i = 0; i < count; i++) {
-        queue(sender->connection, "PEXPIRETIME", values->keys[i].name);
-        queue(sender->connection, "DUMP", values->keys[i].name);
+        queue(sender->connection, "PEXPIRETIME", keys[i].name);
+        queue(sender->connection, "DUMP", keys[i].name);
     }
     for (size_t i = 0; i < count; i++) {
         const struct reply *reply = connection_receive(sender->connection);
         bool has_time = is_answer(reply);
-        values->keys[i].expires_ms = has_time && reply->integer > 0 ? (uint64_t)reply->integer : 0;
+        keys[i].expires_ms = has_time && reply->integer > 0 ? (uint64_t)reply->integer : 0;
         reply = connection_receive(sender->connection);
         if (has_time && is_answer(reply)) {
-            keep_payload(values, &sender->transfer, &values->keys[i], reply->text);
+            keep_payload(values, &sender->transfer, &keys[i], reply->text);
         }
     }
     for (size_t i = 0; i < count && transfer_goes_on(&sender->transfer); i++) {
-        if (values->keys[i].payload.data == NULL) {
-            read_alone(values, sender, &values->keys[i]);
+        if (keys[i].payload.data == NULL) {
+            read_alone(values, sender, &keys[i]);
         }
+    }
+}
+
+bool key_values_read_cluster(struct key_values *values, struct importer *importer) {
+    struct sender *sender = &importer->sender;
+    for (size_t first = 0, end = 0; first < values->count; first = end) {
+        while (end < values->count && values->keys[end].db == values->keys[first].db) {
+            end++;
+        }
+        read_database(values, importer, &values->keys[first], end - first);
     }
     values->now_ms = key_values_time_ms(connection_call(sender->connection, "TIME", NULL));
     return transfer_is_connected(&sender->transfer, sender->connection);

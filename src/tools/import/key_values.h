@@ -42,8 +42,8 @@ bool key_values_remove(struct key_values *values, struct source_key key);
  * or 7.0 above its maxmemory, which refuses that. False: the source's transfer has stopped. */
 bool key_values_read_source(struct key_values *values, struct key_source *source);
 
-/* Reads the keys, which are of one database, from the cluster. If that has no such database, they
- * do not exist. False: the importer's transfer has stopped. */
+/* Reads the keys from the cluster. Those of a database that it does not have do not
+ * exist. False: the importer's transfer has stopped. */
 bool key_values_read_cluster(struct key_values *values, struct importer *importer);
 
 /* Frees all; it is empty again. */

@@ -3,6 +3,7 @@
 #include "tools/import/replay_private.h"
 
 #define BATCH_COMMANDS 256 /* a batch ends here, unless a transaction is open */
+#define SHOWN_COMMAND_BYTES 64
 #define BATCH_BYTES ((size_t)128 << 10)
 #define MOST_BATCH_BYTES ((size_t)4 << 20)
 
@@ -10,9 +11,10 @@
 static void stop_at(struct replay *replay, const struct source_command *command, const char *why) {
     char reason[2 * SENDER_REASON_BYTES];
     const struct resp_slice name = command->argv[0];
-    snprintf(reason, sizeof reason, "%.*s %s", (int)(name.len < 64 ? name.len : 64),
+    snprintf(reason, sizeof reason, "%.*s %s",
+             (int)(name.len < SHOWN_COMMAND_BYTES ? name.len : SHOWN_COMMAND_BYTES),
              (const char *)name.data, why);
-    if (command->argc > 1 && (command->kind == SOURCE_UNKNOWN || command->kind == SOURCE_WRITE)) {
+    if (command->argc > 1 && (command->kind == SOURCE_UNKNOWN || command->key_count > 0)) {
         transfer_stop_at_key(replay_transfer(replay), command->db, command->argv[1], reason);
     } else {
         transfer_fail(replay_transfer(replay), "%s", reason);
@@ -77,11 +79,51 @@ static void take_restore(struct replay *replay, const struct source_command *com
 
 /* ---- other commands -------------------------------------------------------------------------- */
 
-/* A newer command on ordinary types can be followed by copying its keys, which the source names. */
+static void stop_at_unsupported(struct replay *replay, const struct source_command *command) {
+    stop_at(replay, command,
+            "is a command of a module or type that Redynamo does not have. " REPLAY_SKIP_ADVICE);
+}
+
+/* True if a key is left out, and no write of the batch is going to change that. */
+static bool stays_left_out(struct replay *replay, struct source_key key) {
+    for (size_t i = 0; i < replay->count; i++) {
+        const struct source_command *command = replay->batch[i].command;
+        for (size_t k = 0; k < command->key_count && !replay_reads_keys(command); k++) {
+            if (resp_slice_equal(command->keys[k].name, key.name)) {
+                return false;
+            }
+        }
+    }
+    return key_table_get(&replay->keys, key).is_left_out;
+}
+
+static void take_unsupported(struct replay *replay, const struct source_command *command) {
+    char reason[SENDER_REASON_BYTES];
+    const struct resp_slice name = command->argv[0];
+    const bool is_index = command->kind == SOURCE_INDEX;
+    snprintf(reason, sizeof reason, "%.*s is a command of a %s that Redynamo does not have",
+             (int)(name.len < SHOWN_COMMAND_BYTES ? name.len : SHOWN_COMMAND_BYTES),
+             (const char *)name.data, is_index ? "module" : "type");
+    replay->writes++;
+    if (!replay->importer.skips_unsupported) {
+        if (flush_before(replay)) {
+            stop_at_unsupported(replay, command);
+        }
+    } else if (is_index) {
+        transfer_leave_other(replay_transfer(replay), "search index",
+                             (const char *)command->argv[1].data, reason);
+    } else if (!stays_left_out(replay, command->keys[0]) && flush_before(replay) &&
+               replay_claim(replay, command->db)) {
+        replay_skip_key(replay, command->keys[0], reason);
+    }
+}
+
+/* A newer command can be followed by copying its keys, which the source names. */
 static void take_unknown(struct replay *replay, const struct source_command *command) {
     const struct resp_slice name = command->argv[0];
-    if (memchr(name.data, '.', name.len) != NULL) {
-        stop_at(replay, command, "is a command of a module that Redynamo does not have");
+    if (memchr(name.data, '.', name.len) != NULL && !command->is_ambiguous &&
+        replay->source != NULL && !replay->importer.skips_unsupported) {
+        stop_at_unsupported(replay, command);
         return;
     }
     struct resp_slice *words = arena_calloc(&replay->arena, command->argc + 2, sizeof *words);
@@ -148,6 +190,8 @@ static void take(struct replay *replay, struct source_command *command) {
         replay->in_transaction = command->kind == SOURCE_MULTI;
     } else if (command->kind == SOURCE_WRITE) {
         take_write(replay, command);
+    } else if (command->kind == SOURCE_UNSUPPORTED || command->kind == SOURCE_INDEX) {
+        take_unsupported(replay, command);
     } else if (command->kind != SOURCE_IGNORED && flush_before(replay)) {
         take_other(replay, command);
     }

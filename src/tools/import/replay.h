@@ -2,12 +2,14 @@
  * order. They come from a replication stream or from append-only files.
  *
  * A replica of Redis lets nothing expire by itself, but the cluster does. So a command that is
- * replayed late may miss its key. Nor can a command be repeated that may have taken effect.
+ * replayed late may miss its key. Nor can a command be repeated that may have taken effect. And a
+ * command of a module may do something else in the cluster than it did in Redis.
  *
  *   - With a source that runs, such keys become stale (key_table.h). The caller reads them from the
- *     source, replays up to the offset of that read, and hands them to replay_refresh.
+ *     source, replays up to the offset of that read, and hands them to replay_refresh. All other
+ *     keys that a command writes become unchecked, and the caller compares them in the same way.
  *   - With files, all expiries are postponed until replay_restore_expiries, and a command that
- *     fails stops the replay.
+ *     fails stops the replay. The keys of a module's command stay stale, and the caller lists them.
  *
  * It writes only to databases that were empty when it first needed them; libraries of functions
  * count as one more database. It never empties the others. */
@@ -27,7 +29,8 @@ struct replay_step {
     struct source_command *command;
     bool in_transaction; /* at the source */
     bool has_failed;
-    const char *error; /* with which the cluster has refused it for good; or NULL */
+    bool is_unknown;   /* it has failed, and may take effect later */
+    const char *error; /* with which the cluster has answered; or NULL */
 };
 
 /* Made by replay_open. The caller then sets the fields that say so. */
@@ -49,6 +52,7 @@ struct replay {
     bool owns[SLOT_COUNT], owns_libraries; /* there are fewer databases than slots */
     bool is_sharded;                       /* database 0 is */
     bool in_transaction;
+    bool has_met_unsupported; /* a key of a type that Redynamo does not have */
     struct replay_step batch[REPLAY_MOST_COMMANDS];
     size_t count, bytes; /* of the batch */
     struct arena arena;  /* of the batch */
@@ -69,7 +73,8 @@ bool replay_has_lost_cluster(const struct replay *replay);
 bool replay_reconnect(struct replay *replay);
 
 /* Begins, or begins again: removes what it has written, and loads a snapshot, if there is one. The
- * transfer stops if a key is left out. `name` is for errors. */
+ * transfer stops if a key is left out, unless it is for its type and the importer skips those.
+ * `name` is for errors. */
 void replay_begin(struct replay *replay, const char *name, const struct rdb_file *snapshot);
 
 /* Takes the next command, and sends it now or with later ones. */

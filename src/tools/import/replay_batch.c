@@ -116,19 +116,9 @@ static bool drops_claim(const struct replay *replay, const struct source_command
 
 /* `reply`: NULL if the connection has failed. */
 static void note_reply(struct replay *replay, struct replay_step *step, const struct reply *reply) {
-    const struct source_command *command = step->command;
-    char reason[2 * SENDER_REASON_BYTES];
     step->has_failed |=
-        reply == NULL || reply->type == REPLY_ERROR || drops_claim(replay, command, reply);
-    if (reply == NULL || reply->type != REPLY_ERROR) {
-        return;
-    }
-    const char *error = (const char *)reply->text.data;
-    if (replay->source == NULL) {
-        snprintf(reason, sizeof reason, "the cluster has answered %.*s with: %s",
-                 (int)command->argv[0].len, (const char *)command->argv[0].data, error);
-        transfer_stop_at_key(replay_transfer(replay), command->db, command->keys[0].name, reason);
-    } else if (!sender_is_passing(reply->text) && !resp_slice_begins(reply->text, "EXECABORT")) {
+        reply == NULL || reply->type == REPLY_ERROR || drops_claim(replay, step->command, reply);
+    if (reply != NULL && reply->type == REPLY_ERROR && step->error == NULL) {
         step->error = arena_copy(&replay->arena, reply->text.data, reply->text.len);
     }
 }
@@ -148,11 +138,14 @@ static void receive_group(struct replay *replay, struct group group) {
         receive_status(replay, "MULTI");
     }
     for (size_t i = group.first; i < group.end; i++) {
-        note_reply(replay, &replay->batch[i], connection_receive(connection));
+        const struct reply *own = connection_receive(connection);
+        replay->batch[i].is_unknown = sender_is_unknown(own);
+        note_reply(replay, &replay->batch[i], own);
     }
     const struct reply *reply = group.is_transaction ? connection_receive(connection) : NULL;
     bool has_run = reply != NULL && reply->count == group.end - group.first;
     for (size_t i = group.first; group.is_transaction && i < group.end; i++) {
+        replay->batch[i].is_unknown = sender_is_unknown(reply);
         note_reply(replay, &replay->batch[i], has_run ? &reply->items[i - group.first] : NULL);
     }
 }
@@ -164,7 +157,8 @@ static struct key_facts facts_after(const struct source_command *command, struct
     switch (command->effect) {
     case SOURCE_DELETES:
     case SOURCE_REPLACES:
-        facts.field_ms = 0;
+        facts.field_ms = facts.large_kb = 0;
+        facts.is_left_out = false;
         facts.key_ms = command->expires_ms;
         break;
     case SOURCE_EXPIRES:
@@ -176,6 +170,7 @@ static struct key_facts facts_after(const struct source_command *command, struct
     case SOURCE_COPIES:
         facts.key_ms = key_table_earlier(facts.key_ms, first.key_ms);
         facts.field_ms = key_table_earlier(facts.field_ms, first.field_ms);
+        facts.large_kb = first.large_kb;
         break;
     case SOURCE_KEEPS:
         break;
@@ -183,32 +178,56 @@ static struct key_facts facts_after(const struct source_command *command, struct
     return facts;
 }
 
-/* What expires by `expired_ms` may have been gone when the write ran. */
-static void settle(struct replay *replay, const struct replay_step *step, uint64_t expired_ms) {
+/* A write may fail because its keys had gone wrong before. With files they are then listed. */
+static void report_error(struct replay *replay, const struct replay_step *step, bool met_wrong) {
+    const struct source_command *command = step->command;
+    const struct resp_slice error = resp_slice_text(step->error);
+    const bool is_refused = !sender_is_passing(error) && !resp_slice_begins(error, "EXECABORT");
+    char reason[2 * SENDER_REASON_BYTES];
+    if (replay->source == NULL && !(is_refused && (met_wrong || command->is_ambiguous))) {
+        snprintf(reason, sizeof reason, "the cluster has answered %.*s with: %s",
+                 (int)command->argv[0].len, (const char *)command->argv[0].data, step->error);
+        transfer_stop_at_key(replay_transfer(replay), command->db, command->keys[0].name, reason);
+    } else if (replay->source != NULL && is_refused && !met_wrong) {
+        warn(replay, command, step->error);
+    }
+}
+
+/* What expires by `expired_ms` may have been gone when the write ran. `now_ms` is monotonic. */
+static void settle(struct replay *replay, const struct replay_step *step, uint64_t expired_ms,
+                   uint64_t now_ms) {
     const struct source_command *command = step->command;
     const struct key_facts first = key_table_get(&replay->keys, command->keys[0]);
+    const bool is_following = replay->source != NULL;
+    const bool is_skipped = first.is_left_out && command->effect == SOURCE_EXPIRES;
     bool met_stale = false;
     bool met_expired = false;
     for (size_t i = 0; i < command->key_count; i++) {
         const struct key_facts facts = key_table_get(&replay->keys, command->keys[i]);
         const uint64_t first_ms = key_table_earlier(facts.key_ms, facts.field_ms);
-        met_stale |= facts.is_stale;
-        met_expired |= first_ms != 0 && first_ms <= expired_ms;
+        met_stale |= facts.is_stale || facts.is_left_out;
+        met_expired |= is_following && first_ms != 0 && first_ms <= expired_ms;
     }
-    bool is_doubtful = step->has_failed || command->reads_others ||
-                       (command->is_relative && replay->is_late) ||
-                       (replay_reads_keys(command) && (met_stale || met_expired));
-    for (size_t i = 0; i < command->key_count; i++) {
+    const bool is_doubtful =
+        step->has_failed || command->is_ambiguous ||
+        (is_following && (command->reads_others || (command->is_relative && replay->is_late))) ||
+        (replay_reads_keys(command) && (met_stale || met_expired));
+    const bool removes =
+        command->effect == SOURCE_DELETES || aof_reader_is(command->argv[0], "hdel");
+    /* Keys go on expiring when the application has stopped writing. */
+    const bool is_expiry = removes && met_expired;
+    for (size_t i = 0; i < command->key_count && !is_skipped; i++) {
         struct key_facts facts =
             facts_after(command, key_table_get(&replay->keys, command->keys[i]), first);
-        facts.is_stale |= is_doubtful && replay->source != NULL;
+        facts.is_stale = is_doubtful || (facts.is_stale && is_following);
+        facts.is_unsure |= step->is_unknown && is_following;
+        facts.written_ms = is_following && !is_expiry ? now_ms : facts.written_ms;
         key_table_set(&replay->keys, command->keys[i], facts);
     }
-    if (step->error != NULL && !met_stale && !met_expired) {
-        warn(replay, command, step->error);
+    if (step->error != NULL) {
+        report_error(replay, step, met_stale || met_expired);
     }
-    bool removes = command->effect == SOURCE_DELETES || aof_reader_is(command->argv[0], "hdel");
-    replay->writes += !(removes && met_expired);
+    replay->writes += !is_expiry;
 }
 
 void replay_flush(struct replay *replay) {
@@ -225,10 +244,12 @@ void replay_flush(struct replay *replay) {
     for (struct group group = {0}; next_group(replay, &group, &importer->db);) {
         receive_group(replay, group);
     }
-    uint64_t now_ms = key_values_time_ms(connection_receive(importer->sender.connection));
+    const uint64_t cluster_ms = key_values_time_ms(connection_receive(importer->sender.connection));
+    const uint64_t expired_ms =
+        (cluster_ms == 0 ? timing_wall_ms() : cluster_ms) + REPLAY_CLOCK_ERROR_MS;
+    const uint64_t now_ms = timing_now_us() / 1000;
     for (size_t i = 0; i < replay->count; i++) {
-        settle(replay, &replay->batch[i],
-               (now_ms == 0 ? timing_wall_ms() : now_ms) + REPLAY_CLOCK_ERROR_MS);
+        settle(replay, &replay->batch[i], expired_ms, now_ms);
     }
     transfer->commands += replay->count;
     replay->count = replay->bytes = 0;

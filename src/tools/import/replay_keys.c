@@ -131,14 +131,52 @@ static bool write_or_time_out(struct replay *replay, const struct transfer_key *
     return true;
 }
 
+void replay_skip_key(struct replay *replay, struct source_key key, const char *reason) {
+    struct key_facts facts = key_table_get(&replay->keys, key);
+    if (!facts.is_left_out) {
+        transfer_list_key(replay_transfer(replay), key.db, key.name, reason);
+        replay_transfer(replay)->skipped++;
+    }
+    facts.is_left_out = true;
+    key_table_set(&replay->keys, key, facts);
+}
+
+/* True if the key is left out for its type. The cluster may have an older value under its name. */
+static bool skip_unsupported(struct replay *replay, const struct transfer_key *key) {
+    char reason[SENDER_REASON_BYTES];
+    const struct source_key name = {key->db, key->name};
+    const bool is_unsupported = importer_lacks_type(key->payload, reason);
+    replay->has_met_unsupported |= is_unsupported;
+    if (!is_unsupported || !replay->importer.skips_unsupported) {
+        return false;
+    }
+    replay_skip_key(replay, name, reason);
+    replay_write_key(replay, &(struct transfer_key){.db = key->db, .name = key->name});
+    key_table_set(&replay->keys, name,
+                  (struct key_facts){.is_left_out = true,
+                                     .is_unsure = key_table_get(&replay->keys, name).is_unsure});
+    return true;
+}
+
+/* Each command of the sender but FUNCTION LOAD has its key second. */
+static void note_unknown(struct sender *sender, const struct sender_command *command) {
+    struct replay *replay = (struct replay *)sender;
+    if (replay->source != NULL && command->kind != RESTORES_OTHER) {
+        key_table_set_unsure(&replay->keys,
+                             (struct source_key){replay->importer.db, command->words[1]}, true);
+    }
+}
+
 /* Notes the key's expiries, and writes it. */
 static void take_key(struct transfer *transfer, const struct transfer_key *original) {
     struct replay *replay = (struct replay *)transfer;
     struct transfer_key key = *original;
-    struct key_facts facts = {.key_ms = key.expires_ms};
+    const struct source_key name = {key.db, key.name};
+    struct key_facts facts = {.key_ms = key.expires_ms,
+                              .large_kb = key_table_large_kb(key.payload)};
     struct buf postponed = {0};
     bool postpones = replay->source == NULL;
-    if (!replay_claim(replay, key.db)) {
+    if (!replay_claim(replay, key.db) || skip_unsupported(replay, &key)) {
         return;
     }
     enum rd_err err =
@@ -149,7 +187,8 @@ static void take_key(struct transfer *transfer, const struct transfer_key *origi
     key.expires_ms = postpones ? source_command_postponed(key.expires_ms) : key.expires_ms;
     if (err == RD_OK) {
         facts.is_stale = write_or_time_out(replay, &key);
-        key_table_set(&replay->keys, (struct source_key){key.db, key.name}, facts);
+        facts.is_unsure = key_table_get(&replay->keys, name).is_unsure;
+        key_table_set(&replay->keys, name, facts);
     } else {
         transfer_leave_key(transfer, key.db, key.name, rd_err_text(err));
     }
@@ -161,8 +200,11 @@ static void finish_keys(struct replay *replay) {
     struct transfer *transfer = replay_transfer(replay);
     sender_flush(&replay->importer.sender);
     if (transfer->left_out > 0) {
-        transfer_fail(transfer, "the cluster cannot become a copy of the source without what is "
-                                "listed on the standard output");
+        const bool may_skip = replay->has_met_unsupported && !replay->importer.skips_unsupported;
+        transfer_fail(transfer,
+                      "the cluster cannot become a copy of the source without what is listed on "
+                      "the standard output%s",
+                      may_skip ? ". " REPLAY_SKIP_ADVICE : "");
     } else if (replay->keys.lacks_memory) {
         transfer_fail(transfer, "%s", rd_err_text(RD_ENOMEM));
     }
@@ -199,7 +241,8 @@ void replay_begin(struct replay *replay, const char *name, const struct rdb_file
     struct transfer *transfer = replay_transfer(replay);
     replay->count = replay->bytes = 0;
     replay->in_transaction = false;
-    transfer->keys = transfer->libraries = transfer->others_left_out = 0;
+    transfer->keys = transfer->libraries = transfer->others_left_out = transfer->skipped = 0;
+    replay->keys.has_overflowed = false;
     if (replay->flushes) {
         ask(replay, "FLUSHALL", NULL);
     }
@@ -265,7 +308,7 @@ void replay_restore_expiries(struct replay *replay) {
         struct key_values values = {0};
         for (const struct key_entry *entry = replay->owns[db] ? replay->keys.all : NULL;
              entry != NULL && transfer_goes_on(transfer); entry = entry->hh.next) {
-            if (entry->key.db == db) {
+            if (entry->key.db == db && (entry->facts.key_ms != 0 || entry->facts.field_ms != 0)) {
                 key_values_add(&values, transfer, entry->key);
             }
             if (values.count == KEY_VALUES_USUAL || entry->hh.next == NULL) {
@@ -296,6 +339,7 @@ bool replay_open(struct replay *replay, const struct connection_options *to) {
         (struct replay){.to = to, .evictions = {.sender = &replay->importer.sender, .to = to}};
     importer_init(&replay->importer, true);
     replay_transfer(replay)->take_key = take_key;
+    replay->importer.sender.note_unknown = note_unknown;
     replay_transfer(replay)->takes_expired = true;
     return open_connection(replay);
 }

@@ -4,6 +4,9 @@
 
 #include "tools/import/replay.h"
 
+#define REPLAY_SKIP_ADVICE                                                                         \
+    "--skip-unsupported leaves out search indexes, and keys of types that Redynamo does not have"
+
 /* False if a write replaces or deletes each of its keys, whatever that was. */
 static inline bool replay_reads_keys(const struct source_command *command) {
     return command->effect != SOURCE_DELETES && command->effect != SOURCE_REPLACES;
@@ -26,6 +29,9 @@ void replay_across_slots(struct replay *replay, struct source_command *command);
 
 /* Sends RESTORE, or DEL for a key without a payload. */
 void replay_write_key(struct replay *replay, const struct transfer_key *key);
+
+/* Notes that a key is left out for its type, and lists it unless it was left out already. */
+void replay_skip_key(struct replay *replay, struct source_key key, const char *reason);
 
 /* Makes sure that a database is its own. False: it has stopped. */
 bool replay_claim(struct replay *replay, uint64_t db);

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/text.h"
 #include "exec/commands/exec_rows.h"
@@ -28,6 +29,11 @@ uint64_t source_command_original(uint64_t postponed_ms) {
 
 static bool is_named(const struct source_command *command, const char *name) {
     return aof_reader_is(command->argv[0], name);
+}
+
+static bool has_prefix(const struct source_command *command, const char *prefix) {
+    return command->argv[0].len >= strlen(prefix) &&
+           strncasecmp((const char *)command->argv[0].data, prefix, strlen(prefix)) == 0;
 }
 
 static bool is_count(struct resp_slice word, uint64_t *out) {
@@ -372,6 +378,69 @@ static enum rd_err find_keys(const struct source_context *context, struct source
     return RD_OK;
 }
 
+/* ---- modules --------------------------------------------------------------------------------- */
+
+static bool is_root(struct resp_slice path) {
+    return aof_reader_is(path, "$") || aof_reader_is(path, ".");
+}
+
+static bool is_ambiguous(const struct source_command *command) {
+    if (is_named(command, "json.del") || is_named(command, "json.forget")) {
+        return command->argc != 2 && (command->argc != 3 || !is_root(command->argv[2]));
+    }
+    if (is_named(command, "json.set") || is_named(command, "json.mset")) {
+        bool is_whole =
+            command->argc % 3 == 1 && (command->argc == 4 || has_prefix(command, "json.m"));
+        for (size_t i = 2; is_whole && i < command->argc; i += 3) {
+            is_whole = is_root(command->argv[i]);
+        }
+        return !is_whole;
+    }
+    return has_prefix(command, "json.") || has_prefix(command, "bf.");
+}
+
+/* Of a command that the cluster does not have. FT.ADD and FT.DEL write hashes. */
+static enum source_kind kind_of_missing(const struct source_command *command) {
+    static const char *const names[] = {"vadd",  "vrem",   "vsetattr", "arset",      "armset",
+                                        "ardel", "arring", "arinsert", "ardelrange", "arseek"};
+    static const struct {
+        const char *prefix;
+        enum source_kind kind;
+    } families[] = {{"cf.", SOURCE_UNSUPPORTED},   {"cms.", SOURCE_UNSUPPORTED},
+                    {"topk.", SOURCE_UNSUPPORTED}, {"tdigest.", SOURCE_UNSUPPORTED},
+                    {"ts.", SOURCE_UNSUPPORTED},   {"ft.sug", SOURCE_UNSUPPORTED},
+                    {"ft.add", SOURCE_UNKNOWN},    {"ft.safeadd", SOURCE_UNKNOWN},
+                    {"ft.del", SOURCE_UNKNOWN},    {"ft.", SOURCE_INDEX},
+                    {"_ft.", SOURCE_INDEX}};
+    for (size_t i = 0; i < COUNT(names) && command->argc > 1; i++) {
+        if (is_named(command, names[i])) {
+            return SOURCE_UNSUPPORTED;
+        }
+    }
+    for (size_t i = 0; i < COUNT(families) && command->argc > 1; i++) {
+        if (has_prefix(command, families[i].prefix)) {
+            return families[i].kind;
+        }
+    }
+    return SOURCE_UNKNOWN;
+}
+
+/* Only the first argument of such a command can be a new key. */
+static enum rd_err classify_missing(const struct source_context *context,
+                                    struct source_command *command) {
+    command->kind = kind_of_missing(command);
+    if (command->kind != SOURCE_UNSUPPORTED) {
+        return RD_OK;
+    }
+    command->keys = arena_calloc(context->arena, 1, sizeof *command->keys);
+    if (command->keys == NULL) {
+        return RD_ENOMEM;
+    }
+    command->keys[0] = (struct source_key){context->db, command->argv[1]};
+    command->key_count = 1;
+    return RD_OK;
+}
+
 /* ---- the command ----------------------------------------------------------------------------- */
 
 static void classify(struct source_command *command) {
@@ -433,6 +502,7 @@ struct source_command *source_command_parse(const struct source_context *context
         err = rewrite(context, command);
         err = err == RD_OK && command->kind != SOURCE_IGNORED ? find_keys(context, command) : err;
     }
-    command->kind = err == RD_OK ? command->kind : SOURCE_UNKNOWN;
+    command->is_ambiguous = is_ambiguous(command);
+    err = err == RD_OK || err == RD_ENOMEM ? err : classify_missing(context, command);
     return err == RD_ENOMEM ? NULL : command;
 }

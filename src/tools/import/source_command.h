@@ -20,8 +20,10 @@ enum source_kind {
     SOURCE_FLUSHALL,
     SOURCE_SWAPDB,
     SOURCE_FUNCTION,
-    SOURCE_SCRIPT,  /* a script in place of its effects */
-    SOURCE_UNKNOWN, /* the cluster does not have it, or its arguments are wrong */
+    SOURCE_SCRIPT,      /* a script in place of its effects */
+    SOURCE_UNSUPPORTED, /* it writes only keys of a type that Redynamo does not have */
+    SOURCE_INDEX,       /* it changes only a search index */
+    SOURCE_UNKNOWN,     /* the cluster does not have it, or its arguments are wrong */
 };
 
 /* What a write does to the expiries of its keys. */
@@ -46,9 +48,13 @@ struct source_command {
     uint64_t expires_ms; /* since 1970, as the source means it; 0: never */
     bool is_relative;    /* the source has counted that from a time that is not known */
     bool reads_others;   /* it may read keys that it does not name */
+    /* It is a JSON.* or BF.* command, and does more than set or delete whole documents. Modules
+     * pass those on as they were given, and what they do differs between releases. */
+    bool is_ambiguous;
     struct resp_slice *argv;
     size_t argc;
-    struct source_key *keys; /* of SOURCE_WRITE and SOURCE_RESTORE: at least one */
+    /* Of SOURCE_WRITE, SOURCE_RESTORE and SOURCE_UNSUPPORTED: at least one. */
+    struct source_key *keys;
     size_t key_count;
     struct source_command *next; /* where it takes several commands; else NULL */
 };

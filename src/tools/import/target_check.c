@@ -6,7 +6,8 @@
 
 #define QUESTION "DYNPREFLIST"
 
-enum { NODES_ITEM = 5, ID_ITEM = 1, ADDRESS_ITEM = 3 }; /* in its reply, and in each member */
+enum { NODES_ITEM = 5 };                                /* in its reply */
+enum { ID_ITEM = 1, ADDRESS_ITEM = 3, STATE_ITEM = 9 }; /* in each member */
 
 /* Redis refuses an unknown command before it looks at the user's rights or at its own state. */
 static bool is_redynamo(const struct reply *reply) {
@@ -70,4 +71,19 @@ bool target_check(struct sender *sender, const struct connection_options *from) 
     }
     connection_close(&connection);
     return transfer_goes_on(transfer);
+}
+
+bool target_check_is_all_up(struct sender *sender) {
+    const struct reply *reply = sender_ask(sender, QUESTION, resp_slice_text(""));
+    if (reply == NULL || reply->count <= NODES_ITEM) {
+        return reply != NULL;
+    }
+    for (size_t i = 0; i < reply->items[NODES_ITEM].count; i++) {
+        const struct reply *member = &reply->items[NODES_ITEM].items[i];
+        if (member->count > STATE_ITEM &&
+            !resp_slice_equal(member->items[STATE_ITEM].text, resp_slice_text("up"))) {
+            return false;
+        }
+    }
+    return true;
 }

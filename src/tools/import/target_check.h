@@ -10,4 +10,8 @@
  * `from`: the server that is read; NULL if the source is known to be Redis, or files of Redis. */
 bool target_check(struct sender *sender, const struct connection_options *from);
 
+/* True if the sender's node sees all members of its cluster as up, or may not tell this user. False
+ * also if the transfer has stopped. */
+bool target_check_is_all_up(struct sender *sender);
+
 #endif

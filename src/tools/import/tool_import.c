@@ -38,6 +38,7 @@ static enum tool_status compare(const struct import_options *options) {
     struct key_values values = {0};
     char status[64];
     importer_init(&importer, false);
+    importer.skips_unsupported = options->skips_unsupported;
     transfer->shown_us = timing_now_us();
     if (sender_open(&importer.sender, &options->to) &&
         target_check(&importer.sender, &options->from) &&
@@ -85,6 +86,8 @@ static bool read_options(int count, char **args, struct import_options *options)
             options->compares = true;
         } else if (strcmp(arg, "--flush") == 0) {
             options->flushes = true;
+        } else if (strcmp(arg, "--skip-unsupported") == 0) {
+            options->skips_unsupported = true;
         } else if (strcmp(arg, "--to") == 0 && at < count) {
             options->to.address = args[at++];
         } else if (strcmp(arg, "--from") == 0 && at < count) {

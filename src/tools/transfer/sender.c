@@ -22,6 +22,11 @@ bool sender_is_passing(struct resp_slice error) {
     return false;
 }
 
+bool sender_is_unknown(const struct reply *reply) {
+    return reply == NULL ||
+           (reply->type == REPLY_ERROR && resp_slice_begins(reply->text, "UNKNOWN "));
+}
+
 /* Sends the batch, and keeps in it what is to be sent again; `error` then says why. */
 static void try_batch(struct sender *sender, char error[SENDER_REASON_BYTES]) {
     size_t kept = 0;
@@ -32,9 +37,12 @@ static void try_batch(struct sender *sender, char error[SENDER_REASON_BYTES]) {
     }
     for (size_t i = 0; i < sender->count; i++) {
         const struct reply *reply = connection_receive(sender->connection);
+        const bool unknown = sender_is_unknown(reply);
+        if (unknown && sender->note_unknown != NULL) {
+            sender->note_unknown(sender, &sender->batch[i]);
+        }
         if (reply != NULL && reply->type == REPLY_ERROR && sender_is_passing(reply->text)) {
             snprintf(error, SENDER_REASON_BYTES, "%s", (const char *)reply->text.data);
-            bool unknown = resp_slice_begins(reply->text, "UNKNOWN ");
             sender->batch[i].may_be_done |= unknown;
             sender->unknowns += unknown;
             sender->batch[kept++] = sender->batch[i];

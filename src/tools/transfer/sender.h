@@ -18,12 +18,14 @@ struct sender_command {
     const struct resp_slice *many; /* set by sender_call: sent in place of `words` */
 };
 
-/* The first member of its user's own struct. Begins zeroed, but for the first two fields. */
+/* The first member of its user's own struct. Begins zeroed, but for the first three fields. */
 struct sender {
     struct transfer transfer; /* first */
     /* Is given the last reply to each command. */
     void (*note_reply)(struct sender *sender, const struct sender_command *command,
                        const struct reply *reply);
+    /* NULL, or is given a command whenever a try gets -UNKNOWN or no reply. */
+    void (*note_unknown)(struct sender *sender, const struct sender_command *command);
     struct connection *connection; /* owned; may be used for other commands after sender_flush */
     const char *address;
     uint64_t bulk_bytes; /* the server closes a connection that sends a longer word */
@@ -57,6 +59,9 @@ const struct reply *sender_request(struct sender *sender, size_t count,
 
 /* True for errors that say nothing against the command itself. */
 bool sender_is_passing(struct resp_slice error);
+
+/* True if a write may take effect later: it has got -UNKNOWN, or `reply` is NULL. */
+bool sender_is_unknown(const struct reply *reply);
 
 /* Returns when all commands have been answered, or the transfer has stopped. */
 void sender_flush(struct sender *sender);

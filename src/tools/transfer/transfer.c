@@ -224,7 +224,7 @@ static void say_counts(const struct transfer *transfer, const char *verb) {
 
 enum tool_status transfer_end(struct transfer *transfer, const char *verb) {
     char shown[sizeof transfer->error];
-    const uint64_t listed = transfer->left_out + transfer->others_left_out;
+    const uint64_t listed = transfer->left_out + transfer->others_left_out + transfer->skipped;
     remove_bar(transfer);
     if (!transfer_goes_on(transfer)) {
         size_t len = show_plainly(shown, sizeof shown, transfer->error, strlen(transfer->error));

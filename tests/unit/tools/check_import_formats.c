@@ -124,7 +124,11 @@ START_TEST(commands_become_what_the_cluster_takes) {
         {"move a 3", "move a 3 <0 a><3 a>"},
         {"expire k 9223372036854775807", ""},
         {"xnack s g fail ids 1 1-1", "xnack s g fail ids 1 1-1 <0 s>"},
-        {"arset k 1 v", ""},
+        {"arset k 1 v", "arset k 1 v <0 k>"},
+        {"ft.create i schema", "ft.create i schema "},
+        {"ft.del i k", ""},
+        {"cf.add", ""},
+        {"brandnew k 1", ""},
         {"hset k", ""}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct buf found = {0};
