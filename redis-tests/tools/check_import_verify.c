@@ -115,6 +115,33 @@ START_TEST(files_name_the_keys_that_may_differ) {
 }
 END_TEST
 
+/* A snapshot with what Redis 8.8 and its modules saved: the document "d" and the filter "f". */
+#define SNAPSHOT_OF_REDIS_8                                                                        \
+    "524544495330303132"                                                                           \
+    "0701648145e25238df912c04053da76377686f636164616470616964f56373756d2b6472617465fb3fb9"         \
+    "99999999999a646e6f6e65f663696473d84d4407002c01656d697865648201617800"                         \
+    "070166813016e5a289bef80402030201020502020208047b14ae47e17a743f020804e9862fb2350e2640"         \
+    "0240800200051008240000200291312000602000206454020300"                                         \
+    "ff0000000000000000"
+
+START_TEST(a_snapshot_has_documents_and_filters_exactly) {
+    struct scene s;
+    start(&s, 1, "");
+    write_append_only(&s, "a", "EXPIRE f 100000\\nRENAME d order\\n");
+    ck_assert_int_eq(
+        proc_run(
+            NULL,
+            "cd %s && (echo %s | tr a-f A-F | basenc -d --base16 && cat a/1.incr.aof) >both.aof",
+            s.redis.dir, SNAPSHOT_OF_REDIS_8),
+        0);
+    start_import(&s, "both.aof", "");
+    expect_end(&s, DONE, "Imported 2 keys");
+    expect(&s.client, "\"[7,300]\"", "JSON.GET order .ids");
+    expect(&s.client, "[:1, :1, :1, :0]", "BF.MEXISTS f ada bob eve zed");
+    finish(&s);
+}
+END_TEST
+
 START_TEST(the_order_of_members_is_no_difference) {
     static const char *const others[] = {"{\"a\":{\"x\":2,\"y\":1},\"b\":[1,2]}",
                                          "{\"a\":{\"x\":1,\"y\":2},\"b\":[2,1]}",
@@ -293,6 +320,7 @@ int main(void) {
     tcase_add_test(own, beyond_its_memory_it_compares_all_keys);
     tcase_add_test(own, a_key_is_copied_after_a_command_of_a_module);
     tcase_add_test(own, files_name_the_keys_that_may_differ);
+    tcase_add_test(own, a_snapshot_has_documents_and_filters_exactly);
     tcase_add_test(own, the_order_of_members_is_no_difference);
     tcase_add_loop_test(own, a_write_without_a_reply_does_not_return_after_the_switch, 0, 2);
     tcase_add_test(own, files_leave_out_other_types_on_request);

@@ -56,11 +56,12 @@ static void explain_module(struct resp_slice payload, char reason[SENDER_REASON_
     char name[RDB_FILE_MODULE_BYTES];
     rdb_file_module_name((struct rdb_reader){payload.data + 1, payload.len - 1}, name);
     if (strcmp(name, "MBbloom--") == 0 || strcmp(name, "bloomfltr") == 0) {
-        snprintf(reason, SENDER_REASON_BYTES,
-                 "it is a Bloom filter, whose bits lie differently here: add its items again");
+        snprintf(
+            reason, SENDER_REASON_BYTES,
+            "it is a Bloom filter in an encoding that Redynamo does not read: add its items again");
     } else if (strcmp(name, "ReJSON-RL") == 0) {
         snprintf(reason, SENDER_REASON_BYTES,
-                 "it is a JSON document in another encoding than that of RedisJSON 2");
+                 "it is a JSON document in an encoding that Redynamo does not read");
     } else {
         snprintf(reason, SENDER_REASON_BYTES,
                  "its type %s belongs to a module that Redynamo does not have", name);
