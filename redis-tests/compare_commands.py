@@ -19,6 +19,8 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+# redis-py would prefer hiredis, whose older releases cannot read a reply as deep as that of COMMAND DOCS.
+sys.modules["hiredis"] = None  # type: ignore[assignment]
 try:
     import redis
 except ImportError:
