@@ -15,12 +15,17 @@ check_LIBRARIES =
 check_DATA =
 EXTRA_PROGRAMS =
 TESTS =
+QUICK_TESTS =
+QUICK_SCRIPT_TESTS =
+LONG_TESTS =
+PEER_TESTS =
+OLD_DATA_TESTS =
 dist_man_MANS =
 dist_check_SCRIPTS =
 BUILT_SOURCES =
 CLEANFILES = $(EXTRA_PROGRAMS)
-EXTRA_DIST = LICENSE .clang-format .clang-tidy .ci/run doc scripts/deps scripts/experiment-tables scripts/format scripts/lint scripts/lint-units scripts/lint.exempt scripts/musl scripts/seeds scripts/test
-EXTRA_DIST += scripts/picture scripts/quickstart scripts/release scripts/speed-plot
+EXTRA_DIST = LICENSE .clang-format .clang-tidy .ci/run doc scripts/deps scripts/experiment-tables scripts/format scripts/lint scripts/lint-units scripts/lint.exempt scripts/musl scripts/seeds scripts/test scripts/timed
+EXTRA_DIST += scripts/picture scripts/quick-build scripts/quickstart scripts/release scripts/speed-plot
 
 # Packages, the image, and their tests.
 EXTRA_DIST += Containerfile debian scripts/package tests/package

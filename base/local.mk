@@ -19,7 +19,7 @@ base_libbase_a_SOURCES = \
 	base/sort.c base/sort.h \
 	base/text.c base/text.h
 
-check_PROGRAMS += \
+QUICK_TESTS += \
 	tests/unit/base/check_arena \
 	tests/unit/base/check_blob \
 	tests/unit/base/check_buf \

@@ -23,7 +23,7 @@ if PLAIN
 TESTS += tests/models/conversion.py
 endif
 
-check_PROGRAMS += tests/unit/compat/check_old_rows
+QUICK_TESTS += tests/unit/compat/check_old_rows
 tests_unit_compat_check_old_rows_SOURCES = tests/unit/compat/check_old_rows.c $(SHOWN_TEXT)
 tests_unit_compat_check_old_rows_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_compat_check_old_rows_LDFLAGS = $(OOM_LDFLAGS)

@@ -32,7 +32,7 @@ replication_libreplication_a_SOURCES = \
 	replication/strict_switch.c \
 	replication/strict_switch.h
 
-check_PROGRAMS += tests/unit/replication/check_silence
+QUICK_TESTS += tests/unit/replication/check_silence
 tests_unit_replication_check_silence_SOURCES = tests/unit/replication/check_silence.c $(NODE_RIG)
 tests_unit_replication_check_silence_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
@@ -41,11 +41,11 @@ tests_unit_replication_replica_check_handoff_SOURCES = tests/unit/replication/re
 tests_unit_replication_replica_check_handoff_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_replication_replica_check_handoff_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/replica/check_hint_pace
+QUICK_TESTS += tests/unit/replication/replica/check_hint_pace
 tests_unit_replication_replica_check_hint_pace_SOURCES = tests/unit/replication/replica/check_hint_pace.c $(NODE_RIG)
 tests_unit_replication_replica_check_hint_pace_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/check_node_time
+QUICK_TESTS += tests/unit/replication/check_node_time
 tests_unit_replication_check_node_time_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_replication_check_node_time_LDFLAGS = $(OOM_LDFLAGS)
 
@@ -68,11 +68,11 @@ tests_unit_replication_requests_check_op_write_LDADD = $(TEST_LIBS) $(UP_TO_REPL
 
 REPLICA_WORDS = tests/unit/replica_words.c tests/unit/replica_words.h $(NODE_RIG)
 
-check_PROGRAMS += tests/unit/replication/cluster/check_acks
+QUICK_TESTS += tests/unit/replication/cluster/check_acks
 tests_unit_replication_cluster_check_acks_SOURCES = tests/unit/replication/cluster/check_acks.c $(NODE_RIG)
 tests_unit_replication_cluster_check_acks_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/replica/check_replica_put
+QUICK_TESTS += tests/unit/replication/replica/check_replica_put
 tests_unit_replication_replica_check_replica_put_SOURCES = tests/unit/replication/replica/check_replica_put.c $(REPLICA_WORDS)
 tests_unit_replication_replica_check_replica_put_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_replication_replica_check_replica_put_LDFLAGS = $(OOM_LDFLAGS)
@@ -87,12 +87,12 @@ tests_unit_replication_requests_check_op_read_SOURCES = tests/unit/replication/r
 tests_unit_replication_requests_check_op_read_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_replication_requests_check_op_read_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/repair/check_exchange
+QUICK_TESTS += tests/unit/replication/repair/check_exchange
 tests_unit_replication_repair_check_exchange_SOURCES = tests/unit/replication/repair/check_exchange.c $(NODE_RIG) $(NODE_RIG_OOM) $(NODE_RIG_LEAVES)
 tests_unit_replication_repair_check_exchange_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_replication_repair_check_exchange_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/reap/check_reap
+QUICK_TESTS += tests/unit/replication/reap/check_reap
 tests_unit_replication_reap_check_reap_SOURCES = tests/unit/replication/reap/check_reap.c $(NODE_RIG) $(NODE_RIG_OOM) $(NODE_RIG_LEAVES)
 tests_unit_replication_reap_check_reap_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_replication_reap_check_reap_LDFLAGS = $(OOM_LDFLAGS)
@@ -106,11 +106,11 @@ check_PROGRAMS += tests/unit/replication/cluster/check_birth
 tests_unit_replication_cluster_check_birth_SOURCES = tests/unit/replication/cluster/check_birth.c $(NODE_RIG)
 tests_unit_replication_cluster_check_birth_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/cluster/check_birth_row
+QUICK_TESTS += tests/unit/replication/cluster/check_birth_row
 tests_unit_replication_cluster_check_birth_row_SOURCES = tests/unit/replication/cluster/check_birth_row.c $(NODE_RIG)
 tests_unit_replication_cluster_check_birth_row_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/cluster/check_birth_level
+QUICK_TESTS += tests/unit/replication/cluster/check_birth_level
 tests_unit_replication_cluster_check_birth_level_SOURCES = tests/unit/replication/cluster/check_birth_level.c $(NODE_RIG)
 tests_unit_replication_cluster_check_birth_level_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
@@ -119,11 +119,11 @@ tests_unit_replication_core_check_wire_SOURCES = tests/unit/replication/core/che
 tests_unit_replication_core_check_wire_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_replication_core_check_wire_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/check_frames
+QUICK_TESTS += tests/unit/replication/check_frames
 tests_unit_replication_check_frames_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
 EXTRA_DIST += tests/unit/frames.txt
 
-check_PROGRAMS += tests/unit/replication/rebalance/check_claim
+QUICK_TESTS += tests/unit/replication/rebalance/check_claim
 tests_unit_replication_rebalance_check_claim_SOURCES = tests/unit/replication/rebalance/check_claim.c $(NODE_RIG)
 tests_unit_replication_rebalance_check_claim_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
@@ -131,19 +131,19 @@ check_PROGRAMS += tests/unit/replication/cluster/check_handshake
 tests_unit_replication_cluster_check_handshake_SOURCES = tests/unit/replication/cluster/check_handshake.c $(NODE_RIG)
 tests_unit_replication_cluster_check_handshake_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/cluster/check_host_names
+QUICK_TESTS += tests/unit/replication/cluster/check_host_names
 tests_unit_replication_cluster_check_host_names_SOURCES = tests/unit/replication/cluster/check_host_names.c $(NODE_RIG)
 tests_unit_replication_cluster_check_host_names_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/core/check_key_deadlines
+QUICK_TESTS += tests/unit/replication/core/check_key_deadlines
 tests_unit_replication_core_check_key_deadlines_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_replication_core_check_key_deadlines_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/cluster/check_notices
+QUICK_TESTS += tests/unit/replication/cluster/check_notices
 tests_unit_replication_cluster_check_notices_SOURCES = tests/unit/replication/cluster/check_notices.c $(NODE_RIG)
 tests_unit_replication_cluster_check_notices_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/cluster/check_subscribers
+QUICK_TESTS += tests/unit/replication/cluster/check_subscribers
 tests_unit_replication_cluster_check_subscribers_SOURCES = tests/unit/replication/cluster/check_subscribers.c $(NODE_RIG)
 tests_unit_replication_cluster_check_subscribers_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
@@ -151,7 +151,7 @@ EXTRA_PROGRAMS += tests/fuzz/fuzz_subscriber_counts
 tests_fuzz_fuzz_subscriber_counts_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_subscriber_counts_LDFLAGS = $(FUZZ_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/cluster/check_messages
+QUICK_TESTS += tests/unit/replication/cluster/check_messages
 tests_unit_replication_cluster_check_messages_SOURCES = tests/unit/replication/cluster/check_messages.c $(NODE_RIG)
 tests_unit_replication_cluster_check_messages_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
@@ -176,15 +176,15 @@ tests_unit_replication_requests_check_op_compare_SOURCES = tests/unit/replicatio
 tests_unit_replication_requests_check_op_compare_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_replication_requests_check_op_compare_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/check_node_glance
+QUICK_TESTS += tests/unit/replication/check_node_glance
 tests_unit_replication_check_node_glance_SOURCES = tests/unit/replication/check_node_glance.c $(NODE_RIG)
 tests_unit_replication_check_node_glance_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/requests/check_write_queue
+QUICK_TESTS += tests/unit/replication/requests/check_write_queue
 tests_unit_replication_requests_check_write_queue_SOURCES = tests/unit/replication/requests/check_write_queue.c $(NODE_RIG)
 tests_unit_replication_requests_check_write_queue_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/check_node_disk
+QUICK_TESTS += tests/unit/replication/check_node_disk
 tests_unit_replication_check_node_disk_SOURCES = tests/unit/replication/check_node_disk.c $(NODE_RIG)
 tests_unit_replication_check_node_disk_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
@@ -227,17 +227,18 @@ tests_fuzz_fuzz_node_SOURCES = tests/fuzz/fuzz_node.c tests/lib/node_rig.c tests
 tests_fuzz_fuzz_node_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_node_LDFLAGS = $(FUZZ_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/requests/check_together
+QUICK_TESTS += tests/unit/replication/requests/check_together
 tests_unit_replication_requests_check_together_SOURCES = tests/unit/replication/requests/check_together.c $(NODE_RIG) $(NODE_RIG_OOM)
 tests_unit_replication_requests_check_together_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_replication_requests_check_together_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/replication/check_node_oom
+LONG_TESTS += tests/unit/replication/check_node_oom
 tests_unit_replication_check_node_oom_SOURCES = tests/unit/replication/check_node_oom.c $(NODE_RIG) $(NODE_RIG_OOM) $(RIG_CLUSTER)
 tests_unit_replication_check_node_oom_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_replication_check_node_oom_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/requests/check_op_scan_wave
+QUICK_TESTS += tests/unit/replication/requests/check_op_scan_wave
 tests_unit_replication_requests_check_op_scan_wave_SOURCES = tests/unit/replication/requests/check_op_scan_wave.c $(NODE_RIG)
 tests_unit_replication_requests_check_op_scan_wave_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
@@ -248,11 +249,11 @@ tests_unit_replication_requests_check_op_scan_LDADD = $(TEST_LIBS) $(UP_TO_REPLI
 # Places that move.
 NODE_RIG_PLACES = tests/lib/node_rig_places.c tests/lib/node_rig_places.h $(NODE_RIG_LEAVES)
 
-check_PROGRAMS += tests/unit/replication/rebalance/check_transfer
+QUICK_TESTS += tests/unit/replication/rebalance/check_transfer
 tests_unit_replication_rebalance_check_transfer_SOURCES = tests/unit/replication/rebalance/check_transfer.c $(NODE_RIG) $(NODE_RIG_PLACES)
 tests_unit_replication_rebalance_check_transfer_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/replica/check_mirror
+QUICK_TESTS += tests/unit/replication/replica/check_mirror
 tests_unit_replication_replica_check_mirror_SOURCES = tests/unit/replication/replica/check_mirror.c $(NODE_RIG) $(NODE_RIG_PLACES)
 tests_unit_replication_replica_check_mirror_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
@@ -260,22 +261,22 @@ check_PROGRAMS += tests/unit/replication/rebalance/check_leftovers
 tests_unit_replication_rebalance_check_leftovers_SOURCES = tests/unit/replication/rebalance/check_leftovers.c $(NODE_RIG) $(NODE_RIG_PLACES)
 tests_unit_replication_rebalance_check_leftovers_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/rebalance/check_estate
+QUICK_TESTS += tests/unit/replication/rebalance/check_estate
 tests_unit_replication_rebalance_check_estate_SOURCES = tests/unit/replication/rebalance/check_estate.c $(NODE_RIG) $(NODE_RIG_PLACES)
 tests_unit_replication_rebalance_check_estate_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/requests/check_awaited
+QUICK_TESTS += tests/unit/replication/requests/check_awaited
 tests_unit_replication_requests_check_awaited_SOURCES = tests/unit/replication/requests/check_awaited.c $(NODE_RIG) $(NODE_RIG_PLACES)
 tests_unit_replication_requests_check_awaited_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 # Owners, followers and senders: rigs that are each other's peers.
 RIG_CLUSTER = tests/lib/rig_cluster.c tests/lib/rig_cluster.h
 
-check_PROGRAMS += tests/unit/replication/owner/check_owners
+QUICK_TESTS += tests/unit/replication/owner/check_owners
 tests_unit_replication_owner_check_owners_SOURCES = tests/unit/replication/owner/check_owners.c $(NODE_RIG) $(RIG_CLUSTER)
 tests_unit_replication_owner_check_owners_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/owner/check_strict_votes
+QUICK_TESTS += tests/unit/replication/owner/check_strict_votes
 tests_unit_replication_owner_check_strict_votes_SOURCES = tests/unit/replication/owner/check_strict_votes.c $(NODE_RIG) $(RIG_CLUSTER)
 tests_unit_replication_owner_check_strict_votes_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 

@@ -18,10 +18,10 @@ if FUZZERS_ENABLED
 tests/lib/reader.o: AM_CFLAGS += $(FUZZ_CFLAGS)
 endif
 
-check_PROGRAMS += tests/unit/resp/check_resp_ahead
+QUICK_TESTS += tests/unit/resp/check_resp_ahead
 tests_unit_resp_check_resp_ahead_LDADD = $(TEST_LIBS) $(UP_TO_RESP)
 
-check_PROGRAMS += tests/unit/resp/check_resp_words
+QUICK_TESTS += tests/unit/resp/check_resp_words
 tests_unit_resp_check_resp_words_SOURCES = tests/unit/resp/check_resp_words.c $(RESP_SHOW)
 tests_unit_resp_check_resp_words_LDADD = $(READER) $(TEST_LIBS) $(UP_TO_RESP)
 tests_unit_resp_check_resp_words_LDFLAGS = $(OOM_LDFLAGS)

@@ -5,7 +5,7 @@ nodist_src_redynamo_server_SOURCES = src/commit.c
 src_redynamo_server_SOURCES = src/redynamo-server.c src/commit.h src/server/clients/opening.c src/server/clients/opening.h
 src_redynamo_server_LDADD = $(UP_TO_SERVER) $(JEMALLOC_LIBS)
 src_redynamo_server_LDFLAGS = $(LTO_LDFLAGS)
-TESTS += tests/linked
+QUICK_SCRIPT_TESTS += tests/linked
 dist_check_SCRIPTS += tests/linked
 
 # The commit, for INFO. The file is written only when it changes. A tarball has the commit in COMMIT.
@@ -28,7 +28,7 @@ check_PROGRAMS += redis-tests/server/check_saved_config
 redis_tests_server_check_saved_config_LDADD = $(REDIS_TEST_LIBS)
 
 # Guards that are open, who runs into them, and who may read what a node writes.
-check_PROGRAMS += redis-tests/server/check_guards
+QUICK_TESTS += redis-tests/server/check_guards
 redis_tests_server_check_guards_LDADD = $(REDIS_TEST_LIBS)
 
 # Each setting that can be changed takes effect.

@@ -15,6 +15,17 @@
 # with -j, and scripts/tidy; one alone: make check TESTS=tests/unit/resp/check_writer.
 # A script as a test: dist_check_SCRIPTS += path/name and TESTS += path/name.
 #
+# Such a test belongs to the full run of scripts/test. For the quick run, which is to stay short, declare it with
+#
+#   QUICK_TESTS +=          in place of check_PROGRAMS
+#   QUICK_SCRIPT_TESTS +=   in place of TESTS
+#
+# One more line has a test run again, in another setting:
+#
+#   OLD_DATA_TESTS +=       its cases with the tag "data", for each installed release in $RD_OLD_SERVER (full run)
+#   LONG_TESTS +=           with RD_LONG=yes, see test_long() (long run)
+#   PEER_TESTS +=           beside the newest Redis and Valkey (long run)
+#
 # A fuzzer of the same module is tests/fuzz/fuzz_writer.c with LLVMFuzzerTestOneInput and
 #
 #   EXTRA_PROGRAMS += tests/fuzz/fuzz_writer
@@ -32,10 +43,27 @@ tests_lib_libtest_a_SOURCES = \
 	tests/lib/oom.c tests/lib/oom.h \
 	tests/lib/run.c tests/lib/run.h
 
-TESTS += $(check_PROGRAMS)
+check_PROGRAMS += $(QUICK_TESTS)
+TESTS += $(check_PROGRAMS) $(QUICK_SCRIPT_TESTS)
+
+# make check, which builds and runs only the tests $(1).
+check_only = $(MAKE) $(AM_MAKEFLAGS) check check_LIBRARIES= \
+	check_PROGRAMS='$(filter $(1),$(check_PROGRAMS))' TESTS='$(strip $(1))'
+check-quick:
+	@+$(call check_only,$(QUICK_TESTS) $(QUICK_SCRIPT_TESTS)) check_DATA=
+check-rest:
+	@+$(call check_only,$(filter-out $(QUICK_TESTS) $(QUICK_SCRIPT_TESTS),$(TESTS)))
+check-old-data:
+	@+CK_INCLUDE_TAGS=data $(call check_only,$(OLD_DATA_TESTS))
+check-long:
+	@+RD_LONG=yes $(call check_only,$(LONG_TESTS))
+check-peers:
+	@+$(call check_only,$(PEER_TESTS))
+.PHONY: check-quick check-rest check-old-data check-long check-peers
+
 dist_check_SCRIPTS += scripts/manual scripts/tidy scripts/tidy-selftest
 if PLAIN
-TESTS += scripts/manual
+QUICK_SCRIPT_TESTS += scripts/manual
 endif
 EXTRA_DIST += replication/values/cargo.h scripts/tidy.allow tests/lib/make-certificates
 
@@ -44,6 +72,7 @@ AM_TESTS_ENVIRONMENT = \
 	TOP_BUILDDIR='$(abs_top_builddir)'; export TOP_BUILDDIR; \
 	CC='$(CC)'; export CC; \
 	CK_DEFAULT_TIMEOUT=60; export CK_DEFAULT_TIMEOUT; \
+	CK_TIMEOUT_MULTIPLIER=4; export CK_TIMEOUT_MULTIPLIER; \
 	TIDY_CPPFLAGS='$(AM_CPPFLAGS) $(LUA_CFLAGS)'; export TIDY_CPPFLAGS; \
 	TIDY_BUILD='$(abs_top_builddir)'; export TIDY_BUILD;
 
@@ -51,3 +80,9 @@ check_PROGRAMS += redis-tests/connections/check_large
 redis_tests_connections_check_large_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += tests/unit/sim/check_sim_large
 tests_unit_sim_check_sim_large_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
+
+# A sample of the scenarios; tests/cluster/check_scenarios has the others.
+QUICK_TESTS += tests/cluster/check_scenario_sample
+tests_cluster_check_scenario_sample_SOURCES = tests/cluster/check_scenarios.c
+tests_cluster_check_scenario_sample_CPPFLAGS = $(AM_CPPFLAGS) -DSAMPLE
+tests_cluster_check_scenario_sample_LDADD = $(tests_cluster_check_scenarios_LDADD)

@@ -420,10 +420,6 @@ START_TEST(a_damaged_store_is_noticed) {
 END_TEST
 
 int main(void) {
-    if (test_is_slow()) { /* the code that it runs is that of the other tests */
-        puts("left out with sanitizers, which scripts/test --long does not do");
-        return 77;
-    }
     Suite *suite = suite_create("faults");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(own, kill_a_node, 0, 2);

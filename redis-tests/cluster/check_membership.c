@@ -623,10 +623,6 @@ START_TEST(settings_fixed_at_birth) {
 END_TEST
 
 int main(void) {
-    if (test_is_slow()) { /* real servers for minutes; the simulator runs their code, too */
-        puts("left out with sanitizers, which scripts/test --long does not do");
-        return 77;
-    }
     Suite *suite = suite_create("membership");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(own, every_order_of_start, 0, 3);

@@ -295,10 +295,6 @@ START_TEST(a_prolonged_collection_outlasts_a_cut) {
 END_TEST
 
 int main(void) {
-    if (test_is_slow()) { /* the code that it runs is that of the other tests */
-        puts("left out with sanitizers, which scripts/test --long does not do");
-        return 77;
-    }
     char why[200];
     if (!lab_enter(why)) {
         printf("skipped: %s\n", why);

@@ -181,10 +181,6 @@ START_TEST(repair_on_demand) {
 END_TEST
 
 int main(void) {
-    if (test_is_slow()) { /* the code that it runs is that of the other tests */
-        puts("left out with sanitizers, which scripts/test --long does not do");
-        return 77;
-    }
     Suite *suite = suite_create("outages");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, a_node_is_killed);

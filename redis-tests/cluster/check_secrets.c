@@ -146,10 +146,6 @@ START_TEST(a_password_is_set_on_all) {
 END_TEST
 
 int main(void) {
-    if (test_is_slow()) { /* real servers for minutes; the simulator runs their code, too */
-        puts("left out with sanitizers, which scripts/test --long does not do");
-        return 77;
-    }
     Suite *suite = suite_create("secrets");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(own, a_change_without_a_stop, 0, 2);

@@ -264,8 +264,8 @@ START_TEST(empty_nodes_found_no_second_cluster) {
 END_TEST
 
 int main(void) {
-    char why[200] = "they are left out with sanitizers";
-    const bool has_lab = !test_is_slow() && lab_enter(why);
+    char why[200];
+    const bool has_lab = lab_enter(why);
     Suite *suite = suite_create("strict_faults");
     TCase *own = run_group(suite, NULL, NULL);
     signal(SIGPIPE, SIG_IGN);

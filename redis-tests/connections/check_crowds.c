@@ -86,10 +86,6 @@ START_TEST(names_with_one_hash) {
 END_TEST
 
 int main(void) {
-    if (test_is_slow()) { /* the code that it runs is that of the other tests */
-        puts("left out with sanitizers, which scripts/test --long does not do");
-        return 77;
-    }
     Suite *suite = suite_create("crowds");
     TCase *tcase = tcase_create("crowds");
     tcase_set_timeout(tcase, 120);

@@ -14,9 +14,8 @@
 #include "base/buf.h"
 #include "tests/lib/run.h"
 
-/* With sanitizers a server takes about five times as long. In a long run several clusters with
- * keys of millions of elements share the processors. */
-#define WAIT_SECONDS ((TEST_SANITIZED ? 120 : 30) * (test_long() ? 4 : 1))
+/* Enough for a server with sanitizers, or with keys of millions of elements, on a busy machine. */
+#define WAIT_SECONDS 180
 #define PROC_PATH 512
 
 /* Environment variable: the folder in which all folders of this test program lie. Set by run_tests. */

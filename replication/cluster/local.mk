@@ -43,14 +43,14 @@ tests_unit_replication_cluster_check_clocks_LDFLAGS = $(OOM_LDFLAGS)
 check_PROGRAMS += tests/unit/replication/cluster/check_identity
 tests_unit_replication_cluster_check_identity_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
 
-check_PROGRAMS += tests/unit/replication/cluster/check_failure
+QUICK_TESTS += tests/unit/replication/cluster/check_failure
 tests_unit_replication_cluster_check_failure_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
 
-check_PROGRAMS += tests/unit/replication/cluster/check_layout
+QUICK_TESTS += tests/unit/replication/cluster/check_layout
 tests_unit_replication_cluster_check_layout_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
 tests_unit_replication_cluster_check_layout_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/cluster/check_successors
+QUICK_TESTS += tests/unit/replication/cluster/check_successors
 tests_unit_replication_cluster_check_successors_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
 tests_unit_replication_cluster_check_successors_LDFLAGS = $(OOM_LDFLAGS)
 
@@ -61,6 +61,6 @@ tests_unit_replication_cluster_check_member_LDFLAGS = $(OOM_LDFLAGS)
 check_PROGRAMS += tests/unit/replication/cluster/check_placement_order
 tests_unit_replication_cluster_check_placement_order_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
 
-check_PROGRAMS += tests/unit/replication/cluster/check_placement
+QUICK_TESTS += tests/unit/replication/cluster/check_placement
 tests_unit_replication_cluster_check_placement_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
 tests_unit_replication_cluster_check_placement_LDFLAGS = $(OOM_LDFLAGS)

@@ -43,15 +43,17 @@ tests_unit_replication_collection_check_ormap_SOURCES = tests/unit/replication/c
 tests_unit_replication_collection_check_ormap_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_replication_collection_check_ormap_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/collection/check_ormap_traps
+QUICK_TESTS += tests/unit/replication/collection/check_ormap_traps
 tests_unit_replication_collection_check_ormap_traps_SOURCES = tests/unit/replication/collection/check_ormap_traps.c $(ORMAP_RIG)
 tests_unit_replication_collection_check_ormap_traps_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
 check_PROGRAMS += tests/unit/replication/collection/check_ormap_histories
+LONG_TESTS += tests/unit/replication/collection/check_ormap_histories
 tests_unit_replication_collection_check_ormap_histories_SOURCES = tests/unit/replication/collection/check_ormap_histories.c $(ORMAP_RIG)
 tests_unit_replication_collection_check_ormap_histories_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/replication/collection/check_ormap_versions
+QUICK_TESTS += tests/unit/replication/collection/check_ormap_versions
+LONG_TESTS += tests/unit/replication/collection/check_ormap_versions
 tests_unit_replication_collection_check_ormap_versions_SOURCES = tests/unit/replication/collection/check_ormap_versions.c $(ORMAP_RIG)
 tests_unit_replication_collection_check_ormap_versions_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 

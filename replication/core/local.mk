@@ -33,25 +33,25 @@ replication_core_libcore_a_SOURCES = \
 	replication/core/pacing/flow.c replication/core/pacing/flow.h \
 	replication/core/pacing/latency.c replication/core/pacing/latency.h
 
-check_PROGRAMS += tests/unit/replication/core/check_flow
+QUICK_TESTS += tests/unit/replication/core/check_flow
 tests_unit_replication_core_check_flow_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
 
-check_PROGRAMS += tests/unit/replication/core/check_budget
+QUICK_TESTS += tests/unit/replication/core/check_budget
 tests_unit_replication_core_check_budget_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
 
-check_PROGRAMS += tests/unit/replication/core/check_progress
+QUICK_TESTS += tests/unit/replication/core/check_progress
 tests_unit_replication_core_check_progress_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
 
-check_PROGRAMS += tests/unit/replication/core/check_latency
+QUICK_TESTS += tests/unit/replication/core/check_latency
 tests_unit_replication_core_check_latency_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
 
 EXTRA_PROGRAMS += tests/fuzz/fuzz_wire
 tests_fuzz_fuzz_wire_LDADD = $(UP_TO_CORE)
 tests_fuzz_fuzz_wire_LDFLAGS = $(FUZZ_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/core/check_scan_page
+QUICK_TESTS += tests/unit/replication/core/check_scan_page
 tests_unit_replication_core_check_scan_page_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
 tests_unit_replication_core_check_scan_page_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/core/check_question
+QUICK_TESTS += tests/unit/replication/core/check_question
 tests_unit_replication_core_check_question_LDADD = $(TEST_LIBS) $(UP_TO_CORE)

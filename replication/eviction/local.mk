@@ -15,6 +15,6 @@ replication_eviction_libeviction_a_SOURCES = \
 	replication/eviction/victims.c \
 	replication/eviction/victims.h
 
-check_PROGRAMS += tests/unit/replication/core/check_key_usage
+QUICK_TESTS += tests/unit/replication/core/check_key_usage
 tests_unit_replication_core_check_key_usage_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_replication_core_check_key_usage_LDFLAGS = $(OOM_LDFLAGS)

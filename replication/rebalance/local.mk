@@ -21,5 +21,5 @@ replication_rebalance_librebalance_a_SOURCES = \
 	replication/rebalance/transfer_status.c \
 	replication/rebalance/transfer_votes.c
 
-check_PROGRAMS += tests/unit/replication/rebalance/check_outlook
+QUICK_TESTS += tests/unit/replication/rebalance/check_outlook
 tests_unit_replication_rebalance_check_outlook_LDADD = $(TEST_LIBS) $(UP_TO_REBALANCE)

@@ -14,9 +14,9 @@ replication_repair_librepair_a_SOURCES = \
 	replication/repair/slot_parts.c \
 	replication/repair/slot_parts.h
 
-check_PROGRAMS += tests/unit/replication/repair/check_scrub
+QUICK_TESTS += tests/unit/replication/repair/check_scrub
 tests_unit_replication_repair_check_scrub_SOURCES = tests/unit/replication/repair/check_scrub.c tests/unit/object_text.c tests/unit/object_text.h
 tests_unit_replication_repair_check_scrub_LDADD = $(TEST_LIBS) $(UP_TO_REPAIR)
 
-check_PROGRAMS += tests/unit/replication/repair/check_slot_parts
+QUICK_TESTS += tests/unit/replication/repair/check_slot_parts
 tests_unit_replication_repair_check_slot_parts_LDADD = $(TEST_LIBS) $(UP_TO_REPAIR)

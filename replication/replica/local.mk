@@ -36,12 +36,12 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/trees/staging.c replication/replica/trees/staging.h \
 	replication/replica/trees/tree_cache.c replication/replica/trees/tree_cache.h
 
-check_PROGRAMS += tests/unit/replication/replica/check_hint_ledger
+QUICK_TESTS += tests/unit/replication/replica/check_hint_ledger
 tests_unit_replication_replica_check_hint_ledger_SOURCES = tests/unit/replication/replica/check_hint_ledger.c tests/unit/must.h
 tests_unit_replication_replica_check_hint_ledger_LDADD = $(TEST_LIBS) $(UP_TO_REPLICA)
 tests_unit_replication_replica_check_hint_ledger_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/replica/check_shrink
+QUICK_TESTS += tests/unit/replication/replica/check_shrink
 tests_unit_replication_replica_check_shrink_SOURCES = tests/unit/replication/replica/check_shrink.c tests/unit/must.h tests/unit/object_text.c tests/unit/object_text.h
 tests_unit_replication_replica_check_shrink_LDADD = $(TEST_LIBS) $(UP_TO_REPLICA)
 tests_unit_replication_replica_check_shrink_LDFLAGS = $(OOM_LDFLAGS)

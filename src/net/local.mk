@@ -12,20 +12,20 @@ src_net_libnet_a_SOURCES = \
 	src/net/tls.c src/net/tls.h \
 	src/net/volley.c src/net/volley.h
 
-check_PROGRAMS += tests/unit/net/check_net_address
+QUICK_TESTS += tests/unit/net/check_net_address
 tests_unit_net_check_net_address_LDADD = $(TEST_LIBS) $(UP_TO_NET)
 
 check_PROGRAMS += tests/unit/net/check_net_dial
 tests_unit_net_check_net_dial_LDADD = $(TEST_LIBS) $(UP_TO_NET)
 tests_unit_net_check_net_dial_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/net/check_net_volley
+QUICK_TESTS += tests/unit/net/check_net_volley
 tests_unit_net_check_net_volley_LDADD = $(TEST_LIBS) $(UP_TO_NET)
 
 check_PROGRAMS += tests/unit/net/check_net_tls
 tests_unit_net_check_net_tls_LDADD = $(TEST_LIBS) $(UP_TO_NET)
 
-check_PROGRAMS += tests/unit/net/check_net_link
+QUICK_TESTS += tests/unit/net/check_net_link
 tests_unit_net_check_net_link_LDADD = $(TEST_LIBS) $(UP_TO_NET)
 tests_unit_net_check_net_link_LDFLAGS = $(OOM_LDFLAGS)
 

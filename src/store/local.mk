@@ -106,7 +106,7 @@ check_PROGRAMS += tests/unit/store/check_store_parts
 tests_unit_store_check_store_parts_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_store_check_store_parts_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/store/check_store
+QUICK_TESTS += tests/unit/store/check_store
 tests_unit_store_check_store_SOURCES = tests/unit/store/check_store.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
@@ -124,24 +124,24 @@ tests_unit_store_check_store_late_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_store_check_store_late_LDFLAGS = $(OOM_LDFLAGS) -Wl,--wrap=preadv64v2,--wrap=pread64,--wrap=fdatasync \
 	-Wl,--wrap=posix_fadvise64
 
-check_PROGRAMS += tests/unit/store/check_store_commit
+QUICK_TESTS += tests/unit/store/check_store_commit
 tests_unit_store_check_store_commit_SOURCES = tests/unit/store/check_store_commit.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_commit_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_store_check_store_commit_LDFLAGS = $(OOM_LDFLAGS) -Wl,--wrap=pwrite64
 
-check_PROGRAMS += tests/unit/store/check_journal
+QUICK_TESTS += tests/unit/store/check_journal
 tests_unit_store_check_journal_SOURCES = tests/unit/store/check_journal.c $(SHIM_FILES)
 tests_unit_store_check_journal_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_store_check_journal_LDFLAGS = $(OOM_LDFLAGS) $(SHIM_WRAPS)
 
-check_PROGRAMS += tests/unit/store/check_block
+QUICK_TESTS += tests/unit/store/check_block
 tests_unit_store_check_block_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/store/check_block_batch
+QUICK_TESTS += tests/unit/store/check_block_batch
 tests_unit_store_check_block_batch_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/store/check_block_dense
+QUICK_TESTS += tests/unit/store/check_block_dense
 tests_unit_store_check_block_dense_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
 check_PROGRAMS += tests/unit/store/check_block_file
@@ -153,6 +153,7 @@ tests_unit_store_check_block_map_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_store_check_block_map_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/store/check_table_merge
+LONG_TESTS += tests/unit/store/check_table_merge
 tests_unit_store_check_table_merge_SOURCES = tests/unit/store/check_table_merge.c \
 	tests/unit/table_words.c tests/unit/table_words.h
 tests_unit_store_check_table_merge_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
@@ -165,6 +166,7 @@ tests_unit_store_check_table_damage_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_store_check_table_damage_LDFLAGS = -Wl,--wrap=pread64,--wrap=pwrite64,--wrap=fstatvfs64,--wrap=rename,--wrap=unlink
 
 check_PROGRAMS += tests/unit/store/check_table_runs
+LONG_TESTS += tests/unit/store/check_table_runs
 tests_unit_store_check_table_runs_SOURCES = tests/unit/store/check_table_runs.c \
 	tests/unit/table_words.c tests/unit/table_words.h
 tests_unit_store_check_table_runs_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
@@ -185,7 +187,7 @@ check_PROGRAMS += tests/unit/store/check_memtable
 tests_unit_store_check_memtable_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_store_check_memtable_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/store/check_store_collisions
+QUICK_TESTS += tests/unit/store/check_store_collisions
 tests_unit_store_check_store_collisions_SOURCES = tests/unit/store/check_store_collisions.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_collisions_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
@@ -205,23 +207,27 @@ tests_unit_store_check_store_mem_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_store_check_store_mem_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/store/check_store_blocks
+LONG_TESTS += tests/unit/store/check_store_blocks
 tests_unit_store_check_store_blocks_SOURCES = tests/unit/store/check_store_blocks.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_blocks_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_store_check_store_blocks_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/store/check_store_sqlite
+LONG_TESTS += tests/unit/store/check_store_sqlite
 tests_unit_store_check_store_sqlite_SOURCES = tests/unit/store/check_store_sqlite.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_sqlite_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
 check_PROGRAMS += tests/unit/store/check_store_trees
+LONG_TESTS += tests/unit/store/check_store_trees
 tests_unit_store_check_store_trees_SOURCES = tests/unit/store/check_store_trees.c \
 	src/tools/backup/backup_nodes.c src/tools/backup/row_run.c src/tools/backup/row_sorter.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_trees_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
 check_PROGRAMS += tests/unit/store/check_store_convert
+LONG_TESTS += tests/unit/store/check_store_convert
 tests_unit_store_check_store_convert_SOURCES = tests/unit/store/check_store_convert.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_convert_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
@@ -232,13 +238,14 @@ tests_unit_store_check_store_room_SOURCES = tests/unit/store/check_store_room.c 
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_room_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/store/check_wal_sync
+QUICK_TESTS += tests/unit/store/check_wal_sync
 tests_unit_store_check_wal_sync_SOURCES = tests/unit/store/check_wal_sync.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_wal_sync_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_store_check_wal_sync_LDFLAGS = -Wl,--wrap=fdatasync
 
 check_PROGRAMS += tests/unit/store/check_store_crash
+LONG_TESTS += tests/unit/store/check_store_crash
 tests_unit_store_check_store_crash_SOURCES = tests/unit/store/check_store_crash.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_crash_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
@@ -267,12 +274,13 @@ tests_unit_store_check_store_shared_SOURCES = tests/unit/store/check_store_share
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_shared_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/store/check_store_rights
+QUICK_TESTS += tests/unit/store/check_store_rights
 tests_unit_store_check_store_rights_SOURCES = tests/unit/store/check_store_rights.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_rights_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
 check_PROGRAMS += tests/unit/store/check_store_power
+LONG_TESTS += tests/unit/store/check_store_power
 tests_unit_store_check_store_power_SOURCES = tests/unit/store/check_store_power.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h $(SHIM_FILES)
 tests_unit_store_check_store_power_LDADD = $(TEST_LIBS) $(UP_TO_STORE)

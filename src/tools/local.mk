@@ -57,7 +57,7 @@ tests_unit_tools_check_backup_rows_SOURCES = tests/unit/tools/check_backup_rows.
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_tools_check_backup_rows_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
-check_PROGRAMS += tests/unit/tools/check_sender
+QUICK_TESTS += tests/unit/tools/check_sender
 tests_unit_tools_check_sender_SOURCES = tests/unit/tools/check_sender.c \
 	src/tools/connection.c src/tools/transfer/sender.c src/tools/transfer/transfer.c
 tests_unit_tools_check_sender_LDADD = $(TEST_LIBS) src/net/libnet.a $(src_redynamo_tools_LDADD)
@@ -79,19 +79,21 @@ redis_tests_tools_check_import_safety_SOURCES = redis-tests/tools/check_import_s
 redis_tests_tools_check_import_safety_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/tools/check_import_verify
+PEER_TESTS += redis-tests/tools/check_import_verify
 redis_tests_tools_check_import_verify_SOURCES = redis-tests/tools/check_import_verify.c $(IMPORT_SCENE)
 redis_tests_tools_check_import_verify_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += tests/unit/tools/check_failover_watch
+QUICK_TESTS += tests/unit/tools/check_failover_watch
 tests_unit_tools_check_failover_watch_SOURCES = tests/unit/tools/check_failover_watch.c \
 	src/tools/import/failover_watch.c src/tools/import/aof_reader.c src/tools/info_text.c
 tests_unit_tools_check_failover_watch_LDADD = $(TEST_LIBS) $(src_redynamo_tools_LDADD)
 
-check_PROGRAMS += redis-tests/tools/check_follow
+QUICK_TESTS += redis-tests/tools/check_follow
+PEER_TESTS += redis-tests/tools/check_follow
 redis_tests_tools_check_follow_SOURCES = redis-tests/tools/check_follow.c $(IMPORT_SCENE)
 redis_tests_tools_check_follow_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += tests/unit/tools/check_import_formats
+QUICK_TESTS += tests/unit/tools/check_import_formats
 tests_unit_tools_check_import_formats_SOURCES = tests/unit/tools/check_import_formats.c $(IMPORT_DECODERS)
 tests_unit_tools_check_import_formats_LDADD = $(TEST_LIBS) $(src_redynamo_tools_LDADD)
 

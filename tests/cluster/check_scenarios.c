@@ -1,4 +1,5 @@
-/* The scenarios of src/sim, each as a test; those that record a trace are compared with it. */
+/* The scenarios of src/sim, each as a test; those that record a trace are compared with it.
+ * This file is built twice: with SAMPLE for the quick run, and without it for the others. */
 #include "sim/scenarios/scenario.h"
 
 #include <stdio.h>
@@ -58,12 +59,21 @@ static bool is_large(const char *name) {
     return false;
 }
 
+/* Whether this program tells scenario `i`. */
+static bool is_told(size_t i) {
+    const bool is_in_sample = i % 6 == 0 && !is_large(scenario_at(i)->name);
+#ifdef SAMPLE
+    return is_in_sample;
+#else
+    return !is_in_sample;
+#endif
+}
+
 START_TEST(holds) {
     const size_t count = scenario_count();
     ck_assert_int_lt(_i, (int)count);
     if (test_is_slow() && is_large(scenario_at((size_t)_i)->name)) {
-        printf("%s: told without sanitizers only, and in the long run\n",
-               scenario_at((size_t)_i)->name);
+        printf("%s: told without sanitizers only\n", scenario_at((size_t)_i)->name);
         return;
     }
     scenario_tell(scenario_at((size_t)_i), compare);
@@ -87,7 +97,11 @@ int main(void) {
     Suite *suite = suite_create("scenarios");
     TCase *tcase = tcase_create("scenarios");
     tcase_set_timeout(tcase, 120);
-    tcase_add_loop_test(tcase, holds, 0, (int)count);
+    for (size_t i = 0; i < count; i++) {
+        if (is_told(i)) {
+            tcase_add_loop_test(tcase, holds, (int)i, (int)i + 1);
+        }
+    }
     tcase_add_test(tcase, are_found_by_name);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

@@ -22,20 +22,22 @@ tests_unit_exec_types_check_collection_values_LDFLAGS = $(OOM_LDFLAGS)
 
 # Streams on two sides of a partition.
 check_PROGRAMS += tests/unit/exec/types/check_streams
+LONG_TESTS += tests/unit/exec/types/check_streams
 tests_unit_exec_types_check_streams_SOURCES = tests/unit/exec/types/check_streams.c $(SERVER_FAKE)
 tests_unit_exec_types_check_streams_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += tests/unit/exec/types/check_rdb
+LONG_TESTS += tests/unit/exec/types/check_rdb
 tests_unit_exec_types_check_rdb_SOURCES = tests/unit/exec/types/check_rdb.c src/tools/transfer/rdb_file.c
 tests_unit_exec_types_check_rdb_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/exec/types/check_element_siblings
+QUICK_TESTS += tests/unit/exec/types/check_element_siblings
 tests_unit_exec_types_check_element_siblings_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/exec/types/check_hll
+QUICK_TESTS += tests/unit/exec/types/check_hll
 tests_unit_exec_types_check_hll_LDADD = $(TEST_LIBS) $(CLIENT_SIDE) -lm
 
-check_PROGRAMS += tests/unit/exec/types/check_geo
+QUICK_TESTS += tests/unit/exec/types/check_geo
 tests_unit_exec_types_check_geo_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 # JSON documents and Bloom filters on two sides of a partition.
