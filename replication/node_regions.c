@@ -46,6 +46,16 @@ static uint64_t behind_ms(const struct node *node, uint16_t member, struct insta
     return most(sent_ms, most(kept_ms, dropped_ms));
 }
 
+/* For how long a member that is not up has not been. One that answers too late is still heard. */
+static uint64_t absence_ms(const struct node *node, uint16_t member, struct instant now) {
+    if (member == MEMBER_SELF || member >= node->peers.peer_count) {
+        return 0;
+    }
+    const struct watch *watch = &node->peers.peers[member].watch;
+    return most(age_ms(watch->heard_us, now.mono_us, US_PER_MS),
+                age_ms(watch->suspect_us, now.mono_us, US_PER_MS));
+}
+
 static void sum_up(const struct node *node, uint16_t first, struct instant now,
                    struct region_view *out) {
     const struct resp_slice name = node_region_of(node, first);
@@ -61,7 +71,7 @@ static void sum_up(const struct node *node, uint16_t first, struct instant now,
         out->members++;
         out->members_up += node_state_of(node, i, now, &heard_ms) == MEMBER_UP;
         places += placement_homes_of(&node->placement, i);
-        silent_ms = least(silent_ms, heard_ms);
+        silent_ms = least(silent_ms, absence_ms(node, i, now));
         if (out->is_own || i >= node->peers.peer_count) {
             continue;
         }

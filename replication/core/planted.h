@@ -83,6 +83,7 @@
     X(FAR_ANSWER_COUNTS, "replicas in other regions count for R and W")                            \
     X(NO_HINTS_FOR_FAR_HOMES, "what another region has missed is not kept")                        \
     X(REBUILT_FROM_FAR_HOMES, "a replica is rebuilt from any region")                              \
+    X(WITNESS_FROM_AFAR, "a place closes when only another region knows who is changing")          \
     X(LATE_WRITE, "after a pause a node writes what it computes from its old reading as new")
 
 #define PLANTED_ENUM(name, text) PLANTED_##name,

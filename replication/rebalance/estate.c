@@ -32,12 +32,16 @@ uint16_t estate_heir(const struct members *members, const uint16_t *homes, size_
 }
 
 /* True if this node has compared with `member` to the end since that knew who is gone: in an exchange that began later. */
-static bool has_compared(struct estates *estates, uint16_t partition, uint16_t member) {
-    uint64_t *wanted = &estates->passes[member];
+static bool has_passed(struct estates *estates, uint16_t partition, uint16_t member,
+                       uint64_t *wanted) {
     if (*wanted == 0 && peers_is_aware(estates->replace->peers, member))
         *wanted = exchange_next_pass(estates->replace->exchange, member);
     return *wanted != 0 &&
            compared_is_done(&estates->replace->compared, partition, member, *wanted);
+}
+
+static bool has_compared(struct estates *estates, uint16_t partition, uint16_t member) {
+    return has_passed(estates, partition, member, &estates->passes[member]);
 }
 
 void estates_compare_anew(struct estates *estates) {
@@ -58,7 +62,10 @@ bool estates_covered(struct estates *estates, uint16_t partition) {
         others++;
         done += has_compared(estates, partition, homes[i]);
     }
-    return (done >= count - replace_w(estates->replace, count) || done == others) &&
+    /* With regions the estate's quorums were among some of the homes, and had a W of their own. */
+    const bool is_enough = !estates->replace->core->conf.has_regions &&
+                           done >= count - replace_w(estates->replace, count);
+    return (is_enough || done == others) &&
            hidden_moves_are_none(&estates->replace->hidden_moves, false);
 }
 
@@ -78,6 +85,18 @@ bool estates_all_covered(struct estates *estates, uint16_t partition) {
             estates->passes[homes[i]] = 0;
         all &= keeps_up && has_compared(estates, partition, homes[i]);
     }
+    return all;
+}
+
+void estates_note_mirrored(struct estates *estates) {
+    memset(estates->mirrored_passes, 0, sizeof(estates->mirrored_passes));
+}
+
+bool estates_mirrors_covered(struct estates *estates, uint16_t partition, const uint16_t *members,
+                             size_t count) {
+    bool all = true;
+    for (size_t i = 0; i < count; i++)
+        all &= has_passed(estates, partition, members[i], &estates->mirrored_passes[members[i]]);
     return all;
 }
 

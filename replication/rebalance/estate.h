@@ -23,6 +23,7 @@ struct estates {
     uint64_t epoch;          /* the birth's, of which `passes` are */
     uint64_t passes
         [RING_MAX_MEMBERS]; /* by member: when so many exchanges with it are done, this node has all that it had; 0: not known yet */
+    uint64_t mirrored_passes[RING_MAX_MEMBERS]; /* likewise, since estates_note_mirrored */
 };
 
 /* The id of what `gone` leaves. */
@@ -50,6 +51,14 @@ bool estates_near_covered(struct estates *estates, uint16_t partition);
 
 /* For all of these only exchanges count that begin from now on. */
 void estates_compare_anew(struct estates *estates);
+
+/* The writes of one more partition go to several members from now on (MIRROR_TO_ALL), and what came
+ * before is on this node's disk. */
+void estates_note_mirrored(struct estates *estates);
+
+/* True if these members have been given what came before. Else sees to that. */
+bool estates_mirrors_covered(struct estates *estates, uint16_t partition, const uint16_t *members,
+                             size_t count);
 
 /* Estates of which nothing is left are members no more: to be called now and then. */
 void estates_close(struct estates *estates);

@@ -38,10 +38,19 @@ static bool has_stored_members(struct hidden_moves *moves, uint16_t member) {
     return protocol != 0 && protocol < TRANSFER_MEMBERS_PROTOCOL;
 }
 
+size_t hidden_moves_list_mates(const struct placement *placement, uint16_t partition,
+                               uint16_t member, uint16_t *out) {
+    const size_t count = placement_near_for(placement, partition, member, out);
+    return count > 1 ? count : placement_homes(placement, partition, out);
+}
+
 bool hidden_moves_may_close(struct hidden_moves *moves, uint16_t partition) {
     const struct core *core = moves->birth->core;
     uint16_t homes[PREFLIST_MAX_N];
-    const size_t count = placement_homes(moves->placement, partition, homes);
+    const size_t count =
+        RD_PLANTED(core, WITNESS_FROM_AFAR)
+            ? placement_homes(moves->placement, partition, homes)
+            : hidden_moves_list_mates(moves->placement, partition, MEMBER_SELF, homes);
     uint32_t others = 0;
     uint32_t stored = 0;
     for (size_t i = 0; i < count; i++) {

@@ -4,7 +4,8 @@
  * (replace.h, estate.h) has not heard of the move, and would count in quorums beside the taker. So:
  *
  * 1. A place closes only when W-1 other home replicas, and one at least, have stored who is joining
- *    and leaving. One of them is among those that the giver's successor compares with.
+ *    and leaving. One of them is among those that the giver's successor compares with, so with
+ *    regions only the giver's mates count (scenario move_known_only_afar).
  * 2. While members are changing, a successor also waits until all of them know that the giver is
  *    gone, and have told it their layout. After that no news of an older move can turn up. */
 #ifndef RD_REPLICATION_REBALANCE_HIDDEN_MOVES_H
@@ -32,6 +33,11 @@ struct hidden_moves {
     uint64_t warn_us;                 /* the log is not told before for whom this node waits */
     struct hidden_moves_member members[RING_MAX_MEMBERS];
 };
+
+/* The home replicas that `member` would be rebuilt from, and itself: those of its region, or all if
+ * it is the only one there. Writes them to `out` (room for PREFLIST_MAX_N), and returns how many. */
+size_t hidden_moves_list_mates(const struct placement *placement, uint16_t partition,
+                               uint16_t member, uint16_t *out);
 
 /* Rule 1: true if a place of the partition may close. Else asks for what is missing. */
 bool hidden_moves_may_close(struct hidden_moves *moves, uint16_t partition);

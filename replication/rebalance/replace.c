@@ -57,13 +57,27 @@ static uint32_t least_homes(uint32_t w, uint32_t count, enum replace_for by) {
     return all < count ? all : count - 1;
 }
 
-/* The homes with which `member` shares its quorums; all, if it is the only one of its region. */
 static size_t list_mates(const struct replace *replace, uint16_t partition, uint16_t member,
                          uint16_t *homes) {
-    const size_t count = placement_near_for(replace->placement, partition, member, homes);
-    return count > 1 && !RD_PLANTED(replace->core, REBUILT_FROM_FAR_HOMES)
-               ? count
-               : placement_homes(replace->placement, partition, homes);
+    return RD_PLANTED(replace->core, REBUILT_FROM_FAR_HOMES)
+               ? placement_homes(replace->placement, partition, homes)
+               : hidden_moves_list_mates(replace->placement, partition, member, homes);
+}
+
+/* True if `member` is the only home of the partition in its region, and other regions have more.
+ * Then it acknowledges writes by itself. */
+static bool is_only_one_of_region(const struct replace *replace, uint16_t partition,
+                                  uint16_t member) {
+    uint16_t homes[PREFLIST_MAX_N];
+    return placement_near_for(replace->placement, partition, member, homes) == 1 &&
+           homes[0] == member && placement_homes(replace->placement, partition, homes) > 1;
+}
+
+static bool acknowledges_alone(const struct replace *replace, uint16_t member) {
+    for (uint32_t p = 0; p < replace->core->conf.partitions; p++)
+        if (is_only_one_of_region(replace, (uint16_t)p, member))
+            return true;
+    return false;
 }
 
 /* Counts the homes of a partition that would be left: synced, and in reach. False: it is no home. */
@@ -132,8 +146,7 @@ static bool find_short(const struct replace *replace, uint16_t gone, enum replac
         if (!count_kept(replace, p, gone, by, &count, &here))
             continue;
         *needed = least_homes(replace_w(replace, count), (uint32_t)count, by);
-        uint16_t homes[PREFLIST_MAX_N];
-        if (count > 1 && placement_near_for(replace->placement, (uint16_t)p, gone, homes) == 1)
+        if (is_only_one_of_region(replace, (uint16_t)p, gone))
             *needed = (uint32_t)least(*needed, 1); /* no quorum of another region has counted it */
         *kept = here;
         *partition = p;
@@ -183,6 +196,13 @@ bool replace_may(const struct replace *replace, uint16_t gone, enum replace_for 
                  "without node %.8s partition %u has %u complete replicas online, %u are needed%s",
                  hex, partition, kept, needed,
                  by == REPLACE_BY_NOBODY && kept > 0 ? " (FORCE removes it nevertheless)" : "");
+        return false;
+    }
+    if (by == REPLACE_BY_NOBODY && acknowledges_alone(replace, gone)) {
+        snprintf(reason, REPLACE_REASON_BYTES,
+                 "node %.8s has its region's only replica of some keys, so writes that it has not "
+                 "sent to another region would be lost. If it is gone for good, add FORCE",
+                 hex);
         return false;
     }
     struct vote_count count;
@@ -239,7 +259,9 @@ static bool has_enough(struct replace *replace) {
         is_moving |= is_to_move(replace, (uint16_t)p, homes, count);
         count = list_mates(replace, (uint16_t)p, MEMBER_SELF, homes);
         count_sources(replace, (uint16_t)p, homes, count, &sources, &done);
-        uint32_t needed = (uint32_t)count - replace_w(replace, count) + 1;
+        const uint32_t needed = is_only_one_of_region(replace, (uint16_t)p, MEMBER_SELF)
+                                    ? sources
+                                    : (uint32_t)count - replace_w(replace, count) + 1;
         enough &= done >= needed || done == sources; /* goes on, so that all are asked at once */
     }
     return hidden_moves_are_none(&replace->hidden_moves, is_moving) && enough;

@@ -48,10 +48,11 @@ struct replace {
 void replace_init(struct replace *replace, const struct cluster *cluster,
                   struct exchange *exchange);
 
-/* W, of a partition that has `count` homes. */
+/* On so many of `count` homes an acknowledged write is, at least. With regions this node's W may be
+ * that of another region, or have risen ahead of its own region's growth. */
 static inline uint32_t replace_w(const struct replace *replace, size_t count) {
-    uint32_t w = replace->core->conf.w;
-    return w < count ? w : (uint32_t)count;
+    const struct node_conf *conf = &replace->core->conf;
+    return (uint32_t)least(conf->w, conf->has_regions ? count / 2 + 1 : count);
 }
 
 enum replace_for {

@@ -30,6 +30,7 @@ void transfer_init(struct transfer *transfer, const struct cluster *cluster,
                                   .estates = {.replace = replace},
                                   .next_number = core->actors.incarnation & INT32_MAX};
     mirror_init(&transfer->mirror, core, cluster->peers);
+    transfer->mirror.placement = cluster->placement;
 }
 
 void transfer_free(struct transfer *transfer) {
@@ -189,6 +190,8 @@ static void begin_giving(struct transfer *transfer, uint16_t partition, uint16_t
     find_passage(transfer, partition, member, &passage);
     if (passage.holder == MEMBER_NONE && placement_is_far(transfer->placement, member))
         transfer->mirror.flags[partition] |= MIRROR_UNAWAITED;
+    if (passage.ends && placement_is_far(transfer->placement, member))
+        transfer->mirror.flags[partition] |= MIRROR_TO_ALL;
     passing->giving = GIVING_BEGUN;
     passing->is_filled = false;
     passing->number = transfer->next_number;
@@ -202,12 +205,19 @@ static uint64_t grace_us(const struct transfer *transfer) {
     return (uint64_t)core->conf.failure_timeout_ms * 1000 + 2 * core_request_us(core);
 }
 
+/* The taker fills itself. Others that are sent the partition's writes are filled by this node. */
+static bool are_others_filled(struct transfer *transfer, uint16_t partition) {
+    uint16_t targets[MIRROR_MOST_TARGETS];
+    const size_t count = mirror_targets(&transfer->mirror, partition, targets);
+    return estates_mirrors_covered(&transfer->estates, partition, targets + 1, count - 1);
+}
+
 /* The taker has all. The last read-modify-writes end here, so that none runs at two homes that do not ask each other. */
 static void close(struct transfer *transfer, uint16_t partition) {
     assert(transfer->passing[partition].giving == GIVING_OPEN);
     transfer->passing[partition].is_filled = true;
     if (!hidden_moves_may_close(&transfer->estates.replace->hidden_moves, partition) ||
-        !transfer_may_give_votes(transfer, partition))
+        !are_others_filled(transfer, partition) || !transfer_may_give_votes(transfer, partition))
         return;
     transfer->passing[partition].giving = GIVING_CLOSING;
     transfer->passing[partition].until = now_us(transfer) + grace_us(transfer);
@@ -260,9 +270,12 @@ static bool give_on(struct transfer *transfer, uint16_t partition, struct outbox
     }
     switch (passing->giving) {
     case GIVING_BEGUN:
-        if (transfer->core->stored >= passing->until &&
-            note(boxes, member, TRANSFER_OPEN, passing->number, partition))
-            passing->giving = GIVING_OPEN;
+        if (transfer->core->stored < passing->until ||
+            !note(boxes, member, TRANSFER_OPEN, passing->number, partition))
+            return false;
+        passing->giving = GIVING_OPEN;
+        if ((transfer->mirror.flags[partition] & MIRROR_TO_ALL) != 0)
+            estates_note_mirrored(&transfer->estates);
         return false;
     case GIVING_CLOSING:
         close_on(transfer, partition, boxes);
@@ -641,7 +654,7 @@ enum rd_err transfer_message(struct transfer *transfer, uint16_t member,
 
 void transfer_mirrored(struct transfer *transfer, uint64_t id, uint16_t member, enum rd_err err) {
     struct mirrored mirrored;
-    if (!mirror_answered(&transfer->mirror, id, member, &mirrored))
+    if (!mirror_answered(&transfer->mirror, id, member, err, &mirrored))
         return;
     if (err == RD_OK)
         replica_mirrored(transfer->replica, mirrored.key, mirrored.batch);

@@ -142,6 +142,54 @@ static bool shares_any(const struct exchange *x, uint32_t partition, uint16_t me
     return false;
 }
 
+/* ---- writes for other regions that nobody keeps ---------------------------------------------- */
+
+static void mark_far(struct exchange *x, uint16_t member, uint64_t since_us) {
+    if (!placement_is_far(x->placement, member) || !shares_any(x, UINT32_MAX, member) ||
+        node_id_is_estate(&x->members->items[member].id))
+        return;
+    exchange_mark(x, member);
+    x->pairs[member].marked_us = most(least(x->pairs[member].marked_us, since_us), 1);
+}
+
+static void mark_all_far(struct exchange *x, uint64_t since_us) {
+    for (uint16_t i = 1; i < x->pair_count; i++)
+        mark_far(x, i, since_us);
+}
+
+static bool is_down_or_gone(const struct exchange *x, uint16_t member) {
+    return x->peers->peers[member].watch.state == WATCH_DOWN ||
+           (x->peers->birth != NULL &&
+            successors_is_gone(&x->peers->birth->successors, &x->members->items[member].id));
+}
+
+/* Only its sender knows of a write that another region has yet to get. So when a node of this
+ * region fails, this node included, only an exchange can tell what the others lack. The same holds
+ * after each cut if no hints are kept. */
+static void mark_unknown_backlog(struct exchange *x) {
+    const struct core *core = x->core;
+    const bool is_restarted = x->seen_interval_us == 0 && core->generation > 1;
+    if (is_restarted)
+        mark_all_far(x, core->now.mono_us);
+    for (uint16_t i = 1; i < least(x->pair_count, x->peers->peer_count); i++) {
+        const uint64_t heard_us = x->peers->peers[i].watch.heard_us;
+        const bool is_far = placement_is_far(x->placement, i);
+        const bool was_missed = x->pairs[i].is_missed;
+        x->pairs[i].is_missed =
+            is_far ? !core->conf.hinted_handoff && core->conf.anti_entropy &&
+                         !peers_healthy(x->peers, i)
+                   : is_down_or_gone(x, i) && !node_id_is_estate(&x->members->items[i].id);
+        if (x->pairs[i].is_missed == was_missed)
+            continue;
+        if (is_far)
+            mark_far(x, i, heard_us);
+        else if (!was_missed)
+            mark_all_far(x, heard_us);
+    }
+}
+
+/* ---- exchanges that are asked for ------------------------------------------------------------ */
+
 unsigned exchange_repair(struct exchange *x, uint32_t partition) {
     unsigned count = 0;
     if (x->core->view.leaves == NULL || !placement_is_known(x->placement) || !grow_pairs(x))
@@ -417,6 +465,8 @@ static void begin(struct exchange *x, uint16_t member) {
         session_free(x->session);
         x->session = NULL;
         x->pairs[member].next_us = x->core->now.mono_us + around(x, interval_us(x));
+        if (!shares_any(x, UINT32_MAX, member))
+            x->pairs[member].marked_us = 0; /* no exchange would ever end the mark */
     }
 }
 
@@ -474,6 +524,8 @@ void exchange_tick(struct exchange *x) {
     if (core->view.leaves == NULL || core->store_err != RD_OK ||
         !placement_is_known(x->placement) || !grow_pairs(x))
         return;
+    if (core->conf.has_regions)
+        mark_unknown_backlog(x);
     follow_interval(x);
     if (x->session != NULL && timed_out(x))
         exchange_end(x, false);

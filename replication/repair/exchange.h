@@ -58,6 +58,7 @@ struct exchange_pair {          /* by member index */
     uint64_t filled;            /* and the last of them that filled places, and left nothing out */
     uint64_t marked_us;         /* of the first mark that no exchange has made up for; 0: none */
     uint64_t marked_begun;      /* `begun` at the last mark */
+    bool is_missed;             /* writes may have been lost with it, and that has been marked */
     struct flow pages, mending; /* of slots being listed, and keys being mended */
 };
 

@@ -92,10 +92,33 @@ static void lose(struct mirror *mirror, uint16_t partition) {
     mirror->any_lost = true;
 }
 
+/* Another region that leaves is not going to be used. It would also wait for this node in turn. */
+static bool may_be_used(const struct placement *placement, uint16_t partition, uint16_t home) {
+    uint16_t wanted[PREFLIST_MAX_N];
+    bool stays = false;
+    for (size_t i = placement_wanted(placement, partition, wanted); i > 0; i--)
+        stays |= placement_same_region(placement, wanted[i - 1], home);
+    return (stays || !placement_is_far(placement, home)) && !placement->regions[home].is_estate;
+}
+
+size_t mirror_targets(const struct mirror *mirror, uint16_t partition,
+                      uint16_t out[MIRROR_MOST_TARGETS]) {
+    uint16_t homes[PREFLIST_MAX_N];
+    size_t count = 0;
+    out[count++] = mirror_to(mirror, partition);
+    if ((mirror->flags[partition] & MIRROR_TO_ALL) == 0)
+        return count;
+    const size_t home_count = placement_homes(mirror->placement, partition, homes);
+    for (size_t i = 0; i < home_count; i++)
+        if (homes[i] != MEMBER_SELF && homes[i] != out[0] &&
+            may_be_used(mirror->placement, partition, homes[i]))
+            out[count++] = homes[i];
+    return count;
+}
+
 bool mirror_send(struct mirror *mirror, uint16_t partition, struct blob *key, struct blob *row,
                  uint64_t batch) {
-    uint16_t member = mirror_to(mirror, partition);
-    if (member == MEMBER_NONE)
+    if (mirror_to(mirror, partition) == MEMBER_NONE)
         return false;
     const bool is_awaited =
         (mirror->flags[partition] & MIRROR_UNAWAITED) == 0 ||
@@ -116,7 +139,11 @@ bool mirror_send(struct mirror *mirror, uint16_t partition, struct blob *key, st
     msg.write.id = place->id;
     msg.write.key = (struct resp_slice){key->bytes, key->len};
     msg.write.object = (struct resp_slice){row->bytes, row->len};
-    if (!peers_say(mirror->peers, member, &msg)) {
+    place->awaited_count = (uint16_t)mirror_targets(mirror, partition, place->awaited);
+    bool is_sent = true;
+    for (size_t i = 0; i < place->awaited_count && is_sent; i++)
+        is_sent = peers_say(mirror->peers, place->awaited[i], &msg);
+    if (!is_sent) {
         lose(mirror, partition);
         blob_unref(place->key);
         free_place(mirror, place);
@@ -124,13 +151,26 @@ bool mirror_send(struct mirror *mirror, uint16_t partition, struct blob *key, st
     return is_awaited;
 }
 
-bool mirror_answered(struct mirror *mirror, uint64_t id, uint16_t member, struct mirrored *out) {
+/* False: `member` was not awaited. */
+static bool strike(struct mirrored *sent, uint16_t member) {
+    for (size_t i = 0; i < sent->awaited_count; i++)
+        if (sent->awaited[i] == member) {
+            sent->awaited[i] = sent->awaited[--sent->awaited_count];
+            return true;
+        }
+    return false;
+}
+
+bool mirror_answered(struct mirror *mirror, uint64_t id, uint16_t member, enum rd_err err,
+                     struct mirrored *out) {
     uint32_t index = question_place(id);
     if (index >= mirror->count || mirror->sent[index].id != id ||
-        mirror_to(mirror, mirror->sent[index].partition) != member) {
+        !strike(&mirror->sent[index], member)) {
         mirror->core->stats.late_answers++;
         return false;
     }
+    if (err == RD_OK && mirror->sent[index].awaited_count > 0)
+        return false;
     *out = mirror->sent[index];
     free_place(mirror, &mirror->sent[index]);
     return true;

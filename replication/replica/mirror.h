@@ -8,9 +8,11 @@
 #define RD_REPLICATION_REPLICA_MIRROR_H
 
 #include "replication/cluster/peers/peers.h"
+#include "replication/cluster/placement.h"
 #include "replication/core/progress.h"
 
 #define MIRROR_MAX 65536 /* frames without an answer */
+#define MIRROR_MOST_TARGETS (PREFLIST_MAX_N + 1)
 
 /* A row that was sent, and not acknowledged yet. */
 struct mirrored {
@@ -19,14 +21,16 @@ struct mirrored {
     uint64_t batch;    /* with which it went to the own store */
     uint64_t since_us; /* when it was sent */
     uint16_t partition;
+    uint16_t awaited_count, awaited[MIRROR_MOST_TARGETS]; /* members that have not answered */
     uint32_t next_free;
 };
 
 struct mirror {
-    struct core *core;   /* borrowed */
-    struct peers *peers; /* borrowed */
-    uint16_t *to;        /* owned, by partition: who gets this node's place; MEMBER_NONE: nobody */
-    uint16_t *from;      /* owned, by partition: from whom this node gets one */
+    struct core *core;                 /* borrowed */
+    struct peers *peers;               /* borrowed */
+    const struct placement *placement; /* borrowed; needed only for MIRROR_TO_ALL */
+    uint16_t *to;   /* owned, by partition: who gets this node's place; MEMBER_NONE: nobody */
+    uint16_t *from; /* owned, by partition: from whom this node gets one */
     uint32_t giving, taking; /* so many of each */
     uint64_t filled_us;      /* when it last stopped waiting for a place that it had filled */
     uint32_t erasing;        /* 1 + the partition whose leftovers are being erased; 0: none */
@@ -45,6 +49,9 @@ struct mirror {
 /* The place is a new one in another region, and stands for none of this node's: only rows of strict
  * databases wait for the taker. */
 #define MIRROR_UNAWAITED 8
+/* The place ends at a taker in another region. This node's region goes on to use quorums that need
+ * not include the taker, so all their members are sent the rows, and waited for. */
+#define MIRROR_TO_ALL 16
 
 /* Starts with nothing on its way. Borrows both. */
 void mirror_init(struct mirror *mirror, struct core *core, struct peers *peers);
@@ -89,14 +96,21 @@ static inline bool mirror_is_closing(const struct mirror *mirror, uint16_t parti
     return mirror->giving > 0 && (mirror->flags[partition] & MIRROR_CLOSING) != 0;
 }
 
+/* Writes the members that are sent the rows of a partition which is being given to `out`, the taker
+ * first, and returns how many. */
+size_t mirror_targets(const struct mirror *mirror, uint16_t partition,
+                      uint16_t out[MIRROR_MOST_TARGETS]);
+
 /* Sends a row that is being stored with `batch` to the taker of `partition`, if there is one:
  * returns whether that is to be waited for, and then mirror_answered says when it is there. Where
  * it cannot be sent it never is. */
 bool mirror_send(struct mirror *mirror, uint16_t partition, struct blob *key, struct blob *row,
                  uint64_t batch);
 
-/* An answer to such a frame. False: nobody waits for it; else `*out` is what it was (the key a reference, to be released). */
-bool mirror_answered(struct mirror *mirror, uint64_t id, uint16_t member, struct mirrored *out);
+/* An answer to such a frame. True if it is the last one or an error: then `*out` is what was sent
+ * (the key a reference, to be released). */
+bool mirror_answered(struct mirror *mirror, uint64_t id, uint16_t member, enum rd_err err,
+                     struct mirrored *out);
 
 /* What has had no answer for `patience_us` never will: its partitions are marked MIRROR_LOST. */
 void mirror_give_up(struct mirror *mirror, uint64_t patience_us);

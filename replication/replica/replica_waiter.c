@@ -57,9 +57,12 @@ void replica_append(struct replica_entry *entry, struct waiter *waiter) {
 void replica_take_snapshot(struct replica_entry *entry, struct waiter *reader) {
     const enum asker_kind kind = reader->asker.kind;
     assert(reader->step == REPLICA_READ && !reader->has_snapshot);
-    /* The others act on the copy itself, or on what a hint owes. */
-    if ((kind != ASKER_REQUEST && kind != ASKER_PEER) || entry->hint != NULL || !entry->loaded ||
-        entry->packed || object_is_empty(&entry->held))
+    /* The others act on the copy itself, or on what a hint owes. But a busy key that is mirrored
+     * to another region is never durable as it is, and its place waits for an exchange. */
+    const bool takes_snapshot = kind == ASKER_REQUEST || kind == ASKER_PEER ||
+                                (kind == ASKER_EXCHANGE && entry->mirroring != 0);
+    if (!takes_snapshot || entry->hint != NULL || !entry->loaded || entry->packed ||
+        object_is_empty(&entry->held))
         return;
     if (entry->changing != NULL)
         return; /* it will wait where a failed commit would not reach it */

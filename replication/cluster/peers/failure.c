@@ -136,8 +136,16 @@ void watch_linked(struct failure *failure, struct watch *watch, uint64_t began_u
 
 /* Probes know better, so this counts only until the first has been answered. */
 void watch_measured(struct watch *watch, uint64_t trip_us) {
-    if (watch->distance_us == 0 && trip_us >= DISTANCE_FAR_US && trip_us <= DISTANCE_MOST_US)
+    const bool is_distance = trip_us <= DISTANCE_MOST_US || watch->is_remote;
+    watch->shaken_us = is_distance ? 0 : trip_us;
+    if (watch->distance_us == 0 && trip_us >= DISTANCE_FAR_US && is_distance)
         watch->distance_us = trip_us;
+}
+
+void watch_set_remote(struct watch *watch, bool is_remote) {
+    watch->is_remote = is_remote;
+    if (is_remote)
+        watch_measured(watch, watch->shaken_us);
 }
 
 void watch_lost(const struct failure *failure, struct watch *watch) {
@@ -192,7 +200,9 @@ void watch_answered(struct failure *failure, struct watch *watch, uint64_t asked
     prove(failure, watch, asked_us);
     watch->served_us = now;
     bool prompt = now - asked_us <= 2 * patience_since(failure, watch, asked_us);
-    if (now - asked_us <= DISTANCE_MOST_US) /* one slow answer says little, and a quick one all */
+    const uint64_t most_us =
+        watch->is_remote ? later(failure->timeout_us, DISTANCE_MOST_US) : DISTANCE_MOST_US;
+    if (now - asked_us <= most_us) /* one slow answer says little, and a quick one all */
         watch->distance_us = sooner(now - asked_us, watch->distance_us + failure->patience_us / 8);
     if (!prompt || watch->hold_us > now)
         return;

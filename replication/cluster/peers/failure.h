@@ -23,7 +23,8 @@
  * A peer that is sent large values, or sends them, answers behind them: for that time, and a quarter of failure-timeout at the most, it is given more patience.
  *
  * A far peer (distance.h) is given more patience by its round trip. The handshake gives a first
- * figure, and as long as the peer is far, it is probed all the time.
+ * figure, and as long as the peer is far, it is probed all the time. A peer in another region may
+ * be as far as its link allows, which ends after failure-timeout of silence.
  *
  * Values only: no frames, no node. The names of probes are the times at which they were sent.
  */
@@ -65,6 +66,8 @@ struct watch {
     uint64_t proved_us;  /* the last time of which it is proven that it could be reached */
     uint64_t served_us;  /* when it last answered anything that it was asked */
     uint64_t distance_us; /* about the shortest time that its probes have lately taken */
+    uint64_t shaken_us;   /* a round trip of its last handshake, if that did not count; else 0 */
+    bool is_remote;       /* it is in another region */
     uint64_t hold_us;     /* suspect until then at the least */
     uint64_t up_us;       /* when it last came up, */
     uint64_t times_up;    /* and how often it has */
@@ -108,6 +111,9 @@ void watch_linked(struct failure *failure, struct watch *watch, uint64_t began_u
 
 /* A round trip of a handshake with it has taken about `trip_us`. */
 void watch_measured(struct watch *watch, uint64_t trip_us);
+
+/* It is in another region, or is not. That may be known only after the handshake. */
+void watch_set_remote(struct watch *watch, bool is_remote);
 
 /* Its distance; 0 if it is near. */
 static inline uint64_t watch_far_us(const struct watch *watch) {

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "replication/values/ring/region.h"
 
 static struct resp_slice id_slice(const struct node_id *id) {
     return (struct resp_slice){id->bytes, NODE_ID_BYTES};
@@ -67,6 +68,12 @@ static void log_state(struct peers *peers, uint16_t member) {
     peer->said = state;
 }
 
+static bool is_remote(const struct peers *peers, uint16_t member) {
+    const struct node_conf *conf = &peers->core->conf;
+    const char *zone = peers->members->items[member].zone;
+    return conf->has_regions && zone[0] != 0 && region_compare(zone, conf->zone) != 0;
+}
+
 void probe_tick(struct peers *peers) {
     const uint64_t before_us = peers->core->farthest_us;
     uint64_t farthest_us = before_us - least(before_us, PEERS_TICK_US / DISTANCE_FALL_SHARE);
@@ -75,6 +82,7 @@ void probe_tick(struct peers *peers) {
             continue;
         struct wire_msg msg = {.kind = WIRE_PROBE};
         msg.probe.sent_us = peers->core->now.mono_us;
+        watch_set_remote(&peers->peers[i].watch, is_remote(peers, i));
         struct watch_wish wish =
             watch_tick(&peers->failure, &peers->peers[i].watch, peers_reachable(peers, i));
         if (wish.probe)

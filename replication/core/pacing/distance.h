@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #define DISTANCE_FAR_US 8000      /* a peer is far from this round trip on */
-#define DISTANCE_MOST_US 400000   /* what takes longer is late, and not far */
+#define DISTANCE_MOST_US 400000   /* what takes longer is late, unless it is in another region */
 #define DISTANCE_REQUEST_TRIPS 10 /* a command may need so many, if it begins with a takeover */
 #define DISTANCE_WINDOW_US 4000   /* the round trip that a window is made for */
 
@@ -18,7 +18,8 @@
 
 /* By how much a window grows for a peer at that distance; 1 for a near one. */
 static inline uint32_t distance_scale(uint64_t distance_us) {
-    return (uint32_t)(1 + distance_us / DISTANCE_WINDOW_US);
+    const uint64_t counted_us = distance_us < DISTANCE_MOST_US ? distance_us : DISTANCE_MOST_US;
+    return (uint32_t)(1 + counted_us / DISTANCE_WINDOW_US);
 }
 
 #endif

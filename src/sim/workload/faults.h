@@ -19,11 +19,12 @@ enum {
     FAULTS_REGIONS /* a: a bit for each machine of the region that is cut off; 0: none is */
 };
 
-/* Several faults that meet at a strict database (faults_episodes.c). */
+/* Several faults that meet at a strict database, or in a region (faults_episodes.c). */
 enum episode_kind {
     EPISODE_MOVE,        /* a place moves during a partition, and its giver loses its disk */
     EPISODE_EMPTY_NODES, /* two seeds run with empty disks behind a partition */
     EPISODE_OUTAGE,      /* a TTL that was taken away ends while there is no majority */
+    EPISODE_REGION,      /* as EPISODE_MOVE, but the other region hears of it, and not its own */
     EPISODE_KINDS
 };
 

@@ -296,6 +296,9 @@ void faults_operate(struct faults *faults, uint32_t node) {
         faults->command[node] = NULL;
         return;
     }
+    if (last != NULL && last->answered && strstr(last->text, "region's only replica") != NULL) {
+        faults->removes &= ~(UINT32_C(1) << node); /* FORCE is outside the promises */
+    }
     if (last != NULL && last->answered && last->err == RD_EREFUSED &&
         faults->plan->members_us > 0 && !faults_is_unborn(faults, node)) {
         faults->removes |= UINT32_C(1)

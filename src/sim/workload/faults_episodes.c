@@ -1,5 +1,5 @@
-/* sim/faults: episodes, in which several faults meet at a strict database. Single faults that are
- * drawn at random hardly ever line up so. Who takes part, and when each step comes, is drawn.
+/* sim/faults: episodes, in which several faults meet at a strict database, or in a region.
+ * Single faults that are drawn at random hardly ever line up so. Who takes part, and when each step comes, is drawn.
  *
  * One episode follows the other. Between and beside them only processes fail, so that the cuts and
  * the lost disks of an episode stay within the promise. */
@@ -83,6 +83,30 @@ static uint64_t change_sides(struct faults *faults, struct episode *episode) {
     part(faults,
          bit(episode->other) | bit(draw_from(faults, episode->homes & ~bit(episode->node))));
     return between(faults, 3000 * MS, 8000 * MS);
+}
+
+/* ---- the same in a region, while the other one is in reach ----------------------------------- */
+
+/* The first region has four machines, of which the first and the last share a zone. */
+#define ZONE_MATES (bit(0) | bit(3))
+#define OTHER_ZONES (bit(1) | bit(2))
+
+static uint64_t leave_unheard(struct faults *faults, struct episode *episode) {
+    episode->node = draw_from(faults, ZONE_MATES);
+    part(faults, OTHER_ZONES);
+    faults_tell_to_leave(faults, episode->node);
+    return between(faults, 1000 * MS, 6000 * MS);
+}
+
+static uint64_t lose_leaver(struct faults *faults, struct episode *episode) {
+    faults_lose_disk(faults, episode->node);
+    part(faults, OTHER_ZONES | bit(episode->node));
+    return between(faults, 4000 * MS, 10000 * MS);
+}
+
+static uint64_t halve_region(struct faults *faults, struct episode *episode) {
+    part(faults, bit(episode->node) | bit(draw_from(faults, OTHER_ZONES)));
+    return between(faults, 3000 * MS, 6000 * MS);
 }
 
 /* ---- empty nodes behind a partition ---------------------------------------------------------- */
@@ -173,7 +197,12 @@ static step_fn *const *steps_of(enum episode_kind kind) {
     static step_fn *const empty_nodes[] = {start_empty_nodes, mount_disks, heal, NULL};
     static step_fn *const outage[] = {fill_list,       set_ttl,   take_ttl_away, lose_majority,
                                       regain_majority, read_list, heal,          NULL};
-    return kind == EPISODE_MOVE ? move : kind == EPISODE_EMPTY_NODES ? empty_nodes : outage;
+    static step_fn *const region[] = {leave_unheard, lose_leaver, halve_region, heal, NULL};
+    static step_fn *const *const steps[EPISODE_KINDS] = {[EPISODE_MOVE] = move,
+                                                         [EPISODE_EMPTY_NODES] = empty_nodes,
+                                                         [EPISODE_OUTAGE] = outage,
+                                                         [EPISODE_REGION] = region};
+    return steps[kind];
 }
 
 /* False while the cluster has not got over the last one. */
@@ -187,6 +216,8 @@ static bool begin(struct faults *faults, struct episode *episode) {
         .kind = kinds[(faults->plan->seed + episode->number) % (sizeof kinds / sizeof *kinds)],
         .is_on = true,
         .homes = votes_homes(faults->world, PLAN_STRICT_DATABASE)};
+    if (plan_has_regions(faults->plan))
+        episode->kind = EPISODE_REGION;
     for (uint32_t node = 0; node < world_nodes(faults->world); node++)
         episode->members |= world_state(faults->world, node) != NODE_OFF ? bit(node) : 0;
     faults->episode_counts[episode->kind]++;

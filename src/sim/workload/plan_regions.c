@@ -117,7 +117,7 @@ static void draw_late(struct plan *plan, struct prng *prng) {
     const uint32_t any = (uint32_t)prng_below(prng, plan->world.nodes);
     plan->late = prng_chance(prng, 1, 2) ? last_size : any;
     plan->late = plan->members_us > 0 ? plan->late : 0;
-    plan->has_episodes = false; /* they are made for five machines that are all near */
+    plan->has_episodes = false; /* those of strict databases need five near machines */
 }
 
 /* Machines are quick, so that a wait for another region stands out. Nothing can lose a hint, so in
@@ -141,6 +141,26 @@ static void keep_regions_healthy(struct plan *plan, struct prng *prng) {
     }
 }
 
+/* For EPISODE_REGION. A strict database would keep a minority from rebuilding a member. */
+static void line_faults_up(struct plan *plan) {
+    struct world_conf *world = &plan->world;
+    memcpy(world->region_sizes, (uint32_t[WORLD_MOST_REGIONS]){4, 3}, sizeof world->region_sizes);
+    world->nodes = 7;
+    world->node.n = 6;
+    world->node.r = world->node.w = 2;
+    world->node.sloppy_quorum = false;
+    world->node.strict_databases = (struct database_set){0};
+    world->node.failure_timeout_ms = (uint32_t)least(world->node.failure_timeout_ms, 5000);
+    plan->strict_percent = 0;
+    plan->strict_after_us = plan->region_fault_us = 0;
+    plan->late = 0;
+    plan->has_episodes = true;
+    for (int i = FAULT_CUT; i < FAULT_KINDS; i++) {
+        plan->fault_weights[i] = 0;
+    }
+    plan->fault_mean_us *= 3;
+}
+
 void plan_regions_draw(struct plan *plan) {
     static const uint32_t round_trips_ms[] = {2, 10, 40, 80, 80, 160, 300};
     struct prng prng;
@@ -153,6 +173,9 @@ void plan_regions_draw(struct plan *plan) {
     plan->region_fault_us = prng_chance(&prng, 1, 6) ? 0 : 1000000 + prng_below(&prng, 8000000);
     if (plan->serial) {
         keep_regions_healthy(plan, &prng);
+    }
+    if (plan_regions_base(plan->seed) == PLAN_MEMBERS && plan->seed % 3 == 0) {
+        line_faults_up(plan);
     }
 }
 

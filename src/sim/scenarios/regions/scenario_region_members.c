@@ -1,10 +1,12 @@
 /* Scenarios: regions and their members come and go (replication/rebalance/passage.h). */
 #include <stdio.h>
+#include <string.h>
 
 #include "sim/cluster_strict.h"
 #include "sim/scenarios/regions/region_stage.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/scenario_places.h"
+#include "sim/world/votes.h"
 
 #define MOST_STEPS 3000 /* of 20 ms */
 
@@ -219,6 +221,222 @@ static void tell_removal(struct cluster *model) {
     cluster_stop(&c);
 }
 
+/* ---- quorums while places move --------------------------------------------------------------- */
+
+/* The only cut from now on is between the nodes in `side`, such as "45", and all others. */
+static void part(struct cluster *c, const char *side) {
+    cluster_heal_all(c);
+    for (const char *inside = side; *inside != 0; inside++) {
+        for (unsigned other = 1; other <= world_nodes(cluster_world(c)); other++) {
+            if (strchr(side, (int)('0' + other)) == NULL) {
+                cluster_cut(c, (unsigned)(*inside - '0'), other);
+            }
+        }
+    }
+}
+
+static bool draws_id(struct cluster *c, unsigned node, unsigned number) {
+    return cluster_await(c, cluster_command_later(c, node, "INCR id%u", number))->err == RD_OK;
+}
+
+/* n7 joins in the zone of n4, and only the other region hears of it. n4 loses its disk, and is
+ * rebuilt from n5 and n6. Then {n4, n5} are cut from {n6, n7}. */
+static void tell_hidden_move(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 4, 0);
+    conf.node.sloppy_quorum = false;
+    struct cluster *c = regions_begin(&conf, 6);
+    part(c, "56");
+    world_node_conf(cluster_world(c), 6)->joins = true;
+    cluster_restart(c, 7);
+    cluster_elapse_ms(c, 15000);
+    cluster_expect_true(c, places_status(c, 1, 7) != MEMBER_REMOVED, "the other region knows n7");
+    cluster_crash(c, 4);
+    cluster_wipe(c, 4);
+    part(c, "456");
+    cluster_restart(c, 4);
+    await_status(c, 5, 4, MEMBER_MEMBER);
+    part(c, "45");
+    cluster_elapse_ms(c, 7000);
+    for (unsigned i = 0; i < 2 * conf.node.partitions; i++) {
+        cluster_expect_true(c, draws_id(c, 5, i), "n4 and n5 are a majority");
+        cluster_expect_true(c, !draws_id(c, 6, i), "no id is given twice");
+    }
+    regions_heal(c);
+    await_status(c, 7, 7, MEMBER_MEMBER);
+    regions_ask(c, 7, "INCR id0", "2");
+    cluster_stop(&c);
+}
+
+/* n4 is a region, and leaves. After `delay_ms` it draws an id, which of the other region only the
+ * taker hears of. That node fails when n4 has begun to use the other region's replicas. */
+static void lose_last_taker(struct cluster *model, unsigned delay_ms) {
+    struct world_conf conf = forgetful_conf(model, 1);
+    struct place_move move = {0};
+    conf.node.partitions = 1;
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    places_leave(c, 4);
+    cluster_elapse_ms(c, 100);
+    cluster_expect_true(c, votes_find_move(cluster_world(c), 0, &move), "the place has a taker");
+    cluster_elapse_ms(c, delay_ms);
+    for (unsigned node = 1; node <= 3; node++) {
+        if (node != move.taker + 1 && places_held(c, 4, 4) > 0) {
+            cluster_lose(c, 4, node, WIRE_WRITE, UINT32_MAX);
+        }
+    }
+    const bool was_drawn = draws_id(c, 4, 0);
+    cluster_elapse_ms(c, 2000);
+    cluster_release(c);
+    for (unsigned steps = 0; places_held(c, 4, 4) > 0; steps++) {
+        cluster_expect_true(c, steps < MOST_STEPS, "the place has ended within a minute");
+        cluster_elapse_ms(c, 20);
+    }
+    cluster_crash(c, move.taker + 1);
+    cluster_elapse_ms(c, 500);
+    if (was_drawn) {
+        cluster_expect_reply(c, cluster_command_later(c, 4, "INCR id0"), "2");
+    }
+    cluster_stop(&c);
+}
+
+static void tell_last_place(struct cluster *model) {
+    for (unsigned delay_ms = 0; delay_ms <= 2000; delay_ms += 200) {
+        lose_last_taker(model, delay_ms);
+    }
+}
+
+/* ---- what operators do, and are shown -------------------------------------------------------- */
+
+static void tell_only_node(struct cluster *model) {
+    const struct world_conf conf = regions_conf(model, 3, 1, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    const struct node_id only = id_of(c, 4);
+    regions_cut(c, 3, false);
+    cluster_set(c, 4, "k", "v");
+    cluster_elapse_ms(c, 7000);
+    cluster_expect_outcome(c, places_remove_later(c, 1, &only, false), RD_EREFUSED);
+    regions_heal(c);
+    cluster_expect(c, 1, "k", "v");
+    cluster_crash(c, 4);
+    cluster_elapse_ms(c, 7000);
+    places_remove(c, 1, &only, true);
+    cluster_stop(&c);
+}
+
+/* The other one of two regions. */
+static struct region_view far_region(struct cluster *c, unsigned node) {
+    struct world *world = cluster_world(c);
+    struct region_view view = {.is_own = true};
+    for (size_t cursor = 0; view.is_own;) {
+        cluster_expect_true(c,
+                            node_next_region(world_node(world, node - 1),
+                                             world_instant(world, node - 1), &cursor, &view),
+                            "the node knows another region");
+    }
+    return view;
+}
+
+/* The highest figure of n1 to n3, as `redynamo-tools status` shows it. */
+static uint64_t behind_ms(struct cluster *c) {
+    uint64_t highest = 0;
+    for (unsigned node = 1; node <= 3; node++) {
+        highest = most(highest, places_runs(c, node) ? far_region(c, node).behind_ms : 0);
+    }
+    return highest;
+}
+
+static bool second_region_has_key(struct cluster *c) {
+    bool all_have = true;
+    for (unsigned node = 4; node <= 6; node++) {
+        struct buf text = {0};
+        cluster_stored(c, node, "k", &text);
+        all_have &= strcmp((const char *)buf_data(&text), "{v}") == 0;
+        buf_free(&text);
+    }
+    return all_have;
+}
+
+/* Runs until n4 to n6 have the key. Returns how long that has taken. */
+static unsigned await_crossing_ms(struct cluster *c) {
+    unsigned steps = 0;
+    for (; !second_region_has_key(c); steps++) {
+        cluster_expect_true(c, behind_ms(c) > 0, "a region that lacks a write is shown as behind");
+        cluster_expect_true(c, steps < MOST_STEPS, "the write has crossed within a minute");
+        cluster_elapse_ms(c, 20);
+    }
+    return 20 * steps;
+}
+
+enum hint_loss { HOLDER_IS_REBUILT, HOLDER_STAYS_AWAY, HOLDER_RESTARTS, NONE_IS_KEPT, HINT_LOSSES };
+
+static void lose_hints(struct cluster *model, enum hint_loss loss) {
+    struct world_conf conf = regions_conf(model, 3, 3, 0);
+    conf.node.hinted_handoff = loss != NONE_IS_KEPT;
+    conf.node.anti_entropy = loss == NONE_IS_KEPT;
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    regions_cut(c, 3, true);
+    cluster_set(c, 1, "k", "v");
+    cluster_elapse_ms(c, loss == HOLDER_RESTARTS ? 100 : 7000); /* by then it is a hint */
+    if (loss != NONE_IS_KEPT) {
+        cluster_crash(c, 1);
+    }
+    if (loss == HOLDER_IS_REBUILT) {
+        cluster_wipe(c, 1);
+    }
+    if (loss == HOLDER_IS_REBUILT || loss == HOLDER_RESTARTS) {
+        cluster_restart(c, 1);
+    }
+    cluster_elapse_ms(c, 10000);
+    cluster_heal_all(c);
+    (void)await_crossing_ms(c);
+    cluster_elapse_ms(c, 20000);
+    cluster_expect_true(c, behind_ms(c) == 0, "the region has caught up");
+    cluster_stop(&c);
+}
+
+static void tell_lost_hints(struct cluster *model) {
+    for (enum hint_loss loss = 0; loss < HINT_LOSSES; loss++) {
+        lose_hints(model, loss);
+    }
+}
+
+/* The round trip is `first_ms` when the cluster is founded. */
+static void serve_at_distance(struct cluster *model, unsigned first_ms, unsigned trip_ms) {
+    struct world_conf conf = regions_conf(model, 3, 3, 0);
+    const struct op strict = {.database = 2};
+    database_set_add(&conf.node.strict_databases, 2);
+    conf.network.far_us = first_ms * UINT64_C(500);
+    conf.answer_us += trip_ms * UINT64_C(10000);
+    struct cluster *c = places_begin_with(&conf, conf.nodes);
+    cluster_elapse_ms(c, 10000);
+    cluster_set(c, 1, "founded", "yes");
+    cluster_await_votes(c, 2);
+    world_network_conf(cluster_world(c))->far_us = trip_ms * UINT64_C(500);
+    cluster_elapse_ms(c, 40000);
+    for (unsigned steps = 0; steps < 100; steps++) {
+        const struct region_view view = far_region(c, 1 + (steps % 6));
+        cluster_expect_true(c, view.members_up == 3, "the other region is up");
+        cluster_expect_true(c, view.round_trip_us >= trip_ms * UINT64_C(1000), "and far");
+        regions_quickly(c, cluster_command_later(c, 1 + (steps % 3), "INCR sum"));
+        cluster_elapse_ms(c, 100);
+    }
+    regions_quickly(c, cluster_set_later(c, 1, "k", "v"));
+    cluster_expect_true(c, await_crossing_ms(c) < trip_ms, "a write crosses at once");
+    cluster_expect_reply(c, cluster_send_later(c, 1, &strict, "INCR id"), "1");
+    regions_cut(c, 3, false);
+    regions_ask(c, 2, "INCR sum", "101");
+    cluster_elapse_ms(c, 7000);
+    regions_heal(c);
+    cluster_elapse_ms(c, 10000);
+    regions_ask_all(c, "GET sum", "101");
+    cluster_stop(&c);
+}
+
+static void tell_long_distance(struct cluster *model) {
+    serve_at_distance(model, REGIONS_TRIP_MS, 600);
+    serve_at_distance(model, REGIONS_TRIP_MS, 4000);
+    serve_at_distance(model, 900, 2000);
+}
+
 static const struct scenario scenarios[] = {
     {"new_region_slows_the_old", "it is filled while nobody waits for it", 0, tell_new_region},
     {"commands_stay_with_a_far_owner", "they come home with the first replica", 0, tell_far_owner},
@@ -227,6 +445,11 @@ static const struct scenario scenarios[] = {
     {"rebuilt_from_far_homes", "a rebuild needs its own region, and no other", 0, tell_rebuild},
     {"region_of_two_is_rebuilt", "the other replica is enough", 0, tell_rebuild_of_two},
     {"removal_in_a_region", "its quorums go on meeting", 0, tell_removal},
+    {"move_known_only_afar", "a place closes when its own region knows", 0, tell_hidden_move},
+    {"last_place_of_a_region", "all who are asked next have its writes", 0, tell_last_place},
+    {"only_node_of_a_region", "its removal needs FORCE", 0, tell_only_node},
+    {"hints_for_a_region_are_lost", "it is behind until it is repaired", 0, tell_lost_hints},
+    {"region_is_seconds_away", "it is up, and gets writes at once", 0, tell_long_distance},
 };
 
 const struct scenario *scenario_list_region_members(size_t *count) {

@@ -47,12 +47,12 @@ START_TEST(an_answer_counts_once_and_from_the_taker_only) {
     struct mirrored out;
     uint64_t first = send(10), second = send(11);
     ck_assert_uint_ne(first, second);
-    ck_assert(!mirror_answered(&mirror, second, TAKER + 1, &out));
-    ck_assert(mirror_answered(&mirror, second, TAKER, &out));
+    ck_assert(!mirror_answered(&mirror, second, TAKER + 1, RD_OK, &out));
+    ck_assert(mirror_answered(&mirror, second, TAKER, RD_OK, &out));
     ck_assert(out.batch == 11 && out.partition == PARTITION && out.key == key);
     blob_unref(out.key);
-    ck_assert(!mirror_answered(&mirror, second, TAKER, &out));
-    ck_assert(mirror_answered(&mirror, first, TAKER, &out));
+    ck_assert(!mirror_answered(&mirror, second, TAKER, RD_OK, &out));
+    ck_assert(mirror_answered(&mirror, first, TAKER, RD_OK, &out));
     blob_unref(out.key);
 }
 END_TEST
@@ -63,8 +63,8 @@ START_TEST(a_late_answer_is_nobody_elses) {
     uint64_t old = send(10);
     mirror_forget(&mirror, PARTITION);
     uint64_t new = send(11);
-    ck_assert(!mirror_answered(&mirror, old, TAKER, &out));
-    ck_assert(mirror_answered(&mirror, new, TAKER, &out));
+    ck_assert(!mirror_answered(&mirror, old, TAKER, RD_OK, &out));
+    ck_assert(mirror_answered(&mirror, new, TAKER, RD_OK, &out));
     blob_unref(out.key);
 }
 END_TEST
