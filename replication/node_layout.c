@@ -44,6 +44,7 @@ static void compute_placement(struct node *node) {
         node->layout_epoch = is_born ? node->birth.epoch + node->birth.seats : 0;
         node->layout_moves = node->birth.moves;
         node_warn_of_regions(node);
+        node_fit_quorums(node);
     } else
         effects_log(node->core.effects, LOG_WARNING, "The placement could not be computed: %s",
                     rd_err_text(err));
@@ -62,8 +63,12 @@ void node_place_anew(struct node *node) {
         if (placement_move(&node->placement, &born->successors, &born->layout, &node->members) !=
             RD_OK)
             compute_placement(node); /* somebody new holds something */
+        else
+            node_fit_quorums(node);
     }
     if (node->layout_epoch == birth->epoch + birth->seats && node->layout_moves == birth->moves)
         node->placement.version = birth_version(birth);
+    if (node->are_quorums_new)
+        node_fit_quorums(node);
     transfer_resume(&node->transfer);
 }

@@ -158,8 +158,11 @@ struct node {
     struct removals removals;
     uint32_t warned_zones; /* what node_warn_of_regions has logged */
     bool warned_of_region;
-    bool stops;         /* see node_stop.c */
-    uint64_t worked_us; /* when it has last had a request since */
+    uint32_t set_r, set_w;      /* as configured; 0: follows the number of replicas */
+    bool are_quorums_new;       /* they were set between steps, where nothing can be logged */
+    uint32_t warned_of_quorums; /* a bit for each quorum_warning that has been logged, and holds */
+    bool stops;                 /* see node_stop.c */
+    uint64_t worked_us;         /* when it has last had a request since */
 };
 
 /* Whether the node was started on a disk that takes no writes: its peers must not see it before its generation is stored. */
@@ -319,6 +322,10 @@ bool node_is_far(const struct node *node, uint16_t member);
 
 /* Logs, once, what is probably a mistake in the zones of a cluster with regions. */
 void node_warn_of_regions(struct node *node);
+
+/* Sets the R and W that follow the number of replicas, and logs which promises the layout newly
+ * gives up. To be called when the placement or the settings have changed. O(partitions). */
+void node_fit_quorums(struct node *node);
 
 /* Computes the placement anew, as far as what it rests on has changed. */
 void node_place_anew(struct node *node);

@@ -3,6 +3,9 @@
 
 #include "compat/owner/conversions.h"
 #include "replication/node_private.h"
+#include "replication/values/quorum_warnings.h"
+
+#define OLD_QUORUM 2 /* the R and W that releases up to 0.5.0 had, unless they were set */
 
 static void init_live(struct node *node) {
     node->live = (struct node_live){.self = node->core.self,
@@ -22,6 +25,8 @@ enum rd_err node_take_setup(struct node *node, const struct node_setup *setup, c
     const struct blob *users = setup->meta_users;
     enum rd_err err = RD_OK;
     init_live(node);
+    node->set_r = node->core.conf.r;
+    node->set_w = node->core.conf.w;
     node->core.view = setup->view;
     node->core.rmw = setup->rmw;
     node->core.rmw_arg = setup->rmw_arg;
@@ -35,10 +40,86 @@ enum rd_err node_take_setup(struct node *node, const struct node_setup *setup, c
     return err;
 }
 
+/* ---- R and W --------------------------------------------------------------------------------- */
+
+/* This node's region as it is going to be, or the cluster. Estates and leavers are left out. */
+static struct quorum_layout find_layout(const struct node *node) {
+    const struct placement *placement = &node->placement;
+    uint16_t wanted[PREFLIST_MAX_N];
+    struct quorum_layout layout = {.r = node->core.conf.r, .w = node->core.conf.w};
+    if (placement->regions != NULL) {
+        layout.region = placement->regions[MEMBER_SELF].name;
+    }
+    for (size_t i = 0; i < placement->present; i++) {
+        layout.nodes += !placement_is_far(placement, placement->to_member[i]);
+    }
+    for (size_t i = placement_wanted(placement, 0, wanted); i > 0; i--) {
+        layout.replicas += !placement_is_far(placement, wanted[i - 1]);
+    }
+    return layout;
+}
+
+/* The most replicas that a request of this node counts, now or when all places have moved. So a
+ * quorum grows before its region does, and shrinks after it. */
+static uint32_t count_most_replicas(const struct node *node) {
+    const struct placement *placement = &node->placement;
+    uint16_t homes[PREFLIST_MAX_N];
+    if (placement->regions == NULL) {
+        return node->core.conf.n;
+    }
+    uint64_t count = find_layout(node).replicas;
+    for (uint32_t p = 0; p < placement->partitions; p++) {
+        count = most(count, placement_near(placement, (uint16_t)p, homes));
+    }
+    return (uint32_t)count;
+}
+
+static uint32_t find_default_quorum(const struct node *node) {
+    const bool is_old =
+        node->birth.state == BIRTH_BORN && birth_level_at_founding(&node->birth) <= LEVEL_VOTERS;
+    return is_old ? (uint32_t)least(OLD_QUORUM, node->core.conf.n)
+                  : (count_most_replicas(node) / 2) + 1;
+}
+
+/* Before the founding, the first node of a region is just early. */
+static void warn_of_quorums(struct node *node) {
+    const struct quorum_layout layout = find_layout(node);
+    char text[QUORUM_WARNING_BYTES];
+    uint32_t holding = 0;
+    if (!node->placement.complete || (layout.nodes < 2 && node->birth.state != BIRTH_BORN) ||
+        node_status_of(node, &node->members.items[MEMBER_SELF]) != MEMBER_MEMBER) {
+        return;
+    }
+    for (enum quorum_warning kind = 0; kind < QUORUM_WARNING_COUNT; kind++) {
+        if (!quorum_warnings_find(&layout, kind, text)) {
+            continue;
+        }
+        holding |= 1U << kind;
+        if ((node->warned_of_quorums & (1U << kind)) == 0) {
+            effects_log(node->core.effects, LOG_WARNING, "%s", text);
+        }
+    }
+    node->warned_of_quorums = holding;
+}
+
+static void set_quorums(struct node *node) {
+    const uint32_t usual = node->set_r == 0 || node->set_w == 0 ? find_default_quorum(node) : 0;
+    node->core.conf.r = node->set_r != 0 ? node->set_r : usual;
+    node->core.conf.w = node->set_w != 0 ? node->set_w : usual;
+}
+
+void node_fit_quorums(struct node *node) {
+    node->are_quorums_new = false;
+    set_quorums(node);
+    warn_of_quorums(node);
+}
+
+/* ---- all settings ---------------------------------------------------------------------------- */
+
 struct node_settings node_settings(const struct node *node) {
     const struct node_conf *conf = &node->core.conf;
-    return (struct node_settings){.r = conf->r,
-                                  .w = conf->w,
+    return (struct node_settings){.r = node->set_r,
+                                  .w = node->set_w,
                                   .commits_sync = conf->commits_sync,
                                   .trace = conf->trace,
                                   .sloppy_quorum = conf->sloppy_quorum,
@@ -56,11 +137,16 @@ struct node_settings node_settings(const struct node *node) {
 enum rd_err node_configure(struct node *node, const struct node_settings *settings) {
     struct node_conf *conf = &node->core.conf;
     const struct memory_limit *limit = &node->core.limit;
-    if (settings->r < 1 || settings->r > conf->n || settings->w < 1 || settings->w > conf->n) {
+    if (settings->r > conf->n || settings->w > conf->n) {
         return RD_ECONF;
     }
-    conf->r = settings->r;
-    conf->w = settings->w;
+    if (settings->r != node->set_r || settings->w != node->set_w) {
+        node->set_r = settings->r;
+        node->set_w = settings->w;
+        set_quorums(node);
+        node->are_quorums_new = true;
+        node->placement.version = UINT64_MAX; /* so the next step calls node_place_anew */
+    }
     conf->commits_sync = settings->commits_sync;
     conf->trace = settings->trace;
     conf->sloppy_quorum = settings->sloppy_quorum;

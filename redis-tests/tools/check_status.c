@@ -152,6 +152,72 @@ START_TEST(no_node_is_a_failure) {
 }
 END_TEST
 
+#define ONE_ZONE "regions yes\nzone eu/1\n"
+#define SINGLE "replication-factor 1\n"
+#define FOUR "replication-factor 4\n"
+
+static const struct {
+    size_t nodes;
+    const char *directives;
+    int r, w;
+    const char *warning; /* NULL: there is none */
+} layouts[] = {
+    {1, SINGLE, 1, 1, NULL},
+    {4, FOUR, 3, 3, NULL},
+    {2, SINGLE, 1, 1, "The cluster has one replica of each key"},
+    {2, ONE_ZONE, 1, 1, "Region eu has one replica of each key"},
+    {2, "write-quorum 1\n", 2, 1, "The cluster has W=1, so one lost disk"},
+    {4, FOUR "read-quorum 1\n", 1, 3, "The cluster has R=1 and W=3 for 4 replicas"},
+    {4, FOUR "write-quorum 2\n", 3, 2, "The cluster has W=2 for 4 replicas"},
+};
+
+START_TEST(quorums_follow_the_layout_or_it_is_warned_of) {
+    const char *warning = layouts[_i].warning;
+    char text[NODE_DIRECTIVES];
+    (void)snprintf(text, sizeof text, "partitions 16\n%s", layouts[_i].directives);
+    struct cluster *c = cluster_start(layouts[_i].nodes, text);
+    struct node *node = &c->nodes[0];
+    struct client client;
+    client_open(&client, node->port);
+    expect_soon(&client, "+OK", "SET key v");
+    ck_assert_int_eq(node_info(node, "read_quorum"), layouts[_i].r);
+    ck_assert_int_eq(node_info(node, "write_quorum"), layouts[_i].w);
+    (void)snprintf(text, sizeof text, "[\"write-quorum\", \"%d\"]", layouts[_i].w);
+    expect(&client, text, "CONFIG GET write-quorum");
+    WAIT_FOR(says(node->port, "", 0, "*All is well.\n"));
+    ck_assert(says(node->port, "", 0, "*Warnings:*") == (warning != NULL));
+    if (warning != NULL) {
+        WAIT_FOR(node_log_lines(node, warning) > 0);
+        (void)snprintf(text, sizeof text, "*\nWarnings:\n- %s*", warning);
+        ASSERT_SAYS(node->port, "", 0, text);
+        (void)snprintf(text, sizeof text, "*\"warnings\": ?\n  \"%s*", warning);
+        ASSERT_SAYS(node->port, "--json", 0, text);
+    }
+    client_close(&client);
+    finish(&c);
+}
+END_TEST
+
+START_TEST(a_quorum_is_set_and_unset) {
+    struct cluster *c = cluster_start(2, "partitions 16\n");
+    struct node *node = &c->nodes[0];
+    struct client client;
+    struct buf file = {0};
+    client_open(&client, node->port);
+    expect_soon(&client, "+OK", "SET key v");
+    expect(&client, "+OK", "CONFIG SET write-quorum 1");
+    WAIT_FOR(node_log_lines(node, "The cluster has W=1, so") == 1);
+    expect(&client, "+OK", "CONFIG SET write-quorum 0");
+    ck_assert_int_eq(node_info(node, "write_quorum"), 2);
+    expect(&client, "+OK", "CONFIG REWRITE");
+    ck_assert(proc_read_file(node->conf, &file));
+    ck_assert_ptr_null(memmem(buf_data(&file), buf_len(&file), "-quorum", strlen("-quorum")));
+    buf_free(&file);
+    client_close(&client);
+    finish(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("status");
     TCase *own = run_group(suite, NULL, NULL);
@@ -161,5 +227,8 @@ int main(void) {
     tcase_add_test(own, json_is_well_formed);
     tcase_add_test(own, all_members_are_asked_with_tls_and_the_password);
     tcase_add_test(own, no_node_is_a_failure);
+    tcase_add_loop_test(own, quorums_follow_the_layout_or_it_is_warned_of, 0,
+                        sizeof layouts / sizeof *layouts);
+    tcase_add_test(own, a_quorum_is_set_and_unset);
     return run_tests(suite);
 }

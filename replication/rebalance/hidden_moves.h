@@ -35,7 +35,7 @@ struct hidden_moves {
 };
 
 /* The home replicas that `member` would be rebuilt from, and itself: those of its region, or all if
- * it is the only one there. Writes them to `out` (room for PREFLIST_MAX_N), and returns how many. */
+ * it is the only one there. Writes them to `out` (PREFLIST_MAX_N at most), and returns how many. */
 size_t hidden_moves_list_mates(const struct placement *placement, uint16_t partition,
                                uint16_t member, uint16_t *out);
 

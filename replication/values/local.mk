@@ -21,6 +21,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/object_elements.c replication/values/object_elements.h \
 	replication/values/object_life.c \
 	replication/values/quorum.c replication/values/quorum.h \
+	replication/values/quorum_warnings.c replication/values/quorum_warnings.h \
 	replication/values/roster.c replication/values/roster.h \
 	replication/values/patch/patch_steps.h \
 	replication/values/patch/row_patch.c replication/values/patch/row_patch.h \

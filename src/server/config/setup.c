@@ -86,8 +86,9 @@ void setup_node_conf(const struct config *config, struct node_conf *out) {
     snprintf(out->zone, sizeof out->zone, "%s", config->zone);
     out->has_regions = config->regions;
     out->n = (uint32_t)config->replication_factor;
-    out->r = (uint32_t)config->read_quorum;
-    out->w = (uint32_t)config->write_quorum;
+    /* A node learns which of them are not set from settings_follow. */
+    out->r = config->read_quorum != 0 ? (uint32_t)config->read_quorum : node_conf_majority(out);
+    out->w = config->write_quorum != 0 ? (uint32_t)config->write_quorum : node_conf_majority(out);
     out->partitions = (uint32_t)config->partitions;
     out->partitioner = (enum partitioner)config->partitioner;
     out->conflict_resolution = (enum conflict_resolution)config->conflict_resolution;

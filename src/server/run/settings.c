@@ -265,6 +265,8 @@ static void on_undo(void *arg, const char *const *names, size_t count) {
 }
 
 void settings_follow(struct server *server) {
+    char reason[CONFIG_REASON_BYTES];
+    (void)take_quorums(server, reason); /* the configuration has been checked */
     settings_tell_doors(server);
     give_event_classes(server, NOTICE_OWN_CLASSES);
     take_limit(server);

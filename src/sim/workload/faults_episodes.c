@@ -1,5 +1,6 @@
 /* sim/faults: episodes, in which several faults meet at a strict database, or in a region.
- * Single faults that are drawn at random hardly ever line up so. Who takes part, and when each step comes, is drawn.
+ * Single faults that are drawn at random hardly ever line up so. Who takes part, and when each
+ * step comes, is drawn.
  *
  * One episode follows the other. Between and beside them only processes fail, so that the cuts and
  * the lost disks of an episode stay within the promise. */

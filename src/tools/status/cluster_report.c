@@ -161,6 +161,18 @@ static void sum_transfers(const struct reply *transfers, struct report_member *m
     }
 }
 
+/* From the section "dynamo", whose first region is the member's own. */
+static void note_quorums(const char *info, struct report_member *member) {
+    struct report_region own;
+    member->n = checked(info_text_number(info, "replication_factor"));
+    member->r = checked(info_text_number(info, "read_quorum"));
+    member->w = checked(info_text_number(info, "write_quorum"));
+    if (read_region(info, 0, &own)) {
+        memcpy(member->region, own.name, sizeof member->region);
+        member->region_replicas = own.replicas;
+    }
+}
+
 /* The sections are asked for one by one: a plain INFO would count the keys of the whole cluster. */
 static void ask_member(struct connection *connection, struct cluster_report *report,
                        struct report_member *member) {
@@ -173,6 +185,9 @@ static void ask_member(struct connection *connection, struct cluster_report *rep
         }
         const char *text = (const char *)info->text.data;
         note_regions(text, member == report->members, report);
+        if (i == 0) {
+            note_quorums(text, member);
+        }
         info_text(text, "strict_databases", member->strict, sizeof member->strict);
         info_text(text, "strict_without_vote", member->without_vote, sizeof member->without_vote);
         for (enum report_figure figure = 0; figure < FIGURE_TRANSFERS_IN; figure++) {
@@ -282,5 +297,6 @@ void cluster_report_free(struct cluster_report *report) {
     free(report->members);
     free(report->regions);
     buf_free(&report->problems);
+    buf_free(&report->warnings);
     *report = (struct cluster_report){0};
 }

@@ -40,8 +40,11 @@ struct report_member {
     char id[48], address[272], zone[272], state[16], status[16];
     int64_t partitions, heard_ms, tls_port;
     bool answered;
-    char error[REPORT_ERROR_BYTES];      /* why it has not; empty if it was not asked */
-    int64_t figures[FIGURE_COUNT];       /* -1: not known */
+    char error[REPORT_ERROR_BYTES]; /* why it has not; empty if it was not asked */
+    int64_t figures[FIGURE_COUNT];  /* -1: not known */
+    int64_t n, r, w;                /* as in force there; -1: not known */
+    char region[272];               /* empty: the cluster has none */
+    int64_t region_replicas;
     char strict[256], without_vote[256]; /* numbers of databases, with commas */
 };
 
@@ -57,6 +60,7 @@ struct cluster_report {
     struct report_region *regions; /* owned; the first member's comes first */
     size_t region_count;
     struct buf problems; /* sentences with advice, each ended by a zero; empty: all is well */
+    struct buf warnings; /* likewise, of promises that the layout gives up, perhaps on purpose */
 };
 
 /* Asks the node at from->address for the members, and then each one that is up, with the same
@@ -77,7 +81,7 @@ bool cluster_report_is_up(const struct report_member *member);
 bool cluster_report_address(const struct report_member *member, bool tls,
                             char out[REPORT_ADDRESS_BYTES]);
 
-/* Fills report->problems from the members. Error: RD_ENOMEM. */
+/* Fills report->problems and report->warnings from the members. Error: RD_ENOMEM. */
 enum rd_err cluster_report_advise(struct cluster_report *report);
 
 /* The name of a figure, such as "hints_pending". Static. */

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/bounds.h"
+#include "replication/values/quorum_warnings.h"
 #include "tools/status/cluster_report.h"
 
 #define LOW_RESERVES 3  /* with less free space than so many reserves the node's log warns, too */
@@ -143,6 +145,41 @@ static bool is_in_silent_region(const struct cluster_report *report,
     return false;
 }
 
+static bool has_sentence(const struct buf *sentences, const char *text) {
+    const char *all = (const char *)buf_data(sentences);
+    for (size_t at = 0; at < buf_len(sentences); at += strlen(all + at) + 1) {
+        if (strncmp(all + at, text, strlen(text)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Each member has an R and W of its own, but most say the same. One that joins or leaves has a
+ * layout that is not going to last. */
+static enum rd_err warn_of_layout(struct cluster_report *report,
+                                  const struct report_member *member) {
+    const bool has_region = member->region[0] != 0;
+    const int64_t replicas = has_region ? member->region_replicas : member->n;
+    char text[QUORUM_WARNING_BYTES];
+    enum rd_err err = RD_OK;
+    if (replicas < 0 || member->r < 1 || member->w < 1 || strcmp(member->status, "member") != 0) {
+        return RD_OK;
+    }
+    const struct quorum_layout layout = {.region = has_region ? member->region : NULL,
+                                         .nodes = (uint32_t)report->count,
+                                         .replicas =
+                                             (uint32_t)least((uint64_t)replicas, report->count),
+                                         .r = (uint32_t)member->r,
+                                         .w = (uint32_t)member->w};
+    for (enum quorum_warning kind = 0; kind < QUORUM_WARNING_COUNT && err == RD_OK; kind++) {
+        if (quorum_warnings_find(&layout, kind, text) && !has_sentence(&report->warnings, text)) {
+            err = buf_printf(&report->warnings, "%s.%c", text, 0);
+        }
+    }
+    return err;
+}
+
 enum rd_err cluster_report_advise(struct cluster_report *report) {
     struct advice advice = {.member = &report->members[0], .problems = &report->problems};
     if (strcmp(advice.member->status, "removed") == 0) {
@@ -160,6 +197,7 @@ enum rd_err cluster_report_advise(struct cluster_report *report) {
         if (advice.member->answered) {
             advise_on_service(&advice, report->members[0].figures[FIGURE_MEMBERS_UP]);
             advise_on_storage(&advice);
+            advice.err = advice.err != RD_OK ? advice.err : warn_of_layout(report, advice.member);
         }
     }
     return advice.err;

@@ -11,11 +11,11 @@
 #define ROW "%-*s  %-8.8s  %-7s  %-7s  %5s  %9s  %9s  %7s  %s\n"
 #define REGION_ROW "%-*s  %8s  %8s  %10s  %9s\n"
 
-/* The problem behind `previous`, or with NULL the first; NULL: there is no more. */
-static const char *next_problem(const struct cluster_report *report, const char *previous) {
-    const char *first = (const char *)buf_data(&report->problems);
+/* The sentence behind `previous`, or with NULL the first; NULL: there is no more. */
+static const char *next_sentence(const struct buf *all, const char *previous) {
+    const char *first = (const char *)buf_data(all);
     const size_t at = previous == NULL ? 0 : (size_t)(previous - first) + strlen(previous) + 1;
-    return at < buf_len(&report->problems) ? first + at : NULL;
+    return at < buf_len(all) ? first + at : NULL;
 }
 
 /* ---- for people ------------------------------------------------------------------------------ */
@@ -89,6 +89,13 @@ static void print_regions(const struct cluster_report *report) {
     }
 }
 
+static void print_list(const struct buf *sentences) {
+    for (const char *at = next_sentence(sentences, NULL); at != NULL;
+         at = next_sentence(sentences, at)) {
+        printf("- %s\n", at);
+    }
+}
+
 static void print_screen(const struct cluster_report *report) {
     int width = (int)strlen("ADDRESS");
     for (size_t i = 0; i < report->count; i++) {
@@ -115,10 +122,12 @@ static void print_screen(const struct cluster_report *report) {
             gap = "";
         }
     }
-    printf("\n%s\n", buf_len(&report->problems) == 0 ? "All is well." : "Needs attention:");
-    for (const char *at = next_problem(report, NULL); at != NULL; at = next_problem(report, at)) {
-        printf("- %s\n", at);
+    if (buf_len(&report->warnings) > 0) {
+        printf("\nWarnings:\n");
+        print_list(&report->warnings);
     }
+    printf("\n%s\n", buf_len(&report->problems) == 0 ? "All is well." : "Needs attention:");
+    print_list(&report->problems);
 }
 
 /* ---- for programs ---------------------------------------------------------------------------- */
@@ -164,12 +173,18 @@ static void print_region_object(const struct report_region *region) {
     printf("}");
 }
 
-static void print_json(const struct cluster_report *report) {
-    const char *first = next_problem(report, NULL);
-    printf("{\"ok\": %s,\n \"problems\": [", first == NULL ? "true" : "false");
-    for (const char *at = first; at != NULL; at = next_problem(report, at)) {
+static void print_strings(const struct buf *sentences) {
+    const char *first = next_sentence(sentences, NULL);
+    for (const char *at = first; at != NULL; at = next_sentence(sentences, at)) {
         print_string(at == first ? "\n  " : ",\n  ", at);
     }
+}
+
+static void print_json(const struct cluster_report *report) {
+    printf("{\"ok\": %s,\n \"problems\": [", buf_len(&report->problems) == 0 ? "true" : "false");
+    print_strings(&report->problems);
+    printf("],\n \"warnings\": [");
+    print_strings(&report->warnings);
     printf("],\n \"members\": [");
     for (size_t i = 0; i < report->count; i++) {
         printf(i == 0 ? "\n  " : ",\n  ");

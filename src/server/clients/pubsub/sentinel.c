@@ -86,7 +86,8 @@ static bool is_cut_off(const struct node *node, const struct node_status *status
     if (own.members_up == own.members) {
         return false;
     }
-    const uint64_t quorum = most(status->settings.r, status->settings.w);
+    const struct node_conf *conf = node_live(node)->conf;
+    const uint64_t quorum = most(conf->r, conf->w);
     return own.members_up < least(quorum, node_count_replicas(node).near) ||
            (2 * own.members_up <= own.members && !reaches_homes(node, candidates));
 }

@@ -1,5 +1,7 @@
 /* Commands about the server: CONFIG, INFO, TIME, DBSIZE, LASTSAVE, SHUTDOWN. */
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/buf.h"
 #include "server/clients/call.h"
@@ -113,8 +115,17 @@ enum call_progress cmd_shutdown(struct call *call) {
 
 /* ---- CONFIG ----------------------------------------------------------------------------------------- */
 
+/* A quorum that is not set is shown as the number in force. */
 static void emit(void *arg, const char *name, const char *value) {
-    struct resp_writer *w = arg;
+    struct call *call = arg;
+    struct resp_writer *w = call_reply(call);
+    const bool is_r = strcmp(name, "read-quorum") == 0;
+    char number[12];
+    if ((is_r || strcmp(name, "write-quorum") == 0) && strcmp(value, "0") == 0) {
+        const struct node_conf *conf = node_live(driver_node(call_server(call)->driver))->conf;
+        snprintf(number, sizeof number, "%u", is_r ? conf->r : conf->w);
+        value = number;
+    }
     resp_write_text(w, name);
     resp_write_text(w, value);
 }
@@ -127,7 +138,7 @@ enum call_progress cmd_config_get(struct call *call) {
     struct resp_deferred map;
     resp_write_open(w, &map);
     enum rd_err err =
-        config_get(call_server(call)->config, call->argv + 2, call->argc - 2, emit, w);
+        config_get(call_server(call)->config, call->argv + 2, call->argc - 2, emit, call);
     resp_write_close_map(w, &map);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "replication/node_testing.h"
 #include "sim/cluster_strict.h"
 #include "sim/scenarios/regions/region_stage.h"
 #include "sim/scenarios/scenario.h"
@@ -322,6 +323,38 @@ static void tell_only_node(struct cluster *model) {
     cluster_stop(&c);
 }
 
+/* Restarted nodes forget it. */
+static void unset_quorums(struct cluster *c, unsigned node) {
+    const enum rd_err err = node_set_quorum(world_node(cluster_world(c), node - 1), 0, 0);
+    cluster_expect_true(c, err == RD_OK, "R and W need not be set");
+}
+
+/* The second region gets a fourth zone, so a write on n4 and n5 could be missed by a read of n6 and
+ * n7. Then that zone leaves again. */
+static void tell_fourth_zone(struct cluster *model) {
+    struct world_conf conf = forgetful_conf(model, 4);
+    conf.zones = 0;
+    conf.node.n = 7;
+    struct cluster *c = regions_begin(&conf, 6);
+    cluster_restart(c, 7);
+    for (unsigned node = 1; node <= 7; node++) {
+        unset_quorums(c, node);
+    }
+    (void)await_replicas(c, 4, 7, 4);
+    part(c, "45");
+    cluster_expect_outcome(c, cluster_set_later(c, 4, "k", "v"), RD_ENOQUORUM);
+    part(c, "14");
+    cluster_elapse_ms(c, 3000);
+    cluster_set(c, 2, "k", "two of three");
+    cluster_set(c, 5, "k", "three of four");
+    regions_heal(c);
+    places_leave(c, 7);
+    await_status(c, 7, 7, MEMBER_REMOVED);
+    part(c, "45");
+    cluster_set(c, 4, "k", "two of three");
+    cluster_stop(&c);
+}
+
 /* The other one of two regions. */
 static struct region_view far_region(struct cluster *c, unsigned node) {
     struct world *world = cluster_world(c);
@@ -448,6 +481,7 @@ static const struct scenario scenarios[] = {
     {"move_known_only_afar", "a place closes when its own region knows", 0, tell_hidden_move},
     {"last_place_of_a_region", "all who are asked next have its writes", 0, tell_last_place},
     {"only_node_of_a_region", "its removal needs FORCE", 0, tell_only_node},
+    {"region_gets_a_fourth_zone", "R and W follow its replicas", 0, tell_fourth_zone},
     {"hints_for_a_region_are_lost", "it is behind until it is repaired", 0, tell_lost_hints},
     {"region_is_seconds_away", "it is up, and gets writes at once", 0, tell_long_distance},
 };

@@ -82,8 +82,24 @@ START_TEST(the_configured_r_is_the_default) {
     unsigned peer = asked_peer(&read);
     rig_answer_read(&rig, peer, &read, NULL);
     rig_expect_object(&rig, tag, "|");
-    ck_assert_int_eq(node_set_quorum(rig.node, 0, 2), RD_ECONF);
+    ck_assert_int_eq(node_set_quorum(rig.node, 4, 2), RD_ECONF);
     ck_assert_int_eq(node_set_quorum(rig.node, 2, 4), RD_ECONF);
+}
+END_TEST
+
+START_TEST(a_cluster_of_an_older_release_keeps_its_quorums) {
+    struct node_conf conf = rig_conf();
+    conf.n = 5;
+    start(&conf, 4);
+    struct members *founders = &rig.node->birth.certificate.members;
+    for (uint16_t i = 0; i < founders->count; i++) {
+        founders->items[i].version = 1;
+        member_set_level(&founders->items[i], i == 0 && _i == 0 ? LEVEL_VOTERS : LEVEL_HIGHEST);
+    }
+    ck_assert_int_eq(node_set_quorum(rig.node, 0, 0), RD_OK);
+    rig_elapse(&rig, 100);
+    ck_assert_uint_eq(node_live(rig.node)->conf->r, _i == 0 ? 2 : 3);
+    ck_assert_uint_eq(node_live(rig.node)->conf->w, _i == 0 ? 2 : 3);
 }
 END_TEST
 
@@ -661,6 +677,7 @@ static Suite *make_suite(void) {
     TCase *tcase = tcase_create("quorum");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, one_replica_is_the_own_one);
+    tcase_add_loop_test(tcase, a_cluster_of_an_older_release_keeps_its_quorums, 0, 2);
     tcase_add_test(tcase, r_replicas_are_asked_and_merged);
     tcase_add_test(tcase, the_configured_r_is_the_default);
     tcase_add_test(tcase, more_than_n_means_all);

@@ -352,9 +352,9 @@ static const struct {
     const char *text, *reason; /* NULL: fine */
 } together[] = {
     {"", NULL},
-    {"replication-factor 1\nread-quorum 1\nwrite-quorum 1", NULL},
-    {"replication-factor 1",
-     "test.conf, line 1: 'read-quorum' must not be above 'replication-factor'"},
+    {"replication-factor 1", NULL},
+    {"read-quorum 2\nreplication-factor 1",
+     "test.conf, line 2: 'read-quorum' must not be above 'replication-factor'"},
     {"read-quorum 4", "test.conf, line 1: 'read-quorum' must not be above 'replication-factor'"},
     {"write-quorum 4", "test.conf, line 1: 'write-quorum' must not be above 'replication-factor'"},
     {"cache-size 1", "test.conf, line 1: 'cache-size' must be at least 1mb, or 0"},
@@ -531,7 +531,7 @@ START_TEST(get_by_patterns) {
     struct config *config = fresh();
     struct shown shown;
     get(config, "*-quorum", &shown);
-    ck_assert_str_eq(shown.text, "read-quorum=2\nwrite-quorum=2\nsloppy-quorum=yes\n");
+    ck_assert_str_eq(shown.text, "read-quorum=0\nwrite-quorum=0\nsloppy-quorum=yes\n");
     get(config, "MAXMEMORY", &shown);
     ck_assert_str_eq(shown.text, "maxmemory=0\n");
     get(config, "nothing", &shown);
