@@ -161,6 +161,7 @@ check_PROGRAMS += redis-tests/cluster/check_membership
 redis_tests_cluster_check_membership_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/cluster/check_share
+OLD_DATA_TESTS += redis-tests/cluster/check_share
 redis_tests_cluster_check_share_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/cluster/check_lost
@@ -183,14 +184,19 @@ redis_tests_upgrades_check_old_keys_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/upgrades/check_formats
 redis_tests_upgrades_check_formats_LDADD = $(REDIS_TEST_LIBS)
 
-# Skipped without the server of an older release: scripts/test --long brings it.
+# These four are skipped without the server of an older release, which scripts/test --full builds.
 check_PROGRAMS += redis-tests/upgrades/check_conversion
+OLD_DATA_TESTS += redis-tests/upgrades/check_conversion
 redis_tests_upgrades_check_conversion_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/upgrades/check_rolling_upgrade
+redis_tests_upgrades_check_rolling_upgrade_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/upgrades/check_strict_upgrade
 redis_tests_upgrades_check_strict_upgrade_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/upgrades/check_releases
+OLD_DATA_TESTS += redis-tests/upgrades/check_releases
 redis_tests_upgrades_check_releases_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/connections/check_users

@@ -91,15 +91,9 @@ static enum rd_err init_self(struct node *node) {
     return RD_OK;
 }
 
-static bool use_node_lists(void *birth) {
-    char why[BIRTH_WHY_BYTES];
-    return birth_use_level(birth, LEVEL_VOTERS, why);
-}
-
 static void init_trees(struct node *node, const struct cluster *cluster) {
     node->tree_cache.core = &node->core;
-    node->staging = (struct staging){
-        .cache = &node->tree_cache, .use_lists = use_node_lists, .arg = &node->birth};
+    node->staging = (struct staging){.cache = &node->tree_cache};
     node->replica.staging = node->hints.copies.staging = &node->staging;
     dropped_trees_init(&node->dropped_trees, &node->staging);
     pulls_init(&node->pulls, cluster, &node->replica, &node->hints.copies);

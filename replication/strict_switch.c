@@ -47,8 +47,6 @@ static bool mark(struct coordinator *co, const struct strict_asker *asker) {
                  hex);
         return refuse(co, asker, RD_ENOQUORUM, why);
     }
-    if (!birth_use_level(co->birth, LEVEL_STRICT, why))
-        return refuse(co, asker, RD_EOLDNODES, why);
     (void)database_set_add(&news.marked, asker->database);
     birth_join_strictness(co->birth, &news);
     return false;

@@ -95,8 +95,8 @@ int main(void) {
     Suite *suite = suite_create("share");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, nodes_that_join_get_their_share);
-    if (node_old_server() != NULL) {
-        tcase_add_test(own, an_upgrade_shares_the_slots_out);
+    if (node_old_release() == 1 || node_old_release() == 2) { /* later ones share them out */
+        tcase_add_test(run_old_data_group(suite), an_upgrade_shares_the_slots_out);
     }
     return run_tests(suite);
 }

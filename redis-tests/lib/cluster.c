@@ -215,7 +215,36 @@ const char *node_old_server(void) {
     return getenv("RD_OLD_SERVER");
 }
 
-bool node_old_server_is_first(void) {
-    return node_old_server() != NULL &&
-           system("\"$RD_OLD_SERVER\" --version | grep -q ' 0[.]1[.]0'") == 0;
+int node_old_release(void) {
+    int release = 0;
+    FILE *says = node_old_server() != NULL ? popen("\"$RD_OLD_SERVER\" --version", "r") : NULL;
+    if (says == NULL) {
+        return 0;
+    }
+    if (fscanf(says, "redynamo-server 0.%d", &release) != 1) {
+        fprintf(stderr, "$RD_OLD_SERVER does not tell its version: %s\n", node_old_server());
+        exit(EXIT_FAILURE);
+    }
+    pclose(says);
+    return release;
+}
+
+const char *node_last_server(void) {
+    return getenv("RD_LAST_SERVER");
+}
+
+struct cluster *cluster_start_as(const char *program, size_t count, const char *directives) {
+    struct cluster *c = cluster_make(count, directives);
+    for (size_t i = 0; i < count; i++) {
+        c->nodes[i].program = program;
+        node_launch(&c->nodes[i]);
+    }
+    cluster_wait(c);
+    return c;
+}
+
+void node_install(struct node *node, const char *program) {
+    node_stop(node);
+    node->program = program;
+    node_start(node);
 }

@@ -82,8 +82,17 @@ long long node_info(const struct node *node, const char *field);
 /* The server of an older release that $RD_OLD_SERVER names (scripts/release); NULL: there is none. */
 const char *node_old_server(void);
 
-/* True if that is release 0.1.0, which has only strings. May be called outside of tests. */
-bool node_old_server_is_first(void);
+/* Its release: N for 0.N.0, or 0 if there is none. May be called outside of tests. */
+int node_old_release(void);
+
+/* The server of the last release, which $RD_LAST_SERVER names; NULL: there is none. */
+const char *node_last_server(void);
+
+/* Like cluster_start, but all nodes run `program` (borrowed; NULL: that of this build). */
+struct cluster *cluster_start_as(const char *program, size_t count, const char *directives);
+
+/* Stops the node, and starts it with `program`, which is as above. */
+void node_install(struct node *node, const char *program);
 
 /* Stops all nodes that run, starts all with this release, and waits for the cluster. */
 void cluster_upgrade(struct cluster *cluster);

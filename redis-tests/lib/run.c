@@ -25,6 +25,14 @@ TCase *run_group(Suite *suite, void (*start)(void), void (*stop)(void)) {
     return group;
 }
 
+TCase *run_old_data_group(Suite *suite) {
+    TCase *group = tcase_create("data");
+    tcase_set_timeout(group, TEST_SECONDS);
+    tcase_set_tags(group, "data");
+    suite_add_tcase(suite, group);
+    return group;
+}
+
 void run_fail(const char *format, ...) {
     va_list args;
     va_start(args, format);

@@ -9,6 +9,10 @@
  * and `stop` once behind, and what they leave behind is shared. */
 TCase *run_group(Suite *suite, void (*start)(void), void (*stop)(void));
 
+/* Adds the group of the tests that open what the release in $RD_OLD_SERVER has stored. Its tag is
+ * "data", so CK_INCLUDE_TAGS=data runs only these. */
+TCase *run_old_data_group(Suite *suite);
+
 /* Runs `suite` (taken). If anything fails, prints the end of every file named "log" in the temporary folder. Returns main's exit
  * status. */
 int run_tests(Suite *suite);

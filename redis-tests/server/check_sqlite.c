@@ -328,7 +328,7 @@ START_TEST(the_tool_says_what_is_wrong) {
 }
 END_TEST
 
-/* With the oldest release that is installed anywhere: scripts/test --long builds it. */
+/* With the oldest release that is installed anywhere. */
 START_TEST(an_old_release_leaves_it_alone) {
     start(ENGINE);
     struct node *node = &cluster->nodes[0];
@@ -340,7 +340,7 @@ START_TEST(an_old_release_leaves_it_alone) {
                           " test \"$(ls data | xargs)\" = 'data.db data.reserve redynamo.lock'",
                           node->dir, node_old_server(), node->conf);
     ck_assert_msg(status == 0, "%s", show_text(&said));
-    expect_said("has format 111, this version knows only 6 to 8");
+    expect_said("has format 113, this version knows only 6 to 8");
     finish();
 }
 END_TEST
@@ -358,8 +358,8 @@ int main(void) {
     tcase_add_test(own, both_sides_of_a_partition_are_shown);
     tcase_add_test(own, a_copy_of_a_running_node_is_a_backup);
     tcase_add_test(own, the_tool_says_what_is_wrong);
-    if (node_old_server_is_first()) {
-        tcase_add_test(own, an_old_release_leaves_it_alone);
+    if (node_old_release() == 1) {
+        tcase_add_test(run_old_data_group(suite), an_old_release_leaves_it_alone);
     }
     return run_tests(suite);
 }

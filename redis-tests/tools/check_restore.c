@@ -764,17 +764,16 @@ END_TEST
 int main(void) {
     Suite *suite = suite_create("restore");
     TCase *own = run_group(suite, NULL, NULL);
-    const int releases = node_old_server() != NULL && !node_old_server_is_first() ? 2 : 1;
     tcase_add_test(own, a_cluster_is_restored_in_each_way);
     tcase_add_test(own, a_forgotten_deletion_stays);
     tcase_add_test(own, a_backup_is_used_beside_newer_data_only_if_forced);
     tcase_add_test(own, backups_of_several_nodes_are_merged);
     tcase_add_test(own, keys_are_restored_beside_the_living_data);
-    tcase_add_loop_test(own, large_collections_are_restored, 0, releases);
+    tcase_add_test(own, large_collections_are_restored);
     tcase_add_loop_test(own, collections_with_nodes_are_restored_in_each_way, 0, 2);
     tcase_add_test(own, a_collection_that_stays_incomplete_is_listed);
     tcase_add_test(own, trees_of_several_backups_are_joined);
-    tcase_add_loop_test(own, elements_in_two_objects_are_restored_as_they_were_shown, 0, releases);
+    tcase_add_test(own, elements_in_two_objects_are_restored_as_they_were_shown);
     tcase_add_loop_test(own, an_old_backup_goes_to_a_cluster, 0, 2);
     tcase_add_test(own, what_a_cluster_cannot_take_is_listed_and_can_follow);
     tcase_add_loop_test(own, a_backup_under_load_shows_one_moment, 0, 2);
@@ -783,5 +782,10 @@ int main(void) {
     tcase_add_test(own, a_node_that_lacks_its_keys_is_not_backed_up);
     tcase_add_test(own, a_bad_backup_changes_nothing);
     tcase_add_test(own, a_restore_touches_only_its_own_files);
+    if (node_old_release() == 2) {
+        TCase *data = run_old_data_group(suite);
+        tcase_add_loop_test(data, large_collections_are_restored, 1, 2);
+        tcase_add_loop_test(data, elements_in_two_objects_are_restored_as_they_were_shown, 1, 2);
+    }
     return run_tests(suite);
 }

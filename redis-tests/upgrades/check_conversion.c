@@ -1,16 +1,13 @@
-/* What the programs of release 0.2.0 have stored of collections, with pages, is all there in this
- * one: from folders, from backups, and in a cluster that is upgraded while it serves.
+/* The collections that an older release has stored are all there in this one, from data directories
+ * and from backups. Those of release 0.2.0 have pages, and are converted.
  *
- * $RD_OLD_SERVER names the old server, beside which its tools lie. $RD_BRIDGE_SERVER names the
- * release through which a cluster is upgraded without a stop. */
+ * $RD_OLD_SERVER names the old server, beside which its tools lie. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
-#include "redis-tests/lib/load.h"
 #include "redis-tests/lib/run.h"
 
 #define DIRECTIVES "cluster-secret hush\npartitions 16\nmax-inline-elements 256\n"
@@ -19,17 +16,9 @@
 /* A page has room for 16 elements, so these keys have three levels of them. */
 enum { NODES = 4, BATCH = 100, BATCHES = 12, ELEMENTS = BATCH * BATCHES, REMOVED = 50 };
 
-static const char *const engines[] = {DIRECTIVES, DIRECTIVES "storage-engine sqlite\n"};
+enum { FIRST_WITH_COLLECTIONS = 2, FIRST_WITH_DOCUMENTS = 5 }; /* releases */
 
-static struct cluster *start_old(size_t nodes, const char *directives) {
-    struct cluster *c = cluster_make(nodes, directives);
-    for (size_t i = 0; i < nodes; i++) {
-        c->nodes[i].program = node_old_server();
-        node_launch(&c->nodes[i]);
-    }
-    cluster_wait(c);
-    return c;
-}
+static const char *const engines[] = {DIRECTIVES, DIRECTIVES "storage-engine sqlite\n"};
 
 /* ---- the data -------------------------------------------------------------------------------- */
 
@@ -72,18 +61,19 @@ static void write_beginning(const struct node *node) {
     client_close(&client);
 }
 
-static void write_removals(const struct node *node) {
+static void write_end(const struct node *node) {
+    static const struct exchange documents[] = {{"JSON.SET doc $ '{\"a\":[1,2]}'", "+OK"},
+                                                {"JSON.ARRAPPEND doc $.a 3", "[:3]"},
+                                                {"BF.MADD filter ann bob", "[:1, :1]"}};
     struct client client;
+    write_batches(node, BATCHES / 2, BATCHES);
     client_open(&client, node->port);
     send_numbers(&client, "SREM set", 300, REMOVED, 1);
     expect(&client, "\"0\"", "LPOP list");
     expect(&client, "\"400.5\"", "ZINCRBY ranking 0.5 400");
+    if (node_old_release() >= FIRST_WITH_DOCUMENTS)
+        PLAY(&client, documents);
     client_close(&client);
-}
-
-static void write_end(const struct node *node) {
-    write_batches(node, BATCHES / 2, BATCHES);
-    write_removals(node);
 }
 
 static void expect_all(const struct node *node) {
@@ -105,41 +95,23 @@ static void expect_all(const struct node *node) {
     client_open(&client, node->port);
     for (size_t i = 0; i < sizeof table / sizeof *table; i++)
         expect_soon(&client, table[i].reply, "%s", table[i].command);
+    if (node_old_release() >= FIRST_WITH_DOCUMENTS) {
+        expect_soon(&client, "\"[1,2,3]\"", "JSON.GET doc .a");
+        expect_soon(&client, "[:1, :1, :0]", "BF.MEXISTS filter ann bob eve");
+    }
     client_close(&client);
 }
 
 /* ---- upgrading ------------------------------------------------------------------------------- */
 
-static void raise_level(const struct node *node) {
-    struct client client;
-    client_open(&client, node->port);
-    expect_soon(&client, "+OK", "DYNCLUSTER UPGRADED");
-    client_close(&client);
-}
-
-static void start_new(struct cluster *c) {
-    for (size_t i = 0; i < c->count; i++) {
-        c->nodes[i].program = NULL;
-        node_launch(&c->nodes[i]);
-    }
-    cluster_wait(c);
-    raise_level(&c->nodes[0]);
-}
-
-static void await_conversion(const struct cluster *c) {
-    for (size_t i = 0; i < c->count; i++) {
-        WAIT_FOR(node_info(&c->nodes[i], "cluster_level") >= 3);
-        WAIT_FOR(node_info(&c->nodes[i], "conversions_pending") == 0);
-    }
-}
-
 /* No page counts as a key, and a later start looks for none. */
 static void expect_converted(struct cluster *c) {
     struct client client;
-    await_conversion(c);
+    for (size_t i = 0; i < c->count; i++)
+        WAIT_FOR(node_info(&c->nodes[i], "conversions_pending") == 0);
     expect_all(&c->nodes[c->count - 1]);
     client_open(&client, c->nodes[0].port);
-    expect_soon(&client, ":6", "DBSIZE");
+    expect_soon(&client, node_old_release() >= FIRST_WITH_DOCUMENTS ? ":8" : ":6", "DBSIZE");
     client_close(&client);
     node_stop(&c->nodes[0]);
     node_start(&c->nodes[0]);
@@ -148,7 +120,7 @@ static void expect_converted(struct cluster *c) {
 
 /* One node has missed the second half, for which others keep hints. All are killed. */
 static struct cluster *leave_old_folders(const char *directives) {
-    struct cluster *c = start_old(NODES, directives);
+    struct cluster *c = cluster_start_as(node_old_server(), NODES, directives);
     long long hints = 0;
     write_beginning(&c->nodes[0]);
     node_kill(&c->nodes[1]);
@@ -165,7 +137,7 @@ static struct cluster *leave_old_folders(const char *directives) {
 
 START_TEST(folders_are_converted_in_the_background) {
     struct cluster *c = leave_old_folders(engines[_i]);
-    start_new(c);
+    cluster_upgrade(c);
     expect_converted(c);
     cluster_free(&c);
 }
@@ -174,7 +146,7 @@ END_TEST
 START_TEST(nodes_are_killed_during_the_conversion) {
     struct cluster *c = leave_old_folders(engines[_i]);
     struct raw waiting;
-    start_new(c);
+    cluster_upgrade(c);
     raw_open(&waiting, c->nodes[3].port);
     raw_command(&waiting, "HLEN hash");
     raw_command(&waiting, "ZCARD ranking");
@@ -194,7 +166,7 @@ END_TEST
 
 /* Makes the backups of three old nodes, in the folder of the first one. */
 static struct cluster *leave_old_backups(const char *directives) {
-    struct cluster *c = start_old(3, directives);
+    struct cluster *c = cluster_start_as(node_old_server(), 3, directives);
     const int folder_len = (int)(strrchr(node_old_server(), '/') - node_old_server());
     write_beginning(&c->nodes[0]);
     for (int round = 0; round < 2; round++) {
@@ -217,7 +189,7 @@ START_TEST(backups_become_folders) {
                                   proc_built("src/redynamo-tools"), c->nodes[0].dir, i,
                                   c->nodes[i].dir),
                          0);
-    start_new(c);
+    cluster_upgrade(c);
     expect_converted(c);
     cluster_free(&c);
 }
@@ -236,57 +208,20 @@ START_TEST(backups_go_into_a_new_cluster) {
 }
 END_TEST
 
-/* Each node in its turn gets the program, and has a batch written meanwhile. */
-static void roll(struct cluster *c, struct load *load, const char *program, int batch) {
-    for (size_t i = 0; i < c->count; i++, batch++) {
-        load_wait(load, c, BATCH);
-        node_stop(&c->nodes[i]);
-        cluster_wait(c);
-        if (batch < BATCHES / 2 + 3)
-            write_batches(&c->nodes[(i + 1) % c->count], batch, batch + 1);
-        c->nodes[i].program = program;
-        node_start(&c->nodes[i]);
-        cluster_wait(c);
-    }
-}
-
-START_TEST(a_cluster_is_upgraded_without_a_stop) {
-    struct cluster *c = start_old(3, engines[_i]);
-    const char *bridge = getenv("RD_BRIDGE_SERVER");
-    struct load load;
-    write_beginning(&c->nodes[0]);
-    load_start(&load, c, 1);
-    roll(c, &load, bridge, BATCHES / 2);
-    raise_level(&c->nodes[1]);
-    write_batches(&c->nodes[2], BATCHES / 2 + 3, BATCHES);
-    roll(c, &load, NULL, BATCHES);
-    write_removals(&c->nodes[0]);
-    await_conversion(c);
-    load_stop(&load);
-    for (size_t i = 0; i < c->count; i++) {
-        load_verify(&load, &c->nodes[i]);
-        expect_all(&c->nodes[i]);
-    }
-    load_free(&load);
-    cluster_free(&c);
-}
-END_TEST
-
 int main(void) {
-    if (node_old_server() == NULL || access(node_old_server(), X_OK) != 0 ||
-        node_old_server_is_first()) {
-        puts("check_conversion needs the server of release 0.2.0 in $RD_OLD_SERVER: scripts/test "
-             "--long builds it");
+    if (node_old_release() == 0) {
+        puts("check_conversion needs the server of an older release in $RD_OLD_SERVER");
         return 77;
     }
     const int engine_count = sizeof engines / sizeof *engines;
     Suite *suite = suite_create("conversion");
-    TCase *own = run_group(suite, NULL, NULL);
-    tcase_add_loop_test(own, folders_are_converted_in_the_background, 0, engine_count);
-    tcase_add_loop_test(own, nodes_are_killed_during_the_conversion, 0, engine_count);
-    tcase_add_loop_test(own, backups_become_folders, 0, engine_count);
-    tcase_add_loop_test(own, backups_go_into_a_new_cluster, 0, engine_count);
-    if (getenv("RD_BRIDGE_SERVER") != NULL)
-        tcase_add_loop_test(own, a_cluster_is_upgraded_without_a_stop, 0, engine_count);
+    if (node_old_release() < FIRST_WITH_COLLECTIONS)
+        return run_tests(suite);
+    TCase *data = run_old_data_group(suite);
+    tcase_add_loop_test(data, folders_are_converted_in_the_background, 0, engine_count);
+    tcase_add_loop_test(data, backups_become_folders, 0, engine_count);
+    tcase_add_loop_test(data, backups_go_into_a_new_cluster, 0, engine_count);
+    if (node_old_release() == FIRST_WITH_COLLECTIONS)
+        tcase_add_loop_test(data, nodes_are_killed_during_the_conversion, 0, engine_count);
     return run_tests(suite);
 }

@@ -12,9 +12,9 @@ static const struct {
     const char *folder, *directives;
     int least_format; /* afterwards: one that the old release refuses */
 } stores[] = {
-    {"blocks", AS_IN_THE_FIXTURE, 17},
-    {"killed", AS_IN_THE_FIXTURE, 17},
-    {"sqlite", AS_IN_THE_FIXTURE "storage-engine sqlite\n", 111},
+    {"blocks", AS_IN_THE_FIXTURE, 23},
+    {"killed", AS_IN_THE_FIXTURE, 23},
+    {"sqlite", AS_IN_THE_FIXTURE "storage-engine sqlite\n", 113},
 };
 
 static void unpack(const struct node *node, const char *folder) {

@@ -1,10 +1,10 @@
-/* Upgrades from the release in $RD_OLD_SERVER, which `scripts/test --long` builds from the
- * repository's history (scripts/release): with a stop, through the bridge in $RD_BRIDGE_SERVER, and
- * by mistake. */
+/* Upgrades from the release in $RD_OLD_SERVER (scripts/release): with a stop, by mistake without
+ * one, and from 0.4.0 by way of the release in $RD_LAST_SERVER. */
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
+#include <sys/wait.h>
 
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
@@ -12,25 +12,15 @@
 #include "redis-tests/lib/run.h"
 
 #define NODES 3
-#define WRITES 200
+#define WRITES 100
 #define ALONE "replication-factor 1\nread-quorum 1\nwrite-quorum 1\nrequest-timeout 20000\n"
 
-#define TOO_OLD "your release is too old: upgrade all nodes to release 0.3.0 first"
+#define TOO_OLD "your release is too old: upgrade all nodes to release 0.5.0 first"
+
+enum { FIRST_RELEASE = 1, FIRST_WITH_STRICT = 4, OLDEST_PEER = 5 };
 
 static struct cluster *start_old(void) {
-    struct cluster *c = cluster_make(NODES, "cluster-secret hush\n");
-    for (int i = 0; i < NODES; i++) {
-        c->nodes[i].program = node_old_server();
-        node_launch(&c->nodes[i]);
-    }
-    cluster_wait(c);
-    return c;
-}
-
-static void install(struct node *node, const char *program) {
-    node_stop(node);
-    node->program = program;
-    node_start(node);
+    return cluster_start_as(node_old_server(), NODES, "cluster-secret hush\npartitions 16\n");
 }
 
 static void ask_node(const struct node *node, const char *reply, const char *command) {
@@ -115,7 +105,7 @@ START_TEST(all_nodes_are_upgraded_at_once) {
     cluster_upgrade(c);
     write_each_kind(&c->nodes[2], 2);
     for (int i = 0; i < NODES; i++) {
-        ck_assert_int_eq(node_info(&c->nodes[i], "cluster_level"), 3);
+        ck_assert_int_ge(node_info(&c->nodes[i], "cluster_level"), 5);
         expect_each_kind(&c->nodes[i], 3);
     }
     ask_node(&c->nodes[0], "+OK", "DYNCLUSTER UPGRADED");
@@ -129,8 +119,8 @@ START_TEST(a_node_that_is_upgraded_alone_is_refused) {
     struct cluster *c = start_old();
     struct node *early = &c->nodes[2];
     write_each_kind(&c->nodes[0], 0);
-    install(early, NULL);
-    WAIT_FOR(node_log_lines(early, "The data directory is from an older release") == 1);
+    node_install(early, NULL);
+    WAIT_FOR(node_log_lines(early, "Members last ran a release before 0.5.0") == 1);
     for (int i = 0; i < NODES; i++) {
         WAIT_FOR(node_log_lines(&c->nodes[i], TOO_OLD) > 0);
     }
@@ -177,89 +167,74 @@ START_TEST(names_like_those_of_a_database_survive) {
 }
 END_TEST
 
-/* ---- beside the bridge ----------------------------------------------------------------------- */
+/* ---- strict databases ------------------------------------------------------------------------ */
 
-#define SLOTS 6 /* so that each node is the first home replica of some */
+static void ask_strictly(const struct node *node, const char *reply, const char *command) {
+    struct client client;
+    client_open(&client, node->port);
+    expect(&client, "+OK", "SELECT 1");
+    expect_soon(&client, ":2", "SCARD set");
+    expect(&client, reply, "%s", command);
+    client_close(&client);
+}
 
-/* The element comes through another node while the client waits. */
-static void pop_waiting(const struct node *node, struct client *pusher, int slot) {
-    struct client popper;
-    redisReply *reply = NULL;
-    int is_sent = 0;
-    client_open(&popper, node->port);
-    redisAppendCommand(popper.redis, "BRPOP {%d}jobs 20", slot);
-    while (is_sent == 0) {
-        ck_assert_int_eq(redisBufferWrite(popper.redis, &is_sent), REDIS_OK);
+static void await_votes(const struct cluster *c) {
+    for (size_t i = 0; i < c->count; i++) {
+        WAIT_FOR(node_info(&c->nodes[i], "strict_without_vote_count") == 0);
     }
-    WAIT_FOR(node_info(node, "blocked_clients") == 1);
-    expect(pusher, ":1", "LPUSH {%d}jobs job", slot);
-    ck_assert_int_eq(redisGetReply(popper.redis, (void **)&reply), REDIS_OK);
-    ck_assert(reply->elements == 2 && strcmp(reply->element[1]->str, "job") == 0);
-    freeReplyObject(reply);
-    expect(pusher, ":0", "LLEN {%d}jobs", slot);
-    client_close(&popper);
 }
 
-/* Each reply shows that all `done` earlier rounds have taken effect once. */
-static void compute_in_slot(struct client *client, struct client *other, int slot, int done) {
-    char next[16], both[40];
-    snprintf(next, sizeof next, ":%d", done + 1);
-    snprintf(both, sizeof both, "[%s, %s]", next, next);
-    expect(client, next, "INCR {%d}count", slot);
-    expect(client, ":1", "HSET {%d}hash field%d value", slot, done);
-    expect(other, next, "HLEN {%d}hash", slot);
-    expect(client, "+OK", "MULTI");
-    expect(client, "+QUEUED", "RPUSH {%d}list element", slot);
-    expect(client, "+QUEUED", "APPEND {%d}text x", slot);
-    expect(client, both, "EXEC");
-    expect(client, next, "EVAL \"return redis.call('HINCRBY', KEYS[1], 'n', 1)\" 1 {%d}a", slot);
-    expect(client, next,
-           "EVAL \"return redis.call('APPEND', KEYS[1] .. 'undeclared', 'x')\" 1 {%d}a", slot);
-    expect(other, "+OK", "SET {%d}gone soon", slot);
-    expect(client, ":1", "DEL {%d}gone", slot);
-    expect(other, ":0", "EXISTS {%d}gone", slot);
-}
-
-/* One round through each node, in a spread and in a whole database. */
-static void compute_everywhere(const struct cluster *c, int *done) {
-    for (int i = 0; i < NODES; i++, ++*done) {
-        struct client client, other;
-        client_open(&client, c->nodes[i].port);
-        client_open(&other, c->nodes[(i + 1) % NODES].port);
-        for (int slot = 0; slot < SLOTS; slot++) {
-            compute_in_slot(&client, &other, slot, *done);
-            pop_waiting(&c->nodes[i], &other, slot);
-        }
-        expect(&client, "+OK", "SELECT 1");
-        expect(&other, "+OK", "SELECT 1");
-        compute_in_slot(&client, &other, 0, *done);
-        client_close(&client);
-        client_close(&other);
+/* Release 0.4.0 has stored no roster, and the first one needs all home replicas. So two nodes must
+ * serve without one. Then a rebuilt node gets its vote, which takes a roster. */
+START_TEST(a_strict_database_keeps_its_votes) {
+    struct cluster *c =
+        cluster_start_as(node_old_server(), NODES, "partitions 16\nstrict-databases 1\n");
+    struct client client;
+    client_open(&client, c->nodes[0].port);
+    expect(&client, "+OK", "SELECT 1");
+    expect_soon(&client, ":*", "SADD set a b");
+    expect(&client, ":1", "INCR id");
+    client_close(&client);
+    await_votes(c);
+    for (int i = 0; i < NODES; i++) {
+        node_kill(&c->nodes[i]);
+        c->nodes[i].program = NULL;
     }
-    expect_understanding(c);
-}
+    node_launch(&c->nodes[1]);
+    node_launch(&c->nodes[2]);
+    cluster_wait(c);
+    ask_strictly(&c->nodes[1], ":2", "INCR id");
+    node_launch(&c->nodes[0]);
+    cluster_wait(c);
+    ask_strictly(&c->nodes[0], ":3", "INCR id");
 
-/* Commands work after each restart. _i: 1 if DYNCLUSTER UPGRADED is forgotten; then the first node
- * of this release raises the level. */
-START_TEST(nodes_change_their_release_one_by_one) {
+    node_kill(&c->nodes[1]);
+    ck_assert_int_eq(proc_run(NULL, "rm -rf '%s'/data/*", c->nodes[1].dir), 0);
+    node_launch(&c->nodes[1]);
+    WAIT_FOR(node_log_lines(&c->nodes[1], "has been rebuilt") > 0);
+    await_votes(c);
+    node_stop(&c->nodes[2]);
+    cluster_wait(c);
+    ask_strictly(&c->nodes[1], ":4", "INCR id");
+    cluster_free(&c);
+}
+END_TEST
+
+/* ---- by way of the last release -------------------------------------------------------------- */
+
+START_TEST(two_rounds_need_no_stop) {
     struct cluster *c = start_old();
     struct load load;
-    int done = 0;
-    compute_everywhere(c, &done);
     load_start(&load, c, 1);
     for (int step = 0; step < 2 * NODES; step++) {
-        if (step == NODES && _i == 0) {
-            ask_node(&c->nodes[0], "+OK", "DYNCLUSTER UPGRADED");
-        }
         load_wait(&load, c, WRITES);
-        install(&c->nodes[step % NODES], step < NODES ? getenv("RD_BRIDGE_SERVER") : NULL);
+        node_install(&c->nodes[step % NODES], step < NODES ? node_last_server() : NULL);
         cluster_wait(c);
-        write_each_kind(&c->nodes[step / 2 % NODES], step);
-        compute_everywhere(c, &done);
+        write_each_kind(&c->nodes[step / 2], step);
     }
     load_stop(&load);
+    expect_understanding(c);
     for (int i = 0; i < NODES; i++) {
-        ck_assert_int_eq(node_info(&c->nodes[i], "cluster_level"), 3);
         load_verify(&load, &c->nodes[i]);
         expect_each_kind(&c->nodes[i], 2 * NODES);
     }
@@ -268,101 +243,23 @@ START_TEST(nodes_change_their_release_one_by_one) {
 }
 END_TEST
 
-/* The bridge follows the new node to its level, and the last old node is left out. */
-START_TEST(a_node_skips_the_bridge) {
+/* The node with the last release follows the new one to its level, and so refuses the old one,
+ * until that has the last release too. */
+START_TEST(the_second_round_begins_too_early) {
     struct cluster *c = start_old();
     write_each_kind(&c->nodes[0], 0);
-    install(&c->nodes[0], getenv("RD_BRIDGE_SERVER"));
+    node_install(&c->nodes[0], node_last_server());
     cluster_wait(c);
-    install(&c->nodes[1], NULL);
-    WAIT_FOR(node_info(&c->nodes[0], "cluster_level") == 3);
+    node_install(&c->nodes[1], NULL);
+    WAIT_FOR(node_info(&c->nodes[0], "cluster_level") == 5);
+    WAIT_FOR(node_info(&c->nodes[2], "members_up") == 1);
     WAIT_FOR(node_log_lines(&c->nodes[2], "your release is too old") > 0);
     write_each_kind(&c->nodes[0], 1);
-    install(&c->nodes[2], NULL);
+    node_install(&c->nodes[2], node_last_server());
     cluster_wait(c);
     for (int i = 0; i < NODES; i++) {
         expect_each_kind(&c->nodes[i], 2);
     }
-    cluster_free(&c);
-}
-END_TEST
-
-START_TEST(a_strict_database_needs_this_release_on_all_nodes) {
-    struct cluster *c = cluster_make(NODES, "");
-    c->nodes[0].program = getenv("RD_BRIDGE_SERVER");
-    for (int i = 0; i < NODES; i++) {
-        node_launch(&c->nodes[i]);
-    }
-    cluster_wait(c);
-    ask_node(&c->nodes[1], "+OK", "SET before 1");
-    ask_node(&c->nodes[1], "-OLDNODES *0.4.0*", "DYNCLUSTER STRICT 3");
-    for (int i = 0; i < NODES; i++) {
-        struct client client;
-        client_open(&client, c->nodes[i].port);
-        expect(&client, "+OK", "SELECT 3");
-        expect(&client, ":1", "INCR after");
-        expect(&client, ":1", "DEL after");
-        client_close(&client);
-    }
-    expect_understanding(c);
-    install(&c->nodes[0], NULL);
-    cluster_wait(c);
-    WAIT_FOR(node_info(&c->nodes[1], "cluster_level_possible") >= 4);
-    ask_node(&c->nodes[1], "+OK", "DYNCLUSTER STRICT 3");
-    cluster_free(&c);
-}
-END_TEST
-
-/* The keys have different owners, so both releases are among them. */
-static void expect_new_commands_refused(const struct node *node) {
-    static const char *const commands[] = {"SET %s v IFNE v",
-                                           "DELEX %s",
-                                           "INCREX %s",
-                                           "MSETEX 1 %s v",
-                                           "XCFGSET %s",
-                                           "XADD %s IDMP p a * f v",
-                                           "HSETEX %s NX FIELDS 1 f v",
-                                           "XREADGROUP GROUP g c BLOCK 0 CLAIM 0 STREAMS %s >"};
-    struct client client;
-    client_open(&client, node->port);
-    expect(&client, "*redis_version:7.4.0*", "INFO server");
-    for (int i = 0; i < 12; i++) {
-        char key[16];
-        snprintf(key, sizeof key, "new%d", i);
-        for (size_t k = 0; k < sizeof commands / sizeof commands[0]; k++) {
-            const char *at = strstr(commands[k], "%s");
-            expect(&client, "-OLDNODES *0.5.0*", "%.*s%s%s", (int)(at - commands[k]), commands[k],
-                   key, at + 2);
-        }
-        expect(&client, "-OLDNODES *", "ZUNIONSTORE %s 1 %s AGGREGATE COUNT", key, key);
-        expect(&client, "+OK", "MULTI");
-        expect(&client, "+QUEUED", "SET %s v", key);
-        expect(&client, "+QUEUED", "DELEX %s IFEQ other", key);
-        expect(&client, "-OLDNODES *", "EXEC");
-        expect(&client, "-*",
-               "EVAL \"return redis.call('XADD', KEYS[1], 'IDMPAUTO', 'p', '*', 'f', 'v')\" 1 %s",
-               key);
-        expect(&client, ":0", "EXISTS %s", key);
-    }
-    client_close(&client);
-}
-
-START_TEST(new_commands_need_this_release_on_all_nodes) {
-    struct cluster *c = cluster_make(NODES, "");
-    c->nodes[0].program = getenv("RD_BRIDGE_SERVER");
-    for (int i = 0; i < NODES; i++) {
-        node_launch(&c->nodes[i]);
-    }
-    cluster_wait(c);
-    ask_node(&c->nodes[1], ":1", "INCR before");
-    expect_new_commands_refused(&c->nodes[1]);
-    expect_understanding(c);
-    install(&c->nodes[0], NULL);
-    cluster_wait(c);
-    WAIT_FOR(node_info(&c->nodes[1], "cluster_level_possible") >= 5);
-    ask_node(&c->nodes[1], "*redis_version:8.4.0*", "INFO server");
-    ask_node(&c->nodes[1], ":1", "DELEX before IFEQ 1");
-    WAIT_FOR(node_info(&c->nodes[0], "cluster_level") == 5);
     cluster_free(&c);
 }
 END_TEST
@@ -397,17 +294,19 @@ static void visit_large(const struct node *node, bool writes, int round) {
     client_close(&client);
 }
 
+/* A node merges its journals before it ends, which on a busy machine takes longer than node_stop
+ * waits. */
 static void restart_as(struct cluster *c, const char *program) {
-    install(&c->nodes[0], program);
+    siginfo_t ended;
+    ck_assert_int_eq(kill(c->nodes[0].pid, SIGTERM), 0);
+    ck_assert_int_eq(waitid(P_PID, (id_t)c->nodes[0].pid, &ended, WEXITED | WNOWAIT), 0);
+    node_install(&c->nodes[0], program);
     cluster_wait(c);
 }
 
 /* The old release has left a large table, in sorted runs if it has them. */
 START_TEST(a_large_table_is_taken_over) {
-    struct cluster *c = cluster_make(1, ALONE);
-    c->nodes[0].program = node_old_server();
-    node_start(&c->nodes[0]);
-    cluster_wait(c);
+    struct cluster *c = cluster_start_as(node_old_server(), 1, ALONE);
     visit_large(&c->nodes[0], true, 1);
     restart_as(c, node_old_server());
     visit_large(&c->nodes[0], true, 2);
@@ -418,30 +317,34 @@ START_TEST(a_large_table_is_taken_over) {
     node_start(&c->nodes[0]);
     cluster_wait(c);
     visit_large(&c->nodes[0], false, 3);
+    node_kill(&c->nodes[0]);
     cluster_free(&c);
 }
 END_TEST
 
 int main(void) {
-    if (node_old_server() == NULL || access(node_old_server(), X_OK) != 0) {
-        puts("check_releases needs the server of an older release in $RD_OLD_SERVER: scripts/test "
-             "--long builds it");
+    const int release = node_old_release();
+    if (release == 0) {
+        puts("check_releases needs the server of an older release in $RD_OLD_SERVER");
         return 77;
     }
     Suite *suite = suite_create("releases");
-    TCase *own = run_group(suite, NULL, NULL);
-    tcase_add_test(own, all_nodes_are_upgraded_at_once);
-    tcase_add_test(own, a_node_that_is_upgraded_alone_is_refused);
-    if (node_old_server_is_first()) {
-        tcase_add_test(own, names_like_those_of_a_database_survive);
-    } else if (getenv("RD_BRIDGE_SERVER") != NULL) {
-        tcase_add_loop_test(own, nodes_change_their_release_one_by_one, 0, 2);
-        tcase_add_test(own, a_node_skips_the_bridge);
-        tcase_add_test(own, a_strict_database_needs_this_release_on_all_nodes);
-        tcase_add_test(own, new_commands_need_this_release_on_all_nodes);
-    }
-    TCase *data = run_group(suite, NULL, NULL);
-    tcase_set_tags(data, "data"); /* for commits of which only the format is promised */
+    TCase *data = run_old_data_group(suite);
+    tcase_set_timeout(data, 600);
+    tcase_add_test(data, all_nodes_are_upgraded_at_once);
     tcase_add_test(data, a_large_table_is_taken_over);
+    if (release == FIRST_RELEASE) {
+        tcase_add_test(data, names_like_those_of_a_database_survive);
+    }
+    if (release < OLDEST_PEER) {
+        tcase_add_test(data, a_node_that_is_upgraded_alone_is_refused);
+    }
+    if (release >= FIRST_WITH_STRICT) {
+        tcase_add_test(data, a_strict_database_keeps_its_votes);
+    }
+    if (release == OLDEST_PEER - 1 && node_last_server() != NULL) {
+        tcase_add_test(data, two_rounds_need_no_stop);
+        tcase_add_test(data, the_second_round_begins_too_early);
+    }
     return run_tests(suite);
 }

@@ -1,9 +1,7 @@
-/* A running cluster of release 0.4.0 is upgraded node by node, while a bank (lib/bank.h) relies on
- * its strict database. `scripts/test --long` builds that release, and names it in
- * $RD_LAST_SERVER. */
+/* A running cluster of the release in $RD_LAST_SERVER is upgraded node by node, while a bank
+ * (lib/bank.h) relies on its strict database. */
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "redis-tests/lib/bank.h"
 #include "redis-tests/lib/client.h"
@@ -18,18 +16,19 @@ struct site {
     struct bank *bank;
 };
 
-static void open_site(struct site *site) {
-    /* A node that leaves waits some request timeouts before it is gone. */
-    site->cluster =
-        cluster_make(NODES, "partitions 16\nstrict-databases 1\nrequest-timeout 1500\n");
-    for (size_t i = 0; i < NODES; i++) {
-        site->cluster->nodes[i].program = getenv("RD_LAST_SERVER");
+/* A node that leaves waits some request timeouts before it is gone. */
+#define SETTINGS "partitions 16\nrequest-timeout 1500\n"
+
+static void open_bank(struct site *site) {
+    for (size_t i = 0; i < NODES; i++)
         site->addresses[i] = (struct shop_address){"127.0.0.1", site->cluster->nodes[i].port};
-        node_launch(&site->cluster->nodes[i]);
-    }
-    cluster_wait(site->cluster);
     site->bank = bank_open(site->addresses, NODES, 1);
     bank_wait(site->bank, COMMANDS);
+}
+
+static void open_site(struct site *site) {
+    site->cluster = cluster_start_as(node_last_server(), NODES, SETTINGS "strict-databases 1\n");
+    open_bank(site);
 }
 
 static void install(struct site *site, size_t i, const char *program) {
@@ -63,18 +62,38 @@ static void expect_level(const struct site *site, long long level) {
 START_TEST(a_strict_database_serves_throughout) {
     struct site site;
     open_site(&site);
+    expect_level(&site, 5);
     install(&site, 0, NULL);
-    install(&site, 0, getenv("RD_LAST_SERVER")); /* until the level rises a node can go back */
+    install(&site, 0, node_last_server()); /* a node can go back */
     install(&site, 0, NULL);
     install(&site, 1, NULL);
     rebuild(&site, 1);
     rebuild(&site, 2);
     install(&site, 2, NULL);
-    expect_level(&site, 4);
-    install(&site, 3, NULL);
     expect_level(&site, 5);
+    install(&site, 3, NULL);
     for (size_t i = 0; i < NODES; i++) /* three of them need a new roster */
         rebuild(&site, i);
+    bank_close(&site.bank);
+    cluster_free(&site.cluster);
+}
+END_TEST
+
+/* The last release founds a cluster without a strict database at level 3. */
+START_TEST(a_database_becomes_strict_between_the_releases) {
+    struct site site = {.cluster = cluster_start_as(node_last_server(), NODES, SETTINGS)};
+    struct client client;
+    client_open(&client, site.cluster->nodes[1].port);
+    expect_soon(&client, "+OK", "SET founded yes");
+    expect_level(&site, 3);
+    node_install(&site.cluster->nodes[0], NULL);
+    cluster_wait(site.cluster);
+    expect_soon(&client, "+OK", "DYNCLUSTER STRICT 1");
+    client_close(&client);
+    open_bank(&site);
+    expect_level(&site, 5);
+    for (size_t i = 1; i < NODES; i++)
+        install(&site, i, NULL);
     bank_close(&site.bank);
     cluster_free(&site.cluster);
 }
@@ -105,9 +124,8 @@ START_TEST(a_vote_moves_between_the_releases) {
 END_TEST
 
 int main(void) {
-    if (getenv("RD_LAST_SERVER") == NULL) {
-        puts("check_strict_upgrade needs the server of release 0.4.0 in $RD_LAST_SERVER: "
-             "scripts/test --long builds it");
+    if (node_last_server() == NULL) {
+        puts("check_strict_upgrade needs the server of the last release in $RD_LAST_SERVER");
         return 77;
     }
     Suite *suite = suite_create("strict_upgrade");
@@ -115,6 +133,7 @@ int main(void) {
     (void)signal(SIGPIPE, SIG_IGN);
     tcase_set_timeout(own, 600);
     tcase_add_test(own, a_strict_database_serves_throughout);
+    tcase_add_test(own, a_database_becomes_strict_between_the_releases);
     tcase_add_loop_test(own, a_vote_moves_between_the_releases, 0, NODES);
     return run_tests(suite);
 }

@@ -39,8 +39,9 @@ enum level {
 };
 
 /* This release runs at no lower level. It raises a cluster that it founds, joins or loads to this
- * one at once, and refuses peers that do not understand it. */
-#define LEVEL_LOWEST LEVEL_TREES
+ * one at once, and refuses peers that do not understand it. Peers may still have a lower one, until
+ * they hear of this: release 0.5.0 founds clusters at LEVEL_TREES. */
+#define LEVEL_LOWEST LEVEL_VOTERS
 
 /* What this release understands: the level of NODE_PROTOCOL_NEWEST. */
 #define LEVEL_HIGHEST LEVEL_IMPORTS

@@ -157,7 +157,6 @@ struct wire_hello {
 #define WIRE_SCAN_TOMBSTONES 2u
 #define WIRE_SCAN_HINTS 4u
 #define WIRE_SCAN_STRICT 8u /* of the strict database in `slot`: only a replica with a vote lists */
-#define WIRE_SCAN_PROTOCOL 19    /* from which on the next two are understood */
 #define WIRE_SCAN_WITH_KEY 16u   /* with BEHIND_KEY: that key is listed too */
 #define WIRE_SCAN_DATABASE_0 32u /* slots without a live key of it may be left out */
 

@@ -40,15 +40,10 @@ bool recall_is_learning(const struct recall *recall) {
 
 /* ---- asking ---------------------------------------------------------------------------------- */
 
-/* Without a link its protocol is 0. */
-static bool can_answer(const struct coordinator *co, uint16_t member) {
-    return level_of_protocol(peers_protocol(co->peers, member)) >= LEVEL_VOTERS;
-}
-
-/* Asks for the page, or for the first one of the next member that can answer. */
+/* Asks for the page, or for the first one of the next member in reach. */
 static void ask(struct recall *recall) {
     const struct coordinator *co = recall->co;
-    while (recall->member < co->peers->peer_count && !can_answer(co, recall->member)) {
+    while (recall->member < co->peers->peer_count && !peers_reachable(co->peers, recall->member)) {
         recall->member++;
         recall->page = 1;
     }

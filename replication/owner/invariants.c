@@ -107,7 +107,6 @@ static void check_roster(const struct owners *owners, const struct vote *vote) {
     const struct roster_state *state = &vote->roster;
     const struct roster *roster = &state->decided;
     const struct node_id *self = &owners->core->self;
-    assert(roster_state_is_empty(state) || birth_level(owners->co->birth) >= LEVEL_VOTERS);
     assert((roster->version == 0) == (roster->voters.count == 0));
     assert(roster->voters.count <= owners->core->conf.n);
     assert(!roster->has_move || voter_set_has(&roster->voters, &roster->giver));

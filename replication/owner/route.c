@@ -62,8 +62,7 @@ static void queue_own(struct owners *owners, struct partition *partition, struct
 /* What a follower sends along, so that the owner need not ask it (comparison.h); else 0. */
 static uint64_t hash_for_owner(const struct owners *owners, const struct partition *partition) {
     const struct route *route = &partition->route;
-    if (partition->vote != NULL || route->via != route->owner ||
-        peers_protocol(owners->co->peers, route->via) < COMPARE_PROTOCOL)
+    if (partition->vote != NULL || route->via != route->owner)
         return 0;
     return partition_followers_hash(owners, partition, route->epoch);
 }
@@ -93,12 +92,10 @@ static void transmit(struct owners *owners, struct partition *partition, struct 
         liveness_note_asked(&owners->liveness, route->via);
 }
 
-/* True if no write of this node's clients has lately gone around an owner, and all members know the
- * flag that says so. */
+/* True if no write of this node's clients has lately gone around an owner. */
 static bool is_in_order(const struct owners *owners, const struct command *command) {
     return 2 * command->w <= owners->core->conf.n && command->sending.from.kind == FROM_CLIENT &&
-           owners_now_us(owners) >= owners->unfenced_until_us &&
-           birth_level_possible(owners->co->birth) >= LEVEL_VOTERS;
+           owners_now_us(owners) >= owners->unfenced_until_us;
 }
 
 static void send_poll(struct owners *owners, struct partition *partition, bool is_poll) {

@@ -24,18 +24,16 @@ static void say(struct hidden_moves *moves, uint16_t member, unsigned step) {
 
 /* ---- before a place closes ------------------------------------------------------------------- */
 
-/* A node of release 0.4.0 cannot be asked, and has heard the news if it has a link. */
 static bool has_stored_members(struct hidden_moves *moves, uint16_t member) {
     struct hidden_moves_member *other = &moves->members[member];
-    const uint64_t protocol = peers_protocol(moves->birth->peers, member);
     const uint64_t now_us = moves->birth->core->now.mono_us;
     if (other->stored_hash == layout_of(moves)->member_hash)
         return true;
-    if (protocol >= TRANSFER_MEMBERS_PROTOCOL && other->ask_us <= now_us) {
+    if (peers_reachable(moves->birth->peers, member) && other->ask_us <= now_us) {
         other->ask_us = now_us + ASK_AGAIN_US;
         say(moves, member, TRANSFER_MEMBERS);
     }
-    return protocol != 0 && protocol < TRANSFER_MEMBERS_PROTOCOL;
+    return false;
 }
 
 size_t hidden_moves_list_mates(const struct placement *placement, uint16_t partition,

@@ -16,7 +16,6 @@
 
 /* Steps of a TRANSFER without partitions, whose number is a layout's `member_hash`. */
 enum { TRANSFER_MEMBERS = 4, TRANSFER_MEMBERS_STORED };
-#define TRANSFER_MEMBERS_PROTOCOL 19
 
 struct hidden_moves_member {
     uint64_t stored_hash; /* the `member_hash` that it has last confirmed */

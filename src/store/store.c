@@ -503,8 +503,8 @@ enum rd_err store_put(struct store *store, const struct store_put *put) {
     checked(store);
     key_check(&put->at);
     store->stats.puts++;
-    if (store->level < LEVEL_LOWEST) {
-        store->level = LEVEL_LOWEST;
+    if (store->level < LEVEL_TREES) {
+        store->level = LEVEL_TREES;
     }
     return batch_put(&store->batch, put);
 }

@@ -197,7 +197,7 @@ uint64_t store_losses(const struct store *store);
 
 /* What is committed from now on may need this level of the cluster (replication/core/level.h): no
  * commit succeeds before the folder has a format that releases refuse which do not understand it.
- * store_put implies LEVEL_LOWEST: the formats below it are only read. */
+ * store_put implies LEVEL_TREES: the formats below it are only read. */
 void store_set_level(struct store *store, unsigned level);
 
 /* Fills `out`. */

@@ -63,10 +63,12 @@ tests_unit_tools_check_sender_SOURCES = tests/unit/tools/check_sender.c \
 tests_unit_tools_check_sender_LDADD = $(TEST_LIBS) src/net/libnet.a $(src_redynamo_tools_LDADD)
 
 check_PROGRAMS += redis-tests/tools/check_restore
+OLD_DATA_TESTS += redis-tests/tools/check_restore
 redis_tests_tools_check_restore_LDADD = $(REDIS_TEST_LIBS)
 
 # The sqlite engine through the sqlite3 shell, and redynamo-tools convert.
 check_PROGRAMS += redis-tests/server/check_sqlite
+OLD_DATA_TESTS += redis-tests/server/check_sqlite
 redis_tests_server_check_sqlite_LDADD = $(REDIS_TEST_LIBS)
 
 # import and export, with files that real servers have written.

@@ -485,7 +485,7 @@ void rig_store_birth(struct rig *rig, unsigned peers) {
     make_certificate(rig, peers, &certificate);
     certificate.strictness =
         (struct strictness){rig->conf.strict_databases, rig->conf.strict_databases};
-    certificate.level = rig->conf.strict_databases.count > 0 ? LEVEL_STRICT : LEVEL_LOWEST;
+    certificate.level = LEVEL_LOWEST;
     assert(birth_born_row(&rig->conf, &certificate, false, NULL, &row) == RD_OK);
     assert(blob_new(buf_data(&row), buf_len(&row), &blob) == RD_OK);
     set_row(rig, 2, "birth", 5, blob);

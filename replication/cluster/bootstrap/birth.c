@@ -269,9 +269,6 @@ static void complete(struct birth *birth) {
         return;
     }
     made.strictness = birth->core->strictness;
-    made.level = made.strictness.strict.count > 0 ? LEVEL_STRICT : LEVEL_LOWEST;
-    if (birth->core->conf.has_regions) /* older releases have been refused in the handshake */
-        made.level = LEVEL_VOTERS;
     adopt(birth, &made);
 }
 
@@ -295,8 +292,7 @@ static void ask_all(struct birth *birth) {
         birth->awaited_cap = birth->members->count;
     }
     struct buf strict = {0};
-    if (!birth_can_found_strict(birth) ||
-        database_set_pack(&birth->core->conf.strict_databases, &strict) != RD_OK) {
+    if (database_set_pack(&birth->core->conf.strict_databases, &strict) != RD_OK) {
         buf_free(&strict);
         withdraw(birth);
         return;
@@ -553,11 +549,7 @@ void birth_message(struct birth *birth, uint16_t member, struct link *link,
 
 void birth_tick(struct birth *birth) {
     if (birth->raised_at_load)
-        effects_log(
-            birth->core->effects, LOG_WARNING,
-            "The data directory is from an older release, and cannot go back to it. Members "
-            "with a release before %s are refused: if any still run, upgrade them now",
-            level_release(LEVEL_LOWEST));
+        birth_log_raised_at_load(birth);
     birth->raised_at_load = false;
     birth_tell_again(birth);
     peers_warn_of_seeds(birth->peers);

@@ -112,6 +112,18 @@ static void rise(struct birth *birth, enum level level) {
     birth_tell_all(birth);
 }
 
+void birth_log_raised_at_load(struct birth *birth) {
+    if (birth_level_possible(birth) >= LEVEL_LOWEST)
+        effects_log(birth->core->effects, LOG_NOTICE,
+                    "The cluster's level rises to %d. No node can go back to a release before %s",
+                    LEVEL_LOWEST, level_release(LEVEL_LOWEST));
+    else
+        effects_log(birth->core->effects, LOG_WARNING,
+                    "Members last ran a release before %s. These are refused, and no node can go "
+                    "back to one: if any still run, upgrade them now",
+                    level_release(LEVEL_LOWEST));
+}
+
 static bool can_use_level(const struct birth *birth, enum level level, char why[BIRTH_WHY_BYTES]) {
     if (birth->certificate.level >= level)
         return true;

@@ -45,9 +45,10 @@ void birth_begin_anew_if_lost(struct birth *birth, const struct certificate *cer
 enum rd_err birth_read_strictness(const struct birth *birth, const struct wire_msg *msg,
                                   struct strictness *out);
 
-/* True if a proposer has the same strict-databases, which are `proposed`; and if all nodes in reach
- * understand these. Else the log is told. */
+/* True if a proposer has the same strict-databases, which are `proposed`. Else the log is told. */
 bool birth_agrees_on_strict(struct birth *birth, struct resp_slice proposed);
-bool birth_can_found_strict(struct birth *birth);
+
+/* Tells the log that the stored level has been raised to LEVEL_LOWEST, and whom that shuts out. */
+void birth_log_raised_at_load(struct birth *birth);
 
 #endif

@@ -71,19 +71,3 @@ bool birth_agrees_on_strict(struct birth *birth, struct resp_slice proposed) {
                     shown[0], shown[1]);
     return false;
 }
-
-bool birth_can_found_strict(struct birth *birth) {
-    if (birth->core->conf.strict_databases.count == 0)
-        return true;
-    for (uint16_t member = 0; member < birth->members->count; member++) {
-        if (!peers_reachable(birth->peers, member) || birth_level_of(birth, member) >= LEVEL_STRICT)
-            continue;
-        if (may_warn(birth))
-            effects_log(birth->core->effects, LOG_WARNING,
-                        "The cluster cannot be founded: 'strict-databases' needs release %s on "
-                        "all nodes",
-                        level_release(LEVEL_STRICT));
-        return false;
-    }
-    return true;
-}

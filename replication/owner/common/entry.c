@@ -109,14 +109,14 @@ void key_change_pack(struct packer *packer, const struct key_change *change, enu
         pack_whole(packer, change);
 }
 
-void entry_pack(struct packer *packer, const struct entry *entry, uint64_t protocol,
-                uint64_t previewed, uint64_t whole) {
+void entry_pack(struct packer *packer, const struct entry *entry, uint64_t previewed,
+                uint64_t whole) {
     pack_bytes(packer, resp_slice_of(&entry->sessions));
     pack_number(packer, entry->count);
     for (uint32_t i = 0; i < entry->count; i++) {
         const struct key_change *change = &entry->changes[i];
         enum change_form form = change->form;
-        if (change->patch != NULL && protocol >= PATCH_PROTOCOL)
+        if (change->patch != NULL)
             form = FORM_PATCH;
         else if (change->preview != 0 && change->preview <= previewed)
             form = FORM_PREVIEWED;

@@ -41,22 +41,18 @@ enum owner_message_kind {
     MESSAGE_VOTE,    /* answers that, with a vote_record */
     MESSAGE_GIVE,    /* a vote_record, from who gives a place away */
     MESSAGE_GIVEN,   /* answers that */
-    /* Who votes there, from ROSTER_PROTOCOL on (election.h, vote_reports.h) */
+    /* Who votes there (election.h, vote_reports.h) */
     MESSAGE_BALLOT,  /* a roster_state, whose ballot and proposal the receiver is to take over */
     MESSAGE_ELECTOR, /* a roster_state: answers that, or tells the roster */
     MESSAGE_REPORT,  /* whether the speaker has its vote */
-    /* Before a command is computed, from COMPARE_PROTOCOL on (comparison.h) */
+    /* Before a command is computed (comparison.h) */
     MESSAGE_COMPARE, /* asks a follower for the hash of its rows */
     MESSAGE_HASH,    /* answers that */
-    /* Long commands, from PARKING_PROTOCOL on (preview.h) */
+    /* Long commands (preview.h) */
     MESSAGE_PREVIEW,   /* a part of a change that a later entry is going to have */
     MESSAGE_PREVIEWED, /* answers that, and once more when the follower has joined all parts */
     MESSAGE_KINDS
 };
-
-#define ROSTER_PROTOCOL 19
-#define COMPARE_PROTOCOL 19
-#define PARKING_PROTOCOL 19 /* also for senders whose commands may be parked (parking.h) */
 
 #define MESSAGE_MOST_NUMBERS 6
 

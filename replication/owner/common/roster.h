@@ -15,7 +15,8 @@ struct voter_set {
     struct node_id ids[PREFLIST_MAX_N]; /* ascending */
 };
 
-/* Zeroed: none has been decided, as below LEVEL_VOTERS. Then all home replicas may vote. */
+/* Zeroed: none has been decided, as in a new database or one that release 0.4.0 has stored. Then
+ * all home replicas may vote. */
 struct roster {
     uint64_t version;
     struct voter_set voters;

@@ -18,7 +18,7 @@ static bool can_ask(const struct owners *owners, const struct term *term) {
         return false;
     for (uint8_t place = 0; place < term->homes.count; place++)
         if (term->followers[place].is_enrolled &&
-            peers_protocol(owners->co->peers, term->homes.members[place]) < COMPARE_PROTOCOL)
+            !peers_reachable(owners->co->peers, term->homes.members[place]))
             return false;
     return true;
 }

@@ -64,11 +64,10 @@ const struct command *parking_find_passer(const struct partition *partition,
 
 /* ---- making way ------------------------------------------------------------------------------ */
 
-/* An older sender would send the command anew. A search for hints refers to its command. */
+/* A search for hints refers to its command. An unknown sender cannot be told that it is parked. */
 static bool can_be_kept(const struct owners *owners, const struct command *command) {
     return command->running.hints != HINTS_AWAITED &&
-           (command->sender == owners->core->process ||
-            liveness_protocol(&owners->liveness, command->sender) >= PARKING_PROTOCOL);
+           liveness_find_process(&owners->liveness, command->sender) != MEMBER_NONE;
 }
 
 bool parking_is_due(const struct owners *owners, const struct command *command) {

@@ -33,7 +33,7 @@ static uint32_t find_receivers(const struct owners *owners, const struct term *t
     uint32_t places = 0;
     for (uint8_t place = 0; place < term->homes.count; place++)
         if (term->followers[place].is_enrolled &&
-            peers_protocol(owners->co->peers, term->homes.members[place]) >= PARKING_PROTOCOL)
+            peers_reachable(owners->co->peers, term->homes.members[place]))
             places |= UINT32_C(1) << place;
     return places;
 }

@@ -3,8 +3,8 @@
  *
  * It is the promised epoch, flags, and the summary of the log, all as varints. The flags are 1 for
  * the right to vote, 2 for the right to elect, and 4 if a packed roster_state follows. Last comes
- * the log as one packed entry (oplog_pack), unless there is none. Below LEVEL_VOTERS there is no
- * such state, and the first flag stands for both rights. */
+ * the log as one packed entry (oplog_pack), unless there is none. Without such a state, as in all
+ * votes of release 0.4.0, the first flag stands for both rights. */
 #ifndef RD_REPLICATION_OWNER_LOG_VOTE_RECORD_H
 #define RD_REPLICATION_OWNER_LOG_VOTE_RECORD_H
 

@@ -16,15 +16,6 @@
 #define YIELD_US UINT64_C(100000)
 #define MOST_DOUBLINGS 4
 
-bool election_is_in_use(struct owners *owners) {
-    struct birth *birth = owners->co->birth;
-    char why[BIRTH_WHY_BYTES];
-    if (RD_PLANTED(owners->core, TWO_VOTERS_FOR_ONE_PLACE))
-        return false;
-    return birth_level(birth) >= LEVEL_VOTERS || (birth_level_possible(birth) >= LEVEL_VOTERS &&
-                                                  birth_use_level(birth, LEVEL_VOTERS, why));
-}
-
 /* ---- who counts ------------------------------------------------------------------------------ */
 
 static const struct node_id *id_of(const struct owners *owners, uint16_t member) {
@@ -251,7 +242,7 @@ static bool find_wanted(const struct owners *owners, const struct vote *vote,
                         const struct homes *homes, struct roster *out) {
     const struct roster *roster = &vote->roster.decided;
     const uint16_t taker = vote->election.taker;
-    if (!takes_part(owners, homes) ||
+    if (RD_PLANTED(owners->core, TWO_VOTERS_FOR_ONE_PLACE) || !takes_part(owners, homes) ||
         !(is_elector(owners, vote, homes) || is_up_to_homes(owners, roster)))
         return false;
     *out = (struct roster){.version = roster->version + 1, .voters = nodes_of(owners, homes)};
@@ -331,7 +322,7 @@ static void ask_others(struct owners *owners, struct partition *partition,
     for (uint8_t place = 0; place < homes->count; place++) {
         const uint16_t member = homes->members[place];
         if (member != MEMBER_SELF && !voter_set_has(&election->counted, id_of(owners, member)) &&
-            peers_protocol(owners->co->peers, member) >= ROSTER_PROTOCOL)
+            peers_reachable(owners->co->peers, member))
             send_state(owners, partition, member, &ballot);
     }
     election->next_ask_us = owners_now_us(owners) + PEERS_TICK_US;
@@ -341,7 +332,7 @@ static void decide(struct owners *owners, struct partition *partition, const str
     const struct roster decided = partition->vote->roster.proposed;
     learn(owners, partition, &decided);
     for (uint8_t place = 0; place < homes->count; place++)
-        if (peers_protocol(owners->co->peers, homes->members[place]) >= ROSTER_PROTOCOL)
+        if (peers_reachable(owners->co->peers, homes->members[place]))
             election_tell(owners, partition, homes->members[place]);
 }
 
@@ -389,7 +380,7 @@ void election_advance(struct owners *owners, struct partition *partition,
             !voter_set_equal(&nodes, &election->nodes))
             election->ballot = election->begin_us = 0;
     }
-    if (election->ballot == 0 && election->is_due && election_is_in_use(owners))
+    if (election->ballot == 0 && election->is_due)
         begin(owners, partition, homes);
     election->is_due = false;
     if (!vote_has_roster_synced(vote))
@@ -405,8 +396,7 @@ void election_tick(struct owners *owners, struct partition *partition) {
     struct roster wanted;
     struct homes homes;
     homes_find(&owners->liveness, partition->number, &homes);
-    election->is_due =
-        election_is_in_use(owners) && find_wanted(owners, partition->vote, &homes, &wanted);
+    election->is_due = find_wanted(owners, partition->vote, &homes, &wanted);
     if (election->is_due || election->ballot != 0)
         partition_make_due(owners, partition);
     else
@@ -417,7 +407,7 @@ bool election_permits_move(struct owners *owners, struct partition *partition, u
     struct vote *vote = partition->vote;
     const struct roster *roster = &vote->roster.decided;
     vote->election.taker = taker;
-    if (!election_is_in_use(owners))
+    if (RD_PLANTED(owners->core, TWO_VOTERS_FOR_ONE_PLACE))
         return true;
     vote->election.is_due = true;
     partition_make_due(owners, partition);
@@ -436,8 +426,6 @@ enum rd_err election_on_message(struct owners *owners, struct partition *partiti
         most(theirs.decided.voters.count, theirs.proposed.voters.count) > owners->core->conf.n ||
         (message->kind == MESSAGE_BALLOT && theirs.ballot == 0))
         return RD_EPROTO;
-    if (birth_level(owners->co->birth) < LEVEL_VOTERS)
-        return RD_OK; /* gossip brings the level, and the message is repeated */
     learn(owners, partition, &theirs.decided);
     if (message->kind == MESSAGE_ELECTOR) {
         on_elector(owners, partition, member, &theirs, message);

@@ -24,10 +24,6 @@
 
 #include "replication/owner/log/vote.h"
 
-/* True if voters are elected. That needs LEVEL_VOTERS, to which this raises the cluster as soon as
- * all members understand it. */
-bool election_is_in_use(struct owners *owners);
-
 /* Begins, goes on or answers, as far as the disk allows. */
 void election_advance(struct owners *owners, struct partition *partition,
                       const struct homes *homes);

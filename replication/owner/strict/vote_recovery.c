@@ -91,7 +91,7 @@ static void conclude(struct owners *owners, struct partition *partition) {
 static bool may_recover(struct owners *owners, const struct partition *partition,
                         const struct homes *homes) {
     const struct vote *vote = partition->vote;
-    return !election_is_in_use(owners) ||
+    return RD_PLANTED(owners->core, TWO_VOTERS_FOR_ONE_PLACE) ||
            (election_permits_recovery(owners, partition, homes) &&
             (!vote->may_elect || roster_admits(&vote->roster.decided, &owners->core->self)));
 }

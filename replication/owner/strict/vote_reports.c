@@ -21,7 +21,7 @@ void vote_reports_tick(struct owners *owners, struct partition *partition) {
     report.report.has_vote = own == REPORT_VOTE;
     report.report.version = vote->roster.decided.version;
     for (uint16_t member = MEMBER_SELF + 1; member < peers->peer_count; member++)
-        if (peers_protocol(peers, member) >= ROSTER_PROTOCOL)
+        if (peers_reachable(peers, member))
             outbox_send(&owners->outbox, member, &report);
 }
 
@@ -33,15 +33,12 @@ void vote_reports_on_message(struct owners *owners, struct partition *partition,
         election_tell(owners, partition, member);
 }
 
-/* A node of release 0.4.0 reports nothing, and is taken to have its vote. */
 static bool has_vote(const struct owners *owners, uint32_t database, uint16_t member) {
     const struct partition *partition =
         owners->partitions[partition_of_database(&owners->core->conf, database)];
     if (member == MEMBER_SELF)
         return own_report(owners, database) == REPORT_VOTE;
-    if (partition != NULL && partition->vote->reports[member] != REPORT_NONE)
-        return partition->vote->reports[member] == REPORT_VOTE;
-    return birth_level_of(owners->co->birth, member) < LEVEL_VOTERS;
+    return partition != NULL && partition->vote->reports[member] == REPORT_VOTE;
 }
 
 struct vote_count vote_reports_count(const struct owners *owners, uint32_t database,

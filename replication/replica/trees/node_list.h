@@ -1,6 +1,6 @@
 /* A row of SPACE_DROPPED_NODES that lists single nodes of one tree, to be erased without those
  * below them. Its key is that of its first node, and its kind as one more byte. Its value has the
- * number of each node in 8 bytes, big-endian. Release 0.4.0 leaves such a row alone. */
+ * number of each node in 8 bytes, big-endian. */
 #ifndef RD_REPLICATION_REPLICA_TREES_NODE_LIST_H
 #define RD_REPLICATION_REPLICA_TREES_NODE_LIST_H
 

@@ -71,7 +71,7 @@ static size_t find_portion_end(const struct staging *staging, const struct colle
     return end;
 }
 
-/* NULL: the version is small, or the format has no lists yet, or there is no memory. */
+/* NULL: the version is small, or there is no memory. */
 static struct stage *open_stage(struct staging *staging, struct collection *version,
                                 uint16_t slot) {
     struct stage *stage = NULL;
@@ -79,7 +79,7 @@ static struct stage *open_stage(struct staging *staging, struct collection *vers
     if (stage != NULL || (version->row_count <= 2 * portion_nodes(staging) &&
                           find_portion_end(staging, version, 0) == version->row_count))
         return stage;
-    stage = staging->use_lists(staging->arg) ? calloc(1, sizeof *stage) : NULL;
+    stage = calloc(1, sizeof *stage);
     if (stage == NULL)
         return NULL;
     stage->version = collection_ref(version);

@@ -17,14 +17,12 @@
 
 struct stage;
 
-/* Zeroed but for the first three: no version is staged. */
+/* Zeroed but for the first: no version is staged. */
 struct staging {
-    struct tree_cache *cache;     /* borrowed */
-    bool (*use_lists)(void *arg); /* true: from this step on, the store's format has lists */
-    void *arg;
-    struct tree_user user; /* whose changes are the portion */
-    struct stage *stages;  /* list, owned */
-    struct stage *writing; /* the one whose portion is on its way; or NULL */
+    struct tree_cache *cache; /* borrowed */
+    struct tree_user user;    /* whose changes are the portion */
+    struct stage *stages;     /* list, owned */
+    struct stage *writing;    /* the one whose portion is on its way; or NULL */
     uint64_t ended_count;
 };
 
@@ -32,9 +30,8 @@ struct staging {
 void staging_free(struct staging *staging);
 
 /* Begins the next portion of a version that a job has made, and returns how many nodes it has. None
- * may be on its way. 0: no portion is left, or the version is small, or the format has no lists
- * yet, or memory or the disk has failed; what is not staged goes with the head. Takes a reference
- * to `version`. */
+ * may be on its way. 0: no portion is left, or the version is small, or memory or the disk has
+ * failed; what is not staged goes with the head. Takes a reference to `version`. */
 size_t staging_begin_portion(struct staging *staging, struct collection *version, uint16_t slot);
 
 /* True if staging_flush has something to emit. */

@@ -225,18 +225,6 @@ static uint32_t rows_wanted(const struct op_scan *op) {
                            op->most_rows != 0 ? op->most_rows : SCAN_ANSWER_ROWS);
 }
 
-static bool is_recent(const struct coordinator *co, uint16_t member) {
-    return member == MEMBER_SELF || peers_protocol(co->peers, member) >= WIRE_SCAN_PROTOCOL;
-}
-
-/* All sources must begin at the same key. Older ones list the tombstones before it too. */
-static bool begins_with_dispute(const struct coordinator *co, const struct op_scan *op) {
-    for (uint32_t i = 0; op->disputed.key != NULL && i < op->source_count; i++)
-        if (!is_recent(co, op->sources[i].member))
-            return false;
-    return op->disputed.key != NULL;
-}
-
 static bool ask_peer(struct coordinator *co, const struct op_scan *op, uint16_t member,
                      const struct scan_order_for *order) {
     const struct blob *key = order->from.key;
@@ -247,7 +235,7 @@ static bool ask_peer(struct coordinator *co, const struct op_scan *op, uint16_t 
                      (order->tombstones ? WIRE_SCAN_TOMBSTONES : 0) |
                      (order->hints ? WIRE_SCAN_HINTS : 0) | (op->is_strict ? WIRE_SCAN_STRICT : 0) |
                      (order->with_key ? WIRE_SCAN_WITH_KEY : 0) |
-                     (order->is_of_database_0 && is_recent(co, member) ? WIRE_SCAN_DATABASE_0 : 0);
+                     (order->is_of_database_0 ? WIRE_SCAN_DATABASE_0 : 0);
     msg.scan.slot = order->from.slot;
     if (key != NULL)
         msg.scan.key = (struct resp_slice){key->bytes, key->len};
@@ -294,7 +282,7 @@ bool scan_wave_awaits_hints(const struct op_scan *op) {
 bool scan_wave_ask(struct coordinator *co, struct request *request) {
     struct op_scan *op = &request->scan;
     const bool only_hints = scan_wave_awaits_hints(op);
-    const bool with_key = begins_with_dispute(co, op);
+    const bool with_key = op->disputed.key != NULL;
     bool all = true;
     for (uint32_t i = 0; i < op->source_count; i++) {
         if (op->sources[i].answered || (only_hints && !op->sources[i].hints) ||

@@ -25,7 +25,7 @@ enum level command_level(const struct command *row, const struct resp_slice *arg
     struct buf error = {0};
     const enum rd_err err = value_run(row->value, &op, 2, &error);
     buf_free(&error);
-    return err == RD_OK ? op.level : VALUE_LEVEL_EXTENDED;
+    return err == RD_OK ? op.level : LEVEL_HIGHEST;
 }
 
 /* The command of an order. */

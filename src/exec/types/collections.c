@@ -469,10 +469,6 @@ void collection_visit(const struct elements *elements, bool may_stop, collection
 void collection_scan(struct value_op *op, enum kind kind,
                      void (*write_value)(struct value_op *, const struct element *)) {
     struct scan scan = {0};
-    /* The level is needed by who only checks, and the options are parsed later than that. */
-    for (size_t i = 3; i < op->argc && kind == KIND_ZSET; i += 2) {
-        op->level = value_arg_is(op, i, "noscores") ? VALUE_LEVEL_EXTENDED : op->level;
-    }
     if (!parse_cursor(op, &scan.cursor) || value_checked(op) || !collection_is(op, kind)) {
         return;
     }

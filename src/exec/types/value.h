@@ -23,9 +23,6 @@
 /* One command stores so many elements at most that are not among its arguments. */
 #define VALUE_MOST_STORED (UINT64_C(1) << 21)
 
-/* What the commands and options of Redis 8.2 and later, and those of Valkey, need. */
-#define VALUE_LEVEL_EXTENDED LEVEL_VOTERS
-
 /* Work is counted in bytes. The slowest commands, such as ZUNIONSTORE, do so many in a microsecond,
  * and a look at an element takes as long as VALUE_LOOK_WORK of them. */
 #define VALUE_WORK_PER_US 256

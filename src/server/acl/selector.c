@@ -120,7 +120,7 @@ static enum rd_err add_channels(struct acl_selector *selector, const struct acl_
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
-/* Release 0.4.0 cannot read a user with these categories, but passes over unknown commands. */
+/* Stored users, and those that peers send, have these categories under another name. */
 static const struct {
     const char *category, *for_nodes;
 } new_categories[] = {{"@json", "json.*"}, {"@bloom", "bf.*"}};

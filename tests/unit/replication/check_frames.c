@@ -58,15 +58,20 @@ static enum rd_err describe(uint64_t protocol, struct buf *out) {
     return err == RD_OK ? buf_append(out, "", 1) : err;
 }
 
-START_TEST(a_protocol_has_the_recorded_frames) {
+static FILE *open_record(void) {
     char path[4096];
-    char line[LINE_BYTES];
-    struct buf frames = {0};
-    size_t recorded_bytes = 0;
     const char *top = getenv("TOP_SRCDIR");
     (void)snprintf(path, sizeof path, "%s/tests/unit/frames.txt", top == NULL ? "." : top);
     FILE *file = fopen(path, "re");
     ck_assert_ptr_nonnull(file);
+    return file;
+}
+
+START_TEST(a_protocol_has_the_recorded_frames) {
+    char line[LINE_BYTES];
+    struct buf frames = {0};
+    size_t recorded_bytes = 0;
+    FILE *file = open_record();
     ck_assert_int_eq(describe(NODE_PROTOCOL_NEWEST, &frames), RD_OK);
     const char *today = (const char *)buf_data(&frames);
     while (fgets(line, sizeof line, file) != NULL) {
@@ -82,6 +87,27 @@ START_TEST(a_protocol_has_the_recorded_frames) {
 }
 END_TEST
 
+/* Of the oldest protocol that is spoken no frame is gone, and no field is changed. */
+START_TEST(released_frames_only_grow) {
+    char line[LINE_BYTES];
+    struct buf frames = {0};
+    size_t recorded = 0;
+    FILE *file = open_record();
+    ck_assert_int_eq(describe(NODE_PROTOCOL_OLDEST, &frames), RD_OK);
+    while (fgets(line, sizeof line, file) != NULL) {
+        if (strtol(line, NULL, 10) == NODE_PROTOCOL_OLDEST) {
+            *(strrchr(line, ' ') + strcspn(strrchr(line, ' '), "-\n")) = '\0';
+            ck_assert_msg(strstr((const char *)buf_data(&frames), line) != NULL,
+                          "this frame has changed: %s", line);
+            recorded++;
+        }
+    }
+    ck_assert_int_eq(fclose(file), 0);
+    ck_assert_uint_gt(recorded, 0);
+    buf_free(&frames);
+}
+END_TEST
+
 int main(int argc, char **argv) {
     if (argc == 2) {
         struct buf frames = {0};
@@ -93,6 +119,7 @@ int main(int argc, char **argv) {
     Suite *suite = suite_create("frames");
     TCase *tcase = tcase_create("frames");
     tcase_add_test(tcase, a_protocol_has_the_recorded_frames);
+    tcase_add_test(tcase, released_frames_only_grow);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

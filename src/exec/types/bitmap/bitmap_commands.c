@@ -7,7 +7,7 @@
 #include "exec/types/values.h"
 
 static const struct command rows[] = {
-    {"bitcount", ROUTE(READ), -2, KEYS(1, 1, 1, "RO access"), .flags = READS | EXTENDED,
+    {"bitcount", ROUTE(READ), -2, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_BITMAP, .group = "bitmap", .since = "2.6.0",
      .complexity = "O(N) where N is the length of the range",
      .summary = "Counts the bits that are set.",
@@ -26,8 +26,8 @@ static const struct command rows[] = {
      .complexity = "O(1) for each subcommand", .summary = "Reads integers of any width at any bit.",
      .syntax = "key [get-block: GET encoding offset]...", .value = value_bitfield},
     {"bitop", ROUTE(BITOP), -4, KEYS(2, -1, 1, "OW update"), .rest_flags = "RO access",
-     .flags = WRITE | OOM | EXTENDED, .acl = COMMAND_ACL_BITMAP, .group = "bitmap",
-     .since = "2.6.0", .complexity = "O(N) where N is the length of the longest value",
+     .flags = WRITE | OOM, .acl = COMMAND_ACL_BITMAP, .group = "bitmap", .since = "2.6.0",
+     .complexity = "O(N) where N is the length of the longest value",
      .summary = "Combines the bits of keys into another key; replies its length.",
      .syntax = "<operation: AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE> destkey key...",
      .value = value_bitop, .joint = VALUE_PLACES,

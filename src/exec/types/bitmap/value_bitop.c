@@ -20,8 +20,6 @@ static bool parse_operation(struct value_op *op, enum bit_operation *out) {
         value_error(op, "ERR BITOP NOT must be called with a single source key.");
     } else if (i >= BIT_DIFF && i != BIT_ONE && op->argc == 4) {
         value_errorf(op, "ERR BITOP %s must be called with at least two source keys.", words[i]);
-    } else if (i >= BIT_DIFF) {
-        op->level = VALUE_LEVEL_EXTENDED;
     }
     *out = (enum bit_operation)i;
     return !op->replied;

@@ -123,7 +123,6 @@ static uint8_t masked(const uint8_t *bytes, uint64_t byte, uint64_t first, uint6
 void value_bitcount(struct value_op *op) {
     struct range range;
     uint64_t first, last, count = 0;
-    op->level = op->argc == 3 ? VALUE_LEVEL_EXTENDED : LEVEL_FIRST; /* without an end */
     if (!parse_range(op, 2, &range) || value_checked(op)) {
         return;
     }

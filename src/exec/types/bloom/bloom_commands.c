@@ -9,7 +9,6 @@
 
 /* True if the command is to go on, with a key that holds a filter or nothing. */
 static bool begin(struct value_op *op) {
-    op->level = VALUE_LEVEL_EXTENDED;
     return !value_checked(op) && collection_is(op, KIND_BLOOM);
 }
 
@@ -188,7 +187,6 @@ static void value_bf_insert(struct value_op *op) {
 /* As in RedisBloom, a key of another type has no items. */
 static void find_items(struct value_op *op, bool as_array) {
     struct bloom_filter filter = {0};
-    op->level = VALUE_LEVEL_EXTENDED;
     if (value_checked(op))
         return;
     const bool is_filter = op->value == NULL && op->elements->kind == KIND_BLOOM;
@@ -267,34 +265,32 @@ static void value_bf_info(struct value_op *op) {
 #define ADDS EVENTS(EVENT("bf.add", MODULE, IF_ANSWERED))
 
 static const struct command rows[] = {
-    {"bf.add", ROUTE(CHANGE), 3, KEYS(1, 1, 1, "RW insert"), .flags = WRITE | OOM | EXTENDED,
-     FILTERS, .complexity = PER_LAYER,
-     .summary = "Adds an item to a Bloom filter; says whether it is new.", .syntax = "key item",
-     .value = value_bf_add, ADDS},
-    {"bf.card", ROUTE(READ), 2, KEYS(1, 1, 1, "RO access"), .flags = READS | FAST | EXTENDED,
-     FILTERS, .complexity = PER_LAYER,
-     .summary = "Counts the items that were new when they were added.", .syntax = "key",
-     .value = value_bf_card},
-    {"bf.exists", ROUTE(READ), 3, KEYS(1, 1, 1, "RO access"), .flags = READS | FAST | EXTENDED,
-     FILTERS, .complexity = PER_LAYER, .summary = "Says whether an item has probably been added.",
+    {"bf.add", ROUTE(CHANGE), 3, KEYS(1, 1, 1, "RW insert"), .flags = WRITE | OOM, FILTERS,
+     .complexity = PER_LAYER, .summary = "Adds an item to a Bloom filter; says whether it is new.",
+     .syntax = "key item", .value = value_bf_add, ADDS},
+    {"bf.card", ROUTE(READ), 2, KEYS(1, 1, 1, "RO access"), .flags = READS | FAST, FILTERS,
+     .complexity = PER_LAYER, .summary = "Counts the items that were new when they were added.",
+     .syntax = "key", .value = value_bf_card},
+    {"bf.exists", ROUTE(READ), 3, KEYS(1, 1, 1, "RO access"), .flags = READS | FAST, FILTERS,
+     .complexity = PER_LAYER, .summary = "Says whether an item has probably been added.",
      .syntax = "key item", .value = value_bf_exists},
-    {"bf.info", ROUTE(READ), -2, KEYS(1, 1, 1, "RO access"), .flags = READS | FAST | EXTENDED,
-     FILTERS, .complexity = PER_LAYER, .summary = "Shows the capacity, size and fill of a filter.",
+    {"bf.info", ROUTE(READ), -2, KEYS(1, 1, 1, "RO access"), .flags = READS | FAST, FILTERS,
+     .complexity = PER_LAYER, .summary = "Shows the capacity, size and fill of a filter.",
      .syntax = "key [field: CAPACITY|SIZE|FILTERS|ITEMS|EXPANSION]", .value = value_bf_info},
-    {"bf.insert", ROUTE(CHANGE), -4, KEYS(1, 1, 1, "RW insert"), .flags = WRITE | OOM | EXTENDED,
-     FILTERS, .complexity = PER_ITEM,
+    {"bf.insert", ROUTE(CHANGE), -4, KEYS(1, 1, 1, "RW insert"), .flags = WRITE | OOM, FILTERS,
+     .complexity = PER_ITEM,
      .summary = "Adds items, and creates the filter with these settings if there is none.",
      .syntax = "key [CAPACITY capacity] [ERROR error] [EXPANSION expansion] [NOCREATE] "
                "[NONSCALING] ITEMS item...",
      .value = value_bf_insert, ADDS},
-    {"bf.madd", ROUTE(CHANGE), -3, KEYS(1, 1, 1, "RW insert"), .flags = WRITE | OOM | EXTENDED,
-     FILTERS, .complexity = PER_ITEM, .summary = "Adds items; says of each whether it is new.",
+    {"bf.madd", ROUTE(CHANGE), -3, KEYS(1, 1, 1, "RW insert"), .flags = WRITE | OOM, FILTERS,
+     .complexity = PER_ITEM, .summary = "Adds items; says of each whether it is new.",
      .syntax = "key item...", .value = value_bf_madd, ADDS},
-    {"bf.mexists", ROUTE(READ), -3, KEYS(1, 1, 1, "RO access"), .flags = READS | EXTENDED, FILTERS,
+    {"bf.mexists", ROUTE(READ), -3, KEYS(1, 1, 1, "RO access"), .flags = READS, FILTERS,
      .complexity = PER_ITEM, .summary = "Says of each item whether it has probably been added.",
      .syntax = "key item...", .value = value_bf_mexists},
-    {"bf.reserve", ROUTE(CHANGE), -4, KEYS(1, 1, 1, "RW insert"),
-     .flags = WRITE | OOM | FAST | EXTENDED, FILTERS, .complexity = "O(1)",
+    {"bf.reserve", ROUTE(CHANGE), -4, KEYS(1, 1, 1, "RW insert"), .flags = WRITE | OOM | FAST,
+     FILTERS, .complexity = "O(1)",
      .summary = "Creates an empty filter with an error rate and a capacity.",
      .syntax = "key error-rate capacity [EXPANSION expansion] [NONSCALING]",
      .value = value_bf_reserve, EVENTS(EVENT("bf.reserve", MODULE, IF_POSITIVE))},

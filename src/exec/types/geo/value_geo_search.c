@@ -79,7 +79,6 @@ static bool parse_area(struct value_op *op, size_t at, struct search *search) {
 static bool parse_polygon(struct value_op *op, size_t at, struct search *search) {
     int64_t count;
     struct geo_point corner;
-    op->level = VALUE_LEVEL_EXTENDED;
     if (!collection_arg_range(op, at, INT32_MIN, INT32_MAX, "ERR invalid number of vertices",
                               &count)) {
         return false;

@@ -317,9 +317,9 @@ static const struct command rows[] = {
      .complexity = "O(N) where N is the number of fields given",
      .summary = "Sets fields; replies how many are new.", .syntax = "key <data: field value>...",
      .value = value_hset, .element_at = 2, EVENTS(EVENT("hset", HASH, IF_ANSWERED))},
-    {"hsetex", ROUTE(CHANGE), -6, KEYS(1, 1, 1, "RW update"),
-     .flags = WRITE | OOM | FAST | EXTENDED, .acl = COMMAND_ACL_HASH, .group = "hash",
-     .since = "8.0.0", .complexity = "O(N) where N is the number of fields given",
+    {"hsetex", ROUTE(CHANGE), -6, KEYS(1, 1, 1, "RW update"), .flags = WRITE | OOM | FAST,
+     .acl = COMMAND_ACL_HASH, .group = "hash", .since = "8.0.0",
+     .complexity = "O(N) where N is the number of fields given",
      .summary = "Sets fields and their expiry.",
      .syntax = "key [key-condition: NX|XX] [condition: FNX|FXX] [expiration: EX seconds|PX "
                "milliseconds|EXAT "

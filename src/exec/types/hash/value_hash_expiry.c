@@ -282,9 +282,7 @@ void value_hgetex(struct value_op *op) {
 
 void value_hsetex(struct value_op *op) {
     struct fields fields;
-    const bool is_right = parse_fields(op, 2, 2, &fields);
-    op->level = fields.nx || fields.xx ? VALUE_LEVEL_EXTENDED : LEVEL_FIRST;
-    if (!is_right || value_checked(op) || !collection_is(op, KIND_HASH)) {
+    if (!parse_fields(op, 2, 2, &fields) || value_checked(op) || !collection_is(op, KIND_HASH)) {
         return;
     }
     bool sets = elements_count(op->elements) > 0 ? !fields.nx : !fields.xx; /* about the key */

@@ -52,7 +52,6 @@ void json_call_wrong_type(struct value_op *op) {
 
 void json_call_run(struct value_op *op, json_command_fn *run) {
     struct json_call call;
-    op->level = VALUE_LEVEL_EXTENDED;
     if (value_checked(op))
         return;
     if (!json_call_open(op, op->value, op->elements, &call)) {

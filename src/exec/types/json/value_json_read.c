@@ -154,7 +154,6 @@ void value_json_mget(struct value_op *op) {
     char error[JSON_ERROR_BYTES];
     struct arena arena = {0};
     struct json_path path;
-    op->level = VALUE_LEVEL_EXTENDED;
     const enum rd_err err = json_path_parse(&arena, op->argv[op->argc - 1], &path, error);
     if (err == RD_ENOMEM) {
         op->err = err;
@@ -332,7 +331,6 @@ void value_json_memory(struct value_op *op) {
 }
 
 void value_json_help(struct value_op *op) {
-    op->level = VALUE_LEVEL_EXTENDED;
     if (value_checked(op))
         return;
     resp_write_array(&op->w, 2);

@@ -154,7 +154,6 @@ static void check_texts(struct value_op *op) {
 /* As in RedisJSON all writes are checked against what the keys held before. One that an earlier
  * write to the same key has made impossible is left out. */
 void value_json_mset(struct value_op *op) {
-    op->level = VALUE_LEVEL_EXTENDED;
     if (op->argc % 3 != 1)
         collection_arity(op);
     else if (op->checking)

@@ -170,8 +170,6 @@ static enum rd_err restore_elements(struct value_op *op, uint64_t expires_ms) {
     enum rd_err err = rdb_restore_for_client(op->argv[3], op->max_bytes, &fresh);
     if (err == RD_OK && op->elements == NULL)
         err = RD_EREFUSED;
-    if (err == RD_OK && fresh.kind == KIND_STREAM && rdb_stream_type(&fresh) != RDB_STREAM_7_0)
-        op->level = VALUE_LEVEL_EXTENDED;
     if (err == RD_OK) {
         elements_clear(op->elements);
         err = value_copy_elements(&fresh, op->elements);

@@ -7,7 +7,6 @@ int stream_idmp_parse(struct value_op *op, size_t *at, struct idmp_call *call) {
     const bool is_auto = *at + 1 < op->argc && value_arg_is(op, *at, "idmpauto");
     if (!is_auto && (*at + 2 >= op->argc || !value_arg_is(op, *at, "idmp")))
         return 0;
-    op->level = VALUE_LEVEL_EXTENDED;
     call->record.producer = op->argv[++*at];
     if (!is_auto)
         call->record.iid = op->argv[++*at];

@@ -42,7 +42,6 @@ static bool parse_settings(struct value_op *op, struct idmp_settings *out) {
 void value_xcfgset(struct value_op *op) {
     struct idmp_settings settings = {0};
     struct stream_producers producers;
-    op->level = VALUE_LEVEL_EXTENDED;
     if (value_checked(op) || !stream_is_there(op) || !parse_settings(op, &settings))
         return;
     (void)producers_open(op->elements, op->idmp, &producers);
@@ -71,7 +70,6 @@ static bool parse_record(struct value_op *op, struct idmp_record *out) {
 void value_xidmprecord(struct value_op *op) {
     struct idmp_record record;
     struct stream_producers producers;
-    op->level = VALUE_LEVEL_EXTENDED;
     if (!parse_record(op, &record) || value_checked(op) || !stream_is_there(op))
         return;
     if (stream_find(op->elements, record.id) == NULL) {

@@ -98,7 +98,6 @@ static bool reads_for_group(const struct value_op *op) {
 }
 
 static bool parse_claim(struct value_op *op, size_t index, struct stream_read *out) {
-    op->level = VALUE_LEVEL_EXTENDED;
     out->claims = true;
     if (!reads_for_group(op)) {
         value_error(op, "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD "

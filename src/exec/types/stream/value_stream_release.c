@@ -78,7 +78,6 @@ void value_xnack(struct value_op *op) {
     struct stream_group group;
     struct release release;
     int64_t count = 0;
-    op->level = VALUE_LEVEL_EXTENDED;
     if (value_checked(op) || !stream_arg_group(op, &state, &group) || !parse_release(op, &release))
         return;
     for (size_t i = 0; i < release.id_count; i++) {

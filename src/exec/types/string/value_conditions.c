@@ -6,7 +6,6 @@
 
 void value_digest(struct value_op *op) {
     char digest[DIGEST_DIGITS + 1];
-    op->level = VALUE_LEVEL_EXTENDED;
     if (value_checked(op))
         return;
     if (op->value == NULL) {
@@ -27,7 +26,6 @@ static void delete_if(struct value_op *op, const struct condition *condition) {
 
 /* As in Redis, the condition is looked at only if there is a key. */
 void value_delex(struct value_op *op) {
-    op->level = VALUE_LEVEL_EXTENDED;
     if (op->argc != 2 && op->argc != 4)
         collection_arity(op);
     if (value_checked(op))
@@ -43,7 +41,6 @@ void value_delex(struct value_op *op) {
 }
 
 void value_delifeq(struct value_op *op) {
-    op->level = VALUE_LEVEL_EXTENDED;
     if (!value_checked(op))
         delete_if(op, &(struct condition){CONDITION_EQUAL, op->argv[2]});
 }

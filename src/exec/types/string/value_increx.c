@@ -185,7 +185,6 @@ static void parse_step(struct value_op *op, struct options *options) {
 
 void value_increx(struct value_op *op) {
     struct options options = {.whole_step = 1};
-    op->level = VALUE_LEVEL_EXTENDED;
     for (size_t i = 2; i < op->argc && !op->replied; i++) {
         if (!take_option(op, &i, &options))
             value_error(op, "ERR syntax error");

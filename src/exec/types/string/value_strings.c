@@ -125,7 +125,6 @@ static bool take_condition(struct value_op *op, size_t *i, struct set_options *o
         (options->condition.test != CONDITION_NONE && options->condition.test != test)) {
         return false;
     }
-    op->level = VALUE_LEVEL_EXTENDED;
     options->condition = (struct condition){test, op->argv[++*i]};
     return true;
 }
@@ -203,7 +202,6 @@ void value_set_options(struct value_op *op) {
 bool value_parse_msetex(struct value_op *op, struct msetex *out) {
     struct set_options options = {0};
     int64_t count, expires_ms = 0;
-    op->level = VALUE_LEVEL_EXTENDED;
     if (!collection_arg_range(op, 1, 1, INT32_MAX, "ERR invalid numkeys value", &count)) {
         return false;
     }

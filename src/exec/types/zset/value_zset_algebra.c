@@ -98,15 +98,6 @@ static bool parse_options(struct value_op *op, size_t first, size_t keys, struct
     return true;
 }
 
-/* The level is needed by who only checks, and so does not get to parse_options. */
-static void note_level(struct value_op *op, size_t first) {
-    for (size_t i = first; i + 1 < op->argc; i++) {
-        if (value_arg_is(op, i, "aggregate") && value_arg_is(op, i + 1, "count")) {
-            op->level = VALUE_LEVEL_EXTENDED;
-        }
-    }
-}
-
 static bool all_have_members(struct value_op *op, size_t first) {
     for (size_t i = first; i < op->place_count; i++) {
         const struct elements *elements = op->places[i]->elements;
@@ -290,7 +281,6 @@ void value_zset_join(struct value_op *op) {
     if (!place_numkeys(op, 1 + stores, NULL, few, "ERR syntax error", &keys)) {
         return;
     }
-    note_level(op, 2 + stores + keys);
     if (value_checked(op) || !all_have_members(op, stores) ||
         !parse_options(op, 2 + stores + keys, keys, &join)) {
         free(join.weights);

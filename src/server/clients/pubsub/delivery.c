@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <utlist.h>
 
-#include "exec/table/sentinel_channels.h"
 #include "resp/writer.h"
 #include "server/clients/call.h"
 #include "server/clients/client_state.h"
@@ -127,9 +126,6 @@ static void send_unless_sentinel(void *owner, const struct message *message,
 }
 
 void delivery_on_message(void *clients, const struct message *message) {
-    if (sentinel_channels_refuse(message)) { /* a node of release 0.4.0 lets clients publish it */
-        return;
-    }
     channels_give(&((struct clients *)clients)->listening.channels, message, send_unless_sentinel);
 }
 

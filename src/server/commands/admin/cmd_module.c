@@ -4,6 +4,6 @@
 #include "server/commands/common/modules.h"
 
 enum call_progress cmd_module_list(struct call *call) {
-    modules_write(call_server(call), call_reply(call));
+    modules_write(call_reply(call));
     return CALL_DONE;
 }

@@ -1,24 +1,14 @@
 /* The names of the modules that are built in. See modules.h. */
 #include "server/commands/common/modules.h"
 
-#include "exec/types/value.h"
-#include "replication/node.h"
-#include "server/driver.h"
-#include "server/server.h"
-
 #define MODULE_VERSION 80400 /* that which comes with Redis 8.4 */
 
 static const char *const names[] = {"ReJSON", "bf"};
+enum { MODULE_COUNT = sizeof names / sizeof *names };
 
-static size_t usable_count(const struct server *server) {
-    const bool is_usable = !node_lacks_level(driver_node(server->driver), VALUE_LEVEL_EXTENDED);
-    return is_usable ? sizeof names / sizeof *names : 0;
-}
-
-void modules_write(const struct server *server, struct resp_writer *w) {
-    const size_t count = usable_count(server);
-    resp_write_array(w, count);
-    for (size_t i = 0; i < count; i++) {
+void modules_write(struct resp_writer *w) {
+    resp_write_array(w, MODULE_COUNT);
+    for (size_t i = 0; i < MODULE_COUNT; i++) {
         resp_write_map(w, 4);
         resp_write_text(w, "name");
         resp_write_text(w, names[i]);
@@ -31,10 +21,9 @@ void modules_write(const struct server *server, struct resp_writer *w) {
     }
 }
 
-enum rd_err modules_put_info(const struct server *server, struct buf *out) {
-    const size_t count = usable_count(server);
+enum rd_err modules_put_info(struct buf *out) {
     enum rd_err err = RD_OK;
-    for (size_t i = 0; i < count && err == RD_OK; i++)
+    for (size_t i = 0; i < MODULE_COUNT && err == RD_OK; i++)
         err = buf_printf(out,
                          "module:name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]\r\n",
                          names[i], MODULE_VERSION);

@@ -125,7 +125,7 @@ static enum call_progress say_hello(struct call *call) {
     resp_write_text(w, "server");
     resp_write_text(w, "redis");
     resp_write_text(w, "version");
-    resp_write_text(w, info_redis_version(call_server(call)));
+    resp_write_text(w, INFO_REDIS_VERSION);
     resp_write_text(w, "proto");
     resp_write_int(w, call->proto);
     resp_write_text(w, "id");
@@ -144,7 +144,7 @@ static enum call_progress say_hello(struct call *call) {
     if (sentinel) {
         resp_write_array(w, 0);
     } else {
-        modules_write(call_server(call), w);
+        modules_write(w);
     }
     return CALL_DONE;
 }

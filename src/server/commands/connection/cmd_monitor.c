@@ -25,7 +25,7 @@ enum call_progress cmd_lolwut(struct call *call) {
         return CALL_DONE;
     }
     (void)snprintf(text, sizeof text, "Redynamo %s, compatible with Redis ver. %s\n",
-                   PACKAGE_VERSION, info_redis_version(call_server(call)));
+                   PACKAGE_VERSION, INFO_REDIS_VERSION);
     resp_write_verbatim(call_reply(call), "txt", text, strlen(text));
     return CALL_DONE;
 }

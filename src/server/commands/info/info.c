@@ -117,7 +117,7 @@ static enum rd_err put_list(struct server *server, enum info_list list,
     case INFO_REGIONS:
         return info_regions(server, out);
     case INFO_MODULES:
-        return modules_put_info(server, out);
+        return modules_put_info(out);
     case INFO_CLOCKS:
         break;
     }

@@ -192,7 +192,7 @@ static void gather_cluster(const struct server *server, struct info_facts *facts
     facts->cluster.r = conf->r;
     facts->cluster.w = conf->w;
     facts->process.role = info_role(server);
-    facts->process.redis_version = info_redis_version(server);
+    facts->process.redis_version = INFO_REDIS_VERSION;
     facts->cluster.name = server->config->cluster_name;
     facts->cluster.protocol = NODE_PROTOCOL_NEWEST;
     facts->cluster.level = *node_live(node)->level;
@@ -299,8 +299,4 @@ bool info_next_database(struct server *server, const struct info_facts *facts, u
         }
     }
     return false;
-}
-
-const char *info_redis_version(const struct server *server) {
-    return node_lacks_level(driver_node(server->driver), VALUE_LEVEL_EXTENDED) ? "7.4.0" : "8.4.0";
 }

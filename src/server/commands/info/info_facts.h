@@ -114,8 +114,7 @@ uint64_t info_hint_age_ms(const struct member_view *member, struct instant now);
 /* The role that INFO, ROLE and HELLO show: "master", or "removed". Static. */
 const char *info_role(const struct server *server);
 
-/* The release of Redis that INFO and HELLO show; static. Clients choose their commands by it, so it
- * is an older one until all members have those of the newer. */
-const char *info_redis_version(const struct server *server);
+/* The release of Redis that INFO and HELLO show. Clients choose their commands by it. */
+#define INFO_REDIS_VERSION "8.4.0"
 
 #endif

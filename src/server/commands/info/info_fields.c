@@ -38,8 +38,7 @@
 
 static const struct info_field server_fields[] = {
     SHOWN("redis_version", process.redis_version, PLAIN,
-          "The release of Redis whose commands the server follows: `8.4.0`, or `7.4.0` until all "
-          "members are known to have release 0.5.0."),
+          "The release of Redis whose commands the server follows: `8.4.0`."),
     FIXED("redis_git_sha1", "00000000", INSIDE_REDIS),
     FIXED("redis_git_dirty", "0", INSIDE_REDIS),
     SHOWN("redis_mode", process.mode, PLAIN,

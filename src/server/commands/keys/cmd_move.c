@@ -66,7 +66,6 @@ enum move_step { STEP_READ, STEP_EXPIRY, STEP_DUMP, STEP_WRITE, STEP_REMOVE };
 
 struct move {
     bool removes, only_new;
-    enum rd_err no_room;      /* why the first attempt to write was refused */
     struct transaction write; /* of the destination */
     struct buf to;            /* the destination's stored name */
     struct buf context;       /* of what was read */
@@ -138,6 +137,7 @@ static enum rd_err compose(struct call *call, struct move *move, const struct si
                            struct transaction *out) {
     uint64_t expires_ms = move->expires_ms;
     struct elements elements = {0};
+    out->is_move = move->removes;
     enum rd_err err = move->dumped.len > 0
                           ? RD_OK
                           : collection_read_open(call, &move->object, &elements, &expires_ms);
@@ -166,18 +166,6 @@ static enum call_progress write_copy(struct call *call) {
     const char *why =
         err == RD_ETOOLARGE ? RMW_TOO_MUCH "; nothing was written" : "nothing was written";
     return err != RD_OK ? call_fail(call, err, why) : multi_submit(call, STEP_WRITE, &move->write);
-}
-
-static enum call_progress write_failed(struct call *call, const struct client_reply *reply) {
-    struct move *move = call->state;
-    if (move->removes && !move->write.is_move && multi_may_move_without_room(reply->err)) {
-        move->no_room = reply->err;
-        move->write.is_move = true;
-        return multi_submit(call, STEP_WRITE, &move->write);
-    }
-    return move->write.is_move && reply->err == RD_EREFUSED
-               ? call_fail(call, move->no_room, NULL)
-               : call_fail(call, reply->err, reply->text);
 }
 
 static enum call_progress after_read(struct call *call, struct client_reply *reply) {
@@ -238,9 +226,6 @@ static enum call_progress on_step(struct call *call, uint32_t part, struct clien
     reading_join(call, reply);
     if (reply->err != RD_OK && part == STEP_REMOVE) {
         return fail_in_both(call, reply->text[0] != '\0' ? reply->text : rd_err_text(reply->err));
-    }
-    if (reply->err != RD_OK && part == STEP_WRITE) {
-        return write_failed(call, reply);
     }
     if (reply->err != RD_OK) {
         return part == STEP_EXPIRY || part == STEP_DUMP ? reading_fail(call, reply)

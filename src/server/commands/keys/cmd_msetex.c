@@ -103,7 +103,6 @@ enum call_progress cmd_msetex(struct call *call) {
         return multi_alone(call);
     if (call_keep_args(call) != RD_OK)
         return call_fail(call, RD_ENOMEM, NULL);
-    call->level = LEVEL_FIRST; /* any owner knows SET */
     const struct msetex how = options_of(call);
     return how.nx || how.xx ? gather(call, &look) : set_each(call);
 }

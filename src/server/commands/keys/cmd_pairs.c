@@ -178,11 +178,9 @@ static enum call_progress pair_reply(struct call *call, uint32_t part, struct cl
                            reply->text[0] != '\0' ? reply->text : rd_err_text(reply->err));
     }
     const struct pair *pair = call->state;
-    if (part == STEP_WRITE && pair->removes && multi_may_move_without_room(reply->err)) {
+    if (part == STEP_WRITE && pair->removes &&
+        (reply->err == RD_EMAXMEMORY || reply->err == RD_ENOSPACE)) {
         return write_without_room(call, reply->err);
-    }
-    if (part == STEP_WRITE_WITHOUT_ROOM && reply->err == RD_EREFUSED) {
-        return call_fail(call, pair->no_room, NULL);
     }
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);

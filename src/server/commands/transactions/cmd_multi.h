@@ -15,13 +15,6 @@ struct transaction;
 enum call_progress multi_submit(struct call *call, uint32_t part,
                                 const struct transaction *transaction);
 
-/* True if a command that moves a key, and whose copy was refused with `err`, is to send that again
- * as a transaction that `is_move`. It is not sent so at first because release 0.4.0 does not
- * understand one: an owner of that release answers RD_EREFUSED. */
-static inline bool multi_may_move_without_room(enum rd_err err) {
-    return err == RD_EMAXMEMORY || err == RD_ENOSPACE;
-}
-
 /* Carries the call out as a transaction of its own. Its row names a function on values. */
 enum call_progress multi_alone(struct call *call);
 

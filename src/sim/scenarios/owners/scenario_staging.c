@@ -61,11 +61,8 @@ static void await_rows(struct tree_stage *s, const struct rows_seen *seen, unsig
 static void tell_portions(struct cluster *model) {
     struct rows_seen seen;
     struct tree_stage s = begin(model, &seen);
-    const enum level *level = node_live(world_node(seen.world, 0))->level;
-    cluster_expect_true(s.c, *level < LEVEL_VOTERS, "the format has no lists yet");
     cluster_expect_reply(s.c, send_fields(&s, VALUE_DIGITS, 1), "80 1");
     cluster_expect_reply(s.c, send_fields(&s, VALUE_DIGITS, 2), "0 2");
-    cluster_expect_true(s.c, *level == LEVEL_VOTERS, "they have raised the level");
     cluster_elapse_ms(s.c, 1000);
     for (unsigned i = 0; i < HOMES; i++)
         cluster_expect_true(s.c, seen.written[i] > FIELDS, "each replica has stored both trees");

@@ -4,7 +4,7 @@
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"
 
-#define RAISED "The data directory is from an older release"
+#define RAISED "Members last ran a release before 0.5.0"
 
 static struct rig rig;
 
@@ -66,9 +66,9 @@ START_TEST(a_stored_level_is_raised_once) {
 }
 END_TEST
 
-/* A bridge that was offline while the level rose. */
+/* Release 0.5.0 has this level until it hears of ours. */
 START_TEST(a_peer_at_a_lower_level_stays) {
-    ck_assert(!rig_closed(&rig, hear_level(LEVEL_OWNERS)));
+    ck_assert(!rig_closed(&rig, hear_level(LEVEL_TREES)));
     ck_assert_int_eq(birth_level(&rig.node->birth), LEVEL_LOWEST);
 }
 END_TEST
@@ -90,10 +90,9 @@ static enum rd_err compute_nothing(void *arg, const struct rmw_input *in, struct
 /* The other members are offline, and their entries name the first level. */
 START_TEST(a_command_is_not_sent_to_members_that_may_not_know_it) {
     struct client_request request = {
-        .op = CLIENT_RMW, .key = "k", .key_len = 1, .level = LEVEL_VOTERS};
+        .op = CLIENT_RMW, .key = "k", .key_len = 1, .level = LEVEL_HIGHEST};
     ck_assert_int_eq(blob_new("x", 1, &request.value), RD_OK);
     rig.node->core.rmw = compute_nothing;
-    ck_assert(node_lacks_level(rig.node, LEVEL_VOTERS));
     rig_expect(&rig, rig_ask(&rig, request), RD_EOLDNODES);
     ck_assert_int_eq(birth_level(&rig.node->birth), LEVEL_LOWEST);
     blob_unref(request.value);

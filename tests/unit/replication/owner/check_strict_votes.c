@@ -69,7 +69,7 @@ START_TEST(a_vote_comes_back_and_no_part_of_it_does) {
 }
 END_TEST
 
-/* These are the bytes of release 0.4.0, which a node must be able to go back to. */
+/* These are the bytes of release 0.4.0, which its data directories have. */
 START_TEST(a_vote_without_a_roster_has_the_old_form) {
     const struct resp_slice old = SLICE("\11\1\7\10\3\24\23\0\1\2\1k\5");
     struct vote_record vote;

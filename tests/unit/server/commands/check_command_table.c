@@ -156,53 +156,27 @@ START_TEST(finds_keys) {
 }
 END_TEST
 
-static enum level level_of(const char *line) {
+/* A command whose option NEW needs the highest level. */
+static void value_with_new_option(struct value_op *op) {
+    if (value_arg_is(op, op->argc - 1, "new"))
+        op->level = LEVEL_HIGHEST;
+    (void)value_checked(op);
+}
+
+static enum level level_of(const struct command *row, const char *line) {
     struct resp_slice argv[16];
     const size_t argc = words_to_argv(line, argv);
-    return command_level(command_find(command_rows(), argv[0].data, argv[0].len), argv, argc);
+    return command_level(row, argv, argc);
 }
 
 /* A node must see from the arguments alone that an older owner would not know a command. */
 START_TEST(arguments_tell_the_level) {
-    static const char *const extended[] = {"set k v ifeq a",
-                                           "set k v ifdne a",
-                                           "delex k",
-                                           "delifeq k v",
-                                           "digest k",
-                                           "increx k",
-                                           "msetex 1 k v",
-                                           "bitop diff d a b",
-                                           "bitop one d a",
-                                           "bitcount k 1",
-                                           "zscan k 0 count 1 noscores",
-                                           "zunion 1 k aggregate count",
-                                           "zinter 1 k aggregate count",
-                                           "zunionstore d 1 k weights 2 aggregate count",
-                                           "zinterstore d 1 k aggregate count",
-                                           "hsetex k xx fields 1 f v",
-                                           "geosearch k bypolygon 3 0 0 1 0 0 1",
-                                           "geosearchstore d k bypolygon 3 0 0 1 0 0 1",
-                                           "xadd k idmp p i * f v",
-                                           "xadd k idmpauto p * f v",
-                                           "xcfgset k idmp-maxsize 1",
-                                           "xidmprecord k p i 1-1",
-                                           "xnack k g fail ids 1 1-1",
-                                           "xreadgroup group g c claim 1 streams k >"};
-    static const char *const older[] = {"set k ifeq nx",
-                                        "bitop and d a",
-                                        "bitcount k 1 2",
-                                        "zscan k 0 match noscores",
-                                        "zunion 2 aggregate count",
-                                        "hsetex k fnx fields 1 f v",
-                                        "xadd k * idmp v",
-                                        "geosearch k frommember m byradius 1 m",
-                                        "xreadgroup group claim c streams k >"};
-    for (size_t i = 0; i < sizeof extended / sizeof extended[0]; i++) {
-        ck_assert_msg(level_of(extended[i]) == VALUE_LEVEL_EXTENDED, "%s", extended[i]);
-    }
-    for (size_t i = 0; i < sizeof older / sizeof older[0]; i++) {
-        ck_assert_msg(level_of(older[i]) == LEVEL_FIRST, "%s", older[i]);
-    }
+    const struct command row = {
+        .name = "grown", .value = value_with_new_option, .flags = COMMAND_EXTENDED};
+    ck_assert_int_eq(level_of(&row, "grown k new"), LEVEL_HIGHEST);
+    ck_assert_int_eq(level_of(&row, "grown k old"), LEVEL_FIRST);
+    ck_assert_int_eq(level_of(command_find(command_rows(), "set", 3), "set k v ifeq a"),
+                     LEVEL_FIRST);
 }
 END_TEST
 
