@@ -24,58 +24,64 @@ redis_tests_lib_libredistest_a_SOURCES = \
 
 REDIS_TEST_LIBS = redis-tests/lib/libredistest.a $(READER) $(TEST_LIBS) $(UP_TO_RESP) $(HIREDIS_LIBS) $(SSL_LIBS) -lpthread
 
-check_PROGRAMS += redis-tests/connections/check_connection
+QUICK_TESTS += redis-tests/connections/check_connection
 redis_tests_connections_check_connection_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/cluster/check_groups
+QUICK_TESTS += redis-tests/cluster/check_groups
 redis_tests_cluster_check_groups_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/cluster/check_regions
+QUICK_TESTS += redis-tests/cluster/check_regions
 redis_tests_cluster_check_regions_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_strings
+QUICK_TESTS += redis-tests/types/check_strings
 redis_tests_types_check_strings_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/connections/check_crowds
 redis_tests_connections_check_crowds_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_dyn
+QUICK_TESTS += redis-tests/types/check_dyn
 redis_tests_types_check_dyn_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_differential
+QUICK_TESTS += redis-tests/types/check_differential
 redis_tests_types_check_differential_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/types/check_differential_random
 redis_tests_types_check_differential_random_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_counters
+QUICK_TESTS += redis-tests/types/check_counters
 redis_tests_types_check_counters_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_hashes
+QUICK_TESTS += redis-tests/types/check_hashes
+LONG_TESTS += redis-tests/types/check_hashes
 redis_tests_types_check_hashes_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_documents
+QUICK_TESTS += redis-tests/types/check_documents
 redis_tests_types_check_documents_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_lists
+QUICK_TESTS += redis-tests/types/check_lists
+LONG_TESTS += redis-tests/types/check_lists
 redis_tests_types_check_lists_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_sets
+QUICK_TESTS += redis-tests/types/check_sets
+LONG_TESTS += redis-tests/types/check_sets
 redis_tests_types_check_sets_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_sorted_sets
+QUICK_TESTS += redis-tests/types/check_sorted_sets
+LONG_TESTS += redis-tests/types/check_sorted_sets
 redis_tests_types_check_sorted_sets_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_stream_commands
+QUICK_TESTS += redis-tests/types/check_stream_commands
+LONG_TESTS += redis-tests/types/check_stream_commands
 redis_tests_types_check_stream_commands_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/types/check_newer_commands
 redis_tests_types_check_newer_commands_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/types/check_collections
+PEER_TESTS += redis-tests/types/check_collections
 redis_tests_types_check_collections_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_other_side
+QUICK_TESTS += redis-tests/types/check_other_side
 redis_tests_types_check_other_side_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/types/check_lists_and_sorted_sets
@@ -84,10 +90,10 @@ redis_tests_types_check_lists_and_sorted_sets_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/types/check_carts
 redis_tests_types_check_carts_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_increments
+QUICK_TESTS += redis-tests/types/check_increments
 redis_tests_types_check_increments_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/commands/check_pubsub
+QUICK_TESTS += redis-tests/commands/check_pubsub
 redis_tests_commands_check_pubsub_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/commands/check_events
@@ -99,7 +105,7 @@ redis_tests_commands_check_tracking_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/types/check_waiting
 redis_tests_types_check_waiting_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/commands/check_databases
+QUICK_TESTS += redis-tests/commands/check_databases
 redis_tests_commands_check_databases_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/commands/check_transactions
@@ -111,16 +117,17 @@ redis_tests_commands_check_call_order_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/commands/check_scripts
 redis_tests_commands_check_scripts_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/commands/check_script_orders
+QUICK_TESTS += redis-tests/commands/check_script_orders
 redis_tests_commands_check_script_orders_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/commands/check_script_jobs
+LONG_TESTS += redis-tests/commands/check_script_jobs
 redis_tests_commands_check_script_jobs_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_expiry
+QUICK_TESTS += redis-tests/types/check_expiry
 redis_tests_types_check_expiry_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/commands/check_manual
+QUICK_TESTS += redis-tests/commands/check_manual
 redis_tests_commands_check_manual_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/cluster/check_clocks
@@ -131,9 +138,10 @@ check_PROGRAMS += redis-tests/cluster/check_faults
 redis_tests_cluster_check_faults_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/cluster/check_outages
+LONG_TESTS += redis-tests/cluster/check_outages
 redis_tests_cluster_check_outages_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/cluster/check_strict
+QUICK_TESTS += redis-tests/cluster/check_strict
 redis_tests_cluster_check_strict_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/cluster/check_strict_faults
@@ -154,7 +162,7 @@ check-faults: redis-tests/cluster/check_netfaults redis-tests/cluster/check_stri
 		redis-tests/cluster/check_netfaults
 .PHONY: check-faults
 
-check_PROGRAMS += redis-tests/cluster/check_leaving
+QUICK_TESTS += redis-tests/cluster/check_leaving
 redis_tests_cluster_check_leaving_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/cluster/check_membership
@@ -174,7 +182,7 @@ tests_lib_grow_old_SOURCES = tests/lib/grow_old.c
 tests_lib_grow_old_LDADD = $(UP_TO_STORE)
 check_DATA += tests/lib/grow_old
 
-check_PROGRAMS += redis-tests/upgrades/check_old_data
+QUICK_TESTS += redis-tests/upgrades/check_old_data
 redis_tests_upgrades_check_old_data_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_DIST += redis-tests/fixtures
 
@@ -184,7 +192,7 @@ redis_tests_upgrades_check_old_keys_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/upgrades/check_formats
 redis_tests_upgrades_check_formats_LDADD = $(REDIS_TEST_LIBS)
 
-# These four are skipped without the server of an older release, which scripts/test --full builds.
+# These are skipped without the server of an older release, which scripts/test --full builds.
 check_PROGRAMS += redis-tests/upgrades/check_conversion
 OLD_DATA_TESTS += redis-tests/upgrades/check_conversion
 redis_tests_upgrades_check_conversion_LDADD = $(REDIS_TEST_LIBS)
@@ -199,13 +207,13 @@ check_PROGRAMS += redis-tests/upgrades/check_releases
 OLD_DATA_TESTS += redis-tests/upgrades/check_releases
 redis_tests_upgrades_check_releases_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/connections/check_users
+QUICK_TESTS += redis-tests/connections/check_users
 redis_tests_connections_check_users_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/cluster/check_secrets
 redis_tests_cluster_check_secrets_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/cluster/check_peers
+QUICK_TESTS += redis-tests/cluster/check_peers
 redis_tests_cluster_check_peers_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/connections/check_tls
@@ -222,7 +230,8 @@ check_PROGRAMS += redis-tests/connections/check_sentinel
 redis_tests_connections_check_sentinel_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_DIST += redis-tests/clients/sentinel.py redis-tests/clients/sentinel.js redis-tests/clients/sentinel.php
 
-check_PROGRAMS += redis-tests/connections/check_libraries
+QUICK_TESTS += redis-tests/connections/check_libraries
+PEER_TESTS += redis-tests/connections/check_libraries
 redis_tests_connections_check_libraries_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_DIST += redis-tests/clients/redis_py.py redis-tests/clients/node.js redis-tests/clients/package.json
 
@@ -230,6 +239,7 @@ EXTRA_DIST += redis-tests/clients/redis_py.py redis-tests/clients/node.js redis-
 EXTRA_DIST += redis-tests/apps
 
 check_PROGRAMS += redis-tests/server/check_web
+LONG_TESTS += redis-tests/server/check_web
 redis_tests_server_check_web_LDADD = $(REDIS_TEST_LIBS)
 
 # Not part of make check: scripts/test --long page runs it.
@@ -244,13 +254,13 @@ redis_tests_commands_check_scan_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/server/check_disk
 redis_tests_server_check_disk_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/server/check_startup
+QUICK_TESTS += redis-tests/server/check_startup
 redis_tests_server_check_startup_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/connections/check_protocol
 redis_tests_connections_check_protocol_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/connections/check_pause
+QUICK_TESTS += redis-tests/connections/check_pause
 redis_tests_connections_check_pause_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/connections/check_pipelines
@@ -259,10 +269,10 @@ redis_tests_connections_check_pipelines_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/types/check_hashes_not_fetched
 redis_tests_types_check_hashes_not_fetched_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/types/check_two_types
+QUICK_TESTS += redis-tests/types/check_two_types
 redis_tests_types_check_two_types_LDADD = $(REDIS_TEST_LIBS)
 
-check_PROGRAMS += redis-tests/commands/check_batches
+QUICK_TESTS += redis-tests/commands/check_batches
 redis_tests_commands_check_batches_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/types/check_sets_algebra

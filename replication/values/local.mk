@@ -49,7 +49,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/ring/slot.c replication/values/ring/slot.h \
 	replication/version/version.h
 
-check_PROGRAMS += tests/unit/replication/version/check_varint
+QUICK_TESTS += tests/unit/replication/version/check_varint
 tests_unit_replication_version_check_varint_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_replication_version_check_varint_LDFLAGS = $(OOM_LDFLAGS)
 
@@ -58,33 +58,33 @@ tests_unit_replication_version_check_version_SOURCES = tests/unit/replication/ve
 tests_unit_replication_version_check_version_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_replication_version_check_version_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/values/check_merkle
+QUICK_TESTS += tests/unit/replication/values/check_merkle
 tests_unit_replication_values_check_merkle_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_replication_values_check_merkle_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/values/check_adoption
+QUICK_TESTS += tests/unit/replication/values/check_adoption
 tests_unit_replication_values_check_adoption_SOURCES = tests/unit/replication/values/check_adoption.c tests/unit/must.h
 tests_unit_replication_values_check_adoption_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/replication/values/check_hint
+QUICK_TESTS += tests/unit/replication/values/check_hint
 tests_unit_replication_values_check_hint_SOURCES = tests/unit/replication/values/check_hint.c tests/unit/must.h
 tests_unit_replication_values_check_hint_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/replication/version/check_hlc
+QUICK_TESTS += tests/unit/replication/version/check_hlc
 tests_unit_replication_version_check_hlc_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/replication/values/check_database
+QUICK_TESTS += tests/unit/replication/values/check_database
 tests_unit_replication_values_check_database_SOURCES = tests/unit/replication/values/check_database.c tests/unit/must.h
 tests_unit_replication_values_check_database_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/replication/values/check_slot
+QUICK_TESTS += tests/unit/replication/values/check_slot
 tests_unit_replication_values_check_slot_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/replication/values/check_key_order
+QUICK_TESTS += tests/unit/replication/values/check_key_order
 tests_unit_replication_values_check_key_order_SOURCES = tests/unit/replication/values/check_key_order.c tests/lib/crowd.h
 tests_unit_replication_values_check_key_order_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/replication/values/check_quorum
+QUICK_TESTS += tests/unit/replication/values/check_quorum
 tests_unit_replication_values_check_quorum_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
 check_PROGRAMS += tests/unit/replication/values/check_object
@@ -93,6 +93,7 @@ tests_unit_replication_values_check_object_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_replication_values_check_object_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/replication/values/check_counter
+LONG_TESTS += tests/unit/replication/values/check_counter
 tests_unit_replication_values_check_counter_SOURCES = tests/unit/replication/values/check_counter.c tests/unit/must.h
 tests_unit_replication_values_check_counter_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_replication_values_check_counter_LDFLAGS = $(OOM_LDFLAGS)
@@ -112,10 +113,10 @@ check_PROGRAMS += tests/unit/replication/values/check_context
 tests_unit_replication_values_check_context_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_replication_values_check_context_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/values/check_roster
+QUICK_TESTS += tests/unit/replication/values/check_roster
 tests_unit_replication_values_check_roster_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/replication/values/check_ring
+QUICK_TESTS += tests/unit/replication/values/check_ring
 tests_unit_replication_values_check_ring_SOURCES = tests/unit/replication/values/check_ring.c tests/unit/members_make.h
 tests_unit_replication_values_check_ring_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_replication_values_check_ring_LDFLAGS = $(OOM_LDFLAGS)
@@ -125,7 +126,7 @@ tests_unit_replication_values_check_preflist_SOURCES = tests/unit/replication/va
 tests_unit_replication_values_check_preflist_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_replication_values_check_preflist_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/values/check_seating
+QUICK_TESTS += tests/unit/replication/values/check_seating
 tests_unit_replication_values_check_seating_SOURCES = tests/unit/replication/values/check_seating.c tests/unit/members_make.h
 tests_unit_replication_values_check_seating_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_replication_values_check_seating_LDFLAGS = $(OOM_LDFLAGS)
@@ -138,15 +139,16 @@ EXTRA_PROGRAMS += tests/fuzz/fuzz_context
 tests_fuzz_fuzz_context_LDADD = $(UP_TO_VALUES)
 tests_fuzz_fuzz_context_LDFLAGS = $(FUZZ_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/values/check_actors
+QUICK_TESTS += tests/unit/replication/values/check_actors
 tests_unit_replication_values_check_actors_SOURCES = tests/unit/replication/values/check_actors.c tests/unit/object_text.c tests/unit/object_text.h
 tests_unit_replication_values_check_actors_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
-check_PROGRAMS += tests/unit/replication/collection/check_btree
+QUICK_TESTS += tests/unit/replication/collection/check_btree
+LONG_TESTS += tests/unit/replication/collection/check_btree
 tests_unit_replication_collection_check_btree_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_replication_collection_check_btree_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/replication/version/check_vector
+QUICK_TESTS += tests/unit/replication/version/check_vector
 tests_unit_replication_version_check_vector_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
 check_PROGRAMS += tests/unit/replication/values/check_elements_tree
