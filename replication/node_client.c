@@ -21,7 +21,9 @@ static void start_read(struct node *node, const struct client_request *client) {
 
 bool node_admits(struct node *node, const struct client_request *client) {
     const struct requester from = {.tag = client->tag};
-    budget_note_client(&node->budget, node->core.now.mono_us);
+    /* WAIT must not slow down the hints and repairs that it waits for. */
+    if (client->op != CLIENT_SYNC && client->op != CLIENT_DIFFERENCES)
+        budget_note_client(&node->budget, node->core.now.mono_us);
     if (!node_is_open(node)) {
         /* Upon -REMOVED operators stop the node and empty its dir, so the members must know. */
         coordinator_turn_away(&node->co, &from, node->birth.gone ? RD_EREMOVED : RD_ECLUSTERDOWN,
@@ -74,7 +76,8 @@ static bool take_strict(struct node *node, const struct client_request *client) 
                               STRICTNESS_PENDING);
         return true;
     }
-    if (client_op_writes(client->op) || client->goal != NULL) /* that has had its barrier */
+    /* For WAIT the connection's own writes have been the barrier. */
+    if (client_op_writes(client->op) || client->goal != NULL || client->op == CLIENT_DIFFERENCES)
         return false;
     owners_read_strictly(node->owners, client, database);
     return true;

@@ -128,6 +128,43 @@ START_TEST(a_lost_region_is_removed) {
 }
 END_TEST
 
+/* Each way to write, of which WAIT must know. The last one writes more keys than are listed. */
+static const struct exchange earlier_writes[] = {
+    {"SET earlier v", "+OK"},
+    {"EVAL \"return redis.call('SET', '{tag}unnamed', 1)\" 1 {tag}named", "+OK"},
+    {"FLUSHALL", "+OK"},
+    {"EVAL \"for i = 1, 1500 do redis.call('SET', '{tag}' .. i, i) end return 1\" 1 {tag}named",
+     ":1"}};
+
+static bool reaches_all(struct client *client) {
+    return strcmp(ask(client, "SET old v"), "+OK") == 0 &&
+           strcmp(ask(client, "WAIT 2 100"), ":2") == 0;
+}
+
+/* Nothing but DYNCLUSTER REPAIR brings the far region what it has missed. */
+START_TEST(wait_covers_earlier_writes) {
+    struct cluster *c = start_regions(3, "request-timeout 1000\nhinted-handoff no\nread-repair no\n"
+                                         "anti-entropy no\n");
+    struct client client;
+    client_open(&client, c->nodes[0].port);
+    WAIT_FOR(reaches_all(&client)); /* the first write founds the cluster, and may not */
+    node_stop(&c->nodes[2]);
+    expect_soon(&client, earlier_writes[_i].reply, "%s", earlier_writes[_i].command);
+    node_start(&c->nodes[2]);
+    cluster_wait(c);
+    expect_soon(&client, "+OK", "SET last v");
+    expect(&client, ":1", "WAIT 1 0");
+    expect_soon(&client, ":1", "WAIT 2 200");
+    expect(&client, "[:1, :1]", "WAITAOF 1 1 0");
+    expect_soon(&client, "[:1, :1]", "WAITAOF 1 2 200");
+    expect(&client, ":*", "DYNCLUSTER REPAIR ALL");
+    expect(&client, ":2", "WAIT 2 0");
+    expect(&client, "[:1, :2]", "WAITAOF 1 2 0");
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
 static const struct {
     const char *founded, *later, *error;
 } changes[] = {
@@ -173,5 +210,6 @@ int main(void) {
     tcase_add_test(own, a_lost_region_is_removed);
     tcase_add_loop_test(own, the_founding_decides, 0, 2);
     tcase_add_test(own, the_log_warns_of_wrong_zones);
+    tcase_add_loop_test(own, wait_covers_earlier_writes, 0, 4);
     return run_tests(suite);
 }

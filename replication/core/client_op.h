@@ -30,8 +30,9 @@ enum client_op {
                  * member, and its disk has that */
     CLIENT_STRICT,   /* makes `database` strict (strict_switch.h); answered when it serves */
     CLIENT_CONTINUE, /* the paused command of `connection` and `key` is over; there is no reply */
-    CLIENT_SYNC /* WAITAOF (op_sync.h): the `number` of home replicas that have synced the write
-                   * of `key` which began `waits_us` ago */
+    CLIENT_SYNC,     /* WAIT, WAITAOF (op_sync.h): the `number` of home replicas that have the write
+                      * of `key` which began `waits_us` ago */
+    CLIENT_DIFFERENCES /* the same for a page of a database (op_differences.h) */
 };
 
 /* True if a request of this kind writes its key. */
@@ -41,10 +42,26 @@ static inline bool client_op_writes(enum client_op op) {
 
 /* True if it is about the keys of `database`, and not about `key`. */
 static inline bool client_op_spans_keys(enum client_op op) {
-    return op == CLIENT_COUNT || op == CLIENT_SCAN || op == CLIENT_FLUSH;
+    return op == CLIENT_COUNT || op == CLIENT_SCAN || op == CLIENT_FLUSH ||
+           op == CLIENT_DIFFERENCES;
 }
 
 #define AWAITED_ALL UINT8_MAX
+
+/* Of SYNC and DIFFERENCES. */
+struct wait_question {
+    uint64_t unsynced_us; /* the age of the connection's oldest write that may not be synced */
+    uint8_t known_homes;  /* so many home replicas of this region are known to have the write */
+    bool skips_sync;      /* WAIT: a copy counts also if it is not on disk */
+    bool is_earlier;      /* it is not the connection's last write */
+};
+
+/* Of their replies. */
+struct wait_report {
+    uint16_t near;     /* of `number`: the home replicas in this region */
+    uint16_t unsynced; /* SYNC: near members that have not synced, or restarted in `unsynced_us` */
+    bool is_at_end;    /* DIFFERENCES: this is the last page */
+};
 
 struct client_request {
     uint64_t
@@ -56,7 +73,7 @@ struct client_request {
     bool monotonic; /* READ, RMW that only reads: repair R replicas before replying */
     bool thorough;  /* READ: compare all homes once the reply is out */
     bool brief;     /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
-    bool by_digest; /* REPLICAS, SYNC, a monotonic READ: see op_read.h */
+    bool by_digest; /* SYNC, a monotonic READ: see op_read.h */
     struct blob *
         value; /* WRITE: borrowed (a reference is taken if kept); NULL: delete. RMW: the order, never NULL */
     bool
@@ -81,13 +98,14 @@ struct client_request {
     bool may_pause, resumes;
     uint32_t reserves_ms;
 
-    /* REPLICAS, SYNC: the object of an earlier reply, borrowed; or NULL. A replica that includes it
+    /* SYNC: the object of an earlier reply, borrowed; or NULL. A replica that includes it
      * counts, whatever it lacks of later writes: of a busy key it always lacks some. */
     const struct object *goal;
 
-    /* REPLICAS, SYNC: so many copies are waited for, so other regions are asked only if this one
+    /* SYNC, DIFFERENCES: so many copies are waited for, so other regions are asked only if this one
      * has too few. 0: all are asked. */
     uint32_t copies;
+    struct wait_question wait;
 
     /* RMW of one key: if nothing is changed, this node, whose oldest client has waited for so long,
      * is told when the key has elements (EFF_FILLED); if something is, the one that waits behind
@@ -97,7 +115,8 @@ struct client_request {
     uint8_t
         awaited_at; /* with `others`: which key they wait for, counted from 1; 0: none; or all */
 
-    /* SCAN, FLUSH. `key`, if not NULL, is the key that the cursor stands behind, for a caller that has kept it. */
+    /* SCAN, FLUSH, DIFFERENCES. `key`, if not NULL, is the key that the cursor stands behind, for a
+     * caller that has kept it. */
     uint64_t cursor;    /* 0: from the beginning */
     uint16_t last_slot; /* included; SLOT_COUNT - 1: all */
     uint32_t count;     /* so many keys are enough; at most 1024 */
@@ -119,7 +138,6 @@ struct replica_report {
     enum replica_state state;
     uint64_t digest;
     uint32_t siblings;
-    bool current;     /* it knows all that those who answered know, or the request's goal */
     struct buf clock; /* printable: incarnation.epoch:counter ... */
 };
 
@@ -139,7 +157,7 @@ struct read_report {
 struct client_reply {
     enum rd_err err; /* RD_OK, or which error */
     /* READ: merged, newest first, expired siblings still in it; a counter is one string.
-     * REPLICAS, SYNC: unless empty, it has all writes that W replicas had acknowledged. */
+     * SYNC: unless empty, it has all writes that W replicas had acknowledged. */
     struct object object;
     struct blob *key;   /* READ: a reference, for a receiver who must ask again; or NULL */
     struct buf reply;   /* RMW: of the computation */
@@ -150,6 +168,7 @@ struct client_reply {
     bool is_paused;   /* RMW: see `may_pause` */
     bool is_own_copy; /* READ: `object` is a complete collection as this node stores it */
     struct read_report report;
+    struct wait_report wait;
     struct replica_report *reports; /* REPLICAS */
     size_t report_count;
     /* COUNT; SCAN: of the keys found; FLUSH: of those deleted; READ by digest: unless it is 0, the

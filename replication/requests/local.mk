@@ -9,12 +9,16 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/common/hint_search.c replication/requests/common/hint_search.h \
 	replication/requests/common/request_state.h \
 	replication/requests/common/syncs.c replication/requests/common/syncs.h \
+	replication/requests/read/digest_tries.h \
 	replication/requests/read/op_compare.c replication/requests/read/op_compare.h \
+	replication/requests/read/op_differences.c replication/requests/read/op_differences.h \
 	replication/requests/read/op_read.c replication/requests/read/op_read.h \
 	replication/requests/read/op_report.c replication/requests/read/op_report.h \
 	replication/requests/read/op_sync.c replication/requests/read/op_sync.h \
 	replication/requests/read/read_repair.c replication/requests/read/read_repair.h \
+	replication/requests/read/replica_wait.c replication/requests/read/replica_wait.h \
 	replication/requests/read/tally.c replication/requests/read/tally.h \
+	replication/requests/read/written.c replication/requests/read/written.h \
 	replication/requests/scan/op_count.c replication/requests/scan/op_count.h \
 	replication/requests/scan/op_flush.c replication/requests/scan/op_flush.h \
 	replication/requests/scan/op_scan.c replication/requests/scan/op_scan.h \
@@ -36,3 +40,7 @@ tests_unit_replication_requests_check_forwarded_LDADD = $(TEST_LIBS) $(UP_TO_REQ
 check_PROGRAMS += tests/unit/replication/requests/check_coordinator
 tests_unit_replication_requests_check_coordinator_LDADD = $(TEST_LIBS) $(UP_TO_REQUESTS)
 tests_unit_replication_requests_check_coordinator_LDFLAGS = $(OOM_LDFLAGS)
+
+check_PROGRAMS += tests/unit/replication/requests/check_replica_wait
+tests_unit_replication_requests_check_replica_wait_LDADD = $(TEST_LIBS) $(UP_TO_REQUESTS)
+tests_unit_replication_requests_check_replica_wait_LDFLAGS = $(OOM_LDFLAGS)

@@ -12,6 +12,7 @@
 #include "replication/requests/common/coordinator.h"
 #include "replication/requests/common/far_write.h"
 #include "replication/requests/common/hint_search.h"
+#include "replication/requests/read/op_differences.h"
 #include "replication/requests/read/op_read.h"
 #include "replication/requests/read/op_report.h"
 #include "replication/requests/read/op_sync.h"
@@ -115,6 +116,13 @@ static const struct request_row rows[] = {
                       .review = op_sync_review,
                       .expired = op_sync_finish,
                       .release = op_sync_release},
+    [REQUEST_DIFFERENCES] = {.start = op_differences_start,
+                             .scan_answer = op_differences_listed,
+                             .lost = op_differences_lost,
+                             .moved = op_differences_give_up,
+                             .review = op_differences_review,
+                             .expired = op_differences_finish,
+                             .release = op_differences_release},
     [REQUEST_SEARCH] = {.scan_answer = hint_search_answer,
                         .review = hint_search_give_up,
                         .expired = hint_search_give_up},
@@ -148,11 +156,12 @@ void requests_check(const struct coordinator *co) {
 /* ---- of one request -------------------------------------------------------------------------- */
 
 static enum request_kind kind_of(enum client_op op) {
-    return op == CLIENT_READ       ? REQUEST_READ
-           : op == CLIENT_REPLICAS ? REQUEST_REPORT
-           : op == CLIENT_COUNT    ? REQUEST_COUNT
-           : op == CLIENT_SYNC     ? REQUEST_SYNC
-                                   : REQUEST_SCAN;
+    return op == CLIENT_READ          ? REQUEST_READ
+           : op == CLIENT_REPLICAS    ? REQUEST_REPORT
+           : op == CLIENT_COUNT       ? REQUEST_COUNT
+           : op == CLIENT_SYNC        ? REQUEST_SYNC
+           : op == CLIENT_DIFFERENCES ? REQUEST_DIFFERENCES
+                                      : REQUEST_SCAN;
 }
 
 void requests_start_for(struct coordinator *co, const struct requester *from,

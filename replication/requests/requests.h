@@ -26,7 +26,8 @@ struct scan_answer;
 struct write_answer;
 
 /* Starts what a client wants that is no write: CLIENT_READ, CLIENT_REPLICAS, CLIENT_COUNT,
- * CLIENT_SYNC, CLIENT_SCAN or CLIENT_FLUSH. May answer it at once, with an error too. */
+ * CLIENT_SYNC, CLIENT_DIFFERENCES, CLIENT_SCAN or CLIENT_FLUSH. May answer it at once, with an
+ * error too. */
 void requests_start(struct coordinator *co, const struct client_request *client);
 
 /* The same as a later step of something that `from` asked for at `since_us` (monotonic): its time

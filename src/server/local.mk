@@ -80,7 +80,6 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/common/command_notes.c src/server/commands/common/command_notes.h \
 	src/server/commands/common/command_syntax.c src/server/commands/common/command_syntax.h \
 	src/server/commands/common/commands.h \
-	src/server/commands/common/digest_tries.h \
 	src/server/commands/common/exec_reply.c src/server/commands/common/exec_reply.h \
 	src/server/commands/common/gather.c src/server/commands/common/gather.h \
 	src/server/commands/common/master_view.c src/server/commands/common/master_view.h \

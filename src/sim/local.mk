@@ -159,6 +159,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/regions/scenario_region_members.c \
 	src/sim/scenarios/regions/scenario_regions.c \
 	src/sim/scenarios/regions/scenario_surveys.c \
+	src/sim/scenarios/regions/scenario_wait.c \
 	src/sim/scenarios/replicas/scenario_amnesia.c \
 	src/sim/scenarios/replicas/scenario_background.c \
 	src/sim/scenarios/replicas/scenario_cache.c \

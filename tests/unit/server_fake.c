@@ -463,6 +463,9 @@ void fake_answer(struct fake *fake, size_t index) {
         }
     } else if (request.op == CLIENT_SCAN || request.op == CLIENT_FLUSH) {
         answer_scan(fake, &request, reply);
+    } else if (request.op == CLIENT_SYNC || request.op == CLIENT_DIFFERENCES) {
+        reply->number = 1;
+        reply->wait = (struct wait_report){.near = 1, .is_at_end = true};
     } else if (request.op == CLIENT_REPLICAS) {
         answer_replicas(reply);
     } else {

@@ -152,10 +152,14 @@ static struct request *new_request(struct coordinator *co, enum request_kind kin
     return request;
 }
 
+static bool has_no_key(enum request_kind kind) {
+    return kind == REQUEST_COUNT || kind == REQUEST_SCAN || kind == REQUEST_DIFFERENCES;
+}
+
 enum rd_err coordinator_open_at(struct coordinator *co, enum request_kind kind,
                                 const struct requester *from, struct blob *key, uint16_t slot,
                                 struct request **out) {
-    assert(key != NULL || kind == REQUEST_COUNT || kind == REQUEST_SCAN);
+    assert(key != NULL || has_no_key(kind));
     if (co->free_count == 0 && !make_room(co))
         return RD_EOVERLOADED;
     struct request *request = new_request(co, kind);
@@ -181,7 +185,7 @@ enum rd_err coordinator_open(struct coordinator *co, enum request_kind kind,
                              const struct requester *from, const void *key, size_t key_len,
                              struct request **out) {
     struct blob *name;
-    if (kind == REQUEST_COUNT || kind == REQUEST_SCAN)
+    if (has_no_key(kind))
         return coordinator_open_at(co, kind, from, NULL, 0, out);
     enum rd_err err = blob_new(key, key_len, &name);
     if (err != RD_OK)

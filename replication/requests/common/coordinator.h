@@ -127,7 +127,7 @@ enum rd_err coordinator_init(struct coordinator *co, const struct cluster *clust
 void coordinator_free(struct coordinator *co);
 
 /* Opens a request of `kind` with the deadline of request-timeout. `key` (borrowed, copied) is
- * that of all but REQUEST_COUNT and REQUEST_SCAN; it may be empty, and then NULL. Errors: RD_EOVERLOADED,
+ * ignored for kinds that span keys; it may be empty, and then NULL. Errors: RD_EOVERLOADED,
  * RD_ENOMEM. */
 enum rd_err coordinator_open(struct coordinator *co, enum request_kind kind,
                              const struct requester *from, const void *key, size_t key_len,

@@ -14,6 +14,7 @@
 #include "replication/values/ring/preflist.h"
 #include "replication/values/ring/ring.h"
 
+struct op_differences;
 struct op_sync;
 
 /* ---- who asks, and for what ------------------------------------------------------------------ */
@@ -28,7 +29,8 @@ enum request_kind {
     REQUEST_SCAN,
     REQUEST_SYNC,
     REQUEST_SEARCH, /* for hints */
-    REQUEST_FAR_WRITE
+    REQUEST_FAR_WRITE,
+    REQUEST_DIFFERENCES
 };
 
 /* Who is answered in the end. */
@@ -224,7 +226,6 @@ struct tally {
     struct holding own;   /* of this node as a home replica; others need not send the same */
     uint64_t first;       /* the first digest that was counted; 0: none yet */
     uint64_t withheld;    /* as in struct op_read */
-    uint32_t w;           /* so many replicas have acknowledged the write that is asked about */
     uint8_t
         quorum_homes; /* so many home replicas stand first: those behind them acknowledge nothing */
     bool by_digest;   /* see op_read.h */
@@ -327,7 +328,7 @@ struct request {
     uint32_t slot, generation;
     enum request_kind kind;
     struct requester from;
-    struct blob *key; /* owned reference; NULL for COUNT and SCAN */
+    struct blob *key; /* owned reference; NULL for COUNT, SCAN and DIFFERENCES */
     uint16_t hash_slot, partition;
     uint64_t started_us, deadline_us;
     bool replied; /* the requester has its answer; the request lives on for late answers */
@@ -348,6 +349,7 @@ struct request {
         struct op_scan scan;
         struct hint_search search;
         struct op_sync *sync;
+        struct op_differences *differences;
     };
 };
 

@@ -1,5 +1,5 @@
 /* DYNREPLICAS. Replies when all have answered or the deadline has come, whichever is first. A home asks itself first: those that hold the same
- * as it does need not send it (WAIT asks again and again). */
+ * as it does need not send it. */
 #include "replication/requests/read/op_report.h"
 
 #include <assert.h>
@@ -15,26 +15,16 @@ void op_report_release(struct request *request) {
 
 static void finish(struct coordinator *co, struct request *request) {
     struct op_report *op = &request->report;
-    if (tally_cannot_compare(&op->tally)) {
-        coordinator_fail(co, request, RD_ETOOBIG, READ_DIGESTS_DIFFER);
-        return;
-    }
     struct client_reply *reply = op->reply;
-    uint64_t digest = tally_digest(&op->tally);
-    size_t shown = 0, silent = 0;
+    size_t shown = 0;
     for (size_t i = 0; i < reply->report_count; i++) {
         struct replica_report report = reply->reports[i];
-        bool answered = report.state == REPLICA_OK || report.state == REPLICA_NOT_FOUND;
-        const struct holding holding = {report.digest, report.current};
-        report.current = answered && holding_is_current(&holding, digest);
-        silent += i < op->tally.quorum_homes && !answered;
         if (report.home || report.state == REPLICA_OK)
             reply->reports[shown++] = report;
         else
             buf_free(&report.clock);
     }
     reply->report_count = shown;
-    tally_give_goal(&op->tally, silent, reply);
     request->report.reply = NULL;
     coordinator_finish(co, request, reply);
 }
@@ -71,16 +61,16 @@ static void done_one(struct coordinator *co, struct request *request) {
     if (!op->all_asked)
         ask_others(co, request);
     assert(op->awaited > 0);
-    if (--op->awaited == 0 || tally_cannot_compare(&op->tally))
+    if (--op->awaited == 0)
         finish(co, request);
 }
 
 /* Lists the homes, and the healthy ones of the others in order of preference. */
-static void list_nodes(const struct coordinator *co, const struct request *request, uint32_t copies,
+static void list_nodes(const struct coordinator *co, const struct request *request,
                        struct op_report *op) {
     uint16_t list[RING_MAX_MEMBERS];
     size_t home_count;
-    size_t listed = tally_list(&op->tally, co, request, copies, list, &home_count);
+    size_t listed = tally_list(&op->tally, co, request, 0, list, &home_count);
     op->home_count = op->count = (uint8_t)home_count;
     memcpy(op->members, list, home_count * sizeof(*list));
     for (size_t i = op->home_count; i < listed && op->count < REPORT_MAX_NODES; i++)
@@ -91,8 +81,8 @@ static void list_nodes(const struct coordinator *co, const struct request *reque
 void op_report_start(struct coordinator *co, struct request *request,
                      const struct client_request *client) {
     struct op_report *op = &request->report;
-    tally_begin(&op->tally, co, client);
-    list_nodes(co, request, client->copies, op);
+    (void)client;
+    list_nodes(co, request, op);
     op->reply = coordinator_reply_new(co, RD_OK);
     if (op->reply != NULL)
         op->reply->reports = calloc(op->count + 1u, sizeof(*op->reply->reports));
@@ -134,7 +124,6 @@ static void fill_line(struct op_report *op, const struct read_answer *answer, bo
     }
     report->state = answer->err == RD_ENOTFOUND ? REPLICA_NOT_FOUND : REPLICA_OK;
     report->digest = holding.digest;
-    report->current = holding.meets_goal;
     if (answer->same && op->own != NULL) {
         report->siblings = op->own->siblings;
         (void)buf_append(&report->clock, buf_data(&op->own->clock), buf_len(&op->own->clock));

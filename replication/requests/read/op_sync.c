@@ -1,10 +1,11 @@
-/* WAITAOF; see op_sync.h. */
+/* WAIT and WAITAOF; see op_sync.h. */
 #include "replication/requests/read/op_sync.h"
 
 #include <stdlib.h>
 
 #include "replication/requests/common/coordinator.h"
 #include "replication/requests/common/syncs.h"
+#include "replication/requests/read/op_differences.h"
 #include "replication/requests/read/op_read.h"
 #include "replication/requests/read/op_report.h"
 #include "replication/requests/read/tally.h"
@@ -24,7 +25,8 @@ struct sync_member {
 
 struct op_sync {
     struct tally tally;
-    uint64_t wrote_us; /* when the write began, monotonic */
+    struct acknowledged write;
+    struct wait_question wait;
     uint64_t stage_us; /* when the stage began */
     enum stage stage;
     size_t count, awaited;
@@ -43,23 +45,55 @@ static bool runs_since(const struct coordinator *co, uint16_t member, uint64_t a
     return member == MEMBER_SELF || co->peers->peers[member].met_us < at_us;
 }
 
-void op_sync_finish(struct coordinator *co, struct request *request) {
-    struct op_sync *op = request->sync;
-    uint64_t digest = tally_digest(&op->tally), copies = 0;
-    size_t in_doubt = 0;
+static bool has_answered(const struct coordinator *co, const struct request *request,
+                         const struct sync_member *at) {
+    if (request->sync->wait.skips_sync)
+        return at->read;
+    return at->synced && runs_since(co, at->member, request->started_us);
+}
+
+/* True if the member would have shown the write, had it acknowledged it. */
+static bool is_witness(const struct coordinator *co, const struct request *request,
+                       const struct sync_member *at) {
+    const struct op_sync *op = request->sync;
+    return has_answered(co, request, at) && !member_is_filling(&co->members->items[at->member]) &&
+           (op->wait.skips_sync || op->wait.is_earlier ||
+            runs_since(co, at->member, op->write.wrote_us));
+}
+
+/* Fills in the counts of the reply. Returns whether they prove anything. */
+static bool count_copies(const struct coordinator *co, const struct request *request,
+                         struct client_reply *reply) {
+    const struct op_sync *op = request->sync;
+    const uint64_t digest = tally_digest(&op->tally);
+    const uint64_t oldest_us =
+        request->started_us - least(op->wait.unsynced_us, request->started_us);
+    struct silence silence = {.home_count = op->tally.quorum_homes,
+                              .is_strict =
+                                  strictness_has_key(&co->core->strictness, request_key(request))};
     for (size_t i = 0; i < op->count; i++) {
         const struct sync_member *at = &op->members[i];
-        bool synced = at->synced && runs_since(co, at->member, request->started_us);
-        copies +=
-            synced && at->reads_in != STAGE_FALLBACKS && holding_is_current(&at->holding, digest);
-        if (i < op->tally.quorum_homes || at->reads_in == STAGE_FALLBACKS)
-            in_doubt += !synced || !runs_since(co, at->member, op->wrote_us);
+        const bool is_home = at->reads_in != STAGE_FALLBACKS;
+        const bool counts =
+            is_home && has_answered(co, request, at) && holding_is_current(&at->holding, digest);
+        reply->number += counts;
+        if (is_home && i >= op->tally.quorum_homes)
+            continue; /* it has acknowledged nothing */
+        reply->wait.near +=
+            counts && !(silence.is_strict && placement_is_far(co->placement, at->member));
+        reply->wait.unsynced += !at->synced || !runs_since(co, at->member, oldest_us);
+        if (!is_witness(co, request, at))
+            tally_note_silent(co, &op->write, at->member, is_home, &silence);
     }
+    return tally_is_certain(co, &op->write, &silence);
+}
+
+void op_sync_finish(struct coordinator *co, struct request *request) {
     struct client_reply *reply = coordinator_reply_new(co, RD_OK);
-    if (reply != NULL) {
-        reply->number = in_doubt < op->tally.w ? copies : 0;
-        tally_give_goal(&op->tally, in_doubt, reply);
-    }
+    if (reply != NULL && count_copies(co, request, reply))
+        tally_give_goal(&request->sync->tally, reply);
+    else if (reply != NULL)
+        reply->number = reply->wait.near = 0;
     coordinator_finish(co, request, reply);
 }
 
@@ -68,9 +102,11 @@ static bool ask(struct coordinator *co, struct request *request, const struct sy
     const struct op_sync *op = request->sync;
     bool home = at->reads_in != STAGE_FALLBACKS;
     if (op->stage == STAGE_SYNC)
-        return at->read && syncs_ask(co, at->member, request_id(request));
+        return at->read && !op->wait.skips_sync && syncs_ask(co, at->member, request_id(request));
     if (op->stage != at->reads_in || !coordinator_healthy(co, at->member))
         return false;
+    if (!home && op->wait.skips_sync && op->write.known_homes >= op->write.w)
+        return false; /* no fallback replica has counted */
     return op_report_ask(co, request, at->member, home, &op->tally);
 }
 
@@ -110,9 +146,9 @@ void op_sync_start(struct coordinator *co, struct request *request,
     request->sync = op;
     op->count = count;
     op->tally = tally;
-    tally_begin(&op->tally, co, client);
-    if (client->waits_us < request->started_us)
-        op->wrote_us = request->started_us - client->waits_us;
+    tally_begin(&op->tally, client);
+    op->write = tally_describe_write(co, request, client);
+    op->wait = client->wait;
     for (size_t i = 0; i < count; i++) {
         op->members[i].member = list[i];
         if (i < home_count)
@@ -147,6 +183,10 @@ void op_sync_read(struct coordinator *co, struct request *request,
 
 void op_sync_answer(struct coordinator *co, uint64_t id, uint16_t member, bool synced) {
     struct request *request = coordinator_find(co, id);
+    if (request != NULL && request->kind == REQUEST_DIFFERENCES) {
+        op_differences_synced(co, request, member, synced);
+        return;
+    }
     if (request == NULL || request->kind != REQUEST_SYNC || request->sync->stage != STAGE_SYNC)
         return;
     struct sync_member *at = take(request->sync, member);

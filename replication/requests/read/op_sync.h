@@ -1,13 +1,13 @@
-/* WAITAOF: how many home replicas of a key have a connection's last write synced to disk.
+/* WAIT and WAITAOF: how many home replicas of a key have what a connection has written to it.
  *
- * The write has no name here, so all members are asked what they hold of the key, and then to sync
- * all that they have stored (syncs.h), which covers the connection's writes of other keys too. A
- * home replica counts if it held all that any member held, now or in an earlier answer, and the
- * same process has then synced.
+ * The write has no name here, so the members are asked what they hold of the key. A home replica
+ * counts if it holds all that any of them holds, or held in an earlier answer. For WAITAOF all near
+ * members are then asked to sync all that they have stored (syncs.h), and a replica counts only if
+ * the same process has done so.
  *
- * That proves something only if one of the members that answered has the write. W of them have
- * acknowledged it. So the count is 0 if W or more have not answered both questions, or may have
- * restarted since the write began.
+ * That proves something only if one of the members that answered has the write, so otherwise the
+ * count is 0 (tally_is_certain). For WAITAOF a member that may have restarted since the
+ * connection's last write is as good as silent.
  */
 #ifndef RD_REPLICATION_REQUESTS_READ_OP_SYNC_H
 #define RD_REPLICATION_REQUESTS_READ_OP_SYNC_H

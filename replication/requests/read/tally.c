@@ -3,10 +3,8 @@
 
 #include "replication/values/object_elements.h"
 
-void tally_begin(struct tally *tally, const struct coordinator *co,
-                 const struct client_request *client) {
+void tally_begin(struct tally *tally, const struct client_request *client) {
     tally->by_digest = client->by_digest;
-    tally->w = client->w != 0 ? client->w : co->core->conf.w;
     if (client->goal != NULL) {
         (void)object_copy(client->goal, &tally->goal);
     }
@@ -71,11 +69,40 @@ uint64_t tally_digest(const struct tally *tally) {
     return tally->withheld != 0 ? tally->withheld : object_digest(&tally->merged);
 }
 
-void tally_give_goal(struct tally *tally, size_t silent, struct client_reply *reply) {
-    if (silent < tally->w && tally->withheld == 0) {
+void tally_give_goal(struct tally *tally, struct client_reply *reply) {
+    if (tally->withheld == 0) {
         reply->object = tally->merged;
         tally->merged = (struct object){0};
     }
+}
+
+struct acknowledged tally_describe_write(const struct coordinator *co,
+                                         const struct request *request,
+                                         const struct client_request *client) {
+    return (struct acknowledged){.w = client->w != 0 ? client->w : co->core->conf.w,
+                                 .known_homes = client->wait.known_homes,
+                                 .wrote_us = request->started_us -
+                                             least(client->waits_us, request->started_us)};
+}
+
+/* The one replica of a write with W=1 has told this node so. */
+void tally_note_silent(const struct coordinator *co, const struct acknowledged *write,
+                       uint16_t member, bool is_home, struct silence *silence) {
+    const struct peers *peers = co->peers;
+    if (write->w == 1 && !silence->is_strict && member != MEMBER_SELF &&
+        member < peers->peer_count && peers->peers[member].watch.heard_us < write->wrote_us) {
+        return;
+    }
+    silence->homes += is_home;
+    silence->others += !is_home;
+}
+
+bool tally_is_certain(const struct coordinator *co, const struct acknowledged *write,
+                      const struct silence *silence) {
+    const uint64_t known =
+        most(write->known_homes, silence->is_strict ? node_conf_majority(&co->core->conf) : 0);
+    return silence->homes < least(known, silence->home_count) ||
+           silence->homes + silence->others < least(write->w, silence->home_count);
 }
 
 void tally_free(struct tally *tally) {

@@ -1,5 +1,5 @@
 /* What the replicas of a key have said that they hold, for the requests that ask all of them:
- * DYNREPLICAS and WAIT (op_report.h), and WAITAOF (op_sync.h).
+ * DYNREPLICAS (op_report.h), and WAIT and WAITAOF (op_sync.h).
  *
  * A replica is *current* if it holds all that the answers hold together, or at least the *goal*:
  * what they held when the same command asked before. Without a goal no replica of a key that is
@@ -11,8 +11,7 @@
 #include "replication/requests/common/coordinator.h"
 
 /* Begins a zeroed tally. If there is no memory to copy the client's goal, it has none. */
-void tally_begin(struct tally *tally, const struct coordinator *co,
-                 const struct client_request *client);
+void tally_begin(struct tally *tally, const struct client_request *client);
 
 /* Writes whom to ask to `out` (room for RING_MAX_MEMBERS), and returns how many: `*home_count` home
  * replicas, then the fallback replicas. `copies`: as in struct client_request. */
@@ -37,9 +36,36 @@ static inline bool holding_is_current(const struct holding *holding, uint64_t al
     return holding->meets_goal || holding->digest == all;
 }
 
-/* Moves the merged object into `reply`, as the goal of the next question. It does not if the write
- * may be only on the `silent` replicas, or if an object was withheld. */
-void tally_give_goal(struct tally *tally, size_t silent, struct client_reply *reply);
+/* Moves the merged object into `reply`, as the goal of the next question, unless an object was
+ * withheld. */
+void tally_give_goal(struct tally *tally, struct client_reply *reply);
+
+/* On which replicas the acknowledgement of a write rests. */
+struct acknowledged {
+    uint32_t w;           /* on so many, fallback replicas included */
+    uint32_t known_homes; /* as in struct wait_question */
+    uint64_t wrote_us;    /* when it began, monotonic */
+};
+
+/* The members that may have acknowledged a write, and have not answered. */
+struct silence {
+    size_t home_count; /* of all home replicas that count for a quorum */
+    bool is_strict;
+    size_t homes, others;
+};
+
+/* The write that a SYNC or DIFFERENCES asks about. */
+struct acknowledged tally_describe_write(const struct coordinator *co,
+                                         const struct request *request,
+                                         const struct client_request *client);
+
+/* Adds `member` to `*silence`, unless it cannot have acknowledged the write. */
+void tally_note_silent(const struct coordinator *co, const struct acknowledged *write,
+                       uint16_t member, bool is_home, struct silence *silence);
+
+/* True if a member that has answered has the write. Otherwise replicas that agree prove nothing. */
+bool tally_is_certain(const struct coordinator *co, const struct acknowledged *write,
+                      const struct silence *silence);
 
 /* Frees what it owns. */
 void tally_free(struct tally *tally);

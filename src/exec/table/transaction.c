@@ -254,9 +254,6 @@ static enum rd_err add_keys(const struct command *row, const struct resp_slice *
     for (size_t i = 0; i < keys.count && err == RD_OK; i++) {
         const struct resp_slice *key = &argv[command_key(&keys, i)];
         err = buf_append(items, key, sizeof *key);
-        if (command_writes(row)) {
-            out->last_written = *key;
-        }
     }
     out->writes |= command_writes(row);
     out->scripted |= row->joint == VALUE_SCRIPT;
@@ -335,9 +332,6 @@ enum rd_err transaction_keys(const struct transaction *transaction,
             memcpy(keys.items, buf_data(&items), buf_len(&items));
         }
         make_unique(&keys, partitioner);
-        if (keys.last_written.data == NULL && keys.count > 0) {
-            keys.last_written = keys.items[0]; /* a script may have written any */
-        }
         *out = keys;
     }
     buf_free(&items);

@@ -102,10 +102,9 @@ enum rd_err transaction_watch_since(struct transaction *transaction, struct resp
 struct transaction_keys {
     struct resp_slice *items; /* sorted; owned, what they point to is the transaction's */
     size_t count;
-    bool one_slot;                  /* they are all of the same */
-    bool writes;                    /* there is a command that may write */
-    struct resp_slice last_written; /* with `writes` */
-    bool scripted;                  /* there is a script among them */
+    bool one_slot; /* they are all of the same */
+    bool writes;   /* there is a command that may write */
+    bool scripted; /* there is a script among them */
 };
 
 /* Finds them. `*out` is overwritten; free out->items. Errors: RD_ENOMEM, RD_ETOOLARGE: they are named too often. */

@@ -633,14 +633,22 @@ static enum rd_err ask_node(struct run *run, struct buf *reply) {
     return err != RD_OK ? err : put_end(reply, run->now_ms, TRANSACTION_ASKS_NODE);
 }
 
-static enum rd_err add_changed_key(const struct found_places *found, struct buf *reply) {
-    for (uint32_t i = 0; i < found->count; i++) {
+#define CHANGED_KEYS_BYTES (16U << 10) /* an owner keeps its answers for a while */
+
+/* The keys that the order has changed without naming them, for WAIT. */
+static enum rd_err add_changed_keys(const struct found_places *found, struct buf *reply) {
+    const size_t begin = buf_len(reply);
+    enum rd_err err = RD_OK;
+    bool is_last = false;
+    for (uint32_t i = 0; i < found->count && err == RD_OK && !is_last; i++) {
         if (found->items[i]->changed) {
-            const struct resp_slice parts[4] = {resp_slice_text("changed"), found->items[i]->key};
-            return value_add_args(reply, parts, 4);
+            is_last = buf_len(reply) - begin > CHANGED_KEYS_BYTES;
+            const struct resp_slice parts[4] = {resp_slice_text("changed"), found->items[i]->key,
+                                                resp_slice_text(is_last ? "more" : "")};
+            err = value_add_args(reply, parts, 4);
         }
     }
-    return RD_OK;
+    return err;
 }
 
 static enum rd_err end_with_messages(const struct scripted *scripted, struct buf *reply) {
@@ -651,8 +659,8 @@ static enum rd_err end_with_messages(const struct scripted *scripted, struct buf
     if (err == RD_OK && trace.len > 0) {
         err = value_add_args(reply, &trace, 1);
     }
-    if (err == RD_OK && scripted->is_keyless) {
-        err = add_changed_key(&scripted->found, reply);
+    if (err == RD_OK) {
+        err = add_changed_keys(&scripted->found, reply);
     }
     return err != RD_OK ? err : put_end(reply, buf_len(reply) - begin, TRANSACTION_DONE);
 }
@@ -767,12 +775,15 @@ struct resp_slice transaction_call_trace(struct resp_slice messages) {
     return trace;
 }
 
-bool transaction_changed_key(struct resp_slice messages, struct resp_slice *out) {
-    struct resp_slice parts[4] = {0};
-    size_t at = 0;
-    const bool is_there = next_with(messages, &at, 4, parts);
+bool transaction_next_changed_key(struct resp_slice messages, size_t *at, struct resp_slice *out,
+                                  bool *has_more) {
+    struct resp_slice parts[4];
+    if (!next_with(messages, at, 4, parts)) {
+        return false;
+    }
     *out = parts[1];
-    return is_there;
+    *has_more = parts[2].len > 0;
+    return true;
 }
 
 void scripted_free(struct scripted *scripted) {

@@ -64,7 +64,9 @@ bool transaction_next_denial(struct resp_slice messages, size_t *at,
  * the order was computed by a node with a peer protocol before 15. */
 struct resp_slice transaction_call_trace(struct resp_slice messages);
 
-/* Of an order that `is_keyless`: finds among the messages a key that it has changed. */
-bool transaction_changed_key(struct resp_slice messages, struct resp_slice *out);
+/* Like transaction_next_message, for the keys that the order has changed without naming them.
+ * `*has_more`: further keys of that one's database may be left out. */
+bool transaction_next_changed_key(struct resp_slice messages, size_t *at, struct resp_slice *out,
+                                  bool *has_more);
 
 #endif

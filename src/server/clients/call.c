@@ -495,18 +495,10 @@ command_fn *call_function(const struct call *call) {
     return is_gone ? reply_gone : command_function(call->clients->commands, call->row);
 }
 
-static void note_write(const struct call *call) {
-    if (call->client == NULL || !command_writes(call->row)) {
-        return;
-    }
-    call->client->has_written = true;
-    if (call->last_key_at != 0) {
-        client_note_write(call->client, &call->argv[call->last_key_at]);
-    }
-}
-
 void call_start(struct call *call) {
-    note_write(call);
+    if (call->client != NULL && command_writes(call->row)) {
+        call->client->has_written = true;
+    }
     if (pauses_or_begins(call) || must_settle(call)) {
         return;
     }
@@ -727,6 +719,9 @@ static void go_on(struct call *call, enum call_progress progress) {
 void call_answer(struct clients *clients, uint64_t tag, struct client_reply *reply) {
     uint32_t part = 0;
     struct call *call = find_asker(clients, tag, &part);
+    if (call != NULL && call->client != NULL) {
+        written_note_reply(&call->client->written, reply);
+    }
     if (call != NULL && !call_put_off_if_large(call, part, reply)) {
         go_on(call, call->on_reply(call, part, reply));
     }

@@ -33,8 +33,18 @@ bool call_open_collection(struct call *call, struct client_request *request, str
     return node_open_collection(driver_node(driver), driver_now(driver), request, out);
 }
 
+static void note_write(const struct call *call, const struct client_request *request) {
+    struct client *client = call->client;
+    const struct node *node = driver_node(call->clients->server->driver);
+    written_note(&client->written, request, node_live(node)->conf->w, call->clients->now_us);
+    client->has_written |= !written_is_empty(&client->written);
+}
+
 enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request) {
     fill_in(call, request);
+    if (call->client != NULL && request->op != CLIENT_READ && !request->only_reads) {
+        note_write(call, request);
+    }
     return tickets_open(&call->clients->tickets, call, part, call->clients->now_us, &request->tag);
 }
 

@@ -150,7 +150,7 @@ void client_free(struct client *client) {
     resp_command_free(&client->reader);
     buf_free(&client->in);
     buf_free(&client->out);
-    buf_free(&client->wrote);
+    written_free(&client->written);
     transaction_free(&client->transaction);
     key_names_trim(&client->names_ahead, 0);
     free(client->name);

@@ -131,16 +131,6 @@ void client_check_output(struct client *client) {
     }
 }
 
-void client_note_write(struct client *client, const struct resp_slice *key) {
-    struct buf *wrote = &client->wrote;
-    client->has_written = true;
-    client->wrote_us = client->clients->now_us;
-    buf_truncate(wrote, 0);
-    if (buf_append(wrote, "k", 1) != RD_OK || buf_append(wrote, key->data, key->len) != RD_OK) {
-        buf_truncate(wrote, 0);
-    }
-}
-
 static size_t text_bytes(const char *text) {
     return text == NULL ? 0 : strlen(text) + 1;
 }
@@ -154,7 +144,7 @@ static size_t buffer_bytes(const struct buf *buf) {
 uint64_t client_memory_bytes(const struct client *client) {
     const struct transaction *transaction = &client->transaction;
     return sizeof(*client) + buffer_bytes(&client->in) + buffer_bytes(&client->out) +
-           buffer_bytes(&client->wrote) + client->held_bytes + client->kept_bytes +
+           written_bytes(&client->written) + client->held_bytes + client->kept_bytes +
            client->in_flight * sizeof(struct call) + buffer_bytes(&transaction->commands) +
            buffer_bytes(&transaction->watches) + buffer_bytes(&transaction->marks) +
            client->listener.bytes + client->tracked_bytes + resp_command_bytes(&client->reader) +

@@ -38,10 +38,6 @@ enum rd_err client_set_text(char **field, const void *bytes, size_t len);
 /* True if `text` is fit to be shown in a line of CLIENT LIST: printable ASCII without spaces. */
 bool client_text_is_plain(const struct resp_slice *text);
 
-/* Notes the key that the connection wrote last, for WAIT. Without memory for it the write before is
- * waited for. */
-void client_note_write(struct client *client, const struct resp_slice *key);
-
 /* Bytes that the connection has in memory: what it has sent and is not done with, replies that
  * it has not taken yet, what is queued behind MULTI, the keys of WATCH, and its names. */
 uint64_t client_memory_bytes(const struct client *client);

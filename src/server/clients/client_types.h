@@ -16,6 +16,7 @@
 #include "exec/types/command.h"
 #include "replication/core/client_op.h"
 #include "replication/node.h"
+#include "replication/requests/read/written.h"
 #include "resp/command.h"
 #include "resp/slice.h"
 #include "resp/writer.h"
@@ -122,7 +123,6 @@ struct call {
     bool parked;
     bool done;
     uint8_t denied;       /* enum acl_reason: it has lost a right while it waited */
-    size_t last_key_at;   /* among its arguments; 0: it has no key */
     command_fn *on_first; /* see call_when_first; NULL: it does not wait for that */
     bool args_gone;       /* the command waits, and nobody has kept its arguments */
     bool failed;          /* the reply is an error */
@@ -239,9 +239,8 @@ struct client {
     struct buf out;
     uint64_t awaited_change; /* `out` is held until all nodes have it (listening.h); 0: it is not */
     struct client *previous_held, *next_held;
-    struct buf wrote;       /* a byte, and the key that this connection wrote last; empty: none */
-    uint64_t wrote_us;      /* when that write began, monotonic */
-    bool has_written;       /* also without naming a key, as FLUSHALL does */
+    struct written written; /* for WAIT, which takes it while it runs */
+    bool has_written;       /* or has tried to */
     bool writing;           /* `writable` is armed */
     size_t room_bytes;      /* commands wait while more than that is unsent */
     bool stalled;           /* the peer writes, and reads nothing: all that it sends is taken */

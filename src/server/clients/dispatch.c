@@ -268,7 +268,6 @@ void dispatch(struct client *client, const struct resp_slice *argv, size_t argc)
         call_refused(call);
         return;
     }
-    call->last_key_at = keys.count > 0 ? command_key(&keys, keys.count - 1) : 0;
     if (call->waiting == 0) {
         struct clients *clients = client->clients;
         call_start(call);

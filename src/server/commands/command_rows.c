@@ -467,12 +467,12 @@ static const struct command rows[] = {
     {"wait", cmd_wait, 3, .acl = CONNECTION, .group = "generic", .since = "3.0.0",
      .complexity = "O(1)",
      .summary = "Waits until that number of replicas, beside the one that coordinated it, have "
-                "the last write of this connection; replies how many have.",
+                "all writes of this connection; replies how many have.",
      .syntax = "numreplicas timeout", .tips = "request_policy:all_shards response_policy:agg_min"},
     {"waitaof", cmd_waitaof, 4, .flags = COMMAND_NOSCRIPT, .acl = CONNECTION, .group = "generic",
      .since = "7.2.0", .complexity = "O(1)",
      .summary = "Waits until the writes of this connection are synced to disk; replies how many "
-                "copies of the last one are: one counts as local, the others as replicas.",
+                "copies of each one are: one counts as local, the others as replicas.",
      .syntax = "numlocal numreplicas timeout",
      .tips = "request_policy:all_shards response_policy:agg_min"},
     {"watch", cmd_watch, -2, KEYS(1, -1, 1, "RO"),

@@ -89,6 +89,11 @@ void history_answer(struct history *history, struct op *op, struct client_reply 
     op->existed = reply->existed;
     op->stand_ins = reply->stand_ins;
     op->number = reply->number;
+    if (op->whole_reply != NULL) {
+        *op->whole_reply = *reply;
+        client_reply_init(reply);
+        return;
+    }
     op->object = reply->object;
     reply->object = (struct object){0};
     if (buf_len(&reply->context) > 0) {

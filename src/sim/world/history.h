@@ -47,6 +47,11 @@ struct op {
     uint32_t reserves_ms;
     uint64_t asked_us; /* true time */
 
+    /* A request that is passed on as it is, and where its reply is moved to. Both are borrowed
+     * until it is answered; NULL: there is none. */
+    const struct client_request *given;
+    struct client_reply *whole_reply;
+
     /* A real command (commands.h). Whoever asks leaves kind, key and value out. */
     struct blob *command;          /* its words; NULL: the op is a bare request */
     bool is_chained;               /* a read goes to the owner, behind earlier commands */

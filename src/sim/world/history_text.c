@@ -41,6 +41,9 @@ static void bare_request_text(const struct op *op, struct buf *out) {
         mem_printf(out, "%s ", op->kind == CLIENT_SYNC ? "SYNC" : "REPLICAS");
         blob_text(out, op->key);
         break;
+    case CLIENT_DIFFERENCES:
+        mem_printf(out, "DIFFERENCES");
+        break;
     case CLIENT_STRICT:
         mem_printf(out, "STRICT");
         break;
@@ -100,7 +103,8 @@ void history_text_answer(const struct op *op, struct buf *out) {
         reply_text(op->result, out);
     } else if (op->kind == CLIENT_READ) {
         trace_text_object(out, &op->object);
-    } else if (op->kind == CLIENT_COUNT || op->kind == CLIENT_SYNC) {
+    } else if (op->kind == CLIENT_COUNT || op->kind == CLIENT_SYNC ||
+               op->kind == CLIENT_DIFFERENCES) {
         mem_printf(out, "%llu", (unsigned long long)op->number);
     } else if (op->kind == CLIENT_WRITE && op->value == NULL) {
         mem_printf(out, op->existed ? "ok, existed" : "ok");

@@ -236,6 +236,10 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         .resumes = op->resumes,
         .reserves_ms = op->reserves_ms,
         .waits_us = op->waits_us};
+    if (op->given != NULL) {
+        request = *op->given;
+        request.tag = op->tag;
+    }
     trace_mark(&world->trace, world->now_us, 2002, event->node, op->tag);
     if (world->trace.listener != NULL) {
         struct buf text = {0};

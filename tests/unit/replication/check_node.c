@@ -410,12 +410,13 @@ START_TEST(a_report_has_a_line_per_home) {
 }
 END_TEST
 
-/* Returns the reply to a report in which the peers have these objects. */
+/* Returns the reply to a WAIT in which the peers have these objects. */
 static struct client_reply *report_with(const struct object *goal, const char *one,
                                         const char *two) {
     const uint64_t tag = rig_ask(
         &rig,
-        (struct client_request){.op = CLIENT_REPLICAS, .key = "k", .key_len = 1, .goal = goal});
+        (struct client_request){
+            .op = CLIENT_SYNC, .key = "k", .key_len = 1, .goal = goal, .wait.skips_sync = true});
     rig_load_all(&rig);
     struct wire_msg first = rig_take(&rig, 1, WIRE_READ), second = rig_take(&rig, 2, WIRE_READ);
     rig_answer_read(&rig, 1, &first, one);
@@ -424,9 +425,7 @@ static struct client_reply *report_with(const struct object *goal, const char *o
 }
 
 static size_t count_current(struct client_reply *reply) {
-    size_t count = 0;
-    for (size_t i = 0; i < reply->report_count; i++)
-        count += reply->reports[i].current;
+    const size_t count = reply->number;
     client_reply_free(reply);
     return count;
 }
@@ -482,7 +481,7 @@ START_TEST(a_report_names_fallbacks_that_keep_something) {
     ck_assert_uint_eq(reply->report_count, 5);
     for (size_t i = 0; i < 5; i++) {
         ck_assert_int_eq(reply->reports[i].home, i < 3);
-        ck_assert_int_eq(reply->reports[i].current, reply->reports[i].node.bytes[0] != 0x11);
+        ck_assert_int_eq(reply->reports[i].digest != 0, reply->reports[i].node.bytes[0] != 0x11);
     }
     client_reply_free(reply);
     tag = rig_ask(&rig, request);

@@ -260,20 +260,18 @@ static const struct command_note notes[] = {
     {"swapdb", "Always an error: the number of its database is part of each stored key."},
     {"touch", "Reads count only with [`maxmemory`](../operate/cache.md)."},
     {"unlink", "As `DEL`."},
-    {"wait", "Counts the replicas beyond the coordinator that hold this connection's last write, "
-             "or what came behind "
-             "it; a write has W - 1 of them when it is acknowledged. Of a command that writes "
-             "several keys the "
-             "last one counts, also if the command has failed."},
+    {"wait",
+     "Counts home replicas, in all regions, beside the first one: a write has W - 1 of them when "
+     "it "
+     "is acknowledged. The reply is the least count of any key that the connection has written, "
+     "and may be too low at the timeout. After `FLUSHDB` or many keys a `WAIT` for W or more "
+     "[compares the database](../concepts/guarantees.md#waiting-for-more-replicas)."},
     {"waitaof",
      "Works with any `appendfsync`: it makes every reachable node sync all that it has stored, and "
-     "a node serves nobody during that sync. The count is of the home replicas that have the last "
-     "write, as with `WAIT`; the first one counts as local. Earlier writes are synced on the "
-     "reachable nodes that have them, but their copies are not counted. A restarted node counts "
-     "only if it still has the write. The reply is 0 and 0 "
-     "while W or more nodes of the cluster are offline, or have started since "
-     "the write: they may be the only ones that acknowledged it. So give a timeout, and write "
-     "again if it passes."},
+     "a node serves nobody during that sync. It counts as `WAIT` does; the first copy counts as "
+     "local. A restarted node counts only if it still has the write. The reply is 0 and 0 while "
+     "all nodes that may have acknowledged the last write are offline, or have started since. So "
+     "give a timeout, and write again if it passes."},
     {"watch",
      "The keys must be of the transaction's slot. During a partition both sides accept what "
      "they watch, unless the database is strict. A context (`DYNGET`, `DYNSET`) also tells of "

@@ -11,11 +11,11 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
+#include "replication/requests/read/digest_tries.h"
 #include "replication/values/object.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/keyspace.h"
 #include "server/commands/common/collection_read.h"
-#include "server/commands/common/digest_tries.h"
 #include "server/commands/common/reading.h"
 #include "server/config/config.h"
 #include "server/server.h"

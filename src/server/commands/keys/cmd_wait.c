@@ -1,44 +1,40 @@
-/* WAIT: how many replicas hold this connection's last write, beside one. WAITAOF: how many
- * have synced it to disk (replication/requests/read/op_sync.h).
+/* WAIT: how many replicas hold all writes of this connection, beside one. WAITAOF: how many have
+ * synced them to disk.
  *
- * A write is acknowledged by W replicas; which others have it by now is asked of them, again and again until they are enough or the time is
- * over. A replica counts if it knows of all that any of them knows of the key, or
- * knew when they were first asked. */
+ * What is asked of the replicas is in replication/requests/read/replica_wait.h. Here are the
+ * arguments, the pauses between its rounds, and the timeout. */
 #include <event2/event.h>
 #include <limits.h>
 #include <stdlib.h>
 
+#include "base/bounds.h"
 #include "base/text.h"
 #include "replication/node.h"
+#include "replication/requests/read/replica_wait.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"
 #include "server/commands/common/commands.h"
-#include "server/commands/common/digest_tries.h"
 #include "server/commands/common/options.h"
 #include "server/driver.h"
 #include "server/server.h"
 
 #define FIRST_PAUSE_MS 2
 #define LONGEST_PAUSE_MS 100
-#define PART_BY_DIGEST 1
 
 struct wait {
     struct call *call;
-    struct event *timer; /* owned */
-    struct buf key;      /* of the last write */
-    struct object goal;  /* as in struct client_request; empty: there is none yet */
+    struct event *timer;           /* owned */
+    struct replica_wait *replicas; /* owned; NULL: it has ended */
     int64_t wanted;
     uint64_t until_us; /* UINT64_MAX: no end */
     uint64_t pause_ms;
-    int64_t have;
-    struct digest_tries tries;
-    enum wait_end end;           /* why it is to end with the next answer */
-    bool blocked;                /* it counts in `blocked_clients` */
-    bool on_disk;                /* it is a WAITAOF; the rest is for that */
-    uint64_t wrote_us;           /* when the last write began */
-    bool wants_local, has_local; /* the first copy, whichever node has it */
+    enum wait_end end; /* why it is to end with the next answer */
+    enum rd_err err;   /* of a request that could not be submitted */
+    bool blocked;      /* it counts in `blocked_clients` */
+    bool on_disk;      /* it is a WAITAOF */
+    bool wants_local;  /* of that: the first copy, whichever node has it */
 };
 
 static void free_wait(void *arg) {
@@ -47,8 +43,7 @@ static void free_wait(void *arg) {
     if (wait->timer != NULL) {
         event_free(wait->timer);
     }
-    buf_free(&wait->key);
-    object_free(&wait->goal);
+    replica_wait_end(&wait->replicas, NULL);
     free(wait);
 }
 
@@ -59,43 +54,36 @@ static uint32_t count_copies(const struct wait *wait) {
                                        : UINT32_MAX;
 }
 
-static enum call_progress ask(struct call *call, bool by_digest) {
-    struct wait *wait = call->state;
-    struct client_request request = {.op = CLIENT_REPLICAS,
-                                     .key = buf_data(&wait->key),
-                                     .key_len = buf_len(&wait->key),
-                                     .by_digest = by_digest,
-                                     .goal = &wait->goal,
-                                     .copies = count_copies(wait)};
-    if (wait->on_disk) {
-        request.op = CLIENT_SYNC;
-        request.waits_us = driver_now(call_server(call)->driver).mono_us - wait->wrote_us;
+static void submit_requests(struct wait *wait) {
+    struct call *call = wait->call;
+    const uint64_t now_us = driver_now(call_server(call)->driver).mono_us;
+    struct client_request request;
+    uint32_t part = 0;
+    while (replica_wait_next(wait->replicas, now_us, &request, &part)) {
+        const enum rd_err err = call_submit(call, part, &request);
+        if (err != RD_OK) {
+            wait->err = err;
+            replica_wait_answer(wait->replicas, part, &(struct client_reply){.err = err}, now_us);
+        }
     }
-    enum rd_err err = call_submit(call, by_digest ? PART_BY_DIGEST : 0, &request);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
-static enum call_progress poll_replicas(struct wait *wait) {
-    wait->tries = (struct digest_tries){.first_us = clock_now().mono_us};
-    return ask(wait->call, true);
-}
-
-static enum call_progress reply_count(struct call *call, const struct wait *wait) {
+/* `copies`: with the first one. */
+static enum call_progress conclude(struct wait *wait, uint32_t copies) {
+    struct call *call = wait->call;
+    replica_wait_end(&wait->replicas, call->client != NULL ? &call->client->written : NULL);
+    if (wait->err != RD_OK) {
+        return call_fail(call, wait->err, NULL);
+    }
+    if (wait->end == WAIT_ENDS_ERROR) {
+        return call_wait_ended(call, wait->end);
+    }
     if (wait->on_disk) {
         resp_write_array(call_reply(call), 2);
-        resp_write_int(call_reply(call), wait->has_local);
+        resp_write_int(call_reply(call), copies > 0);
     }
-    resp_write_int(call_reply(call), wait->have);
+    resp_write_int(call_reply(call), copies > 0 ? copies - 1 : 0);
     return CALL_DONE;
-}
-
-static void on_timer(evutil_socket_t fd, short what, void *arg) {
-    struct wait *wait = arg;
-    (void)fd;
-    (void)what;
-    if (poll_replicas(wait) == CALL_DONE) {
-        call_end(wait->call);
-    }
 }
 
 static void end_wait(struct call *call, enum wait_end why) {
@@ -106,42 +94,62 @@ static void end_wait(struct call *call, enum wait_end why) {
     }
 }
 
-static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
-    struct wait *wait = call->state;
-    if (reply->err == RD_ETOOBIG && part == PART_BY_DIGEST) {
-        return ask(call, digest_tries_again(&wait->tries, clock_now().mono_us));
-    }
-    if (reply->err == RD_OK && object_is_empty(&wait->goal)) {
-        object_free(&wait->goal);
-        wait->goal = reply->object;
-        reply->object = (struct object){0};
-    }
-    int64_t have = wait->on_disk && reply->err == RD_OK ? (int64_t)reply->number : 0;
-    for (size_t i = 0; reply->err == RD_OK && i < reply->report_count; i++) {
-        have += reply->reports[i].home && reply->reports[i].current;
-    }
-    if (have > 0) {
-        wait->have = have - 1;
-        wait->has_local = true;
-    }
-    if (wait->end == WAIT_ENDS_ERROR) {
-        return call_wait_ended(call, wait->end);
-    }
-    uint64_t now_us = clock_now().mono_us;
-    bool enough = wait->have >= wait->wanted && (wait->has_local || !wait->wants_local);
-    if (enough || now_us >= wait->until_us || wait->end != WAIT_GOES_ON || call->client == NULL ||
-        call->client->ended || call_server(call)->stopping) { /* nobody may be there to end it */
-        return reply_count(call, wait);
-    }
-    call->clients->blocked += !wait->blocked;
+static void block(struct wait *wait) {
+    wait->call->clients->blocked += !wait->blocked;
     wait->blocked = true;
-    call->end_wait = end_wait;
-    uint64_t pause_us = wait->pause_ms * 1000, left_us = wait->until_us - now_us;
-    pause_us = pause_us < left_us ? pause_us : left_us;
-    wait->pause_ms = 2 * wait->pause_ms < LONGEST_PAUSE_MS ? 2 * wait->pause_ms : LONGEST_PAUSE_MS;
+    wait->call->end_wait = end_wait;
+}
+
+static void pause_until_next_round(struct wait *wait, uint64_t now_us) {
+    const uint64_t pause_us = least(wait->pause_ms * 1000, wait->until_us - now_us);
+    wait->pause_ms = least(2 * wait->pause_ms, LONGEST_PAUSE_MS);
     const struct timeval pause = {(time_t)(pause_us / 1000000), (suseconds_t)(pause_us % 1000000)};
     event_add(wait->timer, &pause);
+}
+
+/* Without a client nobody may be there to end it. */
+static bool is_over(const struct wait *wait, uint64_t now_us) {
+    const struct call *call = wait->call;
+    return now_us >= wait->until_us || wait->end != WAIT_GOES_ON || wait->err != RD_OK ||
+           call->client == NULL || call->client->ended || call_server(call)->stopping;
+}
+
+/* Submits what there is to ask. If nothing is open then, it replies or pauses. */
+static enum call_progress go_on(struct wait *wait, uint64_t now_us) {
+    submit_requests(wait);
+    if (replica_wait_is_open(wait->replicas)) {
+        return CALL_WAITS;
+    }
+    const uint32_t copies = replica_wait_count(wait->replicas);
+    if (copies >= count_copies(wait) || (wait->wanted <= 0 && !wait->wants_local) ||
+        is_over(wait, now_us)) {
+        return conclude(wait, copies);
+    }
+    block(wait);
+    pause_until_next_round(wait, now_us);
     return CALL_WAITS;
+}
+
+static void on_timer(evutil_socket_t fd, short what, void *arg) {
+    struct wait *wait = arg;
+    (void)fd;
+    (void)what;
+    replica_wait_again(wait->replicas);
+    if (go_on(wait, clock_now().mono_us) == CALL_DONE) {
+        call_end(wait->call);
+    }
+}
+
+static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct wait *wait = call->state;
+    const uint64_t now_us = clock_now().mono_us;
+    replica_wait_answer(wait->replicas, part, reply, now_us);
+    if (is_over(wait, now_us)) {
+        replica_wait_stop(wait->replicas);
+    } else {
+        block(wait);
+    }
+    return go_on(wait, now_us);
 }
 
 /* Replicas that a write of this connection would have, beside one: nothing was written yet. */
@@ -156,11 +164,10 @@ static enum call_progress reply_all(struct call *call) {
 }
 
 static bool has_written(const struct call *call) {
-    return call->client != NULL && buf_len(&call->client->wrote) > 0;
+    return call->client != NULL && !written_is_empty(&call->client->written);
 }
 
-/* `plan` says what is wanted. If no key was written the empty one is asked about: all members sync
- * in any case, which covers writes without a key, such as FLUSHALL. */
+/* `plan` says what is wanted. */
 static enum call_progress begin(struct call *call, const struct wait *plan, int64_t timeout_ms) {
     struct wait *wait = calloc(1, sizeof *wait);
     if (wait == NULL) {
@@ -171,7 +178,6 @@ static enum call_progress begin(struct call *call, const struct wait *plan, int6
     call->free_state = free_wait;
     call->on_reply = on_reply;
     wait->call = call;
-    wait->wrote_us = driver_now(call_server(call)->driver).mono_us;
     wait->pause_ms = FIRST_PAUSE_MS;
     wait->until_us = UINT64_MAX;
     if (call->steps != NULL) { /* in a transaction it asks once */
@@ -180,13 +186,17 @@ static enum call_progress begin(struct call *call, const struct wait *plan, int6
         wait->until_us = clock_now().mono_us + (uint64_t)timeout_ms * 1000;
     }
     wait->timer = evtimer_new(call_server(call)->base, on_timer, wait);
-    enum rd_err err = wait->timer == NULL ? RD_ENOMEM : RD_OK;
-    if (err == RD_OK && has_written(call)) {
-        const struct buf *wrote = &call->client->wrote; /* a byte comes first: a key may be empty */
-        wait->wrote_us = call->client->wrote_us;
-        err = buf_append(&wait->key, buf_data(wrote) + 1, buf_len(wrote) - 1);
+    const struct replica_counts homes = node_count_replicas(driver_node(call_server(call)->driver));
+    const struct replica_wait_conf conf = {.copies = count_copies(wait),
+                                           .on_disk = wait->on_disk,
+                                           .all = homes.all,
+                                           .near = homes.near};
+    struct written nothing = {0};
+    struct written *written = call->client != NULL ? &call->client->written : &nothing;
+    if (wait->timer == NULL || replica_wait_new(written, &conf, &wait->replicas) != RD_OK) {
+        return call_fail(call, RD_ENOMEM, NULL);
     }
-    return err == RD_OK ? poll_replicas(wait) : call_fail(call, err, NULL);
+    return go_on(wait, clock_now().mono_us);
 }
 
 enum call_progress cmd_wait(struct call *call) {

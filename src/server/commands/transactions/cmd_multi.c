@@ -108,9 +108,6 @@ static enum rd_err send(struct call *call, uint32_t part, const struct transacti
         err = slot_submit(call, part, keys, request);
     }
     blob_unref(request->value);
-    if (err == RD_OK && keys->writes && call->client != NULL) {
-        client_note_write(call->client, &keys->last_written);
-    }
     return err;
 }
 

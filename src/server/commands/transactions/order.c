@@ -169,18 +169,16 @@ static void note_denials(const struct call *call, struct resp_slice messages) {
     }
 }
 
-/* WAIT asks for the connection's last write, and only the owner knows that of a keyless script. */
-static void note_changed_key(const struct call *call, struct resp_slice messages) {
-    const struct call *later = call->next;
+/* For WAIT: only the owner knows which keys a script has changed without naming them. */
+static void note_changed_keys(const struct call *call, struct resp_slice messages) {
     struct resp_slice key;
-    if (call->client == NULL || !transaction_changed_key(messages, &key)) {
-        return;
-    }
-    while (later != NULL && (later->last_key_at == 0 || !command_writes(later->row))) {
-        later = later->next;
-    }
-    if (later == NULL) {
-        client_note_write(call->client, &key);
+    bool has_more = false;
+    for (size_t at = 0;
+         call->client != NULL && transaction_next_changed_key(messages, &at, &key, &has_more);) {
+        written_note_key(&call->client->written, key, call->begun_us);
+        if (has_more) {
+            written_note_database(&call->client->written, database_of(key), call->begun_us);
+        }
     }
 }
 
@@ -194,7 +192,7 @@ static enum call_progress conclude(struct call *call, const struct transaction_a
             driver_publish(call_server(call)->driver, &message);
         }
         note_denials(call, answer->messages);
-        note_changed_key(call, answer->messages);
+        note_changed_keys(call, answer->messages);
         monitor_show_script(call->clients, transaction_call_trace(answer->messages));
     }
     if (answer->outcome == TRANSACTION_DONE && !order->only) {
@@ -545,9 +543,6 @@ static enum call_progress submit(struct call *call, struct transaction_keys *key
         return fail(call, err, NULL);
     }
     order->is_paused &= !request.resumes;
-    if (keys->writes && !order->is_keyless && call->last_key_at == 0 && call->client != NULL) {
-        client_note_write(call->client, &keys->last_written);
-    }
     return call_chain(call);
 }
 

@@ -258,7 +258,7 @@ static const struct op *ask_by_digest(struct cluster *c, uint32_t node, enum cli
 
 /* While n3 is behind, neither its copy nor another may pass for the newest. n4 has no copy. */
 void scenario_digests_of_unequal_copies(struct cluster *c) {
-    static const enum client_op kinds[] = {CLIENT_READ, CLIENT_REPLICAS, CLIENT_SYNC};
+    static const enum client_op kinds[] = {CLIENT_READ, CLIENT_SYNC};
     char key[32];
     struct world_conf conf = conf_for(4);
     conf.node.anti_entropy = conf.node.hinted_handoff = conf.node.sloppy_quorum = false;
@@ -270,12 +270,12 @@ void scenario_digests_of_unequal_copies(struct cluster *c) {
     shown_run(c, 1, key, "HSET $k a 1");
     cluster_elapse_ms(c, 3000);
     (void)cluster_release(c);
-    for (uint32_t i = 0; i < 4 * 3; i++) {
-        cluster_expect_true(c, ask_by_digest(c, i / 3, kinds[i % 3], key)->err == RD_ETOOBIG,
+    for (uint32_t i = 0; i < 4 * 2; i++) {
+        cluster_expect_true(c, ask_by_digest(c, i / 2, kinds[i % 2], key)->err == RD_ETOOBIG,
                             "unequal digests settle nothing");
     }
     cluster_hold(c, 2, 4);
-    const struct op *early = ask_by_digest(c, 3, CLIENT_REPLICAS, key);
+    const struct op *early = ask_by_digest(c, 3, CLIENT_SYNC, key);
     cluster_expect_true(c, early->answered_us - early->asked_us < 100000,
                         "a silent replica is not waited for then");
     cluster_heal_all(c);
@@ -285,11 +285,6 @@ void scenario_digests_of_unequal_copies(struct cluster *c) {
     cluster_expect_true(c, ask_by_digest(c, 3, CLIENT_READ, key)->number == digest,
                         "equal ones are the answer");
     cluster_expect_true(c, ask_by_digest(c, 3, CLIENT_SYNC, key)->number == 3, "all have synced");
-    const struct op *report = ask_by_digest(c, 3, CLIENT_REPLICAS, key);
-    for (size_t i = 0; i < 3; i++) {
-        cluster_expect_true(c, i < report->report_count && report->reports[i].current,
-                            "all are current");
-    }
     cluster_stop(&c);
 }
 

@@ -1,10 +1,10 @@
-/* How often a command asks the replicas by digest (replication/requests/read/op_read.h).
+/* How often a command asks the replicas by digest (op_read.h).
  *
  * Copies mostly differ only since a write is on its way, and asking again costs far less than to
  * fetch a long collection. If they go on differing, or answers are slow, it is fetched after
  * all. */
-#ifndef RD_SERVER_COMMANDS_COMMON_DIGEST_TRIES_H
-#define RD_SERVER_COMMANDS_COMMON_DIGEST_TRIES_H
+#ifndef RD_REPLICATION_REQUESTS_READ_DIGEST_TRIES_H
+#define RD_REPLICATION_REQUESTS_READ_DIGEST_TRIES_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,0 +1,348 @@
+/* Scenarios: WAIT and WAITAOF cover all earlier writes of their connection. They run the server's
+ * own state machine (replica_wait.h), and compare its count with what the stores hold. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/prng.h"
+#include "replication/requests/read/replica_wait.h"
+#include "sim/scenarios/regions/region_stage.h"
+#include "sim/scenarios/scenario.h"
+#include "sim/world/mem.h"
+
+#define PAUSE_MS 20
+#define MOST_REQUESTS 512
+
+struct connection {
+    struct cluster *c;
+    unsigned node;
+    struct written written;
+};
+
+static const struct node *node_of(const struct connection *conn) {
+    return world_node(cluster_world(conn->c), conn->node - 1);
+}
+
+static uint64_t now_us(const struct connection *conn) {
+    return world_instant(cluster_world(conn->c), conn->node - 1).mono_us;
+}
+
+/* Notes an op that has just been asked, as a server does, and waits for it. */
+static const struct op *run_write(struct connection *conn, struct op *op) {
+    struct client_request request = {.op = op->kind, .value = op->value, .w = op->w};
+    if (op->key != NULL) {
+        request.key = op->key->bytes;
+        request.key_len = op->key->len;
+    }
+    if (op->others != NULL) {
+        request.others = (struct resp_slice){op->others->bytes, op->others->len};
+    }
+    written_note(&conn->written, &request, node_live(node_of(conn))->conf->w, now_us(conn));
+    cluster_await(conn->c, op);
+    written_note_reply(&conn->written, &(struct client_reply){.stand_ins = op->stand_ins});
+    return op;
+}
+
+static const struct op *set(struct connection *conn, const char *key, const char *value) {
+    return run_write(conn, cluster_set_later(conn->c, conn->node, key, value));
+}
+
+/* A request, with copies of what it borrows: the world passes it on later. */
+struct question {
+    struct client_request request;
+    uint32_t part;
+    struct blob *key;
+    struct object goal;
+    struct client_reply reply;
+    struct op *op;
+};
+
+static void submit(struct connection *conn, struct question *question) {
+    struct client_request *request = &question->request;
+    question->key = mem_blob(request->key != NULL ? request->key : "", request->key_len);
+    request->key = request->key != NULL ? question->key->bytes : NULL;
+    mem_must(object_copy(request->goal, &question->goal));
+    request->goal = &question->goal;
+    question->op = cluster_ask(conn->c, &(struct op){.kind = request->op,
+                                                     .node = conn->node - 1,
+                                                     .key = question->key,
+                                                     .given = request,
+                                                     .whole_reply = &question->reply});
+}
+
+/* Makes the requests that there are now, and returns how many. */
+static size_t ask_round(struct connection *conn, struct replica_wait *wait) {
+    struct question *questions = mem_zero((MOST_REQUESTS + 1) * sizeof *questions);
+    size_t count = 0;
+    while (count < MOST_REQUESTS && replica_wait_next(wait, now_us(conn), &questions[count].request,
+                                                      &questions[count].part)) {
+        submit(conn, &questions[count++]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct question *question = &questions[i];
+        question->reply.err = cluster_await(conn->c, question->op)->err;
+        replica_wait_answer(wait, question->part, &question->reply, now_us(conn));
+        client_reply_release(&question->reply);
+        object_free(&question->goal);
+        blob_unref(question->key);
+    }
+    free(questions);
+    return count;
+}
+
+/* Returns the count, which is one more than WAIT replies. */
+static uint32_t wait_for(struct connection *conn, uint32_t copies, bool on_disk,
+                         uint64_t timeout_ms) {
+    const struct replica_counts homes = node_count_replicas(node_of(conn));
+    const struct replica_wait_conf conf = {copies, on_disk, homes.all, homes.near};
+    const uint64_t until_us = now_us(conn) + timeout_ms * 1000;
+    struct replica_wait *wait = NULL;
+    mem_must(replica_wait_new(&conn->written, &conf, &wait));
+    for (;;) {
+        while (ask_round(conn, wait) > 0) {
+            if (now_us(conn) >= until_us) {
+                replica_wait_stop(wait);
+            }
+        }
+        const uint32_t count = replica_wait_count(wait);
+        if (count >= copies || now_us(conn) >= until_us) {
+            replica_wait_end(&wait, &conn->written);
+            return count;
+        }
+        cluster_elapse_ms(conn->c, PAUSE_MS);
+        replica_wait_again(wait);
+    }
+}
+
+static void expect_count(struct connection *conn, uint32_t copies, uint32_t least_count,
+                         uint32_t most_count, const char *what) {
+    const uint32_t count = wait_for(conn, copies, false, 1000);
+    cluster_expect_true(conn->c, count >= least_count && count <= most_count, what);
+}
+
+static void close_and_stop(struct connection *conn) {
+    written_free(&conn->written);
+    cluster_stop(&conn->c);
+}
+
+/* ---- a region catches up --------------------------------------------------------------------- */
+
+/* The last write crosses at once, while the hints of the earlier ones take their time. */
+static void lose_the_writing_region(struct cluster *model, unsigned count, bool is_whole) {
+    struct world_conf conf = regions_conf(model, 3, 3, 0);
+    conf.node.partitioner = is_whole ? PARTITIONER_DATABASE : PARTITIONER_CRC16;
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    struct connection conn = {.c = c, .node = 1};
+    regions_cut(c, 3, false);
+    for (unsigned i = 0; i < count; i++) {
+        run_write(&conn, cluster_command_later(c, 1, "SET {%u}a 1\nHSET {%u}b f 2", i, i));
+    }
+    cluster_expect_true(c, conn.written.has_rest == (count > 100), "few keys are listed");
+    expect_count(&conn, 4, 2, 3, "no far replica counts during the cut");
+    cluster_heal_all(c);
+    cluster_await_up(c, 1);
+    set(&conn, "last", "v");
+    cluster_expect_true(c, wait_for(&conn, 6, false, 60000) == 6, "all replicas catch up");
+    for (unsigned node = 1; node <= 3; node++) {
+        cluster_crash(c, node);
+    }
+    for (unsigned i = 0; i < count; i++) {
+        cluster_expect_reply(c, cluster_command_later(c, 4, "GET {%u}a\nHGET {%u}b f", i, i),
+                             "1 2");
+    }
+    close_and_stop(&conn);
+}
+
+static void tell_catching_up(struct cluster *model) {
+    lose_the_writing_region(model, 100, false);
+    lose_the_writing_region(model, 600, true);
+}
+
+/* ---- one replica misses a write -------------------------------------------------------------- */
+
+/* Only cluster_repair brings a replica what it has missed. */
+static struct connection begin_without_repair(unsigned nodes) {
+    struct world_conf conf;
+    cluster_conf(&conf, nodes);
+    conf.node.hinted_handoff = conf.node.read_repair = false;
+    return (struct connection){.c = regions_begin(&conf, nodes), .node = 1};
+}
+
+static void flush(struct connection *conn) {
+    struct op page = {.kind = CLIENT_FLUSH, .node = conn->node - 1, .count = 100};
+    do {
+        page.cursor = run_write(conn, cluster_ask(conn->c, &page))->next_cursor;
+    } while (page.cursor != 0);
+}
+
+static void tell_earlier_write(struct cluster *model) {
+    (void)model;
+    for (int flushes = 0; flushes < 2; flushes++) {
+        struct connection conn = begin_without_repair(3);
+        cluster_lose_writes(conn.c, 1, 3);
+        if (flushes) {
+            flush(&conn);
+        } else {
+            set(&conn, "earlier", "v");
+        }
+        cluster_elapse_ms(conn.c, 1000);
+        cluster_release(conn.c);
+        cluster_await_up(conn.c, 1);
+        set(&conn, "last", "v");
+        expect_count(&conn, 2, 2, 2, "two replicas have all");
+        expect_count(&conn, 3, 2, 2, "a replica that has only the last write does not count");
+        cluster_expect_true(conn.c, wait_for(&conn, 3, true, 1000) == 2, "nor does it for WAITAOF");
+        (void)cluster_repair(conn.c);
+        expect_count(&conn, 3, 3, 3, "it counts when it has been repaired");
+        cluster_expect_true(conn.c, wait_for(&conn, 3, true, 1000) == 3, "and has synced");
+        close_and_stop(&conn);
+    }
+}
+
+/* The two replicas that have the write fail, and all others agree on the old value. */
+static void tell_silent_holders(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 3, 0);
+    conf.node.hinted_handoff = false;
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    unsigned near[PREFLIST_MAX_N];
+    (void)regions_near(c, 1, "founded", near);
+    struct connection conn = {.c = c, .node = near[2]};
+    for (unsigned node = 1; node <= conf.nodes; node++) {
+        if (node != near[0] && node != near[1]) {
+            cluster_lose_writes(c, near[0], node);
+        }
+    }
+    const struct client_request write = {.op = CLIENT_WRITE, .key = "founded", .key_len = 7};
+    written_note(&conn.written, &write, 2, now_us(&conn)); /* as if it had been forwarded */
+    cluster_set(c, near[0], "founded", "new");
+    cluster_crash(c, near[0]);
+    cluster_crash(c, near[1]);
+    expect_count(&conn, 4, 0, 0, "replicas that agree on an old value do not count");
+    close_and_stop(&conn);
+}
+
+/* A replica that was down before a write with W=1 cannot be the only one that has it. */
+static void tell_small_w(struct cluster *model) {
+    (void)model;
+    struct connection conn = begin_without_repair(3);
+    cluster_crash(conn.c, 3);
+    cluster_elapse_ms(conn.c, 1000);
+    struct op *write = cluster_set_later(conn.c, 1, "k", "v");
+    write->w = 1;
+    run_write(&conn, write);
+    expect_count(&conn, 2, 2, 2, "the two others count");
+    close_and_stop(&conn);
+}
+
+/* ---- random schedules ------------------------------------------------------------------------ */
+
+#define KEYS 40
+#define KEY_BYTES 900 /* so that half of them fill the list of a connection that has not waited */
+
+struct writes {
+    char keys[KEYS][KEY_BYTES];
+    unsigned values[KEYS]; /* the last acknowledged one; 0: none, or the outcome is unknown */
+    unsigned count;
+};
+
+static uint32_t count_stored(struct cluster *c, const char *key, unsigned value) {
+    char text[16];
+    uint32_t count = 0;
+    (void)snprintf(text, sizeof text, "v%u.", value);
+    for (unsigned node = 1; node <= world_nodes(cluster_world(c)); node++) {
+        struct buf stored = {0};
+        cluster_stored(c, node, key, &stored);
+        count += strstr((const char *)buf_data(&stored), text) != NULL;
+        buf_free(&stored);
+    }
+    return count;
+}
+
+static void write_some(struct connection *conn, struct prng *prng, struct writes *writes) {
+    for (uint64_t left = 1 + prng_below(prng, KEYS); left > 0; left--) {
+        const uint64_t i = prng_below(prng, KEYS);
+        char value[16];
+        (void)snprintf(value, sizeof value, "v%u.", ++writes->count);
+        writes->values[i] = set(conn, writes->keys[i], value)->err == RD_OK ? writes->count : 0;
+    }
+}
+
+static void disturb(struct cluster *c, struct prng *prng) {
+    const unsigned nodes = world_nodes(cluster_world(c));
+    const unsigned a = 1 + (unsigned)prng_below(prng, nodes);
+    const unsigned b = 1 + (a + (unsigned)prng_below(prng, nodes - 1)) % nodes;
+    const uint64_t kind = prng_below(prng, 5);
+    if (kind == 0) {
+        cluster_heal_all(c);
+        cluster_release(c);
+    } else if (kind == 1) {
+        cluster_cut(c, a, b);
+    } else if (kind == 2 && a != 1) {
+        cluster_isolate(c, a);
+    } else {
+        cluster_lose(c, a, b, WIRE_WRITE, 3);
+    }
+    cluster_elapse_ms(c, prng_below(prng, 600));
+}
+
+static void check_count(struct connection *conn, const struct writes *writes, uint32_t count) {
+    for (size_t i = 0; i < KEYS; i++) {
+        cluster_expect_true(conn->c,
+                            writes->values[i] == 0 ||
+                                count_stored(conn->c, writes->keys[i], writes->values[i]) >= count,
+                            "each write is on as many replicas as WAIT has counted");
+    }
+}
+
+static void run_schedule(struct cluster *model, uint64_t seed) {
+    struct world_conf conf = regions_conf(model, 4, 3, 0);
+    struct writes *writes = mem_zero(sizeof *writes);
+    struct prng prng;
+    prng_seed(&prng, seed);
+    if (seed % 2 == 0) {
+        cluster_conf(&conf, 5);
+    }
+    conf.node.w = seed % 3 == 0 ? 1 : 2;
+    struct connection conn = {.c = regions_begin(&conf, conf.nodes), .node = 1};
+    for (unsigned i = 0; i < KEYS; i++) {
+        (void)snprintf(writes->keys[i], KEY_BYTES, "%0*u", seed % 4 < 2 ? KEY_BYTES - 1 : 1, i);
+    }
+    for (unsigned step = 0; step < 6; step++) {
+        disturb(conn.c, &prng);
+        write_some(&conn, &prng, writes);
+        disturb(conn.c, &prng);
+        const uint32_t copies = 1 + (uint32_t)prng_below(&prng, conf.node.n);
+        const bool on_disk = prng_chance(&prng, 1, 4);
+        check_count(&conn, writes, wait_for(&conn, copies, on_disk, prng_below(&prng, 500)));
+    }
+    cluster_release(conn.c);
+    regions_heal(conn.c);
+    (void)cluster_repair(conn.c);
+    cluster_expect_true(conn.c, wait_for(&conn, conf.node.n, false, 60000) == conf.node.n,
+                        "in the end all replicas count");
+    check_count(&conn, writes, conf.node.n);
+    free(writes);
+    close_and_stop(&conn);
+}
+
+static void tell_random(struct cluster *model) {
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        run_schedule(model, seed);
+    }
+}
+
+static const struct scenario scenarios[] = {
+    {"wait_while_a_region_catches_up", "what it has covered outlives the region that wrote", 0,
+     tell_catching_up},
+    {"wait_forgets_an_earlier_write", "a replica counts only with all writes, also a FLUSHDB", 0,
+     tell_earlier_write},
+    {"wait_counts_old_copies", "none counts while the write may be on silent ones", 0,
+     tell_silent_holders},
+    {"wait_beside_an_offline_replica", "it serves a write with W=1", 0, tell_small_w},
+    {"wait_among_random_faults", "its count is never too high", 0, tell_random},
+};
+
+const struct scenario *scenario_list_wait(size_t *count) {
+    *count = sizeof scenarios / sizeof *scenarios;
+    return scenarios;
+}
