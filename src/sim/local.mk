@@ -12,6 +12,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/jobs.c src/sim/jobs.h \
 	src/sim/run.c src/sim/run.h \
 	src/sim/apps/app.c src/sim/apps/app.h \
+	src/sim/apps/app_archive.c \
 	src/sim/apps/app_bank.c \
 	src/sim/apps/app_collections.c \
 	src/sim/apps/app_counters.c \

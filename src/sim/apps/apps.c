@@ -231,7 +231,8 @@ void apps_answer(struct apps *apps, const struct op *op) {
 static void place_instance(struct apps *apps, struct app *app) {
     const struct app_type *type = app->type;
     const bool merges = type == &app_ranking || type == &app_cart || type == &app_tags ||
-                        type == &app_counters || type == &app_document || type == &app_filter;
+                        type == &app_counters || type == &app_document || type == &app_filter ||
+                        type == &app_archive || type == &app_visits;
     const uint32_t founders = world_nodes(apps->world) - apps->plan->late;
     uint32_t node = (uint32_t)prng_below(&apps->prng, world_nodes(apps->world));
     if (world_state(apps->world, node) == NODE_OFF) {

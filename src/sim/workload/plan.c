@@ -308,6 +308,9 @@ static void draw_apps(struct plan *plan, uint64_t seed) {
     if (seed % 11 >= 9) { /* the other seeds stay the runs that are known to find planted bugs */
         plan->app_weights[APP_DOCUMENT] = 1 + others;
         plan->app_weights[APP_FILTER] = 1 + others * 2 / 3;
+    } else if (seed % 11 == 8) {
+        plan->app_weights[APP_ARCHIVE] = 1 + others * 2;
+        plan->app_weights[APP_VISITS] = 1 + others;
     }
     plan->app_clients = 3 + (uint32_t)prng_below(&prng, 8);
     plan->app_calls = 1000 + (uint32_t)prng_below(&prng, 1500);

@@ -44,7 +44,9 @@
     X(COUNTERS, counters, "counters")                                                              \
     X(NEWS, news, "pipeline that writes and then announces")                                       \
     X(DOCUMENT, document, "shopping cart as a JSON document")                                      \
-    X(FILTER, filter, "Bloom filter")
+    X(FILTER, filter, "Bloom filter")                                                              \
+    X(ARCHIVE, archive, "ranges that are trimmed, and keys that are replaced")                     \
+    X(VISITS, visits, "trimmed stream, and a HyperLogLog")
 #define APP_FIRST_OF_COLLECTIONS APP_QUEUE
 
 /* What goes wrong. X(name, text) */
