@@ -80,9 +80,3 @@ check_PROGRAMS += redis-tests/connections/check_large
 redis_tests_connections_check_large_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += tests/unit/sim/check_sim_large
 tests_unit_sim_check_sim_large_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
-
-# A sample of the scenarios; tests/cluster/check_scenarios has the others.
-QUICK_TESTS += tests/cluster/check_scenario_sample
-tests_cluster_check_scenario_sample_SOURCES = tests/cluster/check_scenarios.c
-tests_cluster_check_scenario_sample_CPPFLAGS = $(AM_CPPFLAGS) -DSAMPLE
-tests_cluster_check_scenario_sample_LDADD = $(tests_cluster_check_scenarios_LDADD)

@@ -34,10 +34,10 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/write/write_begin.c replication/requests/write/write_begin.h \
 	replication/requests/write/write_queue.c replication/requests/write/write_queue.h
 
-check_PROGRAMS += tests/unit/replication/requests/check_forwarded
+QUICK_TESTS += tests/unit/replication/requests/check_forwarded
 tests_unit_replication_requests_check_forwarded_LDADD = $(TEST_LIBS) $(UP_TO_REQUESTS)
 
-check_PROGRAMS += tests/unit/replication/requests/check_coordinator
+QUICK_TESTS += tests/unit/replication/requests/check_coordinator
 tests_unit_replication_requests_check_coordinator_LDADD = $(TEST_LIBS) $(UP_TO_REQUESTS)
 tests_unit_replication_requests_check_coordinator_LDFLAGS = $(OOM_LDFLAGS)
 

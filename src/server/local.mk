@@ -231,11 +231,11 @@ src_server_config_libconfig_a_SOURCES = \
 	src/server/config/trial.c src/server/config/trial.h
 
 # The client side.
-check_PROGRAMS += tests/unit/server/clients/check_lanes
+QUICK_TESTS += tests/unit/server/clients/check_lanes
 tests_unit_server_clients_check_lanes_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_server_clients_check_lanes_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/server/clients/check_access
+QUICK_TESTS += tests/unit/server/clients/check_access
 tests_unit_server_clients_check_access_SOURCES = tests/unit/server/clients/check_access.c $(SERVER_FAKE)
 tests_unit_server_clients_check_access_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
@@ -243,7 +243,7 @@ check_PROGRAMS += tests/unit/server/clients/check_channels
 tests_unit_server_clients_check_channels_SOURCES = tests/unit/server/clients/check_channels.c $(SERVER_FAKE)
 tests_unit_server_clients_check_channels_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/server/clients/check_invalidation
+QUICK_TESTS += tests/unit/server/clients/check_invalidation
 tests_unit_server_clients_check_invalidation_SOURCES = tests/unit/server/clients/check_invalidation.c $(SERVER_FAKE)
 tests_unit_server_clients_check_invalidation_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
@@ -251,25 +251,26 @@ check_PROGRAMS += tests/unit/server/commands/check_blocking
 tests_unit_server_commands_check_blocking_SOURCES = tests/unit/server/commands/check_blocking.c $(SERVER_FAKE)
 tests_unit_server_commands_check_blocking_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/server/clients/check_tickets
+QUICK_TESTS += tests/unit/server/clients/check_tickets
 tests_unit_server_clients_check_tickets_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_server_clients_check_tickets_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/exec/table/check_key_names
+QUICK_TESTS += tests/unit/exec/table/check_key_names
 tests_unit_exec_table_check_key_names_SOURCES = tests/unit/exec/table/check_key_names.c $(SERVER_FAKE)
 tests_unit_exec_table_check_key_names_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_exec_table_check_key_names_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/exec/table/check_transaction
+QUICK_TESTS += tests/unit/exec/table/check_transaction
 tests_unit_exec_table_check_transaction_SOURCES = tests/unit/exec/table/check_transaction.c $(SERVER_FAKE)
 tests_unit_exec_table_check_transaction_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_exec_table_check_transaction_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/server/commands/check_order
+QUICK_TESTS += tests/unit/server/commands/check_order
 tests_unit_server_commands_check_order_SOURCES = tests/unit/server/commands/check_order.c $(SERVER_FAKE)
 tests_unit_server_commands_check_order_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/exec/lua/check_script
+QUICK_TESTS += tests/unit/exec/lua/check_script
+LONG_TESTS += tests/unit/exec/lua/check_script
 tests_unit_exec_lua_check_script_LDADD = $(TEST_LIBS) src/server/libserver.a src/exec/lua/liblua.a $(UP_TO_RESP) $(LUA_LIBS) -lm
 tests_unit_exec_lua_check_script_LDFLAGS = $(OOM_LDFLAGS)
 EXTRA_PROGRAMS += tests/fuzz/fuzz_json
@@ -284,25 +285,25 @@ tests_unit_server_commands_check_library_set_LDFLAGS = $(OOM_LDFLAGS)
 check_PROGRAMS += tests/unit/exec/table/check_transaction_script
 tests_unit_exec_table_check_transaction_script_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 
-check_PROGRAMS += tests/unit/exec/types/check_values
+QUICK_TESTS += tests/unit/exec/types/check_values
 tests_unit_exec_types_check_values_SOURCES = tests/unit/exec/types/check_values.c $(SERVER_FAKE)
 tests_unit_exec_types_check_values_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_exec_types_check_values_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/server/clients/check_slowlog
+QUICK_TESTS += tests/unit/server/clients/check_slowlog
 tests_unit_server_clients_check_slowlog_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_server_clients_check_slowlog_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/server/clients/check_pace
+QUICK_TESTS += tests/unit/server/clients/check_pace
 tests_unit_server_clients_check_pace_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/server/check_unreached
+QUICK_TESTS += tests/unit/server/check_unreached
 tests_unit_server_check_unreached_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/server/check_memory_plan
+QUICK_TESTS += tests/unit/server/check_memory_plan
 tests_unit_server_check_memory_plan_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/server/check_histogram
+QUICK_TESTS += tests/unit/server/check_histogram
 tests_unit_server_check_histogram_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += redis-tests/server/check_monitoring
@@ -312,7 +313,7 @@ check_PROGRAMS += tests/unit/server/commands/check_command_table
 tests_unit_server_commands_check_command_table_SOURCES = tests/unit/server/commands/check_command_table.c $(SERVER_FAKE)
 tests_unit_server_commands_check_command_table_LDADD = $(READER) $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/server/clients/check_clients
+QUICK_TESTS += tests/unit/server/clients/check_clients
 tests_unit_server_clients_check_clients_SOURCES = tests/unit/server/clients/check_clients.c $(SERVER_FAKE)
 tests_unit_server_clients_check_clients_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
@@ -320,7 +321,7 @@ check_PROGRAMS += tests/unit/server/clients/check_client_tls
 tests_unit_server_clients_check_client_tls_SOURCES = tests/unit/server/clients/check_client_tls.c $(SERVER_FAKE)
 tests_unit_server_clients_check_client_tls_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/server/commands/check_commands
+QUICK_TESTS += tests/unit/server/commands/check_commands
 tests_unit_server_commands_check_commands_SOURCES = tests/unit/server/commands/check_commands.c $(SERVER_FAKE)
 tests_unit_server_commands_check_commands_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
@@ -332,7 +333,7 @@ check_PROGRAMS += tests/unit/server/clients/check_large_replies
 tests_unit_server_clients_check_large_replies_SOURCES = tests/unit/server/clients/check_large_replies.c $(SERVER_FAKE)
 tests_unit_server_clients_check_large_replies_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
-check_PROGRAMS += tests/unit/server/clients/check_clients_oom
+QUICK_TESTS += tests/unit/server/clients/check_clients_oom
 tests_unit_server_clients_check_clients_oom_SOURCES = tests/unit/server/clients/check_clients_oom.c $(SERVER_FAKE)
 tests_unit_server_clients_check_clients_oom_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_server_clients_check_clients_oom_LDFLAGS = $(OOM_LDFLAGS)
@@ -345,7 +346,8 @@ SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake_feed.c \
 	tests/unit/server_fake_elements.c tests/unit/server_fake_send.c tests/unit/server_fake.h
 
 dist_check_SCRIPTS += redis-tests/compare_with_redis.py redis-tests/compare_commands.py
-TESTS += redis-tests/compare_with_redis.py redis-tests/compare_commands.py
+QUICK_SCRIPT_TESTS += redis-tests/compare_with_redis.py redis-tests/compare_commands.py
+PEER_TESTS += redis-tests/compare_commands.py
 
 # The client side with the sockets below it: the fake stands in for driver, node and store.
 CLIENT_SIDE = $(SERVER_LIBS) $(EXEC_LIBS) src/net/libnet.a $(UP_TO_REPLICATION) $(LUA_LIBS) $(LIBEVENT_LIBS) $(SSL_LIBS) $(URING_LIBS) -lm
@@ -354,11 +356,11 @@ CLIENT_SIDE = $(SERVER_LIBS) $(EXEC_LIBS) src/net/libnet.a $(UP_TO_REPLICATION) 
 check_PROGRAMS += tests/unit/server/config/check_config
 tests_unit_server_config_check_config_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 tests_unit_server_config_check_config_LDFLAGS = $(OOM_LDFLAGS)
-check_PROGRAMS += tests/unit/server/config/check_config_documents
+QUICK_TESTS += tests/unit/server/config/check_config_documents
 tests_unit_server_config_check_config_documents_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
-check_PROGRAMS += tests/unit/server/config/check_config_redis
+QUICK_TESTS += tests/unit/server/config/check_config_redis
 tests_unit_server_config_check_config_redis_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
-check_PROGRAMS += tests/unit/server/commands/check_give_back
+QUICK_TESTS += tests/unit/server/commands/check_give_back
 tests_unit_server_commands_check_give_back_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 check_PROGRAMS += tests/unit/server/config/check_config_rewrite
 tests_unit_server_config_check_config_rewrite_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
@@ -371,15 +373,16 @@ check_PROGRAMS += tests/unit/server/check_driver
 tests_unit_server_check_driver_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 
 check_PROGRAMS += tests/unit/server/acl/check_acl
+LONG_TESTS += tests/unit/server/acl/check_acl
 tests_unit_server_acl_check_acl_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 tests_unit_server_acl_check_acl_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/server/check_log
+QUICK_TESTS += tests/unit/server/check_log
 tests_unit_server_check_log_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 tests_unit_server_check_log_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/server/check_expiry
 tests_unit_server_check_expiry_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 
-check_PROGRAMS += tests/unit/server/config/check_setup
+QUICK_TESTS += tests/unit/server/config/check_setup
 tests_unit_server_config_check_setup_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)

@@ -237,13 +237,23 @@ tests_unit_sim_check_sim_world_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 tests_unit_sim_check_sim_workload_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 
 # The stories: tests of replication/ as a whole. Their golden traces are rewritten by make check UPDATE_TRACES=1.
-check_PROGRAMS += tests/cluster/check_requests tests/cluster/check_scenarios tests/cluster/check_fuzz
+QUICK_TESTS += tests/cluster/check_requests
+check_PROGRAMS += \
+	tests/cluster/check_scenarios \
+	tests/cluster/check_fuzz
+LONG_TESTS += tests/cluster/check_fuzz
 tests_cluster_check_fuzz_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 check_LIBRARIES += tests/lib/libgolden.a
 tests_lib_libgolden_a_SOURCES = tests/lib/golden.c tests/lib/golden.h
 tests_cluster_check_requests_LDADD = tests/lib/libgolden.a $(TEST_LIBS) $(UP_TO_SIM)
 tests_cluster_check_scenarios_LDADD = tests/lib/libgolden.a $(TEST_LIBS) src/sim/libscenarios.a $(UP_TO_SIM)
 EXTRA_DIST += tests/cluster/traces
+
+# A sample of the scenarios; tests/cluster/check_scenarios has the others.
+QUICK_TESTS += tests/cluster/check_scenario_sample
+tests_cluster_check_scenario_sample_SOURCES = tests/cluster/check_scenarios.c
+tests_cluster_check_scenario_sample_CPPFLAGS = $(AM_CPPFLAGS) -DSAMPLE
+tests_cluster_check_scenario_sample_LDADD = $(tests_cluster_check_scenarios_LDADD)
 
 if PLANTED
 # The simulator over replication/ with planted bugs (replication/core/planted.h): tests that its checkers find them. The files that
