@@ -217,7 +217,8 @@ static const struct command_note notes[] = {
                  "same time cannot "
                  "both succeed, unless a partition keeps their nodes apart."},
     {"restore", "Takes what `DUMP` of Redynamo has given, of Redis up to 8.8, or of Valkey up to "
-                "9.1; but no arrays, and of the types of modules only JSON."},
+                "9.1; but no arrays, and of the types of modules only JSON and the "
+                "Bloom filters of RedisBloom."},
     {"rpop", BOTH_SIDES},
     {"rpoplpush", ONE_SLOT " " BOTH_SIDES},
     {"scan", "Lists the whole cluster, not the node alone" BY_MASTER
