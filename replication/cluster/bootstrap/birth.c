@@ -321,7 +321,8 @@ static void ask_all(struct birth *birth) {
 }
 
 void birth_want(struct birth *birth) {
-    if (birth->asked && birth->core->now.mono_us - birth->asked_us > ANSWER_US)
+    const uint64_t patience_us = most(ANSWER_US, 2 * birth->core->farthest_us);
+    if (birth->asked && birth->core->now.mono_us - birth->asked_us > patience_us)
         withdraw(birth);
     if (birth->state == BIRTH_BORN || birth->asking || birth->retry_us > birth->core->now.mono_us)
         return;

@@ -185,7 +185,8 @@ static void promise(struct owners *owners, struct partition *partition, uint64_t
 }
 
 static void yield(struct owners *owners, struct election *election) {
-    const uint64_t yield_us = YIELD_US << election->yields;
+    /* The other proposer needs two round trips. */
+    const uint64_t yield_us = most(YIELD_US, owners->core->farthest_us / 3) << election->yields;
     election->yields += election->yields < MOST_DOUBLINGS;
     election->ballot = 0;
     election->begin_us =

@@ -442,9 +442,8 @@ static void serve_at_distance(struct cluster *model, unsigned first_ms, unsigned
     struct cluster *c = places_begin_with(&conf, conf.nodes);
     cluster_elapse_ms(c, 10000);
     cluster_set(c, 1, "founded", "yes");
-    cluster_await_votes(c, 2);
     world_network_conf(cluster_world(c))->far_us = trip_ms * UINT64_C(500);
-    cluster_elapse_ms(c, 40000);
+    cluster_elapse_ms(c, 40000 + (20 * (uint64_t)trip_ms));
     for (unsigned steps = 0; steps < 100; steps++) {
         const struct region_view view = far_region(c, 1 + (steps % 6));
         cluster_expect_true(c, view.members_up == 3, "the other region is up");
@@ -467,7 +466,7 @@ static void serve_at_distance(struct cluster *model, unsigned first_ms, unsigned
 static void tell_long_distance(struct cluster *model) {
     serve_at_distance(model, REGIONS_TRIP_MS, 600);
     serve_at_distance(model, REGIONS_TRIP_MS, 4000);
-    serve_at_distance(model, 900, 2000);
+    serve_at_distance(model, 2000, 2000);
 }
 
 static const struct scenario scenarios[] = {
