@@ -68,8 +68,8 @@ struct node_settings {
     struct node_secrets secrets;
 };
 
-/* Replaces all settings; node_status has the current ones. Error: RD_ECONF if R or W is not in
- * 1..N, and nothing has changed. */
+/* Replaces all settings; node_status has the current ones. An R or W of 0 follows the number of
+ * replicas, and node_live has it as in force. Error: RD_ECONF if one is above N. */
 enum rd_err node_configure(struct node *node, const struct node_settings *settings);
 
 /* Begins a clean shutdown (node_stop.c); node_status tells when the process may end. The node wants
