@@ -233,9 +233,6 @@ struct node_live {
 /* Borrowed for the node's life, and always current. O(1). */
 const struct node_live *node_live(const struct node *node);
 
-/* True if the cluster is founded, and some member is not known to understand `level`. */
-bool node_lacks_level(const struct node *node, enum level level);
-
 /* The users of the cluster (cluster/broadcast/users.h). EFF_USERS says when they have changed. */
 struct users_view {
     struct resp_slice roster; /* values/roster.h; borrowed until the next step */

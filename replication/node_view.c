@@ -246,11 +246,6 @@ static void get_stats(const struct node *node, struct node_stats *out) {
         text_hex(node->birth.certificate.cluster.bytes, NODE_ID_BYTES, out->cluster_id);
 }
 
-bool node_lacks_level(const struct node *node, enum level level) {
-    return node->birth.state == BIRTH_BORN && birth_level(&node->birth) < level &&
-           birth_level_possible(&node->birth) < level;
-}
-
 void node_status(const struct node *node, struct instant now, struct node_status *out) {
     const struct users *users = &node->users;
     const enum level possible = birth_level_possible(&node->birth);

@@ -781,12 +781,6 @@ const struct node_live *node_live(const struct node *node) {
     return &live;
 }
 
-bool node_lacks_level(const struct node *node, enum level level) {
-    (void)node;
-    (void)level;
-    return false;
-}
-
 void node_status(const struct node *node, struct instant now, struct node_status *out) {
     const struct fake *fake = fake_of(node);
     (void)now;

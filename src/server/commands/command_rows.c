@@ -193,7 +193,7 @@ static const struct command dyncluster_subcommands[] = {
     {"dyncluster|upgraded", cmd_dyncluster_upgraded, 2, .flags = ADMIN | ANYTIME, .group = "dynamo",
      .since = "0.2.0", .complexity = "O(1)",
      .summary = "Sent to any member when all have this release: raises the level of the cluster, "
-                "so that increments on both sides of a partition add up. No node can go back."},
+                "so that all its features can be used. No node can go back."},
 };
 
 static const struct command latency_subcommands[] = {
