@@ -120,7 +120,9 @@ bool node_clock_ahead(const struct node *node, size_t index, struct instant now,
                       int64_t *ahead_ms) {
     int64_t own_ms = (int64_t)(now.wall_us / 1000) - (int64_t)(now.mono_us / 1000);
     int64_t shown_ms =
-        index == MEMBER_SELF ? own_ms : clocks_ahead_ms(&node->husks.clocks, (uint16_t)index);
+        index == MEMBER_SELF
+            ? own_ms
+            : clocks_nearest_ms(&node->husks.clocks, (uint16_t)index, node->time.middle_ms);
     if (node->time.middle_ms == CLOCK_UNHEARD || shown_ms == CLOCK_UNHEARD)
         return false;
     *ahead_ms = shown_ms - node->time.middle_ms;
@@ -210,8 +212,16 @@ static void look(struct node *node) {
     say_pace(node, before);
 }
 
+static void note_round_trip(struct node *node, uint16_t member) {
+    if (member < node->peers.peer_count)
+        clocks_answered(&node->husks.clocks, member, node->peers.peers[member].watch.proved_us,
+                        node->clock);
+}
+
 void node_tick_clock(struct node *node) {
     const struct expiries *expiries = &node->expiries;
+    for (uint16_t i = MEMBER_SELF + 1; i < node->peers.peer_count; i++)
+        note_round_trip(node, i);
     look(node);
     watch_clocks(node);
     for (uint16_t i = clock_watch_next_untold(&node->clock_watch); i != MEMBER_NONE;
@@ -224,9 +234,12 @@ void node_tick_clock(struct node *node) {
 
 void node_hear_clock(struct node *node, uint16_t member, uint64_t wall_ms, uint64_t time_ms) {
     struct clocks *clocks = &node->husks.clocks;
-    int64_t before_ms = clocks_ahead_ms(clocks, member);
+    int64_t before_ms = clocks_nearest_ms(clocks, member, INT64_MAX);
+    note_round_trip(node, member);
     clocks_heard(clocks, member, wall_ms, node->clock);
     clocks_heard_time(clocks, member, time_ms);
+    if (clocks_begin_probe(clocks, member, node->core.now.wall_us / 1000, node->clock))
+        (void)peers_check_on(&node->peers, member);
     if (before_ms != CLOCK_UNHEARD && clocks_ahead_ms(clocks, member) > before_ms + LEAP_MS)
         note_gap(node); /* its clock was set, or this machine stood still with all that it has */
     look(node);

@@ -6,6 +6,10 @@
  * a reading goes on by itself, and what took long to come makes a clock seem slow, never fast.
  * So of several readings the latest time is the best, unless the clock has been set back since.
  *
+ * Over a slow link all readings come late. So a member whose clock seems slow is probed, and its
+ * clock may then be later than its reading by up to the round trip. Within that range it is taken
+ * to agree with the others.
+ *
  * A member also says which time it goes by. That is for nodes that know less than it does, as after
  * a restart. Values only.
  */
@@ -27,6 +31,11 @@ struct clock_reading {
     uint64_t since_us; /* when these last seconds began */
     int64_t shown_ms;  /* no distance: what the clock showed when it was heard last, */
     int64_t time_ms;   /* and the time that the member went by then; 0: it has not said */
+
+    int64_t delay_ms;   /* so long the last reading may have been under way; 0: not for long */
+    int64_t trip_ms;    /* of the last probe or handshake, if that was slow; else 0 */
+    uint64_t proved_us; /* when that began */
+    uint64_t probed_us; /* since when a probe is unanswered that a reading has asked for; or 0 */
 };
 #define CLOCK_UNHEARD INT64_MIN
 
@@ -50,6 +59,15 @@ void clocks_free(struct clocks *clocks);
  * unheard. */
 void clocks_heard(struct clocks *clocks, uint16_t member, uint64_t wall_ms, struct instant now);
 
+/* True if `member` is to be probed for the reading that clocks_heard was just told. `time_ms`: the
+ * time that this node goes by. Until the answer comes, older readings stay in force. */
+bool clocks_begin_probe(struct clocks *clocks, uint16_t member, uint64_t time_ms,
+                        struct instant now);
+
+/* `member` has answered what was sent to it at the monotonic time `asked_us`. The first call with
+ * that time counts as the arrival of the answer. */
+void clocks_answered(struct clocks *clocks, uint16_t member, uint64_t asked_us, struct instant now);
+
 /* With what clocks_heard was just told, `member` has said that it goes by `time_ms`; 0: it has
  * not. */
 void clocks_heard_time(struct clocks *clocks, uint16_t member, uint64_t time_ms);
@@ -70,11 +88,14 @@ uint64_t clocks_most_ms(const struct clocks *clocks, const uint16_t *members, si
  * monotonic clock; CLOCK_UNHEARD. */
 int64_t clocks_ahead_ms(const struct clocks *clocks, uint16_t member);
 
+/* The same, but as near to `expected_ms` as the delay of its readings allows. */
+int64_t clocks_nearest_ms(const struct clocks *clocks, uint16_t member, int64_t expected_ms);
+
 /* The time in the middle: the latest that has come by the clocks of more than half of all
  * `members`, that of this node (`now`) among them, minus the monotonic clock. All who hear
  * each other find the same. Clocks that show a year before 2020 have lost their time, and count
  * only if no other is left. Where clocks that are unheard leave a choice, it is the earliest,
- * unless a member goes by a later one.
+ * unless a member goes by a later one. Where slow links leave one, the other clocks decide.
  * CLOCK_UNHEARD: too few of the members have been heard, or there is no memory to tell. */
 int64_t clocks_middle_ms(const struct clocks *clocks, const uint16_t *members, size_t count,
                          struct instant now);

@@ -125,12 +125,36 @@ START_TEST(without_memory_nothing_is_known) {
 }
 END_TEST
 
+/* Members 1 and 2 are behind a link that takes two seconds each way. */
+START_TEST(a_slow_link_makes_no_clock_slow) {
+    static const uint16_t members[] = {MEMBER_SELF, 1, 2};
+    static const int64_t ahead_ms[] = {0, -1500, 60000, -60000}; /* of the node's own clock */
+    static const int64_t wanted_ms[] = {0, -1500, 2000, -2000};
+    const int64_t zero = 1700000000000;
+    struct clocks clocks = {0};
+    struct instant now = {0};
+    for (int64_t ms = 10000; ms < 60000; ms += 5000) {
+        now = (struct instant){(uint64_t)ms * 1000, (uint64_t)(zero + ms + ahead_ms[_i]) * 1000};
+        for (uint16_t member = 1; member <= 2; member++) {
+            clocks_heard(&clocks, member, (uint64_t)(zero + ms - 2000), now);
+            ck_assert(clocks_begin_probe(&clocks, member, (uint64_t)(zero + ms), now));
+            clocks_answered(&clocks, member, now.mono_us,
+                            (struct instant){.mono_us = now.mono_us + 4000000});
+        }
+    }
+    ck_assert_int_eq(clocks_middle_ms(&clocks, members, 3, now), zero + wanted_ms[_i]);
+    ck_assert_int_eq(clocks_nearest_ms(&clocks, 1, zero), zero);
+    clocks_free(&clocks);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("clocks");
     TCase *tcase = tcase_create("clocks");
     tcase_add_loop_test(tcase, most_have_come_to_it, 0, sizeof cases / sizeof *cases);
     tcase_add_test(tcase, readings_go_on);
     tcase_add_test(tcase, all_find_the_same_middle);
+    tcase_add_loop_test(tcase, a_slow_link_makes_no_clock_slow, 0, 4);
     tcase_add_test(tcase, most_members_make_the_common_time);
     tcase_add_test(tcase, without_memory_nothing_is_known);
     suite_add_tcase(suite, tcase);
