@@ -37,8 +37,10 @@ static uint16_t partition_of(const struct leftovers *leftovers) {
     return (uint16_t)leftovers->partition;
 }
 
+/* The frame may have been under way for long, but it was sent after the last probe's answer. */
 void leftovers_note_same(struct leftovers *leftovers, uint16_t member) {
-    leftovers->members[member].same_us = now_us(leftovers);
+    if (member < leftovers->peers->peer_count)
+        leftovers->members[member].same_us = leftovers->peers->peers[member].watch.proved_us;
 }
 
 /* True if none of these homes can have given this node its place unnoticed. Else asks them. */
@@ -50,6 +52,8 @@ static bool all_agree(struct leftovers *leftovers, const uint16_t *homes, size_t
     for (size_t i = 0; i < count; i++) {
         struct leftovers_member *home = &leftovers->members[homes[i]];
         if (home->same_us < quiet_us) {
+            if (home->asks_us <= now_us(leftovers))
+                (void)peers_check_on(leftovers->peers, homes[i]);
             birth_ask_layout(leftovers->birth, homes[i], &home->asks_us);
             all = false;
         }

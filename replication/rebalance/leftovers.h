@@ -16,7 +16,7 @@
 #include "replication/replica/replica.h"
 
 struct leftovers_member {
-    uint64_t same_us; /* when it last said that it has the same layout */
+    uint64_t same_us; /* at this time or later it has said that it has the same layout */
     uint64_t asks_us; /* it is not asked for its layout before this */
 };
 

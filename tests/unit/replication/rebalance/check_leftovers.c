@@ -93,6 +93,24 @@ START_TEST(they_stay_until_each_home_has_confirmed_the_layout) {
 }
 END_TEST
 
+/* Nothing shows that such a frame is not from before the home gave its place to the node. */
+START_TEST(a_confirmation_counts_only_behind_the_answer_to_a_probe) {
+    play(QUIET_MS - 1000);
+    for (unsigned i = 0; i < 50; i++) {
+        rig_elapse_probed(&rig, 50, home);
+        for (unsigned peer = 1; peer <= PEERS; peer++)
+            rig_echo_layout(&rig, peer);
+        while (rig.scan_count > 0)
+            rig_scanned(&rig, RD_OK);
+        rig_settle(&rig);
+        rig_drop_frames(&rig);
+    }
+    ck_assert_ptr_nonnull(rig_row(&rig, 0, foreign));
+    play(3000);
+    ck_assert_ptr_null(rig_row(&rig, 0, foreign));
+}
+END_TEST
+
 /* What is forgotten here others may know: dots of the old names must not come again. */
 START_TEST(the_node_gives_its_writes_new_names_afterwards) {
     uint64_t before = rig_stats(&rig).fresh_incarnations;
@@ -113,6 +131,7 @@ int main(void) {
     tcase_add_test(tcase, they_go_when_nothing_has_moved_for_a_while);
     tcase_add_test(tcase, they_stay_while_a_home_is_away);
     tcase_add_test(tcase, they_stay_until_each_home_has_confirmed_the_layout);
+    tcase_add_test(tcase, a_confirmation_counts_only_behind_the_answer_to_a_probe);
     tcase_add_test(tcase, the_node_gives_its_writes_new_names_afterwards);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
