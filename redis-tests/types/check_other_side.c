@@ -45,15 +45,12 @@ START_TEST(a_reader_finds_the_entries_of_the_other_side) {
 }
 END_TEST
 
-/* Only where a node that is out of reach might remove it is a member written again. */
+/* Only where another node might keep its removal is a member written again. */
 START_TEST(an_old_member_is_added) {
     struct cluster *cluster = cluster_start(_i == 0 ? 1 : 3, "");
     struct client c;
     client_open(&c, cluster->nodes[0].port);
     expect_soon(&c, ":2", "SADD s a b");
-    if (_i == 1) {
-        node_kill(&cluster->nodes[2]);
-    }
     expect(&c, "+OK", "WATCH s");
     expect(&c, ":0", "SADD s a");
     expect(&c, "+OK", "MULTI");

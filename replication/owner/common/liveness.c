@@ -4,7 +4,7 @@
 #include "replication/requests/write/disk_space.h"
 
 #define UNFIT_US 1000000
-#define JUST_BACK_US 3000000 /* by then its hints have begun to arrive */
+#define JUST_BACK_US 3000000
 
 /* Takeovers within STRIKE_US are one event, and one is forgiven after each CALM_US. */
 #define STRIKE_US 500000
@@ -161,15 +161,6 @@ bool liveness_is_just_back(const struct liveness *liveness, uint16_t member) {
     if (peer == NULL || (peer->watch.times_up == 1 && liveness->co->core->generation == 1))
         return false;
     return now_us(liveness) - peer->watch.up_us < JUST_BACK_US;
-}
-
-bool liveness_has_all_members(const struct liveness *liveness) {
-    const struct coordinator *co = liveness->co;
-    for (uint16_t member = MEMBER_SELF + 1; member < co->members->count; member++)
-        if ((!peers_healthy(co->peers, member) || liveness_is_just_back(liveness, member)) &&
-            !certificate_is_gone(&co->birth->certificate, &co->members->items[member].id))
-            return false;
-    return true;
 }
 
 /* Who is about to give its place away has passed its vote on, or is going to (vote_transfer.h). */

@@ -85,9 +85,6 @@ bool liveness_confirm(const struct liveness *liveness, uint16_t member);
 /* True if it has come back lately, so that it may have writes which it took on its own. */
 bool liveness_is_just_back(const struct liveness *liveness, uint16_t member);
 
-/* True if all members are healthy, and none is just back. */
-bool liveness_has_all_members(const struct liveness *liveness);
-
 /* False if the partition is of a strict database whose roster does not have `member`. */
 bool liveness_is_voter(const struct liveness *liveness, uint16_t number, uint16_t member);
 

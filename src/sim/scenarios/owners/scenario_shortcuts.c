@@ -1,6 +1,7 @@
 /* Scenarios: the work that an owner saves while all is well, and what happens when it is not. */
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/scenario_shown.h"
+#include "sim/scenarios/scenario_trees.h"
 #include "sim/scenarios/stage.h"
 #include "sim/world/stored.h"
 
@@ -151,25 +152,52 @@ static void tell_folding(struct cluster *model) {
 
 /* ---- members that are added again ------------------------------------------------------------ */
 
-static uint64_t rows_written(const struct stage *s) {
-    struct store_stats stats;
-    store_stats(world_disk(cluster_world(s->cluster), s->a - 1)->store, &stats);
-    return stats.puts;
+static uint64_t stored_digest(const struct stage *s) {
+    struct object object = tree_object(&(struct tree_stage){s->cluster, KEY}, s->a);
+    const uint64_t digest = object_digest(&object);
+    object_free(&object);
+    return digest;
 }
 
 static void tell_repeated_add(struct cluster *model) {
+    const struct world_conf conf = stage_conf_strict(model);
+    struct stage s = stage_begin(&conf);
+    stage_ask(&s, s.a, "SADD " KEY " a b", "2");
+    cluster_elapse_ms(s.cluster, 20);
+    const uint64_t digest = stored_digest(&s);
+    for (unsigned node = 1; node <= 5; node++)
+        stage_ask(&s, node, "SADD " KEY " b a", "0");
+    cluster_elapse_ms(s.cluster, 20);
+    cluster_expect_true(s.cluster, stored_digest(&s) == digest, "the set is not written");
+    stage_end(&s, "0 0", NULL);
+}
+
+/* D and E take a removal as fallback replicas, and its hints are late. All nodes have long been
+ * healthy, and the home replicas are equal, when the member is added again. */
+static void tell_late_removal(struct cluster *model) {
     for (int is_whole = 0; is_whole <= 1; is_whole++) {
         struct stage s = begin(model, is_whole);
+        const unsigned homes[] = {s.a, s.b, s.c};
+        cluster_isolate(s.cluster, s.b);
+        cluster_isolate(s.cluster, s.c);
+        cluster_elapse_ms(s.cluster, 5000);
         stage_ask(&s, s.a, "SADD " KEY " a b", "2");
-        cluster_elapse_ms(s.cluster, 20);
-        const uint64_t before = rows_written(&s);
-        for (unsigned node = 1; node <= 5; node++)
-            stage_ask(&s, node, "SADD " KEY " b a", "0");
-        cluster_expect_true(s.cluster, rows_written(&s) == before, "nothing is written");
-        cluster_isolate(s.cluster, s.e);
-        cluster_elapse_ms(s.cluster, 20);
+        cluster_elapse_ms(s.cluster, 100);
+        cluster_isolate(s.cluster, s.a);
+        cluster_elapse_ms(s.cluster, 5000);
+        stage_ask(&s, s.d, "SREM " KEY " a", "1");
+        for (size_t i = 0; i < 3; i++) {
+            cluster_lose_writes(s.cluster, s.d, homes[i]);
+            cluster_lose_writes(s.cluster, s.e, homes[i]);
+        }
+        cluster_heal_all(s.cluster);
+        cluster_elapse_ms(s.cluster, 5000);
+        (void)cluster_repair(s.cluster);
+        cluster_elapse_ms(s.cluster, 10000);
         stage_ask(&s, s.a, "SADD " KEY " a", "0");
-        cluster_expect_true(s.cluster, rows_written(&s) > before, "E might keep a removal");
+        cluster_release(s.cluster);
+        cluster_elapse_ms(s.cluster, 20000);
+        stage_ask(&s, s.a, "SISMEMBER " KEY " a", "1");
         stage_end(&s, "0 0", NULL);
     }
 }
@@ -206,8 +234,10 @@ static const struct scenario scenarios[] = {
      tell_unlogged_reply},
     {"sender_alone_folds_nothing", "the owner asks all followers when increments pile up", 0,
      tell_folding},
-    {"repeated_add_writes_nothing", "a member that is there is not written while all are in reach",
-     0, tell_repeated_add},
+    {"repeated_add_writes_nothing", "in a strict database a member that is there is not written", 0,
+     tell_repeated_add},
+    {"repeated_add_before_a_late_hint", "it wins against a removal that only fallbacks have", 0,
+     tell_late_removal},
     {"repeated_add_misses_a_removal", "it wins against a removal that only one replica has", 0,
      tell_unseen_removal},
 };
