@@ -1,7 +1,7 @@
 /* Pages of keys, and where in their order (key_order.h) a scan stands: what SCAN-ANSWER carries. Pure values.
  *
  * A page lists keys in ascending order, each with its object stripped of value bytes: vector, dots, stamps and expiries are what it
- * takes to merge the copies of several replicas and to see whether the key is live.
+ * takes to merge the copies of several replicas and to see whether the key is live. The parts of a counter keep theirs.
  */
 #ifndef RD_REPLICATION_CORE_SCAN_PAGE_H
 #define RD_REPLICATION_CORE_SCAN_PAGE_H

@@ -231,10 +231,12 @@ static enum rd_err read_string(const uint8_t *bytes, size_t len, struct manner m
     return blob_part(manner.whole, (size_t)(bytes - manner.whole->bytes), len, out);
 }
 
-/* Gives the sibling its value. A bare EXPIRE keeps all it has: who lives depends on it. */
+/* Gives the sibling its value. A bare EXPIRE keeps all it has: who lives depends on it. So does
+ * a part of a counter, which FLUSHDB needs for its floor. */
 static enum rd_err take_value(const uint8_t *bytes, size_t len, struct manner manner,
                               struct sibling *sibling) {
     if (sibling->kind == KIND_STRING) {
+        manner.bare &= !sibling->part;
         return read_string(bytes, len, manner, &sibling->value);
     }
     enum rd_err err = blob_new(bytes, len, &sibling->value);

@@ -7,6 +7,7 @@
 #include "replication/requests/common/far_write.h"
 
 #include "replication/requests/scan/op_scan_reply.h"
+#include "replication/values/counting.h"
 
 /* How an acknowledgement names its item. */
 #define ITEM_BITS 16
@@ -44,9 +45,16 @@ static enum rd_err make_room(struct op_flush *op) {
     return RD_OK;
 }
 
-/* Elements are removed by a write with a dot. This node may have no copy of the key that would
- * remember one, so it is a new actor's. */
-static enum rd_err remove_all(struct core *core, struct object *held) {
+static bool has_only_floors(const struct object *object) {
+    for (uint32_t i = 0; i < object->count; i++)
+        if (!sibling_is_floors(&object->siblings[i]))
+            return false;
+    return object->collection == NULL;
+}
+
+/* Elements are removed by a write with a dot, and a counter leaves its floors (floors.h) under one.
+ * This node may have no copy of the key that would remember it, so it is a new actor's. */
+static enum rd_err remove_all(struct core *core, struct object *held, struct blob *floors) {
     const bool has_elements = held->collection != NULL;
     struct context all;
     enum rd_err err = object_context(held, &all);
@@ -58,11 +66,25 @@ static enum rd_err remove_all(struct core *core, struct object *held) {
     held->collection = NULL;
     err = object_remove(held, &all, stamp, NULL);
     context_free(&all);
-    if (err != RD_OK || !has_elements)
+    if (err != RD_OK || (!has_elements && floors == NULL))
         return err;
     const struct dot dot = actors_fresh(&core->actors, &core->prng);
     held->deleted_stamp = stamp;
-    return version_advance(&held->version, &dot);
+    return floors != NULL ? counting_leave_floors(held, floors, &dot, stamp)
+                          : version_advance(&held->version, &dot);
+}
+
+static enum rd_err make_tombstone(struct core *core, struct object *held) {
+    static const struct actor nobody;
+    struct blob *floors = NULL;
+    if (held->count > 0 && has_only_floors(held))
+        return RD_OK;
+    enum rd_err err =
+        counting_floors_after(held, NULL, false, &nobody, core->now.wall_us / 1000, &floors);
+    if (err == RD_OK)
+        err = remove_all(core, held, floors);
+    blob_unref(floors);
+    return err;
 }
 
 enum rd_err op_flush_add(struct coordinator *co, struct request *request, struct blob *key,
@@ -71,7 +93,7 @@ enum rd_err op_flush_add(struct coordinator *co, struct request *request, struct
     assert(op->count < 1u << ITEM_BITS);
     enum rd_err err = make_room(op);
     if (err == RD_OK)
-        err = remove_all(co->core, held);
+        err = make_tombstone(co->core, held);
     if (err != RD_OK)
         return err;
     struct flush_item *item = &op->items[op->count++];

@@ -1,7 +1,7 @@
 /* The second half of FLUSHALL: deletes the keys of one page of a scan.
  *
  * What is deleted is exactly what the page showed: each key's tombstone is the merged object of all replicas that could be asked, without its
- * siblings. It adds no dot, so whoever has read the replicas may make it, and it is merged like a repair; what is written meanwhile or
+ * siblings. It goes on as no actor, so whoever has read the replicas may make it, and it is merged like a repair; what is written meanwhile or
  * afterwards is not covered by it and stays. A page is done when W homes of each of its keys have
  * it on disk. The request stays until the others have answered, too, or its time is up: see
  * node_unsettled_write.
