@@ -15,6 +15,10 @@ uint32_t node_partitions(const struct node *node) {
     return node_live(node)->conf->partitions;
 }
 
+void node_renew_actor(struct node *node) {
+    core_begin_incarnation(&node->core);
+}
+
 bool node_is_outdated(const struct node *node) {
     return *node_live(node)->is_outdated;
 }

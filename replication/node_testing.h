@@ -41,6 +41,9 @@ void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg);
  * node is in no cluster with others. */
 enum rd_err node_start_leaving(struct node *node);
 
+/* From now on the node writes as a new actor, as it does after a start. */
+void node_renew_actor(struct node *node);
+
 /* True if something was changed that waits for EV_TURN_END. */
 bool node_has_dirty_rows(const struct node *node);
 

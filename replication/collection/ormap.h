@@ -69,7 +69,7 @@ struct ormap_change {
 #define ORMAP_KEPT_INCREMENTS 32
 
 /* Each start of a node is a new actor. If a name has more increments of other actors than this, and
- * all home replicas are equal, they become one value. */
+ * all home replicas are equal, they are gathered into one. */
 #define ORMAP_FOREIGN_INCREMENTS 4
 
 /* With so many increments of its own in one name, an actor asks the other regions. */

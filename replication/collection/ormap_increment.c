@@ -4,7 +4,12 @@
  * Two increments may become one only if no replica will ever remove just one of them, or let just
  * one expire. That is so if all home replicas have both, and nothing that the writer lacks
  * (`stable_counter`), and if both go by one EXPIRE that they all have too, or by none and have
- * inherited the same time. */
+ * inherited the same time.
+ *
+ * Increments of several actors are *gathered* in the same way, into the dot of one of them: so a
+ * removal that is made meanwhile takes the sum. That needs all home replicas to have had just this
+ * copy (`is_agreed`). Another writer that gathers meanwhile then has the same copy, and makes the
+ * same of it. tests/models/surveys.py checks this. */
 #include "replication/collection/ormap_private.h"
 
 #include "base/bounds.h"
@@ -35,18 +40,40 @@ static bool is_stable(const struct counter *counter, const struct dot *dot) {
                                           dot->counter <= write->stable_counter));
 }
 
+/* The EXPIRE that it goes by; without a dot if none has seen it. */
+static struct ormap_expiry expiry_of(const struct counter *counter,
+                                     const struct ormap_sibling *sibling) {
+    struct ormap_expiry expiry = {.expires_ms = sibling->key_expires_ms};
+    (void)ormap_expiry_of(&counter->context, &sibling->dot, &expiry);
+    return expiry;
+}
+
+/* True of two increments that expire together. */
+static bool are_alike(const struct counter *counter, const struct ormap_sibling *a,
+                      const struct ormap_sibling *b) {
+    if (a->increments == 0 || b->increments == 0 || a->expires_ms != b->expires_ms)
+        return false;
+    const struct ormap_expiry of_a = expiry_of(counter, a), of_b = expiry_of(counter, b);
+    return dot_compare(&of_a.dot, &of_b.dot) == 0 && of_a.expires_ms == of_b.expires_ms;
+}
+
 static bool may_fold(const struct counter *counter, const struct ormap_sibling *a,
                      const struct ormap_sibling *b) {
-    struct ormap_expiry of_a = {.expires_ms = a->key_expires_ms};
-    struct ormap_expiry of_b = {.expires_ms = b->key_expires_ms};
     if (!is_own_increment(counter, a) || !is_own_increment(counter, b) ||
         !is_stable(counter, &b->dot))
         return false;
-    (void)ormap_expiry_of(&counter->context, &a->dot, &of_a);
-    if (ormap_expiry_of(&counter->context, &b->dot, &of_b) && !is_stable(counter, &of_b.dot))
-        return false;
-    return dot_compare(&of_a.dot, &of_b.dot) == 0 && of_a.expires_ms == of_b.expires_ms &&
-           a->expires_ms == b->expires_ms;
+    const struct ormap_expiry of_b = expiry_of(counter, b);
+    return (of_b.dot.counter == 0 || is_stable(counter, &of_b.dot)) && are_alike(counter, a, b);
+}
+
+/* Error: RD_ENOMEM. */
+static enum rd_err set_step(struct arena *arena, struct ormap_sibling *sibling,
+                            const struct amount *step) {
+    uint8_t *bytes = arena_alloc(arena, AMOUNT_MAX_BYTES);
+    if (bytes == NULL)
+        return RD_ENOMEM;
+    sibling->value = (struct resp_slice){bytes, amount_write(step, bytes)};
+    return RD_OK;
 }
 
 /* Folds the sibling at `index` into the next one. */
@@ -54,22 +81,25 @@ static enum rd_err fold(struct counter *counter, size_t index) {
     struct ormap_sibling *first = &counter->siblings[index], *second = first + 1;
     const struct amount step = ormap_sibling_step(second);
     struct amount sum = ormap_sibling_step(first);
-    uint8_t *bytes = arena_alloc(counter->arena, AMOUNT_MAX_BYTES);
-    if (bytes == NULL)
-        return RD_ENOMEM;
     amount_add(&sum, &step);
-    second->value = (struct resp_slice){bytes, amount_write(&sum, bytes)};
-    second->increments += first->increments;
+    second->increments = least(second->increments + first->increments, second->dot.counter);
+    const enum rd_err err = set_step(counter->arena, second, &sum);
     memmove(first, second, (--counter->count - index) * sizeof *first);
-    return RD_OK;
+    return err;
 }
 
-static enum rd_err append(struct counter *counter, const struct ormap_sibling *sibling) {
+static enum rd_err push(struct counter *counter, const struct ormap_sibling *sibling) {
     counter->siblings =
         array_with_room(counter->arena, counter->siblings, counter->count, sizeof *sibling);
     if (counter->siblings == NULL)
         return RD_ENOMEM;
     counter->siblings[counter->count++] = *sibling;
+    return RD_OK;
+}
+
+static enum rd_err append(struct counter *counter, const struct ormap_sibling *sibling) {
+    if (push(counter, sibling) != RD_OK)
+        return RD_ENOMEM;
     const struct ormap_sibling *last = &counter->siblings[counter->count - 1];
     return counter->count > 1 && may_fold(counter, last - 1, last)
                ? fold(counter, counter->count - 2)
@@ -101,19 +131,13 @@ static enum rd_err append_old(struct counter *counter, struct resp_slice *rest,
     return err;
 }
 
-/* Makes `*siblings` one value with the spare dot. */
-static enum rd_err make_value(const struct counter *counter, struct ormap_sibling value,
-                              struct resp_slice *siblings) {
-    value.dot.counter--;
-    return ormap_siblings_encode(counter->arena, &value, 1, siblings);
-}
-
-/* The value that the same write has put before it incremented it. */
+/* The value that the same write has put before it incremented it. It takes the spare dot. */
 static enum rd_err make_written_base(const struct counter *counter, const struct amount *step,
                                      struct ormap_sibling put, struct resp_slice *siblings) {
     uint8_t room[AMOUNT_TEXT_BYTES];
     put.value = ormap_value_before(put.value, step, counter->write->kind, room);
-    return make_value(counter, put, siblings);
+    put.dot.counter--;
+    return ormap_siblings_encode(counter->arena, &put, 1, siblings);
 }
 
 static bool runs_far_away(const struct counter *counter, const struct actor *actor) {
@@ -136,32 +160,77 @@ static void note_crowding(const struct counter *counter) {
                                    actors > ORMAP_FOREIGN_INCREMENTS + counter->write->far->count;
 }
 
-/* Makes one value of `*siblings` if they have many increments of other actors. Its stamp is that of
- * the old value plus the increments: so of two such values the one that includes more wins,
- * whatever the clocks say, and so does a value that a client writes.
- *
- * An actor in another region may go on meanwhile. If it is short of room (fold_overflow) it would
- * fold increments of this value into later ones, and they would count twice. */
-static enum rd_err compact(const struct counter *counter, struct ormap_sibling put,
-                           struct resp_slice *siblings) {
-    uint8_t room[AMOUNT_TEXT_BYTES];
+/* An actor in another region may go on meanwhile. If it is short of room (fold_overflow) it would
+ * fold increments that are gathered here into later ones, and they would count twice. */
+static bool is_worth_gathering(const struct counter *counter, struct resp_slice siblings) {
     struct ormap_sibling sibling;
-    uint64_t foreign = 0, increments = 0, base_stamp = 0, far = 0;
-    for (struct resp_slice rest = *siblings; ormap_sibling_next(&rest, &sibling);) {
+    size_t foreign = 0, far = 0;
+    while (ormap_sibling_next(&siblings, &sibling)) {
         const bool is_far = runs_far_away(counter, &sibling.dot.actor);
         foreign += sibling.increments > 0 && !is_own_increment(counter, &sibling) && !is_far;
         far += is_far;
-        increments += sibling.increments;
-        base_stamp = most(base_stamp, sibling.increments == 0 ? sibling.stamp : 0);
-        if (ormap_sibling_expires_ms(&sibling, &counter->context) !=
-            ormap_sibling_expires_ms(&put, &counter->context))
-            return RD_OK;
     }
-    if (foreign <= ORMAP_FOREIGN_INCREMENTS || far > ORMAP_KEPT_INCREMENTS)
-        return RD_OK;
-    put.stamp = least(base_stamp + increments, put.stamp);
-    put.value = ormap_siblings_compact(*siblings, counter->write->kind, room);
-    return make_value(counter, put, siblings);
+    return foreign > ORMAP_FOREIGN_INCREMENTS && far <= ORMAP_KEPT_INCREMENTS;
+}
+
+/* The width of the sibling at `index` when it has taken in all that are alike; 0: it is not to.
+ *
+ * It must be the newest of them. Its actor may fold meanwhile, so it must also be one that keeps
+ * its dot then, and become wider than that actor can make it. */
+static uint64_t gathered_width(const struct counter *counter, size_t index) {
+    const struct ormap_sibling *target = &counter->siblings[index];
+    uint64_t width = 1;
+    size_t before = 0;
+    bool has_others = false;
+    for (size_t i = counter->count; i-- > 0;) {
+        const struct ormap_sibling *at = &counter->siblings[i];
+        const bool is_same_actor = actor_compare(&at->dot.actor, &target->dot.actor) == 0;
+        before += is_same_actor && i < index;
+        if (!are_alike(counter, at, target))
+            continue;
+        if (at->stamp > target->stamp ||
+            (i > index && (is_same_actor || at->stamp == target->stamp)))
+            return 0;
+        width += is_same_actor ? at->increments : 0;
+        has_others |= !is_same_actor;
+    }
+    return has_others && before < ORMAP_KEPT_INCREMENTS && width <= target->dot.counter ? width : 0;
+}
+
+/* Puts `target` in the place of all that are alike, with their sum. */
+static enum rd_err gather_into(struct counter *counter, struct ormap_sibling target) {
+    struct amount sum = {0};
+    size_t kept = 0, place = 0;
+    for (size_t i = 0; i < counter->count; i++) {
+        const struct ormap_sibling at = counter->siblings[i];
+        const bool is_alike = are_alike(counter, &at, &target);
+        const bool is_target = dot_compare(&at.dot, &target.dot) == 0;
+        const struct amount step = is_alike ? ormap_sibling_step(&at) : (struct amount){0};
+        amount_add(&sum, &step);
+        place = is_target ? kept : place;
+        if (is_target || !is_alike)
+            counter->siblings[kept++] = at;
+    }
+    counter->count = kept;
+    counter->siblings[place] = target;
+    return set_step(counter->arena, &counter->siblings[place], &sum);
+}
+
+/* Makes one of each set of increments in `*siblings` that are alike. */
+static enum rd_err gather(struct counter counter, struct resp_slice *siblings) {
+    struct ormap_sibling sibling;
+    enum rd_err err = RD_OK;
+    for (struct resp_slice rest = *siblings; err == RD_OK && ormap_sibling_next(&rest, &sibling);)
+        err = push(&counter, &sibling);
+    for (size_t i = 0; err == RD_OK && i < counter.count;) {
+        sibling = counter.siblings[i];
+        sibling.increments = gathered_width(&counter, i);
+        err = sibling.increments > 0 ? gather_into(&counter, sibling) : RD_OK;
+        i = sibling.increments > 0 ? 0 : i + 1;
+    }
+    return err == RD_OK
+               ? ormap_siblings_encode(counter.arena, counter.siblings, counter.count, siblings)
+               : err;
 }
 
 /* The siblings that stay beside the new increment. */
@@ -176,7 +245,8 @@ static enum rd_err find_old(const struct counter *counter, const struct ormap *m
     const enum rd_err err = btree_find(&map->tree, change->name, out);
     if (err != RD_OK)
         return err == RD_ENOTFOUND ? RD_OK : err;
-    return counter->write->is_agreed ? compact(counter, *put, out) : RD_OK;
+    return counter->write->is_agreed && is_worth_gathering(counter, *out) ? gather(*counter, out)
+                                                                          : RD_OK;
 }
 
 /* Encodes the siblings, so that they show `shown`. `increment`: the new one among them. */

@@ -25,7 +25,7 @@ struct ormap_sibling {
     uint64_t stamp;
     uint64_t expires_ms;     /* its own; 0: never, or with the key */
     uint64_t key_expires_ms; /* the expiry of the key when it was written; 0: never */
-    uint64_t increments;     /* 0: it is a value. Otherwise it is the sum of so many increments, */
+    uint64_t increments;     /* 0: it is a value. Otherwise it is a sum of increments, so wide, */
     struct resp_slice value; /* and this begins with an encoded amount. Borrowed */
 };
 
@@ -76,10 +76,6 @@ bool ormap_siblings_sum(struct resp_slice siblings, enum kind kind, struct amoun
  * a Bloom filter are ORed. Borrowed from the siblings, or written into `room`. */
 struct resp_slice ormap_siblings_value(struct resp_slice siblings, enum kind kind,
                                        uint8_t room[AMOUNT_TEXT_BYTES]);
-
-/* The same, for a value that takes the place of all these siblings: it is no default. */
-struct resp_slice ormap_siblings_compact(struct resp_slice siblings, enum kind kind,
-                                         uint8_t room[AMOUNT_TEXT_BYTES]);
 
 /* What the number `value` was before `step` was added to it. Written into `room`. */
 struct resp_slice ormap_value_before(struct resp_slice value, const struct amount *step,

@@ -123,13 +123,3 @@ struct resp_slice ormap_siblings_value(struct resp_slice siblings, enum kind kin
     return ormap_siblings_only_value(siblings, &value) ? value
                                                        : value_of_several(siblings, kind, room);
 }
-
-struct resp_slice ormap_siblings_compact(struct resp_slice siblings, enum kind kind,
-                                         uint8_t room[AMOUNT_TEXT_BYTES]) {
-    const struct resp_slice value = value_of_several(siblings, kind, room);
-    if (kind != KIND_JSON || value.len == 0 || value.len > AMOUNT_TEXT_BYTES)
-        return value;
-    memmove(room, value.data, value.len);
-    room[0] &= (uint8_t)~JSON_DEFAULT;
-    return (struct resp_slice){room, value.len};
-}

@@ -116,9 +116,10 @@ static enum rd_err write_counter(struct core *core, const struct change *change,
                                  struct object *object, struct dot *dot) {
     static const struct context none;
     const struct dot first = next_dot(core, change, object, &none);
+    struct counter_change counter = *change->counter;
+    counter.has_far = core->conf.has_regions;
     *dot = first;
-    const enum rd_err err =
-        counting_write(object, change->counter, stamp, core->now.wall_us / 1000, dot);
+    const enum rd_err err = counting_write(object, &counter, stamp, core->now.wall_us / 1000, dot);
 #ifdef RD_PLANTED_BUGS
     spoil_counters(core, object, &first.actor);
 #endif

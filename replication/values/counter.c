@@ -201,7 +201,7 @@ static void fold_terms(struct fold *fold, const struct term *terms, uint32_t cou
             continue; /* it is included in what the overruled part shows */
         if (role == COUNTER_TEXT || role == COUNTER_BEATEN) {
             (void)show(fold, term, term->value);
-        } else if (!has_part && part_read(term->value, &part)) {
+        } else if (!has_part && part_read(term->value, &part) && part.total != 0) {
             (void)show(fold, term, part.shown);
             has_part = true;
         }

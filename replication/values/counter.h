@@ -27,7 +27,7 @@
 /* What the value of a part says. */
 struct part {
     struct resp_slice shown; /* the counter's value, as its writer saw it */
-    uint64_t total;          /* amount_hash of what that was the value of */
+    uint64_t total;          /* amount_hash of what that was the value of; 0: it sums up parts */
     uint64_t id;             /* dot_name of its first dot */
     uint64_t writes;         /* how often it has been written, from 1 */
     struct amount sum;

@@ -162,7 +162,7 @@ bool counting_is_ahead(const struct object *object, const struct context *contex
 
 /* ---- increments and EXPIREs ------------------------------------------------------------------ */
 
-/* What a write adds, in the order of its dots. */
+/* What a write adds, in the order of its dots. The sum of rule 5 takes the place of a base. */
 enum addition { ADDS_FLOORS, ADDS_BASE, ADDS_PART, ADDS_EXPIRE, ADDITIONS };
 
 struct plan {
@@ -201,8 +201,9 @@ static void add_base(struct plan *plan, uint64_t stamp, struct counter *counter)
 /* What the siblings are to an increment. */
 struct survey {
     struct counter counter;
-    const struct term *own; /* the part that the writer goes on with; or NULL */
-    uint64_t stamp;         /* for a base that includes all (rule 4) */
+    const struct term *own;  /* the part that the writer goes on with; or NULL */
+    const struct term *base; /* that counts; or NULL */
+    uint64_t stamp;          /* for a base that includes all (rule 4) */
 };
 
 static struct survey survey_of(const struct plan *plan, uint32_t count) {
@@ -214,8 +215,10 @@ static struct survey survey_of(const struct plan *plan, uint32_t count) {
         if (!term->alive)
             continue;
         enum counter_role role = counter_take(&survey.counter, term->value, term->sibling->part);
-        if (role == COUNTER_BASE)
+        if (role == COUNTER_BASE) {
             since = term->sibling->stamp;
+            survey.base = term;
+        }
         if (role != COUNTER_PART || !part_read(term->value, &part))
             continue;
         const struct floor *floor = floors_find(&ledger->old, part.id);
@@ -241,24 +244,72 @@ static void keep_counted(struct plan *plan, const struct term *own, struct count
     }
 }
 
+/* Error: RD_ENOMEM. */
+static enum rd_err make_part(const struct part *part, const struct counter_change *change,
+                             const struct dot *dot, uint64_t stamp, struct sibling *out) {
+    *out = (struct sibling){
+        .dot = *dot, .stamp = stamp, .expires_ms = change->expires_ms, .part = true};
+    const enum rd_err err = blob_alloc(part->shown.len + PART_MAX_BYTES, &out->value);
+    if (err == RD_OK)
+        blob_shorten(out->value, part_write(part, out->value->bytes));
+    return err;
+}
+
+static bool is_newest_part(const struct object *object, const struct sibling *part) {
+    for (const struct sibling *at = object->siblings; at < part; at++)
+        if (at->part)
+            return false;
+    return true;
+}
+
+/* Adds the sum of all parts (rule 5), and keeps only the base. `counter` takes in both. */
+static void add_sum(struct plan *plan, const struct survey *survey, struct counter *counter) {
+    struct sibling *sibling = &plan->added[ADDS_BASE];
+    struct part sum = {0};
+    (void)part_read(survey->own->value, &sum);
+    const struct floor *floor = floors_find(&plan->ledger.old, sum.id);
+    sum.total = 0;
+    sum.sum = survey->counter.added;
+    if (floor != NULL)
+        amount_add(&sum.sum, &floor->sum);
+    note(&plan->ledger, make_part(&sum, plan->change, &(struct dot){.counter = 0},
+                                  survey->own->sibling->stamp, sibling));
+    if (plan->ledger.err != RD_OK)
+        return;
+    (void)counter_take(counter, (struct resp_slice){sibling->value->bytes, sibling->value->len},
+                       true);
+    plan->keeps_strings = true;
+    for (const struct term *term = plan->terms; term < plan->terms + plan->term_count; term++)
+        if (term == survey->base && counter_take(counter, term->value, false) == COUNTER_BASE)
+            keep(plan, term->sibling);
+        else
+            drop(&plan->ledger, term);
+}
+
 static void plan_increment(struct plan *plan) {
     const struct increment *increment = &plan->change->increment;
     const bool goes_on = increment->from == INCREMENT_FROM_READ;
     const struct survey survey = survey_of(plan, goes_on ? plan->term_count : 0);
     const struct counter *was = &survey.counter;
-    bool gathers = was->parts + (survey.own == NULL) > COUNTING_PARTS && plan->change->is_agreed;
+    bool shrinks = plan->change->is_agreed && was->parts + (survey.own == NULL) > COUNTING_PARTS;
+    bool gathers = shrinks && !plan->change->has_far;
+    bool sums = shrinks && !gathers && survey.own != NULL &&
+                is_newest_part(plan->ledger.object, survey.own->sibling);
     bool revives = was->parts == 0 && !was->has_base && was->overruled.data != NULL;
     bool based = gathers || revives || increment->from == INCREMENT_FROM_WRITTEN;
     struct counter counter = {.floors = &plan->ledger.old};
     struct part *part = &plan->part;
     uint8_t bytes[PART_MAX_BYTES];
-    if (based || survey.own == NULL || !part_read(survey.own->value, part))
+    if (based || sums || survey.own == NULL || !part_read(survey.own->value, part))
         *part = (struct part){.id = 0}; /* it is named when it has its dot */
     part->shown = (struct resp_slice){0};
     part->writes++;
     amount_add(&part->sum, &increment->step);
     (void)counter_take(&counter, (struct resp_slice){bytes, part_write(part, bytes)}, true);
-    keep_counted(plan, survey.own, goes_on && !based ? &counter : NULL);
+    if (sums)
+        add_sum(plan, &survey, &counter);
+    else
+        keep_counted(plan, survey.own, goes_on && !based ? &counter : NULL);
     if (based)
         add_base(plan, gathers ? survey.stamp : plan->stamp, &counter);
     part->shown = plan->change->value;
@@ -337,17 +388,6 @@ static void keep_expires(struct plan *plan) {
             !sibling_is_floors(ttl) && !is_foreign(plan, ttl))
             keep(plan, ttl);
     }
-}
-
-/* Error: RD_ENOMEM. */
-static enum rd_err make_part(const struct part *part, const struct counter_change *change,
-                             const struct dot *dot, uint64_t stamp, struct sibling *out) {
-    *out = (struct sibling){
-        .dot = *dot, .stamp = stamp, .expires_ms = change->expires_ms, .part = true};
-    const enum rd_err err = blob_alloc(part->shown.len + PART_MAX_BYTES, &out->value);
-    if (err == RD_OK)
-        blob_shorten(out->value, part_write(part, out->value->bytes));
-    return err;
 }
 
 static enum rd_err make_expire(struct plan *plan, const struct dot *dot) {

@@ -9,7 +9,11 @@
  * 4. Each start of a node is a new actor. So beyond COUNTING_PARTS an increment first makes a base
  *    of all there is, if all homes are known to have just that. The stamp of this base is that of
  *    the old one plus the writes that went into it: of two such bases the one that includes more
- *    wins, whatever the clocks say, and so does a later SET. */
+ *    wins, whatever the clocks say, and so does a later SET.
+ * 5. Another region may remove the counter at any time, and would miss such a base. There the
+ *    writer puts the sum of all parts into its own instead, and begins another. The sum keeps that
+ *    part's id and `writes`, so the floor of such a removal overrules it. Only the actor of the
+ *    newest part does so, lest two regions both do. tests/models/surveys.py checks this. */
 #ifndef RD_REPLICATION_VALUES_COUNTING_H
 #define RD_REPLICATION_VALUES_COUNTING_H
 
@@ -27,6 +31,7 @@ struct counter_change {
     uint64_t expires_ms;        /* the key's expiry from now on */
     bool renews;                /* that gets the stamp of the newest EXPIRE (lifetime.h) */
     bool is_agreed;             /* all home replicas are known to have just the object */
+    bool has_far;               /* some of them may be in other regions */
 };
 
 /* Makes the change in `object`, which has no collection, and of which the writer has seen all.
@@ -48,7 +53,7 @@ enum rd_err counting_floors_after(const struct object *object, const struct cont
 enum rd_err counting_leave_floors(struct object *object, struct blob *floors, const struct dot *dot,
                                   uint64_t stamp);
 
-/* True if rule 3 or 4 may shorten the counter, once all homes are known to have it. */
+/* True if rules 3 to 5 may shorten the counter, once all homes are known to have it. */
 bool counting_is_crowded(const struct object *object);
 
 /* True if a string has been incremented in a way that `context` does not cover. */

@@ -193,7 +193,8 @@ struct key_standing readiness_standing(const struct working_key *key,
         standing.is_scarce = report->copies < least(report->answers, w) || report->digest != digest;
     }
     standing.is_unstored = replica_has_unlogged_write(key->row);
-    standing.is_agreed &= !standing.is_unstored;
+    /* No home replica would know of what a fallback has folded until its hint arrives. */
+    standing.is_agreed &= !standing.is_unstored && !key->is_hint;
     return standing;
 }
 

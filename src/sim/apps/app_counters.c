@@ -6,6 +6,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "replication/cluster/member.h"
+#include "replication/node_testing.h"
+#include "replication/values/counting.h"
 #include "sim/apps/ledger.h"
 #include "sim/world/reply.h"
 
@@ -36,27 +39,71 @@ static const struct counter {
 };
 #define COUNTERS (sizeof counters / sizeof *counters)
 
-static unsigned increments_of(const struct app *app, size_t which) {
+static unsigned count_calls(const struct app *app, enum verb verb, size_t which) {
     unsigned count = 0;
     for (size_t i = 0; i < app->count; i++) {
-        count += app->calls[i]->verb == INCREMENT && app->calls[i]->number == (int64_t)which;
+        count += app->calls[i]->verb == (int)verb && app->calls[i]->number == (int64_t)which;
     }
     return count;
 }
 
+/* A counter is gathered when it has five actors, and an instance sees too few restarts for that. So
+ * the usual owners become new actors, as if they had been started again. */
+static void renew_owners(const struct step *step) {
+    struct blob *key = app_key(step->app, "total");
+    for (uint32_t i = 0; i < world_nodes(step->world); i++) {
+        struct node *node = world_node(step->world, i);
+        uint16_t homes[PREFLIST_MAX_N];
+        size_t count = 0;
+        if (node == NULL) {
+            continue;
+        }
+        const uint16_t slot = node_slot(node, key->bytes, key->len);
+        (void)node_preflist(node, slot_partition(slot, node_partitions(node)), homes,
+                            PREFLIST_MAX_N, &count);
+        if (count > 0 && homes[0] == MEMBER_SELF) {
+            node_renew_actor(node);
+        }
+    }
+    blob_unref(key);
+}
+
+/* Where regions share the counters: a reset comes when its counter has many actors, and an
+ * increment right behind it. There is no second reset, which would hide what the first has left. */
+static enum verb aim_at_gathering(const struct step *step, enum verb drawn, size_t *which) {
+    const struct app *app = step->app;
+    const struct app_call *last = app->count > 0 ? app->calls[app->count - 1] : NULL;
+    if (last != NULL && last->verb == RESET) {
+        *which = (size_t)last->number;
+        return INCREMENT;
+    }
+    if (prng_chance(step->prng, 1, 4)) {
+        renew_owners(step);
+    }
+    if (counters[*which].resets[0] != NULL && count_calls(app, RESET, *which) == 0 &&
+        count_calls(app, INCREMENT, *which) > COUNTING_PARTS + 1 && prng_chance(step->prng, 1, 2)) {
+        return RESET;
+    }
+    return drawn == RESET ? GET : drawn;
+}
+
 static void begin(struct step *step) {
-    const size_t which = prng_below(step->prng, COUNTERS);
-    const struct counter *counter = &counters[which];
-    const unsigned digit = increments_of(step->app, which);
+    size_t which = prng_below(step->prng, COUNTERS);
     const uint64_t drawn = prng_below(step->prng, 30);
-    const enum verb verb = drawn < 2 && counter->resets[0] != NULL ? RESET
-                           : drawn == 2                            ? EXPIRE
-                           : drawn < 5 || digit == DIGITS          ? GET
-                                                                   : INCREMENT;
+    enum verb verb = drawn < 2 && counters[which].resets[0] != NULL ? RESET
+                     : drawn == 2                                   ? EXPIRE
+                     : drawn < 5                                    ? GET
+                                                                    : INCREMENT;
+    if (step->app->is_shared && !step->app->is_strict) {
+        verb = aim_at_gathering(step, verb, &which);
+    }
+    const struct counter *counter = &counters[which];
+    const unsigned digit = count_calls(step->app, INCREMENT, which);
+    verb = verb == INCREMENT && digit == DIGITS ? GET : verb;
     struct app_call *call = step_call(step, verb);
     call->number = (int64_t)which;
     if (verb == RESET) {
-        step_say(step, "%s", counter->resets[drawn]);
+        step_say(step, "%s", counter->resets[drawn % 2]);
     } else if (verb == EXPIRE) {
         step_say(step, "PEXPIREAT @%s %" PRIu64, counter->key, NEVER_MS + call->id);
     } else if (verb == GET) {
@@ -91,25 +138,18 @@ static void note(void *arg, const struct app_call *call, const struct resp_words
 }
 
 /* A reset or an increment that only fallback replicas know of is not part of the sum that the home
- * replicas make of a counter's parts meanwhile. Nor is one in another region. */
+ * replicas make of a counter's parts meanwhile. With regions that sum looks like a part. */
 static enum excuse resets_may_be_wrong(const struct audit *audit, size_t which) {
     bool is_reset = false, used_fallbacks = false;
-    uint32_t regions = 0;
     for (size_t i = 0; i < audit->app->count; i++) {
         const struct app_call *call = audit->app->calls[i];
         if (call->number == (int64_t)which && call_may_have_written(call)) {
             is_reset |= call->verb == RESET;
             used_fallbacks |= audit_may_rest_on_fallbacks(audit, call->op);
-            regions |= UINT32_C(1) << world_conf_region(&audit->plan->world, call->op->node);
         }
     }
-    if (!is_reset || !audit->app->has_joined_counter) {
-        return EXCUSE_NONE;
-    }
-    if (used_fallbacks) {
-        return EXCUSE_COUNTER_JOINED;
-    }
-    return __builtin_popcount(regions) > 1 ? EXCUSE_COUNTER_JOINED_AFAR : EXCUSE_NONE;
+    const bool may_be_joined = audit->app->has_joined_counter || plan_has_regions(audit->plan);
+    return is_reset && used_fallbacks && may_be_joined ? EXCUSE_COUNTER_JOINED : EXCUSE_NONE;
 }
 
 static void check(struct audit *audit) {

@@ -80,8 +80,6 @@
       "A region that has no home replica of a key uses those of another")                          \
     X(FAR_CONTEXT, "its context came from another region", "doc/concepts/guarantees.md",           \
       "whose context comes from another region")                                                   \
-    X(COUNTER_JOINED_AFAR, "a counter's parts were joined in another region",                      \
-      "doc/operate/regions.md", "merging the counter's parts into one number")                     \
     X(COUNTER_JOINED,                                                                              \
       "a counter's parts were joined while only fallback replicas knew of a reset",                \
       "doc/concepts/types.md", "while the parts of the counter were made one number")

@@ -1,7 +1,11 @@
 /* Scenarios: counters in a cluster with regions (replication/owner/common/surveys.h). */
+#include <string.h>
+
+#include "replication/values/counting.h"
 #include "sim/scenarios/regions/region_stage.h"
 #include "sim/scenarios/scenario.h"
-#include "sim/scenarios/scenario_trees.h"
+#include "sim/world/mem.h"
+#include "sim/world/stored.h"
 
 static void increment(struct cluster *c, unsigned node, unsigned times, uint64_t pause_ms) {
     for (unsigned i = 0; i < times; i++) {
@@ -75,11 +79,29 @@ static void tell_overtaking(struct cluster *model) {
     cluster_stop(&c);
 }
 
+/* What n1 stores: the bytes of a collection, or the siblings of a string. */
+static uint64_t stored_size(struct cluster *c, const char *name) {
+    struct blob *key = mem_blob(name, strlen(name));
+    struct stored_copy copies[PREFLIST_MAX_N];
+    const size_t count = stored_copies(cluster_world(c), key, copies, PREFLIST_MAX_N);
+    uint64_t size = 0;
+    for (size_t i = 0; i < count; i++) {
+        struct object *object = &copies[i].object;
+        if (copies[i].machine == 0) {
+            size = object->collection != NULL ? object->collection->summary.bytes : object->count;
+        }
+        object_free(object);
+    }
+    blob_unref(key);
+    cluster_expect_true(c, size > 0, "the key is stored");
+    return size;
+}
+
 /* Each start of a node is a new actor. */
 static void tell_restarts(struct cluster *model) {
     const struct world_conf conf = regions_conf(model, 1, 1, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
-    uint64_t most_siblings[2] = {0};
+    uint64_t most_siblings = 0;
     for (unsigned i = 0; i < 16; i++) {
         cluster_crash(c, 1);
         cluster_restart(c, 1);
@@ -90,14 +112,91 @@ static void tell_restarts(struct cluster *model) {
             regions_quickly(c, cluster_command_later(c, node, "INCR {k}sum\nHINCRBY k n 1"));
             cluster_elapse_ms(c, 2 * (uint64_t)REGIONS_TRIP_MS);
         }
-        struct object sum = tree_object(&(struct tree_stage){c, "{k}sum"}, 1);
-        most_siblings[i / 8] = most(most_siblings[i / 8], sum.count);
-        object_free(&sum);
+        most_siblings = most(most_siblings, stored_size(c, "{k}sum"));
     }
-    cluster_expect_true(c, most_siblings[1] <= most_siblings[0], "the parts are gathered");
+    cluster_expect_true(c, most_siblings <= COUNTING_PARTS + 3, "the parts are gathered");
     regions_ask_all(c, "GET {k}sum", "64");
     regions_ask_all(c, "HGET k n", "64");
     cluster_stop(&c);
+}
+
+/* A counter that six processes have incremented by 100, and what another region does to it. */
+struct removal {
+    const char *add, *remove, *read;
+    const char *left; /* beside one more increment */
+};
+
+static void remove_beside_gathering(struct cluster *model, const struct removal *removal,
+                                    bool is_cut) {
+    const struct world_conf conf = regions_conf(model, 1, 1, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    for (unsigned i = 0; i < 6; i++) {
+        cluster_crash(c, 1);
+        cluster_restart(c, 1);
+        cluster_await_up(c, 1);
+        cluster_elapse_ms(c, 1000);
+        cluster_command(c, 1, "%s", removal->add);
+        cluster_elapse_ms(c, 1000);
+    }
+    const uint64_t before = stored_size(c, "k");
+    if (is_cut) {
+        regions_cut(c, 1, false);
+        cluster_elapse_ms(c, 10000);
+    }
+    cluster_command(c, 2, "%s", removal->remove);
+    cluster_command(c, 1, "%s", removal->add);
+    cluster_expect_true(c, stored_size(c, "k") < before, "the increments are gathered");
+    cluster_command(c, 1, "%s", removal->add);
+    regions_heal(c);
+    regions_ask_all(c, removal->read, removal->left);
+    struct op *siblings = cluster_get(c, 2, "k");
+    cluster_expect_true(c, siblings->object.count <= 1, "no sibling shows the old sum");
+    cluster_stop(&c);
+}
+
+static void tell_gathering(struct cluster *model) {
+    static const struct removal removals[] = {
+        {"INCRBY k 100", "DEL k", "GET k", "200"},
+        {"INCRBY k 100", "SET k 5", "GET k", "205"},
+        {"INCRBY k 100", "PEXPIRE k 2000", "GET k", "200"},
+        {"HINCRBY k n 100", "HDEL k n", "HGET k n", "200"},
+        {"HINCRBY k n 100", "PEXPIRE k 2000", "HGET k n", "200"},
+        {"ZINCRBY k 100 n", "DEL k", "ZSCORE k n", "200"},
+    };
+    for (size_t i = 0; i < 2 * sizeof removals / sizeof *removals; i++) {
+        remove_beside_gathering(model, &removals[i / 2], i % 2 == 0);
+    }
+}
+
+static void flush(struct cluster *c, unsigned node) {
+    struct op request = {.kind = CLIENT_FLUSH, .node = node - 1, .count = 1000};
+    do {
+        struct op *page = cluster_ask(c, &request);
+        cluster_expect_outcome(c, page, RD_OK);
+        request.cursor = page->next_cursor;
+    } while (request.cursor != 0);
+}
+
+/* A second FLUSHDB, and one behind a DEL, must keep what the first deletion has noted. */
+static void tell_flush(struct cluster *model) {
+    for (unsigned deletions = 0; deletions < 3; deletions++) {
+        const struct world_conf conf = regions_conf(model, 3, 3, 0);
+        struct cluster *c = regions_begin(&conf, conf.nodes);
+        regions_ask(c, 4, "INCRBY k 1000", "1000");
+        cluster_elapse_ms(c, REGIONS_TRIP_MS);
+        regions_cut(c, 3, false);
+        cluster_elapse_ms(c, 1000);
+        if (deletions == 1) {
+            flush(c, 2);
+        } else if (deletions == 2) {
+            regions_ask(c, 2, "GETDEL k", "1000");
+        }
+        flush(c, 1);
+        regions_ask(c, 4, "INCR k", "1001");
+        regions_heal(c);
+        regions_ask_all(c, "GET k", "1");
+        cluster_stop(&c);
+    }
 }
 
 static void tell_repeated_add(struct cluster *model) {
@@ -117,6 +216,9 @@ static const struct scenario scenarios[] = {
     {"counter_is_never_folded", "surveys keep it short", 0, tell_never_folded},
     {"survey_overtakes_the_log", "its answer has the open entries too", 0, tell_overtaking},
     {"counter_outlives_restarts", "regions gather its parts", 0, tell_restarts},
+    {"removal_beside_gathering", "it takes all that an old survey allows to gather", 0,
+     tell_gathering},
+    {"flush_beside_a_far_increment", "what it has deleted does not count again", 0, tell_flush},
     {"repeated_add_in_regions", "it wins against a removal on its way", 0, tell_repeated_add},
 };
 

@@ -228,7 +228,7 @@ START_TEST(an_increment_may_follow_a_change_of_the_same_write) {
 }
 END_TEST
 
-START_TEST(increments_of_ended_actors_become_one_value) {
+START_TEST(increments_of_ended_actors_become_one) {
     for (unsigned i = 0; i <= ORMAP_FOREIGN_INCREMENTS; i++) {
         replica_add(one, "n", 1);
         replica_restart(one, false);
@@ -237,9 +237,24 @@ START_TEST(increments_of_ended_actors_become_one_value) {
     one->is_agreed = two->is_agreed = true;
     replica_add(one, "n", 10);
     ck_assert_uint_eq(sibling_count(one, "n"), 2);
-    replica_add(two, "n", 100); /* it makes such a value too */
+    replica_add(two, "n", 100); /* it gathers them too */
     exchange();
     ck_assert_str_eq(replica_show(one), "n=115");
+}
+END_TEST
+
+START_TEST(a_removal_takes_what_is_gathered_meanwhile) {
+    for (unsigned i = 0; i <= ORMAP_FOREIGN_INCREMENTS; i++) {
+        replica_add(one, "n", 100);
+        replica_restart(one, false);
+    }
+    exchange();
+    one->is_agreed = true;
+    replica_add(one, "n", 1);
+    ck_assert_uint_eq(sibling_count(one, "n"), 2);
+    replica_remove(two, "n");
+    exchange();
+    ck_assert_str_eq(replica_show(one), "n=1");
 }
 END_TEST
 
@@ -428,7 +443,8 @@ int main(void) {
     tcase_add_loop_test(tcase, increments_without_reports_are_limited, 0, 4);
     tcase_add_test(tcase, fractions_show_what_their_writer_has_replied);
     tcase_add_loop_test(tcase, an_increment_may_follow_a_change_of_the_same_write, 0, 2);
-    tcase_add_test(tcase, increments_of_ended_actors_become_one_value);
+    tcase_add_test(tcase, increments_of_ended_actors_become_one);
+    tcase_add_test(tcase, a_removal_takes_what_is_gathered_meanwhile);
     tcase_add_test(tcase, a_write_costs_a_path_and_a_short_delta);
     tcase_add_loop_test(tcase, what_is_removed_is_not_read, 0, 3);
     tcase_add_test(tcase, an_old_removal_that_comes_again_reads_nothing);

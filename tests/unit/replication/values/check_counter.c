@@ -23,7 +23,7 @@
 struct copy {
     struct object object;
     struct actor actor;
-    bool agreed;
+    bool agreed, has_far;
     uint64_t later_ms; /* its clock shows so much more than NOW_MS */
 };
 
@@ -99,8 +99,12 @@ static void set(struct copy *copy, const char *text, uint64_t stamp) {
 static struct counter_change change_of(const struct copy *copy, const char *text,
                                        struct increment increment) {
     const uint64_t expires_ms = view_of(copy).expires_ms;
-    return (struct counter_change){increment,  slice_of(text), expires_ms,
-                                   expires_ms, false,          copy->agreed};
+    return (struct counter_change){.increment = increment,
+                                   .value = slice_of(text),
+                                   .was_ms = expires_ms,
+                                   .expires_ms = expires_ms,
+                                   .is_agreed = copy->agreed,
+                                   .has_far = copy->has_far};
 }
 
 static void write_change(struct copy *copy, const struct counter_change *change, uint64_t stamp) {
@@ -394,6 +398,58 @@ START_TEST(of_two_gatherings_the_one_with_more_wins) {
 }
 END_TEST
 
+/* Both hold 1000 and five parts of 1, the newest of which is of the first one's actor. */
+static void begin_crowded_regions(struct copy two[2]) {
+    begin_two(two, "1000");
+    add(&two[1], 1, 50);
+    OK(object_merge(&two[0].object, &two[1].object, NULL));
+    for (unsigned i = 0; i < COUNTING_PARTS; i++) {
+        two[0].actor.epoch++;
+        add(&two[0], 1, 100 + i);
+    }
+    OK(object_merge(&two[1].object, &two[0].object, NULL));
+    two[0].agreed = two[1].agreed = two[0].has_far = two[1].has_far = true;
+}
+
+START_TEST(another_region_may_do_anything_beside_a_gathering) {
+    static const char *const wanted[] = {"30", "37", "1135", "130"};
+    struct copy two[2];
+    begin_crowded_regions(two);
+    add(&two[0], 10, 300);
+    ck_assert_uint_eq(two[0].object.count, 4); /* base, sum, part, floors */
+    expect_shown(&two[0], "1015");
+    add(&two[0], 20, 301);
+    if (_i != 2)
+        set(&two[1], _i == 1 ? "7" : NULL, 200);
+    if (_i >= 2)
+        add(&two[1], 100, 201);
+    end_two(two, wanted[_i]);
+}
+END_TEST
+
+START_TEST(a_gathering_keeps_what_was_removed_of_its_own_part) {
+    struct copy two[2];
+    begin_two(two, "0");
+    two[0].has_far = true;
+    for (unsigned i = 0; i < COUNTING_PARTS; i++) {
+        two[1].actor.epoch++;
+        add(&two[1], 1, 10 + i);
+    }
+    struct copy remover = {.actor = {3, 1}};
+    add(&two[0], 500, 20);
+    OK(object_merge(&remover.object, &two[0].object, NULL));
+    set(&remover, NULL, 21);
+    add(&two[0], 10, 22);
+    OK(object_merge(&two[0].object, &remover.object, NULL));
+    OK(object_merge(&two[0].object, &two[1].object, NULL));
+    object_free(&remover.object);
+    two[0].agreed = true;
+    add(&two[0], 100, 23);
+    ck_assert_uint_eq(two[0].object.count, 3); /* sum, part, floors */
+    end_two(two, "114");
+}
+END_TEST
+
 /* ---- errors ---------------------------------------------------------------------------------- */
 
 START_TEST(without_memory_nothing_changes) {
@@ -464,6 +520,8 @@ int main(void) {
     tcase_add_test(tcase, an_expired_counter_begins_anew);
     tcase_add_test(tcase, floors_go_when_nobody_can_need_them);
     tcase_add_test(tcase, of_two_gatherings_the_one_with_more_wins);
+    tcase_add_loop_test(tcase, another_region_may_do_anything_beside_a_gathering, 0, 4);
+    tcase_add_test(tcase, a_gathering_keeps_what_was_removed_of_its_own_part);
     tcase_add_test(tcase, without_memory_nothing_changes);
     tcase_add_test(tcase, damaged_parts_and_floors_do_no_harm);
     suite_add_tcase(suite, tcase);
