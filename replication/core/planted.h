@@ -78,6 +78,7 @@
     X(BLOCKED_CLIENT_SLEEPS, "a write from another region wakes nobody")                           \
     X(FOLDS_ON_NEAR_AGREEMENT, "increments are folded without asking the other regions")           \
     X(SURVEY_OVERTAKES_THE_LOG, "the answer to a survey leaves out the open entries of a log")     \
+    X(GATHERS_INTO_A_BASE, "a counter is gathered into a value that a far removal misses")         \
     X(REPLY_BEFORE_COPIES, "a new owner gives up on W copies that are on their way")               \
     X(FAR_OWNER_STAYS, "commands go to another region although the own one has a replica")         \
     X(FAR_ANSWER_COUNTS, "replicas in other regions count for R and W")                            \

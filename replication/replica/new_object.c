@@ -117,7 +117,7 @@ static enum rd_err write_counter(struct core *core, const struct change *change,
     static const struct context none;
     const struct dot first = next_dot(core, change, object, &none);
     struct counter_change counter = *change->counter;
-    counter.has_far = core->conf.has_regions;
+    counter.has_far = core->conf.has_regions && !RD_PLANTED(core, GATHERS_INTO_A_BASE);
     *dot = first;
     const enum rd_err err = counting_write(object, &counter, stamp, core->now.wall_us / 1000, dot);
 #ifdef RD_PLANTED_BUGS

@@ -129,6 +129,8 @@ static const struct finder finders[] = {
     BY_SCENARIO(BLOCKED_CLIENT_SLEEPS, "blocked_client_sleeps", "the client's node is told"),
     BY_SCENARIO(FOLDS_ON_NEAR_AGREEMENT, "folds_on_near_agreement", "HGET k n: expected '16'"),
     BY_SCENARIO(SURVEY_OVERTAKES_THE_LOG, "survey_overtakes_the_log", "HGET k n: expected '5'"),
+    BY_SCENARIO(GATHERS_INTO_A_BASE, "removal_beside_gathering", "expected '200', got '800'"),
+    BY_SEEDS(GATHERS_INTO_A_BASE, REGIONS, 2, "back:"),
     BY_SCENARIO(REPLY_BEFORE_COPIES, "reply_awaits_copies", "the outcome is unknown"),
     BY_SCENARIO(FAR_OWNER_STAYS, "commands_stay_with_a_far_owner", "no other region is waited"),
     BY_SCENARIO(FAR_ANSWER_COUNTS, "far_answer_counts", "got 'ok'"),
