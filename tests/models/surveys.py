@@ -17,6 +17,7 @@ import sys
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import pairwise
 from typing import NamedTuple
 
 # Each planted bug, and the first seed that found it: the search begins there.
@@ -203,7 +204,7 @@ class Gathering:
     def fold_own(self, owner: Owner) -> None:
         siblings = owner.copy.siblings
         own = sorted(it for it in siblings if it[0] == owner.actor and all(it in seen for seen in owner.answers))
-        for first, second in zip(own, own[1:], strict=False):
+        for first, second in pairwise(own):
             gone, it = siblings.pop(first), siblings[second]
             siblings[second] = it._replace(width=it.width + gone.width, amount=it.amount + gone.amount)
 
