@@ -139,7 +139,7 @@ static const struct finder finders[] = {
     BY_SEEDS(FOLDS_ON_NEAR_AGREEMENT, REGIONS, 1, "back:"),
     BY_SCENARIO(REBUILT_FROM_FAR_HOMES, "rebuilt_from_far_homes", "its status has changed"),
     BY_SCENARIO(WITNESS_FROM_AFAR, "move_known_only_afar", "no id is given twice"),
-    BY_SEEDS(WITNESS_FROM_AFAR, REGIONS, 3, "returned:"),
+    BY_SEEDS(WITNESS_FROM_AFAR, REGIONS, 3, "stale:"),
     BY_SCENARIO(LATE_WRITE, "machine_is_suspended",
                 "the write that was acknowledged during the pause stays"),
 };
