@@ -87,7 +87,6 @@ struct peer {                         /* by member index */
     enum watch_state said;   /* the state that the log has heard of */
     uint64_t checked_us;     /* when peers_check_on probed it last */
     uint64_t process;        /* that had the last ready link, */
-    uint64_t protocol;       /* of that link, */
     uint64_t met_us;         /* and when it had its first one */
     uint64_t full_until_us;  /* its disk counts as full until then (node_disk.c) */
     bool is_reserve_spent;   /* as it has said last */

@@ -287,7 +287,6 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     if (peers->first_met_us == 0)
         peers->first_met_us = now_us(peers);
     peer->process = link->theirs.process;
-    peer->protocol = link->protocol;
     peer->vacant = false;
     peers->copied = false;
     /* There is a cluster. Until its certificate arrives this node must not act as if there were

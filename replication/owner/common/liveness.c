@@ -236,11 +236,6 @@ uint16_t liveness_find_process(const struct liveness *liveness, uint64_t process
     return MEMBER_NONE;
 }
 
-uint64_t liveness_protocol(const struct liveness *liveness, uint64_t process) {
-    const struct peer *peer = peer_of(liveness, liveness_find_process(liveness, process));
-    return peer != NULL ? peer->protocol : 0;
-}
-
 void liveness_note_asked(const struct liveness *liveness, uint16_t member) {
     struct peer *peer = peer_of(liveness, member);
     if (peer != NULL)

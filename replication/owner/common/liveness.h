@@ -109,9 +109,6 @@ uint16_t liveness_find_process(const struct liveness *liveness, uint64_t process
 /* The process number that `member` had when it last had a link; 0: it has had none. */
 uint64_t liveness_process(const struct liveness *liveness, uint16_t member);
 
-/* The peer protocol that was last spoken with that process; 0: it has had no link. */
-uint64_t liveness_protocol(const struct liveness *liveness, uint64_t process);
-
 /* Something was sent to `member` that it answers soon. */
 void liveness_note_asked(const struct liveness *liveness, uint16_t member);
 
