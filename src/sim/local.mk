@@ -23,6 +23,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/apps/app_news.c \
 	src/sim/apps/app_queue.c \
 	src/sim/apps/app_registers.c \
+	src/sim/apps/app_session.c \
 	src/sim/apps/app_status.c \
 	src/sim/apps/app_stream.c \
 	src/sim/apps/apps.c src/sim/apps/apps.h \
@@ -193,6 +194,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/types/scenario_large.c \
 	src/sim/scenarios/types/scenario_merged.c \
 	src/sim/scenarios/types/scenario_ordered.c \
+	src/sim/scenarios/types/scenario_prolonged.c \
 	src/sim/scenarios/types/scenario_streams.c \
 	src/sim/scenarios/types/scenario_traps.c \
 	src/sim/scenarios/types/scenario_tree_damage.c \

@@ -76,6 +76,14 @@ START_TEST(holds_with_regions) {
 }
 END_TEST
 
+START_TEST(holds_while_keys_expire) {
+    struct fuzz_result result;
+    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_EXPIRING}, &result);
+    ck_assert_msg(result.passed, "seed %d --expiring: %s", _i, result.violation);
+    ck_assert_uint_gt(result.facts.counts[FACT_EXPIRY][EXCUSE_NONE], 50);
+}
+END_TEST
+
 START_TEST(differs_from_seed_to_seed) {
     struct fuzz_result first, second;
     fuzz_run(&(struct fuzz_order){.seed = 1}, &first);
@@ -106,6 +114,7 @@ int main(void) {
     tcase_add_loop_test(tcase, strict_replies_have_one_order, 1, 1 + test_share(8));
     if (!test_is_slow()) {
         tcase_add_test(tcase, differs_from_seed_to_seed);
+        tcase_add_loop_test(tcase, holds_while_keys_expire, 1, 4);
         tcase_add_loop_test(tcase, holds_with_regions, 6, 7);
         tcase_add_loop_test(tcase, holds_without_a_sync_of_each_commit, 35, 45);
     }

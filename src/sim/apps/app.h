@@ -64,15 +64,14 @@ struct app {
     char tag[24];            /* "{queue7}" */
     struct app_call **calls; /* owned, each too; in the order in which they were sent */
     size_t count, cap;
-    size_t open;              /* so many have not ended */
-    size_t open_plain;        /* of these, plain writes */
-    uint32_t partial_regions; /* a bit for each in which a node has stored a part of a document */
-    bool has_joined_counter;  /* a node has made one number of the parts of a counter */
+    size_t open;             /* so many have not ended */
+    size_t open_plain;       /* of these, plain writes */
+    bool has_joined_counter; /* a node has made one number of the parts of a counter */
 };
 
 extern const struct app_type app_queue, app_stream, app_ranking, app_cart, app_tags, app_counters,
     app_bank, app_lock, app_news, app_log, app_status, app_registers, app_document, app_filter,
-    app_archive, app_visits;
+    app_archive, app_visits, app_session;
 
 /* Adds a call to the step. step_say has to follow. */
 struct app_call *step_call(struct step *step, int verb);

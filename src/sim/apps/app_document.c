@@ -10,7 +10,10 @@ enum verb { PUT, REMOVE, GET, DRAIN, OTHER };
 
 #define SHARED_NAMES 4
 #define NEVER_MS UINT64_C(9000000000000000)
-#define CREATE "JSON.SET @cart $ '{\"items\":{},\"notes\":[]}' NX\n"
+/* Behind the flags, the items and notes do not arrive in one piece with the root. */
+#define FLAGS                                                                                      \
+    "\"a\":true,\"b\":true,\"c\":true,\"d\":true,\"e\":true,\"f\":true,\"g\":true,\"h\":true"
+#define CREATE "JSON.SET @cart $ '{" FLAGS ",\"items\":{},\"notes\":[]}' NX\n"
 
 static struct app_call *call_by_name(struct step *step, enum verb verb) {
     const struct app *app = step->app;
@@ -132,4 +135,4 @@ static void check(struct audit *audit) {
     ledger_check(&notes.ledger, audit, whole != NULL);
 }
 
-const struct app_type app_document = {{"cart"}, 120, begin, NULL, check};
+const struct app_type app_document = {{"cart"}, 50, begin, NULL, check};

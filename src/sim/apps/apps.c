@@ -41,6 +41,8 @@ struct apps {
     struct prng strict_prng;                   /* of the way that their reads take */
     struct pipeline *pipelines;                /* owned; by number, from 1 */
     size_t pipeline_count, pipeline_cap;
+    struct app *partial; /* a document of which that node has just stored a part; or NULL */
+    uint32_t partial_node;
     uint64_t ids;
     uint32_t weight_sum;
     bool running;
@@ -183,6 +185,10 @@ static void advance(struct apps *apps, uint64_t number) {
 
 /* The node that a client of `node` uses for the instance. */
 static uint32_t choose_node(struct apps *apps, const struct app *app, uint32_t node) {
+    if (app == apps->partial) {
+        apps->partial = NULL;
+        return apps->partial_node;
+    }
     const bool is_there = world_conf_region(&apps->plan->world, node) == app->region;
     if (is_there || (app->is_shared && prng_chance(&apps->prng, 1, 2))) {
         return node;
@@ -232,7 +238,7 @@ static void place_instance(struct apps *apps, struct app *app) {
     const struct app_type *type = app->type;
     const bool merges = type == &app_ranking || type == &app_cart || type == &app_tags ||
                         type == &app_counters || type == &app_document || type == &app_filter ||
-                        type == &app_archive || type == &app_visits;
+                        type == &app_archive || type == &app_visits || type == &app_session;
     const uint32_t founders = world_nodes(apps->world) - apps->plan->late;
     uint32_t node = (uint32_t)prng_below(&apps->prng, world_nodes(apps->world));
     if (world_state(apps->world, node) == NODE_OFF) {
@@ -261,8 +267,12 @@ static struct app *new_instance(struct apps *apps, int kind, bool is_strict) {
     return app;
 }
 
-/* Two of three clients in a rush use the same application. */
+/* Two of three clients in a rush use the same application. Chance alone would hardly ever lead one
+ * to a document while it arrives. */
 static struct app *draw_instance(struct apps *apps) {
+    if (apps->partial != NULL) {
+        return apps->partial;
+    }
     struct prng of_rush;
     prng_seed(&of_rush, apps->plan->seed + world_now_us(apps->world) / apps->plan->rush_period_us);
     struct prng *prng = prng_chance(&apps->prng, 2, 3) ? &of_rush : &apps->prng;
@@ -273,7 +283,8 @@ static struct app *draw_instance(struct apps *apps) {
     }
     const bool is_strict = world_is_strict(apps->world, PLAN_STRICT_DATABASE) &&
                            prng_below(prng, 100) < apps->plan->strict_percent;
-    kind = is_strict && prng_chance(prng, 1, 3) ? APP_KINDS : kind;
+    /* The model of a strict database cannot tell whether an absolute time has passed. */
+    kind = is_strict && (prng_chance(prng, 1, 3) || kind == APP_SESSION) ? APP_KINDS : kind;
     struct app **app = is_strict ? &apps->current_strict[kind] : &apps->current[kind];
     if (*app == NULL || (*app)->count >= (*app)->type->calls) {
         *app = new_instance(apps, kind, is_strict);
@@ -366,7 +377,7 @@ static bool is_in_ranges(const struct blob *row) {
     if (object_decode(row->bytes, row->len, &object) != RD_OK) {
         return false;
     }
-    const bool is = object.collection != NULL && object.collection->clock.count > 1;
+    const bool is = object.collection != NULL && !object.collection->is_even;
     object_free(&object);
     return is;
 }
@@ -377,9 +388,11 @@ void apps_see(struct apps *apps, uint32_t node, const struct effect *put) {
     if (app == NULL || put->store_put.value == NULL) {
         return;
     }
-    if (app->type == &app_document && app->is_shared && !app->is_strict &&
-        put->store_put.at.space == STORE_OBJECTS && is_in_ranges(put->store_put.value)) {
-        app->partial_regions |= UINT32_C(1) << world_conf_region(&apps->plan->world, node);
+    if (app->type == &app_document && !app->is_strict &&
+        app->count < 2 * (size_t)app->type->calls && put->store_put.at.space == STORE_OBJECTS &&
+        is_in_ranges(put->store_put.value)) {
+        apps->partial = app;
+        apps->partial_node = node;
     }
     if (app->type == &app_counters && put->store_put.at.space == STORE_OBJECTS) {
         app->has_joined_counter |= has_joined_parts(put->store_put.value);

@@ -29,6 +29,7 @@
     X(JSON, "writes of JSON documents")                                                            \
     X(BLOOM, "additions to Bloom filters")                                                         \
     X(READ, "reads that must show earlier writes")                                                 \
+    X(EXPIRY, "elements that their expiry keeps or takes")                                         \
     X(HANDED_OUT, "jobs and entries that only one client gets")                                    \
     X(LOCK, "locks with one holder")                                                               \
     X(TOTAL, "totals of accounts")                                                                 \
@@ -78,6 +79,9 @@
       "R, W and all promises about order hold within a region")                                    \
     X(NO_NEAR_REPLICA, "its region had no home replica", "doc/concepts/guarantees.md",             \
       "A region that has no home replica of a key uses those of another")                          \
+    X(EXPIRED_APART, "replicas that had different expiries may have let it expire apart",          \
+      "doc/concepts/guarantees.md",                                                                \
+      "A replica that has missed the later expiry lets the key expire")                            \
     X(FAR_CONTEXT, "its context came from another region", "doc/concepts/guarantees.md",           \
       "whose context comes from another region")                                                   \
     X(COUNTER_JOINED,                                                                              \

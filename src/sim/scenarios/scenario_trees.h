@@ -91,6 +91,13 @@ void scenario_deleted_count_returns(struct cluster *model);
 void scenario_actor_outlives_a_power_failure(struct cluster *model);
 void scenario_row_number_used_again(struct cluster *model);
 
+/* scenario_prolonged.c */
+void scenario_hint_prolongs_in_its_last_part(struct cluster *model);
+void scenario_husk_meets_lasting_additions(struct cluster *model);
+void scenario_region_misses_a_prolongation(struct cluster *model);
+void scenario_two_husks_meet_first(struct cluster *model);
+void scenario_read_purges_what_is_prolonged(struct cluster *model);
+
 /* scenario_tree_damage.c */
 void scenario_damaged_leaf_is_repaired(struct cluster *model);
 void scenario_damaged_inner_node_is_repaired(struct cluster *model);

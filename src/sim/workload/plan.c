@@ -312,6 +312,9 @@ static void draw_apps(struct plan *plan, uint64_t seed) {
         plan->app_weights[APP_ARCHIVE] = 1 + others * 2;
         plan->app_weights[APP_VISITS] = 1 + others;
     }
+    if (seed % 11 == 4) {
+        plan->app_weights[APP_SESSION] = 1 + 2 * others;
+    }
     plan->app_clients = 3 + (uint32_t)prng_below(&prng, 8);
     plan->app_calls = 1000 + (uint32_t)prng_below(&prng, 1500);
     plan->app_database = prng_chance(&prng, 1, 4);
@@ -424,6 +427,32 @@ static void suspend_often(struct plan *plan) {
     plan->app_weights[APP_LOCK] += 50;
 }
 
+/* Mostly sessions. Replicas miss writes, or get them late, for longer than a session lives, and
+ * soon free what has expired. */
+static void expire_much(struct plan *plan) {
+    struct node_conf *node = &plan->world.node;
+    plan->ops /= 4;
+    plan->think_us *= 4;
+    plan->app_weights[APP_SESSION] = 1000;
+    plan->world.nodes = (uint32_t)most(plan->world.nodes, 3);
+    plan->night = NIGHT_NONE;
+    for (int i = FAULT_CLOCK_JUMP; i < FAULT_KINDS; i++) {
+        plan->fault_weights[i] = 0;
+    }
+    plan->fault_weights[FAULT_HELD] += 30;
+    plan->fault_weights[FAULT_ISOLATE] += 90;
+    plan->fault_mean_us = 3000000;
+    plan->fault_length_us = 3000000;
+    plan->skew_us = 0;
+    node->n = 3;
+    node->r = node->w = plan->seed % 4 == 0 ? 1 : 2;
+    node->max_hint_bytes = most(node->max_hint_bytes, 100000);
+    node->tombstone_grace_ms = plan->seed % 200;
+    if (plan->seed % 3 != 0) { /* a hint of several parts then fits into its row */
+        node->tree_node_entries = 0;
+    }
+}
+
 static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     struct prng prng;
     prng_seed(&prng, seed);
@@ -463,6 +492,9 @@ static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     draw_stops(plan, seed);
     if (suspends) {
         suspend_often(plan);
+    }
+    if (mode == PLAN_EXPIRING) {
+        expire_much(plan);
     }
     if (mode == PLAN_COUNTING) {
         count_much(plan);

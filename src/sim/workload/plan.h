@@ -44,6 +44,7 @@
     X(COUNTERS, counters, "counters")                                                              \
     X(NEWS, news, "pipeline that writes and then announces")                                       \
     X(DOCUMENT, document, "shopping cart as a JSON document")                                      \
+    X(SESSION, session, "session that expires or is prolonged")                                    \
     X(FILTER, filter, "Bloom filter")                                                              \
     X(ARCHIVE, archive, "ranges that are trimmed, and keys that are replaced")                     \
     X(VISITS, visits, "trimmed stream, and a HyperLogLog")
@@ -111,9 +112,10 @@ enum plan_mode {
     PLAN_CHURN,       /* machines lose their disks for good while others join and leave */
     PLAN_UNSYNCED,   /* one of the others without `appendfsync always`, and the power fails often */
     PLAN_SUSPENDING, /* nodes are suspended in the middle of requests, and nothing else */
-    PLAN_STRICT,  /* most applications use a strict database, whose owners and disks fail often */
-    PLAN_REGIONS, /* one of the others, spread over regions whose links fail (plan_regions.c) */
-    PLAN_SERIAL   /* nothing goes wrong, and each reply is compared with that of one node */
+    PLAN_STRICT,   /* most applications use a strict database, whose owners and disks fail often */
+    PLAN_REGIONS,  /* one of the others, spread over regions whose links fail (plan_regions.c) */
+    PLAN_EXPIRING, /* keys expire, or are prolonged, while replicas are cut off */
+    PLAN_SERIAL    /* nothing goes wrong, and each reply is compared with that of one node */
 };
 
 /* What is away for hours in the middle of the attack, while hardly anybody asks. X(name, text) */
