@@ -85,7 +85,10 @@
     X(NO_HINTS_FOR_FAR_HOMES, "what another region has missed is not kept")                        \
     X(REBUILT_FROM_FAR_HOMES, "a replica is rebuilt from any region")                              \
     X(WITNESS_FROM_AFAR, "a place closes when only another region knows who is changing")          \
-    X(LATE_WRITE, "after a pause a node writes what it computes from its old reading as new")
+    X(LATE_WRITE, "after a pause a node writes what it computes from its old reading as new")      \
+    X(HUSK_BECOMES_A_REMOVAL, "a husk that meets a change counts as the removal of its elements")  \
+    X(READ_PURGES_ALONE, "a read purges what has expired, whatever other replicas have")           \
+    X(PART_PASSES_FOR_A_DOCUMENT, "writes take a document that has arrived in part for all of it")
 
 #define PLANTED_ENUM(name, text) PLANTED_##name,
 enum planted_bug { PLANTED_BUGS(PLANTED_ENUM) PLANTED_COUNT };

@@ -68,6 +68,8 @@ static enum rd_err open_elements(struct draft *draft, uint64_t unique) {
     draft->place.elements = &draft->elements;
     draft->elements.writer = setting->writer;
     draft->elements.alone = setting->is_alone;
+    if (RD_PLANTED(setting->core, PART_PASSES_FOR_A_DOCUMENT) && draft->elements.kind == KIND_JSON)
+        draft->elements.has_gaps = false;
     return err;
 }
 
@@ -262,6 +264,7 @@ static bool has_passed_key_expiry(const struct collection *stored, uint64_t now_
 static bool may_purge(const struct draft *draft) {
     const struct draft_setting *setting = &draft->setting;
     return setting->is_strict || setting->is_alone || draft->standing.is_agreed ||
+           RD_PLANTED(setting->core, READ_PURGES_ALONE) ||
            !has_passed_key_expiry(draft->basis.collection, setting->core->now.wall_us / 1000);
 }
 

@@ -29,8 +29,50 @@ static void close_gaps(struct object *object) {
         object_set_collection(object, closed);
     vector_room_free(&room);
 }
+
+static void open_husk(struct object *object) {
+    struct collection *empty = NULL;
+    if (collection_clear(object->collection, (struct resp_slice){0}, &empty) == RD_OK)
+        object_set_collection(object, empty);
+}
+
+static bool is_husk(const struct object *object) {
+    return object->collection != NULL && object->collection->form == COLLECTION_HUSK;
+}
+
+/* True if the first part of a hint has changes that are new to the husk, and no new EXPIRE. */
+static bool begins_with_old_expiry(const struct collection *hint, const struct collection *husk) {
+    const struct btree backlog = {.root = hint->roots[TREE_BACKLOG]};
+    struct btree_cursor cursor = {0};
+    struct btree_entry first;
+    struct ormap_slices part;
+    struct arena arena = {0};
+    const bool does =
+        collection_is_whole(hint) && backlog.root.len > 0 &&
+        btree_at(&backlog, &cursor, 0, &first) == RD_OK &&
+        ormap_slices_decode(&arena, first.value, &part) == RD_OK && part.count > 0 &&
+        !ormap_slices_cover(&husk->clock, &part) &&
+        resp_slice_equal(part.items->context.expiries, husk->clock.items->context.expiries);
+    arena_free(&arena);
+    return does;
+}
+
+/* Opens a husk wherever object_join would give it a new clock. */
+static enum rd_err join_opening_husks(struct object *into, const struct join_operands *operands,
+                                      const struct tree_access *access,
+                                      struct object_merge_result *result) {
+    const struct collection *sent = operands->sent->collection;
+    if (is_husk(into) && sent != NULL && begins_with_old_expiry(sent, into->collection))
+        open_husk(into);
+    const enum rd_err err = object_join(into, operands->sent, access, operands->policy, result);
+    if (err == RD_OK && is_husk(into) && into->collection != operands->base->collection &&
+        (sent == NULL || collection_digest(into->collection) != collection_digest(sent)))
+        open_husk(into);
+    return err;
+}
 #else
 #define close_gaps(object) ((void)0)
+#define join_opening_husks(into, operands, access, result) RD_OK
 #endif
 
 /* The source after `join->tried` others: the sender's copy, those of the other home replicas, the
@@ -123,7 +165,9 @@ static enum rd_err join_in_step(struct replica *replica, struct replica_entry *e
     enum rd_err err = object_copy(operands->base, &out->object);
     if (err != RD_OK)
         return err;
-    err = object_join(&out->object, operands->sent, &access, operands->policy, &out->result);
+    err = RD_PLANTED(replica->core, HUSK_BECOMES_A_REMOVAL)
+              ? join_opening_husks(&out->object, operands, &access, &out->result)
+              : object_join(&out->object, operands->sent, &access, operands->policy, &out->result);
     if (err != RD_OK)
         object_free(&out->object);
     else if (operands->policy == GAP_IS_TAKEN &&
