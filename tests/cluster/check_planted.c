@@ -126,7 +126,7 @@ static const struct finder finders[] = {
                 "holds \"a=0 b=0 c=0 d=0 e=0 f=0 g=0"),
     BY_SCENARIO(HUSK_BECOMES_A_REMOVAL, "hint_prolongs_in_its_last_part", "'312', got '12'"),
     BY_SCENARIO(HUSK_BECOMES_A_REMOVAL, "two_husks_meet_first", "l=0\", and not \"\""),
-    BY_SEEDS(HUSK_BECOMES_A_REMOVAL, EXPIRING, 2, "was prolonged, and is gone"),
+    BY_SEEDS(HUSK_BECOMES_A_REMOVAL, EXPIRING, 6, "was prolonged, and is gone"),
     BY_SCENARIO(READ_PURGES_ALONE, "read_purges_what_is_prolonged", "and not \"x=1\""),
     BY_SCENARIO(PART_PASSES_FOR_A_DOCUMENT, "write_to_a_part_of_a_document", "gets an error"),
     BY_SEEDS(PART_PASSES_FOR_A_DOCUMENT, REGIONS, 10, "ignored:"),
