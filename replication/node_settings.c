@@ -116,24 +116,6 @@ void node_fit_quorums(struct node *node) {
 
 /* ---- all settings ---------------------------------------------------------------------------- */
 
-struct node_settings node_settings(const struct node *node) {
-    const struct node_conf *conf = &node->core.conf;
-    return (struct node_settings){.r = node->set_r,
-                                  .w = node->set_w,
-                                  .commits_sync = conf->commits_sync,
-                                  .trace = conf->trace,
-                                  .sloppy_quorum = conf->sloppy_quorum,
-                                  .hinted_handoff = conf->hinted_handoff,
-                                  .max_hint_bytes = conf->max_hint_bytes,
-                                  .handoff_rate = conf->handoff_rate,
-                                  .anti_entropy = conf->anti_entropy,
-                                  .anti_entropy_interval_ms = conf->anti_entropy_interval_ms,
-                                  .tombstone_grace_ms = conf->tombstone_grace_ms,
-                                  .limit_bytes = node->core.limit.bytes,
-                                  .limit_policy = node->core.limit.policy,
-                                  .secrets = node->peers.secrets.set};
-}
-
 enum rd_err node_configure(struct node *node, const struct node_settings *settings) {
     struct node_conf *conf = &node->core.conf;
     const struct memory_limit *limit = &node->core.limit;

@@ -246,6 +246,24 @@ static void get_stats(const struct node *node, struct node_stats *out) {
         text_hex(node->birth.certificate.cluster.bytes, NODE_ID_BYTES, out->cluster_id);
 }
 
+struct node_settings node_settings(const struct node *node) {
+    const struct node_conf *conf = &node->core.conf;
+    return (struct node_settings){.r = node->set_r,
+                                  .w = node->set_w,
+                                  .commits_sync = conf->commits_sync,
+                                  .trace = conf->trace,
+                                  .sloppy_quorum = conf->sloppy_quorum,
+                                  .hinted_handoff = conf->hinted_handoff,
+                                  .max_hint_bytes = conf->max_hint_bytes,
+                                  .handoff_rate = conf->handoff_rate,
+                                  .anti_entropy = conf->anti_entropy,
+                                  .anti_entropy_interval_ms = conf->anti_entropy_interval_ms,
+                                  .tombstone_grace_ms = conf->tombstone_grace_ms,
+                                  .limit_bytes = node->core.limit.bytes,
+                                  .limit_policy = node->core.limit.policy,
+                                  .secrets = node->peers.secrets.set};
+}
+
 void node_status(const struct node *node, struct instant now, struct node_status *out) {
     const struct users *users = &node->users;
     const enum level possible = birth_level_possible(&node->birth);

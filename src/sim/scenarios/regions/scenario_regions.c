@@ -1,5 +1,6 @@
 /* Scenarios: requests in a cluster with regions, and cuts between these. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "sim/cluster_strict.h"
@@ -332,6 +333,61 @@ static void tell_strict(struct cluster *model) {
     cluster_stop(&c);
 }
 
+/* For so long each node's time stays true, and none finds a clock wrong but that of `wrong`. */
+static void expect_true_times(struct cluster *c, unsigned seconds, unsigned wrong) {
+    struct world *world = cluster_world(c);
+    for (unsigned step = 0; step < 4 * seconds; step++) {
+        cluster_elapse_ms(c, 250);
+        const int64_t true_ms = (int64_t)((CLOCK_EPOCH_US + world_now_us(world)) / 1000);
+        for (unsigned i = 0; i < world_nodes(world); i++) {
+            const struct node *node = world_node(world, i);
+            const struct instant now = world_instant(world, i);
+            unsigned count = 0;
+            cluster_expect_true(c, llabs((int64_t)node_clock_ms(node, now) - true_ms) < 100,
+                                "each node's time is true");
+            for (size_t k = 0; k < world_nodes(world); k++) {
+                struct member_view view;
+                node_member(node, k, now, &view);
+                count += view.has_clock && llabs(view.clock_ahead_ms) >= 1000;
+            }
+            cluster_expect_true(c, count <= (wrong != 0), "no right clock is taken for wrong");
+        }
+    }
+}
+
+static void expect_lock_lasts(struct cluster *c) {
+    cluster_expect_reply(c, cluster_command_later(c, 1, "SET lock ann NX PX 5000"), "OK");
+    for (unsigned i = 0; i < 9; i++) {
+        cluster_elapse_ms(c, 500);
+        cluster_expect_reply(c, cluster_command_later(c, 1 + i % 3, "SET lock bob NX PX 5000"),
+                             "(nil)");
+    }
+    cluster_elapse_ms(c, 1000);
+}
+
+/* The delay comes, meets a restart and a wrong clock, and goes. */
+static void tell_slow_link(struct cluster *model) {
+    for (uint64_t delay_ms = 1200; delay_ms <= 2000; delay_ms += 800) {
+        const struct world_conf conf = regions_conf(model, 3, 3, 0);
+        struct cluster *c = regions_begin(&conf, conf.nodes);
+        struct network_conf *network = world_network_conf(cluster_world(c));
+        network->far_us = delay_ms * 1000;
+        expect_true_times(c, 40, 0);
+        expect_lock_lasts(c);
+        cluster_crash(c, 2);
+        cluster_restart(c, 2);
+        expect_true_times(c, 30, 0);
+        expect_lock_lasts(c);
+        network->far_us = conf.network.far_us;
+        expect_true_times(c, 15, 0);
+        network->far_us = delay_ms * 1000;
+        expect_true_times(c, 20, 0);
+        cluster_skew_ms(c, 3, 20000);
+        expect_true_times(c, 20, 3);
+        cluster_stop(&c);
+    }
+}
+
 static const struct scenario scenarios[] = {
     {"regions_serve_at_local_speed", "no request waits for another region", 0, tell_local_speed},
     {"far_answer_counts", "R and W count only near replicas", 0, tell_far_answer},
@@ -348,6 +404,8 @@ static const struct scenario scenarios[] = {
     {"renewal_overrules_a_far_persist", "it keeps the stamp of its EXPIRE", 0, tell_renewal},
     {"all_is_rewritten_beside_persist", "the key is prolonged all the same", 0, tell_rewritten},
     {"strict_across_regions", "a job is popped once, and a minority waits", 0, tell_strict},
+    {"slow_link_leaves_clocks_right", "a reading that comes late ends no lock early", 0,
+     tell_slow_link},
 };
 
 const struct scenario *scenario_list_regions(size_t *count) {

@@ -1,9 +1,7 @@
 /* Scenarios: nodes that are far apart, with the default settings. */
 #include <assert.h>
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "sim/scenarios/regions/region_stage.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/scenario_shown.h"
 #include "sim/scenarios/stage.h"
@@ -83,63 +81,6 @@ static void tell_small_w(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
-/* ---- clocks ---------------------------------------------------------------------------------- */
-
-/* For so long each node's time stays true, and none finds a clock wrong but that of `wrong`. */
-static void expect_true_times(struct cluster *c, unsigned seconds, unsigned wrong) {
-    struct world *world = cluster_world(c);
-    for (unsigned step = 0; step < 4 * seconds; step++) {
-        cluster_elapse_ms(c, 250);
-        const int64_t true_ms = (int64_t)((CLOCK_EPOCH_US + world_now_us(world)) / 1000);
-        for (unsigned i = 0; i < world_nodes(world); i++) {
-            const struct node *node = world_node(world, i);
-            const struct instant now = world_instant(world, i);
-            unsigned count = 0;
-            cluster_expect_true(c, llabs((int64_t)node_clock_ms(node, now) - true_ms) < 100,
-                                "each node's time is true");
-            for (size_t k = 0; k < world_nodes(world); k++) {
-                struct member_view view;
-                node_member(node, k, now, &view);
-                count += view.has_clock && llabs(view.clock_ahead_ms) >= 1000;
-            }
-            cluster_expect_true(c, count <= (wrong != 0), "no right clock is taken for wrong");
-        }
-    }
-}
-
-static void expect_lock_lasts(struct cluster *c) {
-    cluster_expect_reply(c, cluster_command_later(c, 1, "SET lock ann NX PX 5000"), "OK");
-    for (unsigned i = 0; i < 9; i++) {
-        cluster_elapse_ms(c, 500);
-        cluster_expect_reply(c, cluster_command_later(c, 1 + i % 3, "SET lock bob NX PX 5000"),
-                             "(nil)");
-    }
-    cluster_elapse_ms(c, 1000);
-}
-
-/* The delay comes, meets a restart and a wrong clock, and goes. */
-static void tell_slow_link(struct cluster *model) {
-    for (uint64_t delay_ms = 1200; delay_ms <= 2000; delay_ms += 800) {
-        const struct world_conf conf = regions_conf(model, 3, 3, 0);
-        struct cluster *c = regions_begin(&conf, conf.nodes);
-        struct network_conf *network = world_network_conf(cluster_world(c));
-        network->far_us = delay_ms * 1000;
-        expect_true_times(c, 40, 0);
-        expect_lock_lasts(c);
-        cluster_crash(c, 2);
-        cluster_restart(c, 2);
-        expect_true_times(c, 30, 0);
-        expect_lock_lasts(c);
-        network->far_us = conf.network.far_us;
-        expect_true_times(c, 15, 0);
-        network->far_us = delay_ms * 1000;
-        expect_true_times(c, 20, 0);
-        cluster_skew_ms(c, 3, 20000);
-        expect_true_times(c, 20, 3);
-        cluster_stop(&c);
-    }
-}
-
 /* ---- catching up ----------------------------------------------------------------------------- */
 
 static uint64_t live_keys(struct cluster *c, unsigned node) {
@@ -185,8 +126,6 @@ static const struct scenario scenarios[] = {
     {"far_nodes_raise_no_alarm", "round trips of up to 300 ms need no settings", 0, tell_far_nodes},
     {"route_becomes_longer", "nodes follow a distance that changes", 0, tell_longer_route},
     {"small_w_is_not_slower", "in a whole database it costs no round trip", 0, tell_small_w},
-    {"slow_link_leaves_clocks_right", "a reading that comes late ends no lock early", 0,
-     tell_slow_link},
     {"far_node_catches_up", "windows grow with the distance", 0, tell_catching_up},
 };
 
