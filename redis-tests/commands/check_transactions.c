@@ -177,7 +177,8 @@ static void say(struct raw *raw, const char *command, const char *reply) {
 }
 
 START_TEST(thousands_of_keys_are_one_step) {
-    struct cluster *cluster = cluster_start(NODES, "request-timeout 60000\n");
+    struct cluster *cluster =
+        cluster_start(NODES, "request-timeout 60000\nfailure-timeout 120000\n");
     struct raw raw, other;
     raw_open(&raw, cluster->nodes[0].port);
     raw_open(&other, cluster->nodes[1].port);
