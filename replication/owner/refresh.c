@@ -6,6 +6,7 @@
 
 #include <utlist.h>
 
+#include "replication/owner/common/duties.h"
 #include "replication/owner/common/sender.h"
 #include "replication/owner/execution/readiness.h"
 
@@ -44,6 +45,32 @@ static void tell_owner(struct owners *owners, struct refresh *refresh, struct bl
     sender_submit(owners, command);
 }
 
+/* For a key whose tombstone was overtaken (op_flush.h). */
+static void delete_again(struct owners *owners, struct refresh *refresh, struct blob *key) {
+    struct command *command = duties_new_command(owners, key, TASK_PUT);
+    refresh->must_be_seen = true;
+    refresh->has_failed |= command == NULL;
+    if (command == NULL)
+        return;
+    command->r = command->w; /* as of a client's DEL */
+    command->sending.from = part_requester(PART_REFRESH, refresh);
+    refresh->open++;
+    sender_submit(owners, command);
+}
+
+static bool has_overtaken_key(const struct op_flush *flush) {
+    for (uint32_t i = 0; flush != NULL && i < flush->count; i++)
+        if (flush->items[i].is_overtaken)
+            return true;
+    return false;
+}
+
+static void say_unknown(struct client_reply *reply) {
+    reply->err = RD_EUNKNOWN;
+    snprintf(reply->text, sizeof(reply->text),
+             "it is written, but the owner of the database did not answer, and may miss it");
+}
+
 /* All partitions have as many, but while places move. */
 static size_t count_replicas(const struct owners *owners, const struct request *request) {
     uint16_t homes[PREFLIST_MAX_N];
@@ -56,13 +83,16 @@ bool refresh_delays_reply(struct owners *owners, const struct request *request,
                           struct client_reply *reply) {
     const bool is_write = request->kind == REQUEST_WRITE || request->kind == REQUEST_FORWARD;
     const struct op_flush *flush = request->kind == REQUEST_SCAN ? &request->scan.deletion : NULL;
-    if (owners->core->conf.has_no_owners || owners->core->conf.n == 1 ||
-        !(is_write ? readiness_is_whole(owners->core, request_key(request))
-                   : flush != NULL && flush->count > 0))
+    const bool deletes = has_overtaken_key(flush);
+    const bool tells = !owners->core->conf.has_no_owners && owners->core->conf.n > 1 &&
+                       (is_write ? readiness_is_whole(owners->core, request_key(request))
+                                 : flush != NULL && flush->count > 0);
+    struct refresh *refresh = tells || deletes ? malloc(sizeof(*refresh)) : NULL;
+    if (refresh == NULL) {
+        if (deletes)
+            say_unknown(reply);
         return false;
-    struct refresh *refresh = malloc(sizeof(*refresh));
-    if (refresh == NULL)
-        return false;
+    }
     const uint32_t w = is_write && request->order.w != 0 ? request->order.w : owners->core->conf.w;
     *refresh = (struct refresh){.from = request->from,
                                 .reply = reply,
@@ -71,9 +101,14 @@ bool refresh_delays_reply(struct owners *owners, const struct request *request,
                                 .last_slot = SLOT_COUNT};
     if (is_write)
         tell_owner(owners, refresh, request->key);
-    for (uint32_t i = 0; flush != NULL && i < flush->count; i++)
+    for (uint32_t i = 0; tells && flush != NULL && i < flush->count; i++)
         tell_owner(owners, refresh, flush->items[i].key);
+    for (uint32_t i = 0; deletes && i < flush->count; i++)
+        if (flush->items[i].is_overtaken)
+            delete_again(owners, refresh, flush->items[i].key);
     if (refresh->open == 0) {
+        if (refresh->has_failed)
+            say_unknown(reply);
         free(refresh);
         return false;
     }
@@ -125,11 +160,8 @@ static void answer(struct owners *owners, struct refresh *refresh) {
     struct client_reply *reply = refresh->reply;
     if (reply == NULL)
         return;
-    if (refresh->must_be_seen && (refresh->has_failed || refresh->open > 0)) {
-        reply->err = RD_EUNKNOWN;
-        snprintf(reply->text, sizeof(reply->text),
-                 "it is written, but the owner of the database did not answer, and may miss it");
-    }
+    if (refresh->must_be_seen && (refresh->has_failed || refresh->open > 0))
+        say_unknown(reply);
     refresh->reply = NULL;
     coordinator_answer(owners->co, &refresh->from, reply);
 }

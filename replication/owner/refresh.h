@@ -3,14 +3,17 @@
  *
  * An owner trusts its rows there, and may be the one replica that such a write has missed. So its
  * client is answered only when the owner has been told to compare its rows again. If there is no
- * owner, the next one does that anyway. */
+ * owner, the next one does that anyway.
+ *
+ * In any database FLUSHDB also waits here for owners to delete the keys whose tombstones were
+ * overtaken (op_flush.h). */
 #ifndef RD_REPLICATION_OWNER_REFRESH_H
 #define RD_REPLICATION_OWNER_REFRESH_H
 
 #include "replication/owner/common/state.h"
 
-/* A client's request has succeeded. True if it has changed a whole database: then `reply` is taken
- * over, and given to the client later. */
+/* A client's request has succeeded. True if it has to wait for an owner: then `reply` is taken
+ * over, and given to the client later. Without memory `reply` may become an error. */
 bool refresh_delays_reply(struct owners *owners, const struct request *request,
                           struct client_reply *reply);
 

@@ -55,11 +55,6 @@ static void forward_moved(struct coordinator *co, struct request *request) {
         op_forward_review(co, request);
 }
 
-static void scan_deleted(struct coordinator *co, struct request *request,
-                         const struct write_answer *answer) {
-    op_flush_answer(co, request, answer->member, answer->round, answer->err == RD_OK);
-}
-
 /* ---- the table ------------------------------------------------------------------------------- */
 
 static const struct request_row rows[] = {
@@ -102,7 +97,7 @@ static const struct request_row rows[] = {
                        .expired = op_count_expired,
                        .check = op_count_check},
     [REQUEST_SCAN] = {.start = op_scan_start,
-                      .write_answer = scan_deleted,
+                      .write_answer = op_flush_answer,
                       .scan_answer = op_scan_answer,
                       .lost = op_scan_lost,
                       .moved = op_scan_moved,

@@ -263,6 +263,8 @@ struct flush_item {
     uint16_t asked, answered; /* bits by position in `homes` */
     uint16_t filling;         /* likewise: those that count for nothing yet */
     uint8_t home_count, needed, good;
+    bool may_fold;     /* it is a collection or a counter: see op_flush.h */
+    bool is_overtaken; /* and a home has a write of it that the tombstone does not cover */
 };
 
 struct op_flush {

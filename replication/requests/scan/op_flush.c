@@ -33,6 +33,13 @@ bool op_flush_has_database(const struct op_flush *op, uint32_t database) {
     return false;
 }
 
+static bool may_fold(const struct object *object) {
+    for (uint32_t i = 0; i < object->count; i++)
+        if (object->siblings[i].part)
+            return true;
+    return object->collection != NULL;
+}
+
 static enum rd_err make_room(struct op_flush *op) {
     if (op->count < op->cap)
         return RD_OK;
@@ -91,13 +98,14 @@ enum rd_err op_flush_add(struct coordinator *co, struct request *request, struct
                          struct object *held, bool live) {
     struct op_flush *op = &request->scan.deletion;
     assert(op->count < 1u << ITEM_BITS);
+    const bool folds = may_fold(held);
     enum rd_err err = make_room(op);
     if (err == RD_OK)
         err = make_tombstone(co->core, held);
     if (err != RD_OK)
         return err;
     struct flush_item *item = &op->items[op->count++];
-    *item = (struct flush_item){.key = blob_ref(key), .deleted = *held};
+    *item = (struct flush_item){.key = blob_ref(key), .deleted = *held, .may_fold = folds};
     *held = (struct object){0};
     op->deleted += live;
     return RD_OK;
@@ -227,15 +235,17 @@ static bool count(struct coordinator *co, struct request *request, struct flush_
     return false;
 }
 
-void op_flush_answer(struct coordinator *co, struct request *request, uint16_t member,
-                     uint64_t round, bool good) {
+void op_flush_answer(struct coordinator *co, struct request *request,
+                     const struct write_answer *answer) {
     struct op_flush *op = &request->scan.deletion;
+    const uint64_t round = answer->round;
     uint32_t i = (uint32_t)(round & ((1u << ITEM_BITS) - 1));
     if (request->scan.state != SCAN_DELETING || i >= op->count || round != round_of(request, i)) {
         co->core->stats.late_answers++;
         return;
     }
-    count(co, request, &op->items[i], member, good);
+    op->items[i].is_overtaken |= op->items[i].may_fold && answer->uncovered > 0;
+    count(co, request, &op->items[i], answer->member, answer->err == RD_OK);
 }
 
 void op_flush_lost(struct coordinator *co, struct request *request, uint16_t member) {

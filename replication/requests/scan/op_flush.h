@@ -5,6 +5,11 @@
  * afterwards is not covered by it and stays. A page is done when W homes of each of its keys have
  * it on disk. The request stays until the others have answered, too, or its time is up: see
  * node_unsettled_write.
+ *
+ * Between the reading and the tombstone an owner may fold the increments that were read into later
+ * ones, which the tombstone does not cover. It does so only if all homes have the later ones, so
+ * each home then answers that the tombstone was *overtaken*. Such a key is deleted once more, by
+ * its owner, before the client is answered (owner/refresh.h).
  */
 #ifndef RD_REPLICATION_REQUESTS_SCAN_OP_FLUSH_H
 #define RD_REPLICATION_REQUESTS_SCAN_OP_FLUSH_H
@@ -19,8 +24,8 @@ enum rd_err op_flush_add(struct coordinator *co, struct request *request, struct
 void op_flush_begin(struct coordinator *co, struct request *request);
 
 /* A home has stored one of them, or has failed to. */
-void op_flush_answer(struct coordinator *co, struct request *request, uint16_t member,
-                     uint64_t round, bool good);
+void op_flush_answer(struct coordinator *co, struct request *request,
+                     const struct write_answer *answer);
 
 /* A member lost a link. */
 void op_flush_lost(struct coordinator *co, struct request *request, uint16_t member);

@@ -507,6 +507,7 @@ void scenario_flush_beside_a_silent_fallback(struct cluster *c);
 void scenario_hint_slips_past_a_flush(struct cluster *c);
 void scenario_flush_beside_a_slow_fallback(struct cluster *c);
 void scenario_flush_beside_a_failing_fallback(struct cluster *c);
+void scenario_flush_beside_a_busy_counter(struct cluster *c);
 
 /* scenario_catching_up.c */
 void scenario_removal_beside_busy_keys(struct cluster *c);

@@ -469,6 +469,8 @@ static const struct scenario scenarios[] = {
      scenario_flush_beside_a_slow_fallback},
     {"flush_beside_a_failing_fallback", "FLUSHALL asks again after an error", 0,
      scenario_flush_beside_a_failing_fallback},
+    {"flush_beside_a_busy_counter", "later increments do not carry earlier ones past FLUSHALL", 0,
+     scenario_flush_beside_a_busy_counter},
     {"removal_beside_busy_keys", "a removal ends while keys are written all the time", 0,
      scenario_removal_beside_busy_keys},
     {"rebuild_does_not_pause", "a rebuild does not wait for writes in flight", 0,

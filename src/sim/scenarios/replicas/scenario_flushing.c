@@ -1,7 +1,8 @@
-/* Scenarios: FLUSHALL while a hint is on its way to the home replica. */
+/* Scenarios: FLUSHALL while a hint is on its way to the home replica, or a counter is busy. */
 #include <assert.h>
 #include <string.h>
 
+#include "replication/values/counting.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/scenario_places.h"
 
@@ -90,4 +91,46 @@ void scenario_flush_beside_a_failing_fallback(struct cluster *c) {
                         "it says why it fails");
     store_mem_fail(store, STORE_MEM_SCAN, RD_EIO, 1);
     expect_flushed(&f, flush(&f));
+}
+
+/* The tombstone is late. Meanwhile the owner makes one number of what the flush has read and of
+ * later increments: it folds those of a field, and gathers those of a string's many actors. */
+static void flush_busy_counter(uint32_t replicas, bool is_field) {
+    const char *increment = is_field ? "HINCRBY " KEY " n" : "INCRBY " KEY;
+    struct world_conf conf;
+    unsigned homes[3];
+    cluster_conf(&conf, replicas + 1);
+    conf.node.n = replicas;
+    conf.node.r = conf.node.w = replicas / 2 + 1;
+    conf.node.partitions = 1;
+    struct cluster *c = places_begin_with(&conf, conf.nodes);
+    cluster_set(c, 1, "first", "v");
+    unsigned other = conf.nodes * (conf.nodes + 1) / 2; /* the one that is no home replica */
+    for (size_t i = cluster_homes(c, KEY, homes, replicas); i-- > 0;) {
+        other -= homes[i];
+    }
+    cluster_expect_reply(c, cluster_command(c, homes[0], "%s 1000", increment), "1000");
+    cluster_elapse_ms(c, 20);
+    cluster_keep(c, other, CLUSTER_ANY, WIRE_WRITE, UINT32_MAX);
+    struct op *op =
+        cluster_ask(c, &(struct op){.kind = CLIENT_FLUSH, .node = other - 1, .count = 1000});
+    for (unsigned i = 0; i < COUNTING_PARTS + 3; i++) {
+        cluster_elapse_ms(c, 20);
+        if (!is_field) {
+            node_renew_actor(world_node(cluster_world(c), homes[0] - 1));
+        }
+        cluster_expect_outcome(c, cluster_command(c, homes[0], "%s 1", increment), RD_OK);
+    }
+    cluster_expect_true(c, cluster_release(c) > 0, "the flush has read the counter");
+    cluster_expect_outcome(c, op, RD_OK);
+    cluster_expect_reply(c, cluster_command(c, other, "%s 1", increment), "1");
+    cluster_stop(&c);
+}
+
+void scenario_flush_beside_a_busy_counter(struct cluster *c) {
+    assert(c == NULL);
+    for (uint32_t replicas = 1; replicas <= 3; replicas += 2) {
+        flush_busy_counter(replicas, true);
+        flush_busy_counter(replicas, false);
+    }
 }
