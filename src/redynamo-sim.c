@@ -17,7 +17,8 @@ static const char usage[] =
     "usage: redynamo-sim fuzz --seeds A:B [--jobs J] [--twice] [--trace]\n"
     "                         [--beyond | --tight | --together | --reaping | --members |\n"
     "                          --counting | --conditional | --churn | --unsynced |\n"
-    "                          --suspending | --strict | --regions | --expiring | --serial]\n"
+    "                          --suspending | --strict | --regions | --expiring | --removing |\n"
+    "                          --serial]\n"
     "       redynamo-sim scenario NAME|all|list\n"
     "       redynamo-sim experiment NAME|all|list [--seed S] [--seeds K] [--out DIR]\n"
     "       redynamo-sim --help | --version\n";
@@ -61,7 +62,7 @@ static const char *mode_option(enum plan_mode mode) {
         "",           " --beyond",   " --tight",      " --together",
         " --reaping", " --members",  " --counting",   " --conditional",
         " --churn",   " --unsynced", " --suspending", " --strict",
-        " --regions", " --expiring", " --serial"};
+        " --regions", " --expiring", " --removing",   " --serial"};
     return options[mode];
 }
 

@@ -88,7 +88,10 @@
     X(LATE_WRITE, "after a pause a node writes what it computes from its old reading as new")      \
     X(HUSK_BECOMES_A_REMOVAL, "a husk that meets a change counts as the removal of its elements")  \
     X(READ_PURGES_ALONE, "a read purges what has expired, whatever other replicas have")           \
-    X(PART_PASSES_FOR_A_DOCUMENT, "writes take a document that has arrived in part for all of it")
+    X(PART_PASSES_FOR_A_DOCUMENT, "writes take a document that has arrived in part for all of it") \
+    X(REPEATED_ADD_TRUSTS_A_TIMER, "SADD writes nothing if all nodes have long been healthy")      \
+    X(FLUSH_LEAVES_NO_FLOORS, "FLUSHDB does not note how much of a counter it has deleted")        \
+    X(FLUSH_IGNORES_FOLDS, "FLUSHDB does not delete a key again whose tombstone was overtaken")
 
 #define PLANTED_ENUM(name, text) PLANTED_##name,
 enum planted_bug { PLANTED_BUGS(PLANTED_ENUM) PLANTED_COUNT };

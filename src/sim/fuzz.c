@@ -246,6 +246,18 @@ static void pass_night(struct run *run) {
     apps_start(run->apps);
 }
 
+/* A member leaves only while all others are in reach, which they may never have been for long. */
+static void await_removed_region(struct run *run) {
+    const uint64_t until_us = world_now_us(run->world) + HEAL_US;
+    faults_calm(run->faults);
+    while (run_fine(run) && faults_is_removing(run->faults)) {
+        if (world_now_us(run->world) >= until_us) {
+            run_violated(run, "not alive: a region cannot be removed");
+        }
+        elapse(run, SECOND_US / 2);
+    }
+}
+
 static void attack(struct run *run) {
     bool night = run->plan.night != NIGHT_NONE;
     workload_start(run->workload);
@@ -257,6 +269,7 @@ static void attack(struct run *run) {
         pass_night(run);
         elapse(run, run->plan.attack_us / 2);
     }
+    await_removed_region(run);
     workload_stop(run->workload);
     apps_stop(run->apps);
     faults_heal(run->faults);
@@ -380,6 +393,9 @@ static void collect(const struct run *run, struct fuzz_result *out) {
     out->sometimes[SOMETIMES_MOVE_IN_A_CUT] = faults_episodes(run->faults, EPISODE_MOVE);
     out->sometimes[SOMETIMES_EMPTY_NODES] = faults_episodes(run->faults, EPISODE_EMPTY_NODES);
     out->sometimes[SOMETIMES_OUTAGE] = faults_episodes(run->faults, EPISODE_OUTAGE);
+    out->sometimes[SOMETIMES_LATE_HINTS] = faults_episodes(run->faults, EPISODE_LATE_HINTS);
+    out->sometimes[SOMETIMES_REGION_LEFT] = faults_episodes(run->faults, EPISODE_LIVE_REGION);
+    out->sometimes[SOMETIMES_REGION_LOST] = faults_episodes(run->faults, EPISODE_LOST_REGION);
     out->sometimes[SOMETIMES_REGION_CUT] = faults_region_cuts(run->faults);
     out->sometimes[SOMETIMES_SURVEY] = nodes.surveys;
     out->sometimes[SOMETIMES_BEYOND] = run->plan.beyond;

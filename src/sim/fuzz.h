@@ -67,6 +67,9 @@
     X(MOVE_IN_A_CUT, "a vote was to move during a partition")                                      \
     X(EMPTY_NODES, "two seeds ran with empty disks behind a partition")                            \
     X(OUTAGE, "a TTL that was taken away ended while there was no majority")                       \
+    X(LATE_HINTS, "fallback replicas were alone, and then kept their hints back")                  \
+    X(REGION_LEFT, "a whole region left")                                                          \
+    X(REGION_LOST, "a whole region was destroyed")                                                 \
     X(REGION_CUT, "a region was cut off")                                                          \
     X(SURVEY, "other regions have answered the survey of a counter")                               \
     X(BEYOND, "faults went beyond the promise")

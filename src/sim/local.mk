@@ -31,6 +31,8 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/apps/check_apps.c src/sim/apps/check_apps.h \
 	src/sim/apps/check_serial.c \
 	src/sim/apps/contents.c src/sim/apps/contents.h \
+	src/sim/apps/counter_joins.c src/sim/apps/counter_joins.h \
+	src/sim/apps/flushing.c src/sim/apps/flushing.h \
 	src/sim/apps/ledger.c src/sim/apps/ledger.h \
 	src/sim/apps/strict_switch.c src/sim/apps/strict_switch.h \
 	src/sim/checks/check_accepted.c \
@@ -69,6 +71,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/workload/losses.c src/sim/workload/losses.h \
 	src/sim/workload/plan.c src/sim/workload/plan.h \
 	src/sim/workload/plan_regions.c \
+	src/sim/workload/plan_removing.c \
 	src/sim/workload/workload.c src/sim/workload/workload.h \
 	src/sim/world/agreement.c src/sim/world/agreement.h \
 	src/sim/world/clock.c src/sim/world/clock.h \
@@ -276,7 +279,8 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/replica/joins/replica_resume.c replication/replica/replica_table.c \
 	replication/owner/strict/election.c replication/reap/husks.c replication/cluster/peers/seeds.c \
 	replication/rebalance/hidden_moves.c replication/rebalance/replace.c replication/owner/owners.c \
-	replication/owner/common/surveys.c replication/requests/common/coordinator.c replication/requests/common/far_write.c
+	replication/owner/common/surveys.c replication/requests/common/coordinator.c replication/requests/common/far_write.c \
+	replication/owner/execution/unanimity.c replication/requests/scan/op_flush.c
 tests_cluster_check_planted_CPPFLAGS = $(AM_CPPFLAGS) -DRD_PLANTED_BUGS
 tests_cluster_check_planted_LDADD = $(TEST_LIBS) src/sim/libscenarios.a $(UP_TO_SIM)
 endif

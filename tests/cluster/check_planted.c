@@ -146,6 +146,11 @@ static const struct finder finders[] = {
     BY_SCENARIO(REBUILT_FROM_FAR_HOMES, "rebuilt_from_far_homes", "its status has changed"),
     BY_SCENARIO(WITNESS_FROM_AFAR, "move_known_only_afar", "no id is given twice"),
     BY_SEEDS(WITNESS_FROM_AFAR, REGIONS, 3, "stale:"),
+    BY_SCENARIO(REPEATED_ADD_TRUSTS_A_TIMER, "repeated_add_before_a_late_hint",
+                "expected '1', got '0'"),
+    BY_SEEDS(REPEATED_ADD_TRUSTS_A_TIMER, REMOVING, 10, "lost:"),
+    BY_SEEDS(FLUSH_LEAVES_NO_FLOORS, REMOVING, 16, "back:"),
+    BY_SEEDS(FLUSH_IGNORES_FOLDS, REMOVING, 1, "back:"),
     BY_SCENARIO(LATE_WRITE, "machine_is_suspended",
                 "the write that was acknowledged during the pause stays"),
 };

@@ -19,7 +19,22 @@ static bool waits_to_fold(const struct draft *draft) {
     return draft->is_counter ? counting_is_crowded(&draft->basis) : draft->elements.is_crowded;
 }
 
+/* For a planted bug: all members have been healthy for seconds, and the home replicas are equal. */
+static bool seems_to_know_all_removals(const struct batch *batch) {
+    const struct owners *owners = batch->owners;
+    for (uint16_t member = MEMBER_SELF + 1; member < owners->co->members->count; member++)
+        if (!peers_healthy(owners->co->peers, member) ||
+            liveness_is_just_back(&owners->liveness, member))
+            return false;
+    for (const struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
+        if (draft->standing.missing != 0)
+            return false;
+    return !owners->core->conf.has_regions;
+}
+
 static bool knows_all_removals(const struct batch *batch) {
+    if (RD_PLANTED(batch->owners->core, REPEATED_ADD_TRUSTS_A_TIMER))
+        return seems_to_know_all_removals(batch);
     return batch->homes->is_strict || batch->owners->co->members->count == 1;
 }
 

@@ -84,6 +84,8 @@ static enum rd_err remove_all(struct core *core, struct object *held, struct blo
 static enum rd_err make_tombstone(struct core *core, struct object *held) {
     static const struct actor nobody;
     struct blob *floors = NULL;
+    if (RD_PLANTED(core, FLUSH_LEAVES_NO_FLOORS))
+        return remove_all(core, held, NULL);
     if (held->count > 0 && has_only_floors(held))
         return RD_OK;
     enum rd_err err =
@@ -98,7 +100,7 @@ enum rd_err op_flush_add(struct coordinator *co, struct request *request, struct
                          struct object *held, bool live) {
     struct op_flush *op = &request->scan.deletion;
     assert(op->count < 1u << ITEM_BITS);
-    const bool folds = may_fold(held);
+    const bool folds = may_fold(held) && !RD_PLANTED(co->core, FLUSH_IGNORES_FOLDS);
     enum rd_err err = make_room(op);
     if (err == RD_OK)
         err = make_tombstone(co->core, held);

@@ -11,6 +11,7 @@
 
 #include "base/prng.h"
 #include "resp/words.h"
+#include "sim/apps/counter_joins.h"
 #include "sim/workload/plan.h"
 #include "sim/world/world.h"
 
@@ -29,9 +30,11 @@ struct app_call {
     int64_t number;            /* these two are the application's, too */
     char name[APP_NAME_BYTES]; /* such as the element that it is about */
     bool is_plain_write;       /* a plain SET, or a DEL: nothing is computed */
+    bool is_flush;             /* see flushing.h */
     bool in_any_order;         /* the words of its reply may come in any */
     struct blob *command;      /* owned */
     struct op *op;             /* borrowed; NULL: its node has not begun it */
+    const struct op *page;     /* the last request of a flush; borrowed */
     uint64_t pipeline;         /* names the calls that were sent together */
 };
 
@@ -59,19 +62,20 @@ struct app {
     const struct app_type *type;
     uint32_t database;
     bool is_strict;          /* that database is: no fault excuses anything */
+    bool may_flush;          /* no other instance uses it */
     uint32_t region;         /* where its clients are, or most of them */
     bool is_shared;          /* the others are in all regions */
     char tag[24];            /* "{queue7}" */
     struct app_call **calls; /* owned, each too; in the order in which they were sent */
     size_t count, cap;
-    size_t open;             /* so many have not ended */
-    size_t open_plain;       /* of these, plain writes */
-    bool has_joined_counter; /* a node has made one number of the parts of a counter */
+    size_t open;       /* so many have not ended */
+    size_t open_plain; /* of these, plain writes */
+    struct counter_joins joins;
 };
 
 extern const struct app_type app_queue, app_stream, app_ranking, app_cart, app_tags, app_counters,
     app_bank, app_lock, app_news, app_log, app_status, app_registers, app_document, app_filter,
-    app_archive, app_visits, app_session;
+    app_archive, app_visits, app_session, app_online;
 
 /* Adds a call to the step. step_say has to follow. */
 struct app_call *step_call(struct step *step, int verb);

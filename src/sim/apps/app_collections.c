@@ -1,15 +1,20 @@
 /* A ranking, a shopping cart and a set of tags: a sorted set, a hash and a set whose elements are
  * written, read and removed by name. Most names belong to one call; a few are shared by all. Now
- * and then the key gets an expiry that never comes, or is emptied as a whole. */
+ * and then the key gets an expiry that never comes, or is emptied as a whole.
+ *
+ * The users who are online are a set whose members are added, removed and added again. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "sim/apps/contents.h"
+#include "sim/apps/flushing.h"
 #include "sim/world/reply.h"
 
 enum verb { PUT, REMOVE, GET, POP, DRAIN, DELETE, OTHER };
 
 #define SHARED_NAMES 4
+#define USER_TRIES 30
 #define NEVER_MS UINT64_C(9000000000000000)
 
 struct collection_app {
@@ -61,6 +66,9 @@ static void put(struct step *step, enum fact fact) {
 
 static void begin(struct step *step) {
     const struct collection_app *type = collection_of(step->app);
+    if (flushing_draw(step, DELETE)) {
+        return;
+    }
     const uint64_t drawn = prng_below(step->prng, 100);
     if (drawn < 50) {
         for (uint64_t left = drawn < 8 ? 3 : 1; left > 0; left--) {
@@ -85,6 +93,50 @@ static void begin(struct step *step) {
         step_call(step, DELETE)->is_plain_write = true;
         step_say(step, "DEL @items");
     }
+}
+
+/* True if no call about its name has followed, and that was not removed and added again already: a
+ * further call would hide the loss of the member. */
+static bool may_be_undone(const struct app *app, const struct app_call *call) {
+    const struct app_call *last = NULL;
+    size_t times = 0;
+    for (size_t i = 0; i < app->count; i++) {
+        if (strcmp(app->calls[i]->name, call->name) == 0) {
+            last = app->calls[i];
+            times++;
+        }
+    }
+    return last == call && times < 3;
+}
+
+/* An earlier call that is to be undone now, or NULL. Those that rest on fallback replicas are
+ * preferred. They wait for seconds, so that the network changes meanwhile. */
+static const struct app_call *draw_user(const struct step *step) {
+    const struct app *app = step->app;
+    for (unsigned tries = app->count > 0 ? USER_TRIES : 0; tries > 0; tries--) {
+        const struct app_call *call = app->calls[prng_below(step->prng, app->count)];
+        if (!call_has_reply(call)) {
+            continue;
+        }
+        const uint64_t age_s = (world_now_us(step->world) - call->op->answered_us) / 1000000;
+        const uint64_t wait_s = call->verb == PUT ? 1 + call->id % 4 : 5 + call->id % 8;
+        if ((call->op->stand_ins > 0 ? age_s >= wait_s : tries == 1) && may_be_undone(app, call)) {
+            return call;
+        }
+    }
+    return NULL;
+}
+
+static void come_or_go(struct step *step) {
+    const struct app_call *last = draw_user(step);
+    struct app_call *call = step_call(step, last != NULL && last->verb == PUT ? REMOVE : PUT);
+    call->number = 1;
+    if (last != NULL) {
+        memcpy(call->name, last->name, sizeof call->name);
+    } else {
+        (void)snprintf(call->name, sizeof call->name, "user%" PRIu64, call->id);
+    }
+    step_say(step, "%s @items %s", call->verb == PUT ? "SADD" : "SREM", call->name);
 }
 
 static void note_drained(struct ledger *ledger, const struct app_call *call,
@@ -123,3 +175,4 @@ static void check(struct audit *audit) {
 const struct app_type app_ranking = {{"items"}, 120, begin, NULL, check};
 const struct app_type app_cart = {{"items"}, 120, begin, NULL, check};
 const struct app_type app_tags = {{"items"}, 120, begin, NULL, check};
+const struct app_type app_online = {{"items"}, 1000, come_or_go, NULL, check};

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/counter.h"
 #include "replication/values/object_elements.h"
 #include "sim/apps/app.h"
+#include "sim/apps/flushing.h"
 #include "sim/world/mem.h"
 #include "sim/world/reply.h"
 #include "store/common/types.h"
@@ -43,6 +43,7 @@ struct apps {
     size_t pipeline_count, pipeline_cap;
     struct app *partial; /* a document of which that node has just stored a part; or NULL */
     uint32_t partial_node;
+    struct changed_nodes changed;
     uint64_t ids;
     uint32_t weight_sum;
     bool running;
@@ -73,6 +74,7 @@ void apps_free(struct apps **handle) {
     for (size_t i = 0; i < apps->count; i++) {
         app_free(apps->instances[i]);
     }
+    changed_nodes_free(&apps->changed);
     free(apps->instances);
     free(apps->pipelines);
     free(apps->clients);
@@ -143,7 +145,8 @@ static void end_pipeline(struct apps *apps, uint64_t number) {
         last->app->open_plain -= pipeline->calls[i]->is_plain_write;
     }
     if (apps->clients[pipeline->client].awaits == number) {
-        const bool goes_on = call_has_reply(last) && last->app->type->go_on != NULL;
+        const bool goes_on =
+            call_has_reply(last) && (last->app->type->go_on != NULL || flushing_is_open(last->app));
         schedule(apps, pipeline->client, goes_on ? last : NULL);
     }
 }
@@ -165,7 +168,9 @@ static void advance(struct apps *apps, uint64_t number) {
     for (size_t i = 0; i < pipeline->count && node_runs; i++) {
         struct app_call *call = pipeline->calls[i];
         bool is_chained = false;
-        if (call->op == NULL && may_begin(apps, pipeline, i, &is_chained)) {
+        if (call->is_flush) {
+            flushing_advance(apps->world, call, pipeline->node);
+        } else if (call->op == NULL && may_begin(apps, pipeline, i, &is_chained)) {
             const struct op request = {.node = pipeline->node,
                                        .client = UINT32_MAX,
                                        .connection = number,
@@ -258,6 +263,10 @@ static struct app *new_instance(struct apps *apps, int kind, bool is_strict) {
     *app = (struct app){.type = types[kind],
                         .database = is_strict ? PLAN_STRICT_DATABASE : apps->plan->app_database,
                         .is_strict = is_strict};
+    if (apps->plan->removal == REMOVAL_DATABASES) {
+        app->database = PLAN_STRICT_DATABASE + 1 + (uint32_t)apps->count;
+        app->may_flush = true;
+    }
     if (plan_has_regions(apps->plan)) {
         place_instance(apps, app);
     }
@@ -310,7 +319,7 @@ static void take_step(struct apps *apps, uint32_t i) {
                         .prng = &apps->prng,
                         .world = apps->world,
                         .ids = &apps->ids};
-    if (last == NULL) {
+    if (last == NULL || step.app->type->go_on == NULL) {
         step.app->type->begin(&step);
     } else if (last->op->result->bytes[0] != '-') {
         struct resp_words reply = {0};
@@ -355,23 +364,6 @@ static struct app *instance_of(const struct apps *apps, struct resp_slice stored
                : NULL;
 }
 
-/* The application sets its counters only to 0, so any other base is a sum of parts. */
-static bool has_joined_parts(const struct blob *row) {
-    struct object object;
-    struct term term;
-    bool joined = false;
-    if (object_decode(row->bytes, row->len, &object) != RD_OK) {
-        return false;
-    }
-    const struct lifetimes lifetimes = lifetimes_of(&object);
-    for (uint32_t i = 0; i < object.count && !joined; i++) {
-        joined = term_at(&object, &lifetimes, i, 0, &term) && !term.sibling->part &&
-                 term.value.len > 0 && term.value.data[0] != '0';
-    }
-    object_free(&object);
-    return joined;
-}
-
 static bool is_in_ranges(const struct blob *row) {
     struct object object;
     if (object_decode(row->bytes, row->len, &object) != RD_OK) {
@@ -385,6 +377,12 @@ static bool is_in_ranges(const struct blob *row) {
 void apps_see(struct apps *apps, uint32_t node, const struct effect *put) {
     struct resp_slice key = {put->store_put.at.key->bytes, put->store_put.at.key->len};
     struct app *app = instance_of(apps, key);
+    const bool counts = app != NULL && app->type == &app_counters;
+    const size_t tag_len = counts ? strlen(app->tag) : 0;
+    const struct resp_slice shown = database_shown(key);
+    counter_joins_see(counts ? &app->joins : NULL,
+                      (struct resp_slice){shown.data + tag_len, shown.len - tag_len},
+                      &apps->changed, put);
     if (app == NULL || put->store_put.value == NULL) {
         return;
     }
@@ -393,8 +391,5 @@ void apps_see(struct apps *apps, uint32_t node, const struct effect *put) {
         is_in_ranges(put->store_put.value)) {
         apps->partial = app;
         apps->partial_node = node;
-    }
-    if (app->type == &app_counters && put->store_put.at.space == STORE_OBJECTS) {
-        app->has_joined_counter |= has_joined_parts(put->store_put.value);
     }
 }

@@ -411,7 +411,7 @@ static bool spread_erasable(const struct judge *judge, struct judged_key *key) {
 /* ---- the whole history ----------------------------------------------------------------------- */
 
 static void add(struct judge *judge, const struct op *op) {
-    if (op->kind == CLIENT_FLUSH && judge_maybe_happened(op)) {
+    if (op->kind == CLIENT_FLUSH && op->database == 0 && judge_maybe_happened(op)) {
         judge->flushes = mem_grow(judge->flushes, &judge->flush_cap, judge->flush_count + 1,
                                   sizeof *judge->flushes);
         judge->flushes[judge->flush_count++] = op;

@@ -54,6 +54,7 @@ static void schedule_next(struct faults *faults) {
 
 static void begin_phase(struct faults *faults, uint64_t mean_us, uint64_t length_us) {
     faults->running = true;
+    faults->is_calm = false;
     faults->phase++;
     faults->mean_us = mean_us;
     faults->length_us = length_us;
@@ -345,6 +346,10 @@ void faults_event(struct faults *faults, const struct sim_event *event) {
     if (!faults->running || event->b != faults->phase) {
         return;
     }
+    if (faults->is_calm &&
+        (event->kind == FAULTS_NEXT || (event->kind == FAULTS_REGIONS && event->a == 0))) {
+        return;
+    }
     if (event->kind == FAULTS_START) {
         faults_start_if_off(faults, (uint32_t)event->a);
         return;
@@ -374,11 +379,16 @@ void faults_event(struct faults *faults, const struct sim_event *event) {
     schedule_next(faults);
 }
 
-void faults_heal(struct faults *faults) {
+void faults_calm(struct faults *faults) {
     struct network_conf *network = world_network_conf(faults->world);
-    faults->running = false;
+    faults->is_calm = true;
     network->drop_ppm = network->duplicate_ppm = network->reorder_ppm = network->tail_ppm = 0;
     world_disk_conf(faults->world)->stall_ppm = 0;
+}
+
+void faults_heal(struct faults *faults) {
+    faults_calm(faults);
+    faults->running = false;
     for (uint32_t a = 0; a < world_nodes(faults->world); a++) {
         world_crash_after(faults->world, a, UINT64_MAX, CRASH_PROCESS); /* none any more */
         network_set_slow(world_network(faults->world), a, 0);

@@ -19,12 +19,15 @@ enum {
     FAULTS_REGIONS /* a: a bit for each machine of the region that is cut off; 0: none is */
 };
 
-/* Several faults that meet at a strict database, or in a region (faults_episodes.c). */
+/* Several faults that are lined up (faults_episodes.c). */
 enum episode_kind {
     EPISODE_MOVE,        /* a place moves during a partition, and its giver loses its disk */
     EPISODE_EMPTY_NODES, /* two seeds run with empty disks behind a partition */
     EPISODE_OUTAGE,      /* a TTL that was taken away ends while there is no majority */
     EPISODE_REGION,      /* as EPISODE_MOVE, but the other region hears of it, and not its own */
+    EPISODE_LATE_HINTS,  /* only fallback replicas take writes, and deliver the hints late */
+    EPISODE_LIVE_REGION, /* all members of a region leave */
+    EPISODE_LOST_REGION, /* a region is destroyed, and removed */
     EPISODE_KINDS
 };
 
@@ -66,6 +69,12 @@ uint64_t faults_leaves(const struct faults *faults);
 
 /* How many episodes of a kind have begun. */
 uint64_t faults_episodes(const struct faults *faults, enum episode_kind kind);
+
+/* No more faults begin and the weather is good, but those that last, and the episode, go on. */
+void faults_calm(struct faults *faults);
+
+/* True while a region is being removed. faults_heal must wait for the end of that. */
+bool faults_is_removing(const struct faults *faults);
 
 /* How often a region was cut off. */
 uint64_t faults_region_cuts(const struct faults *faults);

@@ -29,6 +29,9 @@ void faults_last(struct faults *faults, const struct lasting *lasting, uint64_t 
 }
 
 void faults_start_if_off(struct faults *faults, uint32_t node) {
+    if ((faults->gone >> node & 1) != 0) {
+        return;
+    }
     if (world_state(faults->world, node) == NODE_OFF && world_start(faults->world, node) != RD_OK) {
         faults_last(faults, &(struct lasting){.kind = FAULT_KILL, .node = node}, 500000);
     }

@@ -1,9 +1,11 @@
-/* sim/faults: episodes, in which several faults meet at a strict database, or in a region.
+/* sim/faults: episodes, in which several faults meet, or a region goes.
  * Single faults that are drawn at random hardly ever line up so. Who takes part, and when each
  * step comes, is drawn.
  *
  * One episode follows the other. Between and beside them only processes fail, so that the cuts and
  * the lost disks of an episode stay within the promise. */
+#include <string.h>
+
 #include "sim/workload/faults_internal.h"
 #include "sim/world/mem.h"
 #include "sim/world/votes.h"
@@ -190,6 +192,116 @@ static uint64_t read_list(struct faults *faults, struct episode *episode) {
     return 200 * MS;
 }
 
+/* ---- hints that come late -------------------------------------------------------------------- */
+
+/* The fallback replicas get to know elements, and later are all that their clients reach. */
+static uint64_t leave_one_home(struct faults *faults, struct episode *episode) {
+    part(faults, episode->homes & ~bit(draw_from(faults, episode->homes)));
+    return between(faults, 2000 * MS, 5000 * MS);
+}
+
+static uint64_t leave_no_home(struct faults *faults, struct episode *episode) {
+    part(faults, episode->homes);
+    return between(faults, 3000 * MS, 6000 * MS);
+}
+
+static void fail_scans(struct faults *faults, uint32_t machines, uint64_t times) {
+    for (uint32_t node = 0; node < world_nodes(faults->world); node++)
+        if ((machines & bit(node)) != 0)
+            store_mem_fail(world_disk(faults->world, node)->store, STORE_MEM_SCAN, RD_EIO, times);
+}
+
+/* All nodes are in reach and healthy, but the fallback replicas cannot list their hints. */
+static uint64_t keep_hints_back(struct faults *faults, struct episode *episode) {
+    fail_scans(faults, ~episode->homes, UINT64_MAX);
+    part(faults, 0);
+    return between(faults, 6000 * MS, 12000 * MS);
+}
+
+static uint64_t let_hints_go(struct faults *faults, struct episode *episode) {
+    fail_scans(faults, ~episode->homes, 0);
+    return between(faults, 1000 * MS, 3000 * MS);
+}
+
+/* ---- a region goes, and is added again ------------------------------------------------------- */
+
+static uint32_t last_region(const struct faults *faults) {
+    return plan_region_count(faults->plan) - 1;
+}
+
+static uint64_t let_clients_write(struct faults *faults, struct episode *episode) {
+    episode->region = (uint32_t)plan_region_machines(faults->plan, last_region(faults));
+    return between(faults, 2000 * MS, faults->plan->attack_us / 3);
+}
+
+/* All are told at once, and again if they have died before they had stored that. Each is turned
+ * off as soon as it says that it has left. */
+static uint64_t leave_together(struct faults *faults, struct episode *episode) {
+    for (uint32_t node = 0; node < world_nodes(faults->world); node++) {
+        struct member_view self;
+        if ((episode->region & bit(node)) == 0 || world_state(faults->world, node) != NODE_RUNNING)
+            continue;
+        node_member(world_node(faults->world, node), 0, world_instant(faults->world, node), &self);
+        if (self.status == MEMBER_REMOVED) {
+            faults->gone |= bit(node);
+            world_crash(faults->world, node, CRASH_PROCESS);
+            faults_empty(faults, node);
+        } else if (self.status != MEMBER_LEAVING) {
+            (void)node_start_leaving(world_node(faults->world, node));
+        }
+    }
+    episode->repeats = faults->gone != episode->region;
+    return episode->repeats ? 50 * MS : between(faults, 500 * MS, 4000 * MS);
+}
+
+static uint64_t destroy_region(struct faults *faults, struct episode *episode) {
+    faults->gone = episode->region;
+    for (uint32_t node = 0; node < world_nodes(faults->world); node++)
+        if ((episode->region & bit(node)) != 0)
+            faults_lose_disk(faults, node);
+    return between(faults, MS, 3000 * MS);
+}
+
+/* The command is refused until all its nodes count as down. */
+static uint64_t remove_region(struct faults *faults, struct episode *episode) {
+    const struct op *last = episode->op;
+    episode->repeats = last == NULL || !last->answered || last->err != RD_OK;
+    if (!episode->repeats)
+        return between(faults, 500 * MS, 4000 * MS);
+    if (last != NULL && !last->answered)
+        return NEXT_US;
+    const char *zone = world_node_conf(faults->world, draw_from(faults, episode->region))->zone;
+    faults->removal = (struct client_request){.op = CLIENT_REMOVE,
+                                              .key = zone,
+                                              .key_len = strcspn(zone, "/"),
+                                              .forced = true,
+                                              .of_region = true};
+    const struct op request = {.kind = CLIENT_REMOVE,
+                               .node = draw_from(faults, ~episode->region),
+                               .client = UINT32_MAX,
+                               .key = mem_blob(zone, faults->removal.key_len),
+                               .given = &faults->removal};
+    episode->op = world_ask(faults->world, &request);
+    blob_unref(request.key);
+    return 1000 * MS;
+}
+
+/* Its machines have the others for seeds, as those that join later. */
+static uint64_t add_region(struct faults *faults, struct episode *episode) {
+    const uint32_t first = (uint32_t)__builtin_ctz(episode->region);
+    faults->fresh |= episode->region;
+    faults->gone = episode->region = 0;
+    for (uint32_t node = first; node < world_nodes(faults->world); node++) {
+        world_node_conf(faults->world, node)->seed_count = first;
+        faults_start_if_off(faults, node);
+    }
+    return between(faults, 2000 * MS, 5000 * MS);
+}
+
+bool faults_is_removing(const struct faults *faults) {
+    return faults->episode.region != 0;
+}
+
 /* ---- one after the other --------------------------------------------------------------------- */
 
 static step_fn *const *steps_of(enum episode_kind kind) {
@@ -199,10 +311,18 @@ static step_fn *const *steps_of(enum episode_kind kind) {
     static step_fn *const outage[] = {fill_list,       set_ttl,   take_ttl_away, lose_majority,
                                       regain_majority, read_list, heal,          NULL};
     static step_fn *const region[] = {leave_unheard, lose_leaver, halve_region, heal, NULL};
+    static step_fn *const late_hints[] = {leave_one_home, leave_no_home, keep_hints_back,
+                                          let_hints_go, NULL};
+    static step_fn *const live_region[] = {let_clients_write, leave_together, add_region, NULL};
+    static step_fn *const lost_region[] = {let_clients_write, destroy_region, remove_region,
+                                           add_region, NULL};
     static step_fn *const *const steps[EPISODE_KINDS] = {[EPISODE_MOVE] = move,
                                                          [EPISODE_EMPTY_NODES] = empty_nodes,
                                                          [EPISODE_OUTAGE] = outage,
-                                                         [EPISODE_REGION] = region};
+                                                         [EPISODE_REGION] = region,
+                                                         [EPISODE_LATE_HINTS] = late_hints,
+                                                         [EPISODE_LIVE_REGION] = live_region,
+                                                         [EPISODE_LOST_REGION] = lost_region};
     return steps[kind];
 }
 
@@ -210,6 +330,9 @@ static step_fn *const *steps_of(enum episode_kind kind) {
 static bool begin(struct faults *faults, struct episode *episode) {
     static const enum episode_kind kinds[] = {EPISODE_OUTAGE, EPISODE_MOVE, EPISODE_OUTAGE,
                                               EPISODE_MOVE, EPISODE_EMPTY_NODES};
+    static const enum episode_kind removals[] = {[REMOVAL_MEMBERS] = EPISODE_LATE_HINTS,
+                                                 [REMOVAL_LIVE_REGION] = EPISODE_LIVE_REGION,
+                                                 [REMOVAL_LOST_REGION] = EPISODE_LOST_REGION};
     if (!faults_rejoin(faults) || !faults_is_whole(faults))
         return false;
     *episode = (struct episode){
@@ -217,7 +340,9 @@ static bool begin(struct faults *faults, struct episode *episode) {
         .kind = kinds[(faults->plan->seed + episode->number) % (sizeof kinds / sizeof *kinds)],
         .is_on = true,
         .homes = votes_homes(faults->world, PLAN_STRICT_DATABASE)};
-    if (plan_has_regions(faults->plan))
+    if (faults->plan->removal != REMOVAL_NONE)
+        episode->kind = removals[faults->plan->removal];
+    else if (plan_has_regions(faults->plan))
         episode->kind = EPISODE_REGION;
     for (uint32_t node = 0; node < world_nodes(faults->world); node++)
         episode->members |= world_state(faults->world, node) != NODE_OFF ? bit(node) : 0;

@@ -22,6 +22,7 @@ struct episode {
     uint32_t members, homes; /* as it began */
     uint32_t node, other;    /* the two machines that it is about */
     const struct op *op;     /* its last command; borrowed */
+    uint32_t region;         /* the machines of the region that goes; 0: none does now */
 };
 
 struct faults {
@@ -31,7 +32,7 @@ struct faults {
     uint32_t weights[FAULT_KINDS]; /* of the phase at hand */
     uint32_t weight_sum;
     uint64_t mean_us, length_us; /* likewise */
-    bool running;
+    bool running, is_calm;
     uint32_t away;           /* the machine that is away at night */
     uint64_t phase;          /* counts starts: what a phase had coming ends with it */
     struct lasting *lasting; /* owned; by number */
@@ -50,7 +51,9 @@ struct faults {
     uint64_t joins, leaves, region_cuts;
     struct episode episode;
     uint64_t episode_counts[EPISODE_KINDS];
-    uint32_t elsewhere; /* bit i: machine i runs without its disk, at another port */
+    uint32_t gone;                 /* bit i: machine i has gone with its region, and stays off */
+    struct client_request removal; /* of that region */
+    uint32_t elsewhere;            /* bit i: machine i runs without its disk, at another port */
     struct blob *dead
         [NETWORK_MAX_NODES]; /* owned; whose places the machine, which came back empty at another address, is to take by command; or NULL */
     struct op *command[NETWORK_MAX_NODES]; /* the last one that said so; or NULL */

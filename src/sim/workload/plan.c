@@ -644,6 +644,10 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     if (mode == PLAN_REGIONS) {
         plan_regions_draw(plan);
     }
+    if (mode == PLAN_REMOVING) {
+        plan_removing_draw(plan);
+        fit_apps(plan);
+    }
 }
 
 #define PLAN_TEXT(name, text) text,
@@ -651,6 +655,7 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
 static void faults_text(const struct plan *plan, struct buf *out) {
     static const char *const faults[] = {PLAN_FAULTS(PLAN_TEXT)};
     static const char *const nights[] = {PLAN_NIGHTS(PLAN_TEXT)};
+    static const char *const removals[] = {PLAN_REMOVALS(PLAN_TEXT)};
     mem_printf(out, "  a fault each %llu ms, lasting %llu ms, %s the promise; formed %s\n",
                (unsigned long long)(plan->fault_mean_us / 1000),
                (unsigned long long)(plan->fault_length_us / 1000),
@@ -659,7 +664,9 @@ static void faults_text(const struct plan *plan, struct buf *out) {
     if (plan->stop_percent > 0) {
         mem_printf(out, "  %u%% of the kills are clean stops\n", plan->stop_percent);
     }
-    if (plan->has_episodes) {
+    if (plan->removal != REMOVAL_NONE) {
+        mem_printf(out, "  %s\n", removals[plan->removal]);
+    } else if (plan->has_episodes) {
         mem_printf(out, "  %u nodes join later; faults meet in episodes\n", plan->late);
     } else if (plan->members_us > 0) {
         mem_printf(out, "  %u nodes join later; one joins or leaves each %llu ms\n", plan->late,

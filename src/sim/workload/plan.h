@@ -47,7 +47,8 @@
     X(SESSION, session, "session that expires or is prolonged")                                    \
     X(FILTER, filter, "Bloom filter")                                                              \
     X(ARCHIVE, archive, "ranges that are trimmed, and keys that are replaced")                     \
-    X(VISITS, visits, "trimmed stream, and a HyperLogLog")
+    X(VISITS, visits, "trimmed stream, and a HyperLogLog")                                         \
+    X(ONLINE, online, "set of users who come and go")
 #define APP_FIRST_OF_COLLECTIONS APP_QUEUE
 
 /* What goes wrong. X(name, text) */
@@ -115,6 +116,7 @@ enum plan_mode {
     PLAN_STRICT,   /* most applications use a strict database, whose owners and disks fail often */
     PLAN_REGIONS,  /* one of the others, spread over regions whose links fail (plan_regions.c) */
     PLAN_EXPIRING, /* keys expire, or are prolonged, while replicas are cut off */
+    PLAN_REMOVING, /* members of sets, databases or a region are removed (plan_removing.c) */
     PLAN_SERIAL    /* nothing goes wrong, and each reply is compared with that of one node */
 };
 
@@ -132,6 +134,18 @@ enum plan_night { PLAN_NIGHTS(PLAN_ENUM) NIGHT_KINDS };
 #undef PLAN_ENUM
 
 /* Applications that are not in it use database 0 or 1. */
+/* What a plan of PLAN_REMOVING removes. X(name, text) */
+#define PLAN_REMOVALS(X)                                                                           \
+    X(NONE, "nothing")                                                                             \
+    X(MEMBERS, "fallback replicas take removals, and deliver their hints late")                    \
+    X(DATABASES, "applications flush their databases")                                             \
+    X(LIVE_REGION, "the last region leaves, and is added again")                                   \
+    X(LOST_REGION, "the last region is destroyed, removed, and added again")
+
+#define PLAN_ENUM(name, text) REMOVAL_##name,
+enum plan_removal { PLAN_REMOVALS(PLAN_ENUM) };
+#undef PLAN_ENUM
+
 #define PLAN_STRICT_DATABASE 2
 
 struct plan {
@@ -171,6 +185,7 @@ struct plan {
     uint64_t
         region_fault_us; /* mean length of a fault of the links between regions; 0: none comes */
     bool has_healthy_regions; /* nothing else goes wrong */
+    enum plan_removal removal;
 };
 
 /* Draws the plan of `seed`. */
@@ -178,6 +193,14 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode);
 
 /* Appends the plan as readable lines. */
 void plan_text(const struct plan *plan, struct buf *out);
+
+/* Makes one of PLAN_REMOVING of a plan that is drawn as usual (plan_removing.c). */
+void plan_removing_draw(struct plan *plan);
+
+/* True if the last region goes as a whole. The others keep their members then. */
+static inline bool plan_removes_a_region(const struct plan *plan) {
+    return plan->removal == REMOVAL_LIVE_REGION || plan->removal == REMOVAL_LOST_REGION;
+}
 
 /* ---- plan_regions.c --------------------------------------------------------------------------
  *

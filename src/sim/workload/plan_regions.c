@@ -72,7 +72,8 @@ uint32_t plan_region_homes(const struct plan *plan, uint32_t region) {
 }
 
 uint64_t plan_region_holders(const struct plan *plan, uint32_t region) {
-    return plan_region_machines(plan, members_change(plan) ? WORLD_ANY_REGION : region);
+    const bool stays = plan_removes_a_region(plan) && region < plan_region_count(plan) - 1;
+    return plan_region_machines(plan, members_change(plan) && !stays ? WORLD_ANY_REGION : region);
 }
 
 /* ---- drawing --------------------------------------------------------------------------------- */
