@@ -21,7 +21,8 @@ enum level rdb_module_level(struct resp_slice payload);
 enum rd_err rdb_module_dump(struct elements *elements, struct buf *out);
 
 /* Reads what follows RDB_MODULE into `elements`, which are empty. `max_bytes`: of a text, or of
- * all bits. Errors: RD_EPROTO (another type or version, or a damaged value), RD_ENOMEM, RD_ETOOLARGE. */
+ * all bits. Errors: RD_EPROTO (another type or version, or a damaged value), RD_ENOMEM,
+ * RD_ETOOLARGE. */
 enum rd_err rdb_module_read(struct rdb_reader *r, uint64_t max_bytes, struct elements *elements);
 
 #endif
