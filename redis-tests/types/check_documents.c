@@ -15,9 +15,11 @@
 static struct cluster *cluster;
 static struct client client;
 
+/* With sanitizers on a busy machine, a search up to its limit outlasts the usual timeouts. */
 static void start(void) {
-    cluster =
-        cluster_start_mixed(3, SQLITE_NODE, "notify-keyspace-events KEA\nstrict-databases 2\n");
+    cluster = cluster_start_mixed(3, SQLITE_NODE,
+                                  "notify-keyspace-events KEA\nstrict-databases 2\n"
+                                  "request-timeout 60000\nfailure-timeout 120000\n");
 }
 
 static void stop(void) {
