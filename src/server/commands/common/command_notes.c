@@ -8,11 +8,6 @@
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
-/* Said of each command that reads a value and writes another one. */
-#define ONE_HOME                                                                                   \
-    "Runs at the key's owner, in one order with its other commands. During a "                     \
-    "partition both "                                                                              \
-    "sides accept it, unless the database is [strict](../concepts/locks.md)."
 #define EACH_ON_ITS_OWN                                                                            \
     "Each key is handled on its own: other clients may see some keys before the others."
 #define ONE_STEP                                                                                   \
@@ -22,8 +17,6 @@
     "the answer is `-CROSSSLOT`."
 #define OF_VALKEY "A command of Valkey."
 #define FILTERS "The filters are those of Valkey 9."
-#define BOTH_SIDES                                                                                 \
-    "During a partition both sides may hand out the same element, unless the database is strict."
 #define ANY_SLOT                                                                                   \
     "The keys may be in different slots, except in a transaction: they are looked at one after "   \
     "the "                                                                                         \
@@ -48,22 +41,20 @@ static const struct command_note notes[] = {
     {"acl|load", "Replaces the users of all nodes, and keeps the connections of those that stay."},
     {"acl|setuser",
      "The change is stored, and holds at all nodes; see [users](../operate/users.md)."},
-    {"append", ONE_HOME},
     {"bitcount",
      "The whole value is read, whatever the range. As in Valkey, `end` may be left out."},
-    {"bitfield", ONE_HOME},
     {"bitop",
      "In database 0 the keys may be in different slots: the sources are read one after the other, "
      "and the result is written as by `SET`. In other databases it is one step, with up to 256 "
      "keys."},
-    {"blmove", ONE_SLOT " " WAITING " " BOTH_SIDES},
-    {"blmpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
-    {"blpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
-    {"brpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
-    {"brpoplpush", ONE_SLOT " " WAITING " " BOTH_SIDES},
-    {"bzmpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
-    {"bzpopmax", ANY_SLOT " " WAITING " " BOTH_SIDES},
-    {"bzpopmin", ANY_SLOT " " WAITING " " BOTH_SIDES},
+    {"blmove", ONE_SLOT " " WAITING},
+    {"blmpop", ANY_SLOT " " WAITING},
+    {"blpop", ANY_SLOT " " WAITING},
+    {"brpop", ANY_SLOT " " WAITING},
+    {"brpoplpush", ONE_SLOT " " WAITING},
+    {"bzmpop", ANY_SLOT " " WAITING},
+    {"bzpopmax", ANY_SLOT " " WAITING},
+    {"bzpopmin", ANY_SLOT " " WAITING},
     {"client|capa", OF_VALKEY " It matters only to the filter `CAPA`: no node sends `-REDIRECT`."},
     {"client|kill", "Closes connections of the node that is asked. " FILTERS},
     {"client|list", "Shows the connections of the node that is asked, and no fields about "
@@ -102,12 +93,9 @@ static const struct command_note notes[] = {
                " Approximate while replicas differ. It lacks the keys of a node that has just "
                "failed, and those without an online home replica. A key "
                "that has expired counts for about a minute more."},
-    {"decr", ONE_HOME},
-    {"decrby", ONE_HOME},
     {"del",
      "A plain SET that overlaps with it in time may survive it. " EACH_ON_ITS_OWN " " ONE_STEP},
-    {"delex", ONE_HOME},
-    {"delifeq", OF_VALKEY " " ONE_HOME},
+    {"delifeq", OF_VALKEY},
     {"dump",
      "In the format of Redis 7.0, which all later ones read too, and never compressed; a hash "
      "whose fields expire in that of Redis 7.4, a stream that has used `IDMP` in that of 8.6, and "
@@ -118,7 +106,6 @@ static const struct command_note notes[] = {
      "field or value "
      "has exactly 16,378 or 2,097,146 bytes. `redynamo-tools export` copies such a stream safely."},
     {"exists", EACH_ON_ITS_OWN " In a strict database it is one step."},
-    {"expire", ONE_HOME},
     {"flushall",
      "Empties the whole cluster" BY_MASTER
      " Deletes what the replicas hold when it comes to each key: what is written while it "
@@ -133,15 +120,8 @@ static const struct command_note notes[] = {
     {"get",
      "Of concurrent values (siblings) the newest by hybrid logical clock, the same on every node. "
      "`DYNGET` shows all."},
-    {"getdel", ONE_HOME},
-    {"getex", ONE_HOME},
-    {"getset", ONE_HOME},
-    {"hgetdel", BOTH_SIDES},
     {"hsetex", "`NX` and `XX` are Valkey's, and are about the key."},
-    {"incr", ONE_HOME},
-    {"incrby", ONE_HOME},
-    {"incrbyfloat", ONE_HOME},
-    {"increx", ONE_HOME " Increments on two sides add up, and together may pass a bound."},
+    {"increx", "Increments on two sides add up, and together may pass a bound."},
     {"info", "Redis's sections, and `# Dynamo`. `redis_version` is the level of compatibility, "
              "`redynamo_version` its own."},
     {"json.mget", "Keys of different slots are read each on its own."},
@@ -149,10 +129,9 @@ static const struct command_note notes[] = {
                   "key is written on its own, and an error says how many were."},
     {"keys", "Lists the whole cluster, not the node alone" BY_MASTER
              " In the order of slots. " LONG_PATTERN},
-    {"lmove", ONE_SLOT " " BOTH_SIDES},
-    {"lmpop", ONE_SLOT " " BOTH_SIDES},
+    {"lmove", ONE_SLOT},
+    {"lmpop", ONE_SLOT},
     {"lolwut", "There is no picture."},
-    {"lpop", BOTH_SIDES},
     {"memory|usage", "An estimate of what the key takes in memory on each replica: other numbers. "
                      "`SAMPLES` means nothing for strings."},
     {"mget", EACH_ON_ITS_OWN " The values may have 512 MB together. In a strict database it is one "
@@ -219,8 +198,7 @@ static const struct command_note notes[] = {
     {"restore", "Takes what `DUMP` of Redynamo has given, of Redis up to 8.8, or of Valkey up to "
                 "9.1; but no arrays, and of the types of modules only JSON and the "
                 "Bloom filters of RedisBloom."},
-    {"rpop", BOTH_SIDES},
-    {"rpoplpush", ONE_SLOT " " BOTH_SIDES},
+    {"rpoplpush", ONE_SLOT},
     {"scan", "Lists the whole cluster, not the node alone" BY_MASTER
              " Any node goes on from a cursor. A page may be "
              "longer than `COUNT`, since it ends between two slots. " LONG_PATTERN},
@@ -233,11 +211,7 @@ static const struct command_note notes[] = {
     {"set", "Replaces everything that was acknowledged before, whichever node took it; two that "
             "overlap in "
             "time both survive as siblings until the next write. With a condition it runs at the "
-            "key's owner. During a partition both sides may find the condition met, unless the "
-            "database is [strict](../concepts/locks.md)."},
-    {"setbit", ONE_HOME},
-    {"setnx", ONE_HOME},
-    {"setrange", ONE_HOME},
+            "key's owner."},
     {"shutdown", "Nothing has to be saved: `SAVE` and `NOSAVE` make no difference."},
     {"sinter", ONE_SLOT},
     {"sintercard", ONE_SLOT},
@@ -249,7 +223,6 @@ static const struct command_note notes[] = {
     {"sort", "The keys that `BY` and `GET` name, and the destination, must be in the slot of the "
              "key: see [SORT with patterns](../from-redis/databases.md#sort-with-patterns)."},
     {"sort_ro", "As `SORT`."},
-    {"spop", BOTH_SIDES},
     {"spublish", "Any node takes it, whatever the slot of the channel. The reply counts as that of "
                  "`PUBLISH`."},
     {"ssubscribe", "Any node takes it, whatever the slots of the channels."},
@@ -274,8 +247,7 @@ static const struct command_note notes[] = {
      "all nodes that may have acknowledged the last write are offline, or have started since. So "
      "give a timeout, and write again if it passes."},
     {"watch",
-     "The keys must be of the transaction's slot. During a partition both sides accept what "
-     "they watch, unless the database is strict. A context (`DYNGET`, `DYNSET`) also tells of "
+     "The keys must be of the transaction's slot. A context (`DYNGET`, `DYNSET`) also tells of "
      "values that "
      "stand beside each other. A key that is not there, neither then nor at `EXEC`, counts as "
      "unchanged if its deletion has been forgotten by then. If "
@@ -292,7 +264,7 @@ static const struct command_note notes[] = {
      ONE_SLOT " What repair brings from the other side of a partition may have a lower id than "
               "the last one read: see [Streams](../concepts/types.md#streams)."},
     {"xreadgroup", ONE_SLOT
-     " During a partition both sides may deliver the same entry; afterwards the group "
+     " After a partition the group "
      "delivers what it has missed, also with lower ids: see [Consumer "
      "groups](../concepts/types.md#consumer-groups). With the option `PEEK`, which Redis does not "
      "have, it only names the streams that have entries to deliver. `CLAIM` looks at all pending "
@@ -304,9 +276,7 @@ static const struct command_note notes[] = {
     {"zinter", ONE_SLOT},
     {"zintercard", ONE_SLOT},
     {"zinterstore", ONE_SLOT},
-    {"zmpop", ONE_SLOT " " BOTH_SIDES},
-    {"zpopmax", BOTH_SIDES},
-    {"zpopmin", BOTH_SIDES},
+    {"zmpop", ONE_SLOT},
     {"zrangestore", ONE_SLOT},
     {"zscan", "`NOSCORES` is Valkey's."},
     {"zunion", ONE_SLOT},
