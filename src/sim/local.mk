@@ -254,6 +254,13 @@ tests_cluster_check_requests_LDADD = tests/lib/libgolden.a $(TEST_LIBS) $(UP_TO_
 tests_cluster_check_scenarios_LDADD = tests/lib/libgolden.a $(TEST_LIBS) src/sim/libscenarios.a $(UP_TO_SIM)
 EXTRA_DIST += tests/cluster/traces
 
+# Each pair of writes on both sides of a cut.
+check_PROGRAMS += tests/cluster/check_pairs
+tests_cluster_check_pairs_SOURCES = tests/cluster/check_pairs.c \
+	tests/cluster/pair_examples.c tests/cluster/pair_examples.h \
+	tests/cluster/pair_runs.c tests/cluster/pair_runs.h
+tests_cluster_check_pairs_LDADD = $(TEST_LIBS) src/sim/libscenarios.a $(UP_TO_SIM)
+
 # A sample of the scenarios; tests/cluster/check_scenarios has the others.
 QUICK_TESTS += tests/cluster/check_scenario_sample
 tests_cluster_check_scenario_sample_SOURCES = tests/cluster/check_scenarios.c

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/commands/exec_rows.h"
 #include "exec/table/value_compute.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/common/command_docs.h"
@@ -410,6 +411,20 @@ START_TEST(the_index_takes_no_similar_name) {
 }
 END_TEST
 
+/* tests/cluster/check_pairs.c has only the rows of src/exec. DYNSET and DYNDEL keep concurrent
+ * values apart, and MOVE is a RESTORE and a DEL. */
+START_TEST(writes_to_keys_are_tried_in_pairs) {
+    for (size_t i = 0; i < command_total(command_rows()); i++) {
+        const struct command *row = command_by_ordinal(command_rows(), i);
+        const char *name = row->name;
+        if (command_writes(row) && command_has_keys(row) && strcmp(name, "dynset") != 0 &&
+            strcmp(name, "dyndel") != 0 && strcmp(name, "move") != 0)
+            ck_assert_msg(command_find_full(&exec_rows, name, strlen(name)) == row,
+                          "%s writes a key, so its row belongs into src/exec", name);
+    }
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("command_table");
     TCase *tcase = tcase_create("command_table");
@@ -427,6 +442,7 @@ int main(void) {
     tcase_add_loop_test(tcase, the_document_is_up_to_date, 0, 2);
     tcase_add_test(tcase, categories_follow_flags);
     tcase_add_test(tcase, the_index_takes_no_similar_name);
+    tcase_add_test(tcase, writes_to_keys_are_tried_in_pairs);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

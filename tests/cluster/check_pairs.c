@@ -1,0 +1,372 @@
+/* Both sides of a cut write one key. Is the result one that a single server could have had?
+ *
+ * Each write command of the command table has an example (pair_examples.h). Each pair of examples
+ * runs on a key that is absent, that is there, or that has an expiry. The result must be that of
+ * one of the two orders, in value and expiry, and again once that has passed. `judge` has the
+ * exceptions.
+ *
+ * CK_RUN_CASE=hash runs one type. With RD_PAIRS=open the results of open faults are printed too,
+ * and with RD_PAIRS=all each result that is of neither order. */
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "exec/commands/exec_rows.h"
+#include "sim/world/mem.h"
+#include "tests/cluster/pair_runs.h"
+#include "tests/lib/run.h"
+
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+#define MOST_EXAMPLES 64 /* of one type */
+#define ANY_WRITE (~0U)
+#define MANUAL "doc/operate/regions.md"
+
+/* ---- open faults ----------------------------------------------------------------------------- */
+
+/* Results that are wrong, and have yet to be mended. The
+ * test fails if an entry matches no wrong result of one of its types. */
+static const struct open_fault {
+    const char *what;
+    const char *types;
+    unsigned one, other; /* each write has one of these traits */
+} open_faults[] = {
+    {"a new expiry writes a string anew, so it revives it, hides a write, or is lost",
+     "string bitmap hyperloglog", EXPIRES, ANY_WRITE},
+    {"of two expiries the newer one holds, and not the longer", "counter hash set", EXPIRES,
+     EXPIRES},
+    {"what is written beside an expiry does not expire with the key",
+     "counter hash set zset list stream json bloom", EXPIRES, CHANGES | REPLACES},
+    {"what is added beside a replacement expires with the old key", "set zset list", REPLACES,
+     CHANGES},
+    {"a new expiry writes a field anew, and an older value shows after it", "hash", EXPIRES_FIELD,
+     ANY_WRITE},
+    {"a deleted document stays after a write inside it", "json", REMOVES, CHANGES},
+};
+
+static bool has_word(const char *text, const char *word, size_t len) {
+    for (const char *at = text; *at != 0; at++)
+        if ((at == text || !isalnum(at[-1])) && strncmp(at, word, len) == 0 && !isalnum(at[len]))
+            return true;
+    return false;
+}
+
+static bool is_about(const struct open_fault *fault, const struct example_type *type) {
+    return has_word(fault->types, type->name, strlen(type->name));
+}
+
+/* The index of the first that matches; COUNT(open_faults) if none does. */
+static size_t find_open_fault(const struct pair *pair) {
+    const unsigned a = pair->writes[0]->traits;
+    const unsigned b = pair->writes[1]->traits;
+    if (pair->start != START_EXPIRING && ((a | b) & (EXPIRES | EXPIRES_FIELD | REMOVES)) == 0)
+        return COUNT(open_faults);
+    for (size_t i = 0; i < COUNT(open_faults); i++) {
+        const struct open_fault *fault = &open_faults[i];
+        if (is_about(fault, pair->type) && (((a & fault->one) != 0 && (b & fault->other) != 0) ||
+                                            ((b & fault->one) != 0 && (a & fault->other) != 0)))
+            return i;
+    }
+    return COUNT(open_faults);
+}
+
+/* ---- judging one result ---------------------------------------------------------------------- */
+
+enum verdict { ORDERED, OWN_EXPIRY, NOT_ORDERED, OPEN, WRONG, VERDICTS };
+
+static const char *const verdict_names[VERDICTS] = {"of an order", "with its writer's expiry",
+                                                    "not ordered", "open fault", "WRONG"};
+
+struct trial {
+    struct commands *commands;
+    const struct pair *pair;
+    const struct buf *result;
+    struct buf scratch;
+};
+
+/* True if one server has the result after the writes of `side` and of the other, and then `last`.
+ * A NULL ends them. */
+static bool follows(struct trial *trial, unsigned side, const char *first, const char *second,
+                    const char *last) {
+    const struct pair_step steps[] = {{first, side}, {second, !side}, {last, side}, {0}};
+    (void)pair_run_in_order(trial->commands, trial->pair, steps, &trial->scratch);
+    return resp_slice_equal(resp_slice_of(&trial->scratch), resp_slice_of(trial->result));
+}
+
+/* The effect of the side's write, if alone it does the same as that write; else the write. */
+static const char *effect_of(const struct trial *trial, unsigned side) {
+    const struct example *example = trial->pair->writes[side];
+    struct buf alone = {0};
+    struct trial same = {trial->commands, trial->pair, &alone, {0}};
+    if (example->effect == NULL)
+        return example->write;
+    (void)pair_run_in_order(trial->commands, trial->pair,
+                            (const struct pair_step[]){{example->write, side}, {0}}, &alone);
+    const bool is_same = follows(&same, side, example->effect, NULL, NULL);
+    buf_free(&same.scratch);
+    buf_free(&alone);
+    return is_same ? example->effect : example->write;
+}
+
+/* What is added beside a removal has the expiry that its writer has seen, and what replaces a key
+ * has its own. `own` and `other` stand for the writes of `side` and of the other. */
+static bool has_own_expiry(struct trial *trial, unsigned side, const char *own, const char *other) {
+    const unsigned traits = trial->pair->writes[side]->traits;
+    const unsigned others = trial->pair->writes[!side]->traits;
+    if ((others & CHANGES) == 0)
+        return false;
+    if ((traits & REMOVES) != 0 && trial->pair->start == START_EXPIRING)
+        return follows(trial, side, own, other, "PEXPIREAT K SOON NX");
+    return (traits & (REPLACES | EXPIRES)) == REPLACES && (others & EXPIRES) != 0 &&
+           follows(trial, side, own, other, "PERSIST K");
+}
+
+/* A string that was computed may hide another write of the value, but no change of the expiry. */
+static bool hides_the_other(struct trial *trial, unsigned side) {
+    const struct example *const *writes = trial->pair->writes;
+    return (writes[side]->traits & REWRITES) != 0 &&
+           (writes[!side]->traits & (REMOVES | REPLACES | REWRITES)) != 0 &&
+           follows(trial, side, writes[side]->write, NULL, NULL);
+}
+
+/* The removal has taken the entries, and the key stays with the expiry that it had. */
+static bool leaves_a_stream(const struct trial *trial, unsigned side) {
+    const struct pair *pair = trial->pair;
+    const char *end = pair->start == START_EXPIRING ? " SOON then -NOGROUP -2 " : " -1 ";
+    const struct resp_slice result = resp_slice_of(trial->result);
+    const size_t len = strlen(end);
+    return (pair->writes[side]->traits & KEEPS_STREAM) != 0 &&
+           (pair->writes[!side]->traits & REMOVES) != 0 && pair->start != START_ABSENT &&
+           memmem(result.data, result.len, "old", 3) == NULL &&
+           memmem(result.data, result.len, "other side", 10) == NULL && result.len >= len &&
+           memcmp(result.data + result.len - len, end, len) == 0;
+}
+
+static bool is_not_ordered(struct trial *trial) {
+    const char *const forms[2][2] = {{trial->pair->writes[0]->write, effect_of(trial, 0)},
+                                     {trial->pair->writes[1]->write, effect_of(trial, 1)}};
+    for (unsigned side = 0; side < 2; side++) {
+        if (hides_the_other(trial, side) || leaves_a_stream(trial, side))
+            return true;
+        for (unsigned choice = 1; choice < 4; choice++) {
+            const char *own = forms[side][choice & 1];
+            const char *other = forms[!side][choice >> 1];
+            if (follows(trial, side, own, other, NULL) || has_own_expiry(trial, side, own, other))
+                return true;
+        }
+    }
+    return false;
+}
+
+static enum verdict judge(struct trial *trial) {
+    const char *a = trial->pair->writes[0]->write;
+    const char *b = trial->pair->writes[1]->write;
+    if (follows(trial, 0, a, b, NULL) || follows(trial, 1, b, a, NULL))
+        return ORDERED;
+    if (has_own_expiry(trial, 0, a, b) || has_own_expiry(trial, 1, b, a))
+        return OWN_EXPIRY;
+    if (is_not_ordered(trial))
+        return NOT_ORDERED;
+    return find_open_fault(trial->pair) < COUNT(open_faults) ? OPEN : WRONG;
+}
+
+static bool is_printed(enum verdict verdict) {
+    const char *wanted = getenv("RD_PAIRS");
+    return verdict >= (wanted == NULL ? WRONG : strcmp(wanted, "all") == 0 ? OWN_EXPIRY : OPEN);
+}
+
+static void print_trial(struct trial *trial, enum pair_cut cut, enum verdict verdict) {
+    static const char *const starts[PAIR_STARTS] = {"absent", "there", "expiring"};
+    const struct pair *pair = trial->pair;
+    printf("%s | %s | %s | %s | %s | %s | %.*s", verdict_names[verdict], pair->type->name,
+           cut == BETWEEN_REGIONS ? "regions" : "partition", starts[pair->start],
+           pair->writes[0]->write, pair->writes[1]->write, (int)buf_len(trial->result),
+           buf_data(trial->result));
+    for (unsigned side = 0; side < 2; side++) {
+        (void)follows(trial, side, pair->writes[side]->write, pair->writes[!side]->write, NULL);
+        printf("| %s %.*s", side == 0 ? "not" : "or", (int)buf_len(&trial->scratch),
+               buf_data(&trial->scratch));
+    }
+    printf("\n");
+}
+
+/* ---- all pairs of a type --------------------------------------------------------------------- */
+
+/* Returns how many. */
+static size_t list_examples(const struct example_type *type,
+                            const struct example *out[MOST_EXAMPLES]) {
+    const struct example *const lists[] = {examples_for_any_type, type->examples};
+    size_t count = 0;
+    for (size_t i = 0; i < COUNT(lists); i++) {
+        for (const struct example *at = lists[i]; at->write != NULL; at++) {
+            ck_assert_uint_lt(count, MOST_EXAMPLES);
+            out[count++] = at;
+        }
+    }
+    return count;
+}
+
+/* The partition has more nodes, and so it is tried with fewer pairs. */
+static bool is_tried(enum pair_cut cut, const struct example *a, const struct example *b) {
+    if (cut == WITHIN_A_REGION || test_is_slow())
+        return (a->traits & b->traits & COMMON) != 0 || (cut == BETWEEN_REGIONS && a == b);
+    return ((a->traits | b->traits) & COMMON) != 0 || a == b;
+}
+
+/* Returns a new array. */
+static struct pair *list_pairs(const struct example_type *type, enum pair_cut cut, size_t *count) {
+    const struct example *all[MOST_EXAMPLES];
+    const size_t examples = list_examples(type, all);
+    struct pair *pairs = mem_zero(examples * examples * PAIR_STARTS * sizeof *pairs);
+    *count = 0;
+    for (size_t a = 0; a < examples; a++)
+        for (size_t b = 0; b < examples; b++)
+            for (unsigned start = 0; start < PAIR_STARTS && is_tried(cut, all[a], all[b]); start++)
+                pairs[(*count)++] = (struct pair){type, start, {all[a], all[b]}};
+    return pairs;
+}
+
+struct tally {
+    size_t verdicts[VERDICTS];
+    size_t faults[COUNT(open_faults)];
+};
+
+static void try_pairs(struct commands *commands, const struct example_type *type, enum pair_cut cut,
+                      struct tally *tally) {
+    size_t count = 0;
+    struct pair *pairs = list_pairs(type, cut, &count);
+    struct buf *results = mem_zero(count * sizeof *results);
+    pair_run_apart(cut, pairs, count, results);
+    for (size_t i = 0; i < count; i++) {
+        struct trial trial = {commands, &pairs[i], &results[i], {0}};
+        const enum verdict verdict = judge(&trial);
+        tally->verdicts[verdict]++;
+        if (verdict == OPEN)
+            tally->faults[find_open_fault(&pairs[i])]++;
+        if (is_printed(verdict))
+            print_trial(&trial, cut, verdict);
+        buf_free(&trial.scratch);
+        buf_free(&results[i]);
+    }
+    free(results);
+    free(pairs);
+}
+
+START_TEST(results_are_those_of_an_order) {
+    const struct example_type *type = &example_types[_i];
+    struct commands commands;
+    struct tally tally = {0};
+    commands_init(&commands, PARTITIONER_CRC16);
+    try_pairs(&commands, type, BETWEEN_REGIONS, &tally);
+    try_pairs(&commands, type, WITHIN_A_REGION, &tally);
+    commands_free(&commands);
+    printf("%s:", type->name);
+    for (size_t i = 0; i < VERDICTS; i++)
+        printf(" %zu %s%s", tally.verdicts[i], verdict_names[i], i + 1 < VERDICTS ? "," : "\n");
+    fflush(stdout);
+    ck_assert_uint_eq(tally.verdicts[WRONG], 0);
+    for (size_t i = 0; i < COUNT(open_faults) && !test_is_slow(); i++)
+        ck_assert_msg(tally.faults[i] > 0 || !is_about(&open_faults[i], type),
+                      "mended, so take %s out of this open fault: %s", type->name,
+                      open_faults[i].what);
+}
+END_TEST
+
+/* ---- the examples ---------------------------------------------------------------------------- */
+
+/* True if a command of the write is the one of that name, such as "del" or "xgroup|create". */
+static bool calls(const char *write, const char *name) {
+    for (const char *at = write; at != NULL; at = strchr(at, ';')) {
+        size_t len = 0;
+        at += strspn(at, "; ");
+        while (name[len] != 0 && tolower(at[len]) == (name[len] == '|' ? ' ' : name[len]))
+            len++;
+        if (name[len] == 0 && at[len] == ' ')
+            return true;
+    }
+    return false;
+}
+
+static bool has_example(const char *name) {
+    const struct example *all[MOST_EXAMPLES];
+    for (const struct example_type *type = example_types; type->name != NULL; type++)
+        for (size_t i = list_examples(type, all); i > 0; i--)
+            if (calls(all[i - 1]->write, name))
+                return true;
+    return false;
+}
+
+/* EVAL stands for the other ways to call a script. check_command_table.c sees to it that no write
+ * stays out of this table. */
+START_TEST(each_write_command_has_an_example) {
+    for (size_t i = 0; i < command_total(&exec_rows); i++) {
+        const struct command *row = command_by_ordinal(&exec_rows, i);
+        if (command_writes(row) && row->route != ROUTE_EVALSHA && row->route != ROUTE_FCALL)
+            ck_assert_msg(has_example(row->name), "%s needs an example in pair_examples.c",
+                          row->name);
+    }
+}
+END_TEST
+
+/* True if the write succeeds on a key that is there, or on one that is absent. */
+static bool is_valid(struct commands *commands, const struct example_type *type,
+                     const struct example *example) {
+    const struct pair_step steps[] = {{example->write, 0}, {0}};
+    struct buf result = {0};
+    bool is_fine = false;
+    for (unsigned start = START_ABSENT; start <= START_THERE; start++)
+        is_fine |= pair_run_in_order(commands, &(struct pair){type, start, {example, example}},
+                                     steps, &result);
+    buf_free(&result);
+    return is_fine;
+}
+
+START_TEST(examples_are_valid) {
+    const struct example *all[MOST_EXAMPLES];
+    struct commands commands;
+    commands_init(&commands, PARTITIONER_CRC16);
+    for (const struct example_type *type = example_types; type->name != NULL; type++)
+        for (size_t i = list_examples(type, all); i > 0; i--)
+            ck_assert_msg(is_valid(&commands, type, all[i - 1]), "%s fails", all[i - 1]->write);
+    commands_free(&commands);
+}
+END_TEST
+
+/* The others are variants of the common ones, which the manual names in groups. */
+START_TEST(the_manual_names_what_is_not_ordered) {
+    const struct example *all[MOST_EXAMPLES];
+    char text[1 << 15];
+    snprintf(text, sizeof text, "%s/" MANUAL, getenv("TOP_SRCDIR"));
+    FILE *file = fopen(text, "r");
+    ck_assert_ptr_nonnull(file);
+    text[fread(text, 1, sizeof text - 1, file)] = 0;
+    fclose(file);
+    const char *section = strstr(text, "## Commands that are not ordered");
+    ck_assert_ptr_nonnull(section);
+    for (const struct example_type *type = example_types; type->name != NULL; type++) {
+        for (size_t i = list_examples(type, all); i > 0; i--) {
+            const struct example *at = all[i - 1];
+            if ((at->traits & COMMON) != 0 &&
+                (at->effect != NULL || (at->traits & (REWRITES | KEEPS_STREAM)) != 0))
+                ck_assert_msg(has_word(section, at->write, strcspn(at->write, " ")),
+                              MANUAL " does not name %s", at->write);
+        }
+    }
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("pairs");
+    TCase *examples = tcase_create("examples");
+    tcase_add_test(examples, each_write_command_has_an_example);
+    tcase_add_test(examples, examples_are_valid);
+    tcase_add_test(examples, the_manual_names_what_is_not_ordered);
+    suite_add_tcase(suite, examples);
+    for (int i = 0; example_types[i].name != NULL; i++) {
+        TCase *tcase = tcase_create(example_types[i].name);
+        tcase_set_timeout(tcase, 300);
+        tcase_add_loop_test(tcase, results_are_those_of_an_order, i, i + 1);
+        suite_add_tcase(suite, tcase);
+    }
+    return test_run(suite);
+}
