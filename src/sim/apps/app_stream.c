@@ -3,25 +3,32 @@
  * forgotten, and only one consumer gets an entry. Each read has a consumer of its own. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "sim/apps/flushing.h"
 #include "sim/apps/ledger.h"
 #include "sim/world/reply.h"
 
-enum verb { CREATE, ADD, DELIVER, ACKNOWLEDGE, DELETE, LOOK };
+enum verb { CREATE, ADD, DELIVER, ACKNOWLEDGE, DELETE, LOOK, FLUSH };
 
 #define ENTRY_WORDS 3   /* its id, one field, and the value */
 #define PENDING_WORDS 4 /* its id, the consumer, and two numbers */
 
 static bool has_group(const struct app *app) {
+    bool has = false;
     for (size_t i = 0; i < app->count; i++) {
-        if (app->calls[i]->verb == CREATE && call_has_reply(app->calls[i])) {
-            return true;
+        const struct app_call *call = app->calls[i];
+        if ((call->verb == CREATE || call->verb == FLUSH) && call_has_reply(call)) {
+            has = call->verb == CREATE;
         }
     }
-    return false;
+    return has;
 }
 
 static void begin(struct step *step) {
+    if (flushing_draw(step, FLUSH)) {
+        return;
+    }
     const uint64_t drawn = prng_below(step->prng, 10);
     if (!has_group(step->app)) {
         step_call(step, CREATE);
@@ -57,6 +64,7 @@ static void go_on(struct step *step, const struct app_call *last, const struct r
 
 struct ledgers {
     struct ledger entries, undelivered, pending;
+    bool was_flushed; /* a new group delivers again what has outlived the old one */
 };
 
 /* Adds the entries among the words from `first` on. */
@@ -70,7 +78,10 @@ static void add_entries(struct ledger *ledger, enum entry_kind kind, const struc
 static void note(void *arg, const struct app_call *call, const struct resp_words *reply) {
     struct ledgers *ledgers = arg;
     const struct resp_slice id = resp_slice_text(call->name);
-    if (call->verb == ADD) {
+    if (call->verb == FLUSH) {
+        ledger_add(&ledgers->entries, ENTRY_DELETED, call, id, 0);
+        ledgers->was_flushed = true;
+    } else if (call->verb == ADD) {
         ledger_add(&ledgers->entries, ENTRY_PUT, call, reply->items[0], (int64_t)call->id);
         ledger_add(&ledgers->undelivered, ENTRY_PUT, call, reply->items[0], (int64_t)call->id);
     } else if (call->verb == DELIVER) {
@@ -96,10 +107,22 @@ static bool read_words(const struct op *op, struct resp_words *words) {
     return op != NULL && op->result->bytes[0] != '-';
 }
 
+static bool may_be_flushed(const struct app *app, const struct app_call *write) {
+    for (size_t i = 0; i < app->count; i++) {
+        const struct app_call *call = app->calls[i];
+        if (call->verb == FLUSH && call_may_have_written(call) &&
+            (!call_has_reply(call) || call->op->answered_us >= write->op->asked_us)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool group_must_exist(const struct audit *audit) {
     for (size_t i = 0; i < audit->app->count; i++) {
         const struct app_call *call = audit->app->calls[i];
         if (call->verb == CREATE && call_has_reply(call) && reply_is(call->op->result, "OK") &&
+            !may_be_flushed(audit->app, call) &&
             audit_may_be_lost(audit, call->op, "events") == EXCUSE_NONE) {
             return true;
         }
@@ -121,9 +144,10 @@ static enum excuse may_lose_notes(const struct audit *audit) {
 
 /* What the group has yet to deliver shows when a last consumer reads all. */
 static void check(struct audit *audit) {
-    struct ledgers ledgers = {{.key = "events", .what = "entry", .fact = FACT_STREAM},
-                              {.key = "events", .what = "undelivered entry", .fact = FACT_STREAM},
-                              {.key = "events", .what = "pending entry", .fact = FACT_STREAM}};
+    struct ledgers ledgers = {
+        .entries = {.key = "events", .what = "entry", .fact = FACT_STREAM},
+        .undelivered = {.key = "events", .what = "undelivered entry", .fact = FACT_STREAM},
+        .pending = {.key = "events", .what = "pending entry", .fact = FACT_STREAM}};
     struct resp_words words = {0};
     ledgers.undelivered.removal = may_lose_notes(audit);
     app_outcomes(audit->app, note, &ledgers);
@@ -144,8 +168,13 @@ static void check(struct audit *audit) {
         audit_violated(audit, NULL, "lost: the consumer group of @events is gone");
     }
     ledger_check(&ledgers.entries, audit, has_entries);
-    ledger_check(&ledgers.undelivered, audit, has_rest);
-    ledger_check(&ledgers.pending, audit, has_rest);
+    if (ledgers.was_flushed) {
+        free(ledgers.undelivered.entries);
+        free(ledgers.pending.entries);
+    } else {
+        ledger_check(&ledgers.undelivered, audit, has_rest);
+        ledger_check(&ledgers.pending, audit, has_rest);
+    }
     resp_words_free(&words);
 }
 

@@ -265,6 +265,7 @@ static struct app *new_instance(struct apps *apps, int kind, bool is_strict) {
                         .is_strict = is_strict};
     if (apps->plan->removal == REMOVAL_DATABASES) {
         app->database = PLAN_STRICT_DATABASE + 1 + (uint32_t)apps->count;
+        app->is_strict = world_is_strict(apps->world, app->database);
         app->may_flush = true;
     }
     if (plan_has_regions(apps->plan)) {

@@ -63,6 +63,7 @@ void flushing_advance(struct world *world, struct app_call *call, uint32_t node)
                                 .kind = CLIENT_FLUSH,
                                 .node = node,
                                 .region = call->page->region,
+                                .is_strict = call->page->is_strict,
                                 .command = call->command,
                                 .asked_us = call->page->asked_us};
     }

@@ -1,7 +1,7 @@
 /* sim/plan: the plans of PLAN_REMOVING. The seed says what is removed, by its remainder of 5.
  *
- * No other fault destroys data, and quorums meet, so that little is excused. No database is
- * strict: a flush is not atomic, and the loss of a region is outside that promise. */
+ * No other fault destroys data, and quorums meet, so that little is excused. Nobody searches for a
+ * serial order: a flush is not atomic, and the loss of a region is outside that promise. */
 #include "sim/workload/plan.h"
 
 #include <string.h>
@@ -10,6 +10,7 @@
 #include "base/prng.h"
 
 #define SECOND_US UINT64_C(1000000)
+#define STRICT_FLUSHED 4
 
 static void simplify(struct plan *plan) {
     struct node_conf *node = &plan->world.node;
@@ -59,13 +60,21 @@ static void remove_members(struct plan *plan, struct prng *prng) {
     node->anti_entropy_interval_ms = 1000;
 }
 
-/* Only the applications that know what a flush does. */
+/* Only the applications that know what a flush does. Every third such plan has those with lists,
+ * streams and documents, and a few of its databases are strict. */
 static void flush_databases(struct plan *plan) {
     plan->removal = REMOVAL_DATABASES;
     plan->world.nodes = (uint32_t)most(plan->world.nodes, 3);
     memset(plan->app_weights, 0, sizeof plan->app_weights);
     plan->app_weights[APP_RANKING] = plan->app_weights[APP_CART] = plan->app_weights[APP_TAGS] = 1;
     plan->app_weights[APP_COUNTERS] = 3;
+    if (plan->seed / 5 % 3 == 2) {
+        plan->app_weights[APP_QUEUE] = plan->app_weights[APP_STREAM] = 4;
+        plan->app_weights[APP_DOCUMENT] = 4;
+        for (uint32_t i = 1; i <= STRICT_FLUSHED; i++) {
+            database_set_add(&plan->world.node.strict_databases, PLAN_STRICT_DATABASE + 2 * i);
+        }
+    }
     plan->fault_mean_us *= 3;
 }
 

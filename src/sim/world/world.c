@@ -346,8 +346,10 @@ void world_at(struct world *world, uint64_t at_us, uint32_t kind, uint64_t a, ui
 struct op *world_ask(struct world *world, const struct op *request) {
     struct op *op = history_add(&world->history, request, world->now_us);
     op->region = world_conf_region(&world->conf, op->node);
-    if (op->command != NULL) {
+    if (op->command != NULL || op->kind == CLIENT_FLUSH) {
         op->is_strict = world_is_strict(world, op->database);
+    }
+    if (op->command != NULL) {
         commands_prepare(&world->commands, op);
     }
     if (world->machines[op->node].state == NODE_OFF) {
@@ -398,6 +400,8 @@ uint64_t world_answer_us(const struct world *world, const struct op *op) {
         machine->far_until_us >= op->asked_us ? machine->far_more_us * 9 / 8 : 0;
     more_us +=
         op->kind == CLIENT_STRICT ? STRICT_PATIENCE_US + 2 * (world->conf.answer_us + far_us) : 0;
+    /* A barrier comes before the scan, and the owner's deletions after it (barrier.h). */
+    more_us += op->kind == CLIENT_FLUSH && op->is_strict ? 2 * (world->conf.answer_us + far_us) : 0;
     return (world->conf.answer_us + far_us) * (looks ? SCAN_LOCATE_TIMEOUTS + 1 : 1) + more_us +
            most(slow_disks_us(world, op), told_us);
 }
