@@ -254,6 +254,16 @@ static enum rd_err learn_claimant(struct node *node, struct link *link, struct r
     return RD_OK;
 }
 
+static void warn_of_unsent_writes(struct node *node, const struct node_id *gone,
+                                  const char *alone) {
+    char hex[NODE_ID_HEX + 1];
+    text_hex(gone->bytes, NODE_ID_BYTES, hex);
+    effects_log(node->core.effects, LOG_WARNING,
+                "Node %.8s is replaced. It %s, so writes that it had not passed on are lost. If "
+                "its disk is left, redynamo-server --adopt brings them back",
+                hex, alone);
+}
+
 /* A fresh node asks for the places of a member: it gets them, and is let in at once, or is told why not. */
 static void on_claim(struct node *node, const struct peers_news *claim, struct link *link) {
     char why[REPLACE_REASON_BYTES];
@@ -270,6 +280,7 @@ static void on_claim(struct node *node, const struct peers_news *claim, struct l
         return;
     }
     struct node_id gone = node->members.items[member].id, by = link->theirs.node;
+    const char *alone = replace_why_alone(&node->replace, member);
     enum rd_err err = learn_claimant(node, link, claim->entry);
     if (err == RD_OK)
         err = birth_replace(&node->birth, &gone, &by);
@@ -277,6 +288,8 @@ static void on_claim(struct node *node, const struct peers_news *claim, struct l
         peers_refuse(&node->peers, link, rd_err_text(err), REFUSED_CLAIM);
         return;
     }
+    if (alone != NULL)
+        warn_of_unsent_writes(node, &gone, alone);
     let_in(node, link);
 }
 

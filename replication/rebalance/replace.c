@@ -73,11 +73,19 @@ static bool is_only_one_of_region(const struct replace *replace, uint16_t partit
            homes[0] == member && placement_homes(replace->placement, partition, homes) > 1;
 }
 
-static bool acknowledges_alone(const struct replace *replace, uint16_t member) {
-    for (uint32_t p = 0; p < replace->core->conf.partitions; p++)
+const char *replace_why_alone(const struct replace *replace, uint16_t member) {
+    for (uint32_t p = 0; p < replace->core->conf.partitions; p++) {
+        uint16_t homes[PREFLIST_MAX_N];
         if (is_only_one_of_region(replace, (uint16_t)p, member))
-            return true;
-    return false;
+            return "has its region's only replica of some keys";
+        /* In a region with one replica W is 1 whatever the other regions have. */
+        if (replace->core->conf.w == 1 &&
+            placement_near(replace->placement, (uint16_t)p, homes) > 1 &&
+            preflist_contains(homes, placement_homes(replace->placement, (uint16_t)p, homes),
+                              member))
+            return "acknowledges writes by itself (W=1)";
+    }
+    return NULL;
 }
 
 /* Counts the homes of a partition that would be left: synced, and in reach. False: it is no home. */
@@ -198,11 +206,12 @@ bool replace_may(const struct replace *replace, uint16_t gone, enum replace_for 
                  by == REPLACE_BY_NOBODY && kept > 0 ? " (FORCE removes it nevertheless)" : "");
         return false;
     }
-    if (by == REPLACE_BY_NOBODY && acknowledges_alone(replace, gone)) {
+    const char *alone = by == REPLACE_BY_NOBODY ? replace_why_alone(replace, gone) : NULL;
+    if (alone != NULL) {
         snprintf(reason, REPLACE_REASON_BYTES,
-                 "node %.8s has its region's only replica of some keys, so writes that it has not "
-                 "sent to another region would be lost. If it is gone for good, add FORCE",
-                 hex);
+                 "node %.8s %s, so writes that it has not passed on would be lost. If it is gone "
+                 "for good, add FORCE",
+                 hex, alone);
         return false;
     }
     struct vote_count count;

@@ -76,6 +76,10 @@ struct replace_loss {
 bool replace_may(const struct replace *replace, uint16_t gone, enum replace_for by,
                  char reason[REPLACE_REASON_BYTES]);
 
+/* Why `member` may have acknowledged writes that no other has, as words that follow its name; NULL:
+ * each one needs another replica. O(partitions). */
+const char *replace_why_alone(const struct replace *replace, uint16_t member);
+
 /* Counts it. O(partitions). */
 struct replace_loss replace_loss(const struct replace *replace, uint16_t gone);
 

@@ -296,7 +296,7 @@ void faults_operate(struct faults *faults, uint32_t node) {
         faults->command[node] = NULL;
         return;
     }
-    if (last != NULL && last->answered && strstr(last->text, "region's only replica") != NULL) {
+    if (last != NULL && last->answered && strstr(last->text, "has not passed on") != NULL) {
         faults->removes &= ~(UINT32_C(1) << node); /* FORCE is outside the promises */
     }
     if (last != NULL && last->answered && last->err == RD_EREFUSED &&

@@ -323,6 +323,25 @@ static void tell_only_node(struct cluster *model) {
     cluster_stop(&c);
 }
 
+static void tell_small_w(struct cluster *model) {
+    struct world_conf conf;
+    (void)model;
+    cluster_conf(&conf, 3);
+    conf.node.w = 1;
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    const struct node_id alone = id_of(c, 3);
+    part(c, "3");
+    cluster_set(c, 3, "k", "v");
+    cluster_elapse_ms(c, 7000);
+    cluster_expect_outcome(c, places_remove_later(c, 1, &alone, false), RD_EREFUSED);
+    regions_heal(c);
+    cluster_expect(c, 1, "k", "v");
+    cluster_crash(c, 3);
+    cluster_elapse_ms(c, 7000);
+    places_remove(c, 1, &alone, true);
+    cluster_stop(&c);
+}
+
 /* Restarted nodes forget it. */
 static void unset_quorums(struct cluster *c, unsigned node) {
     const enum rd_err err = node_set_quorum(world_node(cluster_world(c), node - 1), 0, 0);
@@ -480,6 +499,7 @@ static const struct scenario scenarios[] = {
     {"move_known_only_afar", "a place closes when its own region knows", 0, tell_hidden_move},
     {"last_place_of_a_region", "all who are asked next have its writes", 0, tell_last_place},
     {"only_node_of_a_region", "its removal needs FORCE", 0, tell_only_node},
+    {"node_that_wrote_alone", "with W=1 a removal needs FORCE", 0, tell_small_w},
     {"region_gets_a_fourth_zone", "R and W follow its replicas", 0, tell_fourth_zone},
     {"hints_for_a_region_are_lost", "it is behind until it is repaired", 0, tell_lost_hints},
     {"region_is_seconds_away", "it is up, and gets writes at once", 0, tell_long_distance},
