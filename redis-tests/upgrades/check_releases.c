@@ -114,6 +114,21 @@ START_TEST(all_nodes_are_upgraded_at_once) {
 }
 END_TEST
 
+/* A new cluster would have 3 of 5. Programs that rely on W=2 would then fail with a node down. */
+START_TEST(an_upgraded_cluster_keeps_its_quorums) {
+    struct cluster *c =
+        cluster_start_as(node_old_server(), NODES, "partitions 16\nreplication-factor 5\n");
+    ask_node(&c->nodes[0], "+OK", "SET key v");
+    cluster_upgrade(c);
+    for (int i = 0; i < NODES; i++) {
+        ask_node(&c->nodes[i], "\"v\"", "GET key");
+        ck_assert_int_eq(node_info(&c->nodes[i], "read_quorum"), 2);
+        ck_assert_int_eq(node_info(&c->nodes[i], "write_quorum"), 2);
+    }
+    cluster_free(&c);
+}
+END_TEST
+
 /* The others go on without it, and nothing is lost when they follow. */
 START_TEST(a_node_that_is_upgraded_alone_is_refused) {
     struct cluster *c = start_old();
@@ -333,6 +348,9 @@ int main(void) {
     tcase_set_timeout(data, 600);
     tcase_add_test(data, all_nodes_are_upgraded_at_once);
     tcase_add_test(data, a_large_table_is_taken_over);
+    if (release == OLDEST_PEER) {
+        tcase_add_test(data, an_upgraded_cluster_keeps_its_quorums);
+    }
     if (release == FIRST_RELEASE) {
         tcase_add_test(data, names_like_those_of_a_database_survive);
     }
