@@ -1,6 +1,8 @@
 /* Pairs givers with takers. See passage.h. Not here: whether they may begin (transfer.c). */
 #include "replication/rebalance/passage.h"
 
+#include <assert.h>
+
 #include "replication/rebalance/estate.h"
 
 struct list {
@@ -8,11 +10,11 @@ struct list {
     size_t count;
 };
 
-/* What one region has of a partition, and what it is to have. Homes are in the order of their
- * places. With regions, estates are left out: their places end before others are made. */
+/* What one region has of a partition, and what it is to have. Home replicas are in the order
+ * of their places. With regions, estates are left out: their places end and are not handed on. */
 struct differences {
     struct list homes, wanted;
-    struct list extra;   /* homes that are not wanted, then those that have a place to spare */
+    struct list extra;   /* holders that are not wanted, then those that have a place to spare */
     struct list missing; /* wanted ones that have no place */
     size_t unwanted;     /* so many of `extra` are not wanted */
     uint16_t heir;       /* of all regions */
@@ -86,7 +88,7 @@ static struct differences compare(const struct placement *placement, const struc
     return now;
 }
 
-/* The first home that is to stay one; MEMBER_NONE: there is none. */
+/* The first home replica that is to stay one; MEMBER_NONE: there is none. */
 static uint16_t first_staying(const struct list *homes, const struct list *wanted) {
     for (size_t i = 0; i < homes->count; i++) {
         if (has(wanted, homes->items[i])) {
@@ -96,13 +98,15 @@ static uint16_t first_staying(const struct list *homes, const struct list *wante
     return MEMBER_NONE;
 }
 
-/* Who takes the next free place for a region that lacks one. */
+/* The member that takes the next free place for a region that lacks one (rule 6). */
 static uint16_t find_taker_of_free(const struct differences *now) {
     return now->homes.count == 0 || now->homes.items[0] == now->heir
                ? now->missing.items[now->extra.count]
                : now->homes.items[0];
 }
 
+/* Pairs the lists `extra` and `missing` by their indexes (rule 3). Both are of the taker's region
+ * (rule 5). */
 static bool find_new_place(const struct placement *placement, const struct members *members,
                            const struct differences *now, uint16_t taker, struct passage *out) {
     size_t at = 0;
@@ -112,7 +116,7 @@ static bool find_new_place(const struct placement *placement, const struct membe
     *out = (struct passage){.giver = now->heir, .holder = MEMBER_NONE};
     if (at < now->missing.count && at < now->extra.count) {
         out->holder = now->extra.items[at];
-        out->giver = estate_is(members, out->holder) ? now->heir : out->holder;
+        out->giver = estate_is(members, out->holder) ? now->heir : out->holder; /* rule 2 */
         out->adds_home = placement->regions != NULL && at >= now->unwanted;
         return true;
     }
@@ -124,8 +128,7 @@ static bool find_new_place(const struct placement *placement, const struct membe
            find_taker_of_free(now) == taker;
 }
 
-/* One that is too many ends at the first home that stays, in its own region if there is one. A
- * leaver keeps its place until all who stay there have one. */
+/* Rule 4. The taker is the first home replica that stays, of the giver's region if there is one. */
 static bool find_end(const struct placement *placement, const struct members *members,
                      uint16_t partition, uint16_t taker, struct passage *out) {
     const struct list holders = find_holders(placement, partition);
@@ -155,6 +158,28 @@ bool passage_find(const struct placement *placement, const struct members *membe
     return has(&now.homes, taker) && find_end(placement, members, partition, taker, out);
 }
 
+void passage_check(const struct placement *placement, const struct members *members,
+                   uint16_t partition, uint16_t taker) {
+    struct passage passage;
+    if (!passage_find(placement, members, partition, taker, &passage)) {
+        return;
+    }
+    const struct differences now = compare(placement, members, partition, taker);
+    const bool has_living_holder =
+        passage.holder != MEMBER_NONE && !estate_is(members, passage.holder);
+    const bool is_near = placement_same_region(placement, passage.giver, taker);
+    assert(passage.giver == (has_living_holder ? passage.holder : now.heir)); /* rule 2 */
+    if (passage.ends) {
+        const struct differences left = compare(placement, members, partition, passage.giver);
+        assert(has(&now.homes, taker) && has(&now.wanted, taker)); /* rule 4 */
+        assert(!has(&left.wanted, passage.giver) && left.missing.count == 0);
+        return;
+    }
+    assert(has(&now.missing, taker) || passage.holder == MEMBER_NONE); /* rule 3 */
+    assert(is_near || !has_living_holder);                             /* rule 5 */
+    assert(is_near || now.homes.count == 0 || has(&now.homes, taker)); /* rule 6 */
+}
+
 uint32_t passage_place_of(const struct placement *placement, uint16_t partition, uint16_t holder) {
     const uint32_t first = partition * placement->n;
     uint32_t i = 0;
@@ -173,7 +198,7 @@ size_t passage_count_places(const struct placement *placement, uint16_t partitio
     return count;
 }
 
-/* MEMBER_NONE: the places of all estates are going to be given to others. */
+/* An estate whose place ends (rule 4). MEMBER_NONE: all such places go to other members. */
 static uint16_t find_needless_estate(const struct placement *placement,
                                      const struct members *members, const struct list *holders,
                                      const struct differences *now) {

@@ -685,6 +685,9 @@ static void check_passing(const struct transfer *transfer, uint16_t partition) {
     assert(passing->giving == GIVING_NOT ||
            passing->place / transfer->core->conf.n == partition); /* it is one of the partition's */
     assert(passing->giving != GIVING_PROMISED || passing->until <= transfer->birth->row);
+    if (passing->giving != GIVING_NOT && transfer->placement->complete)
+        passage_check(transfer->placement, transfer->members, partition,
+                      mirror_to(mirror, partition));
 }
 
 void transfer_check(const struct transfer *transfer) {

@@ -9,13 +9,14 @@
 #include "replication/owner/execution/catch_up.h"
 #include "replication/owner/execution/long_command.h"
 
-/* A parked command loses up to a tick. So one that waits for a row is given some time first. */
+/* A parked command loses up to a tick. So one that waits for a row gets time first (rule 1). */
 #define BRIEF_WAIT_US (2 * (uint64_t)OWNERS_TICK_US)
 
 #define ABSENCE_SHARE 4 /* of request-timeout: for so long a sender need not ask */
 
 /* ---- what a command waits for ---------------------------------------------------------------- */
 
+/* A command whose job is running has begun, so rule 4 does not hold it up. */
 bool parking_is_behind(const struct command *command) {
     const struct running *running = &command->running;
     for (uint32_t i = 0; running->job == NULL && i < running->key_count; i++) {
@@ -87,7 +88,7 @@ void parking_decide(struct owners *owners, struct command *command) {
     command_decide(command, VERDICT_RETURNED, RESULT_PARKED);
     if (command->running.ticket == 0)
         command->running.ticket = ++owners->serial;
-    if (is_stalled(command))
+    if (is_stalled(command)) /* rules 4 and 5 */
         command_line_up(command);
 }
 
@@ -140,7 +141,7 @@ bool parking_resume(struct owners *owners, struct term *term, struct command *co
     return true;
 }
 
-/* A job is worth waiting for a sender that is busy. */
+/* Forgetting is always safe (rule 3). But it would waste a job, so its sender gets more time. */
 static bool is_abandoned(const struct owners *owners, const struct command *kept) {
     const struct liveness *liveness = &owners->liveness;
     const uint64_t since_us = most(kept->sending.started_us, liveness->late_us);

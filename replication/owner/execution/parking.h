@@ -1,20 +1,30 @@
-/* A command that has to wait for its keys makes way for those that do not.
+/* Keeps a command that has to wait from holding up the commands on other keys.
  *
- * A sender's commands are computed in the order of their ids (sessions.h). So the owner cannot pass
- * one over. It returns it instead, and keeps its order, its keys and its job: the command is
- * parked. Its sender asks for it in each tick, with a short command that has a new id, and holds
- * back the later commands of its connection. To the log it has not run. So the sender sends it
- * whole to the next owner, and an owner may forget it at any time.
+ * The owner computes a sender's commands in the order of their ids (sessions.h), so it cannot skip
+ * one. It *parks* it instead: the result says "not run, ask again", and the owner keeps the
+ * command's arguments, keys and background job. A command is *stalled* while it waits for a job,
+ * for a row from the disk, or for a key from another replica.
  *
- * Commands that wait for a job, a row or a pull are in line for all their keys, and later ones do
- * not pass them. One that waits only for its turn is in no line itself. Otherwise the line of a
- * busy key, in which each command takes a tick, would never end. */
+ * 1. A command is parked only if a later one can then go on. One that waits for a row or a key
+ *    gets two ticks first.
+ * 2. Its sender asks again in each tick, with a short command that has a new id and names the old
+ *    one. Meanwhile it holds back the later commands of that connection.
+ * 3. To the log a parked command has not run. So the owner may forget it at any time: the sender
+ *    then sends it whole again, as it does to a new owner.
+ * 4. A command gets a *ticket* when it is first parked. A stalled one joins the *line* of each of
+ *    its keys, which is sorted by ticket. No command begins while a line of its keys has an earlier
+ *    ticket, so none starves.
+ * 5. A command that waits only because of rule 4 joins no line. Each command in a line takes a
+ *    tick, so the line of a busy key would never end.
+ *
+ * An example: SORT of a is a long job, and other clients send LPUSH a and then INCR b. SORT and
+ * LPUSH are parked, and join the line of a in that order. INCR runs. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_PARKING_H
 #define RD_REPLICATION_OWNER_EXECUTION_PARKING_H
 
 #include "replication/owner/common/state.h"
 
-/* True if another command is before it in the line of one of its keys. */
+/* True if the command must wait, since a line of its keys has an earlier ticket (rule 4). */
 bool parking_is_behind(const struct command *command);
 
 /* The first command behind `command` in the queue that could go on if those before it made way;
@@ -22,16 +32,17 @@ bool parking_is_behind(const struct command *command);
 const struct command *parking_find_passer(const struct partition *partition,
                                           const struct command *command);
 
-/* True if a command of the queue, which is not ready, may be made to give way. */
+/* True if a command of the queue, which is not ready, has waited long enough to be parked. */
 bool parking_is_due(const struct owners *owners, const struct command *command);
 
 /* Gives such a command its result: it is parked, or returned if it cannot be kept. */
 void parking_decide(struct owners *owners, struct command *command);
 
-/* Keeps what a command has whose result says that it is parked, before it leaves the queue. */
+/* Takes over the arguments, keys and job of a parked command, before it leaves the queue. Without
+ * memory nothing is kept (rule 3). */
 void parking_keep(struct owners *owners, struct term *term, struct command *command);
 
-/* Gives a command with a `parked_id` what was kept of it. False: nothing is kept. */
+/* Gives a command that asks again (rule 2) what was kept of it. False: nothing is kept. */
 bool parking_resume(struct owners *owners, struct term *term, struct command *command);
 
 /* Forgets the commands for which their senders have stopped asking. */

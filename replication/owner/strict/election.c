@@ -1,4 +1,4 @@
-/* Electing the next roster. See election.h. */
+/* Electing the next roster. The rules are in election.h. */
 #include "replication/owner/strict/election.h"
 
 #include <assert.h>
@@ -11,8 +11,8 @@
 /* The low bits of a ballot are random, so that no two nodes choose the same. */
 #define BALLOT_RANDOM_BITS 32
 
-/* Who has met another node's ballot leaves it between once and twice so much time. That doubles
- * while no roster comes of it, since slow disks may need longer. */
+/* A node that meets another's ballot backs off for between once and twice this time. That doubles
+ * while no roster is decided, since slow disks may need longer. */
 #define YIELD_US UINT64_C(100000)
 #define MOST_DOUBLINGS 4
 
@@ -26,7 +26,7 @@ static bool is_self(const struct owners *owners, const struct node_id *id) {
     return node_id_compare(id, &owners->core->self) == 0;
 }
 
-/* The home replicas, without what removed members have left. */
+/* The living home replicas: the estates of removed members are left out. */
 static struct voter_set nodes_of(const struct owners *owners, const struct homes *homes) {
     struct voter_set nodes = {0};
     for (uint8_t place = 0; place < homes->count; place++)
@@ -39,7 +39,7 @@ static uint64_t hash_nodes(const struct voter_set *nodes) {
     return hash_xxh64(nodes->ids, nodes->count * sizeof(*nodes->ids), 0);
 }
 
-/* The voters, with the taker for the giver if the place has changed hands. */
+/* The acceptors of rule 1: the voters, with the taker for the giver once the move is done. */
 static struct voter_set electors_of(const struct owners *owners, const struct roster *roster,
                                     const struct homes *homes) {
     return homes_have_moved(&owners->liveness, homes, roster) ? roster_after_move(roster)
@@ -50,7 +50,7 @@ static bool is_forced_out(const struct owners *owners, const struct node_id *id)
     return certificate_is_forced_out(&owners->co->birth->certificate, id);
 }
 
-/* True if all home replicas together may decide, whatever votes they have. */
+/* True if all home replicas together may decide, whatever votes they have (rule 7). */
 static bool is_up_to_homes(const struct owners *owners, const struct roster *roster) {
     for (uint8_t i = 0; i < roster->voters.count; i++)
         if (is_forced_out(owners, &roster->voters.ids[i]))
@@ -58,7 +58,7 @@ static bool is_up_to_homes(const struct owners *owners, const struct roster *ros
     return roster->version == 0 || (roster->has_move && is_forced_out(owners, &roster->taker));
 }
 
-/* A giver has passed on what it has promised and accepted, or is going to. */
+/* Rule 3. A giver's promises go to its taker, which would not know of later ones. */
 static bool takes_part(const struct owners *owners, const struct homes *homes) {
     return homes_place(homes, MEMBER_SELF) < homes->count &&
            !mirror_is_closing(owners->co->mirror, homes->partition) &&
@@ -98,8 +98,9 @@ static void note_change(struct owners *owners, struct partition *partition) {
     partition_make_due(owners, partition);
 }
 
-/* The vote that came with a place counts from the roster on that follows its move. Who has helped
- * to elect the first roster has forgotten nothing of a later election. */
+/* Sets what this node may do under the `next` roster. Outside of it, nothing (rule 4). A taker that
+ * has got the giver's vote may use it from the roster after the move on (rule 5). A node that has
+ * accepted the first roster may elect the next: it cannot have forgotten a promise for that. */
 static void adjust_rights(struct owners *owners, struct vote *vote, const struct roster *next) {
     const struct roster *old = &vote->roster.decided;
     const struct node_id *self = &owners->core->self;
@@ -114,6 +115,8 @@ static void adjust_rights(struct owners *owners, struct vote *vote, const struct
     }
 }
 
+/* Takes a decided roster if it is newer. Other voters end this node's term and candidacy, and it
+ * stops following an owner if the roster lacks either of them (rule 4). */
 static void learn(struct owners *owners, struct partition *partition, const struct roster *next) {
     struct vote *vote = partition->vote;
     const struct following *following = &partition->following;
@@ -166,8 +169,9 @@ void election_tell(struct owners *owners, const struct partition *partition, uin
 
 /* ---- the elector ----------------------------------------------------------------------------- */
 
-/* The news of the home replicas are stored with the promise. Otherwise a power failure could bring
- * back a roster that a later one has replaced. */
+/* Promises `ballot`, and accepts `proposal` unless it is NULL. The members that this node knows are
+ * stored with that (rules 2 and 3). Otherwise it could forget them in a power failure, and then
+ * propose the old voters again. */
 static void promise(struct owners *owners, struct partition *partition, uint64_t ballot,
                     const struct roster *proposal) {
     struct roster_state *own = &partition->vote->roster;
@@ -193,6 +197,7 @@ static void yield(struct owners *owners, struct election *election) {
         owners_now_us(owners) + yield_us + prng_below(&owners->core->prng, yield_us);
 }
 
+/* The answer is sent by election_advance, after the sync (rule 2). */
 static void on_ballot(struct owners *owners, struct partition *partition, uint16_t member,
                       const struct roster_state *theirs, bool sees_the_same) {
     struct vote *vote = partition->vote;
@@ -226,7 +231,7 @@ static bool is_giving_to(const struct owners *owners, const struct homes *homes,
     return member != MEMBER_NONE && mirror_to(owners->co->mirror, homes->partition) == member;
 }
 
-/* False of a move that its giver has given up, or cannot make any more. */
+/* False if the roster names a move that its giver has given up, or cannot make any more. */
 static bool is_move_wanted(const struct owners *owners, const struct vote *vote,
                            const struct homes *homes) {
     const struct roster *roster = &vote->roster.decided;
@@ -238,7 +243,7 @@ static bool is_move_wanted(const struct owners *owners, const struct vote *vote,
     return giver == MEMBER_NONE || vote->reports[giver] != REPORT_NO_VOTE;
 }
 
-/* False: this node has nothing to propose. One move is under way at a time. */
+/* False: this node has nothing to propose. One move is under way at a time (rule 6). */
 static bool find_wanted(const struct owners *owners, const struct vote *vote,
                         const struct homes *homes, struct roster *out) {
     const struct roster *roster = &vote->roster.decided;
@@ -264,7 +269,7 @@ static void begin_round(struct election *election) {
     election->next_ask_us = 0;
 }
 
-/* The home replicas begin one after the other, so that one election mostly does. */
+/* Each home replica waits a tick longer than the one before it, so proposers seldom compete. */
 static void begin(struct owners *owners, struct partition *partition, const struct homes *homes) {
     struct vote *vote = partition->vote;
     struct election *election = &vote->election;
@@ -291,6 +296,7 @@ static bool is_proposed(const struct vote *vote) {
     return vote->roster.proposed_ballot == vote->election.ballot;
 }
 
+/* Counts an answer to the current phase, and keeps the roster with the highest ballot (rule 1). */
 static void count(struct vote *vote, const struct node_id *id, const struct roster_state *state,
                   bool has_vote) {
     struct election *election = &vote->election;
@@ -306,6 +312,7 @@ static void count(struct vote *vote, const struct node_id *id, const struct rost
         voter_set_add(&election->counted, id);
 }
 
+/* A majority of the voters (rule 1), or all home replicas (rule 7). */
 static bool has_quorum(const struct owners *owners, const struct vote *vote,
                        const struct homes *homes) {
     const struct election *election = &vote->election;
@@ -337,7 +344,7 @@ static void decide(struct owners *owners, struct partition *partition, const str
             election_tell(owners, partition, homes->members[place]);
 }
 
-/* This node's disk has its own promise, or its proposal. */
+/* The proposer's next step. Its own promise or proposal must be on its disk (rule 2). */
 static void go_on(struct owners *owners, struct partition *partition, const struct homes *homes) {
     struct vote *vote = partition->vote;
     struct election *election = &vote->election;
@@ -363,7 +370,7 @@ static void on_elector(struct owners *owners, struct partition *partition, uint1
         election->highest_ballot = most(election->highest_ballot, theirs->ballot);
         yield(owners, election);
     } else if (message->elector.takes_part != 0 &&
-               message->elector.homes_hash == hash_nodes(&election->nodes)) {
+               message->elector.homes_hash == hash_nodes(&election->nodes)) { /* rule 3 */
         count(vote, id_of(owners, member), theirs, message->elector.has_vote != 0);
         partition_make_due(owners, partition);
     }
@@ -384,7 +391,7 @@ void election_advance(struct owners *owners, struct partition *partition,
     if (election->ballot == 0 && election->is_due)
         begin(owners, partition, homes);
     election->is_due = false;
-    if (!vote_has_roster_synced(vote))
+    if (!vote_has_roster_synced(vote)) /* rule 2 */
         return;
     if (election->asker != MEMBER_SELF)
         answer(owners, partition, homes);
@@ -412,7 +419,7 @@ bool election_permits_move(struct owners *owners, struct partition *partition, u
         return true;
     vote->election.is_due = true;
     partition_make_due(owners, partition);
-    /* A ballot that it has promised may lead to the next roster, without this move. */
+    /* Rule 6: a ballot that it has promised may lead to a next roster without this move. */
     return vote_is_held(owners, vote) && roster->has_move && is_self(owners, &roster->giver) &&
            node_id_compare(&roster->taker, id_of(owners, taker)) == 0 && vote->roster.ballot == 0;
 }

@@ -13,7 +13,7 @@ void agreement_check(const struct node *node, const struct node *other) {
         from = database + 1;
         if (ours.roster == NULL || theirs.roster == NULL)
             continue;
-        assert(ours.roster->version != theirs.roster->version ||
+        assert(ours.roster->version != theirs.roster->version || /* rule 1 of election.h */
                roster_compare(ours.roster, theirs.roster) == 0);
         assert(ours.epoch != theirs.epoch || ours.log_id == theirs.log_id);
         assert(ours.epoch != theirs.epoch || !ours.is_owner || !theirs.is_owner);
