@@ -114,6 +114,10 @@ QUICK_TESTS += tests/unit/replication/cluster/check_birth_level
 tests_unit_replication_cluster_check_birth_level_SOURCES = tests/unit/replication/cluster/check_birth_level.c $(NODE_RIG)
 tests_unit_replication_cluster_check_birth_level_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
+check_PROGRAMS += tests/unit/replication/cluster/check_log_lines
+tests_unit_replication_cluster_check_log_lines_SOURCES = tests/unit/replication/cluster/check_log_lines.c $(NODE_RIG)
+tests_unit_replication_cluster_check_log_lines_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+
 check_PROGRAMS += tests/unit/replication/core/check_wire
 tests_unit_replication_core_check_wire_SOURCES = tests/unit/replication/core/check_wire.c $(NODE_RIG)
 tests_unit_replication_core_check_wire_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)

@@ -151,8 +151,9 @@ static void say_pace(struct node *node, enum time_pace before) {
                     "The clocks were set back by %s. This node first removes the values that have "
                     "already expired, so that they do not come back, and then follows the clocks",
                     text);
-    else if (before == TIME_HELD)
+    else if (node->set_back_said)
         effects_log(node->core.effects, LOG_NOTICE, "This node follows the clocks again");
+    node->set_back_said = node->time.pace != TIME_FOLLOWS;
 }
 
 static void say_wrong(struct node *node, uint16_t member, int64_t ahead_ms) {

@@ -134,6 +134,8 @@ struct node {
     struct eviction eviction;
     struct transfer transfer;
     uint64_t tell_transfers_us; /* when the log hears next how far they are */
+    uint64_t transfers_over_us; /* when to look whether they have ended; 0: the log knows that */
+    bool set_back_said; /* the log has heard that the clocks were set back, and of no end to that */
     struct leftovers leftovers;
     struct identity identity;
     bool restore_said; /* the log has heard that this restored node waits */

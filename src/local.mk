@@ -31,6 +31,10 @@ redis_tests_server_check_saved_config_LDADD = $(REDIS_TEST_LIBS)
 QUICK_TESTS += redis-tests/server/check_guards
 redis_tests_server_check_guards_LDADD = $(REDIS_TEST_LIBS)
 
+# What the logs of healthy nodes say.
+check_PROGRAMS += redis-tests/server/check_log_lines
+redis_tests_server_check_log_lines_LDADD = $(REDIS_TEST_LIBS)
+
 # Each setting that can be changed takes effect.
 check_PROGRAMS += redis-tests/server/check_settings
 redis_tests_server_check_settings_LDADD = $(REDIS_TEST_LIBS)

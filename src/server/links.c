@@ -39,6 +39,7 @@ struct entry {
     struct dialled *dialled; /* owned; NULL: it came from outside */
     bool known;              /* the node believes that the link stands */
     bool dead;               /* to be freed */
+    bool awaits_greeting;    /* it was dialled, and no frame has come yet */
 };
 
 struct links {
@@ -222,6 +223,12 @@ static void on_link_frame(void *arg, struct link *link, const struct resp_slice 
     if (!e->known || argc == 0) {
         return;
     }
+    if (e->awaits_greeting) {
+        e->awaits_greeting = false;
+        if (unreached_clear(e->links->unreached, e->dialled->to)) {
+            log_line(e->links->log, LOG_NOTICE, "The peer at %s answers now", e->dialled->to);
+        }
+    }
     e->links->handler.on_frame(e->links->handler.arg, e->id, argv, argc, link_long(link));
 }
 
@@ -281,6 +288,7 @@ static bool add(struct links *links, int fd, struct dialled *dialled,
     e->id = ++links->next_id;
     e->known = true;
     e->dialled = dialled;
+    e->awaits_greeting = dialled != NULL;
     links->entries[links->count++] = e;
     note_unflushed(e); /* TLS may begin its handshake */
     links->handler.on_up(links->handler.arg, e->id, dialled == NULL ? 0 : dialled->dial, host);

@@ -1,7 +1,6 @@
 /* Peers that cannot be reached, by address. */
 #include "server/unreached.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +11,8 @@ struct failing {
     uint64_t last_us;  /* when it failed last */
     uint64_t said_us;  /* when that was told of last */
     uint64_t pause_us; /* until it is told of again if nothing changes */
-    unsigned untold;   /* failures since */
+    unsigned failures; /* since it last answered */
+    bool is_said;      /* the log has heard of one of these */
     char address[];
 };
 
@@ -78,9 +78,9 @@ unsigned unreached_note(struct unreached *unreached, uint64_t now_us, const char
             return 1;
         }
     }
-    bool other = at->reason != why;
+    bool other = at->reason != why || !at->is_said;
     at->last_us = now_us;
-    at->untold++;
+    at->failures++;
     if (!is_new && now_us - at->said_us < (other ? UNREACHED_LEAST_US : at->pause_us)) {
         return 0;
     }
@@ -90,9 +90,20 @@ unsigned unreached_note(struct unreached *unreached, uint64_t now_us, const char
     }
     at->reason = why;
     at->said_us = now_us;
-    unsigned count = at->untold;
-    at->untold = 0;
-    return count;
+    at->is_said = true;
+    return at->failures;
+}
+
+/* The entry stays, so that a peer that comes and goes gets no more lines than one that is gone. */
+bool unreached_clear(struct unreached *unreached, const char *address) {
+    struct failing *at = find(unreached, address);
+    if (at == NULL) {
+        return false;
+    }
+    const bool was_said = at->is_said;
+    at->is_said = false;
+    at->failures = 0;
+    return was_said;
 }
 
 void unreached_free(struct unreached **unreached) {

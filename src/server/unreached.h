@@ -4,10 +4,12 @@
  * and so is a new reason, but no more than one line per address in UNREACHED_LEAST_US. While
  * nothing changes the lines come at growing intervals, up to UNREACHED_MOST_US. An address that has
  * not failed for UNREACHED_OVER_US is forgotten: the next failure is a new one.
+ * Each run of such lines gets one all-clear when the address answers.
  */
 #ifndef RD_SERVER_UNREACHED_H
 #define RD_SERVER_UNREACHED_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -22,10 +24,13 @@ struct unreached; /* opaque */
 enum rd_err unreached_new(struct unreached **out);
 
 /* Notes at `now_us` (monotonic) that `address` could not be reached for `reason`; both are copied.
- * Returns how many failures are to be told of in one line now, this one included; 0: none. Without
- * memory each is told of. */
+ * Returns 0 if no line is due, else how often it has failed since it last answered. Without memory
+ * each failure gets a line. */
 unsigned unreached_note(struct unreached *unreached, uint64_t now_us, const char *address,
                         const char *reason);
+
+/* Notes that `address` has answered. True if an all-clear is due: the last line said otherwise. */
+bool unreached_clear(struct unreached *unreached, const char *address);
 
 /* Frees and nulls. */
 void unreached_free(struct unreached **unreached);

@@ -385,7 +385,8 @@ static void on_effect(struct rig *rig, struct effect *effect) {
         on_filled(rig, effect->filled.key, effect->filled.member);
         break;
     case EFF_LOG:
-        assert(buf_printf(&rig->log, "%s\n", effect->log.text) == RD_OK);
+        assert(buf_printf(&rig->log, "%s%s\n", effect->log.text,
+                          effect->log.level < LOG_NOTICE ? " (verbose)" : "") == RD_OK);
         rig->warnings += effect->log.level == LOG_WARNING;
         break;
     }

@@ -208,7 +208,7 @@ void rig_expect(struct rig *rig, uint64_t tag, enum rd_err err);
 
 /* ---- the rest -------------------------------------------------------------------------------- */
 
-/* True if the log has a line that contains `text`. */
+/* True if a line of the log contains `text`. Those below LOG_NOTICE end with " (verbose)". */
 bool rig_logged(const struct rig *rig, const char *text);
 
 /* True if the node has closed the link (and not been asked about it before). */

@@ -101,22 +101,24 @@ void birth_turn_old_ones_away(struct birth *birth) {
 
 /* ---- how it rises ---------------------------------------------------------------------------- */
 
+static void log_new_level(struct birth *birth) {
+    effects_log(birth->core->effects, LOG_NOTICE,
+                "The cluster's level rises to %d. No node can go back to a release before %s",
+                birth->certificate.level, level_release(birth->certificate.level));
+}
+
 static void rise(struct birth *birth, enum level level) {
     birth->certificate.level = level;
     birth_store(birth);
-    effects_log(birth->core->effects, LOG_NOTICE,
-                "All nodes have release %s or a newer one, and the cluster now uses its new "
-                "features. No node can go back to an older release",
-                level_release(level));
+    if (birth_level_at_founding(birth) < level) /* else there has been no upgrade to report */
+        log_new_level(birth);
     birth_turn_old_ones_away(birth);
     birth_tell_all(birth);
 }
 
 void birth_log_raised_at_load(struct birth *birth) {
     if (birth_level_possible(birth) >= LEVEL_LOWEST)
-        effects_log(birth->core->effects, LOG_NOTICE,
-                    "The cluster's level rises to %d. No node can go back to a release before %s",
-                    LEVEL_LOWEST, level_release(LEVEL_LOWEST));
+        log_new_level(birth);
     else
         effects_log(birth->core->effects, LOG_WARNING,
                     "Members last ran a release before %s. These are refused, and no node can go "

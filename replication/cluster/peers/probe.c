@@ -57,6 +57,10 @@ static void log_state(struct peers *peers, uint16_t member) {
     if (state == peer->said || node_id_is_estate(&named->id) ||
         (peers->birth != NULL && certificate_is_gone(peers->birth, &named->id)))
         return; /* of who is gone for good, or never was a node, nobody expects anything */
+    /* The warning stands until the node has been up, so that the log shows that and not less. */
+    if (peer->said == WATCH_DOWN && state == WATCH_SUSPECT &&
+        peers->failure.step_us - peer->watch.up_us >= peers->failure.timeout_us)
+        return;
     char id[NODE_ID_HEX + 1];
     text_hex(named->id.bytes, NODE_ID_BYTES, id);
     enum log_level level = state == WATCH_DOWN        ? LOG_WARNING

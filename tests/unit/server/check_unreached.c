@@ -27,7 +27,7 @@ START_TEST(lines_grow_rare) {
             ck_assert(lines == 0 || (s - last) * SECOND >= UNREACHED_LEAST_US);
             ck_assert_uint_le((s - last) * SECOND, UNREACHED_MOST_US);
             lines++;
-            told += count;
+            told = count;
             last = s;
         }
     }
@@ -67,6 +67,34 @@ START_TEST(what_is_over_is_forgotten) {
 }
 END_TEST
 
+START_TEST(a_line_gets_one_all_clear) {
+    struct unreached *u;
+    ck_assert_int_eq(unreached_new(&u), RD_OK);
+    ck_assert(!unreached_clear(u, "a:1"));
+    for (unsigned s = 0; s < 40; s++) {
+        unreached_note(u, s * SECOND, "a:1", "refused");
+    }
+    ck_assert(unreached_clear(u, "a:1"));
+    ck_assert(!unreached_clear(u, "a:1"));
+    ck_assert_uint_eq(unreached_note(u, 50 * SECOND, "a:1", "refused"), 1); /* it counts anew */
+    unreached_free(&u);
+}
+END_TEST
+
+START_TEST(a_peer_that_comes_and_goes_gets_few_lines) {
+    struct unreached *u;
+    unsigned lines = 0, all_clears = 0;
+    ck_assert_int_eq(unreached_new(&u), RD_OK);
+    for (unsigned s = 0; s < 60; s++) {
+        lines += unreached_note(u, s * SECOND, "a:1", "refused") > 0;
+        all_clears += unreached_clear(u, "a:1");
+    }
+    ck_assert_uint_eq(lines, 60 * SECOND / UNREACHED_LEAST_US);
+    ck_assert_uint_eq(all_clears, lines);
+    unreached_free(&u);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("unreached");
     TCase *tcase = tcase_create("unreached");
@@ -75,5 +103,7 @@ int main(void) {
     tcase_add_test(tcase, lines_grow_rare);
     tcase_add_test(tcase, a_new_reason_is_told);
     tcase_add_test(tcase, what_is_over_is_forgotten);
+    tcase_add_test(tcase, a_line_gets_one_all_clear);
+    tcase_add_test(tcase, a_peer_that_comes_and_goes_gets_few_lines);
     return test_run(suite);
 }
