@@ -19,7 +19,8 @@ bool new_collection_may_continue(const struct object *object, const struct dot *
 
 /* Makes the change in `copy`, which was the collection of `object` before its strings were removed,
  * and puts the result there. What has expired at `now_ms` goes first. `*dot`: the next one of the
- * writer, and afterwards the last one that it has taken. Errors: as in collection.h. */
+ * writer, and afterwards the last one that it has taken. Errors: as in collection.h; the object
+ * is only to be freed then, since its vector may cover the write. */
 enum rd_err new_collection_write(struct object *object, struct collection *copy,
                                  const struct collection_change *change, uint64_t stamp,
                                  uint64_t now_ms, struct dot *dot);

@@ -48,7 +48,12 @@ struct version {
 #define DOT_MAX_BYTES (8 + 5 + 10)
 
 /* Orders actors by (incarnation, epoch). */
-int actor_compare(const struct actor *a, const struct actor *b);
+static inline int actor_compare(const struct actor *a, const struct actor *b) {
+    if (a->incarnation != b->incarnation) {
+        return a->incarnation < b->incarnation ? -1 : 1;
+    }
+    return (a->epoch > b->epoch) - (a->epoch < b->epoch);
+}
 
 /* Orders dots by (actor, counter). */
 int dot_compare(const struct dot *a, const struct dot *b);
