@@ -57,6 +57,11 @@ LONG_TESTS += tests/unit/replication/collection/check_ormap_versions
 tests_unit_replication_collection_check_ormap_versions_SOURCES = tests/unit/replication/collection/check_ormap_versions.c $(ORMAP_RIG)
 tests_unit_replication_collection_check_ormap_versions_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
+check_PROGRAMS += tests/unit/replication/collection/check_splice
+LONG_TESTS += tests/unit/replication/collection/check_splice
+tests_unit_replication_collection_check_splice_LDADD = $(TEST_LIBS) $(UP_TO_REPLICA)
+tests_unit_replication_collection_check_splice_LDFLAGS = $(OOM_LDFLAGS)
+
 EXTRA_PROGRAMS += tests/fuzz/fuzz_ormap
 tests_fuzz_fuzz_ormap_LDADD = $(UP_TO_VALUES)
 tests_fuzz_fuzz_ormap_LDFLAGS = $(FUZZ_LDFLAGS)

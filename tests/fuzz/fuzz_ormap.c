@@ -73,6 +73,20 @@ static void try_patches(struct blob *old, struct blob *now, struct resp_slice st
     read_replicated(now);
 }
 
+/* The short way to read a clock accepts and returns what the general one does. */
+static void compare_clock_readers(struct resp_slice bytes) {
+    struct arena arena = {0};
+    struct ormap_slice even = {0};
+    struct ormap_slices list;
+    if (!ormap_slices_read_even(bytes, &even))
+        return;
+    const bool is_valid = ormap_slices_decode(&arena, bytes, &list) == RD_OK;
+    assert(is_valid == ormap_context_is_valid(&even.context));
+    assert(!is_valid || (list.count == 1 && resp_slice_equal(list.items->mark, even.mark) &&
+                         resp_slice_equal(list.items->context.expiries, even.context.expiries)));
+    arena_free(&arena);
+}
+
 /* What a peer makes of it. */
 static struct object sent(const struct object *object) {
     struct buf frame = {0};
@@ -126,6 +140,12 @@ static void write_to(struct object *object) {
         dot.actor.epoch++;
     must(object_collection(object, &copy));
     must(collection_purge(copy, &dot, 100, &access, &purged));
+    if (purged->refs == 1) { /* from then on it lies in a row, so that the write has a patch */
+        struct object alone = {.version = object->version, .collection = purged};
+        struct blob *encoded = NULL;
+        must(object_encode_row(&alone, &encoded));
+        blob_unref(encoded);
+    }
     collection_read(purged, &access, &reader);
     if (btree_top(reader.trees).count > 0)
         must(btree_at(reader.trees, &(struct btree_cursor){0}, 0, &first));
@@ -133,12 +153,16 @@ static void write_to(struct object *object) {
                                         .increment = &increment};
     const struct ormap_write write = {.dot = {dot.actor, 3},
                                       .stamp = 1,
+                                      .kind = element_key_kind(first.key),
                                       .changes = &change,
                                       .count = first.key.len > 0,
                                       .key_expires_ms = collection_expires_ms(purged),
                                       .is_agreed = true};
-    must(collection_write(purged, element_key_kind(first.key), &write, &access, &written));
+    uint8_t room[OBJECT_FRONT_BYTES];
     must(version_advance(&object->version, &write.dot));
+    const struct collection_row row = {object_front(object, room), object_row_around(purged)};
+    must(collection_write_row(purged, &write, &access, row.front.len > 0 ? &row : NULL, &written));
+    assert(row_patch_is_right(row.old, written->patch, written->bytes));
     object_set_collection(object, written);
     check_encoding(object);
     collection_unref(purged);
@@ -205,6 +229,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         is_any |= object_decode(rows[i]->bytes, rows[i]->len, &sides[i]) == RD_OK;
     }
     try_patches(rows[0], rows[1], rest);
+    compare_clock_readers(rest);
     blob_unref(rows[0]);
     blob_unref(rows[1]);
     for (enum gap_policy policy = GAP_STOPS; is_any && policy <= GAP_IS_TAKEN; policy++) {

@@ -143,8 +143,10 @@ void replica_store_version(struct replica *replica, struct collection *version) 
 const struct tree_access *replica_access(struct replica *replica) {
     struct rig *rig = replica->rig;
     struct tree_access *access = rig_alloc(rig, sizeof *access);
-    *access =
-        (struct tree_access){&replica->source, rig->shape, ++rig->tree_ids, 0, ormap_check_delta};
+    *access = (struct tree_access){.source = &replica->source,
+                                   .shape = rig->shape,
+                                   .unused_id = ++rig->tree_ids,
+                                   .check_write = ormap_check_delta};
     return access;
 }
 

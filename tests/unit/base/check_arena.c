@@ -121,6 +121,23 @@ START_TEST(survives_failing_allocations) {
 }
 END_TEST
 
+START_TEST(room_is_used_first_and_never_freed) {
+    struct arena_room room;
+    struct arena arena = arena_in(&room);
+    oom_fail_at(1);
+    const unsigned char *first = arena_alloc(&arena, 1);
+    const unsigned char *rest = arena_alloc(&arena, sizeof room.bytes - ARENA_ALIGNMENT);
+    const void *refused = arena_alloc(&arena, 0);
+    ck_assert_int_eq(oom_stop(), 1);
+    ck_assert(first == room.bytes && rest == first + ARENA_ALIGNMENT && refused == NULL);
+    ck_assert(arena_alloc(&arena, 100000) != NULL && arena_alloc(&arena, 1) != NULL);
+    if (_i == 1) {
+        arena_reset(&arena);
+    }
+    arena_free(&arena);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("arena");
     TCase *tcase = tcase_create("arena");
@@ -129,6 +146,7 @@ int main(void) {
     tcase_add_test(tcase, calloc_zeroes_memory_used_before);
     tcase_add_test(tcase, absurd_sizes_are_refused);
     tcase_add_test(tcase, reset_keeps_one_chunk);
+    tcase_add_loop_test(tcase, room_is_used_first_and_never_freed, 0, 2);
     tcase_add_test(tcase, survives_failing_allocations);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

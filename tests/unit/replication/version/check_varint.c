@@ -110,6 +110,30 @@ START_TEST(accepts_only_what_it_would_write) {
 }
 END_TEST
 
+/* The quick readers and writers have paths of their own for short numbers, and for short input. */
+START_TEST(the_codec_agrees_with_varints) {
+    struct prng prng;
+    unsigned wrong = 0;
+    prng_seed(&prng, (uint64_t)_i);
+    for (int round = 0; round < 20000; round++) {
+        uint8_t bytes[12], again[VARINT_MAX_BYTES];
+        for (size_t i = 0; i < sizeof bytes; i++) {
+            bytes[i] = (uint8_t)(prng_u64(&prng) & (prng_chance(&prng, 1, 2) ? 0xff : 0x81));
+            bytes[i] |= i < (size_t)round % sizeof bytes ? 0x80 : 0;
+        }
+        const size_t len = 1 + prng_below(&prng, sizeof bytes);
+        struct resp_slice rest = {bytes, len};
+        size_t at = 0;
+        uint64_t value = 0, taken = 0;
+        const bool is_number = varint_get(bytes, len, &at, &value) == RD_OK;
+        wrong += take_number(&rest, &taken) != is_number || rest.len != len - at || taken != value;
+        wrong += is_number && (varint_len(value) != at || put_number(again, value) != again + at ||
+                               memcmp(again, bytes, at) != 0);
+    }
+    ck_assert_uint_eq(wrong, 0);
+}
+END_TEST
+
 START_TEST(survives_a_failing_allocation) {
     struct buf buf = {0};
     oom_fail_at(1);
@@ -161,6 +185,7 @@ int main(void) {
                         (int)(sizeof bad / sizeof *bad));
     tcase_add_loop_test(tcase, reads_one_after_the_other, 0, 5);
     tcase_add_loop_test(tcase, accepts_only_what_it_would_write, 0, 5);
+    tcase_add_loop_test(tcase, the_codec_agrees_with_varints, 0, 2);
     tcase_add_test(tcase, survives_a_failing_allocation);
     tcase_add_test(tcase, fixed_widths_have_their_byte_order);
     tcase_add_test(tcase, takes_what_was_put_and_nothing_cut_off);
