@@ -3,6 +3,7 @@
 noinst_LIBRARIES += replication/collection/libcollection.a
 replication_collection_libcollection_a_SOURCES = \
 	replication/collection/amount.c replication/collection/amount.h \
+	replication/collection/arena_array.h \
 	replication/collection/btree.c replication/collection/btree.h \
 	replication/collection/btree_apply.c \
 	replication/collection/btree_memory.c replication/collection/btree_memory.h \
@@ -29,6 +30,7 @@ replication_collection_libcollection_a_SOURCES = \
 	replication/collection/ormap_join.c \
 	replication/collection/ormap_repair.c \
 	replication/collection/ormap_sibling.c replication/collection/ormap_sibling.h \
+	replication/collection/ormap_sibling_internal.h \
 	replication/collection/ormap_slice.c replication/collection/ormap_slice.h \
 	replication/collection/ormap_slice_codec.c \
 	replication/collection/ormap_summary.c replication/collection/ormap_summary.h \

@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/version/dot_codec.h"
+#include "replication/version/bytes.h"
 #include "replication/version/varint.h"
 
 #define DOT_MIN_BYTES (8 + 1 + 1)
@@ -250,22 +250,32 @@ const struct version_entry *version_newest_epoch(const struct version *version,
 }
 
 size_t dot_write(const struct dot *dot, uint8_t *at) {
-    return (size_t)(put_dot(at, dot) - at);
+    bytes_put_u64(at, dot->actor.incarnation);
+    size_t n = 8;
+    n += varint_write(at + n, dot->actor.epoch);
+    n += varint_write(at + n, dot->counter);
+    return n;
 }
 
 __attribute__((always_inline)) static inline enum rd_err read_dot(const uint8_t *bytes, size_t len,
                                                                   size_t *at, struct dot *out) {
     assert(*at <= len);
-    if (len - *at < DOT_MIN_BYTES) {
+    size_t next = *at;
+    if (len - next < DOT_MIN_BYTES) {
         return RD_EPROTO;
     }
-    struct resp_slice rest = {bytes + *at, len - *at};
-    struct dot dot;
-    if (!take_dot(&rest, &dot)) {
+    uint64_t incarnation = bytes_get_u64(bytes + next);
+    next += 8;
+    uint64_t epoch;
+    uint64_t counter;
+    if (varint_get(bytes, len, &next, &epoch) != RD_OK || epoch > UINT32_MAX ||
+        varint_get(bytes, len, &next, &counter) != RD_OK || counter == 0 ||
+        counter > VERSION_MAX_COUNTER) {
         return RD_EPROTO;
     }
-    *out = dot;
-    *at = len - rest.len;
+    *out = (struct dot){.actor = {.incarnation = incarnation, .epoch = (uint32_t)epoch},
+                        .counter = counter};
+    *at = next;
     return RD_OK;
 }
 

@@ -1,0 +1,15 @@
+/* The reader of siblings (ormap_sibling.h) for loops in which a call counts. */
+#ifndef RD_REPLICATION_COLLECTION_ORMAP_SIBLING_INTERNAL_H
+#define RD_REPLICATION_COLLECTION_ORMAP_SIBLING_INTERNAL_H
+
+#include "replication/collection/ormap_sibling.h"
+#include "replication/version/dot_codec.h"
+
+/* As ormap_sibling_next. After false `*rest` is of no further use. */
+CODEC_INLINE bool take_ormap_sibling(struct resp_slice *rest, struct ormap_sibling *out) {
+    return take_dot(rest, &out->dot) && take_word(rest, &out->stamp) &&
+           take_number(rest, &out->expires_ms) && take_number(rest, &out->key_expires_ms) &&
+           take_number(rest, &out->increments) && take_string(rest, &out->value);
+}
+
+#endif
