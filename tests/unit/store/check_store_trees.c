@@ -238,7 +238,7 @@ START_TEST(a_patch_of_any_bytes_is_right) {
     unsigned found = 0;
     rig_open(&rig, RIG_MEM);
     for (unsigned i = 0; i < 2; i++) {
-        fill(500 * i, 500 + 3 * i);
+        fill(500 * i, 500 + 2 * i);
         MUST(rig_get(&rig, at, &rows[i]) == RD_OK);
     }
     for (int i = 0; i < 5000; i++) {
