@@ -154,7 +154,7 @@ static bool take_row(struct reap *reap, const struct scanned_row *row) {
         object_decode_stored(row->value, &object) != RD_OK)
         return true; /* not ours, or damaged: others see to that */
     const bool is_tombstone =
-        object.count == 0 && (object.collection == NULL || object.collection->summary.kinds == 0);
+        object.count == 0 && (object.collection == NULL || collection_is_empty(object.collection));
     uint64_t before_ms = due_before_ms(reap, !is_tombstone);
     /* A deletion's stamp may be from the future; the row knows since when it is here. */
     uint64_t gone_ms = is_tombstone ? row->due_ms : shrink_gone_ms(&object);

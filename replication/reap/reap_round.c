@@ -78,7 +78,7 @@ enum rd_err reap_round_add(struct reap_round *round, struct resp_slice key, uint
     assert(reap_round_has_room(round, key.len));
     struct reap_key added = {.digest = object_digest(object), .partition = partition, .gone = gone};
     added.expired = gone && (object->count > 0 || (object->collection != NULL &&
-                                                   object->collection->summary.kinds != 0));
+                                                   !collection_is_empty(object->collection)));
     added.has_gaps = object_has_gaps(object);
     added.agreed = true;
     enum rd_err err = blob_new(key.data, key.len, &added.key);

@@ -20,7 +20,7 @@ void replica_husk(struct replica *replica, struct replica_entry *entry) {
                                     : object_copy(&entry->held, &copy);
     if (err != RD_OK)
         return;
-    if (object_make_husks(&copy, replica->core->husks_ms) == 0 ||
+    if (!object_has_value(&copy) || object_make_husks(&copy, replica->core->husks_ms) == 0 ||
         object_encode_blob(&copy, &row) != RD_OK) {
         object_free(&copy);
         return;

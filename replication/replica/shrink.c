@@ -67,7 +67,7 @@ static uint64_t next_expiry_ms(const struct object *object) {
 
 static bool is_tombstone(const struct object *object) {
     return object->count == 0 &&
-           (object->collection == NULL || object->collection->summary.kinds == 0);
+           (object->collection == NULL || collection_is_empty(object->collection));
 }
 
 uint64_t shrink_gone_ms(const struct object *object) {

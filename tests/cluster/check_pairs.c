@@ -24,7 +24,7 @@
 
 /* ---- open faults ----------------------------------------------------------------------------- */
 
-/* Results that are wrong, and have yet to be mended. The
+/* Results that are wrong, and have yet to be mended. Only pairs with an expiry can be listed. The
  * test fails if an entry matches no wrong result of one of its types. */
 static const struct open_fault {
     const char *what;
@@ -41,7 +41,6 @@ static const struct open_fault {
      CHANGES},
     {"a new expiry writes a field anew, and an older value shows after it", "hash", EXPIRES_FIELD,
      ANY_WRITE},
-    {"a deleted document stays after a write inside it", "json", REMOVES, CHANGES},
 };
 
 static bool has_word(const char *text, const char *word, size_t len) {
@@ -59,7 +58,7 @@ static bool is_about(const struct open_fault *fault, const struct example_type *
 static size_t find_open_fault(const struct pair *pair) {
     const unsigned a = pair->writes[0]->traits;
     const unsigned b = pair->writes[1]->traits;
-    if (pair->start != START_EXPIRING && ((a | b) & (EXPIRES | EXPIRES_FIELD | REMOVES)) == 0)
+    if (pair->start != START_EXPIRING && ((a | b) & (EXPIRES | EXPIRES_FIELD)) == 0)
         return COUNT(open_faults);
     for (size_t i = 0; i < COUNT(open_faults); i++) {
         const struct open_fault *fault = &open_faults[i];

@@ -220,12 +220,15 @@ static void check_summaries(const struct btree *tree, const struct ormap_slices 
         if (walk.child.count == 0)
             continue;
         const struct ormap_summary stored = ormap_summary_read(walk.child.summary);
-        struct ormap_summary counted = ormap_summary_read(
-            (struct resp_slice){bytes, ormap_summary_write(clock, &node, bytes)});
+        const size_t whole_len = ormap_summary_write(clock, &node, bytes);
+        struct ormap_summary counted = ormap_summary_read((struct resp_slice){bytes, whole_len});
+        const struct resp_slice root = /* of a document */
+            bytes_between(bytes + ormap_summary_encode(&counted, bytes), bytes + whole_len);
         if (clock->count > 1 || (clock->count == 1 && clock->items[0].context.expiries.len > 0))
             counted.inherited = stored.inherited;
-        MUST(resp_slice_equal(walk.child.summary,
-                              (struct resp_slice){bytes, ormap_summary_encode(&counted, bytes)}));
+        uint8_t expected[2 * BTREE_SUMMARY_MAX_BYTES];
+        const uint8_t *end = put_bytes(expected + ormap_summary_encode(&counted, expected), root);
+        MUST(resp_slice_equal(walk.child.summary, bytes_between(expected, end)));
     }
 }
 

@@ -112,7 +112,7 @@ static const struct scenario scenarios[] = {
     {"clear_replaces_the_container", "what is added beside a JSON.CLEAR stays", 5,
      scenario_clear_replaces_the_container},
     {"increment_is_a_put", "increments in a document add up", 5, scenario_increment_is_a_put},
-    {"key_without_a_root", "a write that met the removal of its document is lost", 5,
+    {"key_without_a_root", "a deleted or expired document is absent after a write inside it", 5,
      scenario_key_without_a_root},
     {"newest_chunk_wins", "a Bloom filter has the items of both sides", 5,
      scenario_newest_chunk_wins},

@@ -18,6 +18,9 @@
  * 7. Increments add up. What is no number hides them.
  * 8. *Orphans* are elements that no sibling leads to; only concurrency makes them. About one write
  *    in n sweeps a document of n elements, unless the copy has gaps.
+ * 9. A document exists for as long as its root does. Once that is removed or has expired, the key
+ *    is absent whatever orphans it has: collection.c tells that from the head. Orphans of a removed
+ *    root go with the key's tombstone, and those of an expired one with its other elements.
  *
  * Errors are noted in the elements, and what cannot be read counts as absent. Walks go on with the
  * next container then, so that one attempt asks for many nodes. */
@@ -86,7 +89,7 @@ bool document_spend_on_search(struct document *document, uint64_t steps);
 /* Returns `len` bytes that last until document_close; NULL without memory, which is noted. */
 void *document_alloc(struct document *document, size_t len);
 
-/* False: there is none, and `*out` is null. A key can be left so by a removal that met a write. */
+/* False: there is none, and `*out` is null. On a copy with gaps it may be yet to come. */
 bool document_root(const struct document *document, struct document_node *out);
 
 /* The id of a container. */

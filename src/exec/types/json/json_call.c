@@ -63,7 +63,7 @@ void json_call_run(struct value_op *op, json_command_fn *run) {
 }
 
 bool json_call_exists(const struct json_call *call) {
-    return value_collects(call->document.elements);
+    return call->has_root;
 }
 
 /* ---- arguments ------------------------------------------------------------------------------- */

@@ -19,7 +19,7 @@ struct json_call {
     struct document document;
     struct json_printer printer;
     struct document_node root;
-    bool has_root; /* else writes take the key for absent; reads find null, if it exists */
+    bool has_root; /* else the key counts as absent */
     struct json_path path;
     const struct document_node *matches;
     size_t match_count;

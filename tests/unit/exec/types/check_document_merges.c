@@ -181,11 +181,11 @@ END_TEST
 /* The container is missing as it is where only a later write has arrived. */
 START_TEST(seed_over_a_gap) {
     begin_with("{\"items\":{}}");
-    run(one, "JSON.DEL k");
+    run(one, "JSON.DEL k $.items");
     run(two, "JSON.SET k $.items.tea 1");
-    BOTH_SHOW("null");
+    BOTH_SHOW("{}");
     has_gaps = true;
-    run(two, "JSON.SET k $ '{\"items\":{\"tea\":0}}' NX");
+    run(two, "JSON.SET k $.items '{\"tea\":0}' NX");
     BOTH_SHOW("{\"items\":{\"tea\":1}}");
 }
 END_TEST

@@ -128,17 +128,17 @@ START_TEST(a_write_removes_the_elements_of_other_kinds) {
 }
 END_TEST
 
-/* Kinds from 8 on have a byte of their own in a summary. */
+/* Kinds from 8 on have a byte of their own in a summary. The empty name is a document's root. */
 START_TEST(kind_eight_is_a_string) {
     const enum kind kind = _i == 0 ? KIND_JSON : KIND_BLOOM;
-    const struct ormap_change change = {ORMAP_PUT, rig_key(rig, kind, "x"),
+    const struct ormap_change change = {ORMAP_PUT, rig_key(rig, kind, ""),
                                         .value = resp_slice_text("1")};
     struct collection_reader reader;
     struct collection_shown shown;
     put_each(one, "abcdef");
     two->clock_stamp = 100;
     replica_write(two, kind, (struct ormap_write){.changes = &change, .count = 1});
-    both_come_to(SIX " x=1");
+    both_come_to(SIX " =1");
     ck_assert_uint_eq(replica_copy(one)->summary.kinds, 1U << KIND_LIST | 1U << kind);
     collection_read(replica_copy(one), replica_access(one), &reader);
     ck_assert_int_eq(collection_show(&reader, &shown), RD_OK);
