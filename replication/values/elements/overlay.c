@@ -70,6 +70,16 @@ enum rd_err overlay_read_range(struct overlay *overlay, uint32_t first, uint32_t
     return err;
 }
 
+enum rd_err overlay_read_names(struct overlay *overlay, uint32_t first, uint32_t *count,
+                               struct resp_slice *out) {
+    const struct overlay_slot slot = overlay_slot_at(overlay, first);
+    *count = slot.edit != NULL ? 1 : count_untouched(overlay, &slot, *count);
+    if (slot.edit == NULL)
+        return element_base_names(&overlay->base, slot.rank, count, out);
+    *out = slot.edit->put.element.name;
+    return RD_OK;
+}
+
 /* Runs of the base that are removed are passed over, since they may be long. */
 enum rd_err overlay_load(struct overlay *overlay, uint32_t first, uint32_t count) {
     const uint32_t end = first + count;

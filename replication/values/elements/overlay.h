@@ -50,6 +50,11 @@ enum rd_err overlay_read(struct overlay *overlay, const struct overlay_slot *slo
 enum rd_err overlay_read_range(struct overlay *overlay, uint32_t first, uint32_t count,
                                struct ordered_element *out);
 
+/* Fills `out` with the names of the elements from `first` on: at least one, and at most `*count`,
+ * which becomes their number. It reads one leaf at most. */
+enum rd_err overlay_read_names(struct overlay *overlay, uint32_t first, uint32_t *count,
+                               struct resp_slice *out);
+
 /* Asks for all nodes that have the elements first..first+count-1. */
 enum rd_err overlay_load(struct overlay *overlay, uint32_t first, uint32_t count);
 

@@ -36,6 +36,9 @@ struct stream_consumer *consumer_index_list(const struct consumer_index *index, 
 /* The same without an index that is open. */
 struct stream_consumer *group_consumers(const struct stream_group *group, uint32_t *count);
 
+/* Only how many there are. Reads the names of those that have pending entries. */
+uint32_t group_count_consumers(const struct stream_group *group);
+
 /* Removes a consumer with its pending entries; returns how many these were. */
 uint32_t group_remove_consumer(const struct stream_group *group, struct resp_slice name);
 

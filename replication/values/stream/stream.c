@@ -11,7 +11,6 @@
 #include "replication/version/codec.h"
 
 #define TAG_BYTES 8
-#define NOTE_HEAD_BYTES (STREAM_ID_BYTES + 4)
 #define STATE_BYTES (2 * STREAM_ID_BYTES + 8 + 1) /* last, deleted, added, flags; then the runs */
 #define RUN_BYTES (TAG_BYTES + 8 + STREAM_ID_BYTES)
 #define LONG_RUN_BYTES (RUN_BYTES + STREAM_ID_BYTES) /* with `after` */
@@ -94,37 +93,44 @@ void *stream_room(struct elements *elements, size_t bytes) {
 
 struct resp_slice stream_note_name(struct elements *elements, struct resp_slice group,
                                    enum stream_note type, struct resp_slice rest) {
-    size_t len = NOTE_HEAD_BYTES + group.len + 1 + rest.len;
+    size_t len = STREAM_NOTE_HEAD_BYTES + group.len + 1 + rest.len;
     uint8_t *name = stream_room(elements, len);
     if (name == NULL) {
         return (struct resp_slice){0};
     }
-    bytes_put_u64(name + NOTE_HEAD_BYTES - 8, (uint32_t)group.len);
-    uint8_t *at = put_bytes(name + NOTE_HEAD_BYTES, group);
+    bytes_put_u64(name + STREAM_NOTE_HEAD_BYTES - 8, (uint32_t)group.len);
+    uint8_t *at = put_bytes(name + STREAM_NOTE_HEAD_BYTES, group);
     *at++ = (uint8_t)type;
     put_bytes(at, rest);
     return (struct resp_slice){name, len};
 }
 
 bool stream_note_parse(struct resp_slice name, struct resp_slice *group, struct resp_slice *rest) {
-    if (name.len <= NOTE_HEAD_BYTES) {
+    if (name.len <= STREAM_NOTE_HEAD_BYTES) {
         return false;
     }
-    uint64_t len = bytes_get_u64(name.data + NOTE_HEAD_BYTES - 8);
-    if (len >= name.len - NOTE_HEAD_BYTES) {
+    uint64_t len = bytes_get_u64(name.data + STREAM_NOTE_HEAD_BYTES - 8);
+    if (len >= name.len - STREAM_NOTE_HEAD_BYTES) {
         return false;
     }
-    *group = (struct resp_slice){name.data + NOTE_HEAD_BYTES, len};
-    *rest = (struct resp_slice){group->data + len + 1, name.len - NOTE_HEAD_BYTES - len - 1};
+    *group = (struct resp_slice){name.data + STREAM_NOTE_HEAD_BYTES, len};
+    *rest = (struct resp_slice){group->data + len + 1, name.len - STREAM_NOTE_HEAD_BYTES - len - 1};
     return true;
+}
+
+uint32_t stream_notes_first(struct elements *elements, struct resp_slice group,
+                            enum stream_note type) {
+    if (group.len == 0 && type == NOTE_STATE) { /* no name is lower */
+        return 0;
+    }
+    const struct resp_slice none = {0};
+    return elements_index(elements, stream_note_name(elements, group, type, none));
 }
 
 struct stream_span stream_notes(struct elements *elements, struct resp_slice group,
                                 enum stream_note type) {
-    const struct resp_slice none = {0};
-    struct resp_slice from = stream_note_name(elements, group, type, none);
-    struct resp_slice to = stream_note_name(elements, group, (enum stream_note)(type + 1), none);
-    struct stream_span span = {elements_index(elements, from), elements_index(elements, to)};
+    struct stream_span span = {.first = stream_notes_first(elements, group, type)};
+    span.end = stream_notes_first(elements, group, (enum stream_note)(type + 1));
     return elements_error(elements) == RD_OK ? span : (struct stream_span){0};
 }
 
@@ -326,10 +332,13 @@ struct stream_state stream_state(struct elements *elements) {
             merge_state(&state, value);
         }
     }
-    uint32_t length = stream_length(elements);
-    if (length > 0) { /* what one side has written may have outlived its state */
-        state.last =
-            stream_id_max(state.last, stream_id_at(elements, elements_count(elements) - 1));
+    /* What one side has written may have outlived its state. */
+    const uint32_t others = elements_count(elements) - notes.end;
+    if (others > 0) {
+        state.last = stream_id_max(state.last, stream_id_at(elements, notes.end + others - 1));
+    }
+    if (others > state.added) {
+        const uint32_t length = stream_length(elements);
         state.added = state.added > length ? state.added : length;
     }
     return state;

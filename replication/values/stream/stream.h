@@ -95,7 +95,7 @@ uint32_t stream_length(const struct elements *elements);
 uint32_t stream_index(const struct elements *elements, struct stream_id id);
 uint32_t stream_index_after(const struct elements *elements, struct stream_id id);
 
-/* The id of the entry with that index. */
+/* The id of the entry with that index; 0-0 if it is a note. */
 struct stream_id stream_id_at(const struct elements *elements, uint32_t index);
 
 /* The id of the first entry; 0-0 if there is none. */
@@ -155,6 +155,8 @@ enum stream_note {
     NOTE_TYPES
 };
 
+#define STREAM_NOTE_HEAD_BYTES (STREAM_ID_BYTES + 4) /* in front of the name of the group */
+
 /* Elements with the indexes from `first` to `end` - 1. */
 struct stream_span {
     uint32_t first, end;
@@ -169,6 +171,17 @@ struct resp_slice stream_note_name(struct elements *elements, struct resp_slice 
 
 /* Takes the name of a note apart; false: it is none. */
 bool stream_note_parse(struct resp_slice name, struct resp_slice *group, struct resp_slice *rest);
+
+/* What follows the type in the name of a note that is known to be of `group`. */
+static inline struct resp_slice stream_note_rest(struct resp_slice name, struct resp_slice group) {
+    const size_t at = STREAM_NOTE_HEAD_BYTES + group.len + 1;
+    return name.len < at ? (struct resp_slice){0}
+                         : (struct resp_slice){name.data + at, name.len - at};
+}
+
+/* The index of the first note of a group and a type, or where that would be. */
+uint32_t stream_notes_first(struct elements *elements, struct resp_slice group,
+                            enum stream_note type);
 
 /* Where the notes of a group and a type are. */
 struct stream_span stream_notes(struct elements *elements, struct resp_slice group,

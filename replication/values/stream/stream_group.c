@@ -21,7 +21,6 @@
 #define CURSOR_BYTES (8 + 2 * STREAM_ID_BYTES + 8)
 #define MARK_BYTES (8 + STREAM_ID_BYTES)
 #define RELEASES_BYTES 8
-#define LENGTH_BYTES 4
 #define NO_CONSUMER UINT32_MAX
 #define IS_RELEASED GROUP_TIMES_END_MS
 #define NUMBERS_BYTES 16 /* the two numbers of a consumer, or of a pending entry */
@@ -88,6 +87,10 @@ static uint64_t generation_of(struct resp_slice value) {
     return value.len < CURSOR_BYTES ? 0 : bytes_get_u64(value.data);
 }
 
+struct stream_group group_unread(struct elements *elements, struct resp_slice name) {
+    return (struct stream_group){.elements = elements, .name = name};
+}
+
 bool group_open(struct elements *elements, const struct stream_state *state, struct resp_slice name,
                 struct stream_group *out) {
     *out = (struct stream_group){.elements = elements,
@@ -117,7 +120,7 @@ static bool next_name(struct elements *elements, uint32_t *index, struct resp_sl
     for (uint32_t end = stream_first(elements);
          *index < end && elements_error(elements) == RD_OK;) {
         if (stream_note_parse(elements_at(elements, (*index)++)->name, name, &rest)) {
-            uint32_t behind = stream_notes(elements, *name, NOTE_TYPES).first;
+            uint32_t behind = stream_notes_first(elements, *name, NOTE_TYPES);
             *index = behind > *index ? behind : *index;
             return true;
         }
@@ -235,8 +238,9 @@ bool group_next_due(const struct stream_group *group, struct stream_id after,
     const struct elements *elements = group->elements;
     uint32_t i = stream_index_after(elements, stream_id_max(after, settled_id(group)));
     for (; i < elements_count(elements) && elements_error(elements) == RD_OK; i++) {
-        *out = stream_id_at(elements, i);
-        if (is_due(group, *out, elements_at(elements, i)) && !elements_is_behind_gap(elements, i)) {
+        const struct element *entry = elements_at(elements, i);
+        if (stream_id_of(entry->name, out) && is_due(group, *out, entry) &&
+            !elements_is_behind_gap(elements, i)) {
             return true;
         }
     }
@@ -245,9 +249,10 @@ bool group_next_due(const struct stream_group *group, struct stream_id after,
 
 /* True if XDEL may have removed entries from `id` on. */
 static bool has_deletions(const struct stream_group *group, struct stream_id id) {
-    struct stream_id from = stream_id_max(id, stream_oldest(group->elements));
-    return stream_length(group->elements) > 0 &&
-           stream_id_compare(group->state->deleted, from) >= 0;
+    const struct stream_id deleted = group->state->deleted;
+    return stream_id_compare(deleted, stream_id_max(id, STREAM_FIRST)) >= 0 &&
+           stream_length(group->elements) > 0 &&
+           stream_id_compare(deleted, stream_oldest(group->elements)) >= 0;
 }
 
 /* How many entries have ever been added up to `id`. Without counting that is known only at the two
@@ -374,7 +379,10 @@ static struct stream_pending read_pending(const struct element *element) {
 
 struct stream_span group_pending_from(const struct stream_group *group, struct stream_id id) {
     uint32_t first = elements_index(group->elements, pending_name(group, id));
-    uint32_t end = notes_of(group, NOTE_PENDING).end;
+    uint32_t end = stream_notes_first(group->elements, group->name, NOTE_OWNED);
+    if (elements_error(group->elements) != RD_OK) {
+        return (struct stream_span){0};
+    }
     return (struct stream_span){first < end ? first : end, end};
 }
 
@@ -394,14 +402,14 @@ bool group_find_pending(const struct stream_group *group, struct stream_id id,
 struct resp_slice group_owned_name(const struct stream_group *group,
                                    const struct stream_pending *pending) {
     const struct resp_slice consumer = pending->consumer;
-    const size_t len = LENGTH_BYTES + consumer.len + STREAM_ID_BYTES;
+    const size_t len = GROUP_OWNED_LENGTH_BYTES + consumer.len + STREAM_ID_BYTES;
     uint8_t *rest = stream_room(group->elements, len);
     if (rest == NULL) {
         return (struct resp_slice){0};
     }
     bytes_put_le32(rest, pending->release != 0 ? NO_CONSUMER : (uint32_t)consumer.len);
     if (consumer.len > 0) {
-        memcpy(rest + LENGTH_BYTES, consumer.data, consumer.len);
+        memcpy(rest + GROUP_OWNED_LENGTH_BYTES, consumer.data, consumer.len);
     }
     stream_id_put(rest + len - STREAM_ID_BYTES, pending->id);
     return stream_note_name(group->elements, group->name, NOTE_OWNED,
@@ -409,14 +417,14 @@ struct resp_slice group_owned_name(const struct stream_group *group,
 }
 
 struct stream_pending group_owned_at(const struct stream_group *group, uint32_t index) {
-    const struct resp_slice key = read_numbered(elements_at(group->elements, index)).key;
-    if (key.len < LENGTH_BYTES + STREAM_ID_BYTES) {
+    const struct resp_slice name = elements_at(group->elements, index)->name;
+    const struct resp_slice key = stream_note_rest(name, group->name);
+    if (key.len < GROUP_OWNED_LENGTH_BYTES + STREAM_ID_BYTES) {
         return (struct stream_pending){0};
     }
-    return (struct stream_pending){
-        .id = stream_id_get(key.data + key.len - STREAM_ID_BYTES),
-        .consumer = {key.data + LENGTH_BYTES, key.len - LENGTH_BYTES - STREAM_ID_BYTES},
-        .release = bytes_get_le32(key.data) == NO_CONSUMER};
+    return (struct stream_pending){.id = stream_id_get(key.data + key.len - STREAM_ID_BYTES),
+                                   .consumer = group_owner_in(group, name),
+                                   .release = bytes_get_le32(key.data) == NO_CONSUMER};
 }
 
 static bool have_same_consumer(const struct stream_pending *a, const struct stream_pending *b) {
@@ -517,8 +525,9 @@ static void mend_owned(const struct stream_group *group) {
     if (elements->has_gaps) {
         return;
     }
-    const struct stream_span all = notes_of(group, NOTE_PENDING),
-                             owned = notes_of(group, NOTE_OWNED);
+    const struct stream_span all = notes_of(group, NOTE_PENDING);
+    const struct stream_span owned = {all.end,
+                                      stream_notes_first(elements, group->name, NOTE_OWNED + 1)};
     if (all.end - all.first == owned.end - owned.first ||
         !elements_have_range(elements, all.first, owned.end - all.first)) {
         return;

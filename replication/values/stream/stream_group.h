@@ -27,6 +27,7 @@
 #define GROUP_NAME_MOST_BYTES 1024
 
 #define GROUP_OTHER_MARKS 4
+#define GROUP_OWNED_LENGTH_BYTES 4 /* in front of the consumer in group_owned_name */
 
 struct group_mark {
     uint64_t tag; /* of a run */
@@ -76,6 +77,10 @@ struct stream_pending {
  * one of `*out`. */
 bool group_open(struct elements *elements, const struct stream_state *state, struct resp_slice name,
                 struct stream_group *out);
+
+/* The group of that name, which need not be there, without its cursor: good only for
+ * group_acknowledge. */
+struct stream_group group_unread(struct elements *elements, struct resp_slice name);
 
 /* Returns all groups, sorted by name, and how many there are. */
 struct stream_group *group_list(struct elements *elements, const struct stream_state *state,
@@ -156,6 +161,16 @@ bool group_acknowledge(const struct stream_group *group, struct stream_id id);
  * behind all others. */
 struct resp_slice group_owned_name(const struct stream_group *group,
                                    const struct stream_pending *pending);
+
+/* The consumer in such a name, which it borrows. */
+static inline struct resp_slice group_owner_in(const struct stream_group *group,
+                                               struct resp_slice name) {
+    const struct resp_slice rest = stream_note_rest(name, group->name);
+    const size_t others = GROUP_OWNED_LENGTH_BYTES + STREAM_ID_BYTES;
+    return rest.len < others
+               ? (struct resp_slice){0}
+               : (struct resp_slice){rest.data + GROUP_OWNED_LENGTH_BYTES, rest.len - others};
+}
 
 /* The id and the consumer in such a note, by its index. `release` is 1 if it has none. */
 struct stream_pending group_owned_at(const struct stream_group *group, uint32_t index);

@@ -49,6 +49,9 @@ bool value_arg_is(const struct value_op *op, size_t index, const char *word) {
         return false;
     }
     const struct resp_slice *arg = &op->argv[index];
+    if (arg->len > 0 && ((arg->data[0] ^ (uint8_t)word[0]) & ~('a' ^ 'A')) != 0) {
+        return false; /* parsers try each option in turn, so this is the usual case */
+    }
     return arg->len == strlen(word) && strncasecmp((const char *)arg->data, word, arg->len) == 0;
 }
 

@@ -183,6 +183,9 @@ static enum removal remove_entry(struct remover *remover, struct stream_id id) {
 
 /* How many of the first entries are beyond the threshold. */
 static uint32_t count_beyond(const struct elements *elements, const struct trim *trim) {
+    if (trim->by == TRIM_LENGTH && elements_count(elements) <= trim->length) {
+        return 0;
+    }
     const uint32_t first = stream_first(elements), length = elements_count(elements) - first;
     const uint32_t count = trim->by == TRIM_IDS    ? stream_index(elements, trim->least) - first
                            : length > trim->length ? length - (uint32_t)trim->length
@@ -191,9 +194,10 @@ static uint32_t count_beyond(const struct elements *elements, const struct trim 
 }
 
 /* Entries that a group needs stay, and later ones go in their place. */
-static uint32_t trim_acknowledged(struct elements *elements, const struct stream_state *state,
-                                  const struct trim *trim, uint32_t wanted) {
-    struct remover remover = make_remover(elements, state, REFERENCES_ACKED);
+static uint32_t trim_acknowledged(struct elements *elements, const struct trim *trim,
+                                  uint32_t wanted) {
+    const struct stream_state state = stream_state(elements);
+    struct remover remover = make_remover(elements, &state, REFERENCES_ACKED);
     uint32_t removed = 0;
     for (uint32_t at = stream_first(elements);
          removed < wanted && at < elements_count(elements) && elements_error(elements) == RD_OK;) {
@@ -210,12 +214,12 @@ static uint32_t trim_acknowledged(struct elements *elements, const struct stream
 }
 
 /* Acknowledges the first `count` > 0 entries in all groups. Reads only those that are pending. */
-static void drop_references(struct elements *elements, const struct stream_state *state,
-                            uint32_t count) {
+static void drop_references(struct elements *elements, uint32_t count) {
+    const struct stream_state state = stream_state(elements);
     const struct stream_id oldest = stream_oldest(elements);
     const struct stream_id last = stream_id_at(elements, stream_first(elements) + count - 1);
     uint32_t group_count;
-    const struct stream_group *groups = group_list(elements, state, &group_count);
+    const struct stream_group *groups = group_list(elements, &state, &group_count);
     for (uint32_t i = 0; i < group_count; i++) {
         struct stream_span span = group_pending_from(&groups[i], oldest);
         while (span.first < span.end && elements_error(elements) == RD_OK) {
@@ -231,18 +235,17 @@ static void drop_references(struct elements *elements, const struct stream_state
     }
 }
 
-static uint32_t trim(struct elements *elements, const struct stream_state *state,
-                     const struct trim *trim) {
+static uint32_t trim(struct elements *elements, const struct trim *trim) {
     uint32_t count = trim->by != TRIM_NOT ? count_beyond(elements, trim) : 0;
     count = trim->limit != 0 && trim->limit < count ? (uint32_t)trim->limit : count;
     if (count == 0) {
         return 0;
     }
     if (trim->references == REFERENCES_ACKED) {
-        return trim_acknowledged(elements, state, trim, count);
+        return trim_acknowledged(elements, trim, count);
     }
     if (trim->references == REFERENCES_DELETE) {
-        drop_references(elements, state, count);
+        drop_references(elements, count);
     }
     elements_remove_range(elements, stream_first(elements), count);
     return count;
@@ -267,8 +270,7 @@ static void value_xtrim(struct value_op *op) {
         value_error(op, "ERR syntax error, XTRIM must be called with a trimming strategy");
     }
     if (!value_checked(op) && collection_is(op, KIND_STREAM)) {
-        const struct stream_state state = stream_state(op->elements);
-        resp_write_int(&op->w, trim(op->elements, &state, &how));
+        resp_write_int(&op->w, trim(op->elements, &how));
     }
 }
 
@@ -319,7 +321,7 @@ static void value_xadd(struct value_op *op) {
     stream_add(op->elements, &state, addition.id, op->argv + addition.fields_at,
                op->argc - addition.fields_at);
     stream_set_state(op->elements, &state);
-    trim(op->elements, &state, &addition.trim);
+    trim(op->elements, &addition.trim);
     stream_write_id(&op->w, addition.id);
 }
 

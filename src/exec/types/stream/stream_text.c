@@ -3,10 +3,10 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/digits.h"
 #include "exec/types/collections.h"
 #include "replication/values/ring/database.h"
 
@@ -138,8 +138,11 @@ void stream_bad_subcommand(struct value_op *op, const char *command) {
 /* ---- replies ------------------------------ */
 
 size_t stream_id_text(struct stream_id id, char out[STREAM_ID_TEXT]) {
-    return (size_t)snprintf(out, STREAM_ID_TEXT, "%llu-%llu", (unsigned long long)id.ms,
-                            (unsigned long long)id.seq);
+    uint8_t *at = digits_put((uint8_t *)out, id.ms);
+    *at = '-';
+    at = digits_put(at + 1, id.seq);
+    *at = '\0';
+    return (size_t)(at - (uint8_t *)out);
 }
 
 void stream_write_id(struct resp_writer *w, struct stream_id id) {

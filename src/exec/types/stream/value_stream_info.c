@@ -52,7 +52,7 @@ static void write_cursor(struct value_op *op, const struct stream_group *group) 
 }
 
 void value_xinfo_groups(struct value_op *op) {
-    uint32_t count, consumers;
+    uint32_t count;
     if (value_checked(op) || !stream_is_there(op)) {
         return;
     }
@@ -60,10 +60,9 @@ void value_xinfo_groups(struct value_op *op) {
     const struct stream_group *groups = group_list(op->elements, &state, &count);
     resp_write_array(&op->w, count);
     for (uint32_t i = 0; i < count; i++) {
-        group_consumers(&groups[i], &consumers);
         resp_write_map(&op->w, 6);
         write_name(op, groups[i].name);
-        write_number(op, "consumers", consumers);
+        write_number(op, "consumers", group_count_consumers(&groups[i]));
         write_number(op, "pending", count_pending(&groups[i]));
         write_cursor(op, &groups[i]);
     }

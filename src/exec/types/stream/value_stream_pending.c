@@ -8,19 +8,29 @@
 #define AUTOCLAIM_MOST (INT64_MAX / 16)
 #define AUTOCLAIM_LOOKS 10 /* pending entries that are looked at for each one that is wanted */
 
-void value_xack(struct value_op *op) {
+static bool has_group(struct elements *elements, struct resp_slice name) {
+    const struct stream_state state = stream_state(elements);
     struct stream_group group;
+    return group_open(elements, &state, name, &group);
+}
+
+/* As in Redis, without the group nobody complains about the ids. */
+void value_xack(struct value_op *op) {
     struct stream_id id;
     int64_t count = 0;
     if (value_checked(op) || !collection_is(op, KIND_STREAM)) {
         return;
     }
-    const struct stream_state state = stream_state(op->elements);
-    bool there = group_open(op->elements, &state, op->argv[2], &group);
-    if (there && !stream_arg_ids(op, 3, op->argc)) {
+    size_t end = 3;
+    while (end < op->argc && stream_id_parse(op->argv[end], 0, &id, NULL)) {
+        end++;
+    }
+    if (end < op->argc && has_group(op->elements, op->argv[2])) {
+        stream_arg_ids(op, end, op->argc);
         return;
     }
-    for (size_t i = 3; i < op->argc && there; i++) {
+    const struct stream_group group = group_unread(op->elements, op->argv[2]);
+    for (size_t i = 3; i < end; i++) {
         count += stream_id_parse(op->argv[i], 0, &id, NULL) && group_acknowledge(&group, id);
     }
     resp_write_int(&op->w, count);

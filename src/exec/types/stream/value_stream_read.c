@@ -445,7 +445,8 @@ void value_xreadgroup(struct value_op *op) {
     if (!stream_parse_read(op, &read) || value_checked(op)) {
         return;
     }
-    for (size_t i = 0; i < op->place_count; i++) { /* nothing is delivered if one is wrong */
+    /* Nothing is delivered if one of several is wrong. */
+    for (size_t i = 0; op->place_count > 1 && i < op->place_count; i++) {
         if (!open_reader(op, i, &reader)) {
             return;
         }

@@ -389,7 +389,7 @@ enum call_progress cmd_xread(struct call *call) {
     }
     if (!stream_parse_read(&op, &read) || !read.blocks || call->client == NULL ||
         read.streams > TRANSACTION_MOST_KEYS) {
-        return cmd_value_places(call);
+        return multi_alone(call);
     }
     for (size_t i = 1; i < read.streams; i++) {
         if (!cmd_value_one_slot(call, &call->argv[read.keys_at], &call->argv[read.keys_at + i])) {

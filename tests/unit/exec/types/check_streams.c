@@ -471,6 +471,70 @@ START_TEST(an_entry_that_both_sides_claim_has_one_consumer) {
 }
 END_TEST
 
+#define CONSUMERS 300
+
+static unsigned share_of(unsigned consumer) {
+    static const unsigned shares[] = {1, 1, 0, 31, 1, 32, 2, 33, 0, 0, 70};
+    return consumer < 100 ? shares[consumer % (sizeof shares / sizeof *shares)]
+                          : consumer % 97 == 0;
+}
+
+/* Names of several lengths, with none, few and many entries. The last one has no note: it was
+ * removed while its claim was hidden by another, which was acknowledged meanwhile. */
+START_TEST(consumers_are_counted_as_they_are_listed) {
+    struct side a = {.actor = 1, .now_ms = 1000}, b = {.actor = 2, .now_ms = 900000};
+    struct side c = {.actor = 3, .now_ms = 990000};
+    struct elements elements;
+    char line[100];
+    open_elements(&a.object, 1, &elements);
+    run_on(&a, &elements, "XGROUP CREATE s g 0 MKSTREAM");
+    for (unsigned i = 0; i < CONSUMERS; i++) {
+        for (unsigned k = 0; k < share_of(i); k++) {
+            run_on(&a, &elements, "XADD s 1-* f v");
+        }
+        snprintf(line, sizeof line, "XREADGROUP GROUP g c%u STREAMS s >", i);
+        run_on(&a, &elements, line);
+    }
+    MUST(strstr(run_on(&a, &elements, "XINFO GROUPS s"), "consumers\r\n:300\r\n") != NULL);
+    write_changes(&a, &elements);
+    elements_free(&elements);
+    meet(&a, &b);
+    run(&a, "XCLAIM s g c50x 0 1-5");
+    run(&b, "XCLAIM s g c0 0 1-5");
+    meet(&b, &c);
+    meet(&a, &b);
+    MUST(strstr(run(&a, "XINFO GROUPS s"), "consumers\r\n:301\r\n") != NULL); /* these are sorted */
+    expect(run(&a, "XGROUP DELCONSUMER s g c50x"), ":0\r\n");
+    MUST(strstr(run(&a, "XINFO GROUPS s"), "consumers\r\n:300\r\n") != NULL);
+    expect(run(&c, "XACK s g 1-5"), ":1\r\n");
+    meet(&a, &c);
+    MUST(strstr(run(&a, "XINFO GROUPS s"), "consumers\r\n:301\r\n") != NULL);
+    const char *listed = run(&a, "XINFO CONSUMERS s g");
+    MUST(strncmp(listed, "*301\r\n", strlen("*301\r\n")) == 0);
+    MUST(strstr(listed, "c50x\r\n$7\r\npending\r\n:1\r\n") != NULL);
+    for (unsigned i = 0; i < CONSUMERS; i++) { /* 1-5 was of c3 */
+        snprintf(line, sizeof line, "c%u\r\n$7\r\npending\r\n:%u\r\n", i, share_of(i) - (i == 3));
+        MUST(strstr(listed, line) != NULL);
+    }
+    free_side(&a);
+    free_side(&b);
+    free_side(&c);
+}
+END_TEST
+
+START_TEST(a_wrong_id_acknowledges_nothing) {
+    struct side side = {.actor = 1, .now_ms = 1000};
+    run(&side, "XADD s 1-1 f v");
+    expect(run(&side, "XACK s g 1-1 wrong"), ":0\r\n");
+    run(&side, "XGROUP CREATE s g 0");
+    run(&side, "XREADGROUP GROUP g c STREAMS s >");
+    MUST(strstr(run(&side, "XACK s g 1-1 wrong"), "-ERR Invalid stream ID") != NULL);
+    expect(run(&side, "XACK s other 1-1"), ":0\r\n");
+    expect(run(&side, "XACK s g 1-1 1-1"), ":1\r\n");
+    free_side(&side);
+}
+END_TEST
+
 START_TEST(an_entry_is_released_on_one_side_and_claimed_on_the_other) {
     struct side a = {.actor = 1, .now_ms = 1000}, b = {.actor = 2, .now_ms = 9000};
     fill_group(&a);
@@ -697,6 +761,8 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, entries_of_one_write_share_a_run);
     tcase_add_test(tcase, commands_look_at_what_they_reply);
     tcase_add_test(tcase, an_entry_that_both_sides_claim_has_one_consumer);
+    tcase_add_test(tcase, consumers_are_counted_as_they_are_listed);
+    tcase_add_test(tcase, a_wrong_id_acknowledges_nothing);
     tcase_add_test(tcase, an_entry_is_released_on_one_side_and_claimed_on_the_other);
     tcase_add_test(tcase, a_message_of_both_sides_is_not_added_again);
     tcase_add_loop_test(tcase, group_skips_a_gap, 0, test_share(40));
