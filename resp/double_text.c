@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/digits.h"
+
 #define MOST_DIGITS 17 /* that a double needs */
 
 struct decimal {
@@ -89,8 +91,9 @@ size_t double_text(double value, char out[DOUBLE_TEXT_BYTES]) {
                                        isnan(value) ? "nan" : "inf");
     }
     if (size <= 0x1p62 && size == (double)(int64_t)size) {
-        return sign +
-               (size_t)snprintf(out + sign, DOUBLE_TEXT_BYTES - sign, "%" PRId64, (int64_t)size);
+        uint8_t *end = digits_put((uint8_t *)out + sign, (uint64_t)size);
+        *end = '\0';
+        return (size_t)(end - (uint8_t *)out);
     }
     if (!find_short(size, &decimal)) {
         find_digits(size, &decimal);

@@ -91,12 +91,12 @@ struct resp_slice database_shown(struct resp_slice key) {
 /* The bits of the number the other way round: 1 lies in the middle, 2 and 3 in the middle of the
  * halves. */
 uint16_t database_slot(uint32_t number) {
-    uint16_t slot = 0;
     assert(number > 0 && number < DATABASE_MOST);
-    for (unsigned i = 0; i < 2 * NUMBER_BITS; i++) {
-        slot = (uint16_t)(slot << 1 | (number >> i & 1));
-    }
-    return slot;
+    uint32_t bits = (number & 0x5555) << 1 | (number >> 1 & 0x5555);
+    bits = (bits & 0x3333) << 2 | (bits >> 2 & 0x3333);
+    bits = (bits & 0x0f0f) << 4 | (bits >> 4 & 0x0f0f);
+    bits = (bits & 0x00ff) << 8 | bits >> 8;
+    return (uint16_t)(bits >> (16 - 2 * NUMBER_BITS));
 }
 
 uint32_t database_in_slot(uint16_t slot) {

@@ -34,7 +34,7 @@ _Static_assert(DATABASE_MOST == SLOT_COUNT, "each database has a slot of its own
 /* The slot of a key that begins with the head of a database. A page lies with its collection. */
 static uint16_t slot_of_named(enum partitioner partitioner, struct resp_slice key,
                               uint32_t database) {
-    const struct resp_slice owner = compat_collection_key(key);
+    const struct resp_slice owner = database == DATABASE_SCRIPTS ? compat_collection_key(key) : key;
     return owner.len != key.len ? slot_of_key(partitioner, owner.data, owner.len)
                                 : database_slot(database);
 }

@@ -116,10 +116,14 @@ static bool push_compiled(lua_State *lua, struct resp_slice body, bool is_librar
 }
 
 /* Pushes the function of a script, or the error text; returns whether there is a function. Compiled
- * ones are found by a hash with a secret, which costs a tenth of the name that clients know. */
-static bool push_function(lua_State *lua, struct resp_slice body, bool is_library) {
+ * ones are found by a hash with a secret: of the name if that is known, else of the text, which
+ * costs a tenth of finding the name. */
+static bool push_function(lua_State *lua, const struct script_order *order, bool is_library) {
     struct script_engine *engine = script_engine_of(lua);
-    const uint64_t hash = hash_xxh64(body.data, body.len, engine->secret ^ is_library);
+    const bool has_name = order->name.len > 0;
+    const struct resp_slice key = has_name ? order->name : order->body;
+    const uint64_t hash =
+        hash_xxh64(key.data, key.len, engine->secret ^ (2U * has_name + is_library));
     lua_rawgeti(lua, LUA_REGISTRYINDEX, engine->functions);
     lua_pushlstring(lua, (const char *)&hash, sizeof hash);
     lua_rawget(lua, -2);
@@ -128,7 +132,7 @@ static bool push_function(lua_State *lua, struct resp_slice body, bool is_librar
         return true;
     }
     lua_pop(lua, 1);
-    if (!push_compiled(lua, body, is_library)) {
+    if (!push_compiled(lua, order->body, is_library)) {
         return false;
     }
     if (engine->compiled == MOST_COMPILED) {
@@ -270,7 +274,7 @@ static int run_script(lua_State *lua) {
     bool is_library = order->function.len > 0 || run->found != NULL;
     lua_settop(lua, 0);
     lua_pushcfunction(lua, explain);
-    if (!push_function(lua, order->body, is_library)) {
+    if (!push_function(lua, order, is_library)) {
         write_error_text(lua, run, lua_tostring(lua, -1));
         return 0;
     }
@@ -361,7 +365,7 @@ enum rd_err library_load(struct script_engine *engine, const struct script_order
 /* Run by lua_cpcall: leaves an error in the buffer that is given. */
 static int compile(lua_State *lua) {
     struct script_run *run = lua_touserdata(lua, 1);
-    if (!push_function(lua, run->order->body, false) &&
+    if (!push_function(lua, run->order, false) &&
         buf_printf(run->reply, "%s", lua_tostring(lua, -1)) != RD_OK) {
         return luaL_error(lua, "no memory");
     }

@@ -51,6 +51,7 @@ struct script_host {
 /* One run. All is borrowed. */
 struct script_order {
     struct resp_slice body;
+    struct resp_slice name;               /* script_name of `body`, in any case; or empty */
     struct resp_slice function;           /* to call, if `body` is a library; else empty */
     const struct resp_slice *keys, *args; /* KEYS and ARGV */
     size_t key_count, arg_count;

@@ -310,9 +310,10 @@ static void make_unique(struct transaction_keys *keys, enum partitioner partitio
         }
     }
     keys->count = kept;
+    const struct resp_slice *items = keys->items;
+    const uint16_t slot = kept > 1 ? slot_of_key(partitioner, items[0].data, items[0].len) : 0;
     for (size_t i = 1; i < kept && keys->one_slot; i++) {
-        keys->one_slot = slot_of_key(partitioner, keys->items[i].data, keys->items[i].len) ==
-                         slot_of_key(partitioner, keys->items[0].data, keys->items[0].len);
+        keys->one_slot = slot_of_key(partitioner, items[i].data, items[i].len) == slot;
     }
 }
 

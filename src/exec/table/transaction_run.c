@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/bounds.h"
+#include "base/digits.h"
 #include "exec/table/command_table.h"
 #include "exec/table/key_events.h"
 #include "exec/table/transaction_script.h"
@@ -71,6 +72,15 @@ static uint64_t busy_us(const struct run *run) {
     return (run->work + run->looks * VALUE_LOOK_WORK) / VALUE_WORK_PER_US;
 }
 
+/* Appends an integer reply, or the head of an array. */
+static enum rd_err append_number(struct buf *reply, char marker, uint64_t number) {
+    uint8_t line[DIGITS_MAX + 3] = {(uint8_t)marker};
+    uint8_t *end = digits_put(line + 1, number);
+    *end++ = '\r';
+    *end++ = '\n';
+    return buf_append(reply, line, (size_t)(end - line));
+}
+
 /* Runs a command's function on one place (NULL: it has no key); the reply is in run->one. */
 static enum rd_err apply(struct run *run, const struct command *row, const struct resp_slice *argv,
                          size_t argc, struct rmw_place *place) {
@@ -118,14 +128,14 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
 static enum rd_err apply_to_each(struct run *run, const struct command *row,
                                  const struct resp_slice *argv, size_t argc) {
     struct command_keys keys = command_keys(row, argv, argc);
-    int64_t sum = 0;
+    uint64_t sum = 0;
     enum rd_err err = RD_OK;
     if ((argc - keys.first) % keys.step != 0) {
         return buf_printf(run->reply, "-ERR wrong number of arguments for '%s' command\r\n",
                           row->name);
     }
     if (row->joint == VALUE_LISTED) {
-        err = buf_printf(run->reply, "*%zu\r\n", keys.count);
+        err = append_number(run->reply, '*', keys.count);
     }
     for (size_t i = 0; i < keys.count && err == RD_OK; i++) {
         const struct resp_slice *key = &argv[command_key(&keys, i)];
@@ -142,7 +152,7 @@ static enum rd_err apply_to_each(struct run *run, const struct command *row,
         return err;
     }
     return row->joint == VALUE_SUMMED
-               ? buf_printf(run->reply, ":%lld\r\n", (long long)sum)
+               ? append_number(run->reply, ':', sum)
                : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
 }
 
@@ -336,8 +346,7 @@ static enum rd_err run_all(struct run *run) {
         return buf_printf(run->reply, run->proto == 2 ? "*-1\r\n" : "_\r\n");
     }
     if (err == RD_OK) {
-        err = count == 1 ? buf_append(run->reply, "*1\r\n", 4) /* one script, mostly */
-                         : buf_printf(run->reply, "*%llu\r\n", (unsigned long long)count);
+        err = append_number(run->reply, '*', count);
     }
     for (uint64_t i = 0; i < count && err == RD_OK; i++) {
         struct resp_slice *argv, room[VALUE_FEW_ARGS];

@@ -155,7 +155,8 @@ enum rd_err scripted_sort(struct run *run, struct value_op *op) {
 /* ---- commands of a script -------------------------------------------------------------------- */
 
 static bool is_publish(const struct command *row) {
-    return strcmp(row->name, "publish") == 0 || strcmp(row->name, "spublish") == 0;
+    return (row->flags & COMMAND_PUBSUB) != 0 &&
+           (strcmp(row->name, "publish") == 0 || strcmp(row->name, "spublish") == 0);
 }
 
 /* Why a script may not call this; NULL: it may. */
@@ -438,6 +439,7 @@ static bool find_code(const struct run *run, const struct command *row, struct r
     struct scripted *scripted = run->scripted;
     const bool read_only = strstr(row->name, "_ro") != NULL;
     const char *error = NULL;
+    order->name = scripted_is_by_name(row) ? given : (struct resp_slice){0};
     if (scripted_is_by_name(row) && !find_named(run, &given)) {
         error = "NOSCRIPT No matching script. Please use EVAL.";
     } else if (is_fcall(row->name)) {
@@ -454,8 +456,7 @@ static bool find_code(const struct run *run, const struct command *row, struct r
         }
     } else {
         struct script_header header;
-        bool right = script_read_header(given, &header, wrong);
-        if (!right) {
+        if (!script_read_header(given, &header, wrong)) {
             return false;
         }
         error = read_only && header.bytes > 0 && !header.no_writes ? MAY_WRITE : NULL;
