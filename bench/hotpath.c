@@ -222,27 +222,37 @@ static void put_word(FILE *out, const char *word, size_t len, unsigned number, u
     fprintf(out, "$%zu\r\n%s\r\n", strlen(text), text);
 }
 
-/* `command`: words with one space between them. Request i is about element i + `first`. */
-static void make_requests(struct requests *out, const char *command, unsigned first) {
-    size_t size = 0, words = 1;
-    FILE *file = open_memstream(&out->bytes, &size);
-    if (file == NULL) {
-        die("out of memory");
-    }
+/* `command`: words with one space between them, as for put_word. */
+static void put_request(FILE *out, const char *command, unsigned number, unsigned element) {
+    size_t words = 1;
     for (const char *at = command; *at != '\0'; at++) {
         words += *at == ' ';
     }
+    fprintf(out, "*%zu\r\n", words);
+    for (const char *at = command; *at != '\0'; at += *at == ' ') {
+        size_t len = strcspn(at, " ");
+        put_word(out, at, len, number, element);
+        at += len;
+    }
+}
+
+/* Returns a file for their bytes. Closing it notes where the last one ends. */
+static FILE *open_requests(struct requests *out) {
+    FILE *file = open_memstream(&out->bytes, &out->at[KEYS]);
+    if (file == NULL) {
+        die("out of memory");
+    }
+    return file;
+}
+
+/* Request i is about element i + `first`. */
+static void make_requests(struct requests *out, const char *command, unsigned first) {
+    FILE *file = open_requests(out);
     for (unsigned i = 0; i < KEYS; i++) {
         out->at[i] = (size_t)ftell(file);
-        fprintf(file, "*%zu\r\n", words);
-        for (const char *at = command; *at != '\0'; at += *at == ' ') {
-            size_t len = strcspn(at, " ");
-            put_word(file, at, len, i, (i + first) % ELEMENTS);
-            at += len;
-        }
+        put_request(file, command, i, (i + first) % ELEMENTS);
     }
     fclose(file);
-    out->at[KEYS] = size;
 }
 
 /* Sends `depth` requests about consecutive keys and turns the servers until all replies have come. */
@@ -394,18 +404,64 @@ static void measure_large(struct rig *rig) {
     measure(rig, "three_lrem_large", "LREM large-list 0 absent", 1);
 }
 
+static void ask_once(struct rig *rig, const char *command) {
+    struct requests requests;
+    make_requests(&requests, command, 0);
+    ask(rig, &requests, 0, 1);
+    free(requests.bytes);
+}
+
+/* XADD, XREADGROUP and XACK by turns, on a stream that has nodes and keeps its length. Each counts
+ * as an operation. */
+static void measure_stream(struct rig *rig, const char *name) {
+    static const char *const commands[] = {"XADD stream MAXLEN ~ 1000 1-# f %",
+                                           "XREADGROUP GROUP group worker COUNT 1 STREAMS stream >",
+                                           "XACK stream group 1-#"};
+    enum { COMMANDS = sizeof commands / sizeof commands[0] };
+    struct requests rounds[1 + ROUNDS];
+    if (!wants(rig, name)) {
+        return;
+    }
+    fill(rig, "XADD stream 0-* f %");
+    ask_once(rig, "XGROUP CREATE stream group $");
+    for (unsigned round = 0, number = 0; round <= ROUNDS; round++) {
+        FILE *file = open_requests(&rounds[round]);
+        for (unsigned i = 0; i < KEYS; i++, number++) {
+            rounds[round].at[i] = (size_t)ftell(file);
+            put_request(file, commands[number % COMMANDS], number / COMMANDS, 0);
+        }
+        fclose(file);
+    }
+    repeat(rig, &rounds[0], KEYS, DEPTH);
+    rest(rig);
+    CALLGRIND_START_INSTRUMENTATION;
+    CALLGRIND_ZERO_STATS;
+    for (size_t round = 1; round <= ROUNDS; round++) {
+        rig->fd = rig->fds[round % rig->count];
+        repeat(rig, &rounds[round], KEYS, DEPTH);
+    }
+    dump(name, ROUNDS * KEYS);
+    for (size_t round = 0; round <= ROUNDS; round++) {
+        free(rounds[round].bytes);
+    }
+}
+
+/* A group of KEYS * ELEMENTS consumers, each of which has a pending entry. */
+static void measure_consumers(struct rig *rig, const char *name) {
+    if (wants(rig, name)) {
+        fill(rig, "XADD jobs 0-* f %");
+        ask_once(rig, "XGROUP CREATE jobs group 0");
+        fill(rig, "XREADGROUP GROUP group consumer-& COUNT 1 STREAMS jobs >");
+        measure(rig, name, "XINFO GROUPS jobs", 1);
+    }
+}
+
 /* Writes to the long hash while a client listens for keys that expire. */
 static void measure_events(struct rig *rig) {
     const int asker = rig->fd, listener = connect_to((uint16_t)rig->servers[0]->config->port);
-    static const char *const commands[] = {"CONFIG SET notify-keyspace-events Ex",
-                                           "SUBSCRIBE __keyevent@0__:expired"};
     rig->fd = listener;
-    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
-        struct requests requests;
-        make_requests(&requests, commands[i], 0);
-        ask(rig, &requests, 0, 1);
-        free(requests.bytes);
-    }
+    ask_once(rig, "CONFIG SET notify-keyspace-events Ex");
+    ask_once(rig, "SUBSCRIBE __keyevent@0__:expired");
     rig->fd = asker;
     measure(rig, "hset_of_500_with_events", "HSET hash key:# @", 1);
     close(listener);
@@ -539,6 +595,8 @@ int main(int argc, char **argv) {
     measure(&rig, "hset_of_500_16", "HSET hash key:# @", DEPTH);
     measure(&rig, "hget_of_500_16", "HGET hash key:#", DEPTH);
     measure(&rig, "set_one_key_16", "SET one @", DEPTH);
+    measure_stream(&rig, "stream_16");
+    measure_consumers(&rig, "xinfo_groups_of_1280");
     measure_events(&rig);
     rig_stop(&rig);
 
@@ -555,6 +613,7 @@ int main(int argc, char **argv) {
     measure(&rig, "three_hset_of_500_16", "HSET hash key:# @", DEPTH);
     measure_types(&rig, "three_");
     measure_large(&rig);
+    measure_stream(&rig, "three_stream_16");
     rig_stop(&rig);
 
     snprintf(dir + len, sizeof dir - len, "/store");

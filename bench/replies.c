@@ -86,10 +86,14 @@ static enum reply_kind single_read(const uint8_t *data, size_t len, struct reply
 enum reply_kind reply_read(const uint8_t *data, size_t len, struct reply *out) {
     struct reply reply, item;
     enum reply_kind kind = single_read(data, len, &reply);
-    for (int64_t i = 0; kind == REPLY_ARRAY && i < reply.number; i++) {
+    for (int64_t left = kind == REPLY_ARRAY ? reply.number : 0; left > 0; left--) {
         enum reply_kind inner = single_read(data + reply.bytes, len - reply.bytes, &item);
-        if (inner <= REPLY_BAD || inner == REPLY_ARRAY) {
-            return inner == REPLY_ARRAY ? REPLY_BAD : inner;
+        if (inner <= REPLY_BAD) {
+            return inner;
+        }
+        if (inner == REPLY_ARRAY && item.number > 0 &&
+            __builtin_add_overflow(left, item.number, &left)) {
+            return REPLY_BAD;
         }
         reply.bytes += item.bytes;
     }

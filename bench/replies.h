@@ -1,4 +1,4 @@
-/* Just enough of RESP2 to count replies fast: single ones, and arrays of those.
+/* Just enough of RESP2 to count replies fast: single ones, and arrays of any depth.
  * (tests/lib/reader.h reads all there are.) */
 #ifndef RD_BENCH_REPLIES_H
 #define RD_BENCH_REPLIES_H

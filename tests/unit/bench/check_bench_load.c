@@ -230,7 +230,7 @@ static const struct {
     {":1x\r\n", REPLY_BAD, 0, NULL},
     {":\r\n", REPLY_BAD, 0, NULL},
     {"*2\r\n$1\r\na\r\n:7\r\n", REPLY_ARRAY, 2, NULL},
-    {"*1\r\n*0\r\n", REPLY_BAD, 0, NULL},
+    {"*3\r\n*0\r\n*2\r\n*1\r\n:1\r\n*-1\r\n:2\r\n", REPLY_ARRAY, 3, NULL},
     {"+OK\n", REPLY_BAD, 0, NULL},
 };
 
