@@ -16,6 +16,9 @@ struct node_stats {
     uint64_t commands_unfenced;   /* that it has computed without an owner */
     uint64_t entries_repeated;    /* times that a follower has rejected an entry of this node */
     uint64_t partitions_led;      /* that it is the owner of */
+    uint64_t map_changes;         /* of logs that were in use (owner/sharing.h); of these: */
+    uint64_t maps_without_all;    /* while a member was out of reach, */
+    uint64_t maps_entered_late;   /* and since the time for closing was over */
     uint64_t conversions_pending; /* see conversions_pending */
     uint64_t never;               /* 0, for counters of INFO that count nothing */
     uint64_t frames_refused, links_refused, store_errors, corrupt_rows;

@@ -90,6 +90,7 @@
     X(READ_PURGES_ALONE, "a read purges what has expired, whatever other replicas have")           \
     X(PART_PASSES_FOR_A_DOCUMENT, "writes take a document that has arrived in part for all of it") \
     X(REPEATED_ADD_TRUSTS_A_TIMER, "SADD writes nothing if all nodes have long been healthy")      \
+    X(REPEAT_IN_A_NEW_MAP, "a node changes its map of logs at once, and repeats what was open")    \
     X(FLUSH_LEAVES_NO_FLOORS, "FLUSHDB does not note how much of a counter it has deleted")        \
     X(FLUSH_IGNORES_FOLDS, "FLUSHDB does not delete a key again whose tombstone was overtaken")
 

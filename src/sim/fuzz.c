@@ -350,6 +350,9 @@ static void collect(const struct run *run, struct fuzz_result *out) {
     out->sometimes[SOMETIMES_TAKEOVER] = nodes.owner_takeovers;
     out->sometimes[SOMETIMES_REPEATED] = nodes.commands_repeated;
     out->sometimes[SOMETIMES_NEW_LOG] = nodes.logs_begun_anew;
+    out->sometimes[SOMETIMES_NEW_MAP] = nodes.map_changes;
+    out->sometimes[SOMETIMES_MAP_WITHOUT_ALL] = nodes.maps_without_all;
+    out->sometimes[SOMETIMES_MAP_LATE] = nodes.maps_entered_late;
     out->sometimes[SOMETIMES_UNFENCED] = nodes.commands_unfenced;
     out->sometimes[SOMETIMES_SECOND_ROUND] = nodes.second_rounds;
     out->sometimes[SOMETIMES_STAND_IN] = nodes.stand_ins;

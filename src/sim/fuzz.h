@@ -15,6 +15,9 @@
     X(TAKEOVER, "a partition was taken over")                                                      \
     X(REPEATED, "commands were sent to the new owner again")                                       \
     X(NEW_LOG, "a log was begun anew")                                                             \
+    X(NEW_MAP, "a node changed its map of logs")                                                   \
+    X(MAP_WITHOUT_ALL, "it did so while a member was out of reach")                                \
+    X(MAP_LATE, "it did so before all had closed the old one")                                     \
     X(UNFENCED, "a command was computed without an owner")                                         \
     X(SECOND_ROUND, "a plain SET wrote a second time")                                             \
     X(STAND_IN, "a fallback's acknowledgement counted")                                            \

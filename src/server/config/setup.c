@@ -93,6 +93,7 @@ void setup_node_conf(const struct config *config, struct node_conf *out) {
     out->partitioner = (enum partitioner)config->partitioner;
     out->conflict_resolution = (enum conflict_resolution)config->conflict_resolution;
     out->strict_databases = config->strict_databases;
+    out->databases = config_databases(config);
     out->vnodes = (uint32_t)config->vnodes;
     out->group = (uint16_t)config->replica_group;
     setup_announce_host(config, out->announce_host);

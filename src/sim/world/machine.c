@@ -712,6 +712,9 @@ void machine_add_stats(struct node_stats *sum, const struct node *node) {
     sum->commands_repeated += one.commands_repeated;
     sum->commands_unfenced += one.commands_unfenced;
     sum->entries_repeated += one.entries_repeated;
+    sum->map_changes += one.map_changes;
+    sum->maps_without_all += one.maps_without_all;
+    sum->maps_entered_late += one.maps_entered_late;
     sum->fresh_incarnations += one.fresh_incarnations;
     sum->dot_clashes += one.dot_clashes;
     sum->frames_refused += one.frames_refused;

@@ -67,7 +67,8 @@ static void pack_command(struct buf *out, struct command command, const char *ke
 static enum rd_err unpack_command(struct resp_slice bytes, struct command *out) {
     const struct core core = {.conf = rig_conf()};
     *out = (struct command){0};
-    const enum rd_err err = command_unpack(&(struct unpacker){.bytes = bytes}, &core, out);
+    const enum rd_err err =
+        command_unpack(&(struct unpacker){.bytes = bytes}, &(struct log_map){.core = &core}, out);
     blob_unref(out->key);
     blob_unref(out->order);
     buf_free(&out->others);
@@ -171,12 +172,12 @@ START_TEST(sessions_and_their_replies_are_bounded) {
     struct session *session = sessions_find(&sessions, 2);
     ck_assert_int_eq(buf_append(&command.result.bytes, reply, sizeof(reply)), RD_OK);
     command.id = 1;
-    session_add(session, &command, true, NULL);
+    session_add(session, &command, true);
     ck_assert(session_find_result(session, 1, &result, &bytes));
     ck_assert_int_eq(result.verdict, VERDICT_FORGOTTEN);
     buf_truncate(&command.result.bytes, SESSION_REPLY_BYTES);
     while (command.id++ < 2 * SESSION_BYTES / SESSION_REPLY_BYTES)
-        session_add(session, &command, true, NULL);
+        session_add(session, &command, true);
     ck_assert_uint_le(buf_len(&session->results), SESSION_BYTES);
     ck_assert(!session_find_result(session, 2, &result, &bytes));
     ck_assert(session_find_result(session, session->last, &result, &bytes));
@@ -197,7 +198,7 @@ static bool note_entries(void *arg, unsigned from, unsigned to, const struct wir
     struct owner_message message;
     (void)arg, (void)from, (void)to;
     while (msg->kind == WIRE_OWNERS && unpack_has_more(&unpacker)) {
-        ck_assert(message_unpack(&unpacker, PARTITIONS, &message));
+        ck_assert(message_unpack(&unpacker, partition_count(&cluster.nodes[0].conf), &message));
         if (message.kind == MESSAGE_ENTRY)
             last_entry = message;
     }
@@ -251,6 +252,7 @@ static bool is_refused(unsigned to, struct resp_slice messages) {
 static bool is_message_refused(unsigned to, struct owner_message message) {
     struct buf bytes = {0};
     message.partition = message.partition != 0 ? message.partition : last_entry.partition;
+    message.map_id = last_entry.map_id;
     message.epoch = message.epoch != 0 ? message.epoch : last_entry.epoch;
     pack_message(&bytes, &message);
     const bool result = is_refused(to, resp_slice_of(&bytes));
@@ -272,7 +274,7 @@ END_TEST
 
 #define EMPTY_ENTRY BYTES("\0\0")
 static const struct owner_message malformed[] = {
-    {.kind = MESSAGE_WANT, .partition = PARTITIONS + DATABASE_SCRIPTS},
+    {.kind = MESSAGE_WANT, .partition = 2 * PARTITIONS + DATABASE_SCRIPTS},
     {.kind = MESSAGE_RECOVER}, /* in an ordinary database */
     {.kind = MESSAGE_PREPARE, .epoch = UINT64_MAX},
     {.kind = MESSAGE_REFUSE, .refuse.promised = UINT64_MAX},
