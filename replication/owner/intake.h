@@ -14,4 +14,8 @@ enum rd_err intake_on_commands(struct owners *owners, struct partition *partitio
 /* Passes a RESULT, STATUS or ENDED on to the sender that it is for. */
 void intake_relay_back(struct owners *owners, uint16_t member, const struct owner_message *message);
 
+/* Answers a COMMANDS of an epoch that this node does not own: with ENDED. */
+void intake_refuse(struct owners *owners, const struct partition *partition, uint16_t member,
+                   const struct owner_message *message);
+
 #endif

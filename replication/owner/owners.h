@@ -17,6 +17,8 @@
  * majority is in reach, the same executor runs *unfenced*:
  * without a log, and with plain writes (fan_out.h). doc/internals/requests.md has the reasons.
  *
+ * In database 0 many partitions share one log (sharing.h), and count as one partition here.
+ *
  * A strict database takes the same path, with a log that is on disk (vote.h), and never runs
  * unfenced.
  *
@@ -102,6 +104,10 @@ void owners_begin_stop(struct owners *owners);
 /* To be called with each EV_TIMER, and when owners_due_us has come. */
 void owners_on_timer(struct owners *owners);
 uint64_t owners_due_us(const struct owners *owners);
+
+/* After owners_on_timer: a member that is to be sent gossip now, since it disagrees on which
+ * partitions share logs (sharing.h). MEMBER_NONE: there is no further one. */
+uint16_t owners_take_gossip_turn(struct owners *owners);
 
 /* Begins renewals and conversions, and tells peers of jobs. To be called about each
  * PEERS_TICK_US. */

@@ -311,8 +311,23 @@ static void bound_first(struct replica *replica) {
     replica->bound = false;
 }
 
+/* An entry of a log awaits only one of its bound rows (replica_is_stored_with_others), and it is not
+ * noted which. So when one could not be emitted, all entries of the batch are told. */
+static void fail_log_entries(struct replica *replica, uint64_t batch, enum rd_err err) {
+    for (struct replica_entry *entry = replica->committing; entry != NULL; entry = entry->next) {
+        for (struct waiter *waiter = take_waiters(entry), *next; waiter != NULL; waiter = next) {
+            next = waiter->next;
+            if (waiter->asker.kind == ASKER_ENTRY && waiter->batch == batch)
+                replica_answer(replica, entry, waiter, err);
+            else
+                replica_append(entry, waiter);
+        }
+    }
+}
+
 size_t replica_flush(struct replica *replica, uint64_t batch, uint64_t *bytes) {
     size_t count = 0;
+    enum rd_err bound_err = RD_OK;
     while (replica->dirty != NULL) {
         if (*bytes > 0 && *bytes + bytes_of(replica->dirty) > REPLICA_BATCH_BYTES) {
             if (replica->bound)
@@ -323,13 +338,18 @@ size_t replica_flush(struct replica *replica, uint64_t batch, uint64_t *bytes) {
         struct replica_entry *entry = replica->dirty;
         replica->dirty = entry->next_dirty;
         entry->next_dirty = NULL;
-        entry->dirty = entry->bound = false;
-        enum rd_err err = flush_entry(replica, entry, batch, bytes);
-        if (err != RD_OK)
+        entry->dirty = false;
+        const enum rd_err err = flush_entry(replica, entry, batch, bytes);
+        if (err != RD_OK) {
+            bound_err = entry->bound ? err : bound_err;
             fail_entry(replica, entry, err);
-        else
+        } else {
+            entry->bound = false;
             count++;
+        }
     }
+    if (bound_err != RD_OK)
+        fail_log_entries(replica, batch, bound_err);
     replica->bound = false; /* they have all gone */
     replica->packed_bytes = 0;
     return count;

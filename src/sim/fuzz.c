@@ -340,6 +340,16 @@ static void count_requests(const struct run *run, struct fuzz_result *out) {
     }
 }
 
+static void count_owners(const struct node_stats *nodes, struct fuzz_result *out) {
+    out->sometimes[SOMETIMES_TAKEOVER] = nodes->owner_takeovers;
+    out->sometimes[SOMETIMES_REPEATED] = nodes->commands_repeated;
+    out->sometimes[SOMETIMES_NEW_LOG] = nodes->logs_begun_anew;
+    out->sometimes[SOMETIMES_NEW_MAP] = nodes->map_changes;
+    out->sometimes[SOMETIMES_MAP_WITHOUT_ALL] = nodes->maps_without_all;
+    out->sometimes[SOMETIMES_MAP_LATE] = nodes->maps_entered_late;
+    out->sometimes[SOMETIMES_UNFENCED] = nodes->commands_unfenced;
+}
+
 static void collect(const struct run *run, struct fuzz_result *out) {
     struct node_stats nodes;
     struct network_stats network;
@@ -347,13 +357,7 @@ static void collect(const struct run *run, struct fuzz_result *out) {
     world_stats(run->world, &nodes);
     network_stats(world_network(run->world), &network);
     count_requests(run, out);
-    out->sometimes[SOMETIMES_TAKEOVER] = nodes.owner_takeovers;
-    out->sometimes[SOMETIMES_REPEATED] = nodes.commands_repeated;
-    out->sometimes[SOMETIMES_NEW_LOG] = nodes.logs_begun_anew;
-    out->sometimes[SOMETIMES_NEW_MAP] = nodes.map_changes;
-    out->sometimes[SOMETIMES_MAP_WITHOUT_ALL] = nodes.maps_without_all;
-    out->sometimes[SOMETIMES_MAP_LATE] = nodes.maps_entered_late;
-    out->sometimes[SOMETIMES_UNFENCED] = nodes.commands_unfenced;
+    count_owners(&nodes, out);
     out->sometimes[SOMETIMES_SECOND_ROUND] = nodes.second_rounds;
     out->sometimes[SOMETIMES_STAND_IN] = nodes.stand_ins;
     out->sometimes[SOMETIMES_JOINED] = faults_joins(run->faults);

@@ -36,7 +36,7 @@ static bool lacks_rows(const struct command *command) {
              replica_is_catching_up(key->row)))
             return true;
     }
-    return false;
+    return command->running.awaits_followers;
 }
 
 static bool is_stalled(const struct command *command) {

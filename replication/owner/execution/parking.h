@@ -3,7 +3,7 @@
  * The owner computes a sender's commands in the order of their ids (sessions.h), so it cannot skip
  * one. It *parks* it instead: the result says "not run, ask again", and the owner keeps the
  * command's arguments, keys and background job. A command is *stalled* while it waits for a job,
- * for a row from the disk, or for a key from another replica.
+ * for a row from the disk, for a key from another replica, or for a follower's row (fetches.h).
  *
  * 1. A command is parked only if a later one can then go on. One that waits for a row or a key
  *    gets two ticks first.

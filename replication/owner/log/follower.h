@@ -27,8 +27,8 @@ void follower_fail(struct owners *owners, struct partition *partition);
 /* Drops the entries that wait for their rows. */
 void follower_drop_arrived(struct owners *owners, struct partition *partition);
 
-/* Answers a COMPARE of `member`. */
-void follower_on_compare(struct owners *owners, struct partition *partition, uint16_t member,
-                         const struct owner_message *message);
+/* Answers a COMPARE of `member`, and fetches the rows that it names. Error: RD_EPROTO. */
+enum rd_err follower_on_compare(struct owners *owners, struct partition *partition, uint16_t member,
+                                const struct owner_message *message);
 
 #endif

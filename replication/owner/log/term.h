@@ -58,6 +58,10 @@ bool term_forget_senders(struct owners *owners, struct partition *partition);
 void term_on_answer(struct owners *owners, struct partition *partition, uint16_t member,
                     const struct owner_message *message);
 
+/* Takes a HASH of this epoch. */
+void term_on_hash(struct owners *owners, struct partition *partition, uint16_t member,
+                  const struct owner_message *message);
+
 /* A link to `member` has ended. */
 void term_on_lost(struct owners *owners, struct partition *partition, uint16_t member);
 

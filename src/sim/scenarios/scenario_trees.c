@@ -168,9 +168,22 @@ void tree_heal(struct tree_stage *s) {
     }
 }
 
+/* A gap that all replicas have is closed by the next round of tombstone GC. */
+static void await_closed_gaps(struct tree_stage *s) {
+    for (unsigned second = 0; second < 10; second++) {
+        struct object object = tree_object(s, 1);
+        const bool has_gaps = object_has_gaps(&object);
+        object_free(&object);
+        if (!has_gaps)
+            return;
+        cluster_elapse_ms(s->c, 1000);
+    }
+}
+
 void tree_end(struct tree_stage *s, const char *text) {
     struct buf violation = {0};
     tree_heal(s);
+    await_closed_gaps(s);
     struct object first = tree_object(s, 1);
     for (unsigned node = 1; node <= 3; node++) {
         struct object object = tree_object(s, node);

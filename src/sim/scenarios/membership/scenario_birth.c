@@ -113,10 +113,11 @@ void scenario_welcomed_and_left_alone(struct cluster *c) {
     cluster_restart(c, 1);
     cluster_elapse_ms(c, 3000);
     cluster_set(c, 1, "k", "v");
-    cluster_lose(c, 1, 2, WIRE_BORN, 4);
+    cluster_lose(c, 1, 2, WIRE_BORN, UINT32_MAX);
     cluster_restart(c, 2);
     cluster_elapse_ms(c, 200);
     cluster_crash(c, 1);
+    (void)cluster_release(c);
     cluster_elapse_ms(c, 15000);
     cluster_expect_outcome(c, cluster_get_r_later(c, 2, "k", 1), RD_ECLUSTERDOWN);
     cluster_restart(c, 1);

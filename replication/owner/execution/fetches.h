@@ -1,0 +1,60 @@
+/* In a shared log a write waits until enough followers have its rows in memory.
+ *
+ * Followers accept entries in their order. One that had to read a row from its disk first, or was
+ * still pulling another key, would hold up all later commands of the log. So the command waits
+ * instead, before it is computed, and can be parked (parking.h).
+ *
+ * A follower learns of the keys from the COMPARE that the command needs anyway, or is its sender.
+ * It starts to read the rows that it lacks, says so in each tick, and says when they are there.
+ * Then it keeps them for a few ticks. It says nothing of rows that it has.
+ *
+ * None of this is needed for safety: if a message is lost, the entry waits. */
+#ifndef RD_REPLICATION_OWNER_EXECUTION_FETCHES_H
+#define RD_REPLICATION_OWNER_EXECUTION_FETCHES_H
+
+#include "replication/owner/common/state.h"
+
+/* ---- at the owner ---------------------------------------------------------------------------- */
+
+/* Appends the names of a queued command's keys, for fetches_begin_for_names. */
+void fetches_pack_names(struct packer *packer, const struct command *command);
+
+/* Takes a ROWS of this epoch. Error: RD_EPROTO. */
+enum rd_err fetches_on_rows(struct owners *owners, struct partition *partition, uint16_t member,
+                            const struct owner_message *message);
+
+/* The places of the followers that are reading a row of the command. */
+static inline uint32_t fetches_loading_places(const struct owners *owners,
+                                              const struct command *command) {
+    uint32_t places = 0;
+    for (uint32_t i = 0; i < command->running.key_count; i++) {
+        const struct working_key *key = command->running.keys[i];
+        places |= key->loading_until_us > owners_now_us(owners) ? key->loading_places : 0;
+    }
+    return places;
+}
+
+/* The places of those that have been stuck for a tick at an entry which is committed. So they are
+ * never needed for a majority. */
+uint32_t fetches_stuck_places(const struct owners *owners, const struct partition *partition);
+
+/* ---- at a follower --------------------------------------------------------------------------- */
+
+/* Fetches the rows of the keys that are packed in `names`. Error: RD_EPROTO. */
+enum rd_err fetches_begin_for_names(struct owners *owners, struct partition *partition,
+                                    struct resp_slice names);
+
+/* The same for the commands from `first` on, which this node has just sent. */
+void fetches_begin_for_sent(struct owners *owners, struct partition *partition,
+                            const struct command *first);
+
+/* Tells the owner of the rows that have come. */
+void fetches_advance(struct owners *owners, struct partition *partition);
+
+/* Tells it of those that have not, and releases those that have been kept for long enough. */
+void fetches_tick(struct owners *owners, struct partition *partition);
+
+/* Releases all. */
+void fetches_free(struct owners *owners, struct partition *partition);
+
+#endif
