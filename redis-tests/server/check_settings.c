@@ -3,9 +3,12 @@
  * One node serves most of them; a cluster that compares as good as nothing by itself shows those
  * about replicas, some of them while a node is off. The last test asks a node what can be
  * changed, and wants a row for each. */
+#include <fcntl.h>
+#include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
@@ -638,6 +641,128 @@ struct setting {
     void (*shows)(struct client *c);
 };
 
+/* ---- many connections at once ---------------------------------------------------------------- */
+
+#define CROWD 20
+
+/* How many of a crowd at `port` the node has accepted when it serves a client that came after them.
+ * Returns when it has accepted all. */
+static long long open_crowd(struct client *c, int port, struct raw crowd[CROWD]) {
+    struct node *node = &cluster->nodes[0];
+    struct raw old;
+    raw_open(&old, node->port);
+    raw_command(&old, "PING");
+    raw_expect(&old, "+PONG");
+    const long long before = client_info(c, "total_connections_received");
+    node_pause(node);
+    for (int i = 0; i < CROWD; i++) {
+        raw_open(&crowd[i], port);
+    }
+    raw_command(&old, "INFO stats");
+    node_resume(node);
+    const char *field = strstr(raw_reply(&old), "total_connections_received:");
+    const long long accepted = strtoll(strchr(field, ':') + 1, NULL, 10) - before;
+    WAIT_FOR(client_info(c, "total_connections_received") == before + CROWD);
+    raw_close(&old);
+    return accepted;
+}
+
+static void close_crowd(struct raw crowd[CROWD]) {
+    for (int i = 0; i < CROWD; i++) {
+        raw_close(&crowd[i]);
+    }
+}
+
+static void max_new_connections(struct client *c) {
+    struct raw crowd[CROWD];
+    ck_assert_int_le(open_crowd(c, cluster->nodes[0].port, crowd), 10);
+    close_crowd(crowd);
+    set(c, "max-new-connections-per-cycle", "3");
+    ck_assert_int_le(open_crowd(c, cluster->nodes[0].port, crowd), 3);
+    close_crowd(crowd);
+    set(c, "max-new-connections-per-cycle", "10");
+}
+
+/* Sends the first message of a handshake, and does not wait for the answer. */
+static void say_hello(struct raw *raw, SSL_SESSION *session) {
+    char path[PROC_PATH + 16];
+    const int flags = fcntl(raw->fd, F_GETFL);
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+    snprintf(path, sizeof path, "%s/client.crt", certificates);
+    ck_assert_int_eq(SSL_CTX_use_certificate_file(context, path, SSL_FILETYPE_PEM), 1);
+    snprintf(path, sizeof path, "%s/client.key", certificates);
+    ck_assert_int_eq(SSL_CTX_use_PrivateKey_file(context, path, SSL_FILETYPE_PEM), 1);
+    raw->tls = SSL_new(context);
+    SSL_CTX_free(context);
+    ck_assert(SSL_set_fd(raw->tls, raw->fd) == 1 && SSL_set_session(raw->tls, session) == 1);
+    ck_assert_int_eq(fcntl(raw->fd, F_SETFL, flags | O_NONBLOCK), 0);
+    (void)SSL_connect(raw->tls);
+    ck_assert_int_eq(fcntl(raw->fd, F_SETFL, flags), 0);
+}
+
+static void finish_handshake(struct raw *raw) {
+    ck_assert_int_eq(SSL_connect(raw->tls), 1);
+    raw_command(raw, "PING");
+    raw_expect(raw, "+PONG");
+}
+
+/* The node has accepted a crowd, and all of it speaks at once, before `c` does. */
+static void say_hello_at_once(struct client *c, struct raw crowd[CROWD], const char *command) {
+    int is_sent = 0;
+    node_pause(&cluster->nodes[0]);
+    for (int i = 0; i < CROWD; i++) {
+        say_hello(&crowd[i], NULL);
+    }
+    ck_assert(redisAppendCommand(c->redis, command) == REDIS_OK &&
+              redisBufferWrite(c->redis, &is_sent) == REDIS_OK && is_sent);
+    node_resume(&cluster->nodes[0]);
+    void *reply = NULL;
+    ck_assert_int_eq(redisGetReply(c->redis, &reply), REDIS_OK);
+    freeReplyObject(reply);
+}
+
+static void max_new_tls_connections(struct client *c) {
+    struct raw crowd[CROWD];
+    int answered = 0;
+    ck_assert_int_le(open_crowd(c, tls_port, crowd), 1);
+    say_hello_at_once(c, crowd, "CLIENT KILL TYPE normal");
+    for (int i = 0; i < CROWD; i++) {
+        char byte;
+        answered += recv(crowd[i].fd, &byte, 1, 0) == 1;
+    }
+    ck_assert_int_le(answered, 2);
+    close_crowd(crowd);
+    set(c, "max-new-tls-connections-per-cycle", "2");
+    ck_assert_int_le(open_crowd(c, tls_port, crowd), 2);
+    say_hello_at_once(c, crowd, "PING");
+    for (int i = 0; i < CROWD; i++) {
+        finish_handshake(&crowd[i]);
+    }
+    close_crowd(crowd);
+    set(c, "max-new-tls-connections-per-cycle", "1");
+}
+
+static bool second_connection_resumes(void) {
+    struct raw first, second;
+    raw_open(&first, tls_port);
+    say_hello(&first, NULL);
+    finish_handshake(&first);
+    raw_open(&second, tls_port);
+    say_hello(&second, SSL_get_session(first.tls));
+    finish_handshake(&second);
+    const bool resumes = SSL_session_reused(second.tls) == 1;
+    raw_close(&first);
+    raw_close(&second);
+    return resumes;
+}
+
+static void tls_session_caching(struct client *c) {
+    set(c, "tls-session-caching", "no");
+    ck_assert(!second_connection_resumes());
+    set(c, "tls-session-caching", "yes");
+    ck_assert(second_connection_resumes());
+}
+
 static const struct setting of_one[] = {
     {"timeout", timeout},
     {"tcp-keepalive", tcp_keepalive},
@@ -667,6 +792,9 @@ static const struct setting of_one[] = {
     {"maxmemory", maxmemory},
     {"maxmemory-policy", maxmemory_policy},
     {"appendfsync", appendfsync},
+    {"max-new-connections-per-cycle", max_new_connections},
+    {"max-new-tls-connections-per-cycle", max_new_tls_connections},
+    {"tls-session-caching", tls_session_caching},
     {"tls-auth-clients", tls_auth_clients},
     {"tls-ca-cert-file", tls_ca_cert_file},
     {"tls-cert-file", tls_cert_file},

@@ -17,7 +17,7 @@
 
 #include "net/socket.h"
 
-#define ACCEPTS_PER_CALL 64 /* so that a flood of connections cannot starve those that stand */
+#define FIRST_BATCH 64 /* so that a flood of connections cannot starve those that stand */
 #define PAUSE_MS 1000
 
 struct door {
@@ -30,6 +30,7 @@ struct listener {
     struct door *doors; /* owned */
     size_t count;
     uint16_t port;
+    unsigned batch;
     struct event *resume; /* armed during a pause */
     listener_on_accept *on_accept;
     listener_on_error *on_error;
@@ -41,6 +42,11 @@ struct listener {
 static bool is_lack_of_resources(int err_number) {
     return err_number == EMFILE || err_number == ENFILE || err_number == ENOBUFS ||
            err_number == ENOMEM;
+}
+
+void listener_set_batch(struct listener *listener, unsigned count) {
+    assert(count > 0);
+    listener->batch = count;
 }
 
 void listener_pause(struct listener *listener, unsigned ms) {
@@ -76,7 +82,7 @@ static void on_readable(evutil_socket_t fd, short what, void *arg) {
     struct door *door = arg;
     struct listener *listener = door->listener;
     (void)what;
-    for (unsigned i = 0; i < ACCEPTS_PER_CALL; i++) {
+    for (unsigned i = 0; i < listener->batch; i++) {
         struct net_address peer = {.len = sizeof peer.storage};
         int connection =
             accept4(fd, (struct sockaddr *)&peer.storage, &peer.len, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -263,6 +269,7 @@ enum rd_err listener_new(struct event_base *base, const struct listener_conf *co
         return RD_ENOMEM;
     }
     listener->port = conf->port;
+    listener->batch = FIRST_BATCH;
     listener->on_accept = conf->on_accept;
     listener->on_error = conf->on_error;
     listener->arg = conf->arg;

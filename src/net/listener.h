@@ -50,6 +50,9 @@ size_t listener_count(const struct listener *listener);
 /* The socket of one of them; borrowed. */
 int listener_socket(const struct listener *listener, size_t index);
 
+/* Accepts at most `count` connections on each address in one iteration of the loop; at first 64. */
+void listener_set_batch(struct listener *listener, unsigned count);
+
 /* Leaves who connects in the backlog for so long, or until listener_resume. */
 void listener_pause(struct listener *listener, unsigned ms);
 

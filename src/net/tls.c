@@ -31,6 +31,7 @@
 #define SEALED_MOST_BYTES (2 * PIECE_BYTES) /* more: somebody asks and does not read the answers */
 #define KEPT_BYTES 4096                     /* of memory, between writes */
 #define HANDSHAKE_RECORD 22
+#define TICKET_SECONDS 300
 
 struct tls_context {
     SSL_CTX *accepting, *dialling; /* owned; may be the same */
@@ -234,6 +235,20 @@ static enum rd_err judge(SSL_CTX *ssl, const struct pair *pair, bool for_peers, 
 
 /* ---- contexts ------------------------------------------------------------------------------------- */
 
+/* A resumed session gets a new ticket, so without this a certificate would never expire. */
+static SSL_TICKET_RETURN judge_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *key_name,
+                                      size_t key_name_len, SSL_TICKET_STATUS status, void *arg) {
+    (void)ssl, (void)key_name, (void)key_name_len, (void)arg;
+    if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) {
+        return SSL_TICKET_RETURN_IGNORE_RENEW;
+    }
+    const X509 *cert = SSL_SESSION_get0_peer(session);
+    if (cert != NULL && X509_cmp_current_time(X509_get0_notAfter(cert)) <= 0) {
+        return SSL_TICKET_RETURN_IGNORE_RENEW;
+    }
+    return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
+}
+
 static enum rd_err make(const struct pair *pair, const struct tls_files *files, SSL_CTX **out,
                         int64_t *ends_s, char reason[TLS_REASON_BYTES]) {
     ERR_clear_error();
@@ -245,9 +260,10 @@ static enum rd_err make(const struct pair *pair, const struct tls_files *files, 
     SSL_CTX_set_min_proto_version(fresh, TLS1_2_VERSION);
     SSL_CTX_set_options(fresh, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
     SSL_CTX_set_mode(fresh, SSL_MODE_RELEASE_BUFFERS);
-    /* No session is resumed: one that a client began without a certificate must not open the port for peers. */
     SSL_CTX_set_session_cache_mode(fresh, SSL_SESS_CACHE_OFF);
-    SSL_CTX_set_num_tickets(fresh, 0);
+    SSL_CTX_set_num_tickets(fresh, 0); /* but see allow_tickets */
+    SSL_CTX_set_timeout(fresh, TICKET_SECONDS);
+    SSL_CTX_set_session_ticket_cb(fresh, NULL, judge_ticket, NULL);
     enum rd_err err = load_pair(fresh, pair, files->ca, reason);
     if (err == RD_OK) {
         err = judge(fresh, pair, files->for_peers, ends_s, reason);
@@ -523,6 +539,15 @@ const char *tls_error(const struct tls *tls) {
     return tls->error;
 }
 
+/* The context of the session is in its ticket. So one that began without a certificate opens
+ * neither the port for peers, nor that for clients once it asks for one. */
+static void allow_tickets(SSL *ssl, enum tls_auth auth) {
+    const unsigned char context = (unsigned char)auth;
+    SSL_set_session_id_context(ssl, &context, sizeof context);
+    SSL_clear_options(ssl, SSL_OP_NO_TICKET);
+    SSL_set_num_tickets(ssl, 1);
+}
+
 enum rd_err tls_new(struct tls_context *context, int fd, enum tls_side side, enum tls_auth auth,
                     struct tls **out) {
     struct tls *tls = calloc(1, sizeof *tls);
@@ -546,7 +571,10 @@ enum rd_err tls_new(struct tls_context *context, int fd, enum tls_side side, enu
                    : auth == TLS_AUTH_OPTIONAL ? SSL_VERIFY_PEER
                                                : SSL_VERIFY_NONE,
                    NULL);
-    if (side == TLS_ACCEPTED) {
+    if (side == TLS_RESUMABLE) {
+        allow_tickets(tls->ssl, auth);
+    }
+    if (side != TLS_DIALLED) {
         SSL_set_accept_state(tls->ssl);
     } else {
         SSL_set_connect_state(tls->ssl);

@@ -8,7 +8,8 @@
  *  - nothing can be written before it has ended: tls_can_write says when it is time to write, or to wait for the socket to take more;
  *  - a read may end the handshake or bring what wants an answer (tls_can_write says so): then write, be it nothing.
  *
- * No session is resumed or renegotiated, nothing is compressed: each connection shows its certificate anew.
+ * Nothing is renegotiated or compressed. Only TLS_RESUMABLE resumes sessions, by tickets that end
+ * after five minutes, with the client's certificate, or at the next tls_context_load.
  */
 #ifndef RD_NET_TLS_H
 #define RD_NET_TLS_H
@@ -38,7 +39,8 @@ struct tls_files {
 /* Whether the other side must show a certificate that the authority has signed. OPTIONAL: if it shows one. */
 enum tls_auth { TLS_AUTH_NO, TLS_AUTH_OPTIONAL, TLS_AUTH_YES };
 
-enum tls_side { TLS_ACCEPTED, TLS_DIALLED };
+/* TLS_RESUMABLE is TLS_ACCEPTED with tickets. One is good only with the same `auth`. */
+enum tls_side { TLS_ACCEPTED, TLS_DIALLED, TLS_RESUMABLE };
 
 /* Reads the files, and with `for_peers` finds out whether another node would accept the certificates now. `reason` on error: a sentence that begins with the
  * directive and the name of the file that is bad. Errors: RD_ENOMEM, RD_ECONF. Free with tls_context_free, when there is no session left. */

@@ -146,6 +146,7 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/client_welcome.c \
 	src/server/clients/dispatch.c src/server/clients/dispatch.h \
 	src/server/clients/key_reads.c src/server/clients/key_reads.h \
+	src/server/clients/handshake_line.c src/server/clients/handshake_line.h \
 	src/server/clients/large_line.c src/server/clients/large_line.h \
 	src/server/clients/listening.c src/server/clients/listening.h \
 	src/server/clients/pause.c src/server/clients/pause.h \

@@ -1,7 +1,7 @@
 /* One connection. Not here: what commands mean (dispatch.c, cmd_*.c), and the order of replies (call.c).
  *
  * Invariants: `readable` is armed unless the peer has ended, the connection says its last words and discards nothing, or
- * commands wait for room or in the line of large values, or the output is held;
+ * commands wait for room or in the line of large values or of handshakes, or the output is held;
  * `writable` only while the socket refused bytes. A connection is freed only from the loop's callbacks and clients_flush,
  * never while one of its calls is on the stack; until then `doomed` marks it.
  */
@@ -24,6 +24,7 @@
 #include "resp/ahead.h"
 #include "server/clients/call.h"
 #include "server/clients/dispatch.h"
+#include "server/clients/handshake_line.h"
 #include "server/clients/large_line.h"
 #include "server/clients/listening.h"
 #include "server/clock.h"
@@ -136,6 +137,7 @@ void client_free(struct client *client) {
     }
     leave_line(client);
     large_line_leave(client);
+    handshake_line_leave(client);
     if (client->backup != NULL) {
         client->end_backup(client);
     }
@@ -232,7 +234,8 @@ static void follow_patience(struct client *client) {
 
 /* Arms or disarms reading. Who waits for the pace may fill a buffer meanwhile, no more. */
 static void follow_room(struct client *client) {
-    bool full = client->large.held || (client->starved && buf_len(&client->in) >= KEPT_BYTES);
+    bool full = client->large.held || client->handshake.waits ||
+                (client->starved && buf_len(&client->in) >= KEPT_BYTES);
     bool on_trust = client->stalled && !client->last_words && !client->doomed;
     bool waits = (client->alone != NULL || client->barrier != NULL) &&
                  buf_len(&client->in) < KEPT_BYTES; /* for its end */
@@ -576,6 +579,10 @@ static void on_tls_readable(evutil_socket_t fd, short what, void *arg) {
     (void)what;
     struct client *client = arg;
     uint8_t *to = NULL;
+    if (!client->greeted && !handshake_line_admit(client)) {
+        follow_room(client);
+        return;
+    }
     size_t bytes = bytes_to_ask(client);
     bytes = (bytes > KEPT_BYTES ? bytes : KEPT_BYTES) + TLS_READ_ROOM;
     struct client_read *read = begin_read(client, bytes, &to);

@@ -50,7 +50,4 @@ const char *client_denial(const struct clients *clients, int fd);
  * connection at once. */
 void client_follow_tls(struct client *client, ssize_t got);
 
-/* True if the TLS handshake has taken too long at `now_us`. */
-bool client_is_late_for_tls(const struct client *client, uint64_t now_us);
-
 #endif

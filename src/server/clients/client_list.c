@@ -21,6 +21,7 @@
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
+#include "server/clients/handshake_line.h"
 #include "server/clients/large_line.h"
 #include "server/clients/listening.h"
 #include "server/clients/pause.h"
@@ -162,7 +163,8 @@ void clients_accept(struct clients *clients, int fd, const char *address, struct
     enum rd_err err = RD_OK;
     if (tls != NULL) {
         enum tls_auth auth = (enum tls_auth)server->config->tls_auth_clients;
-        err = tls_new(tls, fd, TLS_ACCEPTED, auth, &session);
+        enum tls_side side = server->config->tls_session_caching ? TLS_RESUMABLE : TLS_ACCEPTED;
+        err = tls_new(tls, fd, side, auth, &session);
     }
     if (err != RD_OK) {
         close(fd);
@@ -307,6 +309,7 @@ void clients_flush(struct clients *clients) {
     follow_config(clients);
     clients->now_us = driver_now(clients->server->driver).mono_us;
     call_run_settled(clients);
+    handshake_line_advance(clients);
     follow_password(clients); /* before the reply to CONFIG SET leaves */
     flush_dirty(clients);
     while (clients->first_starved != NULL && clients->tickets.open < clients->pace.window) {
@@ -408,7 +411,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg) {
                      (unsigned long long)client->id, client->address);
             client->doomed = true;
             client_touch(client);
-        } else if ((client->tls != NULL && client_is_late_for_tls(client, now)) ||
+        } else if ((client->tls != NULL && handshake_line_tick(client)) ||
                    (client->discard_bytes > 0 && idle_us > CLIENT_DISCARD_IDLE_US &&
                     client->in_flight == 0)) {
             client->doomed = true;

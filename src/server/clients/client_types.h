@@ -144,8 +144,8 @@ struct call {
 #define CLIENT_FIRST_EXPECTED_BYTES (256u << 10) /* of a reply, before one has come */
 #define CLIENT_STRANGER_UNSENT_BYTES (16u << 10) /* of one that has not said the password yet */
 #define CLIENT_ADDRESS_BYTES 64
-#define CLIENT_HANDSHAKE_US 10000000 /* for TLS: who has no certificate must not keep others out */
-#define CLIENT_TEXT_BYTES 1024       /* of a name, or of what the client's library says of itself */
+#define CLIENT_HANDSHAKE_SECONDS 10 /* for TLS: who has no certificate must not keep others out */
+#define CLIENT_TEXT_BYTES 1024      /* of a name, or of what the client's library says of itself */
 #define CLIENT_TEXT_TOO_LONG "Client names, library names and versions have at most 1024 bytes."
 #define CLIENT_DISCARD_BYTES (1u << 30) /* of a command that was refused as too long */
 #define CLIENT_DISCARD_IDLE_US 5000000
@@ -162,6 +162,14 @@ struct large_place {
     uint64_t asked;             /* the number, from 1, of the last one that had a large value */
     uint64_t finished;          /* how many were finished when that one began */
     uint64_t small_rows;        /* large_share.small_rows at that time */
+};
+
+/* See handshake_line.h. Zeroed when it is new. */
+struct handshake_place {
+    struct client *prev, *next; /* in the line */
+    bool waits;                 /* it is in the line, and nothing is read from it */
+    bool is_called;             /* it has left the line, and its next read is allowed */
+    uint8_t seconds;            /* that it has taken outside the line */
 };
 
 enum client_reply_mode { CLIENT_REPLY_ON, CLIENT_REPLY_OFF };
@@ -222,6 +230,7 @@ struct client {
     size_t turn_bytes;    /* so many of commands may be taken before others have their turn */
     size_t discard_bytes; /* so many more are read and thrown away before it is closed */
     struct large_place large;
+    struct handshake_place handshake;
 
     /* Calls, oldest first. */
     struct call *first_call, *last_call;
@@ -273,6 +282,13 @@ struct large_line {
     struct large_share share; /* the driver keeps it up to date */
     struct client *first;     /* the one that has waited longest */
     struct event *timer;      /* owned; NULL: nobody has waited yet */
+};
+
+/* See handshake_line.h. Zeroed: nobody waits. */
+struct handshake_line {
+    struct client *first; /* the one that has waited longest */
+    uint64_t called;      /* connections that have left it, and not been read yet */
+    uint64_t reads;       /* allowed to others in this iteration of the loop */
 };
 
 /* Whether messages come from other nodes. */
@@ -367,6 +383,7 @@ struct clients {
     struct client *first_starved, *last_starved; /* they wait for room in the pace's window */
     struct pace pace;
     struct large_line large_line;
+    struct handshake_line handshake_line;
     uint64_t busy_us; /* for how long reads have computed in this turn of the loop */
     uint64_t now_us;  /* monotonic; as of the last bytes or answer that came */
 

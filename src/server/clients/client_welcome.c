@@ -84,7 +84,3 @@ void client_follow_tls(struct client *client, ssize_t got) {
         client->doomed = buf_append(&client->out, denial, strlen(denial)) != RD_OK;
     }
 }
-
-bool client_is_late_for_tls(const struct client *client, uint64_t now_us) {
-    return !client->greeted && now_us - client->born_us > CLIENT_HANDSHAKE_US;
-}

@@ -59,6 +59,8 @@ struct config {
     char *tls_cert_file, *tls_key_file, *tls_ca_cert_file; /* "": none */
     char *tls_client_cert_file, *tls_client_key_file;      /* "": those of tls_cert_file */
     int tls_auth_clients;                                  /* enum tls_auth */
+    bool tls_session_caching;
+    int64_t max_new_connections, max_new_tls_connections; /* in one iteration of the loop */
     int64_t tcp_backlog;
     int64_t timeout_s;       /* idle clients; 0: never */
     int64_t tcp_keepalive_s; /* 0: off */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "net/listener.h"
 #include "replication/node.h"
 #include "server/clients/client.h"
 #include "server/clients/pubsub/observers.h"
@@ -144,6 +145,17 @@ static void take_secrets(struct server *server) {
     take_protection(server);
 }
 
+/* Every second listener is for TLS. */
+static void take_accept_rates(struct server *server) {
+    const int64_t counts[] = {server->config->max_new_connections,
+                              server->config->max_new_tls_connections};
+    for (size_t i = 0; i < sizeof server->listeners / sizeof(struct listener *); i++) {
+        if (server->listeners[i] != NULL) {
+            listener_set_batch(server->listeners[i], (unsigned)counts[i % 2]);
+        }
+    }
+}
+
 static void give_event_classes(struct server *server, enum notice_kind kind) {
     const struct notice notice = {.kind = kind,
                                   .classes = (uint64_t)server->config->notify_keyspace_events};
@@ -187,6 +199,8 @@ static const struct {
     {"cluster-secret", NULL, take_secrets},
     {"cluster-secret-previous", NULL, take_secrets},
     {"protected-mode", NULL, take_protection},
+    {"max-new-connections-per-cycle", NULL, take_accept_rates},
+    {"max-new-tls-connections-per-cycle", NULL, take_accept_rates},
 };
 
 #define SETTINGS (sizeof directives / sizeof directives[0])
@@ -270,6 +284,7 @@ void settings_follow(struct server *server) {
     settings_tell_doors(server);
     give_event_classes(server, NOTICE_OWN_CLASSES);
     take_limit(server);
+    take_accept_rates(server);
     server->config->on_change = on_change;
     server->config->on_undo = on_undo;
     server->config->on_change_arg = server;

@@ -439,6 +439,85 @@ START_TEST(renegotiation) {
 }
 END_TEST
 
+static time_t fixed_time_s; /* 0: the clock's */
+
+/* libssl calls it in place of the C library's function. */
+time_t read_time(time_t *out) __asm__("time");
+
+time_t read_time(time_t *out) {
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    const time_t now_s = fixed_time_s != 0 ? fixed_time_s : now.tv_sec;
+    if (out != NULL) {
+        *out = now_s;
+    }
+    return now_s;
+}
+
+/* Connects with the client's certificate and `*session`, if any, and replaces that. True: it was
+ * resumed. */
+static bool resumes(struct tls_context *context, int version, enum tls_side side,
+                    enum tls_auth auth, SSL_SESSION **session) {
+    struct rig rig = {0};
+    char byte;
+    start(&rig, NULL, NULL, auth);
+    ck_assert_int_eq(tls_new(context, rig.ends[1].fd, side, auth, &rig.ends[1].tls), RD_OK);
+    SSL_CTX *own = SSL_CTX_new(TLS_client_method());
+    ck_assert(SSL_CTX_set_max_proto_version(own, version) == 1 &&
+              SSL_CTX_use_certificate_file(own, path("client.crt"), SSL_FILETYPE_PEM) == 1 &&
+              SSL_CTX_use_PrivateKey_file(own, path("client.key"), SSL_FILETYPE_PEM) == 1);
+    SSL *ssl = SSL_new(own);
+    ck_assert(SSL_set_fd(ssl, rig.ends[0].fd) == 1 && SSL_set_session(ssl, *session) == 1);
+    SSL_set_connect_state(ssl);
+    for (unsigned i = 0; i < 4; i++) {
+        (void)SSL_read(ssl, &byte, 1); /* a ticket may come behind the handshake */
+        turn(&rig, READ_BYTES);
+    }
+    const bool is_resumed = SSL_session_reused(ssl) == 1 && tls_is_ready(rig.ends[1].tls);
+    SSL_SESSION_free(*session);
+    *session = SSL_get1_session(ssl);
+    SSL_set_shutdown(ssl, SSL_SENT_SHUTDOWN); /* or the session would count as broken */
+    SSL_free(ssl);
+    SSL_CTX_free(own);
+    stop(&rig);
+    return is_resumed;
+}
+
+START_TEST(sessions_resume_only_where_they_began) {
+    const int version = _i == 0 ? TLS1_2_VERSION : TLS1_3_VERSION;
+    struct tls_context *context = context_of("node");
+    SSL_SESSION *session = NULL;
+    char reason[TLS_REASON_BYTES];
+    ck_assert(!resumes(context, version, TLS_RESUMABLE, TLS_AUTH_NO, &session));
+    ck_assert(resumes(context, version, TLS_RESUMABLE, TLS_AUTH_NO, &session));
+    ck_assert(!resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session));
+    ck_assert(resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session));
+    const struct tls_files files = {
+        .cert = path("node.crt"), .key = path("node.key"), .ca = path("ca.crt")};
+    ck_assert_int_eq(tls_context_load(context, &files, reason), RD_OK);
+    ck_assert(!resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session));
+    ck_assert(!resumes(context, version, TLS_ACCEPTED, TLS_AUTH_YES, &session)); /* as a peer */
+    SSL_SESSION_free(session);
+    tls_context_free(&context);
+}
+END_TEST
+
+/* All certificates end at about the same time. */
+START_TEST(a_ticket_ends_with_its_certificate) {
+    const int version = _i == 0 ? TLS1_2_VERSION : TLS1_3_VERSION;
+    struct tls_context *context = context_of("node");
+    SSL_SESSION *session = NULL;
+    fixed_time_s = tls_context_ends_s(context) - 100;
+    ck_assert(!resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session));
+    ck_assert(resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session));
+    fixed_time_s += 250;
+    ck_assert(!resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session));
+    fixed_time_s = 0;
+    SSL_SESSION_free(session);
+    tls_context_free(&context);
+}
+END_TEST
+
 /* Each request for new keys must be answered: who reads no answers is closed, before they fill the memory. */
 START_TEST(questions_without_end) {
     struct rig rig = {0};
@@ -600,6 +679,8 @@ int main(void) {
     tcase_add_loop_test(tests, one_wrong_byte, 0, test_share(40));
     tcase_add_loop_test(tests, versions, 0, 4);
     tcase_add_test(tests, renegotiation);
+    tcase_add_loop_test(tests, sessions_resume_only_where_they_began, 0, 2);
+    tcase_add_loop_test(tests, a_ticket_ends_with_its_certificate, 0, 2);
     tcase_add_test(tests, questions_without_end);
     tcase_add_loop_test(tests, bad_files, 0, COUNT(files));
     tcase_add_loop_test(tests, certificates_that_no_node_would_accept, 0, COUNT(for_peers));

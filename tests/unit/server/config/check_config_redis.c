@@ -36,8 +36,8 @@ static void expect_value(const struct config *config, const char *name, const ch
 START_TEST(harmless_strangers_warn_once_each) {
     struct config *config = fresh();
     char reason[CONFIG_REASON_BYTES] = "";
-    const char *text = "save 3600 1 300 100\n\nappendonly no\nHz 10\ntls-session-caching "
-                       "no\nlist-max-listpack-size -2\n"
+    const char *text = "save 3600 1 300 100\n\nappendonly no\nHz 10\ntls-session-cache-size "
+                       "5\nlist-max-listpack-size -2\n"
                        "notify-keyspace-events \"\"\n"; /* this one has a meaning */
     ck_assert_msg(parse(config, text, reason) == RD_OK, "%s", reason);
     ck_assert_int_eq(buf_append(&config->warnings, "", 1), RD_OK);
@@ -46,7 +46,7 @@ START_TEST(harmless_strangers_warn_once_each) {
         "test.conf, line 1: 'save' has no meaning here and is ignored\n"
         "test.conf, line 3: 'appendonly' has no meaning here and is ignored\n"
         "test.conf, line 4: 'Hz' has no meaning here and is ignored\n"
-        "test.conf, line 5: 'tls-session-caching' has no meaning here and is ignored\n"
+        "test.conf, line 5: 'tls-session-cache-size' has no meaning here and is ignored\n"
         "test.conf, line 6: 'list-max-listpack-size' has no meaning here and is ignored\n");
     config_free(&config);
 }
