@@ -13,6 +13,10 @@
 #define MOST_RECURSION (3 * JSON_MOST_DEPTH)
 
 #define REGEX_STEPS 32 /* so much work of a pattern is a step */
+
+/* The same where a job would take over. A search may be tried twice in one iteration of the loop,
+ * by the client's node and by the owner. */
+#define REGEX_STEPS_BEFORE_JOB 8
 #define QUOTED_PATTERN_BYTES 80
 
 struct matcher {
@@ -122,8 +126,9 @@ static bool matches(struct matcher *matcher, const struct json_element *string,
         return false;
     document_allow_search(document, string->body);
     const uint64_t steps = document->steps_left + document->search_steps_left + 1;
-    const bool is_found = json_regex_find(&matcher->regex, text, steps * REGEX_STEPS, &work);
-    return document_spend_on_search(document, work / REGEX_STEPS) && is_found;
+    const uint64_t step_work = document->has_search_steps ? REGEX_STEPS : REGEX_STEPS_BEFORE_JOB;
+    const bool is_found = json_regex_find(&matcher->regex, text, steps * step_work, &work);
+    return document_spend_on_search(document, work / step_work) && is_found;
 }
 
 static bool holds_between(struct matcher *matcher, enum json_test test,

@@ -21,7 +21,8 @@ struct lcs {
     size_t run_count;
 };
 
-/* The bytes of working memory that two strings of these lengths need. */
+/* The bytes of working memory that Redis needs for two strings of these lengths, and by which it
+ * limits them. lcs_compute takes at most a quarter of that, and a 16th if both are long. */
 uint64_t lcs_memory(uint64_t a_len, uint64_t b_len);
 
 /* Computes it. The caller has bounded lcs_memory. Free with lcs_free. Error: RD_ENOMEM. */

@@ -2,10 +2,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "base/prng.h"
 #include "exec/table/command_table.h"
 #include "exec/table/value_compute.h"
+#include "exec/types/json/json_values.h"
 #include "exec/types/rdb/rdb_string.h"
 #include "exec/types/string/lcs.h"
 #include "exec/types/values.h"
@@ -281,6 +283,100 @@ START_TEST(subsequences_are_longest) {
 }
 END_TEST
 
+#define LCS_MOST 200
+
+/* The textbook's table, and Redis's walk back. Returns how many matches differ from `lcs`. */
+static unsigned differ_from_textbook(const uint8_t *a, size_t i, const uint8_t *b, size_t j,
+                                     const struct lcs *lcs) {
+    static uint8_t cells[LCS_MOST + 1][LCS_MOST + 1];
+    for (size_t y = 1; y <= i; y++) {
+        for (size_t x = 1; x <= j; x++) {
+            const uint8_t up = cells[y - 1][x], left = cells[y][x - 1];
+            cells[y][x] = a[y - 1] == b[x - 1] ? cells[y - 1][x - 1] + 1 : up > left ? up : left;
+        }
+    }
+    unsigned wrong = lcs->len != cells[i][j];
+    for (size_t run = 0, left = lcs->len; i > 0 && j > 0 && wrong == 0;) {
+        if (a[i - 1] != b[j - 1]) {
+            *(cells[i - 1][j] > cells[i][j - 1] ? &i : &j) -= 1;
+            continue;
+        }
+        const struct lcs_run *at = &lcs->runs[run];
+        i--, j--;
+        wrong += lcs->bytes[--left] != a[i] || i < at->a_start || i > at->a_end ||
+                 j - at->b_start != i - at->a_start;
+        run += i == at->a_start;
+    }
+    return wrong;
+}
+
+START_TEST(subsequences_are_those_of_the_textbook) {
+    struct prng prng;
+    unsigned wrong = 0;
+    prng_seed(&prng, 3);
+    for (int round = 0; round < 1000; round++) {
+        uint8_t both[2 * LCS_MOST];
+        const size_t a_len = prng_below(&prng, LCS_MOST), b_len = prng_below(&prng, LCS_MOST);
+        const uint64_t letters = UINT64_C(1) << prng_below(&prng, 9);
+        struct lcs lcs;
+        for (size_t i = 0; i < sizeof both; i++) {
+            both[i] = (uint8_t)prng_below(&prng, letters);
+        }
+        ck_assert_int_eq(lcs_compute(both, a_len, both + LCS_MOST, b_len, &lcs), RD_OK);
+        wrong += differ_from_textbook(both, a_len, both + LCS_MOST, b_len, &lcs);
+        lcs_free(&lcs);
+    }
+    ck_assert_uint_eq(wrong, 0);
+}
+END_TEST
+
+/* Each page of the table is written, so the faults count the work. The textbook's takes 15,600. */
+START_TEST(a_cell_of_a_subsequence_takes_a_bit) {
+    static uint8_t both[8000];
+    struct rusage before, after;
+    struct prng prng;
+    struct lcs lcs;
+    prng_seed(&prng, 4);
+    prng_fill(&prng, both, sizeof both);
+    getrusage(RUSAGE_SELF, &before);
+    ck_assert_int_eq(lcs_compute(both, 4000, both + 4000, 4000, &lcs), RD_OK);
+    getrusage(RUSAGE_SELF, &after);
+    ck_assert_int_lt(after.ru_minflt - before.ru_minflt, 2000);
+    lcs_free(&lcs);
+}
+END_TEST
+
+static enum rd_err run_in_loop(value_fn *command, const char *path, const struct buf *json,
+                               struct elements *elements) {
+    const struct resp_slice argv[] = {resp_slice_text("json"), resp_slice_text("k"),
+                                      resp_slice_text(path),
+                                      json != NULL ? resp_slice_of(json) : (struct resp_slice){0}};
+    struct value_op op = {.argv = argv,
+                          .argc = json != NULL ? 4 : 3,
+                          .name = "json",
+                          .max_bytes = UINT32_MAX,
+                          .elements = elements,
+                          .may_want_job = true};
+    struct buf reply = {0};
+    const enum rd_err err = value_run(command, &op, 2, &reply);
+    buf_free(&reply);
+    return op.wants_job ? RD_EAGAIN : err;
+}
+
+/* The long one runs between one and four million instructions of its pattern. */
+START_TEST(a_long_search_is_left_to_a_job) {
+    struct elements elements;
+    struct buf json = {0};
+    elements_init(&elements, KIND_STRING, 1);
+    ck_assert_int_eq(buf_printf(&json, "[\"%0*d\"]", _i == 0 ? 20000 : 400000, 0), RD_OK);
+    ck_assert_int_eq(run_in_loop(value_json_set, "$", &json, &elements), RD_OK);
+    ck_assert_int_eq(run_in_loop(value_json_get, "$[?@ =~ \".*parcel\"]", NULL, &elements),
+                     _i == 0 ? RD_OK : RD_EAGAIN);
+    elements_free(&elements);
+    buf_free(&json);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("values");
     TCase *tcase = tcase_create("values");
@@ -290,6 +386,9 @@ int main(void) {
     tcase_add_test(tcase, payloads_come_back);
     tcase_add_test(tcase, payloads_that_lie_are_refused);
     tcase_add_test(tcase, subsequences_are_longest);
+    tcase_add_test(tcase, subsequences_are_those_of_the_textbook);
+    tcase_add_test(tcase, a_cell_of_a_subsequence_takes_a_bit);
+    tcase_add_loop_test(tcase, a_long_search_is_left_to_a_job, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
