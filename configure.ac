@@ -125,8 +125,11 @@ PKG_CHECK_MODULES([URING], [liburing >= 2.0])
 PKG_CHECK_MODULES([LUA], [lua5.1 = 5.1.5 lua5.1-bitop >= 1.0], [],
     [AC_MSG_ERROR([scripts (EVAL) need Lua 5.1.5 and its library bitop, both as static libraries
 (Debian: liblua5.1-0-dev lua-bitop-dev; scripts/deps installs them)])])
-# src/exec/lua/intern.c stands in for a function inside Lua, which only a static link allows.
-LUA_LIBS="-Wl,--wrap=luaS_newlstr,-u,__wrap_luaS_newlstr,--push-state,-Bstatic $LUA_LIBS -Wl,--pop-state"
+# src/exec/lua/intern.c and jump_lists.c stand in for functions inside Lua, which only a static link allows.
+LUA_LIBS="-Wl,--push-state,-Bstatic $LUA_LIBS -Wl,--pop-state"
+for rd_function in luaS_newlstr luaK_concat luaK_infix; do
+    LUA_LIBS="-Wl,--wrap=$rd_function,-u,__wrap_$rd_function $LUA_LIBS"
+done
 # For the server; sanitizers bring an allocator of their own.
 AC_ARG_WITH([jemalloc], [AS_HELP_STRING([--without-jemalloc], [allocate with the C library])])
 AS_IF([test -z "$RD_SANITIZE" && test "x$with_jemalloc" != xno],

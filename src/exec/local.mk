@@ -40,6 +40,7 @@ noinst_LIBRARIES += src/exec/lua/liblua.a
 src_exec_lua_liblua_a_SOURCES = \
 	src/exec/lua/convert.c \
 	src/exec/lua/intern.c \
+	src/exec/lua/jump_lists.c \
 	src/exec/lua/json_decode.c \
 	src/exec/lua/json_encode.c \
 	src/exec/lua/json_library.c \

@@ -448,6 +448,80 @@ START_TEST(texts_by_name) {
 }
 END_TEST
 
+/* Lua by itself takes seconds of processor time for each, and a few milliseconds here. */
+START_TEST(long_chains_compile_quickly) {
+    static const struct {
+        const char *head, *link, *tail;
+    } chains[] = {{"return x", " or x", " or 7"},
+                  {"x = 1 return x", " and x", " and 7"},
+                  {"if x then", " elseif x then", " else return 7 end"},
+                  {"while true do", " do break end", " end return 7"}};
+    struct script_engine *engine;
+    struct buf body = {0};
+    enum rd_err err = buf_printf(&body, "local x = redis.call('incr') == 0 %s", chains[_i].head);
+    for (int i = 0; i < 40000 && err == RD_OK; i++) {
+        err = buf_printf(&body, "%s", chains[_i].link);
+    }
+    ck_assert(err == RD_OK && buf_printf(&body, "%s%c", chains[_i].tail, 0) == RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
+    const uint64_t before_us = script_clock_read_us(SCRIPT_CLOCK_CPU);
+    expect(engine, (const char *)buf_data(&body), ":7");
+    ck_assert_uint_lt(script_clock_read_us(SCRIPT_CLOCK_CPU) - before_us, 1000000);
+    script_engine_free(engine);
+    buf_free(&body);
+}
+END_TEST
+
+/* Appends a random expression of the numbers 1 to 9, nil and false. Returns its value: 0 for nil,
+ * -1 for false, 10 for true. */
+static int random_condition(struct prng *prng, unsigned depth, struct buf *out) {
+    int value = 0;
+    if (depth == 0 || prng_chance(prng, 1, 4)) {
+        value = prng_chance(prng, 1, 2) ? -(int)prng_below(prng, 2) : 1 + (int)prng_below(prng, 9);
+        const char digit[] = {(char)('0' + value), 0};
+        const char *text = value > 0 ? digit : value == 0 ? "nil" : "false";
+        (void)buf_printf(out, prng_chance(prng, 1, 3) ? "%s" : "same(%s)", text);
+        return value;
+    }
+    const bool is_or = prng_chance(prng, 1, 2), is_negated = prng_chance(prng, 1, 5);
+    (void)buf_printf(out, is_negated ? "not (" : "(");
+    value = random_condition(prng, depth - 1, out);
+    for (uint64_t more = 1 + prng_below(prng, 3); more > 0; more--) {
+        (void)buf_printf(out, is_or ? " or " : " and ");
+        const int next = random_condition(prng, depth - 1, out);
+        value = (value > 0) == is_or ? value : next;
+    }
+    (void)buf_printf(out, ")");
+    return !is_negated ? value : value > 0 ? -1 : 10;
+}
+
+START_TEST(jumps_find_their_targets) {
+    struct script_engine *engine;
+    struct prng prng;
+    prng_seed(&prng, 5);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
+    for (int round = 0; round < 300; round++) {
+        struct buf body = {0};
+        char wanted[16];
+        int branch = 0;
+        (void)buf_printf(&body, "local function same(x) return x end local n = 0 for i = 1, 3 do ");
+        for (int i = 1; i <= 3; i++) {
+            (void)buf_printf(&body, i == 1 ? "if " : " elseif ");
+            branch = random_condition(&prng, 2, &body) > 0 && branch == 0 ? i : branch;
+            (void)buf_printf(&body, " then n = n + %d %s", 100 * i, i == 2 ? "" : "break");
+        }
+        (void)buf_printf(&body, " end end local v = ");
+        const int value = random_condition(&prng, 3, &body);
+        (void)buf_printf(&body,
+                         " return n + (({[true] = 10, [false] = -1})[v] or tonumber(v or 0))%c", 0);
+        snprintf(wanted, sizeof wanted, ":%d\r", value + 100 * branch * (branch == 2 ? 3 : 1));
+        expect(engine, (const char *)buf_data(&body), wanted);
+        buf_free(&body);
+    }
+    script_engine_free(engine);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("script");
     TCase *tcase = tcase_create("script");
@@ -464,6 +538,8 @@ int main(void) {
     tcase_add_test(tcase, bytes_that_lie);
     tcase_add_test(tcase, memory_runs_out);
     tcase_add_test(tcase, texts_by_name);
+    tcase_add_loop_test(tcase, long_chains_compile_quickly, 0, 4);
+    tcase_add_test(tcase, jumps_find_their_targets);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
