@@ -141,6 +141,49 @@ START_TEST(who_never_reads_is_cut_off) {
 }
 END_TEST
 
+/* The most that the log says all clients have used together. */
+static long long most_memory_logged(const struct node *node) {
+    static const char words[] = "all clients together use ";
+    struct buf log = {0};
+    long long most = 0;
+    ck_assert(proc_read_file(node->log, &log) && buf_append(&log, "", 1) == RD_OK);
+    for (const char *at = (const char *)buf_data(&log); (at = strstr(at, words)) != NULL;) {
+        at += strlen(words);
+        const long long bytes = strtoll(at, NULL, 10);
+        most = bytes > most ? bytes : most;
+    }
+    buf_free(&log);
+    return most;
+}
+
+/* All of them ask in one iteration of the node's loop. */
+START_TEST(the_limit_is_checked_after_each_large_reply) {
+    enum { CLIENTS = 16, VALUE = 6 << 20, LIMIT = 20 << 20 };
+    struct cluster *one = cluster_start(1, "maxmemory-clients 20mb\n");
+    struct node *node = &one->nodes[0];
+    struct raw greedy[CLIENTS];
+    struct client other;
+    client_open(&other, node->port);
+    expect(&other, ":*", "SETRANGE k %d x", VALUE - 1);
+    for (int i = 0; i < CLIENTS; i++) {
+        raw_open(&greedy[i], node->port);
+    }
+    WAIT_FOR(client_info(&other, "connected_clients") == CLIENTS + 1);
+    node_pause(node);
+    for (int i = 0; i < CLIENTS; i++) {
+        raw_command(&greedy[i], "GET k");
+    }
+    node_resume(node);
+    WAIT_FOR(client_info(&other, "evicted_clients") >= CLIENTS - LIMIT / VALUE);
+    ck_assert_int_le(most_memory_logged(node), LIMIT + VALUE);
+    for (int i = 0; i < CLIENTS; i++) {
+        raw_close(&greedy[i]);
+    }
+    client_close(&other);
+    cluster_free(&one);
+}
+END_TEST
+
 /* Those who have most go first, until the others have no more than they may. */
 START_TEST(all_clients_together_have_a_limit) {
     enum { CLIENTS = 6, TIMES = 12000 };
@@ -589,6 +632,7 @@ int main(void) {
     tcase_add_test(tcase, who_never_reads_is_cut_off);
     tcase_add_test(tcase, all_clients_together_have_a_limit);
     tcase_add_test(tcase, all_that_a_client_has_counts);
+    tcase_add_test(own, the_limit_is_checked_after_each_large_reply);
     tcase_add_test(own, counts_see_what_stands_before_them);
     tcase_add_test(own, counts_see_a_flush_before_them);
     tcase_add_test(own, a_set_with_nodes_is_listed_as_of_one_moment);

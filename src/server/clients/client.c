@@ -595,6 +595,9 @@ static void on_tls_readable(evutil_socket_t fd, short what, void *arg) {
 
 static void on_sent(void *arg, ssize_t sent) {
     struct client *client = arg;
+    if (client->doomed) {
+        return; /* by an earlier call of the volley; its output may be gone */
+    }
     if (sent > 0) {
         client->stalled = false;
         client->room_bytes = CLIENT_MAX_UNSENT_BYTES;

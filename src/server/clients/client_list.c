@@ -39,6 +39,15 @@
 
 static void on_tick(evutil_socket_t fd, short what, void *arg);
 
+/* What maxmemory-clients comes to, in bytes. */
+static uint64_t memory_limit(const struct clients *clients) {
+    int64_t limit = clients->server->config->max_clients_bytes;
+    if (limit < 0 && clients->machine_bytes > 0) {
+        return clients->machine_bytes / 100 * (uint64_t)-limit; /* a share, in per cent */
+    }
+    return limit > 0 ? (uint64_t)limit : UINT64_MAX;
+}
+
 enum rd_err clients_new(struct server *server, const struct command_table *commands,
                         struct clients **out) {
     struct clients *clients = calloc(1, sizeof(*clients));
@@ -57,7 +66,7 @@ enum rd_err clients_new(struct server *server, const struct command_table *comma
     clients->readers.seed = clients->waits.seed;
     clients->now_us = clock_now().mono_us;
     clients->machine_bytes = spare_memory_total();
-    clients->memory_limit = UINT64_MAX;
+    clients->memory_limit = memory_limit(clients);
     clients->command_stats = calloc(command_total(commands), sizeof(*clients->command_stats));
     clients->tick = event_new(server->base, -1, EV_PERSIST, on_tick, clients);
     struct timeval interval = {.tv_sec = TICK_SECONDS};
@@ -266,44 +275,6 @@ static void flush_dirty(struct clients *clients) {
     }
 }
 
-/* What maxmemory-clients comes to, in bytes. */
-static uint64_t memory_limit(const struct clients *clients) {
-    int64_t limit = clients->server->config->max_clients_bytes;
-    if (limit < 0 && clients->machine_bytes > 0) {
-        return clients->machine_bytes / 100 * (uint64_t)-limit; /* a share, in per cent */
-    }
-    return limit > 0 ? (uint64_t)limit : UINT64_MAX;
-}
-
-static struct client *find_largest(const struct clients *clients) {
-    struct client *largest = NULL;
-    for (struct client *client = clients->first; client != NULL; client = client->next) {
-        if (!client->doomed && !client->no_evict &&
-            (largest == NULL || client->counted_bytes > largest->counted_bytes)) {
-            largest = client;
-        }
-    }
-    return largest;
-}
-
-/* Closes those who have most in memory, one after the other, while all together have more than they
- * may: so a few who ask for much and read nothing cost themselves, not the node. */
-static void evict(struct clients *clients) {
-    uint64_t left = clients->memory_bytes;
-    struct client *client;
-    while (left > clients->memory_limit && (client = find_largest(clients)) != NULL) {
-        log_line(clients->server->log, LOG_WARNING,
-                 "Client id=%llu addr=%s closed: all clients together use %llu bytes, more than "
-                 "maxmemory-clients allows, and this one uses most: %zu",
-                 (unsigned long long)client->id, client->address, (unsigned long long)left,
-                 client->counted_bytes);
-        clients->evicted_count++;
-        left -= client->counted_bytes;
-        client->doomed = true;
-        client_touch(client);
-    }
-}
-
 void clients_flush(struct clients *clients) {
     clients->busy_us = 0;
     follow_config(clients);
@@ -324,7 +295,7 @@ void clients_flush(struct clients *clients) {
     }
     flush_dirty(clients);
     if (clients->memory_bytes > clients->memory_limit) {
-        evict(clients);
+        clients_evict(clients);
         flush_dirty(clients);
     }
     follow_password(clients); /* it may have been set in between */

@@ -14,6 +14,7 @@
 #include "server/server.h"
 
 #define LARGE_BUFFER_BYTES (1u << 20)
+#define UNCOUNTED_BYTES (64u << 10) /* of output, until the end of the iteration of the loop */
 
 void client_stop_listening(struct client *client) {
     if (listening_is(client)) {
@@ -108,6 +109,52 @@ static const struct config_output_limit *output_limit(const struct client *clien
                 ->output_limits[pushed_to ? CLIENT_CLASS_PUBSUB : CLIENT_CLASS_NORMAL];
 }
 
+/* Nothing is sent to a doomed connection. But a call may be writing there, or about to read what it
+ * has written. */
+static void drop_output(struct client *client) {
+    if (client->first_call == NULL || !client->first_call->direct) {
+        buf_free(&client->out);
+    }
+}
+
+static struct client *find_largest(const struct clients *clients) {
+    struct client *largest = NULL;
+    for (struct client *client = clients->first; client != NULL; client = client->next) {
+        if (!client->doomed && !client->no_evict &&
+            (largest == NULL || client->counted_bytes > largest->counted_bytes)) {
+            largest = client;
+        }
+    }
+    return largest;
+}
+
+void clients_evict(struct clients *clients) {
+    struct client *client;
+    while (clients->memory_bytes > clients->memory_limit &&
+           (client = find_largest(clients)) != NULL) {
+        log_line(clients->server->log, LOG_WARNING,
+                 "Client id=%llu addr=%s closed: all clients together use %llu bytes, more than "
+                 "maxmemory-clients allows, and this one uses most: %zu",
+                 (unsigned long long)client->id, client->address,
+                 (unsigned long long)clients->memory_bytes, client->counted_bytes);
+        clients->evicted_count++;
+        client->doomed = true;
+        client_forget_memory(client);
+        drop_output(client);
+        client_touch(client);
+    }
+}
+
+/* Many connections may get a large reply in one iteration of the loop. Not inlined: it is rare. */
+__attribute__((noinline)) static void check_memory(struct client *client) {
+    if (client->doomed) {
+        drop_output(client);
+        return;
+    }
+    client_count_memory(client);
+    clients_evict(client->clients);
+}
+
 void client_check_output(struct client *client) {
     struct server *server = client->clients->server;
     const struct config_output_limit *limit = output_limit(client);
@@ -128,6 +175,9 @@ void client_check_output(struct client *client) {
         server->counters.output_limit_disconnects++;
         client->doomed = true;
         client_touch(client);
+    }
+    if (unsent > client->counted_bytes + UNCOUNTED_BYTES) {
+        check_memory(client);
     }
 }
 

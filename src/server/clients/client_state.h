@@ -12,7 +12,8 @@ void client_touch(struct client *client);
  * output they count for it. */
 size_t client_room_for_large(const struct client *client);
 
-/* A reply was added to the output: checks the limits of client-output-buffer-limit. */
+/* A reply was added to the output: checks the limits of client-output-buffer-limit, and, if it
+ * has grown much, maxmemory-clients. So it may doom any connection, and free its output. */
 void client_check_output(struct client *client);
 
 /* True if a new connection is the default user without a password. */
@@ -47,6 +48,10 @@ void client_count_memory(struct client *client);
 
 /* The connection goes: takes its part out. */
 void client_forget_memory(struct client *client);
+
+/* Dooms the connections that have most in memory, while all together exceed maxmemory-clients: so a
+ * few who ask for much and read nothing cost themselves, not the node. */
+void clients_evict(struct clients *clients);
 
 /* Appends the connection's line of CLIENT LIST, without an end of line. Error: RD_ENOMEM. */
 enum rd_err client_describe(const struct client *client, struct buf *out);
