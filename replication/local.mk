@@ -156,7 +156,7 @@ tests_fuzz_fuzz_subscriber_counts_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_subscriber_counts_LDFLAGS = $(FUZZ_LDFLAGS)
 
 QUICK_TESTS += tests/unit/replication/cluster/check_messages
-tests_unit_replication_cluster_check_messages_SOURCES = tests/unit/replication/cluster/check_messages.c $(NODE_RIG)
+tests_unit_replication_cluster_check_messages_SOURCES = tests/unit/replication/cluster/check_messages.c $(NODE_RIG) $(RIG_CLUSTER)
 tests_unit_replication_cluster_check_messages_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 check_PROGRAMS += tests/unit/replication/cluster/check_protocol

@@ -293,6 +293,7 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_LISTEN:
     case WIRE_HEARD:
     case WIRE_MESSAGE:
+    case WIRE_PUBLISHED:
         return messages_take(&node->messages, link, msg);
     case WIRE_SUBSCRIBERS:
     case WIRE_SUBSCRIBERS_ACK:

@@ -330,6 +330,31 @@ START_TEST(a_transaction_begins_after_its_connection) {
 }
 END_TEST
 
+/* Nothing is published after the node has come back, so no later message shows the gap. */
+START_TEST(who_has_missed_messages_is_disconnected) {
+    struct raw listener;
+    struct client publisher;
+    raw_open(&listener, cluster->nodes[0].port);
+    client_open(&publisher, cluster->nodes[1].port);
+    say(&listener, "SUBSCRIBE news", "[\"subscribe\", \"news\", :1]");
+    node_pause(&cluster->nodes[0]);
+    expect_soon(&publisher, "[\"news\", :0]", "PUBSUB NUMSUB news");
+    expect(&publisher, ":0", "PUBLISH news missed");
+    node_resume(&cluster->nodes[0]);
+    raw_expect(&listener, "closed");
+    raw_close(&listener);
+    cluster_wait(cluster);
+    raw_open(&listener, cluster->nodes[0].port);
+    say(&listener, "SUBSCRIBE news", "[\"subscribe\", \"news\", :1]");
+    expect_soon(&publisher, "[\"news\", :1]", "PUBSUB NUMSUB news");
+    expect(&publisher, ":1", "PUBLISH news again");
+    raw_expect(&listener, "[\"message\", \"news\", \"again\"]");
+    ck_assert_uint_eq(node_log_lines(&cluster->nodes[0], "Disconnected 1 subscribers"), 1);
+    raw_close(&listener);
+    client_close(&publisher);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("pubsub");
     TCase *tcase = tcase_create("pubsub");
@@ -338,6 +363,7 @@ int main(void) {
     tcase_add_test(tcase, messages_come_from_any_node);
     tcase_add_test(tcase, a_publisher_s_order_is_kept);
     tcase_add_test(tcase, others_go_on_when_a_node_dies);
+    tcase_add_test(tcase, who_has_missed_messages_is_disconnected);
     tcase_add_test(tcase, slow_readers_are_cut_off);
     tcase_add_test(tcase, one_connection_has_100000_channels);
     tcase_add_test(tcase, a_transaction_subscribes);

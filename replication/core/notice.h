@@ -26,7 +26,8 @@ enum notice_kind {
     NOTICE_CHANGED, /* a replica has another copy of each of `keys`, or its copy has expired */
     NOTICE_EXPIRED, /* `keys` have expired, and this node is the one to announce that */
     NOTICE_FIELDS_EXPIRED, /* the same of fields in the hashes `keys` */
-    NOTICE_EVICTED         /* this node has evicted `keys` */
+    NOTICE_EVICTED,        /* this node has evicted `keys` */
+    NOTICE_MESSAGES_MISSED /* messages were published that this node's subscribers have not got */
 };
 
 struct notice {

@@ -146,6 +146,7 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_MESSAGE] = {NAME("MESSAGE"),
                       {NUM(message.number), NUM(message.sharded), BYTES(message.channel),
                        BYTES(message.text)}},
+    [WIRE_PUBLISHED] = {NAME("PUBLISHED"), {NUM(published.number), NUM(published.age_us)}},
     [WIRE_FILLED] = {NAME("FILLED"), {BYTES(awaited.key)}},
     [WIRE_PASS] = {NAME("PASS"), {BYTES(awaited.key)}},
     [WIRE_CHANGED] = {NAME("CHANGED"), {BYTES(changed.keys)}},

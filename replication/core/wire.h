@@ -114,6 +114,8 @@ enum wire_kind {
     /* what another region has of a counter (owner/common/surveys.h) */
     WIRE_SURVEY,
     WIRE_SURVEY_ANSWER,
+    /* the last message that the sender has published (messages.h); from protocol 20 on */
+    WIRE_PUBLISHED,
     WIRE_KINDS
 };
 
@@ -396,6 +398,10 @@ struct wire_msg {
             uint64_t sharded; /* 1: see struct message */
             struct resp_slice channel, text;
         } message;
+        struct {
+            uint64_t number; /* of the sender's last message */
+            uint64_t age_us; /* so long ago it was published */
+        } published;
         struct {
             uint64_t number;          /* of the sender's frames, given back in SUBSCRIBERS-ACK */
             uint64_t follows;         /* the number of the one before; 0: all counts begin anew */

@@ -21,6 +21,8 @@ static inline void rig_note_notice(struct rig *rig, const struct notice *notice)
     bool changed = notice->kind == NOTICE_CHANGED;
     if (notice->kind == NOTICE_ALL_CHANGED)
         assert(buf_printf(&rig->notices, "all ") == RD_OK);
+    if (notice->kind == NOTICE_MESSAGES_MISSED)
+        assert(buf_printf(&rig->notices, "missed ") == RD_OK);
     if (notice->kind == NOTICE_CLASSES)
         assert(buf_printf(&rig->notices, "classes:%u ", (unsigned)notice->classes) == RD_OK);
     for (size_t at = 0; client_reply_next_key(&notice->keys, &at, &key);) {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/core/effects.h"
 
 void messages_init(struct messages *messages, struct core *core, struct peers *peers) {
@@ -32,6 +33,69 @@ static struct hearer *hearer_of(struct messages *messages, uint16_t member) {
     return &messages->hearers[member];
 }
 
+/* The link for a message: the same as for the one before, as long as that is of use. NULL: there is
+ * none. */
+static struct link *choose_link(const struct messages *messages, uint16_t member) {
+    struct hearer *hearer = &messages->hearers[member];
+    struct link *link = peers_link(messages->peers, hearer->link);
+    if (link == NULL || link->retired_us != 0) {
+        hearer->link = peers_link_to(messages->peers, member);
+        link = peers_link(messages->peers, hearer->link);
+    }
+    return link;
+}
+
+/* ---- missed messages ------------------------------ */
+
+static void note_missed(struct messages *messages) {
+    if (messages->listens && messages->missed_us == 0)
+        messages->missed_us = most(messages->core->now.mono_us, 1);
+}
+
+static bool all_are_linked(const struct messages *messages) {
+    return peers_reachable_count(messages->peers) >= peers_holder_count(messages->peers);
+}
+
+static bool all_have_answered(const struct messages *messages) {
+    for (uint16_t i = MEMBER_SELF + 1; i < messages->hearer_count; i++)
+        if (messages->hearers[i].owes_last)
+            return false;
+    return all_are_linked(messages);
+}
+
+static void report_missed(struct messages *messages) {
+    if (messages->missed_us == 0 ||
+        (!all_have_answered(messages) &&
+         messages->core->now.mono_us < messages->missed_us + MESSAGES_HEALING_US))
+        return;
+    messages->missed_us = 0;
+    effects_push(messages->core->effects, EFF_NOTICE)->notice.kind = NOTICE_MESSAGES_MISSED;
+}
+
+/* It takes the link of the messages, so that it does not overtake them. */
+static void tell_last(struct messages *messages, uint16_t member) {
+    struct wire_msg msg = {.kind = WIRE_PUBLISHED};
+    struct link *link = messages->hearers[member].listens ? choose_link(messages, member) : NULL;
+    struct blob *frame = NULL;
+    msg.published.number = messages->sent;
+    msg.published.age_us = messages->core->now.mono_us - messages->sent_us;
+    if (link != NULL && link->protocol >= MESSAGES_PUBLISHED_PROTOCOL &&
+        wire_encode(&msg, &frame) == RD_OK)
+        peers_send_over(messages->peers, link, frame);
+    blob_unref(frame);
+}
+
+static void on_published(struct messages *messages, struct hearer *from, uint64_t number,
+                         uint64_t age_us) {
+    const bool was_owed = from->is_numbered || from->was_unlinked;
+    if (number > from->last && was_owed &&
+        age_us <= messages->core->now.mono_us - messages->listens_us)
+        note_missed(messages);
+    from->last = most(from->last, number);
+    from->is_numbered = true;
+    from->owes_last = false;
+}
+
 /* ---- who listens ------------------------------ */
 
 static void tell(struct messages *messages, uint16_t member) {
@@ -45,6 +109,8 @@ static void tell(struct messages *messages, uint16_t member) {
     msg.listen.sentinel_tls_port = messages->sentinel.tls_port;
     if (hearer == NULL || !peers_say(messages->peers, member, &msg))
         return;
+    hearer->owes_last =
+        messages->told && peers_protocol(messages->peers, member) >= MESSAGES_PUBLISHED_PROTOCOL;
     bool answers = messages->told || messages->told_tracks;
     hearer->owes = answers && messages_awaits(messages->peers, messages->placement, member)
                        ? messages->listen
@@ -76,10 +142,15 @@ void messages_listen(struct messages *messages, bool listens) {
     messages->listens = listens;
     if (!listens) {
         messages->quiet_us = now_us;
+        messages->missed_us = 0;
         return;
     }
-    if (!messages->told)
+    messages->listens_us = now_us;
+    if (!messages->told) {
+        for (uint16_t i = MEMBER_SELF + 1; i < messages->hearer_count; i++)
+            messages->hearers[i].is_numbered = messages->hearers[i].was_unlinked = false;
         tell_all(messages, true, messages->told_tracks);
+    }
     messages->patience_us = now_us + MESSAGES_PATIENCE_US;
     settle(messages);
 }
@@ -127,11 +198,20 @@ struct sentinel_presence messages_sentinel_of(const struct messages *messages, u
     return messages->hearers[member].sentinel;
 }
 
-void messages_met(struct messages *messages, uint16_t member) {
+/* Tells a member again what this node wants, which it may not know. */
+static void remind(struct messages *messages, uint16_t member) {
     if (messages->told_tracks)
         doubt(messages, member);
     if (messages->told || messages->told_tracks || messages->sentinel.is_active)
         tell(messages, member);
+}
+
+void messages_met(struct messages *messages, uint16_t member) {
+    struct hearer *hearer = messages->told ? hearer_of(messages, member) : NULL;
+    /* Its second link changes nothing, but may come before the answer over the first. */
+    if (hearer != NULL && !hearer->owes_last)
+        hearer->was_unlinked = true;
+    remind(messages, member);
 }
 
 static void note_wishes(struct messages *messages, struct hearer *hearer, bool listens,
@@ -144,15 +224,22 @@ static void note_wishes(struct messages *messages, struct hearer *hearer, bool l
 
 void messages_lost(struct messages *messages, uint16_t member) {
     messages_empty_caches(messages);
+    if (member < messages->hearer_count)
+        messages->hearers[member].was_unlinked = true;
     if (peers_reachable(messages->peers, member)) {
-        if (messages->told_tracks) /* it may have seen all links go, and forgotten */
-            messages_met(messages, member);
+        if (messages->told ||
+            messages->told_tracks) /* it may have seen all links go, and forgotten */
+            remind(messages, member);
+        if (member < messages->hearer_count)
+            tell_last(messages, member);
         return;
     }
+    messages->has_unlinked = true;
     if (member >= messages->hearer_count)
         return;
     note_wishes(messages, &messages->hearers[member], false, false);
     messages->hearers[member].owes = 0;
+    messages->hearers[member].owes_last = false;
     settle(messages);
 }
 
@@ -163,18 +250,23 @@ void messages_tick(struct messages *messages) {
     bool tracks = messages->told_tracks &&
                   (messages->tracks || now_us - messages->untracked_us < MESSAGES_LINGER_US);
     settle(messages);
+    messages->has_unlinked = messages->has_unlinked && !all_are_linked(messages);
+    report_missed(messages);
     if (listens != messages->told || tracks != messages->told_tracks)
         tell_all(messages, listens, tracks);
 }
 
 /* ---- messages ------------------------------ */
 
-/* Without memory for it nobody here gets the message. */
-static void give(const struct messages *messages, const struct message *message) {
+static void give(struct messages *messages, const struct message *message) {
     struct resp_slice channel = message->channel, text = message->text;
     struct blob *bytes;
-    if (!messages->listens || blob_alloc(channel.len + text.len, &bytes) != RD_OK)
+    if (!messages->listens)
         return;
+    if (blob_alloc(channel.len + text.len, &bytes) != RD_OK) {
+        note_missed(messages);
+        return;
+    }
     if (channel.len > 0)
         memcpy(bytes->bytes, channel.data, channel.len);
     if (text.len > 0)
@@ -185,21 +277,10 @@ static void give(const struct messages *messages, const struct message *message)
     effect->message.channel_len = channel.len;
 }
 
-/* The link for a message: the same as for the one before, as long as that is of use. NULL: there is
- * none. */
-static struct link *choose_link(const struct messages *messages, uint16_t member) {
-    struct hearer *hearer = &messages->hearers[member];
-    struct link *link = peers_link(messages->peers, hearer->link);
-    if (link == NULL || link->retired_us != 0) {
-        hearer->link = peers_link_to(messages->peers, member);
-        link = peers_link(messages->peers, hearer->link);
-    }
-    return link;
-}
-
 void messages_publish(struct messages *messages, const struct message *message) {
     struct wire_msg msg = {.kind = WIRE_MESSAGE};
     struct blob *frame = NULL;
+    messages->sent_us = messages->core->now.mono_us;
     msg.message.number = ++messages->sent;
     msg.message.sharded = message->sharded;
     msg.message.channel = message->channel;
@@ -223,6 +304,7 @@ static struct hearer *sender_of(struct messages *messages, const struct link *li
     if (from != NULL && from->process != link->theirs.process) {
         from->process = link->theirs.process;
         from->last = from->listen = 0;
+        from->is_numbered = false;
         from->sentinel = (struct sentinel_presence){0};
     }
     return from;
@@ -246,6 +328,7 @@ static enum rd_err on_listen(struct messages *messages, const struct link *link,
     answer.heard.number = msg->listen.number;
     if (hearer->listens || hearer->tracks)
         peers_say(messages->peers, link->member, &answer);
+    tell_last(messages, link->member);
     return RD_OK;
 }
 
@@ -269,7 +352,10 @@ static enum rd_err on_message(struct messages *messages, const struct link *link
     if (from == NULL)
         return RD_OK;
     if (msg->message.number > from->last) {
+        if (from->is_numbered && msg->message.number > from->last + 1)
+            note_missed(messages);
         from->last = msg->message.number;
+        from->is_numbered = true;
         give(messages, &message);
     }
     return RD_OK;
@@ -281,6 +367,12 @@ enum rd_err messages_take(struct messages *messages, const struct link *link,
         return on_listen(messages, link, msg);
     if (msg->kind == WIRE_MESSAGE)
         return on_message(messages, link, msg);
+    if (msg->kind == WIRE_PUBLISHED) {
+        struct hearer *from = sender_of(messages, link);
+        if (from != NULL)
+            on_published(messages, from, msg->published.number, msg->published.age_us);
+        return RD_OK;
+    }
     if (link->member < messages->hearer_count)
         on_heard(messages, &messages->hearers[link->member], msg->heard.number);
     settle(messages);

@@ -14,6 +14,17 @@
  * are numbered, go over one link as long as that stands, and one that comes behind a later one is
  * dropped.
  *
+ * A node finds out that its subscribers have missed messages in two ways:
+ *
+ *  1. A number is left out.
+ *  2. A member answers each LISTEN, and each loss of a link, with the number and the age of its
+ *     last message (PUBLISHED). So a loss shows even if nothing follows it. The first answer to a
+ *     node that has just begun to listen only says where the numbers begin.
+ *
+ * The driver then disconnects them (NOTICE_MESSAGES_MISSED). That happens when a cut has ended, not
+ * while it lasts, and not for a cut during which nothing was published. Links return one by one,
+ * so the notice waits until all members have answered, MESSAGES_HEALING_US at most.
+ *
  * LISTEN also says whether clients of the node cache keys, so that it wants the names of those that
  * change (notices.h). Until a member has answered that, and whenever a link to it is lost, changes
  * there may go unnoticed: so caches are emptied when a link is lost, and again with the answer.
@@ -32,6 +43,8 @@
 
 #define MESSAGES_PATIENCE_US 1000000
 #define MESSAGES_LINGER_US 60000000
+#define MESSAGES_HEALING_US 3000000
+#define MESSAGES_PUBLISHED_PROTOCOL 20
 
 /* What is known of a member, by its index. */
 struct hearer {
@@ -40,6 +53,9 @@ struct hearer {
     uint64_t link;                     /* over which it was sent the last message; 0: none yet */
     uint64_t process;                  /* of the member: that of `last` */
     uint64_t last;                     /* the number of the newest message that came from it */
+    bool is_numbered;                  /* `last` has come since this node began to listen */
+    bool was_unlinked;                 /* at some time since then */
+    bool owes_last;                    /* a PUBLISHED is expected */
     bool tracks;                       /* it wants the names of keys that change */
     bool missed;                       /* some of these could not be sent to it */
     bool unconfirmed;                  /* it may not know that this node wants them */
@@ -53,15 +69,19 @@ struct messages {
     const struct placement *placement; /* borrowed; NULL: all members are near */
     struct hearer *hearers;
     uint16_t hearer_count;
-    bool listens;                 /* clients of this node do */
-    bool told;                    /* the others were told so */
-    uint64_t listen;              /* the number of the last LISTEN */
-    uint64_t patience_us;         /* the clients wait for EFF_HEARD until then; 0: they do not */
-    uint64_t quiet_us;            /* nobody listens since then */
-    uint64_t sent;                /* the number of the last message */
-    bool tracks, told_tracks;     /* as `listens` and `told`, of clients that cache keys */
-    uint64_t untracked_us;        /* none does since then */
-    uint16_t listeners, trackers; /* how many other members listen, and track */
+    bool listens;         /* clients of this node do */
+    bool told;            /* the others were told so */
+    uint64_t listen;      /* the number of the last LISTEN */
+    uint64_t patience_us; /* the clients wait for EFF_HEARD until then; 0: they do not */
+    uint64_t quiet_us;    /* nobody listens since then */
+    uint64_t sent;        /* the number of the last message */
+    uint64_t sent_us;     /* when that was published */
+    uint64_t listens_us;  /* clients have listened since then */
+    uint64_t missed_us;   /* they have missed messages, as found then, and are not told yet; or 0 */
+    bool has_unlinked;    /* a member was lost, and not all are back */
+    bool tracks, told_tracks;          /* as `listens` and `told`, of clients that cache keys */
+    uint64_t untracked_us;             /* none does since then */
+    uint16_t listeners, trackers;      /* how many other members listen, and track */
     struct sentinel_presence sentinel; /* of this node */
 };
 
@@ -94,9 +114,10 @@ static inline bool messages_awaits(const struct peers *peers, const struct place
            (placement == NULL || !placement_is_far(placement, member));
 }
 
-/* True if clients of any node listen to channels, as far as this node knows. */
+/* True if clients of any node may listen to channels. For those out of reach messages must be
+ * published too, or they would not learn that they have missed any. */
 static inline bool messages_anybody_listens(const struct messages *messages) {
-    return messages->listens || messages->listeners > 0;
+    return messages->listens || messages->listeners > 0 || messages->has_unlinked;
 }
 
 /* The same for clients that cache keys. */
@@ -114,7 +135,7 @@ void messages_met(struct messages *messages, uint16_t member);
 /* `member` has lost a link. */
 void messages_lost(struct messages *messages, uint16_t member);
 
-/* A LISTEN, HEARD or MESSAGE that came over `link`. Error: RD_EPROTO. */
+/* A LISTEN, HEARD, MESSAGE or PUBLISHED that came over `link`. Error: RD_EPROTO. */
 enum rd_err messages_take(struct messages *messages, const struct link *link,
                           const struct wire_msg *msg);
 

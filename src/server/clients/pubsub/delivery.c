@@ -6,9 +6,11 @@
 
 #include "resp/writer.h"
 #include "server/clients/call.h"
+#include "server/clients/client_list.h"
 #include "server/clients/client_state.h"
 #include "server/clients/listening.h"
 #include "server/driver.h"
+#include "server/log.h"
 #include "server/server.h"
 
 /* Of messages that wait for the reply of a transaction. */
@@ -127,6 +129,30 @@ static void send_unless_sentinel(void *owner, const struct message *message,
 
 void delivery_on_message(void *clients, const struct message *message) {
     channels_give(&((struct clients *)clients)->listening.channels, message, send_unless_sentinel);
+}
+
+/* Those at the Sentinel port get no messages of other nodes. Nor does one that only takes the
+ * invalidations of a cache, which is emptied instead. */
+static bool expects_messages(const struct client *client) {
+    return !client->at_sentinel_port && !client->doomed &&
+           channels_of(&client->listener) > (client->is_target ? 1 : 0);
+}
+
+void delivery_on_missed(struct clients *clients) {
+    size_t count = 0;
+    for (struct client *client = clients->first; client != NULL; client = client->next) {
+        if (expects_messages(client)) {
+            client_stop_listening(client);
+            clients_dismiss(client);
+            count++;
+        }
+    }
+    if (count > 0) {
+        log_line(
+            clients->server->log, LOG_WARNING,
+            "Disconnected %zu subscribers: messages were published that did not reach this node",
+            count);
+    }
 }
 
 static void send_if_tls(void *owner, const struct message *message,

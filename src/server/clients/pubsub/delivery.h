@@ -27,6 +27,10 @@ enum call_progress delivery_await_changes(struct call *call, void (*begin)(struc
 void delivery_on_heard(void *clients);
 void delivery_on_message(void *clients, const struct message *message);
 
+/* The node's NOTICE_MESSAGES_MISSED: disconnects the subscribers, once they have what was sent to
+ * them. That is how the clients of Redis learn of a gap. */
+void delivery_on_missed(struct clients *clients);
+
 /* Gives a message to subscribers at this node only: to those with TLS, or to those without. */
 void delivery_publish_locally(struct clients *clients, const struct message *message, bool tls);
 

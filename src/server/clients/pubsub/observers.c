@@ -6,6 +6,7 @@
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"
+#include "server/clients/pubsub/delivery.h"
 #include "server/clients/pubsub/invalidation.h"
 #include "server/clients/pubsub/keyspace.h"
 #include "server/clients/pubsub/monitor.h"
@@ -75,6 +76,9 @@ void observers_on_notice(void *arg, const struct notice *notice) {
         break;
     case NOTICE_SUBSCRIBERS_KNOWN:
         release_listeners(clients, notice->change);
+        break;
+    case NOTICE_MESSAGES_MISSED:
+        delivery_on_missed(clients);
         break;
     case NOTICE_CHANGED:
         tracking_changed(clients, &notice->keys);

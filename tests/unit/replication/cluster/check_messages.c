@@ -4,7 +4,9 @@
 
 #include <string.h>
 
-#include "tests/lib/node_rig.h"
+#include "base/prng.h"
+#include "tests/lib/node_rig_words.h"
+#include "tests/lib/rig_cluster.h"
 #include "tests/lib/run.h"
 
 static struct rig rig;
@@ -110,6 +112,7 @@ START_TEST(only_who_listens_gets_messages) {
     expect_messages("");
     say_listen(1, 7, 1);
     ck_assert_uint_eq(rig_take(&rig, 1, WIRE_HEARD).heard.number, 7);
+    ck_assert_uint_eq(rig_take(&rig, 1, WIRE_PUBLISHED).published.number, 1);
     publish("c", "hello", false);
     publish("", "", true);
     struct wire_msg msg = rig_take(&rig, 1, WIRE_MESSAGE);
@@ -161,6 +164,109 @@ START_TEST(who_comes_back_is_told) {
 }
 END_TEST
 
+/* ---- missed messages ------------------------------------------------------------------------- */
+
+/* How many such words `text` has; it is empty afterwards. */
+static size_t take_count(struct buf *text, const char *word) {
+    const size_t count = buf_len(text) / strlen(word);
+    ck_assert(buf_len(text) == count * strlen(word) &&
+              (count == 0 || memcmp(buf_data(text), word, strlen(word)) == 0));
+    buf_reset(text, 0);
+    return count;
+}
+
+static void say_published(unsigned peer, uint64_t number, uint64_t age_us) {
+    const struct wire_msg msg = {.kind = WIRE_PUBLISHED, .published = {number, age_us}};
+    rig_say(&rig, peer, &msg);
+}
+
+static size_t notices_within_ms(uint64_t ms) {
+    rig_elapse(&rig, ms);
+    return take_count(&rig.notices, "missed ");
+}
+
+/* That is all that a peer of protocol 19 lets on. */
+START_TEST(a_number_that_is_left_out_is_reported) {
+    listen_to_all(true);
+    say_message(1, 5, "a");
+    say_message(1, 6, "b");
+    ck_assert_uint_eq(notices_within_ms(100), 0);
+    say_message(1, 8, "d");
+    ck_assert_uint_eq(notices_within_ms(MESSAGES_HEALING_US / 1000 + 100), 1);
+}
+END_TEST
+
+START_TEST(what_nobody_listened_to_is_not_missed) {
+    listen_to_all(true);
+    say_published(1, 40, 0); /* while the LISTEN was on its way */
+    say_published(2, 0, 0);
+    say_message(1, 41, "a");
+    listen_to_all(false);
+    rig_cut(&rig, 1);
+    rig_elapse(&rig, 100);
+    listen_to_all(true);
+    rig_link(&rig, 1, true);
+    say_published(1, 50, 50000);
+    ck_assert_uint_eq(notices_within_ms(100), 0);
+    say_published(1, 51, 50000);
+    ck_assert_uint_eq(notices_within_ms(100), 1);
+}
+END_TEST
+
+START_TEST(a_peer_of_the_last_release_is_not_told_the_number) {
+    peers_link(&rig.node->peers, rig.peers[1])->protocol = NODE_PROTOCOL_OLDEST;
+    say_listen(1, 1, 1);
+    say_listen(2, 1, 1);
+    ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_PUBLISHED), 0);
+    ck_assert_uint_eq(rig_waiting(&rig, 2, WIRE_PUBLISHED), 1);
+}
+END_TEST
+
+#define NODES 3
+
+static size_t publish_some(struct rig_cluster *cluster, struct prng *prng, uint64_t one_in) {
+    const struct message message = {.channel = rig_slice("c"), .text = rig_slice("m")};
+    size_t count = 0;
+    for (unsigned i = 0; i < NODES; i++) {
+        if (prng_chance(prng, 1, one_in)) {
+            rig_step(&cluster->nodes[i], &(struct event){.kind = EV_PUBLISH, .message = &message});
+            count++;
+        }
+    }
+    return count;
+}
+
+/* Cuts of any length, with messages on their way or without any. A node may begin to listen while
+ * it is cut off. */
+START_TEST(a_cut_is_reported_once_and_only_if_something_is_missed) {
+    static struct rig_cluster cluster;
+    const struct node_conf conf = rig_conf();
+    struct prng prng;
+    prng_seed(&prng, (uint64_t)_i + 1);
+    rig_cluster_start(&cluster, &conf, NODES);
+    for (unsigned round = 0; round < 6; round++) {
+        const unsigned cut = (unsigned)prng_below(&prng, NODES);
+        size_t published = round > 0 ? publish_some(&cluster, &prng, 4) : 0;
+        cluster.is_cut_off[cut] = true;
+        rig_cluster_elapse(&cluster, 20);
+        for (unsigned i = 0; i < NODES && round == 0; i++)
+            rig_step(&cluster.nodes[i], &(struct event){.kind = EV_LISTEN, .listens = true});
+        rig_cluster_settle(&cluster);
+        for (uint64_t seconds = prng_below(&prng, 6); seconds > 0; seconds--) {
+            published += publish_some(&cluster, &prng, 6);
+            rig_cluster_elapse(&cluster, 1000);
+        }
+        cluster.is_cut_off[cut] = false;
+        rig_cluster_elapse(&cluster, 2000);
+        for (unsigned i = 0; i < NODES; i++) {
+            const bool has_missed = take_count(&cluster.nodes[i].messages, "c=m ") < published;
+            ck_assert_uint_eq(take_count(&cluster.nodes[i].notices, "missed "), has_missed);
+        }
+    }
+    rig_cluster_free(&cluster);
+}
+END_TEST
+
 START_TEST(nonsense_ends_the_link) {
     uint64_t link = rig.peers[1];
     struct wire_msg msg = {.kind = _i == 0 ? WIRE_LISTEN : WIRE_MESSAGE};
@@ -185,6 +291,10 @@ int main(void) {
     tcase_add_test(tcase, what_comes_late_is_dropped);
     tcase_add_test(tcase, who_comes_back_is_told);
     tcase_add_loop_test(tcase, nonsense_ends_the_link, 0, 3);
+    tcase_add_test(tcase, a_number_that_is_left_out_is_reported);
+    tcase_add_test(tcase, what_nobody_listened_to_is_not_missed);
+    tcase_add_test(tcase, a_peer_of_the_last_release_is_not_told_the_number);
+    tcase_add_loop_test(tcase, a_cut_is_reported_once_and_only_if_something_is_missed, 0, 12);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

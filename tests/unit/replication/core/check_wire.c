@@ -62,6 +62,7 @@ static const struct {
     [WIRE_REAP_FENCE] = {"REAP-FENCE", "nn"},
     [WIRE_LISTEN] = {"LISTEN", "nnnnnn"},
     [WIRE_HEARD] = {"HEARD", "n"},
+    [WIRE_PUBLISHED] = {"PUBLISHED", "nn"},
     [WIRE_MESSAGE] = {"MESSAGE", "nnbb"},
     [WIRE_FILLED] = {"FILLED", "b"},
     [WIRE_PASS] = {"PASS", "b"},
