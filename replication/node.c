@@ -585,7 +585,7 @@ static void emit_batch(struct node *node) {
     rows += staging_flush(&node->staging);
     rows += dropped_trees_flush(&node->dropped_trees);
     expired_fields_note_writes(&node->eviction.fields, first);
-    if (core->limit.bytes != 0)
+    if (core->limit.own_state != 0)
         eviction_note_writes(&node->eviction, first);
     if (expirations_wanted(&node->expirations))
         node_notice_rows(node, first);

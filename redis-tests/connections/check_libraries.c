@@ -238,6 +238,53 @@ START_TEST(monitors_and_subscribers_are_listed) {
 }
 END_TEST
 
+/* No sample would meet its three long elements. */
+START_TEST(a_list_with_a_few_long_elements_is_found) {
+    cluster = cluster_start(3, "");
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    expect(&c, ":5000",
+           "EVAL \"for i = 1, 5000 do redis.call('RPUSH', KEYS[1], string.rep('x', i %% 1500 == 7 "
+           "and i > 7 and 1e6 or 5)) end return 5000\" 1 list");
+    for (int samples = 0; samples <= 5; samples += 5) {
+        const long long bytes =
+            strtoll(ask(&c, "MEMORY USAGE list SAMPLES %d", samples) + 1, NULL, 10);
+        ck_assert(bytes > 3000000 && bytes < 3300000);
+    }
+    expect(&c, ":3",
+           "EVAL \"redis.call('RPUSH', KEYS[1], 'x') return redis.call('MEMORY', 'USAGE', KEYS[1]) "
+           "/ 1e6\" 1 list");
+    cli(1, "redis-cli -p %d --memkeys", "*Biggest *list found *list* has 3* bytes*");
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
+/* Keys are used through one node, and looked for through another. Each has two home replicas. */
+START_TEST(hot_keys_are_found_without_maxmemory) {
+    cluster = cluster_start(3, "replication-factor 2\nread-quorum 2\nwrite-quorum 2\n");
+    cli(0, "seq 200 | sed 's/.*/SET cold& x/' | redis-cli -p %d | grep -c OK", "200\n");
+    cli(0, "redis-cli -p %d set read x", "OK\n");
+    for (size_t i = 0; i < cluster->count; i++) {
+        cli(i, "redis-cli -p %d config set maxmemory-policy allkeys-lfu", "OK\n");
+    }
+    cli(0, "redis-cli -p %d -r 300 incr written | tail -n 1", "300\n");
+    cli(0, "yes 'GET read' | head -n 3000 | redis-cli -p %d --pipe", "*errors: 0, replies: 3000\n");
+    for (size_t i = 0; i < cluster->count; i++) {
+        cli(i,
+            "redis-cli -p %d --hotkeys | grep '^hot key found' | tr -d '\"' | sed 's/.* //' | sort",
+            "read\nwritten\n");
+    }
+    struct client c;
+    client_open(&c, cluster->nodes[1].port);
+    ck_assert_int_gt(strtoll(ask(&c, "OBJECT FREQ read") + 1, NULL, 10), 7);
+    expect(&c, ":0", "OBJECT FREQ cold7");
+    ck_assert_int_eq(client_info(&c, "evicted_keys"), 0);
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
 START_TEST(what_does_not_work_says_why) {
     static const char *const options[] = {"--rdb dump.rdb", "--functions-rdb dump.rdb",
                                           "--replica"};
@@ -259,6 +306,8 @@ int main(void) {
     tcase_set_timeout(own, 120);
     tcase_add_test(own, redis_cli);
     tcase_add_test(own, redis_benchmark);
+    tcase_add_test(own, a_list_with_a_few_long_elements_is_found);
+    tcase_add_test(own, hot_keys_are_found_without_maxmemory);
     tcase_add_test(own, redis_py);
     if (getenv("REDIS_PY_PYTHON") != NULL) {
         tcase_add_test(own, redis_py_caches);

@@ -20,10 +20,14 @@ uint8_t key_record_frequency(const struct key_record *record, uint64_t wall_ms) 
     return (uint8_t)(record->frequency - least(record->frequency, idle_ms / KEY_USAGE_DECAY_MS));
 }
 
+bool key_frequency_moves(uint64_t frequency, struct prng *prng) {
+    const uint64_t above = frequency - least(frequency, KEY_USAGE_FIRST_FREQUENCY);
+    return prng_chance(prng, 1, above * LOG_FACTOR + 1);
+}
+
 void key_record_use(struct key_record *record, uint64_t wall_ms, struct prng *prng) {
     const uint64_t frequency = key_record_frequency(record, wall_ms);
-    const uint64_t above = frequency - least(frequency, KEY_USAGE_FIRST_FREQUENCY);
-    const bool rises = frequency < UINT8_MAX && prng_chance(prng, 1, above * LOG_FACTOR + 1);
+    const bool rises = frequency < UINT8_MAX && key_frequency_moves(frequency, prng);
     record->frequency = (uint8_t)(frequency + rises);
     record->used_ms = most(record->used_ms, wall_ms);
 }

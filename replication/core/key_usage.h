@@ -82,6 +82,9 @@ static inline uint64_t key_record_bytes(const struct key_record *record) {
 /* Its frequency at `wall_ms`. */
 uint8_t key_record_frequency(const struct key_record *record, uint64_t wall_ms);
 
+/* By chance, as often as one more use should change a counter that stands at `frequency`. */
+bool key_frequency_moves(uint64_t frequency, struct prng *prng);
+
 /* Notes that the key was read or written at `wall_ms`. */
 void key_record_use(struct key_record *record, uint64_t wall_ms, struct prng *prng);
 

@@ -9,6 +9,7 @@ replication_core_libcore_a_SOURCES = \
 	replication/core/due_walk.c replication/core/due_walk.h \
 	replication/core/effects.c replication/core/effects.h \
 	replication/core/key_deadlines.c replication/core/key_deadlines.h \
+	replication/core/hot_keys.c replication/core/hot_keys.h \
 	replication/core/key_usage.c replication/core/key_usage.h \
 	replication/core/lent.c replication/core/lent.h \
 	replication/core/level.c replication/core/level.h \

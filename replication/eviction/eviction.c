@@ -1,6 +1,7 @@
 /* How much is evicted, and when. See eviction.h. */
 #include "replication/eviction/eviction.h"
 
+#define SPACE_OBJECTS 0
 #define MOST_OPEN 4096
 #define MOST_BEGUN 1024 /* in one run */
 #define SMALL_SHARE 64  /* of the limit: so much may always be leaving */
@@ -22,7 +23,7 @@ void eviction_init(struct eviction *eviction, struct coordinator *co, struct own
         .recall = {.co = co},
         .fields = {.co = co, .owners = owners, .deadlines.seed = co->core->conf.hash_secret},
         .due_us = UINT64_MAX};
-    co->core->limit.usage.seed = co->core->conf.hash_secret;
+    co->core->limit.usage.seed = co->core->limit.hot.seed = co->core->conf.hash_secret;
     owners_set_evicted(owners, on_outcome, eviction);
 }
 
@@ -31,6 +32,7 @@ void eviction_free(struct eviction *eviction) {
         return;
     }
     census_reset(&eviction->census);
+    hot_keys_clear(&eviction->core->limit.hot);
     reports_free(&eviction->reports);
     expired_fields_free(&eviction->fields);
     victims_clear(&eviction->victims);
@@ -45,7 +47,8 @@ static void update_state(struct memory_limit *limit) {
     const bool is_full = is_over(limit) && victims_possible(limit) == 0;
     const unsigned state = LIMIT_SET | (limit->policy != POLICY_NOEVICTION ? LIMIT_EVICTS : 0) |
                            (is_full ? LIMIT_FULL : 0);
-    limit->own_state = (uint8_t)(limit->bytes != 0 ? state : 0);
+    const unsigned without_limit = memory_limit_is_lfu(limit) ? LIMIT_SET : 0;
+    limit->own_state = (uint8_t)(limit->bytes != 0 ? state : without_limit);
     limit->cluster_state |= limit->own_state;
 }
 
@@ -54,6 +57,7 @@ void eviction_set_limit(struct eviction *eviction, uint64_t bytes, enum eviction
     limit->bytes = bytes;
     limit->policy = policy;
     victims_clear(&eviction->victims);
+    hot_keys_clear(&limit->hot);
     if (bytes == 0) {
         census_reset(&eviction->census);
         recall_reset(&eviction->recall);
@@ -62,8 +66,23 @@ void eviction_set_limit(struct eviction *eviction, uint64_t bytes, enum eviction
     eviction->due_us = eviction->core->now.mono_us;
 }
 
+static void count_hot_writes(struct core *core, size_t first) {
+    for (size_t i = first; i < core->effects->count; i++) {
+        const struct effect *put = &core->effects->items[i];
+        if (put->kind == EFF_STORE_PUT && put->store_put.at.space == SPACE_OBJECTS) {
+            const struct blob *key = put->store_put.at.key;
+            hot_keys_use(&core->limit.hot, (struct resp_slice){key->bytes, key->len},
+                         core->now.wall_us / 1000, &core->prng);
+        }
+    }
+}
+
 void eviction_note_writes(struct eviction *eviction, size_t first) {
     struct core *core = eviction->core;
+    if (memory_limit_counts_hot_keys(&core->limit)) {
+        count_hot_writes(core, first);
+        return;
+    }
     census_count_writes(&eviction->census, first);
     update_state(&core->limit);
     const bool can_evict = is_over(&core->limit) && (core->limit.own_state & LIMIT_FULL) == 0;

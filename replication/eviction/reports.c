@@ -22,6 +22,10 @@ void reports_free(struct reports *reports) {
 /* ---- reads ----------------------------------------------------------------------------------- */
 
 static void count_read(struct core *core, struct resp_slice key, uint64_t wall_us) {
+    if (memory_limit_counts_hot_keys(&core->limit)) {
+        hot_keys_use(&core->limit.hot, key, wall_us / 1000, &core->prng);
+        return;
+    }
     struct key_record *record = key_usage_find(&core->limit.usage, key);
     if (record != NULL) {
         key_record_use(record, wall_us / 1000, &core->prng);
@@ -46,10 +50,13 @@ static struct buf *reads_for(struct reports *reports, uint16_t member) {
 void reports_note_read(struct reports *reports, struct resp_slice key, struct instant now) {
     uint16_t homes[PREFLIST_MAX_N];
     const uint16_t partition = node_conf_partition(&reports->core->conf, key);
-    count_read(reports->core, key, now.wall_us);
     for (size_t i = placement_homes(reports->placement, partition, homes); i > 0; i--) {
         const uint16_t home = homes[i - 1];
-        if (home == MEMBER_SELF || peers_limit_state(reports->peers, home) == 0) {
+        if (home == MEMBER_SELF) {
+            count_read(reports->core, key, now.wall_us);
+            continue;
+        }
+        if (peers_limit_state(reports->peers, home) == 0) {
             continue;
         }
         struct buf *reads = reads_for(reports, home);

@@ -62,6 +62,12 @@ uint64_t elements_first_expiry_ms(const struct elements *elements) {
     return elements->state != NULL ? elements->state->first_expiry_ms : 0;
 }
 
+uint64_t elements_stored_bytes(const struct elements *elements) {
+    const struct collection *collection =
+        elements->state != NULL ? elements->state->collection : NULL;
+    return collection != NULL && !elements_have_changed(elements) ? collection->summary.bytes : 0;
+}
+
 /* NULL: it could not be read. */
 static const struct element *show(const struct elements *elements,
                                   const struct overlay_slot *slot) {

@@ -83,6 +83,10 @@ uint32_t elements_count(const struct elements *elements);
 /* No element expires by an expiry of its own before this; 0: none has one. */
 uint64_t elements_first_expiry_ms(const struct elements *elements);
 
+/* The bytes that all elements take in the tree that they were opened on, without reading it. 0:
+ * there is none, or they have changed since. */
+uint64_t elements_stored_bytes(const struct elements *elements);
+
 /* The element with that index; asserts index < elements_count. Borrowed until the next change, and
  * see ELEMENTS_BORROWED; what its slices point to stays until elements_free. */
 const struct element *elements_at(const struct elements *elements, uint32_t index);

@@ -241,7 +241,7 @@ static const struct command memory_subcommands[] = {
      .summary = "Shows what this node's memory is used for.",
      .tips = "nondeterministic_output request_policy:all_shards response_policy:special"},
     {"memory|usage", cmd_value_read, -3, KEYS(2, 2, 1, "RO"), .flags = READS, .group = "server",
-     .since = "4.0.0", .complexity = "O(N) where N is the number of elements",
+     .since = "4.0.0", .complexity = "O(N) for up to 1,024 elements, else O(1)",
      .summary =
          "Estimates the bytes of memory that a key takes on each replica while it is in memory.",
      .syntax = "key [SAMPLES count]", .value = value_memory_usage},

@@ -11,7 +11,6 @@
 #include "exec/types/values.h"
 
 #define KEY_OVERHEAD_BYTES 72 /* of one key in the memtable and its index, about */
-#define SAMPLED_ELEMENTS 16
 #define MOST_MEASURED_ELEMENTS 1024
 #define ELEMENT_OVERHEAD_BYTES 16 /* of one element on disk, about */
 #define SHARED_INTEGERS 10000 /* Redis holds the numbers below it once for all keys, and says so */
@@ -47,7 +46,7 @@ void value_object(struct value_op *op) {
     } else {
         value_error(op,
                     "ERR An LFU maxmemory policy is not selected, access frequency not tracked. "
-                    "Set maxmemory, and maxmemory-policy to allkeys-lfu or volatile-lfu.");
+                    "Set maxmemory-policy to allkeys-lfu or volatile-lfu on all nodes.");
     }
 }
 
@@ -56,19 +55,17 @@ static size_t element_bytes(const struct element *element) {
     return element->name.len + element->value.len + ELEMENT_OVERHEAD_BYTES;
 }
 
-/* Of all elements; of a large collection an estimate. */
-static size_t bytes_of(const struct elements *elements) {
-    size_t bytes = 0, count = elements_count(elements);
-    if (count <= MOST_MEASURED_ELEMENTS) {
-        for (uint32_t i = 0; i < count; i++) {
-            bytes += element_bytes(elements_at(elements, i));
-        }
+/* Of all elements. No sample will do: a few of them may have most of the bytes. */
+static uint64_t bytes_of(const struct elements *elements) {
+    const uint32_t count = elements_count(elements);
+    uint64_t bytes = count > MOST_MEASURED_ELEMENTS ? elements_stored_bytes(elements) : 0;
+    if (bytes > 0 || !elements_have_all(elements)) {
         return bytes;
     }
-    for (size_t i = 0; i < SAMPLED_ELEMENTS; i++) {
-        bytes += element_bytes(elements_at(elements, (uint32_t)(i * count / SAMPLED_ELEMENTS)));
+    for (uint32_t i = 0; i < count; i++) {
+        bytes += element_bytes(elements_at(elements, i));
     }
-    return bytes * count / SAMPLED_ELEMENTS;
+    return bytes;
 }
 
 void value_memory_usage(struct value_op *op) {
@@ -86,7 +83,7 @@ void value_memory_usage(struct value_op *op) {
     if (!value_is_there(op)) {
         resp_write_null(&op->w);
     } else {
-        size_t bytes = op->value != NULL ? op->value->len : bytes_of(op->elements);
+        uint64_t bytes = op->value != NULL ? op->value->len : bytes_of(op->elements);
         resp_write_int(&op->w, (int64_t)(bytes + op->argv[2].len + KEY_OVERHEAD_BYTES));
     }
 }

@@ -133,7 +133,7 @@ static const struct command_note notes[] = {
     {"lmpop", ONE_SLOT},
     {"lolwut", "There is no picture."},
     {"memory|usage", "An estimate of what the key takes in memory on each replica: other numbers. "
-                     "`SAMPLES` means nothing for strings."},
+                     "It counts all elements, whatever `SAMPLES` says."},
     {"mget", EACH_ON_ITS_OWN " The values may have 512 MB together. In a strict database it is one "
                              "step, with 128 MB at most."},
     {"monitor",
@@ -169,7 +169,9 @@ static const struct command_note notes[] = {
      "`COPY ... DB` is queued, but replies an error."},
     {"object|encoding", "Follows from the bytes alone. Redis also remembers that a value was "
                         "changed in place, and then says `raw`."},
-    {"object|freq", "Needs [`maxmemory`](../operate/cache.md) as well as an LFU policy."},
+    {"object|freq",
+     "Without `maxmemory` only [the busiest keys](../operate/slow-requests.md#find-a-heavy-key) "
+     "are counted, and others have 0."},
     {"object|idletime",
      "Reads count only with [`maxmemory`](../operate/cache.md). Works with LFU policies too."},
     {"pfcount", ONE_SLOT " It never writes, so it does not cache the count in the value."},
