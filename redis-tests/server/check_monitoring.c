@@ -357,6 +357,24 @@ START_TEST(spikes_are_noted) {
 }
 END_TEST
 
+START_TEST(bgrewriteaof_gives_space_back_beside_writes) {
+    struct cluster *one = cluster_start(1, "");
+    struct client c;
+    client_open(&c, one->nodes[0].port);
+    for (int round = 0; round < 2; round++) {
+        for (int i = round; i < 10; i++) {
+            expect(&c, ":*", round == 0 ? "SETRANGE %d 1000000 x" : "DEL %d", i);
+        }
+        expect(&c, "+Background append only file rewriting started", "BGREWRITEAOF");
+        WAIT_FOR(ask(&c, "INCR busy")[0] == ':' && client_info(&c, "aof_rewrite_in_progress") == 0);
+        const long long megabytes = client_info(&c, "aof_base_size") / 1000000;
+        ck_assert_int_eq(megabytes, round == 0 ? 10 : 1);
+    }
+    client_close(&c);
+    cluster_free(&one);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("monitoring");
     TCase *shared = run_group(suite, start, stop);
@@ -367,5 +385,6 @@ int main(void) {
     tcase_add_test(shared, switches_of_clients_are_accepted);
     TCase *alone = run_group(suite, NULL, NULL);
     tcase_add_test(alone, spikes_are_noted);
+    tcase_add_test(alone, bgrewriteaof_gives_space_back_beside_writes);
     return run_tests(suite);
 }

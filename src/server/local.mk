@@ -64,6 +64,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/admin/cmd_backup.c \
 	src/server/commands/admin/cmd_cluster.c \
 	src/server/commands/admin/cmd_command.c \
+	src/server/commands/admin/cmd_compact.c src/server/commands/admin/cmd_compact.h \
 	src/server/commands/admin/cmd_dyncluster.c \
 	src/server/commands/admin/cmd_latency.c \
 	src/server/commands/admin/cmd_memory.c \

@@ -27,6 +27,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/block/bloom.c src/store/block/bloom.h \
 	src/store/blocks_engine/blocks_check.c \
 	src/store/blocks_engine/blocks_engine.h \
+	src/store/blocks_engine/blocks_cleanup.c \
 	src/store/blocks_engine/blocks_loan.c \
 	src/store/blocks_engine/blocks_pace.c \
 	src/store/blocks_engine/blocks_patches.c \

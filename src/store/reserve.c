@@ -110,6 +110,13 @@ void reserve_adjust(struct reserve *reserve) {
     }
 }
 
+void reserve_trim(struct reserve *reserve) {
+    if (is_known(reserve) && reserve->state == DISK_OK &&
+        reserve->held_bytes > reserve->needed_bytes) {
+        hold(reserve, true);
+    }
+}
+
 /* Never more than is needed: another program may take whatever becomes free. */
 static void make_free(struct reserve *reserve, uint64_t bytes) {
     if (reserve->held_bytes > 0 && reserve->free_bytes < bytes) {

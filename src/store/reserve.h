@@ -72,6 +72,10 @@ bool reserve_is_outdated(const struct reserve *reserve);
 /* After a measurement: gives the file the size that it should have. */
 void reserve_adjust(struct reserve *reserve);
 
+/* After reserve_measure: shrinks a file that is far too large, though the store is at work. Does
+ * nothing on a disk that is low. */
+void reserve_trim(struct reserve *reserve);
+
 /* Of keys and values. */
 struct batch_size {
     uint64_t bytes, largest_bytes; /* of all rows; of one */

@@ -667,6 +667,13 @@ void store_fit_memory(struct store *store, uint64_t cache_bytes, uint64_t memtab
     }
 }
 
+bool store_compact(struct store *store) {
+    if (checked(store)->ops->compact != NULL) {
+        store->ops->compact(store);
+    }
+    return store->ops->compact != NULL;
+}
+
 bool store_sync_behind(struct store *store, uint64_t *ticket) {
     if (*ticket == 0) {
         *ticket = ++store->last_ticket;

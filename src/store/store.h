@@ -56,6 +56,10 @@ struct store; /* opaque; made by store_open or store_mem_new */
  * looks after the reserve of disk space (reserve.h). */
 void store_tidy(struct store *store);
 
+/* Begins to give back all disk space that the rows do not need, while commits go on; store_tidy
+ * does the steps. Asked again meanwhile, it begins anew. False: the engine cannot do that. */
+bool store_compact(struct store *store);
+
 /* As of the last commit or store_tidy. The store itself goes on taking commits on a full disk, for
  * as long as its reserve lasts. */
 enum disk_state store_disk_state(const struct store *store);

@@ -36,6 +36,8 @@ struct store_ops {
     void (*collect)(struct store *store);
     /* As store_tidy; NULL: there is nothing to do. */
     void (*tidy)(struct store *store);
+    /* As store_compact; NULL: it cannot. */
+    void (*compact)(struct store *store);
     /* As store_fit_memory; NULL: it has neither. */
     void (*fit_memory)(struct store *store, uint64_t cache_bytes, uint64_t memtable_bytes);
     /* Fills in all but `live_keys`. NULL for an engine that is not on disk. */

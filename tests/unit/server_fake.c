@@ -636,6 +636,11 @@ const char *store_engine_name(enum store_engine engine) {
     return "blocks";
 }
 
+bool store_compact(struct store *store) {
+    (void)store;
+    return true;
+}
+
 void store_stats(const struct store *store, struct store_stats *out) {
     (void)store;
     *out = (struct store_stats){.live_keys = 5, .writable = true};

@@ -8,6 +8,7 @@
 
 #include "exec/types/row_words.h"
 #include "exec/types/values.h"
+#include "server/commands/admin/cmd_compact.h"
 #include "server/commands/client_rows.h"
 #include "server/commands/common/command_notes.h"
 #include "server/commands/common/commands.h"
@@ -284,6 +285,9 @@ static const struct command rows[] = {
     {"auth", cmd_auth, -2, .flags = LOGIN | AT_ONCE, .acl = CONNECTION, .group = "connection",
      .since = "1.0.0", .complexity = "O(1)", .summary = "Proves who the client is.",
      .syntax = "[username] password"},
+    {"bgrewriteaof", cmd_bgrewriteaof, 1, .flags = ADMIN, .group = "server", .since = "1.0.0",
+     .complexity = "O(1)",
+     .summary = "Has this node give back the disk space that its data does not need."},
     {"client", NULL, -2, .group = "connection", .since = "2.4.0",
      .complexity = "Depends on subcommand.", .summary = "Holds the commands about connections.",
      SUBCOMMANDS(client_subcommands)},

@@ -35,6 +35,17 @@ struct loan {
     uint64_t pushed_out_bytes;           /* of the cache when the active side's loan began */
 };
 
+/* See blocks_cleanup.c. */
+struct cleanup {
+    bool is_running;
+    bool is_asked;     /* by store_compact */
+    bool has_merged;   /* what was in memory when it began */
+    bool has_cut;      /* the other journal, since the last merge */
+    bool packs;        /* it has found that worth while */
+    size_t packings;   /* so many more merges may pack */
+    uint64_t since_us; /* the last freeze, or the end of the last cleanup */
+};
+
 struct store_blocks {
     struct store store; /* first */
     int lock_fd;
@@ -59,6 +70,7 @@ struct store_blocks {
     struct cache cache;
     bool shares; /* the last row that was peeked at had its value apart from it: so may the next */
     struct loan loan;
+    struct cleanup cleanup;
     struct shared_values spent; /* of the last memtable that was let go: given up a few at a time */
     struct blob *read;   /* the last value read from memory: used again if nobody has kept it */
     struct blob *peeked; /* the last value of the table that was peeked at */
@@ -170,6 +182,24 @@ bool engine_snapshot_begins(struct store_blocks *engine);
 /* When nobody has written for half a minute, has the merger give spare room back to the disk, a
  * step with each call. True: the next step is to merge the active side, and the merger is idle. */
 bool engine_shrink(struct store_blocks *engine);
+
+/* As engine_shrink, but beside commits: once a minute, or after engine_compact. */
+bool engine_clean_up(struct store_blocks *engine);
+
+/* As store_compact. */
+void engine_compact(struct store *store);
+
+/* As engine_let_go, a few thousand rows with each call. The other side must be frozen. */
+void engine_let_go_gradually(struct store_blocks *engine);
+
+/* True if the active memtable has rows of clients, not only the node's own. */
+bool engine_has_data(struct store_blocks *engine);
+
+/* True if packing would free a 16th of the runs, or a fifth of a flat table. */
+bool engine_is_loose(const struct store_blocks *engine);
+
+/* True if the disk has room for a merge that packs. */
+bool engine_can_pack(const struct store_blocks *engine);
 
 /* True if the merger is idle, and no snapshot has blocks in what is free room to the table. */
 bool engine_may_shrink(struct store_blocks *engine);

@@ -14,7 +14,7 @@
 #define IDLE_US 2000000       /* or nothing was committed for so long */
 #define TRIM_US 30000000      /* and for so long: memory and disk space go back to the system */
 #define TABLE_PER_JOURNAL 32  /* see has_journal_to_cut */
-#define LOOSE_SHARE 4         /* see is_loose */
+#define LOOSE_SHARE 4         /* see engine_is_loose */
 #define IDLE_MOVES 8192       /* buckets, each time that somebody looks whether nobody commits */
 #define MOVE_STEP 8           /* buckets */
 #define RELEASES_AT_ONCE 1024 /* shared values */
@@ -151,7 +151,7 @@ static uint64_t idle_us(const struct store_blocks *engine, uint64_t now_us) {
     return now_us > engine->last_commit_us ? now_us - engine->last_commit_us : 0;
 }
 
-static void let_go_gradually(struct store_blocks *engine) {
+void engine_let_go_gradually(struct store_blocks *engine) {
     size_t left = engine_other(engine)->mem.index.count - engine->moved;
     move_until(engine, engine->moved + (left < IDLE_MOVES ? left : IDLE_MOVES));
     if (left <= IDLE_MOVES) {
@@ -173,7 +173,7 @@ void engine_tidy(struct store_blocks *engine) {
         }
         return;
     }
-    let_go_gradually(engine);
+    engine_let_go_gradually(engine);
 }
 
 bool engine_snapshot_begins(struct store_blocks *engine) {
@@ -192,7 +192,7 @@ bool engine_snapshot_begins(struct store_blocks *engine) {
     } else if (state < SNAPSHOT_READY && merger_trouble(engine->merger) != RD_OK) {
         table_snapshot_lose(snapshot);
     } else if (state == SNAPSHOT_WANTED && engine->frozen) {
-        let_go_gradually(engine);
+        engine_let_go_gradually(engine);
     }
     return false;
 }
@@ -212,7 +212,7 @@ static bool has_journal_to_cut(struct store_blocks *engine) {
 
 /* Merges that touch few blocks leave half of each empty, and half of many pages. Rows of some sizes
  * cannot be packed any better, so packing may write no more than merges have since the last one. */
-static bool is_loose(const struct store_blocks *engine) {
+bool engine_is_loose(const struct store_blocks *engine) {
     const struct block_shrinking *table = &engine->writer.shrinking;
     if (engine->reader.sections.count > 0) { /* runs have full blocks, but garbage */
         return runs_are_loose(&engine->reader.sections);
@@ -224,7 +224,7 @@ static bool is_loose(const struct store_blocks *engine) {
 
 /* Packing writes a flat table a second time before the first one is freed. Of runs it writes a
  * part, whose blocks may be half empty. */
-static bool can_pack(const struct store_blocks *engine) {
+bool engine_can_pack(const struct store_blocks *engine) {
     const uint64_t runs = sections_stored_bytes(&engine->reader.sections);
     const uint64_t part =
         RUNS_BUDGET_MEMTABLES * engine->memtable_limit + runs / RUNS_LARGEST_SHARE;
@@ -252,16 +252,16 @@ bool engine_shrink(struct store_blocks *engine) {
     if (idle_us(engine, timing_now_us()) <= TRIM_US || !engine_may_shrink(engine)) {
         return false;
     }
-    if (is_loose(engine) && can_pack(engine)) { /* before holes are made in vain */
-        merger_pack(engine->merger);
+    if (engine_is_loose(engine) && engine_can_pack(engine)) { /* before holes are made in vain */
+        merger_pack(engine->merger, PACK_WHILE_IDLE);
         return true;
     }
     if (engine_shrink_step(engine)) {
         return false;
     }
     bool has_lost = has_lost_most_keys(engine); /* then a merge needs little room */
-    if ((has_lost || has_journal_to_cut(engine)) && can_pack(engine)) {
-        merger_pack(engine->merger);
+    if ((has_lost || has_journal_to_cut(engine)) && engine_can_pack(engine)) {
+        merger_pack(engine->merger, PACK_WHILE_IDLE);
         return true;
     }
     return has_lost;

@@ -88,7 +88,8 @@ void engine_demand(struct store *store, struct disk_demand *out) {
 }
 
 /* The node writes meta rows also when it is idle. They are all in one slot. */
-static bool has_data(const struct memtable *mem) {
+bool engine_has_data(struct store_blocks *engine) {
+    const struct memtable *mem = &engine_active(engine)->mem;
     enum store_space space = STORE_META;
     uint16_t slot = 0;
     return memtable_used(mem, 1, &space, &slot) ||
@@ -158,14 +159,14 @@ bool engine_reclaim(struct store_blocks *engine) {
         return false;
     }
     const struct sections *sections = &engine->reader.sections;
-    if (has_data(&active->mem) ||
+    if (engine_has_data(engine) ||
         (journal_is_long(&active->journal) && !journal_is_long(&engine_other(engine)->journal)) ||
         (reserve->state != DISK_OK && runs_can_reclaim(sections))) {
         return true;
     }
     engine->reclaims = runs_are_loose(sections);
     if (engine->reclaims) {
-        merger_pack(engine->merger);
+        merger_pack(engine->merger, PACK_WHILE_IDLE);
     }
     return engine->reclaims;
 }

@@ -79,6 +79,8 @@ static void hand_over(struct store_blocks *engine) {
     engine->frozen = true;
     engine->prepared = false;
     engine->moved = 0;
+    engine->cleanup.since_us = timing_now_us();
+    engine->cleanup.has_cut = false;
     side->mem.spare_limit = engine->memtable_limit;
     engine->writer.may_begin_runs = !engine->stays_flat;
     engine->writer.spare_bytes = engine->memtable_limit;
@@ -204,7 +206,7 @@ static void blocks_tidy(struct store *store) {
     engine_scale(engine);
     engine_tidy(engine);
     if (engine_snapshot_begins(engine) || engine_reclaim(engine) || engine_shrink(engine) ||
-        loan_is_recalled(engine)) {
+        engine_clean_up(engine) || loan_is_recalled(engine)) {
         rotate(engine);
     }
 }
@@ -749,7 +751,7 @@ enum rd_err store_blocks_open(const struct store_conf *conf, struct store **out,
     engine->lock_fd = -1;
     engine->reader.fd = -1;
     engine->watch = conf->watch;
-    engine->last_commit_us = timing_now_us();
+    engine->last_commit_us = engine->cleanup.since_us = timing_now_us();
     reason[0] = 0;
     err = open_files(engine, conf, reason);
     if (err == RD_OK) {
@@ -776,6 +778,7 @@ static const struct store_ops blocks_ops = {
     .fetch = engine_fetch,
     .collect = engine_collect,
     .tidy = blocks_tidy,
+    .compact = engine_compact,
     .fit_memory = engine_fit_memory,
     .demand = engine_demand,
     .drain = blocks_drain,

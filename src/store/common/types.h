@@ -110,6 +110,7 @@ struct store_stats {
     uint64_t merges;                      /* finished */
     uint64_t merge_last_ms;               /* how long the last one took */
     uint64_t merge_rows;                  /* merged since the start */
+    bool is_compacting;                   /* see store_compact */
     uint64_t merge_errors;                /* attempts that failed */
     uint64_t run_bytes, run_stored_bytes; /* of the rows in sorted runs; after compression */
     uint64_t merge_bytes;                 /* of blocks that merges have written */

@@ -42,6 +42,7 @@ struct merger {
     bool cleared;  /* CLEARING: the memtable is, the journal not yet */
     bool distrust; /* the table's WAL has failed: only a complete checkpoint proves anything */
     struct merge_progress progress;
+    enum packing packing; /* the engine's */
     atomic_uint_fast64_t rows_all;
     atomic_uint_fast64_t since_us;
     atomic_uint_fast64_t wanted; /* so many rows are to be through by now */
@@ -167,9 +168,7 @@ static void shrink(struct merger *merger, struct merge_side *side) {
     journal_shorten(&side->journal);
     if (!table->shrinking.done) {
         table_writer_shrink(table);
-        if (table->policy.reclaims || table->policy.is_limited) {
-            catalogue_vacuum(&table->catalogue);
-        }
+        catalogue_vacuum(&table->catalogue);
         merger->distrust |=
             catalogue_checkpoint(&table->catalogue, SQLITE_CHECKPOINT_TRUNCATE, &complete) != RD_OK;
     }
@@ -319,7 +318,8 @@ void merger_begin(struct merger *merger, struct merge_side *side) {
     pthread_mutex_unlock(&merger->mutex);
 }
 
-void merger_pack(struct merger *merger) {
+void merger_pack(struct merger *merger, enum packing how) {
+    merger->packing = how;
     atomic_store(&merger->progress.packs, true);
 }
 
@@ -373,7 +373,9 @@ void merger_wait(struct merger *merger, uint64_t timeout_us) {
 void merger_want(struct merger *merger, double share) {
     double rows = share * (double)atomic_load(&merger->rows_all);
     atomic_store(&merger->wanted, (uint64_t)rows);
-    atomic_store_explicit(&merger->progress.packs, false, memory_order_relaxed);
+    if (merger->packing == PACK_WHILE_IDLE || share >= 0.5) {
+        atomic_store_explicit(&merger->progress.packs, false, memory_order_relaxed);
+    }
 }
 
 double merger_progress(struct merger *merger, uint64_t *since_us) {

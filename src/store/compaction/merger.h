@@ -56,9 +56,14 @@ void merger_free(struct merger **merger);
 /* Hands `side` over to be merged. Asserts that the state is IDLE. */
 void merger_begin(struct merger *merger, struct merge_side *side);
 
+enum packing {
+    PACK_WHILE_IDLE,    /* until the next commit (merger_want) */
+    PACK_BESIDE_COMMITS /* until half of the merge is wanted */
+};
+
 /* The next merge also rewrites the blocks between its rows, so that all are full. It stops doing so
- * when it fails, or when somebody needs it to end (merger_want, merger_wait). */
-void merger_pack(struct merger *merger);
+ * as `how` says, when it fails, or when somebody waits for it (merger_wait). */
+void merger_pack(struct merger *merger, enum packing how);
 
 /* Has memory brought for `side`, which is empty and will be used next. Asserts that the state is IDLE. */
 void merger_prepare(struct merger *merger, struct merge_side *side);

@@ -169,6 +169,15 @@ bool runs_are_loose(const struct sections *sections) {
     return has_loose(sections, IDLE_GARBAGE_SHARE);
 }
 
+bool runs_are_wasteful(const struct sections *sections) {
+    const uint64_t bytes = sections_bytes(sections);
+    uint64_t live = 0;
+    for (size_t i = 0; i < sections->count; i++) {
+        live += runs_live_bytes(&sections->all[i], 0);
+    }
+    return (bytes - live) * LIMITED_GARBAGE_SHARE > bytes;
+}
+
 bool runs_can_reclaim(const struct sections *sections) {
     return has_loose(sections, LOW_DISK_GARBAGE_SHARE);
 }

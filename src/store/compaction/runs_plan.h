@@ -53,7 +53,10 @@ uint64_t runs_live_bytes(const struct section *section, unsigned oldest);
 /* True if a merge that packs would find garbage to remove. */
 bool runs_are_loose(const struct sections *sections);
 
-/* The same for a merge that reclaims. */
+/* True if a quarter of all runs together is garbage. */
+bool runs_are_wasteful(const struct sections *sections);
+
+/* As runs_are_loose, for a merge that reclaims. */
 bool runs_can_reclaim(const struct sections *sections);
 
 /* The most bytes that the compaction of one section writes. */

@@ -1,5 +1,6 @@
 /* The blocks engine with a table far larger than its memtable: what merges write, and the room that
  * garbage takes. */
+#include <fcntl.h>
 #include <unistd.h>
 
 #include "store/blocks_engine/blocks_engine.h"
@@ -95,6 +96,62 @@ START_TEST(garbage_is_bounded_and_goes_when_nobody_writes) {
     const uint64_t merges = stats().merges;
     idle();
     ck_assert_uint_eq(stats().merges, merges);
+}
+END_TEST
+
+/* A commit comes between any two steps. `since_us`: when the last merge seems to have been. */
+static void clean_up_beside_commits(uint64_t since_us) {
+    const struct store_key at = rig_key(STORE_OBJECTS, 1, "busy", 4, NULL, 0);
+    engine()->cleanup.since_us = since_us;
+    for (unsigned waited = 0; waited == 0 || engine()->cleanup.is_running; waited++) {
+        MUST(waited < 60000 && rig_put(&rig, at, "x", 1) == RD_OK && rig_commit(&rig) == RD_OK);
+        store_tidy(rig.store);
+        usleep(2000);
+    }
+}
+
+static uint64_t file_bytes(void) {
+    return block_writer_taken(&engine()->writer.blocks);
+}
+
+/* The erasures fill no memtable, so nothing else would merge them. */
+START_TEST(room_comes_back_beside_commits) {
+    enum { ROWS = 1000, LONG = 4000 };
+    static const char value[LONG];
+    engine()->stays_flat = _i == 1;
+    for (unsigned step = 0; step < 2 * ROWS; step++) {
+        const unsigned key = step % ROWS;
+        const struct store_key at = rig_key(STORE_OBJECTS, 1, &key, sizeof key, NULL, 0);
+        if (step < ROWS || key % 10 != 0) {
+            MUST(rig_put(&rig, at, step < ROWS ? value : NULL, LONG) == RD_OK);
+        }
+        MUST(key % 100 != 99 ||
+             (rig_commit(&rig) == RD_OK && (step >= ROWS || rig_merge(&rig) == RD_OK)));
+    }
+    ck_assert_int_eq(stats().runs == 0, _i == 1);
+    clean_up_beside_commits(timing_now_us());
+    ck_assert_uint_gt(file_bytes(), ROWS * LONG);
+    clean_up_beside_commits(timing_now_us() - 600000000);
+    ck_assert_uint_lt(file_bytes(), ROWS / 10 * LONG * 5 / 2);
+    struct reserve *reserve = &rig.store->reserve;
+    ck_assert_int_eq(posix_fallocate(reserve->fd, 0, 64 << 20), 0); /* as after a full memtable */
+    clean_up_beside_commits(timing_now_us() - 600000000);
+    ck_assert_uint_lt(reserve->held_bytes, 32 << 20);
+}
+END_TEST
+
+/* Too little of it for a cleanup that nobody has asked for. */
+START_TEST(a_compaction_removes_little_garbage_too) {
+    enum { BATCHES = 20, LIVE = BATCHES * BATCH * ROW };
+    fill(1, BATCHES);
+    fill(1, 3);
+    clean_up_beside_commits(timing_now_us() - 600000000);
+    ck_assert_uint_gt(table_bytes(), LIVE * 11 / 10);
+    ck_assert(store_compact(rig.store) && stats().is_compacting);
+    clean_up_beside_commits(timing_now_us());
+    ck_assert(!stats().is_compacting);
+    ck_assert_uint_le(table_bytes(), LIVE * 16 / 15);
+    ck_assert_uint_le(file_bytes(), LIVE * 3 / 2);
 }
 END_TEST
 
@@ -196,6 +253,8 @@ int main(void) {
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, a_growing_table_is_seldom_rewritten);
     tcase_add_test(tcase, garbage_is_bounded_and_goes_when_nobody_writes);
+    tcase_add_loop_test(tcase, room_comes_back_beside_commits, 0, 2);
+    tcase_add_test(tcase, a_compaction_removes_little_garbage_too);
     tcase_add_test(tcase, sections_follow_the_rows);
     tcase_add_test(tcase, a_large_flat_table_gets_its_filters_bit_by_bit);
     tcase_add_test(tcase, compression_begins_at_its_threshold);

@@ -41,6 +41,8 @@ static const struct command_note notes[] = {
     {"acl|load", "Replaces the users of all nodes, and keeps the connections of those that stay."},
     {"acl|setuser",
      "The change is stored, and holds at all nodes; see [users](../operate/users.md)."},
+    {"bgrewriteaof", "[Compacts the store](../operate/sizing.md#getting-space-back), while writes "
+                     "go on. A second call is no error."},
     {"bitcount",
      "The whole value is read, whatever the range. As in Valkey, `end` may be left out."},
     {"bitop",
@@ -298,7 +300,7 @@ static const struct command_absence absences[] = {
     {"RDB files and the replication stream", "psync replconf sync",
      "A node sends no RDB file and no stream of changes. Use `redynamo-tools export` to copy the "
      "data to Redis, or `redynamo-tools backup` to back it up."},
-    {"Snapshots and append-only files", "bgrewriteaof bgsave save",
+    {"Snapshots and append-only files", "bgsave save",
      "The store is on disk all the time; there is nothing to save. `appendfsync` says what an "
      "acknowledgement is worth, and `redynamo-tools backup` makes a copy."},
     {"Changing the cluster, Redis's way",

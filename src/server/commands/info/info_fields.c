@@ -33,7 +33,7 @@
 
 #define NO_MASTER "Every node takes writes, and no replica follows a master."
 #define NO_SNAPSHOTS "There are no snapshots, and nothing forks."
-#define NO_REWRITE "Writes are always logged, and the log is never rewritten."
+#define NO_REWRITE "Writes are always logged, and there is no append-only file."
 #define INSIDE_REDIS "They are about how Redis works inside."
 
 static const struct info_field server_fields[] = {
@@ -190,7 +190,8 @@ static const struct info_field persistence_fields[] = {
     FIXED("rdb_bgsave_in_progress", "0", NO_SNAPSHOTS),
     FIXED("rdb_last_bgsave_status", "ok", NO_SNAPSHOTS),
     FIXED("aof_enabled", "1", NO_REWRITE),
-    FIXED("aof_rewrite_in_progress", "0", NO_REWRITE),
+    SHOWN("aof_rewrite_in_progress", store.is_compacting, PLAIN,
+          "1 while `BGREWRITEAOF` gives disk space back."),
     FIXED("aof_last_bgrewrite_status", "ok", NO_REWRITE),
     SHOWN("aof_last_write_status", disk.write_status, PLAIN,
           "`ok`, or `err` while the disk takes no writes."),
