@@ -37,7 +37,7 @@ EXTRA_DIST += bench/instructions.txt
 
 bench: bench/store bench/load bench/limits
 .PHONY: bench
-EXTRA_DIST += bench/collections bench/figures bench/large-keys bench/queue bench/regions bench/sizes bench/run bench/peers bench/lib
+EXTRA_DIST += bench/collections bench/figures bench/large-keys bench/queue bench/regions bench/sizes bench/stalls bench/run bench/peers bench/lib
 
 check_PROGRAMS += \
 	tests/unit/bench/check_bench_histogram \
