@@ -165,6 +165,8 @@ check-faults: redis-tests/cluster/check_netfaults redis-tests/cluster/check_stri
 QUICK_TESTS += redis-tests/cluster/check_leaving
 redis_tests_cluster_check_leaving_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/cluster/check_shared_logs
+redis_tests_cluster_check_shared_logs_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/cluster/check_membership
 redis_tests_cluster_check_membership_LDADD = $(REDIS_TEST_LIBS)
 

@@ -342,6 +342,13 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     }
 }
 
+static enum rd_err on_owners(struct node *node, uint16_t member, struct resp_slice messages) {
+    const enum rd_err err = owners_on_frame(node->owners, member, messages);
+    if (owners_take_gossip_turn(node->owners, member))
+        node_gossip_with(node, member);
+    return err;
+}
+
 /* Everything but the birth's messages, which may end the link. */
 static enum rd_err dispatch(struct node *node, struct link *link, const struct wire_msg *msg) {
     uint16_t member = link->member;
@@ -373,7 +380,7 @@ static enum rd_err dispatch(struct node *node, struct link *link, const struct w
     case WIRE_STORED:
         return on_stored(node, member, msg->stored.acks);
     case WIRE_OWNERS:
-        return owners_on_frame(node->owners, member, msg->owners.messages);
+        return on_owners(node, member, msg->owners.messages);
     case WIRE_STRICT:
         strict_switch_on_frame(&node->strict_switch, link, msg);
         return RD_OK;

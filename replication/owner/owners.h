@@ -76,6 +76,10 @@ void owners_renew(struct owners *owners, struct blob *key);
 /* Takes the messages of an OWNERS frame. Error: RD_EPROTO. */
 enum rd_err owners_on_frame(struct owners *owners, uint16_t member, struct resp_slice messages);
 
+/* After such a frame: true if `member` is to be sent gossip now, since it disagrees on which
+ * partitions share logs (sharing.h). */
+bool owners_take_gossip_turn(struct owners *owners, uint16_t member);
+
 /* Takes a SURVEY or SURVEY-ANSWER. Error: RD_EPROTO. */
 enum rd_err owners_on_survey(struct owners *owners, uint16_t member, const struct wire_msg *msg);
 
@@ -104,10 +108,6 @@ void owners_begin_stop(struct owners *owners);
 /* To be called with each EV_TIMER, and when owners_due_us has come. */
 void owners_on_timer(struct owners *owners);
 uint64_t owners_due_us(const struct owners *owners);
-
-/* After owners_on_timer: a member that is to be sent gossip now, since it disagrees on which
- * partitions share logs (sharing.h). MEMBER_NONE: there is no further one. */
-uint16_t owners_take_gossip_turn(struct owners *owners);
 
 /* Begins renewals and conversions, and tells peers of jobs. To be called about each
  * PEERS_TICK_US. */

@@ -1,6 +1,6 @@
 /* Fuzzes replication/owner: three nodes run commands, so that each becomes a sender, an owner, a
  * candidate and a follower. Meanwhile they are sent altered copies of their own messages, and
- * invented ones, also those about votes in a strict database. They must not crash, must keep their
+ * invented ones, also those about votes in a strict database and about maps of logs. They must not crash, must keep their
  * invariants (the rig checks them after each step), and must answer each request exactly once.
  *
  * The input is a list of actions: a byte that chooses, then what the action needs. */
@@ -95,6 +95,10 @@ static void alter(struct run *run, struct owner_message *message, struct buf *pa
     uint64_t *number = &message->numbers[byte / 8 % MESSAGE_MOST_NUMBERS];
     if (byte % 8 == 0) {
         message->kind = (enum owner_message_kind)(byte / 8 % MESSAGE_KINDS);
+    } else if (byte == 249) {
+        message->map_id = take_seen(run)->message.map_id ^ take(run) % 2 * 2;
+    } else if (byte == 241) {
+        message->partition = take_seen(run)->message.partition;
     } else if (byte % 8 == 1) {
         message->epoch = take_number(run, message->epoch);
     } else if (byte % 8 < 5) {

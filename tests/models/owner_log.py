@@ -4,6 +4,10 @@
 It checks the rules by which a replica needs no disk for its promises: a restarted one has no vote
 until it has taken part in a new takeover, and a log is adopted only from enough of its own voters.
 
+The second part has several logs, and maps that say which keys share one (owner/sharing.h). Each node
+has its own view of the map that is wanted, and leaves its old one at any moment. Of two acknowledged
+commands on a key one must have seen the other, and no command may run twice.
+
     owner_log.py [SEEDS]    the design on so many schedules, then each planted bug until it is found
 """
 from __future__ import annotations
@@ -16,6 +20,7 @@ from dataclasses import dataclass, field, replace
 # Each planted bug, and the first seed that found it: the search begins there.
 BUGS = {"restart_accepts_old_epoch": 2375, "restart_keeps_its_vote": 2, "votes_of_any_log": 50,
         "repeats_in_a_new_log": 9, "longest_log_wins": 10, "deposed_owner_writes": 12}
+MAP_BUGS = {"serves_both_maps": 10, "repeats_in_a_new_map": 1, "new_owner_trusts_its_rows": 3}
 Epoch = tuple[int, int]
 Run = tuple[int, Epoch]  # a command, and the epoch in which it was computed
 NONE: Epoch = (0, 0)
@@ -150,15 +155,249 @@ class World:
         return self.fault
 
 
-def main(seeds: int) -> int:
-    failures = [(seed, it) for seed in range(seeds) if (it := World(seed, "").simulate())]
+# ---- shared logs, and the change of maps ---------------------------------------------------------
+
+MAPS = ((0, 1), (2, 2), (2, 1))  # the log of each key
+
+
+@dataclass(frozen=True)
+class Write:
+    command: int
+    key: int
+    epoch: Epoch
+    saw: frozenset[int]  # the commands whose effects it was computed from
+
+
+@dataclass(frozen=True)
+class SharedLog:
+    origin: Epoch = NONE
+    epoch: Epoch = NONE
+    writes: tuple[Write, ...] = ()
+
+
+@dataclass
+class MapTerm:
+    map: int
+    number: int  # of its log
+    epoch: Epoch
+    lives: list[int]  # of the members when it was proposed; no later one may join it
+    promises: dict[int, SharedLog] = field(default_factory=dict)
+    accepted: dict[int, int] = field(default_factory=dict)
+    stored: dict[int, int] = field(default_factory=dict)
+    active: bool = False
+
+
+@dataclass
+class Replica:
+    """One log at one member."""
+
+    promised: Epoch = NONE
+    log: SharedLog = SharedLog()
+    term: MapTerm | None = None
+
+
+class Member:
+    def __init__(self, cluster: Cluster, name: int) -> None:
+        self.cluster, self.name, self.life = cluster, name, 0
+        self.rows: list[frozenset[int]] = [frozenset(), frozenset()]  # on disk, like `wanted`
+        self.map = self.wanted = self.highest = 0
+        self.replicas = [Replica() for _ in range(3)]
+
+    def restart(self) -> None:
+        self.life, self.map, self.highest = self.life + 1, self.wanted, 0
+        self.replicas = [Replica() for _ in self.replicas]
+
+    def gossip(self) -> None:
+        self.wanted = self.cluster.wanted
+
+    def leave(self) -> None:
+        if self.map == self.wanted:
+            return
+        self.map = self.wanted
+        if self.cluster.bug != "serves_both_maps":
+            self.replicas = [Replica((self.highest, 1 << 32)) for _ in self.replicas]
+
+    def send(self, to: Member, term: MapTerm, action: Callable[[Member], None]) -> None:
+        def arrive(at: Member) -> None:
+            at.highest = max(at.highest, term.epoch[0])
+            if at.map == term.map or self.cluster.bug == "serves_both_maps":
+                action(at)
+        self.cluster.frames.append((to, to.life, arrive))
+
+    def to_others(self, term: MapTerm, action: Callable[[Member], None]) -> None:
+        for member in self.cluster.members:
+            if member is not self:
+                self.send(member, term, action)
+
+    def owns(self, term: MapTerm) -> bool:
+        return self.replicas[term.number].term is term
+
+    def follows(self, term: MapTerm) -> bool:
+        replica = self.replicas[term.number]
+        return replica.promised == replica.log.epoch == term.epoch
+
+    def take_over(self) -> None:
+        self.highest += 1
+        number = self.cluster.rng.choice(MAPS[self.map])
+        term = MapTerm(self.map, number, (self.highest, self.cluster.rng.getrandbits(32)),
+                       [it.life for it in self.cluster.members])
+        replica = self.replicas[number]
+        replica.promised, replica.term = term.epoch, term
+        term.promises[self.name] = replica.log
+        self.to_others(term, lambda to: to.promise(self, term))
+
+    def promise(self, candidate: Member, term: MapTerm) -> None:
+        replica = self.replicas[term.number]
+        if term.epoch > replica.promised:
+            replica.promised, replica.term, log = term.epoch, None, replica.log
+            self.send(candidate, term, lambda _: candidate.promised_by(term, self.name, log))
+
+    def promised_by(self, term: MapTerm, name: int, log: SharedLog) -> None:
+        cluster = self.cluster
+        term.promises[name] = log
+        if not self.owns(term) or term.active or len(term.promises) < cluster.majority:
+            return
+        best = max(term.promises.values(), key=lambda it: (it.epoch, len(it.writes)))
+        votes = sum(it.origin == best.origin for it in term.promises.values())
+        if best.origin == NONE or votes <= len(cluster.members) - cluster.majority:
+            best = SharedLog(term.epoch)
+        term.active, self.replicas[term.number].log = True, replace(best, epoch=term.epoch)
+        self.replicate(term)
+
+    def replicate(self, term: MapTerm) -> None:
+        log = self.replicas[term.number].log
+        term.accepted[self.name] = len(log.writes)
+        self.to_others(term, lambda to: to.accept(self, term, log))
+
+    def accept(self, owner: Member, term: MapTerm, log: SharedLog) -> None:
+        replica = self.replicas[term.number]
+        if replica.promised < term.epoch and term.lives[self.name] == self.life:
+            replica.promised, replica.term = term.epoch, None
+        if replica.promised == term.epoch:
+            if not self.follows(term) or len(log.writes) > len(replica.log.writes):
+                replica.log = log
+            self.send(owner, term, lambda _: owner.accepted_by(term, self.name, log))
+
+    def has_majority(self, lengths: dict[int, int], name: int, log: SharedLog) -> bool:
+        lengths[name] = max(lengths.get(name, 0), len(log.writes))
+        return sum(it >= len(log.writes) for it in lengths.values()) >= self.cluster.majority
+
+    def accepted_by(self, term: MapTerm, name: int, log: SharedLog) -> None:
+        if self.owns(term) and self.has_majority(term.accepted, name, log) and log.writes:
+            self.cluster.commit(log)
+            self.store(self, term, log)
+            self.to_others(term, lambda to: to.store(self, term, log))
+
+    def store(self, owner: Member, term: MapTerm, log: SharedLog) -> None:
+        if self.follows(term):
+            for write in log.writes:
+                self.rows[write.key] |= write.saw | {write.command}
+            self.send(owner, term, lambda _: owner.stored_by(term, self.name, log))
+
+    def stored_by(self, term: MapTerm, name: int, log: SharedLog) -> None:
+        if self.owns(term) and self.has_majority(term.stored, name, log):
+            self.cluster.acknowledge(log)
+
+    def compare(self, term: MapTerm, command: int) -> None:
+        """The command runs when a majority has shown its rows of the key."""
+        shown: dict[int, frozenset[int]] = {self.name: frozenset()}
+
+        def show(at: Member) -> None:
+            if at.follows(term):
+                row = at.rows[command % 2]
+                at.send(self, term, lambda _: take(at.name, row))
+
+        def take(name: int, row: frozenset[int]) -> None:
+            shown[name] = frozenset() if self.cluster.bug == "new_owner_trusts_its_rows" else row
+            if len(shown) >= self.cluster.majority and self.owns(term):
+                self.run(term, command, frozenset().union(*shown.values()))
+
+        self.to_others(term, show)
+
+    def run(self, term: MapTerm, command: int, shown: frozenset[int]) -> None:
+        replica, key = self.replicas[term.number], command % 2
+        writes = replica.log.writes
+        if all(it.command != command for it in writes):
+            saw = shown.union(self.rows[key], *(it.saw | {it.command} for it in writes if it.key == key))
+            replica.log = replace(replica.log, writes=(*writes, Write(command, key, term.epoch, saw)))
+        self.replicate(term)
+
+
+class Cluster:
+    def __init__(self, seed: int, bug: str) -> None:
+        self.rng, self.bug, self.wanted = random.Random(seed), bug, 0
+        self.members = [Member(self, name) for name in range(self.rng.choice((2, 3, 3, 3, 3, 4, 5)))]
+        self.majority = len(self.members) // 2 + 1
+        self.frames: list[tuple[Member, int, Callable[[Member], None]]] = []
+        self.paused: Member | None = None
+        self.held: list[tuple[Member, int, Callable[[Member], None]]] = []  # frames for that one
+        self.sent: dict[int, tuple[int, Epoch]] = {}  # commands, with the map and origin of their logs
+        self.committed: dict[int, Write] = {}
+        self.acknowledged: set[Write] = set()
+        self.fault = ""
+
+    def deliver(self, _: Member) -> None:
+        if self.frames:
+            count = len(self.frames)  # most come soon, and a few very late
+            at = self.rng.randrange(count if self.rng.random() < 0.1 else min(count, 6))
+            to, life, action = self.frames[-1 - at] if self.rng.random() < 0.05 else self.frames.pop(-1 - at)
+            if to is self.paused:
+                self.held.append((to, life, action))
+            elif to.life == life and self.rng.random() > 0.05:
+                action(to)
+
+    def pause(self, member: Member) -> None:
+        """Or lets the one go on that is paused."""
+        self.paused = None if self.paused else member
+        self.frames, self.held = self.frames + self.held[::-1], []
+
+    def change_map(self, _: Member) -> None:
+        self.wanted = self.rng.randrange(len(MAPS))
+
+    def client(self, member: Member) -> None:
+        command = max(len(self.sent) - self.rng.choice((0, 0, 1, 2)), 0)
+        replica = member.replicas[MAPS[member.map][command % 2]]
+        term = replica.term
+        if term and term.active:
+            first_map, origin = self.sent.setdefault(command, (term.map, replica.log.origin))
+            if origin == replica.log.origin or (self.bug == "repeats_in_a_new_map" and first_map != term.map):
+                member.compare(term, command)
+
+    def commit(self, log: SharedLog) -> None:
+        if any(self.committed.setdefault(it.command, it) != it for it in log.writes):
+            self.fault = "a command has run twice"
+
+    def acknowledge(self, log: SharedLog) -> None:
+        for new in set(log.writes) - self.acknowledged:
+            if any(old.key == new.key and old.command not in new.saw and new.command not in old.saw
+                   for old in self.acknowledged):
+                self.fault = self.fault or "two writes of a key have missed each other"
+            self.acknowledged.add(new)
+
+    def simulate(self) -> str:
+        weights: dict[Callable[[Member], None], float] = {
+            self.deliver: 80, self.client: 12, Member.take_over: self.rng.choice((2, 4)),
+            Member.restart: self.rng.choice((0, 0, 0.5)), self.change_map: self.rng.choice((0.5, 2)),
+            Member.gossip: 8, Member.leave: 8, self.pause: self.rng.choice((0, 0.5))}
+        for action in self.rng.choices(list(weights), list(weights.values()), k=1000):
+            action(self.rng.choice([it for it in self.members if it is not self.paused]))
+        return self.fault
+
+
+def check(model: type[World] | type[Cluster], bugs: dict[str, int], seeds: int) -> bool:
+    failures = [(seed, it) for seed in range(seeds) if (it := model(seed, "").simulate())]
     print(f"{len(failures)} of {seeds} schedules failed", *failures[:5])
-    for bug, first in BUGS.items():
+    for bug, first in bugs.items():
         tried = range(first, first + 20000)
-        found = next(((seed, it) for seed in tried if (it := World(seed, bug).simulate())), None)
+        found = next(((seed, it) for seed in tried if (it := model(seed, bug).simulate())), None)
         print(f"{bug:28}", found or "NOT FOUND", flush=True)
         failures += [] if found else [(0, bug)]
-    return 1 if failures else 0
+    return not failures
+
+
+def main(seeds: int) -> int:
+    results = [check(World, BUGS, seeds), check(Cluster, MAP_BUGS, seeds)]
+    return 0 if all(results) else 1
 
 
 if __name__ == "__main__":

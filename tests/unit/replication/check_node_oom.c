@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include "replication/replica/replica_private.h"
 #include "tests/lib/node_rig_oom.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/oom.h"
@@ -284,6 +285,40 @@ static void live_in_a_cluster(void) {
     rig_cluster_free(&cluster);
 }
 
+/* One of two rows is left to be encoded when the turn ends, as after a merge. That may fail. */
+static bool fails_with_a_row(void) {
+    const struct node_conf conf = rig_conf();
+    struct rig *node = &cluster.nodes[0];
+    uint64_t hash;
+    rig_cluster_start(&cluster, &conf, 1);
+    rig_command(node, (struct client_request){0}, "warm", NULL, "a");
+    await_replies(node);
+    const uint64_t tag = rig_command(node, (struct client_request){0}, KEY, OTHER, "a");
+    rig_get(node, "warm", 1); /* what has come before a read is done first */
+    replica_drop_row(replica_find(&node->node->replica, rig_slice(OTHER), &hash));
+    oom_steps_watch(&oom, node);
+    rig_turn_end(node);
+    oom.left = 0;
+    await_replies(node);
+    struct client_reply *reply = rig_reply(node, tag);
+    const bool has_failed = reply->err != RD_OK;
+    ck_assert(has_failed || (rig_row(node, 0, KEY) != NULL && rig_row(node, 0, OTHER) != NULL));
+    client_reply_free(reply);
+    rig_cluster_free(&cluster);
+    return has_failed;
+}
+
+START_TEST(a_row_that_fails_alone_fails_its_entry) {
+    unsigned failed_entries = 0;
+    oom_spare(sizeof(UT_hash_table), HASH_INITIAL_NUM_BUCKETS * sizeof(UT_hash_bucket));
+    for (unsigned long n = 1; n == 1 || oom.fired; n++) {
+        oom = (struct oom_steps){.left = n};
+        failed_entries += fails_with_a_row();
+    }
+    ck_assert_uint_gt(failed_entries, 0);
+}
+END_TEST
+
 /* ---- all of them ----------------------------------------------------------------------------- */
 
 static void run_all(void (*live)(void), bool last, unsigned long stride) {
@@ -359,6 +394,7 @@ static Suite *make_suite(void) {
     tcase_add_loop_test(tcase, a_born_node, 0, 2);
     tcase_add_loop_test(tcase, an_unborn_node, 0, 2);
     tcase_add_loop_test(tcase, an_owner_a_follower_or_a_sender, 0, 30);
+    tcase_add_test(tcase, a_row_that_fails_alone_fails_its_entry);
     tcase_add_test(tcase, a_start);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -31,6 +31,7 @@ static bool unpacks(struct resp_slice bytes, struct owner_message *out) {
 
 START_TEST(a_message_comes_back_and_no_part_of_it_does) {
     const struct owner_message sent = {.kind = (enum owner_message_kind)_i,
+                                       .map_id = UINT32_MAX,
                                        .partition = PARTITIONS - 1,
                                        .epoch = UINT64_C(1) << 40,
                                        .numbers = {1, 200, 3, 40000, 5, 6},
@@ -42,7 +43,7 @@ START_TEST(a_message_comes_back_and_no_part_of_it_does) {
         ck_assert(!unpacks((struct resp_slice){buf_data(&bytes), len}, &got));
     ck_assert(unpacks(resp_slice_of(&bytes), &got));
     ck_assert(got.kind == sent.kind && got.partition == sent.partition && got.epoch == sent.epoch);
-    ck_assert(resp_slice_equal(got.payload, sent.payload));
+    ck_assert(got.map_id == sent.map_id && resp_slice_equal(got.payload, sent.payload));
     for (int i = 0; i < MESSAGE_MOST_NUMBERS; i++)
         ck_assert(got.numbers[i] == sent.numbers[i] || got.numbers[i] == 0);
     buf_free(&bytes);
@@ -151,6 +152,29 @@ START_TEST(an_update_brings_results_and_no_part_of_it_is_one) {
     ck_assert(session_find_result(sessions_find(&sessions, 7), 3, &result, &reply));
     ck_assert(result.verdict == VERDICT_DONE && resp_slice_equal(reply, rig_slice("r")));
     sessions_free(&sessions);
+}
+END_TEST
+
+/* The replies 2 and 4 have to be kept, and the one between them travels along. */
+START_TEST(an_update_has_one_item_for_the_unsent_results_of_a_sender) {
+    struct sessions owners = {0}, followers = {0};
+    struct buf update = {0};
+    struct result result;
+    struct resp_slice reply;
+    struct session *session = sessions_open(&owners, 7, SESSIONS_MOST, 1);
+    for (uint64_t id = 1; id <= 5; id++)
+        session_add(session, &(struct command){.id = id}, id == 2 || id == 4);
+    sessions_pack_unsent(&(struct packer){.out = &update}, &owners);
+    ck_assert_int_eq(sessions_apply(&followers, resp_slice_of(&update), 1), RD_OK);
+    for (uint64_t id = 1; id <= 5; id++)
+        ck_assert(session_find_result(sessions_find(&followers, 7), id, &result, &reply) ==
+                  (id >= 2 && id <= 4));
+    const size_t len = buf_len(&update);
+    sessions_pack_unsent(&(struct packer){.out = &update}, &owners);
+    ck_assert_uint_eq(buf_len(&update), len);
+    buf_free(&update);
+    sessions_free(&owners);
+    sessions_free(&followers);
 }
 END_TEST
 
@@ -289,6 +313,11 @@ static const struct owner_message malformed[] = {
     {.kind = MESSAGE_RESET, .round = {1, 99, .log_id = 0, .homes = 3}, .payload = EMPTY_ENTRY},
     {.kind = MESSAGE_RESET, .round = {1, 99, .log_id = 1, .homes = 1}, .payload = EMPTY_ENTRY},
     {.kind = MESSAGE_RESET, .round = {1, 99, .log_id = 1, .homes = 3}},
+    {.kind = MESSAGE_COMPARE, .payload = BYTES("\2\1\1")},        /* no list of keys */
+    {.kind = MESSAGE_COMPARE, .payload = BYTES("\1\1\0")},        /* half a slot */
+    {.kind = MESSAGE_COMPARE, .payload = BYTES("\2\1\1\0\0")},    /* too long */
+    {.kind = MESSAGE_COMPARE, .payload = BYTES("\2\1\1\3\3{k")},  /* half a key */
+    {.kind = MESSAGE_COMPARE, .payload = BYTES("\2\1\1\4\3{l}")}, /* a key of another log */
 };
 
 START_TEST(a_malformed_round_or_promise_ends_the_link) {
@@ -346,10 +375,29 @@ START_TEST(a_malformed_result_ends_the_link) {
 }
 END_TEST
 
+START_TEST(malformed_news_of_rows_end_the_link) {
+    ck_assert(is_message_refused(
+        owner, (struct owner_message){.kind = MESSAGE_ROWS, .payload = BYTES("\3{k")}));
+}
+END_TEST
+
+/* With the own map the same bytes would end the link. */
+START_TEST(a_message_of_another_map_is_dropped) {
+    ck_assert_uint_ne(last_entry.map_id, 0);
+    last_entry.map_id ^= 2;
+    ck_assert(!is_message_refused(
+        follower, (struct owner_message){.kind = MESSAGE_ENTRY, .payload = EMPTY_ENTRY}));
+    last_entry.map_id = 0; /* which has no shared logs */
+    ck_assert(is_message_refused(follower, (struct owner_message){.kind = MESSAGE_WANT}));
+}
+END_TEST
+
 /* So the refusals above are for what they say. */
 START_TEST(a_repeated_entry_keeps_the_link) {
     struct owner_message message = last_entry;
     message.payload = (struct resp_slice)EMPTY_ENTRY;
+    ck_assert(!is_message_refused(follower, message));
+    message = (struct owner_message){.kind = MESSAGE_COMPARE, .payload = BYTES("\2\1\1\4\3{k}")};
     ck_assert(!is_message_refused(follower, message));
 }
 END_TEST
@@ -361,6 +409,7 @@ int main(void) {
     tcase_add_test(tcase, a_command_comes_back_and_no_part_of_it_does);
     tcase_add_loop_test(tcase, a_senseless_command_is_refused, 0, COUNT(senseless));
     tcase_add_test(tcase, an_update_brings_results_and_no_part_of_it_is_one);
+    tcase_add_test(tcase, an_update_has_one_item_for_the_unsent_results_of_a_sender);
     tcase_add_loop_test(tcase, a_malformed_update_is_refused, 0, COUNT(bad_updates));
     tcase_add_test(tcase, sessions_and_their_replies_are_bounded);
     suite_add_tcase(suite, tcase);
@@ -371,6 +420,8 @@ int main(void) {
     tcase_add_loop_test(tcase, nothing_of_a_malformed_entry_is_stored, 0, COUNT(bad_changes));
     tcase_add_test(tcase, a_command_of_another_partition_ends_the_link);
     tcase_add_loop_test(tcase, a_malformed_result_ends_the_link, 0, 3);
+    tcase_add_test(tcase, malformed_news_of_rows_end_the_link);
+    tcase_add_test(tcase, a_message_of_another_map_is_dropped);
     tcase_add_test(tcase, a_repeated_entry_keeps_the_link);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

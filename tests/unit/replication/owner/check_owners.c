@@ -3,8 +3,10 @@
  * check_node_oom.c. */
 #include "replication/owner/owners.h"
 
+#include <stdio.h>
 #include <string.h>
 
+#include "replication/owner/common/message.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/rig_cluster.h"
 #include "tests/lib/run.h"
@@ -124,6 +126,50 @@ START_TEST(commands_that_come_together_share_a_commit) {
     ck_assert_uint_eq(rig->unanswered, 0);
     ck_assert_uint_eq(follower->stored, commits + 1);
     expect_stored(KEY, "abbbbbbbbbbbbbbbbbbbb");
+}
+END_TEST
+
+static unsigned entry_count;
+
+static bool count_entries(void *arg, unsigned from, unsigned to, const struct wire_msg *msg) {
+    struct unpacker unpacker = {.bytes = msg->owners.messages};
+    struct owner_message message;
+    (void)arg, (void)from, (void)to;
+    while (msg->kind == WIRE_OWNERS && unpack_has_more(&unpacker) &&
+           message_unpack(&unpacker, UINT16_MAX, &message))
+        entry_count += message.kind == MESSAGE_ENTRY;
+    return true;
+}
+
+static void ask_many_keys(unsigned count) {
+    char key[16];
+    for (unsigned i = 0; i < count; i++) {
+        (void)snprintf(key, sizeof key, "key%u", i);
+        (void)rig_command(&cluster.nodes[0], (struct client_request){0}, key, NULL, "a");
+    }
+    rig_cluster_settle(&cluster);
+    ck_assert_uint_eq(cluster.nodes[0].unanswered, 0);
+    while (cluster.nodes[0].reply_count > 0)
+        rig_expect(&cluster.nodes[0], cluster.nodes[0].replies[0].tag, RD_OK);
+}
+
+/* _i: 1 if clients may select a database in each slot, so that nothing can be shared. */
+START_TEST(partitions_with_the_same_homes_share_a_log) {
+    enum { KEYS = 60, ORDERS_OF_HOMES = 6, FOLLOWERS = 2 };
+    struct node_conf conf = rig_conf();
+    uint64_t logs = 0;
+    conf.databases = _i == 0 ? 16 : DATABASE_SCRIPTS;
+    start_with(&conf, 3, FENCED);
+    ask_many_keys(KEYS);
+    entry_count = 0;
+    cluster.lets_pass = count_entries;
+    ask_many_keys(KEYS);
+    for (unsigned i = 0; i < cluster.count; i++)
+        logs += rig_stats(&cluster.nodes[i]).partitions_led;
+    ck_assert((logs <= ORDERS_OF_HOMES) == (_i == 0));
+    if (_i == 0)
+        ck_assert_uint_le(entry_count, FOLLOWERS * logs);
+    expect_stored_at(1, "key7", "aa");
 }
 END_TEST
 
@@ -391,6 +437,7 @@ int main(void) {
     tcase_add_checked_fixture(tcase, NULL, teardown);
     tcase_add_loop_test(tcase, the_commands_of_a_connection_run_in_order, 0, WAYS);
     tcase_add_loop_test(tcase, commands_that_come_together_share_a_commit, 0, 3);
+    tcase_add_loop_test(tcase, partitions_with_the_same_homes_share_a_log, 0, 2);
     tcase_add_loop_test(tcase, no_disk_has_half_a_transaction, 0, WAYS);
     tcase_add_loop_test(tcase, what_only_other_replicas_have_is_computed_on, 0, WAYS);
     tcase_add_loop_test(tcase, a_read_or_a_refusal_writes_nothing, 0, WAYS);
