@@ -492,7 +492,8 @@ static const struct info_field dynamo_fields[] = {
     COUNTER("second_rounds", node.second_rounds, PLAIN,
             "Writes that were sent twice, to cover siblings that the first round found."),
     GAUGE("partitions_led", node.partitions_led, PLAIN,
-          "Partitions whose commands this node computes, as their owner."),
+          "Partitions whose commands this node computes, as their owner; those that share a log "
+          "count once."),
     COUNTER("owner_takeovers", node.owner_takeovers, PLAIN,
             "Partitions that this node has taken over from another owner."),
     COUNTER(
