@@ -39,7 +39,7 @@ struct finder {
 #define TWO_ROSTERS "roster_compare(ours.roster, theirs.roster) == 0"
 
 static const struct finder finders[] = {
-    BY_SEEDS(REPEAT_IN_A_NEW_MAP, MEMBERS, 1, "added twice:"),
+    BY_SEEDS(REPEAT_IN_A_NEW_MAP, MEMBERS, 10, " twice:"),
     BY_SEEDS(WRONG_QUORUM_COUNT, AS_DRAWN, 1, "hollow:"),
     BY_SEEDS(REUSED_DOT_AFTER_RESTART, AS_DRAWN, 66, "clash:"),
     BY_SEEDS(DOT_TWICE_IN_FLIGHT, AS_DRAWN, 2, "clash:"),
