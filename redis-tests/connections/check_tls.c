@@ -127,6 +127,35 @@ START_TEST(redis_py) {
 }
 END_TEST
 
+/* Each DBSIZE holds up what stands behind it, and its reply finds the connection closed. */
+START_TEST(a_pipeline_outlives_its_connection) {
+    struct secure s;
+    struct client other;
+    struct buf said = {0};
+    start(&s, 1, "tls-auth-clients no\n");
+    client_open(&other, s.cluster->nodes[0].port);
+    expect(&other, "+OK", "CLIENT PAUSE 100000 WRITE");
+    int status = proc_run(&said,
+                          "/usr/bin/python3 -c \"import socket, ssl\n"
+                          "context = ssl.create_default_context(cafile='%s/ca.crt')\n"
+                          "context.check_hostname = False\n"
+                          "tls = context.wrap_socket(socket.create_connection(('127.0.0.1', %d)))\n"
+                          "tls.sendall(b'PING\\r\\n')\n"
+                          "tls.recv(7)\n"
+                          "tls.sendall(b'INCR n\\r\\nDBSIZE\\r\\n' * 200)\n"
+                          "tls.close()\"",
+                          certificates, s.ports[0]);
+    ck_assert_msg(status == 0, "%d: %s", status, show_text(&said));
+    expect_soon(&other, "*cmd=dbsize*", "CLIENT LIST");
+    expect(&other, "+OK", "CLIENT UNPAUSE");
+    WAIT_FOR(client_info(&other, "connected_clients") == 1);
+    expect(&other, "\"200\"", "GET n");
+    buf_free(&said);
+    client_close(&other);
+    cluster_free(&s.cluster);
+}
+END_TEST
+
 /* ---- who is let in ---------------------------------------------------------------------------------- */
 
 static const struct {
@@ -508,6 +537,7 @@ int main(void) {
     tcase_add_test(tests, redis_cli);
     tcase_add_test(tests, redis_py);
     tcase_add_test(tests, nothing_but_tls);
+    tcase_add_test(tests, a_pipeline_outlives_its_connection);
     tcase_add_test(tests, certificates_of_clients);
     tcase_add_test(tests, who_speaks_no_tls);
     tcase_add_test(tests, limits_of_a_client);

@@ -434,9 +434,10 @@ static struct buf *input_of(struct client_read *read) {
  * commands that have been read are still carried out, unless they stand behind a wait. */
 static void lose_peer(struct client *client) {
     const bool waits = client->alone != NULL && client->alone->end_wait != NULL;
+    const bool has_broken_tls = client->tls != NULL && !tls_is_ready(client->tls);
     client->ended = true;
     client->doomed |=
-        buf_len(&client->in) == 0 || waits || client->tls != NULL || client->backup != NULL;
+        buf_len(&client->in) == 0 || waits || has_broken_tls || client->backup != NULL;
 }
 
 /* What a volley has read for a connection is part of its input from now on. */
@@ -635,8 +636,9 @@ bool client_goes_on(struct client *client) {
         buf_reset(&client->out, KEPT_BYTES);
         client->soft_since_us = 0;
     }
-    bool wait =
-        !is_output_held(client) && (client->tls == NULL ? rest : tls_can_write(client->tls, rest));
+    /* After a reset TLS keeps what it could not send, and waiting to send that would spin. */
+    const bool asks_tls = client->tls != NULL && (rest || !client->ended);
+    bool wait = !is_output_held(client) && (asks_tls ? tls_can_write(client->tls, rest) : rest);
     if (client->watched && !wait) {
         client->watched = false;
         (void)event_remove_timer(client->writable); /* else it stays for the next time */
