@@ -18,7 +18,9 @@
  *    tick, so the line of a busy key would never end.
  *
  * An example: SORT of a is a long job, and other clients send LPUSH a and then INCR b. SORT and
- * LPUSH are parked, and join the line of a in that order. INCR runs. */
+ * LPUSH are parked, and join the line of a in that order. INCR runs.
+ *
+ * owners_check asserts the order of rule 4. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_PARKING_H
 #define RD_REPLICATION_OWNER_EXECUTION_PARKING_H
 
