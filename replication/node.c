@@ -23,6 +23,7 @@
 #define PROBE_US 1000000 /* between two looks at a store that takes no writes */
 #define TELL_TRANSFERS_FIRST_US 5000000
 #define TELL_TRANSFERS_US 30000000
+#define TRANSFERS_OVER_US 1000000
 
 /* ---- start and end -------------------------------------------------------------------------------- */
 
@@ -295,13 +296,27 @@ static bool has_background(const struct node *node) {
            !identity_waits(node->core.generation);
 }
 
+/* No transfer is under way, but more may be due. Counting those costs too much for each tick. */
+static void tell_end_of_transfers(struct node *node) {
+    const uint64_t now = node->core.now.mono_us;
+    if (node->transfers_over_us == 0 || node->transfers_over_us > now)
+        return;
+    node->transfers_over_us = transfer_pending(&node->transfer) > 0 ? now + TRANSFERS_OVER_US : 0;
+    if (node->transfers_over_us == 0)
+        effects_log(node->core.effects, LOG_NOTICE,
+                    "No partitions are left to move to or from this node");
+}
+
 /* Says in the log how long it will take, once there is a pace to tell that from. */
 static void tell_transfers(struct node *node) {
     const struct mirror *mirror = &node->transfer.mirror;
     uint64_t now = node->core.now.mono_us;
     struct transfer_pace pace;
-    if (mirror->taking == 0 && mirror->giving == 0)
+    if (mirror->taking == 0 && mirror->giving == 0) {
+        tell_end_of_transfers(node);
         return;
+    }
+    node->transfers_over_us = now + TRANSFERS_OVER_US;
     if (node->tell_transfers_us + TELL_TRANSFERS_US < now) /* they have just begun */
         node->tell_transfers_us = now + TELL_TRANSFERS_FIRST_US;
     if (node->tell_transfers_us > now)

@@ -528,7 +528,11 @@ void server_free(struct server **server) {
     script_copies_free(s->script_copies);
     expiry_free(&s->expiry);
     buf_free(&s->doors);
+    s->told_us = clock_now().mono_us; /* only a close that takes long reports its progress */
     driver_free(&s->driver);
+    if (s->stopping && !s->outdated) {
+        log_line(s->log, LOG_NOTICE, "Redynamo has stopped");
+    }
     struct event *const events[] = {s->sigterm, s->sigint, s->stop_deadline, s->tick};
     for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {
         if (events[i] != NULL) {
