@@ -34,6 +34,7 @@ void scenario_pipeline_overtakes(struct cluster *model) {
     struct world_conf conf = stage_conf(model, false);
     struct op *ops[PIPELINED];
     conf.nodes = 1;
+    conf.node.databases = DATABASE_SCRIPTS; /* so that they share no log */
     struct stage s = {.cluster = cluster_make(&conf), .connection = 1};
     cluster_form(s.cluster);
     for (unsigned i = 0; i < PIPELINED; i++) {

@@ -84,6 +84,7 @@ static void tell_new_region(struct cluster *model) {
 static void tell_far_owner(struct cluster *model) {
     struct world_conf conf = regions_conf(model, 3, 4, 0);
     conf.node.tree_node_entries = 0; /* with short pieces a pull is slower than these writes */
+    conf.node.databases = DATABASE_SCRIPTS; /* else a change of maps would end all terms */
     struct cluster *c = regions_begin(&conf, 3);
     unsigned near[PREFLIST_MAX_N];
     start_all(c, 4, 7);
