@@ -23,7 +23,8 @@ struct room {
 struct part {
     struct blob blob;
     struct blob *whole; /* a reference */
-    bool has_room;      /* `whole` begins with a struct room */
+    bool is_in_room;    /* `whole` begins with a struct room */
+    bool has_room;      /* and this part may take some of it */
 };
 
 enum rd_err blob_alloc(size_t len, struct blob **out) {
@@ -65,15 +66,25 @@ static enum rd_err make_part(struct blob *whole, uint8_t *bytes, size_t len, boo
         blob_unref(whole);
         return RD_ENOMEM;
     }
-    *part = (struct part){{1, (uint32_t)len, bytes}, whole, has_room};
+    *part = (struct part){{1, (uint32_t)len, bytes}, whole, has_room, has_room};
     *out = &part->blob;
     return RD_OK;
 }
 
+/* A part of the memory that `blob` lies in. */
+static enum rd_err share(struct blob *blob, uint8_t *bytes, size_t len, struct blob **out) {
+    const struct part *part = blob_is_part(blob) ? (struct part *)blob : NULL;
+    const enum rd_err err =
+        make_part(blob_ref(part != NULL ? part->whole : blob), bytes, len, false, out);
+    if (err == RD_OK) {
+        ((struct part *)*out)->is_in_room = part != NULL && part->is_in_room;
+    }
+    return err;
+}
+
 enum rd_err blob_part(struct blob *whole, size_t from, size_t len, struct blob **out) {
     assert(from <= whole->len && len <= whole->len - from);
-    struct blob *outermost = blob_is_part(whole) ? ((struct part *)whole)->whole : whole;
-    return make_part(blob_ref(outermost), whole->bytes + from, len, false, out);
+    return share(whole, whole->bytes + from, len, out);
 }
 
 void blob_free_part(struct blob *blob) {
@@ -130,12 +141,30 @@ static struct room *room_around(const struct blob *inner, size_t before_len, siz
     return untouched && enough ? room : NULL;
 }
 
+/* True if these bytes stand around those of `inner` already. Unused room is not looked at. */
+static bool is_wrapped(const struct blob *inner, const void *before, size_t before_len,
+                       const void *behind, size_t behind_len) {
+    if (!blob_is_part(inner) || before_len == 0 || behind_len == 0) {
+        return false;
+    }
+    const struct part *part = (const struct part *)inner;
+    const struct room used = part->is_in_room ? *(struct room *)(void *)part->whole->bytes
+                                              : (struct room){0, part->whole->len};
+    const size_t from = (size_t)(inner->bytes - part->whole->bytes);
+    return before_len <= from - used.from && behind_len <= used.to - from - inner->len &&
+           memcmp(inner->bytes - before_len, before, before_len) == 0 &&
+           memcmp(inner->bytes + inner->len, behind, behind_len) == 0;
+}
+
 enum rd_err blob_wrap(struct blob *inner, const void *before, size_t before_len, const void *behind,
                       size_t behind_len, struct blob **out) {
     struct blob *wrapped;
     struct room *room = room_around(inner, before_len, behind_len);
     size_t len = before_len + inner->len + behind_len;
     enum rd_err err;
+    if (is_wrapped(inner, before, before_len, behind, behind_len)) {
+        return share(inner, inner->bytes - before_len, len, out);
+    }
     if (room == NULL) {
         err = blob_alloc_roomy(len, &wrapped);
     } else {

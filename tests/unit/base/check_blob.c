@@ -139,6 +139,31 @@ START_TEST(room_is_taken_once) {
 }
 END_TEST
 
+/* As when an object is encoded again whose value lies in its row. */
+START_TEST(what_stands_around_already_is_shared) {
+    struct blob *value = NULL, *row = NULL, *part = NULL;
+    ck_assert_int_eq(blob_alloc_roomy(3, &value), RD_OK);
+    memcpy(value->bytes, "xyz", 3);
+    if (_i == 0) {
+        row = wrap(value, "head ", " sum");
+    } else {
+        ck_assert_int_eq(blob_new("head xyz sum", 12, &row), RD_OK);
+    }
+    ck_assert_int_eq(blob_part(row, 5, 3, &part), RD_OK);
+    struct blob *again = wrap(part, "head ", " sum");
+    struct blob *other = wrap(part, "head ", " sun");
+    struct blob *longer = wrap(part, "ahead ", " sum");
+    ck_assert_ptr_eq(again->bytes, row->bytes);
+    expect(again, "head xyz sum");
+    expect(other, "head xyz sun");
+    expect(longer, "ahead xyz sum");
+    struct blob *const all[] = {value, row, part, again, other, longer};
+    for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
+        blob_unref(all[i]);
+    }
+}
+END_TEST
+
 START_TEST(what_does_not_fit_around_is_a_copy) {
     static char much[5000];
     struct blob *value = NULL, *plain = NULL;
@@ -201,6 +226,7 @@ int main(void) {
     tcase_add_test(tcase, a_part_keeps_the_whole);
     tcase_add_test(tcase, room_is_used_without_a_copy);
     tcase_add_test(tcase, room_is_taken_once);
+    tcase_add_loop_test(tcase, what_stands_around_already_is_shared, 0, 2);
     tcase_add_test(tcase, what_does_not_fit_around_is_a_copy);
     tcase_add_test(tcase, sharing_survives_failing_allocations);
     suite_add_tcase(suite, tcase);
