@@ -10,11 +10,17 @@
 #include "replication/node_private.h"
 #include "replication/requests/common/together.h"
 #include "replication/requests/write/disk_space.h"
-#include "replication/values/delta.h"
 #include "replication/values/object_elements.h"
+#include "replication/values/patch/object_patch.h"
 
 /* So many frames that wait for their rows are a sign of a disk that hangs: see is_clogged. */
 #define MOST_WAITING 16
+
+/* Other requests count their rounds from 1. This one has no use for what its write has met. */
+static bool is_far_write(const struct node *node, const struct asker *asker) {
+    return asker->round == 0 && node_is_counted(asker->id) &&
+           placement_is_far(&node->placement, asker->member);
+}
 
 void node_answer_write(struct node *node, const struct asker *asker, enum rd_err err,
                        uint32_t uncovered, const struct object *object, const struct version *met) {
@@ -31,7 +37,7 @@ void node_answer_write(struct node *node, const struct asker *asker, enum rd_err
         synced_answers_add(&node->synced_answers, &answer);
         return;
     }
-    if (err == RD_OK && uncovered == 0) {
+    if (err == RD_OK && (uncovered == 0 || is_far_write(node, asker))) {
         acks_add(&node->acks, &node->peers, asker->member, asker->id, asker->round);
         return;
     }
@@ -99,14 +105,14 @@ static bool has_moved(struct node *node, const struct wire_msg *msg) {
 static enum rd_err read_object(struct node *node, const struct wire_msg *msg, struct object *out) {
     struct object old;
     enum rd_err err;
-    if (!delta_is(msg->write.object)) {
+    if (!object_patch_is_delta(msg->write.object)) {
         err = lent_decode(node->core.lent, msg->write.object, out);
         return err == RD_OK || err == RD_ENOMEM ? err : RD_EPROTO;
     }
     write_queue_run(&node->writes); /* the one before may be waiting there */
     if (!replica_at_hand(&node->replica, msg->write.key, &old))
         return RD_EAGAIN;
-    err = delta_patch(&old, msg->write.object, out);
+    err = object_patch_apply_delta(&old, msg->write.object, out);
     object_free(&old);
     return err == RD_OK || err == RD_ENOMEM || err == RD_EAGAIN ? err : RD_EPROTO;
 }
@@ -156,7 +162,8 @@ static enum rd_err read_sent(struct node *node, uint16_t member, const struct wi
     enum rd_err err = read_object(node, msg, sent);
     const struct resp_slice bytes = msg->write.object;
     coordinator_carries(&node->co, member,
-                        err == RD_OK && delta_is(bytes) ? object_bytes(sent) : bytes.len);
+                        err == RD_OK && object_patch_is_delta(bytes) ? object_bytes(sent)
+                                                                     : bytes.len);
     return err;
 }
 

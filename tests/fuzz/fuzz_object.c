@@ -13,6 +13,8 @@
 #include "compat/old_row.h"
 #include "replication/collection/collection.h"
 #include "replication/values/object_elements.h"
+#include "replication/values/patch/object_patch.h"
+#include "replication/version/patch_steps.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -131,6 +133,28 @@ static void try_hint(const uint8_t *bytes, size_t len) {
     object_free(&object);
 }
 
+/* The object's first value serves as the steps of a delta of that object. */
+static void try_delta(const struct object *object, const uint8_t *bytes, size_t len) {
+    const struct blob *value = object->count > 0 ? object->siblings[0].value : NULL;
+    struct blob *patch = NULL;
+    struct object made;
+    if (value == NULL || blob_alloc(PATCH_CHECKSUM_BYTES + value->len, &patch) != RD_OK) {
+        return;
+    }
+    memcpy(patch->bytes, bytes + len - PATCH_CHECKSUM_BYTES, PATCH_CHECKSUM_BYTES);
+    memcpy(patch->bytes + PATCH_CHECKSUM_BYTES, value->bytes, value->len);
+    struct blob *delta = object_patch_to_delta(patch);
+    assert(delta != NULL);
+    if (object_patch_apply_delta(object, (struct resp_slice){delta->bytes, delta->len}, &made) ==
+        RD_OK) {
+        object_check(&made);
+        assert(made.collection == NULL);
+        object_free(&made);
+    }
+    blob_unref(delta);
+    blob_unref(patch);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct object object;
     try_hint(data, size);
@@ -162,6 +186,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         must_have_past(&object, bytes, size);
         must_have_string_past(&object, bytes, size);
         must_encode_to(&object, bytes, size);
+        try_delta(&object, bytes, size);
         must_absorb(&object, data[size - 1]);
         object_free(&object);
     }

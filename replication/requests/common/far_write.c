@@ -5,6 +5,7 @@
 #include "replication/requests/common/far_write.h"
 
 #include "replication/requests/common/together.h"
+#include "replication/values/patch/object_patch.h"
 
 static uint32_t bit(size_t place) {
     return UINT32_C(1) << place;
@@ -50,6 +51,9 @@ static uint32_t send_to(struct coordinator *co, const struct request *request, s
     struct wire_msg msg = {.kind = WIRE_WRITE};
     struct blob *frame = NULL;
     uint32_t sent = 0;
+    if (places == 0) {
+        return 0;
+    }
     msg.write.id = request_id(request);
     msg.write.key = request_key(request);
     msg.write.object = (struct resp_slice){object->bytes, object->len};
@@ -80,6 +84,21 @@ static uint32_t find_healthy(const struct coordinator *co, const struct op_far_w
     return places;
 }
 
+/* Those of `places` that can read `delta`. */
+static uint32_t find_readers(const struct coordinator *co, const struct op_far_write *op,
+                             uint32_t places, const struct blob *delta) {
+    if (delta == NULL) {
+        return 0;
+    }
+    const bool is_of_string = object_patch_is_delta((struct resp_slice){delta->bytes, delta->len});
+    for (size_t i = 0; is_of_string && i < op->count; i++) {
+        if (peers_protocol(co->peers, op->members[i]) < STRING_PATCH_PROTOCOL) {
+            places &= ~bit(i);
+        }
+    }
+    return places;
+}
+
 bool far_write_send(struct coordinator *co, const struct far_write *write) {
     const struct node_conf *conf = &co->core->conf;
     const struct resp_slice key = {write->key->bytes, write->key->len};
@@ -103,9 +122,9 @@ bool far_write_send(struct coordinator *co, const struct far_write *write) {
     request->far = op;
     (void)blob_ref(op.row);
     coordinator_linger(co, request);
-    request->far.has_delta = write->delta != NULL ? healthy : 0;
-    request->far.awaited = send_to(co, request, write->delta != NULL ? write->delta : write->row,
-                                   healthy, write->together);
+    const uint32_t readers = request->far.has_delta = find_readers(co, &op, healthy, write->delta);
+    request->far.awaited = send_to(co, request, write->delta, readers, write->together);
+    request->far.awaited |= send_to(co, request, write->row, healthy & ~readers, write->together);
     request->far.missed &= ~request->far.awaited;
     if (request->far.awaited == 0) {
         far_write_end(co, request);

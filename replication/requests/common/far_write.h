@@ -1,6 +1,6 @@
 /* Writes on their way to the home replicas in other regions. Nobody waits for them.
  *
- * Each far replica is sent the same frame as a near one. For one that is not healthy, refuses, or
+ * Each far replica is sent a plain write, as a near one is. For one that is not healthy, refuses, or
  * does not answer in time, this node keeps a hint. What a crash or max-hints loses is left to
  * anti-entropy. A far write is a request that counts as answered, so it gives way to clients when
  * the table is full. Keys of strict databases have no far replicas. */
@@ -12,9 +12,10 @@
 /* All is borrowed. */
 struct far_write {
     struct blob *key;
-    struct blob *row;   /* an object that can be merged */
-    struct blob *delta; /* is tried first (delta.h); or NULL */
-    uint64_t together;  /* as in together_mark; 0: it travels alone */
+    struct blob *row; /* an object that can be merged */
+    struct blob
+        *delta; /* is tried first: of a string (object_patch.h), or of a collection; or NULL */
+    uint64_t together; /* as in together_mark; 0: it travels alone */
 };
 
 /* Sends it to the far home replicas of its key, if there are any. Returns whether there are. */

@@ -11,7 +11,7 @@
 #include "replication/requests/write/op_write.h"
 #include "replication/requests/write/over_limit.h"
 #include "replication/requests/write/write_begin.h"
-#include "replication/values/delta.h"
+#include "replication/values/patch/object_patch.h"
 #include "replication/values/ring/slot.h"
 
 void write_queue_init(struct write_queue *queue, struct coordinator *co) {
@@ -217,8 +217,9 @@ enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice ke
     assert(queue->arrived_count < WRITE_QUEUE_MAX);
     enum rd_err err = blob_new(key.data, key.len, &write->key);
     if (err == RD_OK) {
-        err = compat_is_old_row(row) || delta_is(row) ? object_encode_blob(sent, &write->row)
-                                                      : lent_keep(core->lent, row, &write->row);
+        err = compat_is_old_row(row) || object_patch_is_delta(row)
+                  ? object_encode_blob(sent, &write->row)
+                  : lent_keep(core->lent, row, &write->row);
         if (err != RD_OK)
             blob_unref(write->key);
     }

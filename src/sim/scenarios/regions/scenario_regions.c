@@ -388,6 +388,98 @@ static void tell_slow_link(struct cluster *model) {
     }
 }
 
+/* ---- traffic --------------------------------------------------------------------------------- */
+
+#define ROUNDS 10
+
+/* What all nodes send for one such command, which goes through n1, or at once through n4 too. It
+ * is followed by a number that is new each time, and by `rest`. */
+static uint64_t bytes_for(struct tree_stage *s, const char *command, const char *rest,
+                          unsigned regions) {
+    cluster_elapse_ms(s->c, 1000);
+    const uint64_t before = tree_bytes_sent(s);
+    for (unsigned i = 0; i < ROUNDS * regions; i++) {
+        shown_run(s->c, 1 + i % regions * 3, s->key, "%s%u %s", command, 1000 * regions + 9 * i,
+                  rest);
+        cluster_elapse_ms(s->c, 5);
+    }
+    cluster_elapse_ms(s->c, 2 * (uint64_t)REGIONS_TRIP_MS);
+    return (tree_bytes_sent(s) - before) / ROUNDS / regions;
+}
+
+static struct tree_stage begin_with_whole_leaves(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 3, 0);
+    conf.node.tree_node_entries = 0;
+    conf.node.partitions = 1; /* so the first write in each region elects all owners */
+    struct tree_stage s = {.c = regions_begin(&conf, conf.nodes), .key = "k"};
+    regions_ask(s.c, 1, "INCR here", "1");
+    regions_ask(s.c, 4, "INCR there", "1");
+    return s;
+}
+
+/* The three far replicas alone would get three times LEAF_BYTES for a whole row. */
+#define LEAF_BYTES 2000
+
+static void tell_few_bytes(struct cluster *model) {
+    static const struct {
+        const char *fill, *command, *rest;
+    } kinds[] = {{"HSET $k long", "HSET $k f", "v"}, {"HSET $k long", "HINCRBY $k f", "1"},
+                 {"SADD $k", "SADD $k m", ""},       {"RPUSH $k", "RPUSH $k e", ""},
+                 {"ZADD $k 0", "ZADD $k 1 m", ""},   {"XADD $k * long", "XADD $k * f", "v"}};
+    struct tree_stage s = begin_with_whole_leaves(model);
+    for (size_t i = 0; i < 2 * sizeof kinds / sizeof *kinds; i++) {
+        (void)snprintf(s.key, sizeof s.key, "k%zu", i);
+        shown_run(s.c, 1, s.key, "%s %0*d", kinds[i / 2].fill, LEAF_BYTES, 0);
+        const uint64_t bytes = bytes_for(&s, kinds[i / 2].command, kinds[i / 2].rest, 1 + i % 2);
+        cluster_expect_true(s.c, bytes < 2 * (uint64_t)LEAF_BYTES, "no row travels whole");
+    }
+    cluster_expect_true(s.c, cluster_repair(s.c) == 0, "all replicas have all writes");
+    cluster_stop(&s.c);
+}
+
+#define STRING_BYTES 50000
+
+static void tell_string_bytes(struct cluster *model) {
+    struct tree_stage s = begin_with_whole_leaves(model);
+    shown_run(s.c, 1, s.key, "SETRANGE $k %d v", STRING_BYTES);
+    uint64_t bytes = bytes_for(&s, "SETBIT $k ", "1", 1);
+    cluster_expect_true(s.c, bytes < STRING_BYTES / 10, "one region sends patches");
+    bytes = bytes_for(&s, "SETBIT $k ", "1", 2);
+    cluster_expect_true(s.c, bytes < 4 * (uint64_t)STRING_BYTES,
+                        "two send each far replica the value once, and get none back");
+    cluster_expect_true(s.c, cluster_repair(s.c) == 0, "all replicas have all writes");
+    cluster_stop(&s.c);
+}
+
+/* n4 misses a removal, and gets the next write long before the hint. Then the same with a cut that
+ * keeps it from asking the writer. */
+static void tell_far_gap(struct cluster *model) {
+    struct tree_stage s = begin_with_whole_leaves(model);
+    shown_run(s.c, 1, s.key, "HSET $k long %0*d a 1 b 1", LEAF_BYTES, 0);
+    for (int is_cut = 0; is_cut < 2; is_cut++) {
+        struct buf near = {0}, far = {0};
+        cluster_elapse_ms(s.c, 5000);
+        cluster_lose(s.c, CLUSTER_ANY, 4, WIRE_WRITE, 1);
+        regions_ask(s.c, 1, is_cut ? "HDEL k b" : "HDEL k a", "1");
+        cluster_elapse_ms(s.c, 5);
+        regions_ask(s.c, 1, is_cut ? "HSET k d 1" : "HSET k c 1", "1");
+        cluster_elapse_ms(s.c, REGIONS_TRIP_MS / 2 + 10);
+        if (is_cut) {
+            regions_cut(s.c, 3, false);
+        }
+        cluster_elapse_ms(s.c, 2 * (uint64_t)REGIONS_TRIP_MS);
+        shown_stored(s.c, 1, s.key, &near);
+        shown_stored(s.c, 4, s.key, &far);
+        cluster_expect_true(s.c, resp_slice_equal(resp_slice_of(&near), resp_slice_of(&far)),
+                            "n4 has pulled the removal");
+        buf_free(&near);
+        buf_free(&far);
+    }
+    regions_heal(s.c);
+    regions_ask_all(s.c, "HLEN k", "3");
+    cluster_stop(&s.c);
+}
+
 static const struct scenario scenarios[] = {
     {"regions_serve_at_local_speed", "no request waits for another region", 0, tell_local_speed},
     {"far_answer_counts", "R and W count only near replicas", 0, tell_far_answer},
@@ -406,6 +498,9 @@ static const struct scenario scenarios[] = {
     {"strict_across_regions", "a job is popped once, and a minority waits", 0, tell_strict},
     {"slow_link_leaves_clocks_right", "a reading that comes late ends no lock early", 0,
      tell_slow_link},
+    {"far_bytes_follow_the_change", "a small collection crosses as deltas", 0, tell_few_bytes},
+    {"string_of_two_regions", "it crosses as patches, or else whole", 0, tell_string_bytes},
+    {"far_delta_over_a_gap", "a small collection pulls what it has missed", 0, tell_far_gap},
 };
 
 const struct scenario *scenario_list_regions(size_t *count) {

@@ -1,4 +1,4 @@
-/* Scenarios: small changes of a long string, which travel as deltas (values/delta.h).
+/* Scenarios: small changes of a long string, which travel as patches (object_patch.h).
  *
  * A simulated node has a row in memory at every second commit, and needs that to take a delta. So
  * of two changes one reaches a replica as a delta, and one as the whole string. */

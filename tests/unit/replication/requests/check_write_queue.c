@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "replication/node_private.h"
-#include "replication/values/delta.h"
+#include "replication/values/patch/object_patch.h"
+#include "replication/values/patch/row_patch.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"
 #include "tests/unit/object_text.h"
@@ -175,13 +176,18 @@ static struct blob *set_long(struct object *string, uint8_t letter, uint64_t cou
     struct object before;
     struct blob *value;
     ck_assert_int_eq(object_copy(string, &before), RD_OK);
-    ck_assert_int_eq(blob_alloc((size_t)2 * DELTA_LEAST_STRING_BYTES, &value), RD_OK);
+    ck_assert_int_eq(blob_alloc((size_t)2 * ROW_PATCH_LEAST_STRING_BYTES, &value), RD_OK);
     memset(value->bytes, 'v', value->len);
     value->bytes[0] = letter;
     ck_assert_int_eq(
         object_overwrite(string, &(struct dot){{.incarnation = 77}, counter}, counter, value, 0),
         RD_OK);
-    struct blob *delta = delta_make(&before, string);
+    struct blob *row;
+    ck_assert_int_eq(object_encode_blob(string, &row), RD_OK);
+    struct blob *patch = object_patch_make(&before, string, row),
+                *delta = object_patch_to_delta(patch);
+    blob_unref(patch);
+    blob_unref(row);
     blob_unref(value);
     object_free(&before);
     return delta;

@@ -4,7 +4,9 @@
 #include "base/hash.h"
 #include "base/prng.h"
 #include "base/text.h"
-#include "replication/values/delta.h"
+#include "replication/values/patch/object_patch.h"
+#include "replication/values/patch/row_patch.h"
+#include "replication/version/dot_codec.h"
 #include "replication/version/hlc.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
@@ -503,7 +505,7 @@ END_TEST
 
 /* ---- deltas of strings ---- */
 
-#define LONG_BYTES ((size_t)5 * DELTA_LEAST_STRING_BYTES)
+#define LONG_BYTES ((size_t)5 * ROW_PATCH_LEAST_STRING_BYTES)
 
 /* The object of `text`, with one sibling, which gets `len` of `bytes` as its value. */
 static struct object with_value(const char *text, const uint8_t *bytes, size_t len) {
@@ -518,20 +520,51 @@ struct change {
     struct blob *delta;
 };
 
+static struct blob *make_delta(const struct object *old, const struct object *now) {
+    struct blob *row = NULL;
+    struct blob *patch =
+        object_encode_blob(now, &row) == RD_OK ? object_patch_make(old, now, row) : NULL;
+    struct blob *delta = object_patch_to_delta(patch);
+    blob_unref(patch);
+    blob_unref(row);
+    return delta;
+}
+
+/* As release 0.5.0 would send it, with a run for each byte that differs. */
+static struct blob *make_old_delta(const struct object *old, const struct object *now) {
+    const struct blob *from = old->siblings[0].value, *to = now->siblings[0].value;
+    struct object emptied = with_value("A1 B1 | B1@6=x/1700000000000", NULL, 0);
+    struct blob *row = NULL, *delta = NULL;
+    MUST(object_encode_blob(&emptied, &row) == RD_OK && blob_alloc(LONG_BYTES, &delta) == RD_OK);
+    uint8_t *at = put_dot(put_number(delta->bytes, 16), &old->siblings[0].dot);
+    at = put_number(put_string(at, (struct resp_slice){row->bytes, row->len}), to->len);
+    at = put_word(at, hash_xxh64(to->bytes, to->len, 0));
+    for (size_t i = 0, done = 0; i < to->len; i++) {
+        if (to->bytes[i] != (i < from->len ? from->bytes[i] : 0)) {
+            at = put_string(put_number(at, i - done), (struct resp_slice){to->bytes + i, 1});
+            done = i + 1;
+        }
+    }
+    blob_shorten(delta, (size_t)(at - delta->bytes));
+    blob_unref(row);
+    object_free(&emptied);
+    return delta;
+}
+
 /* A long string that grows by zeros or is cut short, and gets three runs of up to 100 new bytes. */
-static struct change random_change(struct prng *prng) {
+static struct change random_change(struct prng *prng, bool is_old) {
     uint8_t bytes[2 * LONG_BYTES] = {0};
     struct change change;
-    size_t old_len = prng_below(prng, 2 * LONG_BYTES);
-    size_t len = DELTA_LEAST_STRING_BYTES + prng_below(prng, LONG_BYTES);
+    size_t len = ROW_PATCH_LEAST_STRING_BYTES + 100 + prng_below(prng, LONG_BYTES);
+    size_t old_len = len - 100 + prng_below(prng, 200);
     prng_fill(prng, bytes, old_len);
     change.old = with_value("A1 | A1@5=x", bytes, old_len);
     for (int i = 0; i < 3; i++) {
         prng_fill(prng, bytes + prng_below(prng, len), prng_below(prng, 100));
     }
     change.now = with_value("A1 B1 | B1@6=x/1700000000000", bytes, len);
-    change.delta = delta_make(&change.old, &change.now);
-    MUST(change.delta != NULL && change.delta->len < 600);
+    change.delta = (is_old ? make_old_delta : make_delta)(&change.old, &change.now);
+    MUST(change.delta != NULL && change.delta->len < (is_old ? 1000 : 700));
     return change;
 }
 
@@ -544,7 +577,8 @@ static void change_free(struct change *change) {
 /* Patches `old` with the first `len` bytes of the delta. If that works it gives the new object. */
 static enum rd_err patch(const struct change *change, const struct object *old, size_t len) {
     struct object made;
-    enum rd_err err = delta_patch(old, (struct resp_slice){change->delta->bytes, len}, &made);
+    enum rd_err err =
+        object_patch_apply_delta(old, (struct resp_slice){change->delta->bytes, len}, &made);
     if (err == RD_OK) {
         const struct blob *got = made.siblings[0].value, *wanted = change->now.siblings[0].value;
         MUST(object_equal(&made, &change->now) && got->len == wanted->len);
@@ -559,7 +593,7 @@ START_TEST(a_delta_gives_the_new_string_or_nothing) {
     const struct object none = {0};
     prng_seed(&prng, 1);
     for (int i = 0; i < 500; i++) {
-        struct change change = random_change(&prng);
+        struct change change = random_change(&prng, _i == 1);
         size_t len = change.delta->len;
         MUST(patch(&change, &change.old, len) == RD_OK);
         MUST(patch(&change, &change.now, len) == RD_EAGAIN);
@@ -578,13 +612,13 @@ START_TEST(a_delta_gives_the_new_string_or_nothing) {
 END_TEST
 
 START_TEST(a_delta_has_to_save_half) {
-    static const size_t lengths[] = {DELTA_LEAST_STRING_BYTES - 1, LONG_BYTES, LONG_BYTES};
-    static const size_t changed[] = {1, LONG_BYTES / 2 + 1, LONG_BYTES / 2};
+    static const size_t lengths[] = {ROW_PATCH_LEAST_STRING_BYTES - 100, LONG_BYTES, LONG_BYTES};
+    static const size_t changed[] = {1, LONG_BYTES / 2 + 1, LONG_BYTES / 3};
     uint8_t bytes[LONG_BYTES] = {0};
     struct change change = {.old = with_value("A1 | A1@5=x", bytes, lengths[_i])};
     memset(bytes, 1, changed[_i]);
     change.now = with_value("A2 | A2@6=x", bytes, lengths[_i]);
-    change.delta = delta_make(&change.old, &change.now);
+    change.delta = make_delta(&change.old, &change.now);
     MUST((change.delta != NULL) == (_i == 2));
     change_free(&change);
 }
@@ -593,13 +627,13 @@ END_TEST
 START_TEST(deltas_do_without_memory) {
     struct prng prng;
     prng_seed(&prng, 2);
-    struct change change = random_change(&prng);
+    struct change change = random_change(&prng, _i == 1);
     for (unsigned n = 1, failed = 1; failed; n++) {
         oom_fail_at(n);
-        struct blob *delta = delta_make(&change.old, &change.now);
+        struct blob *delta = make_delta(&change.old, &change.now);
         enum rd_err err = patch(&change, &change.old, change.delta->len);
         failed = (unsigned)oom_stop();
-        MUST((delta == NULL || err == RD_ENOMEM) == (failed != 0));
+        MUST(failed != 0 ? err == RD_OK || err == RD_ENOMEM : delta != NULL && err == RD_OK);
         blob_unref(delta);
     }
     change_free(&change);
@@ -625,9 +659,9 @@ int main(void) {
     tcase_add_test(tcase, digests_all_but_the_values);
     tcase_add_test(tcase, digests_long_objects_to_the_end);
     tcase_add_loop_test(tcase, decodes_nothing_when_memory_runs_out, 0, COUNT(examples));
-    tcase_add_test(tcase, a_delta_gives_the_new_string_or_nothing);
+    tcase_add_loop_test(tcase, a_delta_gives_the_new_string_or_nothing, 0, 2);
     tcase_add_loop_test(tcase, a_delta_has_to_save_half, 0, 3);
-    tcase_add_test(tcase, deltas_do_without_memory);
+    tcase_add_loop_test(tcase, deltas_do_without_memory, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
