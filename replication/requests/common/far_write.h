@@ -1,6 +1,6 @@
 /* Writes on their way to the home replicas in other regions. Nobody waits for them.
  *
- * Each far replica is sent a plain write, as a near one is. For one that is not healthy, refuses, or
+ * Each far replica is sent a plain write, like a near one. For one that is not healthy, refuses, or
  * does not answer in time, this node keeps a hint. What a crash or max-hints loses is left to
  * anti-entropy. A far write is a request that counts as answered, so it gives way to clients when
  * the table is full. Keys of strict databases have no far replicas. */
