@@ -15,8 +15,8 @@ enum { NODES = 3, KEYS = 40, ROUNDS = 10, PAUSE_MS = 30, ORDERS_OF_HOMES = 6 };
 
 /* ---- clients --------------------------------------------------------------------------------- */
 
-/* A thread that increments its own keys, in pipelines, and ends with the first reply that is not the
- * number of its round. */
+/* A thread that increments its own keys, in pipelines, and ends with the first reply that is not
+ * the number of its round. */
 struct incrementer {
     int port;
     pthread_t thread;

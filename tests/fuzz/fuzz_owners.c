@@ -1,7 +1,8 @@
 /* Fuzzes replication/owner: three nodes run commands, so that each becomes a sender, an owner, a
  * candidate and a follower. Meanwhile they are sent altered copies of their own messages, and
- * invented ones, also those about votes in a strict database and about maps of logs. They must not crash, must keep their
- * invariants (the rig checks them after each step), and must answer each request exactly once.
+ * invented ones, also those about votes in a strict database and about maps of logs. They must not
+ * crash, must keep their invariants (the rig checks them after each step), and must answer each
+ * request exactly once.
  *
  * The input is a list of actions: a byte that chooses, then what the action needs. */
 #include <stdlib.h>

@@ -384,7 +384,7 @@ class Cluster:
         return self.fault
 
 
-def check(model: type[World] | type[Cluster], bugs: dict[str, int], seeds: int) -> bool:
+def check(model: type[World | Cluster], bugs: dict[str, int], seeds: int) -> bool:
     failures = [(seed, it) for seed in range(seeds) if (it := model(seed, "").simulate())]
     print(f"{len(failures)} of {seeds} schedules failed", *failures[:5])
     for bug, first in bugs.items():
