@@ -6,9 +6,9 @@
 #include "server/commands/keys/blocking.h"
 
 #include <event2/event.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include "exec/table/command_table.h"
 #include "exec/types/waiting.h"
@@ -46,7 +46,7 @@ struct blocking {
     bool wrong_type;          /* the last answer said so; of a move that may be about either key */
     bool others;              /* stood in the line when it asked */
     struct blob *key, *order; /* owned: what puts back what was taken in vain; NULL: nothing was */
-    struct give_back_tries tries;
+    bool has_logged;          /* that this could not be put back at once */
 };
 
 static enum call_progress go_on(struct blocking *blocking);
@@ -314,12 +314,15 @@ static enum call_progress go_on(struct blocking *blocking) {
 
 /* ---- answers ------------------------------ */
 
-/* True if the client is still there to take a reply, as far as one can know. */
+/* True if the client is still there to take a reply, as far as one can know. One that has only
+ * ended its input looks the same as one that has closed the connection. */
 static bool is_there(const struct blocking *blocking) {
     const struct client *client = blocking->call->client;
-    char byte;
-    return client != NULL && !client->doomed && blocking->end != WAIT_ENDS_GONE &&
-           (client->ended || recv(client->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) != 0);
+    if (client == NULL || client->doomed || blocking->end == WAIT_ENDS_GONE) {
+        return false;
+    }
+    struct pollfd end_of_input = {.fd = client->fd, .events = POLLRDHUP};
+    return poll(&end_of_input, 1, 0) <= 0;
 }
 
 /* Like all requests of a blocking command it has `waits_us`, so a full disk takes it. */
@@ -477,16 +480,16 @@ static enum call_progress on_given_back(struct blocking *blocking,
     if (answer->err == RD_OK) {
         return call_wait_ended(call, WAIT_ENDS_GONE);
     }
-    const bool had_space = blocking->tries.without_space == 0;
-    if (give_back_try_again(&blocking->tries, answer->err) &&
+    if (give_back_may_repeat(answer->err) &&
         event_base_once(call_server(call)->base, -1, EV_TIMEOUT, on_pause, blocking, &pause) == 0) {
-        if (had_space && blocking->tries.without_space > 0) {
+        if (!blocking->has_logged) {
             log_line(call_server(call)->log, LOG_WARNING,
-                     "%s took an element for a client that had just disconnected, and there is no "
-                     "disk space to put it back. This node keeps trying. Make space before you "
-                     "stop it, or the element is lost",
-                     call->row->name);
+                     "%s took an element for a client that had just disconnected, and cannot put "
+                     "it back yet (%s). This node keeps trying. If you stop it before that has "
+                     "succeeded, the element is lost",
+                     call->row->name, answer->text);
         }
+        blocking->has_logged = true;
         return CALL_WAITS;
     }
     log_line(
@@ -618,9 +621,8 @@ enum call_progress cmd_blocking(struct call *call) {
     if (!cmd_value_check(call)) {
         return CALL_DONE;
     }
-    if (call->client == NULL) { /* it has gone before its turn came: nothing is taken for it */
-        resp_write_null_array(call_reply(call));
-        return CALL_DONE;
+    if (call->client == NULL || call->client->ended) { /* it has gone before its turn came */
+        return call_wait_ended(call, WAIT_ENDS_GONE);
     }
     if (is_move && !cmd_value_one_slot(call, &call->argv[1], &call->argv[2])) {
         return call_error(call, EXEC_ONE_SLOT);

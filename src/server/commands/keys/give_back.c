@@ -6,8 +6,7 @@
 
 #include "base/text.h"
 #include "exec/types/value.h"
-
-#define MOST_TRIES 60
+#include "server/commands/common/cmd_value.h"
 
 /* The next line, without its end, and *at behind it. False: there is none. */
 static bool take_line(struct resp_slice reply, size_t *at, struct resp_slice *out) {
@@ -79,10 +78,6 @@ enum rd_err give_back_make(struct resp_slice key, struct resp_slice reply, bool 
     return err;
 }
 
-bool give_back_try_again(struct give_back_tries *tries, enum rd_err err) {
-    if (err == RD_ENOSPACE || err == RD_EFULL || err == RD_EMAXMEMORY) {
-        tries->without_space++;
-        return true;
-    }
-    return err != RD_EUNKNOWN && ++tries->others < MOST_TRIES;
+bool give_back_may_repeat(enum rd_err err) {
+    return err != RD_EUNKNOWN && !cmd_value_error_lasts(err);
 }

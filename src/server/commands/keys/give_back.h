@@ -4,7 +4,6 @@
 #define RD_SERVER_COMMANDS_KEYS_GIVE_BACK_H
 
 #include <stdbool.h>
-#include <stdint.h>
 
 #include "base/blob.h"
 #include "base/err.h"
@@ -18,13 +17,8 @@
 enum rd_err give_back_make(struct resp_slice key, struct resp_slice reply, bool scored, bool front,
                            struct blob **out);
 
-/* How often the order has failed. Zeroed at first. */
-struct give_back_tries {
-    uint64_t without_space; /* there is no limit to these */
-    unsigned others;
-};
-
-/* Counts a try that has failed with `err`. True if the order is to be sent again. */
-bool give_back_try_again(struct give_back_tries *tries, enum rd_err err);
+/* True if that command is to be sent again after `err`, however often it has failed. One that may
+ * have been written is not, since two clients could then get the element. */
+bool give_back_may_repeat(enum rd_err err);
 
 #endif

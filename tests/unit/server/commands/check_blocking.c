@@ -11,6 +11,7 @@
 
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/clients/pause.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"
 
@@ -361,6 +362,39 @@ START_TEST(nothing_is_lost_when_the_client_has_gone) {
 }
 END_TEST
 
+/* The end of the input lies behind a command that the node has not read yet. */
+START_TEST(unread_commands_do_not_hide_that_the_client_has_gone) {
+    const int fd = begin("BLPOP a 0");
+    push("RPUSH a 1 2 3");
+    fake->hold = true;
+    fill("a");
+    fake_send_words(fd, "PING");
+    close(fd);
+    fake->hold = false;
+    fake_answer(fake, 0);
+    fake_settle(fake);
+    ck_assert_str_eq(fake_ask(fake, pusher, "LRANGE a 0 -1"), LIST);
+}
+END_TEST
+
+START_TEST(an_element_outwaits_a_long_outage) {
+    const int fd = begin("BLPOP a 0");
+    push("RPUSH a 1 2 3");
+    fake->hold = true;
+    fill("a");
+    gone(fd);
+    fake->hold = false;
+    fake->fail_with = RD_ENOQUORUM;
+    fake->fail_after = 1;
+    for (int seconds = 0; seconds < 600; seconds++) {
+        pass_ms(1000);
+    }
+    fake->fail_with = RD_OK;
+    pass_ms(1000);
+    ck_assert_str_eq(fake_ask(fake, pusher, "LRANGE a 0 -1"), LIST);
+}
+END_TEST
+
 START_TEST(who_goes_is_not_waited_for) {
     int first = begin("BLPOP a 0"), second = begin("BLPOP a 0");
     gone(first);
@@ -591,6 +625,125 @@ START_TEST(a_pause_ends) {
 }
 END_TEST
 
+START_TEST(nothing_is_taken_for_a_client_that_has_gone_during_a_pause) {
+    push("RPUSH a 1 2 3");
+    ck_assert_str_eq(fake_ask(fake, pusher, "CLIENT PAUSE 20 WRITE"), "+OK\r\n");
+    gone(begin(_i == 0 ? "BLPOP a 0" : "BLMOVE a {a}b LEFT LEFT 0"));
+    pass_ms(20);
+    ck_assert_str_eq(fake_ask(fake, pusher, "LRANGE a 0 -1"), LIST);
+}
+END_TEST
+
+/* ---- random schedules ------------------------------ */
+
+#define WORKERS 4
+#define MOST_JOBS 400
+
+struct schedule {
+    struct prng prng;
+    int workers[WORKERS]; /* connections; -1: none */
+    bool is_waiting[WORKERS];
+    unsigned jobs, copies[MOST_JOBS];
+};
+
+static void count_jobs(struct schedule *schedule, const char *text) {
+    for (const char *at = text; (at = strstr(at, "job")) != NULL; at++) {
+        schedule->copies[strtoul(at + strlen("job"), NULL, 10)]++;
+    }
+}
+
+/* A job that has reached a worker's socket is delivered. */
+static void read_replies(struct schedule *schedule, size_t i) {
+    const char *text = fake_received(schedule->workers[i], NULL);
+    count_jobs(schedule, text);
+    schedule->is_waiting[i] &= text[0] == '\0';
+}
+
+static void move_worker(struct schedule *schedule, size_t i) {
+    static const char *const waits[] = {"BLPOP a b 0", "BRPOP b 0.5", "BZPOPMIN z 0",
+                                        "BLMPOP 0 2 b a RIGHT COUNT 2", "BZMPOP 0.5 1 z MAX"};
+    int *fd = &schedule->workers[i];
+    *fd = *fd < 0 ? fake_connect(fake) : *fd;
+    read_replies(schedule, i);
+    if (!schedule->is_waiting[i]) {
+        fake_send_words(*fd, waits[prng_below(&schedule->prng, 5)]);
+        schedule->is_waiting[i] = true;
+    } else if (prng_chance(&schedule->prng, 1, 2)) {
+        if (prng_chance(&schedule->prng, 1, 2)) {
+            fake_send_words(*fd, "PING");
+        }
+        close(*fd);
+        *fd = -1;
+        schedule->is_waiting[i] = false;
+    }
+}
+
+static void add_job(struct schedule *schedule) {
+    static const char *const keys[] = {"a", "b", "z"};
+    const char *key = keys[prng_below(&schedule->prng, 3)];
+    char words[32];
+    snprintf(words, sizeof words, key[0] == 'z' ? "ZADD %s 1 job%u" : "RPUSH %s job%u", key,
+             schedule->jobs++);
+    const enum rd_err failure = fake->fail_with;
+    fake->fail_with = RD_OK;
+    fake_send_words(pusher, words);
+    while (fake_received(pusher, NULL)[0] == '\0') {
+        now_ms += 10; /* a pause ends */
+        fake_turn(fake, 1);
+    }
+    fake->fail_with = failure;
+    blocking_on_filled(fake->server.clients, resp_slice_text(key), FAKE_HOME);
+}
+
+static void take_random_step(struct schedule *schedule) {
+    static const enum rd_err failures[] = {RD_OK, RD_OK, RD_OK, RD_ENOQUORUM, RD_ENOSPACE};
+    const uint64_t drawn = prng_below(&schedule->prng, 40);
+    if (drawn < 20) {
+        move_worker(schedule, drawn % WORKERS);
+    } else if (drawn < 23 && schedule->jobs < MOST_JOBS) {
+        add_job(schedule);
+    } else if (drawn == 23) {
+        fake->fail_with = failures[prng_below(&schedule->prng, 5)];
+    } else if (drawn == 24) {
+        ck_assert_int_eq(pause_begin(fake->server.clients, 100, false), RD_OK);
+    } else if (drawn < 28) {
+        now_ms += prng_chance(&schedule->prng, 1, 4) ? 1000 : 60;
+    } else if (fake->request_count > 0) { /* before the node has looked at its sockets */
+        fake_answer(fake, prng_below(&schedule->prng, fake->request_count));
+        clients_flush(fake->server.clients);
+    }
+    if (prng_chance(&schedule->prng, 1, 2)) {
+        fake_turn(fake, 0);
+    }
+}
+
+/* Workers come and go beside pauses, outages and full disks. */
+START_TEST(each_job_is_delivered_once_or_stays) {
+    static const char *const looks[] = {"LRANGE a 0 -1", "LRANGE b 0 -1", "ZRANGE z 0 -1"};
+    struct schedule schedule = {.workers = {-1, -1, -1, -1}};
+    prng_seed(&schedule.prng, (uint64_t)_i);
+    for (int step = 0; step < 2000; step++) {
+        take_random_step(&schedule);
+    }
+    fake->fail_with = RD_OK;
+    for (size_t i = 0; i < WORKERS; i++) {
+        if (schedule.workers[i] >= 0) {
+            read_replies(&schedule, i);
+            close(schedule.workers[i]);
+        }
+    }
+    pass_ms(1000);
+    pass_ms(1000);
+    for (size_t i = 0; i < sizeof looks / sizeof *looks; i++) {
+        count_jobs(&schedule, fake_ask(fake, pusher, looks[i]));
+    }
+    ck_assert_uint_gt(schedule.jobs, 100);
+    for (unsigned job = 0; job < schedule.jobs; job++) {
+        ck_assert_msg(schedule.copies[job] == 1, "job%u: %u copies", job, schedule.copies[job]);
+    }
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("blocking");
     TCase *tcase = tcase_create("blocking");
@@ -613,6 +766,8 @@ int main(void) {
     tcase_add_test(tcase, what_is_too_large_is_not_waited_out);
     tcase_add_test(tcase, a_consumer_does_not_wait_that_out_either);
     tcase_add_loop_test(tcase, nothing_is_lost_when_the_client_has_gone, 0, 12);
+    tcase_add_test(tcase, unread_commands_do_not_hide_that_the_client_has_gone);
+    tcase_add_test(tcase, an_element_outwaits_a_long_outage);
     tcase_add_test(tcase, who_goes_is_not_waited_for);
     tcase_add_test(tcase, waiting_ends);
     tcase_add_loop_test(tcase, a_short_timeout_skips_no_key, 0, 2);
@@ -625,6 +780,8 @@ int main(void) {
     tcase_add_test(tcase, each_key_is_looked_at);
     tcase_add_loop_test(tcase, a_pause_holds_up_commands, 0, 2);
     tcase_add_test(tcase, a_pause_ends);
+    tcase_add_loop_test(tcase, nothing_is_taken_for_a_client_that_has_gone_during_a_pause, 0, 2);
+    tcase_add_loop_test(tcase, each_job_is_delivered_once_or_stays, 1, 11);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

@@ -3,35 +3,24 @@
 
 #include "tests/lib/run.h"
 
-#define ENDLESS 1000
-
-static unsigned count_retries(struct give_back_tries *tries, enum rd_err err) {
-    unsigned count = 0;
-    while (count < ENDLESS && give_back_try_again(tries, err)) {
-        count++;
-    }
-    return count;
-}
-
-START_TEST(lack_of_space_uses_up_no_tries) {
-    struct give_back_tries tries = {0};
-    ck_assert_uint_eq(count_retries(&tries, RD_ENOSPACE), ENDLESS);
-    ck_assert_uint_eq(count_retries(&tries, RD_EFULL), ENDLESS);
-    ck_assert_uint_eq(count_retries(&tries, RD_ENOQUORUM), 59);
+START_TEST(what_has_not_been_written_is_sent_again) {
+    ck_assert(give_back_may_repeat(RD_ENOSPACE));
+    ck_assert(give_back_may_repeat(RD_EFULL));
+    ck_assert(give_back_may_repeat(RD_ENOQUORUM));
 }
 END_TEST
 
-START_TEST(what_may_have_been_written_is_not_sent_again) {
-    struct give_back_tries tries = {0};
-    ck_assert_uint_eq(count_retries(&tries, RD_EUNKNOWN), 0);
+START_TEST(what_may_have_been_written_or_never_can_be_is_not) {
+    ck_assert(!give_back_may_repeat(RD_EUNKNOWN));
+    ck_assert(!give_back_may_repeat(RD_EREMOVED));
 }
 END_TEST
 
 int main(void) {
     Suite *suite = suite_create("give_back");
     TCase *tcase = tcase_create("give_back");
-    tcase_add_test(tcase, lack_of_space_uses_up_no_tries);
-    tcase_add_test(tcase, what_may_have_been_written_is_not_sent_again);
+    tcase_add_test(tcase, what_has_not_been_written_is_sent_again);
+    tcase_add_test(tcase, what_may_have_been_written_or_never_can_be_is_not);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
