@@ -22,10 +22,11 @@ struct grouping {
     size_t count;
 };
 
-/* False if the op has no reply and cannot have changed anything. */
+/* False if the op is no command, or has no reply and cannot have changed anything. */
 static bool matters(const struct op *op) {
-    return op->is_strict && (op->result != NULL || (judge_maybe_happened(op) &&
-                                                    op->kind != CLIENT_READ && !op->only_reads));
+    return op->is_strict && op->kind != CLIENT_FLUSH &&
+           (op->result != NULL ||
+            (judge_maybe_happened(op) && op->kind != CLIENT_READ && !op->only_reads));
 }
 
 static size_t find_root(const struct grouping *grouping, size_t i) {
