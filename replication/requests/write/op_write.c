@@ -234,6 +234,23 @@ static enum rd_err clear_beside(struct coordinator *co, struct request *request,
     return object_remove(next, &request->write.met, hlc_next(&core->hlc, core->now.wall_us), NULL);
 }
 
+/* Stamps only count up behind a clock that is ahead. So many commands on an older value may be
+ * under way without hiding a SET. */
+#define SAFE_STAMP_LEAD 16
+
+/* True if a later round need only drop the other siblings of `known`. Under a new dot the value
+ * would come back after a client, such as one that sends GETDEL, has taken it under the first. A
+ * dot of an incarnation that has ended may have been used before. */
+static bool is_newest_value(const struct coordinator *co, const struct request *request,
+                            const struct object *known) {
+    const struct sibling *siblings = known->siblings;
+    return request->order.value != NULL &&
+           request->write.dot.actor.incarnation == co->core->actors.incarnation &&
+           co->core->conf.conflict_resolution == CONFLICT_SIBLINGS && known->count > 0 &&
+           object_is_plain(known) && dot_compare(&siblings[0].dot, &request->write.dot) == 0 &&
+           (known->count == 1 || siblings[0].stamp - siblings[1].stamp >= SAFE_STAMP_LEAD);
+}
+
 /* All that is known of the key: this node's copy, and what others have said. */
 static enum rd_err gather_known(const struct request *request, const struct object *held,
                                 struct object *known) {
@@ -426,6 +443,8 @@ static enum rd_err plan(struct coordinator *co, struct request *request,
     enum rd_err err = gather_known(request, held, next);
     if (err == RD_OK && op->round > 1 && is_overtaken(co, request, next))
         err = clear_beside(co, request, entry, next);
+    else if (err == RD_OK && op->round > 1 && is_newest_value(co, request, next))
+        (void)object_keep_newest(next);
     else if (err == RD_OK)
         err = make_next(co, request, entry, 0, next);
     if (err == RD_OK && !is_blind(request))

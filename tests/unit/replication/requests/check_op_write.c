@@ -244,21 +244,22 @@ START_TEST(covers_what_replicas_kept_beside_it) {
     ck_assert_uint_eq(rig_stats(&rig).second_rounds, 1);
     rig_load_all(&rig);
     struct wire_msg again = rig_take(&rig, 1, WIRE_WRITE);
-    rig_check_sent(&again, 2, "A1 Z.1:2 | Z.1:2=v");
+    rig_check_sent(&again, 2, "A1 Z.1:1 | Z.1:1=v");
     rig_ack(&rig, 2, &two); /* of the first round: late */
     ck_assert(!rig_replied(&rig, tag));
     again = rig_take(&rig, 2, WIRE_WRITE);
-    rig_check_sent(&again, 2, "A1 Z.1:2 | Z.1:2=v");
+    rig_check_sent(&again, 2, "A1 Z.1:1 | Z.1:1=v");
     rig_answer_write(&rig, 2, &again, RD_OK,
-                     "B1 Z.1:2 | B1@5=newer Z.1:2@9=v"); /* there is no third */
+                     "B1 Z.1:1 | B1@5=newer Z.1:1@9=v"); /* there is no third */
     ck_assert(!rig_replied(&rig, tag));
     rig_commit(&rig, RD_OK);
     rig_expect(&rig, tag, RD_OK);
     ck_assert_uint_eq(rig_stats(&rig).second_rounds, 1);
-    rig_check_stored(&rig, "k", "A1 Z.1:2 | Z.1:2=v");
+    rig_check_stored(&rig, "k", "A1 Z.1:1 | Z.1:1=v");
 }
 END_TEST
 
+/* One of them is newer than the write, so the value takes a new dot. */
 START_TEST(merges_all_that_was_reported_in_time) {
     struct node_conf conf = rig_conf();
     conf.w = 3;
@@ -267,7 +268,7 @@ START_TEST(merges_all_that_was_reported_in_time) {
     rig_load_all(&rig);
     struct wire_msg one = rig_take(&rig, 1, WIRE_WRITE), two = rig_take(&rig, 2, WIRE_WRITE);
     rig_answer_write(&rig, 1, &one, RD_OK, "A1 Z.1:1 | A1@5=other Z.1:1@9=v");
-    rig_answer_write(&rig, 2, &two, RD_OK, "B3 Z.1:1 | B3@6=third Z.1:1@9=v");
+    rig_answer_write(&rig, 2, &two, RD_OK, "B3 Z.1:1 | B3@999999999999999999=third Z.1:1@9=v");
     rig_commit(&rig, RD_OK);
     one = rig_take(&rig, 1, WIRE_WRITE);
     two = rig_take(&rig, 2, WIRE_WRITE);
