@@ -18,7 +18,7 @@ static const char usage[] =
     "                         [--beyond | --tight | --together | --reaping | --members |\n"
     "                          --counting | --conditional | --churn | --unsynced |\n"
     "                          --suspending | --strict | --regions | --expiring | --removing |\n"
-    "                          --serial]\n"
+    "                          --moving | --serial]\n"
     "       redynamo-sim scenario NAME|all|list\n"
     "       redynamo-sim experiment NAME|all|list [--seed S] [--seeds K] [--out DIR]\n"
     "       redynamo-sim --help | --version\n";
@@ -62,7 +62,8 @@ static const char *mode_option(enum plan_mode mode) {
         "",           " --beyond",   " --tight",      " --together",
         " --reaping", " --members",  " --counting",   " --conditional",
         " --churn",   " --unsynced", " --suspending", " --strict",
-        " --regions", " --expiring", " --removing",   " --serial"};
+        " --regions", " --expiring", " --removing",   " --moving",
+        " --serial"};
     return options[mode];
 }
 

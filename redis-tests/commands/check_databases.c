@@ -478,12 +478,13 @@ static size_t first_home(struct client *c, unsigned number) {
     return found[1] < found[0];
 }
 
-/* The node of the other database is paused, so members are added in the middle of MOVE. */
+/* The node of the other database is paused, so members are added in the middle of MOVE. They go
+ * with the set if they are quicker than that, and else wait for its end. */
 START_TEST(moving_a_set_loses_no_addition) {
     cluster = cluster_start(2, "replication-factor 1\nread-quorum 1\n"
                                "write-quorum 1\nrequest-timeout 30000\nfailure-timeout 60000\n");
     struct client here, there;
-    struct raw mover;
+    struct raw mover, adder;
     char line[32];
     unsigned key = 0;
     client_open(&there, cluster->nodes[0].port);
@@ -499,18 +500,60 @@ START_TEST(moving_a_set_loses_no_addition) {
     node_pause(&cluster->nodes[to]);
     snprintf(line, sizeof line, "MOVE s%u 1", key);
     raw_command(&mover, line);
+    raw_open(&adder, cluster->nodes[from].port);
     for (unsigned i = 0; i < 20; i++) {
-        expect(&here, ":1", "SADD s%u %u", key, i);
+        snprintf(line, sizeof line, "SADD s%u %u", key, i);
+        raw_command(&adder, line);
     }
     node_resume(&cluster->nodes[to]);
     raw_expect(&mover, ":1");
-    expect(&here, ":20", "SCARD s%u", key);
-    expect(&there, ":12", "SCARD s%u", key);
+    for (unsigned i = 0; i < 20; i++) {
+        raw_expect(&adder, ":1");
+    }
+    raw_close(&adder);
+    const long stayed = strtol(ask(&here, "SCARD s%u", key) + 1, NULL, 10);
+    ck_assert_int_eq(stayed + strtol(ask(&there, "SCARD s%u", key) + 1, NULL, 10), 32);
     expect(&there, ":1", "SISMEMBER s%u l", key);
     raw_close(&mover);
     client_close(&here);
     client_close(&there);
     stop();
+}
+END_TEST
+
+/* Returns the number that a key holds, and deletes it. */
+static long take_number(struct client *client, const char *key) {
+    const char *reply = ask(client, "GETDEL %s", key);
+    return reply[0] == '"' ? strtol(reply + 1, NULL, 10) : 0;
+}
+
+/* Increments come through one node while another one takes the counter away, again and again. */
+START_TEST(a_counter_that_moves_is_in_one_key) {
+    enum { ROUNDS = 40, BURST = 25 };
+    struct client mover, other;
+    struct raw counter;
+    long sum = 0;
+    open_empty(&mover, 0);
+    client_open(&other, cluster->nodes[1].port);
+    expect(&other, "+OK", _i == 0 ? "SELECT 1" : "SELECT 0");
+    raw_open(&counter, cluster->nodes[2].port);
+    for (int round = 0; round < ROUNDS; round++) {
+        struct raw moving;
+        expect(&mover, ":*", "INCR hits");
+        raw_open(&moving, cluster->nodes[0].port);
+        raw_command(&moving, _i == 0 ? "MOVE hits 1" : "RENAME hits harvest");
+        for (int i = 1; i < BURST; i++) {
+            raw_command(&counter, "INCR hits");
+            raw_expect(&counter, ":*");
+        }
+        raw_expect(&moving, _i == 0 ? ":1" : "+OK");
+        raw_close(&moving);
+        sum += take_number(&other, _i == 0 ? "hits" : "harvest");
+    }
+    ck_assert_int_eq(sum + take_number(&mover, "hits"), (long)ROUNDS * BURST);
+    raw_close(&counter);
+    client_close(&other);
+    client_close(&mover);
 }
 END_TEST
 
@@ -526,6 +569,7 @@ int main(void) {
     tcase_add_test(shared, commands_take_any_keys);
     tcase_add_test(shared, transactions_choose_too);
     tcase_add_test(shared, keys_move);
+    tcase_add_loop_test(shared, a_counter_that_moves_is_in_one_key, 0, 2);
     tcase_add_test(shared, waiting_for_elements);
     tcase_add_test(shared, scripts_stay_in_theirs);
     tcase_add_test(shared, pipelines_keep_their_order);

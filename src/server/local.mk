@@ -104,14 +104,11 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/info/info_manual.c \
 	src/server/commands/info/info_value.c \
 	src/server/commands/keys/blocking.c src/server/commands/keys/blocking.h \
-	src/server/commands/keys/cmd_documents.c \
+	src/server/commands/keys/cmd_any_slots.c \
 	src/server/commands/keys/cmd_dyn.c \
-	src/server/commands/keys/cmd_gathered.c \
 	src/server/commands/keys/cmd_inspect.c \
-	src/server/commands/keys/cmd_keys.c src/server/commands/keys/cmd_keys.h \
+	src/server/commands/keys/cmd_keys.c \
 	src/server/commands/keys/cmd_move.c src/server/commands/keys/cmd_move.h \
-	src/server/commands/keys/cmd_msetex.c \
-	src/server/commands/keys/cmd_pairs.c \
 	src/server/commands/keys/cmd_sort.c src/server/commands/keys/cmd_sort.h \
 	src/server/commands/keys/cmd_string.c \
 	src/server/commands/keys/cmd_wait.c \
@@ -326,6 +323,10 @@ tests_unit_server_clients_check_client_tls_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 QUICK_TESTS += tests/unit/server/commands/check_commands
 tests_unit_server_commands_check_commands_SOURCES = tests/unit/server/commands/check_commands.c $(SERVER_FAKE)
 tests_unit_server_commands_check_commands_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+
+QUICK_TESTS += tests/unit/server/commands/check_several_slots
+tests_unit_server_commands_check_several_slots_SOURCES = tests/unit/server/commands/check_several_slots.c $(SERVER_FAKE)
+tests_unit_server_commands_check_several_slots_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += tests/unit/server/check_topology
 tests_unit_server_check_topology_SOURCES = tests/unit/server/check_topology.c $(SERVER_FAKE)

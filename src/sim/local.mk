@@ -23,6 +23,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/apps/app_news.c \
 	src/sim/apps/app_queue.c \
 	src/sim/apps/app_registers.c \
+	src/sim/apps/app_relay.c \
 	src/sim/apps/app_session.c \
 	src/sim/apps/app_status.c \
 	src/sim/apps/app_stream.c \
@@ -81,6 +82,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/world/history_text.c \
 	src/sim/world/machine.c src/sim/world/machine.h \
 	src/sim/world/mem.c src/sim/world/mem.h \
+	src/sim/world/moving.c src/sim/world/moving.h \
 	src/sim/world/network.c src/sim/world/network.h \
 	src/sim/world/outages.c src/sim/world/outages.h \
 	src/sim/world/queue.c src/sim/world/queue.h \
@@ -144,6 +146,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/owners/scenario_confirmed.c \
 	src/sim/scenarios/owners/scenario_jobs.c \
 	src/sim/scenarios/owners/scenario_parking.c \
+	src/sim/scenarios/owners/scenario_key_moves.c \
 	src/sim/scenarios/owners/scenario_multi.c \
 	src/sim/scenarios/owners/scenario_pauses.c \
 	src/sim/scenarios/owners/scenario_reads.c \

@@ -84,6 +84,14 @@ START_TEST(holds_while_keys_expire) {
 }
 END_TEST
 
+START_TEST(holds_while_keys_move) {
+    struct fuzz_result result;
+    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_MOVING}, &result);
+    ck_assert_msg(result.passed, "seed %d --moving: %s", _i, result.violation);
+    ck_assert_uint_gt(result.facts.counts[FACT_HANDED_OUT][EXCUSE_NONE], 20);
+}
+END_TEST
+
 START_TEST(holds_while_regions_go) {
     const int seed = _i == 0 ? 3 : 14;
     struct fuzz_result result;
@@ -125,6 +133,7 @@ int main(void) {
     if (!test_is_slow()) {
         tcase_add_test(tcase, differs_from_seed_to_seed);
         tcase_add_loop_test(tcase, holds_while_keys_expire, 1, 4);
+        tcase_add_loop_test(tcase, holds_while_keys_move, 1, 4);
         tcase_add_loop_test(tcase, holds_while_regions_go, 0, 2);
         tcase_add_loop_test(tcase, holds_with_regions, 6, 7);
         tcase_add_loop_test(tcase, holds_without_a_sync_of_each_commit, 35, 45);

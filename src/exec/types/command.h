@@ -113,9 +113,8 @@ enum command_route {
     ROUTE_CHANGE, /* it is computed at a home replica of its key */
     ROUTE_KEYS_TOGETHER, /* the same for several keys of one slot, as a transaction */
     ROUTE_NO_KEY,        /* it has no key, and is computed at once */
-    ROUTE_EACH_DOCUMENT, /* JSON.MGET and JSON.MSET, whose keys may be of any slots */
+    ROUTE_ANY_SLOTS,     /* as KEYS_TOGETHER if they are of one slot, else key by key */
     /* The others are named after the commands that take them. */
-    ROUTE_BITOP,
     ROUTE_BLOCKING,
     ROUTE_COPY,
     ROUTE_DEL,
@@ -126,11 +125,8 @@ enum command_route {
     ROUTE_FCALL,
     ROUTE_GET,
     ROUTE_KEYS,
-    ROUTE_LCS,
     ROUTE_MGET,
     ROUTE_MSET,
-    ROUTE_MSETEX,
-    ROUTE_MSETNX,
     ROUTE_PFCOUNT,
     ROUTE_PING,
     ROUTE_PUBLISH,

@@ -35,6 +35,16 @@ static uint16_t slot_at(const struct call *call, const struct command_keys *keys
                        key->len);
 }
 
+void call_order_name_two(const struct call *call, const struct resp_slice keys[2],
+                         uint64_t connections[2]) {
+    const enum partitioner partitioner = (enum partitioner)call_server(call)->config->partitioner;
+    const uint64_t base = call->connection >> SLOT_BITS << SLOT_BITS;
+    const uint16_t first = slot_of_key(partitioner, keys[0].data, keys[0].len);
+    const uint16_t second = slot_of_key(partitioner, keys[1].data, keys[1].len);
+    connections[0] = base | first;
+    connections[1] = base | (second != first ? second : SEVERAL_SLOTS);
+}
+
 bool call_is_of_whole_database(const struct call *call) {
     return call->database != 0 || call_server(call)->config->partitioner == PARTITIONER_DATABASE;
 }
@@ -73,14 +83,11 @@ static bool can_follow(const struct call *call, size_t key_count, bool is_single
         return are_few;
     case ROUTE_MSET:
         return are_few && (is_single || call_is_of_whole_database(call));
-    case ROUTE_MSETEX:
-    case ROUTE_MSETNX:
-    case ROUTE_BITOP:
+    case ROUTE_ANY_SLOTS:
     case ROUTE_RENAME:
     case ROUTE_RENAMENX:
         return are_few && call_is_of_whole_database(call);
     case ROUTE_MGET:
-    case ROUTE_LCS:
         return call_is_of_strict_database(call);
     default:
         return false;

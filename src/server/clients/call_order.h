@@ -12,8 +12,10 @@
 #define RD_SERVER_CLIENTS_CALL_ORDER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/err.h"
+#include "resp/slice.h"
 
 struct call;
 struct command_keys;
@@ -22,6 +24,11 @@ struct command_keys;
  * call->waiting is 0. An EXEC may take the connection's transaction along, as its state. Error:
  * RD_ENOMEM, nothing was claimed. */
 enum rd_err call_order_line_up(struct call *call, const struct command_keys *keys);
+
+/* Gives the requests about each of two keys a `connection` (client_op.h) that no other request in
+ * flight has. For a running call that is whole, or holds the lanes of both keys. */
+void call_order_name_two(const struct call *call, const struct resp_slice keys[2],
+                         uint64_t connections[2]);
 
 /* True if the call's database lies in one slot. */
 bool call_is_of_whole_database(const struct call *call);

@@ -8,6 +8,7 @@
 #include "replication/values/ring/database.h"
 #include "sim/checks/judge.h"
 #include "sim/world/mem.h"
+#include "sim/world/moving.h"
 #include "sim/world/reply.h"
 
 struct app_call *step_call(struct step *step, int verb) {
@@ -94,6 +95,7 @@ void app_free(struct app *app) {
             blob_unref(app->calls[i]->op->result);
             free(app->calls[i]->op);
         }
+        moving_free(app->calls[i]->moving);
         blob_unref(app->calls[i]->command);
         free(app->calls[i]);
     }

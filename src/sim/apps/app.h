@@ -21,6 +21,7 @@
 
 struct app;
 struct audit;
+struct moving;
 
 /* One command, transaction or script. */
 struct app_call {
@@ -31,10 +32,13 @@ struct app_call {
     char name[APP_NAME_BYTES]; /* such as the element that it is about */
     bool is_plain_write;       /* a plain SET, or a DEL: nothing is computed */
     bool is_flush;             /* see flushing.h */
+    bool is_move;              /* see moving.h; it is alone in its step */
+    bool is_away;              /* it is sent to app_other_database */
     bool in_any_order;         /* the words of its reply may come in any */
     struct blob *command;      /* owned */
     struct op *op;             /* borrowed; NULL: its node has not begun it */
     const struct op *page;     /* the last request of a flush; borrowed */
+    struct moving *moving;     /* owned, once a move has begun; `op` lies in it */
     uint64_t pipeline;         /* names the calls that were sent together */
 };
 
@@ -75,7 +79,7 @@ struct app {
 
 extern const struct app_type app_queue, app_stream, app_ranking, app_cart, app_tags, app_counters,
     app_bank, app_lock, app_news, app_log, app_status, app_registers, app_document, app_filter,
-    app_archive, app_visits, app_session, app_online;
+    app_archive, app_visits, app_session, app_online, app_relay;
 
 /* Adds a call to the step. step_say has to follow. */
 struct app_call *step_call(struct step *step, int verb);
@@ -89,6 +93,11 @@ struct blob *app_format(const struct app *app, const char *format, va_list args)
 
 /* The name under which a key of the instance is stored: a new blob. */
 struct blob *app_key(const struct app *app, const char *key);
+
+/* The second database of an instance whose keys move. */
+static inline uint32_t app_other_database(const struct app *app) {
+    return app->database == 0 ? 1 : 0;
+}
 
 /* True if the client has got the call's reply. That may be an error of the command itself. */
 static inline bool call_has_reply(const struct app_call *call) {

@@ -9,6 +9,7 @@
 #include "sim/apps/app.h"
 #include "sim/apps/flushing.h"
 #include "sim/world/mem.h"
+#include "sim/world/moving.h"
 #include "sim/world/reply.h"
 #include "store/common/types.h"
 
@@ -160,6 +161,23 @@ static bool reads_replicas(struct apps *apps, const struct pipeline *pipeline) {
            prng_chance(&apps->strict_prng, 1, 3);
 }
 
+static uint32_t database_of_call(const struct app_call *call) {
+    return call->is_away ? app_other_database(call->app) : call->app->database;
+}
+
+static void advance_move(struct world *world, struct app_call *call, uint32_t node) {
+    if (call->moving == NULL) {
+        const struct op request = {.node = node,
+                                   .client = UINT32_MAX,
+                                   .pipeline = call->pipeline,
+                                   .command = call->command,
+                                   .database = database_of_call(call)};
+        call->moving = moving_begin(world, &request);
+        call->op = &call->moving->whole;
+    }
+    moving_advance(call->moving);
+}
+
 /* Begins the calls that need not wait any more. Those of a node that has died never begin. */
 static void advance(struct apps *apps, uint64_t number) {
     struct pipeline *pipeline = &apps->pipelines[number - 1];
@@ -170,6 +188,8 @@ static void advance(struct apps *apps, uint64_t number) {
         bool is_chained = false;
         if (call->is_flush) {
             flushing_advance(apps->world, call, pipeline->node);
+        } else if (call->is_move) {
+            advance_move(apps->world, call, pipeline->node);
         } else if (call->op == NULL && may_begin(apps, pipeline, i, &is_chained)) {
             const struct op request = {.node = pipeline->node,
                                        .client = UINT32_MAX,
@@ -178,7 +198,7 @@ static void advance(struct apps *apps, uint64_t number) {
                                        .reads_replicas = reads_replicas(apps, pipeline),
                                        .pipeline = number,
                                        .command = call->command,
-                                       .database = call->app->database};
+                                       .database = database_of_call(call)};
             call->op = world_ask(apps->world, &request);
         }
         all_ended &= has_ended(call);

@@ -37,6 +37,7 @@ const struct scenario *scenario_list_shortcuts(size_t *count);
 const struct scenario *scenario_list_distance(size_t *count);
 const struct scenario *scenario_list_regions(size_t *count);
 const struct scenario *scenario_list_wait(size_t *count);
+const struct scenario *scenario_list_key_moves(size_t *count);
 const struct scenario *scenario_list_surveys(size_t *count);
 const struct scenario *scenario_list_region_members(size_t *count);
 

@@ -48,7 +48,8 @@
     X(FILTER, filter, "Bloom filter")                                                              \
     X(ARCHIVE, archive, "ranges that are trimmed, and keys that are replaced")                     \
     X(VISITS, visits, "trimmed stream, and a HyperLogLog")                                         \
-    X(ONLINE, online, "set of users who come and go")
+    X(ONLINE, online, "set of users who come and go")                                              \
+    X(RELAY, relay, "counter and queue that move between two databases")
 #define APP_FIRST_OF_COLLECTIONS APP_QUEUE
 
 /* What goes wrong. X(name, text) */
@@ -117,6 +118,7 @@ enum plan_mode {
     PLAN_REGIONS,  /* one of the others, spread over regions whose links fail (plan_regions.c) */
     PLAN_EXPIRING, /* keys expire, or are prolonged, while replicas are cut off */
     PLAN_REMOVING, /* members of sets, databases or a region are removed (plan_removing.c) */
+    PLAN_MOVING,   /* keys move between databases while they are written, and owners fail */
     PLAN_SERIAL    /* nothing goes wrong, and each reply is compared with that of one node */
 };
 

@@ -104,6 +104,11 @@ static void take_request(struct op *op, const struct client_request *request) {
     bytes_put_u64(op->value->bytes + op->order->len, op->tag);
 }
 
+void commands_prepare_request(struct op *op, const struct client_request *request) {
+    blob_ref(request->value);
+    take_request(op, request);
+}
+
 static void prepare_computed(struct op *op, const struct line *line) {
     struct client_request request = {0};
     mem_must(request_for_command(line->row, line->argv, line->argc, PROTO, &request));

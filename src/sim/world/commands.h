@@ -42,6 +42,9 @@ void commands_prepare_transaction(const struct commands *commands, struct op *op
 struct blob *commands_run(struct commands *commands, const struct op *op,
                           const struct rmw_input *in);
 
+/* Gives an op with a tag a CLIENT_RMW that the product has packed. Borrows `request`. */
+void commands_prepare_request(struct op *op, const struct client_request *request);
+
 /* A hash of what is known of the keys without reading any more: strings, and how many elements
  * collections have. It does not depend on how they were written. */
 uint64_t commands_input_digest(const struct rmw_input *in);

@@ -89,6 +89,10 @@ void history_answer(struct history *history, struct op *op, struct client_reply 
     op->existed = reply->existed;
     op->stand_ins = reply->stand_ins;
     op->number = reply->number;
+    if ((op->command != NULL || op->kind == CLIENT_RMW || op->kind == CLIENT_ADOPT) &&
+        reply->err == RD_OK) {
+        op->result = mem_blob(buf_data(&reply->reply), buf_len(&reply->reply));
+    }
     if (op->whole_reply != NULL) {
         *op->whole_reply = *reply;
         client_reply_init(reply);
@@ -102,10 +106,6 @@ void history_answer(struct history *history, struct op *op, struct client_reply 
     op->next_cursor = reply->cursor;
     op->keys = reply->keys;
     reply->keys = (struct buf){0};
-    if ((op->command != NULL || op->kind == CLIENT_RMW || op->kind == CLIENT_ADOPT) &&
-        reply->err == RD_OK) {
-        op->result = mem_blob(buf_data(&reply->reply), buf_len(&reply->reply));
-    }
     op->reports = reply->reports;
     op->report_count = reply->report_count;
     reply->reports = NULL;

@@ -240,6 +240,11 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         request = *op->given;
         request.tag = op->tag;
     }
+    if (op->kind == CLIENT_CONTINUE) { /* it has no reply */
+        history_break(&world->history, op, RD_OK, world->now_us);
+        machine_step(world, event->node, &(struct event){.kind = EV_CLIENT, .client = &request});
+        return;
+    }
     trace_mark(&world->trace, world->now_us, 2002, event->node, op->tag);
     if (world->trace.listener != NULL) {
         struct buf text = {0};
@@ -420,10 +425,28 @@ static uint64_t renewed_us(const struct world *world, const struct op *op) {
     return then_us != 0 && ago_us < world->now_us ? world->now_us - ago_us : 0;
 }
 
+/* Until when the op can have got its time anew, since other connections had reserved its key; 0:
+ * none has. The owner's word of that may take as long as a reply. */
+static uint64_t reserved_until_us(const struct world *world, const struct op *op) {
+    uint64_t until_us = 0;
+    for (size_t k = 0; op->key != NULL && k < world->history.count; k++) {
+        const struct op *other = world->history.ops[k];
+        if (other->reserves_ms != 0 && other->connection != op->connection &&
+            mem_blobs_equal(other->key, op->key)) {
+            const uint64_t begun_us = other->answered ? other->answered_us : world->now_us;
+            const uint64_t lease_us = other->reserves_ms * UINT64_C(1125); /* clocks drift */
+            until_us = most(until_us, begun_us + lease_us + world->conf.answer_us);
+        }
+    }
+    return least(until_us, world->now_us);
+}
+
 uint64_t world_waited_us(const struct world *world, const struct op *op) {
-    const uint64_t since_us =
-        most(most(op->asked_us, op->repeated_us),
-             most(world->machines[op->node].resumed_us, renewed_us(world, op)));
+    uint64_t since_us = most(most(op->asked_us, op->repeated_us),
+                             most(world->machines[op->node].resumed_us, renewed_us(world, op)));
+    if (world->now_us - since_us > world->conf.answer_us) {
+        since_us = most(since_us, reserved_until_us(world, op));
+    }
     return world->now_us - since_us;
 }
 

@@ -25,7 +25,7 @@ static const struct command rows[] = {
      .acl = COMMAND_ACL_BITMAP, .group = "bitmap", .since = "6.0.0",
      .complexity = "O(1) for each subcommand", .summary = "Reads integers of any width at any bit.",
      .syntax = "key [get-block: GET encoding offset]...", .value = value_bitfield},
-    {"bitop", ROUTE(BITOP), -4, KEYS(2, -1, 1, "OW update"), .rest_flags = "RO access",
+    {"bitop", ROUTE(ANY_SLOTS), -4, KEYS(2, -1, 1, "OW update"), .rest_flags = "RO access",
      .flags = WRITE | OOM, .acl = COMMAND_ACL_BITMAP, .group = "bitmap", .since = "2.6.0",
      .complexity = "O(N) where N is the length of the longest value",
      .summary = "Combines the bits of keys into another key; replies its length.",

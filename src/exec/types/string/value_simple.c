@@ -48,6 +48,8 @@ void value_msetnx(struct value_op *op) {
     bool none = true;
     if (op->argc % 2 == 0) {
         value_error(op, "ERR wrong number of arguments for 'msetnx' command");
+    }
+    if (value_checked(op)) {
         return;
     }
     for (size_t i = 0; i < op->place_count; i++) {

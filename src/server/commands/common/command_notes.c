@@ -46,9 +46,9 @@ static const struct command_note notes[] = {
     {"bitcount",
      "The whole value is read, whatever the range. As in Valkey, `end` may be left out."},
     {"bitop",
-     "In database 0 the keys may be in different slots: the sources are read one after the other, "
-     "and the result is written as by `SET`. In other databases it is one step, with up to 256 "
-     "keys."},
+     "One step with up to 256 keys of one slot, or of a database above 0. Otherwise each source "
+     "is read on its own, and the result is written as by `SET`. A destination that is also a "
+     "source is read and written in one step."},
     {"blmove", ONE_SLOT " " WAITING},
     {"blmpop", ANY_SLOT " " WAITING},
     {"blpop", ANY_SLOT " " WAITING},
@@ -66,7 +66,8 @@ static const struct command_note notes[] = {
      "The clients of other nodes go on, and so do commands that have begun. "
      "`CLIENT PAUSE` and `CLIENT UNPAUSE` themselves never wait. `WRITE` holds up "
      "every `EXEC` and `EVAL`, whatever they do. A command that waits runs afterwards, even if its "
-     "connection has been closed or its user has lost the right."},
+     "connection has been closed or its user has lost the right; but a blocking one takes no "
+     "element for a client that has gone."},
     {"client|tracking", "Covers writes at all nodes. A key may be invalidated more than once: see "
                         "[Client-side caching](notifications.md#client-side-caching)."},
     {"cluster|countkeysinslot", "Counts what the node that is asked holds as a replica" BY_MASTER},
@@ -88,9 +89,9 @@ static const struct command_note notes[] = {
     {"config|set", "What is fixed at start, or when the cluster is founded, can only be set to the "
                    "value in force. Redis's tuning parameters are accepted, and have no effect."},
     {"copy",
-     "Reads the source and writes the destination: not one atomic step. A collection is copied "
-     "in one step, between keys of one slot. In a database above 0 all is one step, except with "
-     "`DB`."},
+     "One step if both keys are in one slot, or in one database above 0. Otherwise it reads the "
+     "source and then writes the destination. Within database 0 only a string can go to another "
+     "slot."},
     {"dbsize", "The sum of counters that the nodes keep" BY_MASTER
                " Approximate while replicas differ. It lacks the keys of a node that has just "
                "failed, and those without an online home replica. A key "
@@ -142,16 +143,19 @@ static const struct command_note notes[] = {
      "Shows the clients of the node that is asked. What a script calls is shown when it has ended. "
      "The commands of a transaction are shown also if a watched key makes it do nothing."},
     {"move",
-     "Writes the key to the other database, then removes what was read of it here: not one "
-     "atomic step, and not part of transactions. It is never in neither. "
-     "What is written meanwhile stays here, and after an increment or `APPEND` that includes the "
-     "old value. A removal or a new expiry meanwhile does not reach the copy."},
+     "Writes the key to the other database, and then removes it here. It is not part of "
+     "transactions, and readers may see both keys for a moment. Other commands that write the "
+     "key wait for it, or go with the key. After `-UNKNOWN` it may be in both databases, but it "
+     "is never in neither."},
     {"mset", EACH_ON_ITS_OWN " " ONE_STEP},
     {"msetex",
      "Up to 256 keys of one slot, or of a database above 0, are one step; in a strict database "
-     "100,000. Other keys are looked at for `NX` or `XX`, and then set one by one."},
-    {"msetnx", "Looks whether any key exists, then sets them one by one: two that run at the same "
-               "time may both succeed. " ONE_STEP},
+     "100,000. Other keys are set one by one, with `NX` or `XX` as by `MSETNX`."},
+    {"msetnx",
+     "Up to 256 keys of one slot, or of a database above 0, are one step; in a strict database "
+     "100,000. Other keys are looked at, and then set one by one. A key that another client "
+     "creates in between is not overwritten: the reply is then 0 if nothing was written, and "
+     "else `-UNKNOWN`."},
     {"multi",
      "In database 0 all keys must be of one slot, as those with the same hash tag `{...}` are "
      "(else "
@@ -191,14 +195,11 @@ static const struct command_note notes[] = {
     {"randomkey", "Keys in crowded slots come less often."},
     {"rename",
      "One step if both keys are in one slot: they have the same hash tag, or are in a database "
-     "above 0. A collection needs that (`-CROSSSLOT`). A string can also go to another slot, in "
-     "two steps: the new key is written, then what was read of the old one is deleted. A string "
-     "longer than half of `max-object-size` always takes these two steps. A write between them "
-     "stays in the old key. After an `INCR` or `APPEND` both keys then hold the old value. Use a "
-     "hash tag to prevent that."},
-    {"renamenx", "As `RENAME`. The new key is set by one read-modify-write: two that run at the "
-                 "same time cannot "
-                 "both succeed, unless a partition keeps their nodes apart."},
+     "above 0. A collection needs that (`-CROSSSLOT`). A string can also go to another slot, as "
+     "by `MOVE`, which takes about five round trips."},
+    {"renamenx",
+     "As `RENAME`. Two that run at the same time cannot both create one key, unless a partition "
+     "keeps their nodes apart."},
     {"restore", "Takes what `DUMP` of Redynamo has given, of Redis up to 8.8, or of Valkey up to "
                 "9.1; but no arrays, and of the types of modules only JSON and the "
                 "Bloom filters of RedisBloom."},

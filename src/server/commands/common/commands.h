@@ -5,9 +5,9 @@
 #include "exec/types/command.h"
 
 /* Each runs one call of the command of its name, as call.h says. */
+command_fn cmd_any_slots;
 command_fn cmd_asking;
 command_fn cmd_auth;
-command_fn cmd_bitop;
 command_fn cmd_blocking; /* BLPOP and its kin: blocking.h */
 command_fn cmd_client_caching;
 command_fn cmd_client_getname;
@@ -76,7 +76,6 @@ command_fn cmd_dynquorum;
 command_fn cmd_dynreplicas;
 command_fn cmd_dynset;
 command_fn cmd_dynsiblings;
-command_fn cmd_each_document;
 command_fn cmd_echo;
 command_fn cmd_eval;
 command_fn cmd_evalsha;
@@ -96,7 +95,6 @@ command_fn cmd_latency_histogram;
 command_fn cmd_latency_history;
 command_fn cmd_latency_latest;
 command_fn cmd_latency_reset;
-command_fn cmd_lcs;
 command_fn cmd_lolwut;
 command_fn cmd_memory_doctor;
 command_fn cmd_memory_help;
@@ -109,8 +107,6 @@ command_fn cmd_mget;
 command_fn cmd_monitor;
 command_fn cmd_move;
 command_fn cmd_mset;
-command_fn cmd_msetex;
-command_fn cmd_msetnx;
 command_fn cmd_object_help;
 command_fn cmd_ping;
 command_fn cmd_psubscribe;

@@ -16,6 +16,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/keyspace.h"
 #include "server/commands/common/collection_read.h"
+#include "server/commands/common/options.h"
 #include "server/commands/common/reading.h"
 #include "server/config/config.h"
 #include "server/server.h"
@@ -32,6 +33,9 @@ struct gather_state {
     size_t sent, answered;
     bool writes;    /* its requests do */
     size_t written; /* keys that were written, or may have been */
+    size_t earlier; /* so many keys have earlier plans of the call written */
+    void *arg;      /* owned */
+    void (*free_arg)(void *arg);
     int64_t number;
     struct blob **values; /* one per key; owned */
     size_t bytes;         /* of these */
@@ -44,6 +48,9 @@ static void free_state(void *arg) {
     struct gather_state *state = arg;
     for (size_t i = 0; state->values != NULL && i < state->keys.count; i++) {
         blob_unref(state->values[i]);
+    }
+    if (state->arg != NULL) {
+        state->free_arg(state->arg);
     }
     free(state->values);
     free(state->order);
@@ -117,13 +124,15 @@ static void send_more(struct call *call, struct gather_state *state) {
 
 /* The first error's text may say that nothing was written: of its own key, not of the others. */
 static enum call_progress fail(struct call *call, const struct gather_state *state) {
-    if (state->written == 0 || state->err == RD_EUNKNOWN) {
+    const size_t written = state->earlier + state->written;
+    if (written == 0 || state->err == RD_EUNKNOWN) {
         return call_fail(call, state->err, state->text);
     }
     char text[sizeof(state->text) + 80];
     snprintf(text, sizeof(text),
-             "%zu of %zu keys were written, or may have been; of another one: %s", state->written,
-             state->total, state->text[0] != '\0' ? state->text : rd_err_text(state->err));
+             "%zu of %zu keys were written, or may have been; of another one: %s", written,
+             state->earlier + state->total,
+             state->text[0] != '\0' ? state->text : rd_err_text(state->err));
     return call_fail(call, RD_EUNKNOWN, text);
 }
 
@@ -176,6 +185,10 @@ static void take_answer(struct call *call, struct gather_state *state, uint32_t 
     if (reply->err == RD_OK) {
         state->plan->answer(call, index, reply, &state->number, state->values);
         weigh(call, state, index);
+        if (state->plan->collection != NULL && state->values[index] == NULL &&
+            object_winner(&reply->object, call_time_ms(call)) != NULL) {
+            state->plan->collection(call, index);
+        }
         if (call->observation.announces) {
             keyspace_gathered(call, *key_at(call, index), reply);
         }
@@ -215,6 +228,9 @@ static void take_type(struct call *call, struct gather_state *state, uint32_t in
         take_answer(call, state, index, reply); /* which has no object, as after a miss */
     } else {
         reading_count(call, true);
+        if (state->plan->collection != NULL) {
+            state->plan->collection(call, index);
+        }
         state->number++;
         state->answered++;
     }
@@ -239,14 +255,13 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     return conclude(call, state);
 }
 
-enum call_progress gather(struct call *call, const struct gather_plan *plan) {
-    struct gather_state *state = calloc(1, sizeof(*state));
-    if (state == NULL) {
-        return call_fail(call, RD_ENOMEM, NULL);
-    }
-    if (call->state != NULL) {
-        call->free_state(call->state); /* of what was gathered before */
-    }
+void *gather_arg(const struct call *call) {
+    return ((const struct gather_state *)call->state)->arg;
+}
+
+/* Takes over `state`. */
+static enum call_progress begin(struct call *call, const struct gather_plan *plan,
+                                struct gather_state *state) {
     call->state = state;
     call->free_state = free_state;
     call->on_reply = on_reply;
@@ -259,16 +274,49 @@ enum call_progress gather(struct call *call, const struct gather_plan *plan) {
     state->values = calloc(state->total, sizeof(struct blob *));
     bool keep = state->total > GATHER_WINDOW || call->brief || plan->by_digest;
     if (state->order == NULL || state->values == NULL || (keep && call_keep_args(call) != RD_OK)) {
-        return call_fail(call, RD_ENOMEM, NULL);
+        state->err = RD_ENOMEM;
+        return fail(call, state);
     }
-    for (size_t i = 0; i < state->total; i++) {
-        state->order[i] = i;
+    state->total = 0;
+    for (size_t i = 0; i < state->keys.count; i++) {
+        if (plan->wants == NULL || plan->wants(call, i)) {
+            state->order[state->total++] = i;
+        }
     }
     if (plan->repeated != GATHER_ALL && state->total > 1) {
         drop_repeated(call, state);
     }
     send_more(call, state);
     return conclude(call, state);
+}
+
+enum call_progress gather(struct call *call, const struct gather_plan *plan) {
+    struct gather_state *before = call->state;
+    struct gather_state *state = calloc(1, sizeof(*state));
+    if (state == NULL) {
+        return call_fail(call, before != NULL && before->written > 0 ? RD_EUNKNOWN : RD_ENOMEM,
+                         rd_err_text(RD_ENOMEM));
+    }
+    if (before != NULL) {
+        state->earlier = before->earlier + before->written;
+        state->arg = before->arg;
+        state->free_arg = before->free_arg;
+        before->arg = NULL;
+        free_state(before);
+    }
+    return begin(call, plan, state);
+}
+
+enum call_progress gather_with(struct call *call, const struct gather_plan *plan, void *arg,
+                               void (*free_arg)(void *arg)) {
+    struct gather_state *state = calloc(1, sizeof(*state));
+    if (state == NULL) {
+        free_arg(arg);
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
+    state->arg = arg;
+    state->free_arg = free_arg;
+    return begin(call, plan, state);
 }
 
 /* ---- plans that read -------------------------------------------------------------------------------- */
@@ -286,13 +334,4 @@ void gather_note_value(struct call *call, size_t index, struct client_reply *rep
     bool string = winner != NULL && winner->kind == KIND_STRING;
     values[index] = string ? blob_ref(winner->value) : NULL;
     *number += winner != NULL;
-}
-
-void gather_note_string(struct call *call, size_t index, struct client_reply *reply,
-                        int64_t *number, struct blob **values) {
-    int64_t before = *number;
-    gather_note_value(call, index, reply, number, values);
-    if (*number != before && values[index] == NULL) {
-        *number = INT64_MIN / 2;
-    }
 }

@@ -18,6 +18,8 @@
 
 /* What differs from command to command. `index` counts keys from 0. */
 struct gather_plan {
+    /* True if the key is to be asked for. NULL: all are. */
+    bool (*wants)(const struct call *call, size_t index);
     /* Fills in op and what goes with it; key is set already. A blob put into request->value is released by the
      * gatherer. Error: RD_ENOMEM. */
     enum rd_err (*request)(struct call *call, size_t index, struct client_request *request);
@@ -26,10 +28,12 @@ struct gather_plan {
     /* Notes a good answer in `*number`, or in `values` (one per key, references owned by the gatherer). */
     void (*answer)(struct call *call, size_t index, struct client_reply *reply, int64_t *number,
                    struct blob **values);
+    /* Notes that a key which was read holds a collection, however long. May be NULL. */
+    void (*collection)(struct call *call, size_t index);
     /* Writes the reply of the whole. It may release values, and put NULL in their place. */
     void (*finish)(struct call *call, int64_t number, struct blob **values, size_t count);
-    /* In place of `finish`, if it is set: goes on with what was gathered, and returns what on_reply returns. It may set call->on_reply
-     * and submit requests. */
+    /* In place of `finish`, if it is set: goes on with what was gathered, and returns what on_reply returns. It may gather
+     * again. */
     enum call_progress (*then)(struct call *call, int64_t number, struct blob *const *values,
                                size_t count);
     enum {
@@ -47,14 +51,17 @@ struct gather_plan {
 /* Starts; returns what a command's function returns. `plan` is static. */
 enum call_progress gather(struct call *call, const struct gather_plan *plan);
 
+/* The same with `arg` for the plan's functions, also for those of later plans of the call. Takes
+ * it, also on an error: `free_arg` frees it. */
+enum call_progress gather_with(struct call *call, const struct gather_plan *plan, void *arg,
+                               void (*free_arg)(void *arg));
+
+/* That `arg`, borrowed. */
+void *gather_arg(const struct call *call);
+
 /* For plans that read: asks for the value of a key; and keeps it in `values`, NULL where there is none, counting in `*number` those that are there. */
 enum rd_err gather_request_read(struct call *call, size_t index, struct client_request *request);
 void gather_note_value(struct call *call, size_t index, struct client_reply *reply, int64_t *number,
                        struct blob **values);
-
-/* The same for a command on strings only: `*number` is below 0 in the end if a key holds something
- * else. */
-void gather_note_string(struct call *call, size_t index, struct client_reply *reply,
-                        int64_t *number, struct blob **values);
 
 #endif

@@ -10,7 +10,6 @@
 #include "server/commands/common/gather.h"
 #include "server/commands/common/owner_read.h"
 #include "server/commands/common/reading.h"
-#include "server/commands/keys/cmd_keys.h"
 #include "server/commands/transactions/cmd_multi.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -79,33 +78,18 @@ static void write_ok(struct call *call, int64_t number, struct blob **values, si
     call_ok(call);
 }
 
-static void write_one(struct call *call, int64_t number, struct blob **values, size_t count) {
-    (void)number;
-    (void)values;
-    (void)count;
-    resp_write_int(call_reply(call), 1);
-}
-
-enum call_progress gather_sets(struct call *call, int64_t number) {
-    static const struct gather_plan ok = {.request = request_set,
-                                          .answer = note_nothing,
-                                          .finish = write_ok,
-                                          .repeated = GATHER_LAST_OF_EACH};
-    static const struct gather_plan one = {.request = request_set,
-                                           .answer = note_nothing,
-                                           .finish = write_one,
-                                           .repeated = GATHER_LAST_OF_EACH};
-    return gather(call, number == 0 ? &ok : &one);
-}
-
 enum call_progress cmd_mset(struct call *call) {
+    static const struct gather_plan plan = {.request = request_set,
+                                            .answer = note_nothing,
+                                            .finish = write_ok,
+                                            .repeated = GATHER_LAST_OF_EACH};
     if (call->argc % 2 == 0) {
         return call_error(call, "ERR wrong number of arguments for 'mset' command");
     }
     if (call->argc > 3 && multi_is_better(call)) {
         return multi_alone(call);
     }
-    const enum call_progress progress = gather_sets(call, 0);
+    const enum call_progress progress = gather(call, &plan);
     return node_orders_sets(driver_node(call_server(call)->driver), call->argv[1])
                ? chain_if_few(call, call->argc / 2, progress)
                : progress;

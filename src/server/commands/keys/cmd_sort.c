@@ -2,7 +2,7 @@
  *
  * If these are few, or the database is strict, it is computed in one step at the owner, as a script
  * is. Else this node reads the keys one by one and sorts, so that others may write between these
- * reads. */
+ * reads. A key that is sorted in place would lose such writes, so it takes one step if it can. */
 #include "server/commands/keys/cmd_sort.h"
 
 #include <stdlib.h>
@@ -25,6 +25,7 @@
 #include "server/server.h"
 
 #define MOST_LOOKUPS (UINT64_C(1) << 21)
+#define MOST_LOOKUPS_IN_PLACE 32768 /* half of what one step may have: the key may grow */
 #define PUSHED_AT_ONCE 1024
 
 /* In the part of a lookup whose field the owner of the hash is asked for. */
@@ -237,10 +238,13 @@ static enum call_progress sort_here(struct call *call) {
     sorting->asked = 0;
     enum rd_err err = sort_run(&sort, call->proto, &reply);
     enum call_progress progress = CALL_DONE;
+    const bool is_in_place =
+        keys.count > 1 && resp_slice_equal(call->argv[1], call->argv[keys.target]);
     err = err != RD_OK ? err : elements_error(&list);
     if (err != RD_OK) {
         progress = fail(call, err);
-    } else if (sort.lookups + keys.count <= TRANSACTION_FEW_KEYS) {
+    } else if (sort.lookups + keys.count <= TRANSACTION_FEW_KEYS ||
+               (is_in_place && sort.lookups <= MOST_LOOKUPS_IN_PLACE)) {
         progress = sort_in_one_step(call);
     } else if (sort.incomplete) {
         progress = read_on(call);

@@ -330,8 +330,8 @@ START_TEST(some_keys_were_written) {
         {"MSETNX x 1 y 2", RD_ENOQUORUM, 3,
          "-UNKNOWN 1 of 2 keys were written, or may have been; of another one: the fake says "
          "RD_ENOQUORUM\r\n"},
-        {"RENAME b d", RD_ENOQUORUM, 1, "-NOQUORUM the fake says RD_ENOQUORUM\r\n"},
-        {"RENAME b d", RD_ENOQUORUM, 2,
+        {"RENAME b d", RD_ENOQUORUM, 2, "-NOQUORUM the fake says RD_ENOQUORUM\r\n"},
+        {"RENAME b d", RD_ENOQUORUM, 3,
          "-UNKNOWN the new key was written, but the old one may still exist: the fake says "
          "RD_ENOQUORUM\r\n"},
     };
