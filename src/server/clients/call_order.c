@@ -7,6 +7,7 @@
 #include "exec/table/command_table.h"
 #include "exec/types/hash/hash_commands.h"
 #include "exec/types/set/set_commands.h"
+#include "exec/types/value.h"
 #include "replication/node.h"
 #include "replication/values/ring/database.h"
 #include "server/clients/call.h"
@@ -67,6 +68,7 @@ static bool can_follow(const struct call *call, size_t key_count, bool is_single
     case ROUTE_GET:
     case ROUTE_STRLEN:
     case ROUTE_KEYS_TOGETHER:
+    case ROUTE_XREAD: /* with BLOCK it is whole */
     case ROUTE_PFCOUNT:
     case ROUTE_EVAL:
     case ROUTE_EVALSHA:
@@ -177,10 +179,21 @@ static bool is_plain_exec(const struct call *call) {
            call->clients->monitors == NULL && strcmp(call->row->name, "exec") == 0;
 }
 
+/* True if XREAD or XREADGROUP may have the option BLOCK: a group of that name counts too. */
+static bool may_block(const struct call *call, const struct command_keys *keys) {
+    const struct value_op op = {.argv = call->argv, .argc = call->argc};
+    for (size_t i = 1; i < keys->first; i++) {
+        if (value_arg_is(&op, i, "block")) {
+            return true;
+        }
+    }
+    return keys->count == 0;
+}
+
 /* A script without keys goes to the owner of a whole database. Elsewhere it may use any slot. */
 static bool is_whole(const struct call *call, const struct command_keys *keys) {
     if (command_is_whole(call->row)) {
-        return true;
+        return call->row->route != ROUTE_XREAD || may_block(call, keys);
     }
     return keys->count == 0 && call->row->joint == VALUE_SCRIPT && !call_is_of_whole_database(call);
 }

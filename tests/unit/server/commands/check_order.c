@@ -1,5 +1,5 @@
 /* server/order: the scripts of a connection are in flight together, and one that is paused is
- * always resumed or continued. */
+ * always resumed or continued. So are reads of streams in flight with other commands. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -55,6 +55,34 @@ START_TEST(scripts_are_in_flight_together) {
 END_TEST
 
 static const struct {
+    const char *words;
+    size_t in_flight;
+} stream_reads[] = {
+    {"XREADGROUP GROUP g c COUNT 1 STREAMS s >", 3},
+    {"XREAD STREAMS s 0", 3},
+    {"XREADGROUP GROUP g c BLOCK 0 STREAMS s >", 1},
+    {"XREAD block 0 STREAMS s 0", 1},
+};
+
+START_TEST(a_read_of_streams_waits_only_if_it_may_block) {
+    struct fake *fake = fake_new(1);
+    const int fd = fake_connect_modest(fake);
+    fake->member_count = 3;
+    fake->hold = true;
+    fake_send_words(fd, "XADD s 1-1 f v");
+    fake_send_words(fd, stream_reads[_i].words);
+    fake_send_words(fd, "XACK s g 1-1");
+    fake_settle(fake);
+    ck_assert_uint_eq(fake->request_count, stream_reads[_i].in_flight);
+    fake->hold = false;
+    fake_settle(fake);
+    ck_assert_uint_eq(fake->submitted, 3);
+    close(fd);
+    fake_free(fake);
+}
+END_TEST
+
+static const struct {
     const char *script, *reply;
     size_t fails_after; /* so many requests; 0: none does */
 } paused[] = {
@@ -100,6 +128,8 @@ int main(void) {
     TCase *tcase = tcase_create("order");
     tcase_set_timeout(tcase, 30);
     tcase_add_test(tcase, scripts_are_in_flight_together);
+    tcase_add_loop_test(tcase, a_read_of_streams_waits_only_if_it_may_block, 0,
+                        sizeof stream_reads / sizeof *stream_reads);
     tcase_add_loop_test(tcase, no_pause_is_forgotten, 0, 2 * PAUSED);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
