@@ -149,6 +149,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/owners/scenario_key_moves.c \
 	src/sim/scenarios/owners/scenario_multi.c \
 	src/sim/scenarios/owners/scenario_pauses.c \
+	src/sim/scenarios/owners/scenario_sharing.c \
 	src/sim/scenarios/owners/scenario_reads.c \
 	src/sim/scenarios/owners/scenario_rmw.c \
 	src/sim/scenarios/owners/scenario_senders.c \

@@ -23,6 +23,7 @@ const struct scenario *scenario_list_types(size_t *count);
 const struct scenario *scenario_list_trees(size_t *count);
 const struct scenario *scenario_list_jobs(size_t *count);
 const struct scenario *scenario_list_parking(size_t *count);
+const struct scenario *scenario_list_sharing(size_t *count);
 const struct scenario *scenario_list_staging(size_t *count);
 const struct scenario *scenario_list_cache(size_t *count);
 const struct scenario *scenario_list_conversion(size_t *count);

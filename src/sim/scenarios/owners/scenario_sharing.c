@@ -1,0 +1,327 @@
+/* Scenarios: partitions share a log (replication/owner/sharing.h), and no key waits for another
+ * because of that (fetches.h). Most use the stage of stage.h, in the spread database. */
+#include <stdio.h>
+
+#include "sim/scenarios/scenario.h"
+#include "sim/scenarios/scenario_places.h"
+#include "sim/scenarios/scenario_shown.h"
+#include "sim/scenarios/scenario_trees.h"
+#include "sim/scenarios/stage.h"
+#include "sim/world/reply.h"
+
+enum { NODES = 5, KEY_BYTES = 32 };
+
+/* The `skip`th key of those that share the log of {k}x. */
+static void find_key_of_log(const struct stage *s, unsigned skip, char key[KEY_BYTES]) {
+    unsigned homes[3];
+    for (unsigned i = 0;; i++) {
+        (void)snprintf(key, KEY_BYTES, "s%u", i);
+        (void)cluster_homes(s->cluster, key, homes, 3);
+        if (homes[0] == s->a && homes[1] == s->b && homes[2] == s->c && skip-- == 0)
+            return;
+    }
+}
+
+/* Writes {k}y through each node, twice, while `waiting` has no reply. */
+static void expect_others_served(struct stage *s, const struct op *waiting) {
+    for (unsigned i = 0; i < 2 * NODES; i++) {
+        stage_ask(s, 1 + i % NODES, "SET {k}y 0\nGET {k}y", "OK 0");
+        cluster_expect_true(s->cluster, !waiting->answered, "another key has not waited");
+    }
+}
+
+/* ---- isolation ------------------------------------------------------------------------------- */
+
+static void set_resident(const struct stage *s, unsigned node, bool is_resident) {
+    store_mem_set_resident(world_disk(cluster_world(s->cluster), node - 1)->store, is_resident);
+}
+
+/* Both followers have to ask their disks for a key, or with W=3 one of them. The owner has not. */
+static void tell_cold_follower(struct cluster *model) {
+    enum { READ_US = 300000 };
+    for (unsigned run = 0; run < 6; run++) {
+        const struct world_conf conf = stage_conf(model, false);
+        struct stage s = stage_begin(&conf);
+        struct disk_conf *disks = world_disk_conf(cluster_world(s.cluster));
+        const unsigned senders[] = {s.a, s.b, s.d};
+        const bool needs_all = run >= 3;
+        char cold[KEY_BYTES];
+        find_key_of_log(&s, 0, cold);
+        set_resident(&s, s.b, needs_all);
+        set_resident(&s, s.c, false);
+        disks->get_min_us = READ_US;
+        struct op *op = stage_send(&s, senders[run % 3], "HSET %s f v", cold);
+        op->w = needs_all ? 3 : 2;
+        cluster_elapse_ms(s.cluster, 10);
+        *disks = conf.disk;
+        set_resident(&s, s.b, true);
+        set_resident(&s, s.c, true);
+        expect_others_served(&s, op);
+        cluster_expect_reply(s.cluster, op, "1");
+        stage_end(&s, "0 0", NULL);
+    }
+}
+
+/* The news that the row has come is lost. */
+static void tell_lost_rows(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, false);
+    struct stage s = stage_begin(&conf);
+    char cold[KEY_BYTES];
+    find_key_of_log(&s, 0, cold);
+    set_resident(&s, s.b, false);
+    set_resident(&s, s.c, false);
+    world_disk_conf(cluster_world(s.cluster))->get_min_us = 30000;
+    struct op *op = stage_send(&s, s.a, "HSET %s f v", cold);
+    cluster_elapse_ms(s.cluster, 5);
+    cluster_lose_messages(s.cluster, CLUSTER_ANY, s.a, MESSAGE_ROWS);
+    cluster_expect_reply(s.cluster, op, "1");
+    *world_disk_conf(cluster_world(s.cluster)) = conf.disk;
+    stage_end(&s, "0 0", NULL);
+}
+
+static void write_without(struct stage *s, unsigned node, const char *key) {
+    cluster_isolate(s->cluster, node);
+    cluster_elapse_ms(s->cluster, 100);
+    cluster_expect_reply(s->cluster, stage_send(s, s->a, "HSET %s " TREE_PAIRS("0"), key), "12");
+    cluster_elapse_ms(s->cluster, 1000);
+    stage_ask(s, s->a, "SET {k}y 0\n", "OK"); /* the log has no such entry any more */
+    cluster_heal_all(s->cluster);
+    cluster_elapse_ms(s->cluster, 6000);
+}
+
+/* B lacks one large key and C another, and their pulls take long. */
+static void tell_pulls(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.long_work_nodes = 4;
+    conf.node.hinted_handoff = conf.node.anti_entropy = false;
+    struct stage s = stage_begin(&conf);
+    char keys[2][KEY_BYTES];
+    struct op *ops[2];
+    find_key_of_log(&s, 0, keys[0]);
+    find_key_of_log(&s, 1, keys[1]);
+    write_without(&s, s.b, keys[0]);
+    write_without(&s, s.c, keys[1]);
+    stage_ask(&s, s.a, "SET {k}y 0\n", "OK");
+    cluster_keep(s.cluster, CLUSTER_ANY, CLUSTER_ANY, WIRE_PULL_ANSWER, UINT32_MAX);
+    for (unsigned i = 0; i < 2; i++) {
+        ops[i] = stage_send(&s, s.a, "HSET %s n 1", keys[i]);
+        cluster_elapse_ms(s.cluster, 30);
+    }
+    expect_others_served(&s, ops[1]);
+    cluster_expect_true(s.cluster, cluster_release(s.cluster) > 0, "a follower has been pulling");
+    cluster_expect_reply(s.cluster, ops[0], "1");
+    cluster_expect_reply(s.cluster, ops[1], "1");
+    stage_end(&s, "0 0", NULL);
+}
+
+/* ---- hashes ---------------------------------------------------------------------------------- */
+
+/* Plain writes of other slots of the log go on all the time. */
+static void tell_return(struct cluster *model) {
+    enum { KEYS = 8, MOST_MS = 4000 };
+    const struct world_conf conf = stage_conf(model, false);
+    struct stage s = stage_begin(&conf);
+    char keys[KEYS][KEY_BYTES];
+    for (unsigned i = 0; i < KEYS; i++)
+        find_key_of_log(&s, i, keys[i]);
+    stage_restart(&s, s.a);
+    stage_ask(&s, s.b, "INCR {k}n", "1");
+    cluster_await_up(s.cluster, s.a);
+    for (unsigned ms = 0; stage_stats(&s, s.a).partitions_led == 0; ms += 2) {
+        cluster_expect_true(s.cluster, ms < MOST_MS, "A soon gets its log back");
+        (void)cluster_set_later(s.cluster, s.b, keys[ms / 2 % KEYS], "v");
+        cluster_elapse_ms(s.cluster, 2);
+    }
+    stage_ask(&s, s.b, "INCR {k}n", "2");
+    stage_end(&s, "0 0", NULL);
+}
+
+/* The owner removes a field that has expired. */
+static void tell_chore(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.tombstone_grace_ms = 1000;
+    struct stage s = stage_begin(&conf);
+    stage_ask(&s, s.a, "HSET {k}h a 1 b 2", "2");
+    cluster_expect_outcome(s.cluster, stage_send(&s, s.a, "HPEXPIRE {k}h 500 FIELDS 1 a"), RD_OK);
+    cluster_elapse_ms(s.cluster, 400);
+    cluster_keep(s.cluster, s.a, CLUSTER_ANY, WIRE_READ, UINT32_MAX);
+    cluster_await_message(s.cluster, s.a, MESSAGE_ENTRY);
+    cluster_elapse_ms(s.cluster, 100);
+    cluster_expect_true(s.cluster, cluster_release(s.cluster) == 0, "no key has been read");
+    shown_expect_stored(s.cluster, s.b, "{k}h", "b=2");
+    stage_end(&s, "0 0", NULL);
+}
+
+/* ---- changing maps --------------------------------------------------------------------------- */
+
+enum { COUNTERS = 12, JOINER = 4 };
+
+/* Clients that increment counters, each with one command at a time. */
+struct load {
+    struct cluster *cluster;
+    unsigned first_node; /* they use it and those behind it, up to n3 */
+    struct op *ops[COUNTERS];
+    int64_t counts[COUNTERS];
+};
+
+static struct world_conf three_and_one(void) {
+    struct world_conf conf;
+    cluster_conf(&conf, JOINER);
+    conf.memory = conf.resident = true;
+    conf.node.partitions = PLACES_FEW_PARTITIONS;
+    conf.node.trace = false;
+    return conf;
+}
+
+static void take_reply(struct load *load, unsigned i) {
+    if (load->ops[i] != NULL)
+        cluster_expect_true(load->cluster,
+                            reply_number(shown_word(load->cluster, load->ops[i])) ==
+                                ++load->counts[i],
+                            "each increment counts once");
+    load->ops[i] = NULL;
+}
+
+static void run_load(struct load *load, unsigned ms) {
+    for (; ms > 0; ms--) {
+        for (unsigned i = 0; i < COUNTERS; i++) {
+            if (load->ops[i] != NULL && !load->ops[i]->answered)
+                continue;
+            take_reply(load, i);
+            const unsigned node = load->first_node + i % (JOINER - load->first_node);
+            load->ops[i] = cluster_command_later(load->cluster, node, "INCR c%u", i);
+        }
+        cluster_elapse_ms(load->cluster, 1);
+    }
+}
+
+static void end_load(struct load *load) {
+    for (unsigned i = 0; i < COUNTERS; i++)
+        take_reply(load, i);
+}
+
+static struct node_stats all_stats(struct cluster *c) {
+    struct node_stats stats;
+    world_stats(cluster_world(c), &stats);
+    return stats;
+}
+
+static void run_until_changes(struct load *load, uint64_t count) {
+    for (unsigned ms = 0; all_stats(load->cluster).map_changes < count; ms++) {
+        cluster_expect_true(load->cluster, ms < 60000, "the nodes change their maps");
+        run_load(load, 1);
+    }
+}
+
+static void tell_join(struct cluster *model) {
+    const struct world_conf conf = three_and_one();
+    struct load load = {.cluster = places_begin_with(&conf, 3), .first_node = 1};
+    (void)model;
+    run_load(&load, 50);
+    const uint64_t before = all_stats(load.cluster).map_changes;
+    cluster_restart(load.cluster, JOINER);
+    run_until_changes(&load, before + 6);
+    run_load(&load, 100);
+    end_load(&load);
+    const struct node_stats stats = all_stats(load.cluster);
+    cluster_expect_true(load.cluster, places_all_say(load.cluster, JOINER, MEMBER_MEMBER),
+                        "the second change has come with the end of the join");
+    cluster_expect_true(load.cluster,
+                        stats.maps_entered_late + stats.logs_begun_anew + stats.commands_unfenced ==
+                            0,
+                        "no node has waited in vain, lost a reply, or gone around an owner");
+    cluster_stop(&load.cluster);
+}
+
+/* n1 dies with open commands of the other two, at any moment while all are closing. */
+static void tell_death(struct cluster *model) {
+    (void)model;
+    for (unsigned delay_ms = 0; delay_ms < 10; delay_ms++) {
+        const struct world_conf conf = three_and_one();
+        struct load load = {.cluster = places_begin_with(&conf, 3), .first_node = 2};
+        run_load(&load, 50);
+        cluster_restart(load.cluster, JOINER);
+        for (unsigned ms = 0; places_status(load.cluster, 1, JOINER) == MEMBER_REMOVED; ms++) {
+            cluster_expect_true(load.cluster, ms < 60000, "n1 hears of the new node");
+            run_load(&load, 1);
+        }
+        run_load(&load, delay_ms);
+        cluster_crash(load.cluster, 1);
+        run_load(&load, 400);
+        end_load(&load);
+        cluster_expect_true(load.cluster, all_stats(load.cluster).map_changes >= 2,
+                            "the others have changed their maps");
+        cluster_stop(&load.cluster);
+    }
+}
+
+static uint64_t changes_at(struct cluster *c, unsigned node) {
+    struct node_stats stats;
+    node_stats(world_node(cluster_world(c), node - 1), &stats);
+    return stats.map_changes;
+}
+
+/* n3 misses the news of a join, and gossip is rare. Its clients come when frames pass again. */
+static void tell_stale_map(struct cluster *model) {
+    struct world_conf conf = three_and_one();
+    conf.node.gossip_interval_ms = 60000;
+    struct load load = {.cluster = places_begin_with(&conf, 3), .first_node = 3};
+    (void)model;
+    run_load(&load, 50);
+    end_load(&load);
+    const uint64_t before = changes_at(load.cluster, 1);
+    const uint64_t stale = changes_at(load.cluster, 3);
+    places_keep_news_from(load.cluster, 3);
+    cluster_cut(load.cluster, 3, JOINER);
+    cluster_restart(load.cluster, JOINER);
+    cluster_elapse_ms(load.cluster, 3000);
+    cluster_expect_true(
+        load.cluster, changes_at(load.cluster, 1) > before && changes_at(load.cluster, 3) == stale,
+        "n1 has gone on without n3");
+    (void)cluster_release(load.cluster);
+    run_load(&load, 100);
+    end_load(&load);
+    cluster_stop(&load.cluster);
+}
+
+/* The slots of databases that any node offers are left out of the shared logs. */
+static void tell_databases(struct cluster *model) {
+    const struct world_conf conf = three_and_one();
+    struct load load = {.cluster = places_begin_with(&conf, 3), .first_node = 1};
+    (void)model;
+    run_load(&load, 50);
+    end_load(&load);
+    for (unsigned node = 1; node <= 2; node++) { /* the second one forgets what it has heard */
+        world_node_conf(cluster_world(load.cluster), 0)->databases = 4000;
+        cluster_crash(load.cluster, node);
+        cluster_restart(load.cluster, node);
+        cluster_await_up(load.cluster, node);
+        run_load(&load, 100);
+        end_load(&load);
+    }
+    cluster_expect_true(load.cluster, all_stats(load.cluster).map_changes >= 2,
+                        "the others have taken over the map of n1");
+    cluster_stop(&load.cluster);
+}
+
+static const struct scenario scenarios[] = {
+    {"cold_follower_holds_up_only_its_key", "followers read a row before its entry is made", 0,
+     tell_cold_follower},
+    {"news_of_a_row_is_lost", "the command does not wait for it for long", 0, tell_lost_rows},
+    {"pulls_hold_up_only_their_keys", "also if each follower lacks another key of the log", 0,
+     tell_pulls},
+    {"shared_log_comes_back", "to its first home replica, soon, beside plain writes", 0,
+     tell_return},
+    {"chore_reads_no_key", "the hash of its slot is enough", 0, tell_chore},
+    {"maps_change_under_load", "a join changes them twice, and no command notices", 0, tell_join},
+    {"owner_dies_while_maps_change", "open commands get their replies from the next one", 0,
+     tell_death},
+    {"node_has_an_old_map", "it gets the news at once, and no command of it fails", 0,
+     tell_stale_map},
+    {"nodes_offer_other_databases", "they agree on a map all the same", 0, tell_databases},
+};
+
+const struct scenario *scenario_list_sharing(size_t *count) {
+    *count = sizeof scenarios / sizeof *scenarios;
+    return scenarios;
+}
