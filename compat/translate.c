@@ -123,7 +123,8 @@ static enum rd_err fill_slice(struct translation *job, struct ormap_slice *slice
 /* An EXPIRE may name actors that the object has forgotten since. */
 static enum rd_err append_expiry(struct arena *arena, const struct old_sibling *ttl,
                                  struct resp_slice vector, struct buf *out) {
-    struct ormap_expiry expiry = {ttl->dot, ttl->stamp, ttl->key_expires_ms, {0}};
+    struct ormap_expiry expiry = {
+        .dot = ttl->dot, .stamp = ttl->stamp, .expires_ms = ttl->key_expires_ms};
     struct resp_slice floors, encoded;
     enum rd_err err = old_ttl_split(ttl->value, &expiry.saw, &floors) ? RD_OK : RD_EPROTO;
     if (err == RD_OK)

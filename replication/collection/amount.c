@@ -57,7 +57,8 @@ void increment_follow(struct increment *so_far, const struct increment *next) {
         *so_far = *next;
         return;
     }
-    so_far->adds = true;
+    so_far->adds |= next->adds;
+    so_far->sets_expiry |= next->sets_expiry;
     amount_add(&so_far->step, &next->step);
 }
 

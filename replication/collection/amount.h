@@ -29,6 +29,7 @@ enum increment_from {
 /* How a new value came about. Zeroed: not by increments. */
 struct increment {
     bool adds;
+    bool sets_expiry; /* of a field, which keeps its siblings: HEXPIRE and its like */
     enum increment_from from;
     struct amount step; /* all increments together */
 };
@@ -44,7 +45,7 @@ struct increment increment_whole(int64_t step);
  * large that sums might be: then the result is written like any other value. */
 struct increment increment_real(long double step, long double result);
 
-/* Makes `*so_far` what it is when `next`, which adds, comes behind it. */
+/* Makes `*so_far` what it is when `next`, which adds or sets the expiry, comes behind it. */
 void increment_follow(struct increment *so_far, const struct increment *next);
 
 /* Adds `other` to `*amount`, or takes it away. */

@@ -81,8 +81,9 @@ static uint64_t lapsed_in_leaf(const struct btree_walk *walk, const struct ormap
     uint64_t last_ms = 0;
     for (uint32_t i = walk->first; i < walk->end; i++) {
         struct resp_slice rest = btree_node_entry(&walk->leaf, i).value;
+        const uint64_t field_ms = ormap_siblings_own_expiry(rest);
         while (ormap_sibling_next(&rest, &sibling)) {
-            const uint64_t ms = ormap_sibling_expires_ms(&sibling, context);
+            const uint64_t ms = ormap_sibling_expires_ms(&sibling, field_ms, context);
             last_ms = most(last_ms, ms < now_ms ? ms : 0);
         }
     }

@@ -20,6 +20,7 @@ replication_collection_libcollection_a_SOURCES = \
 	replication/collection/collection_write.c \
 	replication/collection/element_key.h \
 	replication/collection/json_element.h \
+	replication/collection/expiry.h \
 	replication/collection/kind.h \
 	replication/collection/ormap.h \
 	replication/collection/ormap_bytes.h \
@@ -73,3 +74,8 @@ EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_ormap/head \
 	tests/fuzz/corpus/fuzz_ormap/hint \
 	tests/fuzz/corpus/fuzz_ormap/husk
+
+dist_check_SCRIPTS += tests/models/expiry.py
+if PLAIN
+TESTS += tests/models/expiry.py
+endif

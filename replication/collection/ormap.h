@@ -53,7 +53,7 @@ struct ormap_update {
 struct ormap_change {
     enum ormap_change_kind {
         ORMAP_PUT,       /* replaces all siblings of the name by `value` */
-        ORMAP_INCREMENT, /* adds a sibling; `value` is what the writer sees afterwards */
+        ORMAP_INCREMENT, /* adds a sibling if it `adds`; `value` is what the writer sees then */
         ORMAP_REMOVE,
         ORMAP_REMOVE_RANGE /* the names from `name` up to `high`, as in a btree_range */
     } kind;
@@ -95,10 +95,13 @@ struct ormap_write {
     bool sets_expiry;        /* EXPIRE or PERSIST: all that is there goes by `key_expires_ms` */
     bool renews;             /* that gets the stamp of the newest EXPIRE (values/lifetime.h) */
     uint64_t key_expires_ms; /* what new siblings inherit */
+    /* Of that EXPIRE, from now on; zeroed: it gets none. With one, `clears` may come with it. */
+    struct expiry_span span;
 
     /* Only for increments: */
-    enum kind kind; /* of the elements */
-    bool is_agreed; /* all home replicas have just this copy */
+    enum kind kind;  /* of the elements */
+    bool keeps_dots; /* the name's other siblings may be given the expiry of an increment */
+    bool is_agreed;  /* all home replicas have just this copy */
     /* They all have stored the actor's writes up to this counter, and nothing that this copy
      * lacks. 0: that is not known. */
     uint64_t stable_counter;

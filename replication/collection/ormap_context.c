@@ -1,26 +1,36 @@
 /* Causal contexts. See ormap_context.h.
  *
  * Encoding of an EXPIRE (ormap_bytes.h): its dot, its stamp as a word, its time as a number, and
- * what it saw as a string. */
+ * what it saw as a string. If the stamp has the bit HAS_SPAN, the span follows as two numbers. */
 #include "replication/collection/ormap_context.h"
 
 #include "replication/collection/ormap_bytes.h"
 #include "replication/version/hlc.h"
 
-#define EXPIRY_MAX_BYTES (DOT_MAX_BYTES + 8 + 2 * VARINT_MAX_BYTES) /* beside what it saw */
+#define EXPIRY_MAX_BYTES (DOT_MAX_BYTES + 8 + 4 * VARINT_MAX_BYTES) /* beside what it saw */
+#define HAS_SPAN (HLC_MAX_STAMP + 1)
 
 bool ormap_expiry_next(struct resp_slice *rest, struct ormap_expiry *out) {
     struct resp_slice at = *rest;
     if (at.len == 0 || !take_dot(&at, &out->dot) || !take_word(&at, &out->stamp) ||
         !take_number(&at, &out->expires_ms) || !take_string(&at, &out->saw))
         return false;
+    out->span = (struct expiry_span){0};
+    if ((out->stamp & HAS_SPAN) != 0 &&
+        (!take_number(&at, &out->span.since_ms) || !take_number(&at, &out->span.until_ms) ||
+         out->span.since_ms == 0))
+        return false;
+    out->stamp &= ~HAS_SPAN;
     *rest = at;
     return true;
 }
 
 static uint8_t *put_expiry(uint8_t *at, const struct ormap_expiry *expiry) {
-    at = put_word(at + dot_write(&expiry->dot, at), expiry->stamp);
-    return put_string(put_number(at, expiry->expires_ms), expiry->saw);
+    const struct expiry_span *span = &expiry->span;
+    at += dot_write(&expiry->dot, at);
+    at = put_word(at, expiry->stamp | (span->since_ms != 0 ? HAS_SPAN : 0));
+    at = put_string(put_number(at, expiry->expires_ms), expiry->saw);
+    return span->since_ms != 0 ? put_number(put_number(at, span->since_ms), span->until_ms) : at;
 }
 
 /* Below 0 if `a` is the newer one. */
@@ -36,9 +46,8 @@ bool ormap_context_is_valid(const struct ormap_context *context) {
     if (!vector_is_valid(context->vector))
         return false;
     for (; ormap_expiry_next(&rest, &expiry); newer = expiry)
-        if (compare(&newer, &expiry) >= 0 || expiry.stamp > HLC_MAX_STAMP ||
-            !vector_has(context->vector, &expiry.dot) || !vector_is_valid(expiry.saw) ||
-            !vector_covers(context->vector, expiry.saw))
+        if (compare(&newer, &expiry) >= 0 || !vector_has(context->vector, &expiry.dot) ||
+            !vector_is_valid(expiry.saw) || !vector_covers(context->vector, expiry.saw))
             return false;
     return rest.len == 0;
 }
@@ -83,6 +92,46 @@ enum rd_err ormap_context_join(struct arena *arena, const struct ormap_context *
     return err;
 }
 
+uint64_t ormap_expiries_prolong(struct resp_slice expiries, uint64_t ms) {
+    struct ormap_expiry expiry;
+    for (struct resp_slice rest = expiries; ms != 0 && ormap_expiry_next(&rest, &expiry);) {
+        if (expiry_prolongs(expiry.span.since_ms, expiry.expires_ms, ms)) {
+            ms = expiry.expires_ms;
+            rest = expiries; /* one that was passed over may prolong this one */
+        }
+    }
+    return ms;
+}
+
+uint64_t ormap_expiries_deadline(struct resp_slice expiries, const struct dot *dot, uint64_t stamp,
+                                 uint64_t inherited_ms) {
+    struct ormap_expiry expiry;
+    uint64_t first_ms = 0;
+    size_t count = 0;
+    bool is_covered = false, has_old = false; /* `old`: without a span */
+    for (struct resp_slice rest = expiries; ormap_expiry_next(&rest, &expiry); count++) {
+        const bool is_old = expiry.span.since_ms == 0;
+        if (expiry_covers(expiry.span, stamp, dot != NULL ? inherited_ms : 0) ||
+            (dot != NULL && !(is_old && has_old) && vector_has(expiry.saw, dot))) {
+            first_ms = lifetime_earlier(first_ms, expiry.expires_ms);
+            is_covered = true;
+            has_old |= is_old;
+        }
+    }
+    if (!is_covered)
+        return inherited_ms;
+    return count > 1 ? ormap_expiries_prolong(expiries, first_ms) : first_ms;
+}
+
+uint64_t ormap_expiries_since_ms(struct resp_slice expiries, uint64_t now_ms) {
+    struct ormap_expiry expiry;
+    uint64_t since_ms = now_ms;
+    for (struct resp_slice rest = expiries; ormap_expiry_next(&rest, &expiry);)
+        if (!expiry_passed(ormap_expiries_prolong(expiries, expiry.expires_ms), now_ms))
+            since_ms = lifetime_earlier(since_ms, expiry.span.since_ms);
+    return since_ms;
+}
+
 bool ormap_expiry_of(const struct ormap_context *context, const struct dot *dot,
                      struct ormap_expiry *out) {
     struct ormap_expiry expiry;
@@ -110,8 +159,8 @@ enum rd_err ormap_expiries_alive(struct arena *arena, struct resp_slice expiries
     struct ormap_expiry expiry;
     if (first == NULL)
         return RD_ENOMEM;
-    while (ormap_expiry_next(&expiries, &expiry))
-        if (!expiry_passed(expiry.expires_ms, now_ms))
+    for (struct resp_slice rest = expiries; ormap_expiry_next(&rest, &expiry);)
+        if (!expiry_passed(ormap_expiries_prolong(expiries, expiry.expires_ms), now_ms))
             at = put_expiry(at, &expiry);
     *out = bytes_between(first, at);
     return RD_OK;

@@ -1,13 +1,12 @@
 /* The causal context of a range of names (ormap.h): which writes are known for them, and the
- * EXPIREs among these that nothing has replaced.
- *
- * Expiry has these rules. A sibling goes by the newest EXPIRE that has seen it,
- * and otherwise by the expiry that it inherited from its key when it was written.
+ * EXPIREs among these that nothing has replaced. expiry.h says which siblings go by them. One with
+ * a span also covers all that it has seen.
  *
  * Results are parts of the arguments, or lie in `arena`. The only error is RD_ENOMEM. */
 #ifndef RD_REPLICATION_COLLECTION_ORMAP_CONTEXT_H
 #define RD_REPLICATION_COLLECTION_ORMAP_CONTEXT_H
 
+#include "replication/collection/expiry.h"
 #include "replication/version/vector.h"
 
 /* Zeroed: nothing is known. All borrowed. */
@@ -22,18 +21,8 @@ struct ormap_expiry {
     uint64_t stamp;
     uint64_t expires_ms;   /* 0: never */
     struct resp_slice saw; /* the vector that its writer had for these names */
+    struct expiry_span span;
 };
-
-/* The earlier of two times, of which 0 is never. */
-static inline uint64_t lifetime_earlier(uint64_t a, uint64_t b) {
-    return a == 0 || (b != 0 && b < a) ? b : a;
-}
-
-/* True if what expires at `expires_ms` (0: never) has at `wall_ms`. As in Redis it is there until
- * its last millisecond is over. */
-static inline bool expiry_passed(uint64_t expires_ms, uint64_t wall_ms) {
-    return expires_ms != 0 && expires_ms < wall_ms;
-}
 
 /* True if both are well-formed and agree; they may come from anywhere. */
 bool ormap_context_is_valid(const struct ormap_context *context);
@@ -48,7 +37,17 @@ enum rd_err ormap_context_join(struct arena *arena, const struct ormap_context *
 /* Reads the first of encoded EXPIREs, and shortens `*rest`. False: there is none. */
 bool ormap_expiry_next(struct resp_slice *rest, struct ormap_expiry *out);
 
-/* The EXPIRE that the sibling with that dot goes by. False: there is none. */
+/* The deadline `ms` of one of `expiries`, as the others prolong it. */
+uint64_t ormap_expiries_prolong(struct resp_slice expiries, uint64_t ms);
+
+/* The deadline that `expiries` give a sibling. `dot` NULL: it is alive, and its dot not known. */
+uint64_t ormap_expiries_deadline(struct resp_slice expiries, const struct dot *dot, uint64_t stamp,
+                                 uint64_t inherited_ms);
+
+/* When the span of an EXPIRE begins that replaces `expiries` at `now_ms`. */
+uint64_t ormap_expiries_since_ms(struct resp_slice expiries, uint64_t now_ms);
+
+/* The newest EXPIRE that has seen that dot. False: there is none. */
 bool ormap_expiry_of(const struct ormap_context *context, const struct dot *dot,
                      struct ormap_expiry *out);
 
@@ -56,7 +55,7 @@ bool ormap_expiry_of(const struct ormap_context *context, const struct dot *dot,
 enum rd_err ormap_expiry_encode(struct arena *arena, const struct ormap_expiry *expiry,
                                 struct resp_slice *out);
 
-/* Those of `expiries` whose time has not passed at `now_ms`. */
+/* Those of `expiries` whose deadline, as prolonged, has not passed at `now_ms`. */
 enum rd_err ormap_expiries_alive(struct arena *arena, struct resp_slice expiries, uint64_t now_ms,
                                  struct resp_slice *out);
 

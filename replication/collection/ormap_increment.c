@@ -233,6 +233,24 @@ static enum rd_err gather(struct counter counter, struct resp_slice *siblings) {
                : err;
 }
 
+/* Gives `*siblings` that expiry of their own (ormap_sibling.h). */
+static enum rd_err set_expiry(struct counter counter, uint64_t expires_ms,
+                              struct resp_slice *siblings) {
+    struct ormap_sibling sibling;
+    bool differs = false;
+    for (struct resp_slice rest = *siblings; !differs && ormap_sibling_next(&rest, &sibling);)
+        differs = sibling.expires_ms != expires_ms;
+    if (!differs)
+        return RD_OK;
+    for (struct resp_slice rest = *siblings; ormap_sibling_next(&rest, &sibling);) {
+        sibling.expires_ms = expires_ms;
+        sibling.stamp += sibling.stamp < HLC_MAX_STAMP; /* all of them, so their order stays */
+        if (push(&counter, &sibling) != RD_OK)
+            return RD_ENOMEM;
+    }
+    return ormap_siblings_encode(counter.arena, counter.siblings, counter.count, siblings);
+}
+
 /* The siblings that stay beside the new increment. */
 static enum rd_err find_old(const struct counter *counter, const struct ormap *map,
                             const struct ormap_change *change, const struct ormap_sibling *put,
@@ -242,8 +260,10 @@ static enum rd_err find_old(const struct counter *counter, const struct ormap *m
         return make_written_base(counter, &increment->step, *put, out);
     if (increment->from == INCREMENT_FROM_NOTHING || counter->write->clears)
         return RD_OK;
-    const enum rd_err err = btree_find(&map->tree, change->name, out);
-    if (err != RD_OK)
+    enum rd_err err = btree_find(&map->tree, change->name, out);
+    if (err == RD_OK && counter->write->keeps_dots)
+        err = set_expiry(*counter, change->expires_ms, out);
+    if (err != RD_OK || !increment->adds)
         return err == RD_ENOTFOUND ? RD_OK : err;
     return counter->write->is_agreed && is_worth_gathering(counter, *out) ? gather(*counter, out)
                                                                           : RD_OK;
@@ -280,6 +300,10 @@ enum rd_err ormap_increment_add(struct arena *arena, const struct ormap *map,
     increment.increments = 1;
     increment.value = (struct resp_slice){step, amount_write(&change->increment->step, step)};
     enum rd_err err = find_old(&counter, map, change, put, &old);
+    if (err == RD_OK && !change->increment->adds) {
+        *out = old;
+        return RD_OK;
+    }
     if (err == RD_OK)
         err = append_old(&counter, &old, &increment.dot);
     if (err == RD_OK)

@@ -8,6 +8,11 @@
  * last of them, which keeps its dot. Where one dot stands for more increments on one side of a join
  * than on the other, the wider one wins.
  *
+ * HEXPIRE changes the expiry in the siblings of its field, and keeps their dots. So a removal that
+ * has seen them takes them all the same. It adds 1 to their stamps, and in a join the expiry of the
+ * higher stamp wins; of equal ones the longer. One sibling has the expiry of the *field*: the value
+ * that wins, or else the oldest increment. All others that were written by then go with it.
+ *
  * Redis rounds after each increment by a fraction. So where the sum would show otherwise, an
  * increment also has a hash of the sum, as a word, and the value that its writer replied. That
  * value is shown for as long as the sum is the same.
@@ -35,8 +40,9 @@ bool ormap_sibling_next(struct resp_slice *rest, struct ormap_sibling *out);
 /* Its value, if there is one sibling only, and that is no increment. False otherwise. */
 bool ormap_siblings_only_value(struct resp_slice siblings, struct resp_slice *out);
 
-/* When it expires in the context of its name; 0: never. */
-uint64_t ormap_sibling_expires_ms(const struct ormap_sibling *sibling,
+/* When it expires in the context of its name; 0: never. `field_ms`: ormap_siblings_own_expiry of
+ * all siblings of that name. */
+uint64_t ormap_sibling_expires_ms(const struct ormap_sibling *sibling, uint64_t field_ms,
                                   const struct ormap_context *context);
 
 /* What it adds, if it is an increment. */
@@ -59,7 +65,7 @@ enum rd_err ormap_siblings_join(struct arena *arena, struct resp_slice a,
                                 struct resp_slice a_vector, struct resp_slice b,
                                 struct resp_slice b_vector, struct resp_slice *out);
 
-/* The expiry of its own that a reader sees of an element: that of its newest sibling. */
+/* The expiry of its own that a reader sees of an element: that of the field. */
 uint64_t ormap_siblings_own_expiry(struct resp_slice siblings);
 
 /* ---- ormap_value.c: what the siblings of an element of each kind come to --------------------- */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/values/counter.h"
 #include "replication/version/codec.h"
 
 void client_reply_release(struct client_reply *reply) {
@@ -40,6 +41,8 @@ void client_reply_see(const struct client_glance *glance, struct client_reply *o
     client_reply_init(out);
     if (glance->object.data != NULL)
         out->err = object_decode_whole(glance->object.data, glance->object.len, &out->object);
+    if (out->err == RD_OK && out->object.count > 1) /* the reader tells whether it has expired */
+        out->err = counter_fold_string(&out->object, 0);
 }
 
 enum rd_err client_reply_take_key(const struct buf *keys, size_t *at, struct resp_slice *out) {

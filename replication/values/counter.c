@@ -1,41 +1,9 @@
-/* Reading counters. See counter.h.
- *
- * The value of a part: what it shows; its id and `total`, 8 bytes big-endian each; its writes as a
- * varint; its sum; and in one byte the length of all behind what it shows. */
+/* Reading counters. See counter.h. */
 #include "replication/values/counter.h"
 
 #include <stdlib.h>
-#include <string.h>
 
-#include "replication/version/bytes.h"
 #include "replication/version/hlc.h"
-#include "replication/version/varint.h"
-
-size_t part_write(const struct part *part, uint8_t *at) {
-    uint8_t *tail = at + part->shown.len;
-    size_t n = 16;
-    if (part->shown.len > 0)
-        memcpy(at, part->shown.data, part->shown.len);
-    bytes_put_u64(tail, part->id);
-    bytes_put_u64(tail + 8, part->total);
-    n += varint_write(tail + n, part->writes);
-    n += amount_write(&part->sum, tail + n);
-    tail[n] = (uint8_t)(n + 1);
-    return part->shown.len + n + 1;
-}
-
-bool part_read(struct resp_slice value, struct part *out) {
-    size_t len = value.len == 0 ? 0 : value.data[value.len - 1], at = 16;
-    if (len <= at || len > value.len)
-        return false;
-    const struct resp_slice tail = {value.data + value.len - len, len - 1};
-    out->shown = (struct resp_slice){value.data, value.len - len};
-    out->id = bytes_get_u64(tail.data);
-    out->total = bytes_get_u64(tail.data + 8);
-    return varint_get(tail.data, tail.len, &at, &out->writes) == RD_OK && out->writes > 0 &&
-           out->writes < VERSION_MAX_COUNTER && amount_read(tail, &at, &out->sum) == RD_OK &&
-           at == tail.len;
-}
 
 /* ---- siblings -------------------------------------------------------------------------------- */
 
@@ -153,7 +121,10 @@ static struct sibling *show(struct fold *fold, const struct term *term, struct r
     *sibling = *term->sibling;
     sibling->part = false;
     sibling->expires_ms = lifetime_ms(&fold->lifetimes, term->sibling);
-    fold->err = blob_new(value.data, value.len, &sibling->value);
+    if (value.data == sibling->value->bytes && value.len == sibling->value->len)
+        blob_ref(sibling->value);
+    else
+        fold->err = blob_new(value.data, value.len, &sibling->value);
     if (fold->err != RD_OK)
         return NULL;
     fold->shown.count++;
@@ -242,15 +213,10 @@ static enum rd_err fold_all(struct object *object, uint64_t wall_ms) {
 }
 
 bool counter_is_string(const struct object *object) {
-    bool strings = false, ttls = false;
-    for (uint32_t i = 0; i < object->count; i++) {
-        const struct sibling *sibling = &object->siblings[i];
-        if (sibling_is_floors(sibling) || (sibling->kind == KIND_STRING && sibling->part))
+    for (uint32_t i = 0; i < object->count; i++)
+        if (object->siblings[i].kind == KIND_TTL || object->siblings[i].part)
             return true;
-        strings |= sibling->kind == KIND_STRING;
-        ttls |= sibling->kind == KIND_TTL;
-    }
-    return strings && ttls;
+    return false;
 }
 
 bool counter_take_simple(struct counter *counter, const struct object *object,
@@ -258,6 +224,8 @@ bool counter_take_simple(struct counter *counter, const struct object *object,
     if (object->count == 0 || !object->siblings[0].part)
         return false;
     for (const struct sibling *at = object->siblings; at < object->siblings + object->count; at++) {
+        if (lifetime_has_span(at) && !expiry_passed(at->key_expires_ms, wall_ms))
+            continue;
         if (at->kind != KIND_STRING || sibling_expired(at, wall_ms))
             return false;
         const struct resp_slice value = {at->value->bytes, at->value->len};
@@ -278,6 +246,8 @@ enum rd_err counter_fold_simple(const struct object *object, uint64_t wall_ms,
     *out = object->siblings[0];
     out->part = false;
     out->summed = true;
+    if (object->count > counter.parts)
+        out->expires_ms = lifetime_of_key(object, wall_ms);
     return blob_new(value.data, value.len, &out->value);
 }
 

@@ -24,24 +24,6 @@
 #include "replication/values/floors.h"
 #include "replication/values/lifetime.h"
 
-/* What the value of a part says. */
-struct part {
-    struct resp_slice shown; /* the counter's value, as its writer saw it */
-    uint64_t total;          /* amount_hash of what that was the value of; 0: it sums up parts */
-    uint64_t id;             /* dot_name of its first dot */
-    uint64_t writes;         /* how often it has been written, from 1 */
-    struct amount sum;
-};
-
-/* So many bytes a part takes at most beside `shown`. */
-#define PART_MAX_BYTES (8 + 8 + 10 + AMOUNT_MAX_BYTES + 1)
-
-/* Encodes it at `at`, and returns how many bytes it took. */
-size_t part_write(const struct part *part, uint8_t *at);
-
-/* Decodes one; `out->shown` points into `value`. False: it is none, and counts as a base. */
-bool part_read(struct resp_slice value, struct part *out);
-
 /* ---- siblings -------------------------------------------------------------------------------- */
 
 /* A base or a part that is no husk. Borrowed from the object. */
@@ -97,7 +79,7 @@ struct resp_slice counter_value(const struct counter *counter, uint8_t room[AMOU
 
 /* ---- for readers ----------------------------------------------------------------------------- */
 
-/* True if a string is a part, or has an EXPIRE or floors beside it. */
+/* True if there is a part, an EXPIRE or floors among the siblings. */
 bool counter_is_string(const struct object *object);
 
 /* Makes of a reader's own copy of such an object one with ordinary strings: the counter's value
@@ -108,7 +90,8 @@ enum rd_err counter_fold_string(struct object *object, uint64_t wall_ms);
 
 /* Takes in the siblings of a *simple* counter, as most are, except `but` (may be NULL). That is a
  * string with parts, of which one is newest, and at most one base, a number. All are alive at
- * `wall_ms`, and no EXPIRE or floors stand beside them. False: the object is something else. */
+ * `wall_ms`, and only EXPIREs with a span that have not passed stand beside them. False: the object
+ * is something else. */
 bool counter_take_simple(struct counter *counter, const struct object *object,
                          const struct sibling *but, uint64_t wall_ms);
 

@@ -335,7 +335,7 @@ static const struct sibling *floors_as_they_are(const struct ledger *ledger) {
         return NULL;
     for (uint32_t i = 0; i < ledger->lifetimes.count; i++) {
         const struct sibling *ttl = ledger->lifetimes.ttls[i];
-        if (!expiry_passed(ttl->key_expires_ms, ledger->wall_ms))
+        if (!lifetime_is_over(&ledger->lifetimes, ttl, ledger->wall_ms))
             continue;
         if (found != NULL || !sibling_is_floors(ttl))
             return NULL;
@@ -377,17 +377,34 @@ static bool is_foreign(const struct plan *plan, const struct sibling *ttl) {
     return ttl->key_expires_ms != plan->change->was_ms;
 }
 
-/* An EXPIRE stays only with a string that it may be about, and until there is a newer one. */
+/* An EXPIRE stays until there is a newer one, and only while it may be about a string. One with a
+ * span is about the parts that have not arrived yet, too. */
 static void keep_expires(struct plan *plan) {
     const struct ledger *ledger = &plan->ledger;
-    if (!plan->keeps_strings || plan->change->expires_ms != plan->change->was_ms)
+    if (plan->change->expires_ms != plan->change->was_ms)
         return;
+    const bool goes_on = plan->change->increment.from == INCREMENT_FROM_READ &&
+                         object_winner(ledger->object, ledger->wall_ms) != NULL;
     for (uint32_t i = 0; i < ledger->object->count; i++) {
         const struct sibling *ttl = &ledger->object->siblings[i];
-        if (ttl->kind == KIND_TTL && !expiry_passed(ttl->key_expires_ms, ledger->wall_ms) &&
-            !sibling_is_floors(ttl) && !is_foreign(plan, ttl))
+        if (ttl->kind != KIND_TTL || lifetime_is_over(&ledger->lifetimes, ttl, ledger->wall_ms))
+            continue;
+        if (lifetime_has_span(ttl) ? goes_on : plan->keeps_strings && !is_foreign(plan, ttl))
             keep(plan, ttl);
     }
+}
+
+/* When the span of a new EXPIRE begins: early enough for all that stays, and for all that the
+ * EXPIREs which it replaces have covered. */
+static uint64_t find_since_ms(const struct plan *plan) {
+    const struct ledger *ledger = &plan->ledger;
+    uint64_t since_ms = ledger->wall_ms;
+    for (uint32_t i = 0; i < ledger->object->count; i++) {
+        const struct sibling *at = &ledger->object->siblings[i];
+        if (!lifetime_is_over(&ledger->lifetimes, at, ledger->wall_ms))
+            since_ms = lifetime_earlier(since_ms, at->expires_ms);
+    }
+    return since_ms;
 }
 
 static enum rd_err make_expire(struct plan *plan, const struct dot *dot) {
@@ -395,12 +412,14 @@ static enum rd_err make_expire(struct plan *plan, const struct dot *dot) {
     const struct lifetimes *old = &plan->ledger.lifetimes;
     const bool renews = plan->change->renews && old->count > 0;
     struct version seen = {0};
+    enum rd_err err = RD_OK;
     *ttl = (struct sibling){.dot = *dot,
                             .stamp = renews ? old->ttls[0]->stamp : plan->stamp,
                             .key_expires_ms = plan->change->expires_ms,
                             .kind = KIND_TTL};
-    enum rd_err err = version_copy(&plan->ledger.object->version, &seen);
-    if (err == RD_OK)
+    if (plan->change->has_span)
+        ttl->expires_ms = find_since_ms(plan);
+    else if ((err = version_copy(&plan->ledger.object->version, &seen)) == RD_OK)
         err = version_advance(&seen, dot);
     if (err == RD_OK)
         err = floors_encode(&seen, &plan->expiring, &ttl->value);
@@ -409,7 +428,7 @@ static enum rd_err make_expire(struct plan *plan, const struct dot *dot) {
 }
 
 /* Gives what is added its dots, from `next` on. A new part carries the expiry of its key; whatever
- * stays needs an EXPIRE if that is another one now. */
+ * stays or may still arrive needs an EXPIRE if that is another one now. */
 static void name_additions(struct plan *plan, struct dot next) {
     for (enum addition i = ADDS_FLOORS; i <= ADDS_BASE; i++) {
         plan->added[i].dot = next;
@@ -422,7 +441,8 @@ static void name_additions(struct plan *plan, struct dot next) {
              make_part(&plan->part, plan->change, &next, plan->stamp, &plan->added[ADDS_PART]));
         next.counter++;
     }
-    if (plan->keeps_strings && plan->change->expires_ms != plan->change->was_ms)
+    if ((plan->keeps_strings || plan->change->has_span) &&
+        plan->change->expires_ms != plan->change->was_ms)
         note(&plan->ledger, make_expire(plan, &next));
 }
 

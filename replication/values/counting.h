@@ -17,19 +17,19 @@
 #ifndef RD_REPLICATION_VALUES_COUNTING_H
 #define RD_REPLICATION_VALUES_COUNTING_H
 
-#include "replication/values/floors.h"
 #include "replication/values/object.h"
 
 #define COUNTING_PARTS 4
 #define COUNTING_FLOORS 64
 
-/* What commands have done to a string that is, or is to become, a counter. */
+/* What commands have done to a string, if that is only to increment it or change its expiry. */
 struct counter_change {
     struct increment increment; /* unless it `adds`, only the expiry is new */
     struct resp_slice value;    /* borrowed: the result of the increment */
     uint64_t was_ms;            /* the key's expiry as it was read; 0: never, or there was no key */
     uint64_t expires_ms;        /* the key's expiry from now on */
     bool renews;                /* that gets the stamp of the newest EXPIRE (lifetime.h) */
+    bool has_span;              /* or a span (collection/expiry.h) */
     bool is_agreed;             /* all home replicas are known to have just the object */
     bool has_far;               /* some of them may be in other regions */
 };

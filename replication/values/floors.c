@@ -1,13 +1,42 @@
-/* Floors. See floors.h.
+/* Parts and floors. See floors.h.
  *
- * Encoding of each: the part's id, 8 bytes big-endian; its actor and its writes, as a dot; the
+ * Encoding of a floor: the part's id, 8 bytes big-endian; its actor and its writes, as a dot; the
  * sum. */
 #include "replication/values/floors.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "replication/version/bytes.h"
 #include "replication/version/varint.h"
+
+/* The value of a part: what it shows; its id and `total`, 8 bytes big-endian each; its writes as a
+ * varint; its sum; and in one byte the length of all behind what it shows. */
+size_t part_write(const struct part *part, uint8_t *at) {
+    uint8_t *tail = at + part->shown.len;
+    size_t n = 16;
+    if (part->shown.len > 0)
+        memcpy(at, part->shown.data, part->shown.len);
+    bytes_put_u64(tail, part->id);
+    bytes_put_u64(tail + 8, part->total);
+    n += varint_write(tail + n, part->writes);
+    n += amount_write(&part->sum, tail + n);
+    tail[n] = (uint8_t)(n + 1);
+    return part->shown.len + n + 1;
+}
+
+bool part_read(struct resp_slice value, struct part *out) {
+    size_t len = value.len == 0 ? 0 : value.data[value.len - 1], at = 16;
+    if (len <= at || len > value.len)
+        return false;
+    const struct resp_slice tail = {value.data + value.len - len, len - 1};
+    out->shown = (struct resp_slice){value.data, value.len - len};
+    out->id = bytes_get_u64(tail.data);
+    out->total = bytes_get_u64(tail.data + 8);
+    return varint_get(tail.data, tail.len, &at, &out->writes) == RD_OK && out->writes > 0 &&
+           out->writes < VERSION_MAX_COUNTER && amount_read(tail, &at, &out->sum) == RD_OK &&
+           at == tail.len;
+}
 
 #define FLOOR_MAX_BYTES (8 + DOT_MAX_BYTES + AMOUNT_MAX_BYTES)
 

@@ -1,4 +1,4 @@
-/* Floors: how much of a counter's part (counter.h) has been removed.
+/* The parts of a counter (counter.h), and their *floors*: how much of a part has been removed.
  *
  * SET and DEL drop the parts that they see. The actor of such a part may not know that yet,
  * and go on with it: then a later sibling of the part turns up, whose sum includes what was
@@ -8,14 +8,32 @@
  * Floors stand behind the vector of a KIND_TTL sibling (lifetime.h):
  * - those of removals in one that is about no dot, and has expired from the start (FLOORS_MS), so
  *   that nobody takes it for a value or an expiry;
- * - those of an EXPIRE in its own sibling. They count once its time has come, unless there is a
- *   newer EXPIRE. */
+ * - those of an EXPIRE in its own sibling. They count once its time has come, unless another
+ *   EXPIRE overrules it. */
 #ifndef RD_REPLICATION_VALUES_FLOORS_H
 #define RD_REPLICATION_VALUES_FLOORS_H
 
 #include "base/blob.h"
 #include "replication/collection/amount.h"
 #include "replication/version/version.h"
+
+/* What the value of a part says. */
+struct part {
+    struct resp_slice shown; /* the counter's value, as its writer saw it */
+    uint64_t total;          /* amount_hash of what that was the value of; 0: it sums up parts */
+    uint64_t id;             /* dot_name of its first dot */
+    uint64_t writes;         /* how often it has been written, from 1 */
+    struct amount sum;
+};
+
+/* So many bytes a part takes at most beside `shown`. */
+#define PART_MAX_BYTES (8 + 8 + 10 + AMOUNT_MAX_BYTES + 1)
+
+/* Encodes it at `at`, and returns how many bytes it took. */
+size_t part_write(const struct part *part, uint8_t *at);
+
+/* Decodes one; `out->shown` points into `value`. False: it is none, and counts as a base. */
+bool part_read(struct resp_slice value, struct part *out);
 
 struct floor {
     uint64_t part;      /* its id */

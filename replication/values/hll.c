@@ -169,7 +169,8 @@ static bool holds_one(const struct sibling *sibling, uint64_t wall_ms) {
 }
 
 bool hll_expires_in_part(const struct object *object, uint64_t wall_ms) {
-    if (object->count < 2 || !holds_one(&object->siblings[0], wall_ms)) {
+    if (object->count < 2 || !object_is_plain(object) ||
+        !holds_one(&object->siblings[0], wall_ms)) {
         return false;
     }
     const uint64_t key_ms = object->siblings[0].expires_ms;

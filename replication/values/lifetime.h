@@ -1,18 +1,19 @@
-/* When the siblings of a counter (counter.h) expire, and when a whole key does.
+/* When the siblings of a string expire, and when a whole key does. collection/expiry.h has the
+ * rule.
  *
- * EXPIRE on a counter adds one sibling of KIND_TTL: `key_expires_ms` is the time (0: PERSIST), its
- * value the vector of the object that the writer saw. A base or a part goes by the newest such
- * sibling whose vector covers its dot. One that no EXPIRE has seen goes by the expiry that its key
- * had when it was written (its `expires_ms`). So an EXPIRE that arrives late takes no new increment
- * with it, and an increment that turns up late does not escape.
+ * An expiry is a sibling of KIND_TTL. `key_expires_ms` is its deadline (0: PERSIST), and
+ * `expires_ms` the beginning of its span. One without a span has, in its value, the vector that its
+ * writer saw. Three things are particular to strings:
+ * - SET ... EX stores its deadline in the value. That is an expiry too, of the value and of the
+ *   parts that are added to it (counter.h). An older and shorter EXPIRE does not cover the value.
+ * - A part has one stamp for all its increments. If it has inherited no deadline, and adds to what
+ *   others wrote, it goes with the key however late it is. Otherwise a rate limiter whose side has
+ *   missed the EXPIRE would count on for good.
+ * - A write of the whole value, such as APPEND, replaces the expiries, and keeps their deadline.
  *
- * That inherited expiry may be too early, if the key was prolonged meanwhile. A replica that sees
- * this has the EXPIRE written again (owner/common/duties.h). That keeps its stamp, so it overrules
- * no later one that has not arrived yet.
- *
- * The elements of a collection follow the same rules (collection/ormap.h).
- *
- * Stamps say which EXPIRE is the newest, and are never compared with times of expiry. */
+ * What is written beside an expiry without a span keeps the deadline that it has inherited. That
+ * may be too early. A replica that sees this has the EXPIRE written again (owner/common/duties.h),
+ * with its old stamp, so that it overrules no later one that has not arrived yet. */
 #ifndef RD_REPLICATION_VALUES_LIFETIME_H
 #define RD_REPLICATION_VALUES_LIFETIME_H
 
@@ -26,15 +27,26 @@
 struct lifetimes {
     const struct sibling *ttls[LIFETIME_MOST];
     uint32_t count;
+    const struct sibling *base; /* the newest string that is no part; or NULL */
 };
+
+/* True of an expiry with a span. */
+static inline bool lifetime_has_span(const struct sibling *sibling) {
+    return sibling->kind == KIND_TTL && sibling->expires_ms != 0;
+}
+
+/* The span of an expiry. */
+static inline struct expiry_span lifetime_span(const struct sibling *ttl) {
+    return expiry_span_of(ttl->expires_ms, ttl->key_expires_ms, ttl->stamp);
+}
 
 /* Looks them up. */
 struct lifetimes lifetimes_of(const struct object *object);
 
-/* True if the writer of that EXPIRE had seen the dot. */
+/* True if the writer of that EXPIRE, which has no span, had seen the dot. */
 bool lifetime_covers(const struct sibling *ttl, const struct dot *dot);
 
-/* When `sibling` expires, in wall ms; 0: never. Of a KIND_TTL: the time that it sets. */
+/* When `sibling` expires, in wall ms; 0: never. Of an expiry: its deadline, as prolonged. */
 uint64_t lifetime_ms(const struct lifetimes *lifetimes, const struct sibling *sibling);
 
 /* True if it has expired at `wall_ms`. A husk has, whatever the clock says. */

@@ -144,12 +144,13 @@ uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms) {
         return collection_expires_ms(object->collection);
     struct lifetimes lifetimes = lifetimes_of(object);
     for (uint32_t i = 0; i < lifetimes.count; i++)
-        if (!expiry_passed(lifetimes.ttls[i]->key_expires_ms, wall_ms))
+        if (!lifetime_has_span(lifetimes.ttls[i]) &&
+            !expiry_passed(lifetimes.ttls[i]->key_expires_ms, wall_ms))
             return lifetimes.ttls[i]->key_expires_ms;
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
-        if (!lifetime_is_over(&lifetimes, sibling, wall_ms))
-            return sibling->kind == KIND_STRING ? sibling->expires_ms : sibling->key_expires_ms;
+        if (sibling->kind == KIND_STRING && !lifetime_is_over(&lifetimes, sibling, wall_ms))
+            return lifetime_ms(&lifetimes, sibling);
     }
     return 0;
 }

@@ -5,8 +5,8 @@
  * one of the two orders, in value and expiry, and again once that has passed. `judge` has the
  * exceptions.
  *
- * CK_RUN_CASE=hash runs one type. With RD_PAIRS=open the results of open faults are printed too,
- * and with RD_PAIRS=all each result that is of neither order. */
+ * CK_RUN_CASE=hash runs one type. With RD_PAIRS=all each result is printed that is of neither
+ * order. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,29 +19,7 @@
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define MOST_EXAMPLES 64 /* of one type */
-#define ANY_WRITE (~0U)
 #define MANUAL "doc/operate/regions.md"
-
-/* ---- open faults ----------------------------------------------------------------------------- */
-
-/* Results that are wrong, and have yet to be mended. Only pairs with an expiry can be listed. The
- * test fails if an entry matches no wrong result of one of its types. */
-static const struct open_fault {
-    const char *what;
-    const char *types;
-    unsigned one, other; /* each write has one of these traits */
-} open_faults[] = {
-    {"a new expiry writes a string anew, so it revives it, hides a write, or is lost",
-     "string bitmap hyperloglog", EXPIRES, ANY_WRITE},
-    {"of two expiries the newer one holds, and not the longer", "counter hash set", EXPIRES,
-     EXPIRES},
-    {"what is written beside an expiry does not expire with the key",
-     "counter hash set zset list stream json bloom", EXPIRES, CHANGES | REPLACES},
-    {"what is added beside a replacement expires with the old key", "set zset list", REPLACES,
-     CHANGES},
-    {"a new expiry writes a field anew, and an older value shows after it", "hash", EXPIRES_FIELD,
-     ANY_WRITE},
-};
 
 static bool has_word(const char *text, const char *word, size_t len) {
     for (const char *at = text; *at != 0; at++)
@@ -50,31 +28,12 @@ static bool has_word(const char *text, const char *word, size_t len) {
     return false;
 }
 
-static bool is_about(const struct open_fault *fault, const struct example_type *type) {
-    return has_word(fault->types, type->name, strlen(type->name));
-}
-
-/* The index of the first that matches; COUNT(open_faults) if none does. */
-static size_t find_open_fault(const struct pair *pair) {
-    const unsigned a = pair->writes[0]->traits;
-    const unsigned b = pair->writes[1]->traits;
-    if (pair->start != START_EXPIRING && ((a | b) & (EXPIRES | EXPIRES_FIELD)) == 0)
-        return COUNT(open_faults);
-    for (size_t i = 0; i < COUNT(open_faults); i++) {
-        const struct open_fault *fault = &open_faults[i];
-        if (is_about(fault, pair->type) && (((a & fault->one) != 0 && (b & fault->other) != 0) ||
-                                            ((b & fault->one) != 0 && (a & fault->other) != 0)))
-            return i;
-    }
-    return COUNT(open_faults);
-}
-
 /* ---- judging one result ---------------------------------------------------------------------- */
 
-enum verdict { ORDERED, OWN_EXPIRY, NOT_ORDERED, OPEN, WRONG, VERDICTS };
+enum verdict { ORDERED, OWN_EXPIRY, NOT_ORDERED, WRONG, VERDICTS };
 
 static const char *const verdict_names[VERDICTS] = {"of an order", "with its writer's expiry",
-                                                    "not ordered", "open fault", "WRONG"};
+                                                    "not ordered", "WRONG"};
 
 struct trial {
     struct commands *commands;
@@ -141,11 +100,21 @@ static bool leaves_a_stream(const struct trial *trial, unsigned side) {
            memcmp(result.data + result.len - len, end, len) == 0;
 }
 
+/* The pivot went with the list that the other side has replaced. The new element stays. */
+static bool outlives_its_pivot(struct trial *trial, unsigned side) {
+    const struct example *other = trial->pair->writes[!side];
+    return strncmp(trial->pair->writes[side]->write, "LINSERT", strlen("LINSERT")) == 0 &&
+           (other->traits & REPLACES) != 0 &&
+           (follows(trial, !side, other->write, "LPUSH K new@", NULL) ||
+            follows(trial, !side, other->write, "RPUSH K new@", NULL));
+}
+
 static bool is_not_ordered(struct trial *trial) {
     const char *const forms[2][2] = {{trial->pair->writes[0]->write, effect_of(trial, 0)},
                                      {trial->pair->writes[1]->write, effect_of(trial, 1)}};
     for (unsigned side = 0; side < 2; side++) {
-        if (hides_the_other(trial, side) || leaves_a_stream(trial, side))
+        if (hides_the_other(trial, side) || leaves_a_stream(trial, side) ||
+            outlives_its_pivot(trial, side))
             return true;
         for (unsigned choice = 1; choice < 4; choice++) {
             const char *own = forms[side][choice & 1];
@@ -164,14 +133,11 @@ static enum verdict judge(struct trial *trial) {
         return ORDERED;
     if (has_own_expiry(trial, 0, a, b) || has_own_expiry(trial, 1, b, a))
         return OWN_EXPIRY;
-    if (is_not_ordered(trial))
-        return NOT_ORDERED;
-    return find_open_fault(trial->pair) < COUNT(open_faults) ? OPEN : WRONG;
+    return is_not_ordered(trial) ? NOT_ORDERED : WRONG;
 }
 
 static bool is_printed(enum verdict verdict) {
-    const char *wanted = getenv("RD_PAIRS");
-    return verdict >= (wanted == NULL ? WRONG : strcmp(wanted, "all") == 0 ? OWN_EXPIRY : OPEN);
+    return verdict >= (getenv("RD_PAIRS") == NULL ? WRONG : OWN_EXPIRY);
 }
 
 static void print_trial(struct trial *trial, enum pair_cut cut, enum verdict verdict) {
@@ -227,7 +193,6 @@ static struct pair *list_pairs(const struct example_type *type, enum pair_cut cu
 
 struct tally {
     size_t verdicts[VERDICTS];
-    size_t faults[COUNT(open_faults)];
 };
 
 static void try_pairs(struct commands *commands, const struct example_type *type, enum pair_cut cut,
@@ -240,8 +205,6 @@ static void try_pairs(struct commands *commands, const struct example_type *type
         struct trial trial = {commands, &pairs[i], &results[i], {0}};
         const enum verdict verdict = judge(&trial);
         tally->verdicts[verdict]++;
-        if (verdict == OPEN)
-            tally->faults[find_open_fault(&pairs[i])]++;
         if (is_printed(verdict))
             print_trial(&trial, cut, verdict);
         buf_free(&trial.scratch);
@@ -264,10 +227,6 @@ START_TEST(results_are_those_of_an_order) {
         printf(" %zu %s%s", tally.verdicts[i], verdict_names[i], i + 1 < VERDICTS ? "," : "\n");
     fflush(stdout);
     ck_assert_uint_eq(tally.verdicts[WRONG], 0);
-    for (size_t i = 0; i < COUNT(open_faults) && !test_is_slow(); i++)
-        ck_assert_msg(tally.faults[i] > 0 || !is_about(&open_faults[i], type),
-                      "mended, so take %s out of this open fault: %s", type->name,
-                      open_faults[i].what);
 }
 END_TEST
 

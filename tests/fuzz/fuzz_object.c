@@ -103,12 +103,13 @@ static void must_glance(const struct object *object, const uint8_t *bytes, size_
     if (object == NULL) {
         return;
     }
-    if (!object_is_plain(object)) {
-        assert(err == RD_EPROTO);
+    const bool is_plain = object_is_plain(object); /* else it may be a renewed string */
+    if (!is_plain && err == RD_EPROTO) {
         return;
     }
     const struct sibling *winner = object_winner(object, len);
-    assert(err == RD_OK && glance.count == object->count && glance.found == (winner != NULL));
+    assert(err == RD_OK && glance.count == object->count - !is_plain);
+    assert(glance.found == (winner != NULL));
     assert(winner == NULL || glance.value.len == winner->value->len);
 }
 

@@ -212,7 +212,7 @@ static enum rd_err put(struct elements *elements, struct element element,
     if (increment != NULL &&
         (element.increment = sum_increments(elements, &slot, increment)) == NULL)
         return RD_ENOMEM;
-    if (increment != NULL && !elements->is_crowded)
+    if (increment != NULL && increment->adds && !elements->is_crowded)
         elements->is_crowded = has_many_increments(elements, &slot);
     if (state->has_scores)
         elements_move_member(elements, &slot, &element);
@@ -240,7 +240,7 @@ enum rd_err elements_increment(struct elements *elements, struct resp_slice name
                                const struct increment *increment) {
     const enum rd_err err =
         put(elements, (struct element){.name = name, .value = value, .expires_ms = expires_ms},
-            increment->adds && !elements->alone ? increment : NULL);
+            (increment->adds || increment->sets_expiry) && !elements->alone ? increment : NULL);
     elements_note(elements, err);
     return err;
 }

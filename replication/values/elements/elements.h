@@ -126,7 +126,7 @@ enum rd_err elements_put(struct elements *elements, struct resp_slice name, stru
 enum rd_err elements_put_member(struct elements *elements, struct resp_slice name);
 
 /* As elements_put, of a number that `increment` has led to: what others add meanwhile is added to
- * it (counter.h). */
+ * it (counter.h). If `increment` only `sets_expiry`, `value` is the one that is there. */
 enum rd_err elements_increment(struct elements *elements, struct resp_slice name,
                                struct resp_slice value, uint64_t expires_ms,
                                const struct increment *increment);

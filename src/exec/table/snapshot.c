@@ -38,7 +38,7 @@ enum {
     HAS_GAPS = 32
 };
 
-#define INCREMENT_BYTES (2 + AMOUNT_MAX_BYTES)
+#define INCREMENT_BYTES (2 + AMOUNT_MAX_BYTES + 1) /* the last is there if it `sets_expiry` */
 
 /* A script that has made a change before it was given up will most likely make many more. */
 #define CHANGE_COST 1024
@@ -57,7 +57,9 @@ static struct resp_slice put_increment(const struct increment *increment,
     }
     room[0] = increment->adds;
     room[1] = (uint8_t)increment->from;
-    return (struct resp_slice){room, 2 + amount_write(&increment->step, room + 2)};
+    const size_t len = 2 + amount_write(&increment->step, room + 2);
+    room[len] = 1;
+    return (struct resp_slice){room, len + increment->sets_expiry};
 }
 
 static enum rd_err put_record(struct buf *out, const struct resp_slice *parts, size_t count) {
@@ -190,7 +192,9 @@ static bool take_increment(struct resp_slice bytes, struct increment *out) {
     }
     out->adds = bytes.data[0] != 0;
     out->from = (enum increment_from)bytes.data[1];
-    return amount_read(bytes, &at, &out->step) == RD_OK;
+    const bool is_read = amount_read(bytes, &at, &out->step) == RD_OK;
+    out->sets_expiry = is_read && at < bytes.len;
+    return is_read;
 }
 
 /* Takes the record of a key, or of an element, and moves *at behind it. */
@@ -243,14 +247,26 @@ static enum rd_err take_elements(struct resp_slice bytes, bool changes, struct e
     return elements_error(to);
 }
 
+/* True if the changes in `record` leave the place's string as it is, but for its expiry. */
+static bool keeps_value(const struct record *record, const struct rmw_place *place) {
+    return (record->facts[AT_FLAGS] & HAS_VALUE) != 0 && place->value != NULL &&
+           !record->increment.adds && record->increment.from == INCREMENT_FROM_READ &&
+           resp_slice_equal(record->value,
+                            (struct resp_slice){place->value->bytes, place->value->len});
+}
+
 static enum rd_err take_place(const struct record *record, bool changes, struct rmw_place *place) {
     const uint8_t flags = record->facts[AT_FLAGS];
-    blob_unref(place->value);
-    place->value = NULL;
     place->expires_ms = bytes_get_u64(record->facts + AT_EXPIRES);
     place->use = (struct key_use){.used_ms = bytes_get_u64(record->facts + AT_USED),
                                   .has_frequency = (flags & HAS_FREQUENCY) != 0,
                                   .frequency = record->facts[AT_FREQUENCY]};
+    if (changes && keeps_value(record, place)) {
+        place->changed = true;
+        return RD_OK;
+    }
+    blob_unref(place->value);
+    place->value = NULL;
     if (changes) {
         place->increment = record->increment;
         place->changed = true;

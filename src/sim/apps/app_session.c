@@ -2,13 +2,16 @@
  * expiry or none. Each call is a transaction that shows the key's expiry before its write, and the
  * elements and the expiry after it. So the check knows what each call has seen.
  *
- * - lost: an element stays if no short expiry has seen it, or if a newer long one has;
- * - back: an element goes if it was removed, or if the newest expiry that has seen it is short. */
+ * - lost: an element stays if it was written after all short expiries that it has not seen, or if a
+ *   long one came in time and nothing has replaced that;
+ * - back: an element goes if it was removed, or written before a short expiry that no long one
+ *   outlasts. Whether the expiry has seen it does not matter. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/bounds.h"
+#include "replication/core/pacing/distance.h"
 #include "sim/apps/audit.h"
 #include "sim/world/mem.h"
 #include "sim/world/reply.h"
@@ -243,6 +246,25 @@ static bool may_be_late(const struct session *session, const struct write *write
     return is_late;
 }
 
+/* True if it was surely computed after the deadline of `shortening`, also by its stamp, which is
+ * earlier on slow links. */
+static bool is_after(const struct session *session, const struct write *write,
+                     const struct write *shortening) {
+    const int64_t slow_ms = (int64_t)(DISTANCE_REQUEST_TRIPS * DISTANCE_MOST_US / 1000);
+    const uint64_t asked_ms = (CLOCK_EPOCH_US + write->call->op->asked_us) / 1000;
+    return !audit_clocks_differ(session->audit) &&
+           (int64_t)asked_ms > shortening->call->number + slow_ms;
+}
+
+/* True if no write can have met an expired key, or has emptied it: either drops its expiries. */
+static bool is_one_life(const struct session *session) {
+    EACH_WRITE(session, at) {
+        if (may_be_late(session, at) || at->after_ms == -2)
+            return false;
+    }
+    return true;
+}
+
 /* ---- what must stay -------------------------------------------------------------------------- */
 
 /* True if a replica that has freed the key may count that as a removal when it meets `write`. */
@@ -250,8 +272,8 @@ static bool may_outlast_a_husk(const struct session *session, const struct write
     if (write->verb == REMOVE || write->verb == SHORTEN)
         return write->after_ms == -2;
     EACH_WRITE(session, at) {
-        if (write->verb == ADD && leaves_it_lasting(write) && at->verb == SHORTEN &&
-            !shows(at, write))
+        if (write->verb == ADD && leaves_it_lasting(write) && may_be_late(session, write) &&
+            at->verb == SHORTEN && !shows(at, write))
             return true;
     }
     return false;
@@ -282,6 +304,16 @@ static bool is_last_word(const struct session *session, const struct write *prol
     return true;
 }
 
+/* True if it holds for all elements: each short expiry is older, or has replaced a short one. */
+static bool outlasts_all(const struct session *session, const struct write *prolongation) {
+    EACH_WRITE(session, at) {
+        if (at->verb == SHORTEN && !has_seen(session, prolongation, at) &&
+            (!call_has_reply(at->call) || at->before_ms < 0 || at->before_ms >= NEVER_MS))
+            return false;
+    }
+    return session->type->shape == SHAPE_ELEMENTS && is_one_life(session);
+}
+
 /* The write by which the element must be there in the end; NULL: there is none. */
 static const struct write *find_keeper(const struct session *session,
                                        const struct write *addition) {
@@ -289,14 +321,16 @@ static const struct write *find_keeper(const struct session *session,
     EACH_WRITE(session, at) {
         if (at->verb == REMOVE && at->call->number == addition->call->number)
             return NULL;
-        may_expire |= at->verb == SHORTEN && (session->type->shape != SHAPE_ELEMENTS ||
-                                              shows(at, addition) || at->after_ms == -2);
+        may_expire |=
+            at->verb == SHORTEN &&
+            (session->type->shape != SHAPE_ELEMENTS || shows(at, addition) || at->after_ms == -2 ||
+             !(has_seen(session, addition, at) || is_after(session, addition, at)));
     }
     if (!may_expire)
         return addition;
     EACH_WRITE(session, at) {
-        if (at->verb == PROLONG && call_has_reply(at->call) && shows(at, addition) &&
-            is_last_word(session, at))
+        if (at->verb == PROLONG && call_has_reply(at->call) &&
+            ((shows(at, addition) && is_last_word(session, at)) || outlasts_all(session, at)))
             return at;
     }
     return NULL;
@@ -308,12 +342,13 @@ static bool takes(const struct session *session, const struct write *write,
                   const struct write *addition) {
     if (write->verb == REMOVE)
         return write->call->number == addition->call->number;
-    if ((write->verb != SHORTEN && write != addition) || !shows(write, addition) ||
-        leaves_it_lasting(write))
+    if ((write->verb != SHORTEN && write != addition) || leaves_it_lasting(write) ||
+        !(shows(write, addition) || is_one_life(session)))
         return false;
     EACH_WRITE(session, at) {
-        const bool rewrites =
-            at->verb == ADD && session->type->shape >= SHAPE_MERGED && leaves_it_lasting(at);
+        const bool rewrites = at->verb == ADD && session->type->shape >= SHAPE_MERGED &&
+                              leaves_it_lasting(at) &&
+                              (session->type->shape == SHAPE_STRING || !is_one_life(session));
         if ((at->verb == PROLONG || rewrites) && !has_seen(session, write, at))
             return false;
     }

@@ -97,6 +97,13 @@ void scenario_husk_meets_lasting_additions(struct cluster *model);
 void scenario_region_misses_a_prolongation(struct cluster *model);
 void scenario_two_husks_meet_first(struct cluster *model);
 void scenario_read_purges_what_is_prolonged(struct cluster *model);
+void scenario_cache_deletes_what_is_prolonged(struct cluster *model);
+void scenario_husk_keeps_a_deletion(struct cluster *model);
+void scenario_logout_beside_a_renewal(struct cluster *model);
+void scenario_key_expires_whole(struct cluster *model);
+void scenario_longest_expiry_holds(struct cluster *model);
+void scenario_write_after_the_deadline(struct cluster *model);
+void scenario_renewal_sends_no_value(struct cluster *model);
 
 /* scenario_tree_damage.c */
 void scenario_damaged_leaf_is_repaired(struct cluster *model);

@@ -183,7 +183,8 @@ static bool renew(struct value_op *op, struct resp_slice name, uint64_t expires_
     if (over) {
         elements_remove(op->elements, name);
     } else {
-        elements_put(op->elements, name, elements_find(op->elements, name)->value, expires_ms);
+        elements_increment(op->elements, name, elements_find(op->elements, name)->value, expires_ms,
+                           &(const struct increment){.sets_expiry = true});
     }
     return over;
 }

@@ -15,7 +15,7 @@ static enum rd_err put_sibling(struct resp_slice key, const struct ormap_sibling
     const uint64_t numbers[FACTS] = {
         element_key_kind(key),    sibling->dot.actor.incarnation,
         sibling->dot.actor.epoch, sibling->dot.counter,
-        sibling->stamp,           ormap_sibling_expires_ms(sibling, context)};
+        sibling->stamp,           ormap_sibling_expires_ms(sibling, 0, context)};
     uint8_t facts[sizeof numbers];
     const struct resp_slice parts[PARTS] = {
         {facts, sizeof facts}, element_key_name(key), sibling->value};
@@ -42,6 +42,7 @@ static enum rd_err put_entry(const struct collection *copy, struct btree_entry e
     if (err != RD_OK || !is_sum)
         return err;
     uint8_t room[AMOUNT_TEXT_BYTES];
+    newest.expires_ms = ormap_siblings_own_expiry(entry.value);
     newest.value = ormap_siblings_value(entry.value, kind, room);
     return put_sibling(entry.key, &newest, &context, out);
 }

@@ -158,9 +158,9 @@ static void tell_gathering(struct cluster *model) {
     static const struct removal removals[] = {
         {"INCRBY k 100", "DEL k", "GET k", "200"},
         {"INCRBY k 100", "SET k 5", "GET k", "205"},
-        {"INCRBY k 100", "PEXPIRE k 2000", "GET k", "200"},
+        {"INCRBY k 100", "PEXPIRE k 2000", "GET k", "(nil)"},
         {"HINCRBY k n 100", "HDEL k n", "HGET k n", "200"},
-        {"HINCRBY k n 100", "PEXPIRE k 2000", "HGET k n", "200"},
+        {"HINCRBY k n 100", "PEXPIRE k 2000", "HGET k n", "(nil)"},
         {"ZINCRBY k 100 n", "DEL k", "ZSCORE k n", "200"},
     };
     for (size_t i = 0; i < 2 * sizeof removals / sizeof *removals; i++) {

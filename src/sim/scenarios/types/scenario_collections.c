@@ -135,8 +135,8 @@ static void write_beside_a_prolongation(struct cluster *c, const char *key, uint
     shown_run(c, 1, key, "HSET $k b 2\nHINCRBY $k c 1\nHSET $k x 1");
 }
 
-/* Those writes last as long as the key, in one leaf and in several. But what has expired before the
- * partition is over stays gone. */
+/* Those writes last as long as the key, in one leaf and in several. They return if they have
+ * expired on their side before the partition is over. */
 void scenario_additions_keep_the_old_expiry(struct cluster *c) {
     struct world_conf conf;
     char key[32];
@@ -151,9 +151,9 @@ void scenario_additions_keep_the_old_expiry(struct cluster *c) {
         cluster_elapse_ms(c, heals_late ? 31000 : 0);
         cluster_heal_all(c);
         cluster_elapse_ms(c, 40000);
-        shown_ask(c, 3, key, "HVALS $k", heals_late ? "1 1" : "1 2 2 1");
+        shown_ask(c, 3, key, "HVALS $k", "1 2 2 1");
         cluster_elapse_ms(c, 60000);
-        shown_ask(c, 3, key, "HLEN $k", heals_late ? "2" : persists ? "4" : "0");
+        shown_ask(c, 3, key, "HLEN $k", persists ? "4" : "0");
         cluster_stop(&c);
     }
 }
@@ -287,6 +287,7 @@ void scenario_next_expire_revives(struct cluster *c) {
     cluster_elapse_ms(c, 20);
     shown_part(c);
     shown_expire_in(c, 1, key, 2000);
+    cluster_elapse_ms(c, 2100);
     shown_run(c, 2, key, "HSET $k y 1");
     shown_expect_in_the_end(c, key, "y=1");
     shown_expire_in(c, 1, key, 3600000);

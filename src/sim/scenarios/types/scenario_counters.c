@@ -162,7 +162,7 @@ void scenario_sum_moved_to_a_new_actor(struct cluster *c) {
 
 /* Both sides count and give the key an expiry, as a rate limiter does. Then n2 gives it one that
  * n1 does not hear of. */
-static void expire_takes_what_it_saw(const struct tale *t) {
+static void expire_takes_all(const struct tale *t) {
     add(t, 1, 5);
     shown_part(t->c);
     for (unsigned node = 1; node <= 2; node++) {
@@ -175,13 +175,13 @@ static void expire_takes_what_it_saw(const struct tale *t) {
     add(t, 1, 1);
     expect(t, "26");
     cluster_elapse_ms(t->c, 60000);
-    expect(t, "1");
+    expect(t, "");
     add(t, 1, 1);
-    expect(t, "2");
+    expect(t, "1");
 }
 
 void scenario_expire_takes_what_it_saw(struct cluster *c) {
-    tell_twice(c, expire_takes_what_it_saw);
+    tell_twice(c, expire_takes_all);
 }
 
 /* One side gives the key a later expiry. The increment of the other side gets that too. */
@@ -202,8 +202,8 @@ static void increment_keeps_the_old_expiry(const struct tale *t) {
     }
 }
 
-/* A rate limiter's increment replaces the EXPIRE before it, and takes over its time. A later
- * increment on the other side has no expiry, but is no PERSIST. */
+/* A rate limiter counts on after its EXPIRE. A later increment on the other side has no expiry, but
+ * is no PERSIST. */
 static void increment_prolongs_nothing(const struct tale *t) {
     shown_part(t->c);
     add(t, 1, 1);
@@ -212,7 +212,7 @@ static void increment_prolongs_nothing(const struct tale *t) {
     add(t, 2, 1);
     expect(t, "101");
     cluster_elapse_ms(t->c, 60000);
-    expect(t, "1");
+    expect(t, "");
 }
 
 static void increments_beside_expiries(const struct tale *t) {

@@ -189,7 +189,7 @@ void scenario_del_takes_the_members_it_saw(struct cluster *c) {
     cluster_stop(&c);
 }
 
-/* An EXPIRE takes the members that it has seen; a PERSIST saves them. */
+/* An EXPIRE takes the members from before its deadline; a PERSIST saves them. */
 void scenario_members_expire_with_their_key(struct cluster *c) {
     char key[32];
     c = begin(5, key);
@@ -205,8 +205,9 @@ void scenario_members_expire_with_their_key(struct cluster *c) {
     expect_members(c, key, "a10 a11 a12 a13");
     shown_part(c);
     shown_expire_in(c, 2, key, 2000);
+    cluster_elapse_ms(c, 2100);
     shown_run(c, 1, key, "SADD $k c");
-    cluster_elapse_ms(c, 5000);
+    cluster_elapse_ms(c, 2900);
     heal(c);
     expect_members(c, key, "c");
     shown_expire_in(c, 2, key, 1000);
@@ -325,7 +326,7 @@ void scenario_queue_leaves_nothing(struct cluster *c) {
     cluster_stop(&c);
 }
 
-/* One field has an expiry of its own. The others go by the EXPIRE, if it has seen them. */
+/* One field has an expiry of its own. All go by the EXPIRE, also those that it has not seen. */
 void scenario_field_expiry_beside_an_expire(struct cluster *c) {
     char key[32];
     c = begin(5, key);
@@ -341,6 +342,6 @@ void scenario_field_expiry_beside_an_expire(struct cluster *c) {
     }
     shown_run(c, 1, key, "HDEL $k z");
     cluster_elapse_ms(c, 60000);
-    shown_ask(c, 1, key, "HVALS $k", "2 3");
+    shown_ask(c, 1, key, "EXISTS $k", "0");
     cluster_stop(&c);
 }

@@ -177,12 +177,20 @@ static void add_members(struct cluster *c, unsigned node, const char *key, char 
     }
 }
 
-/* Both sides add the same members: `first` beside others, then `second` with higher scores. */
-static struct cluster *add_on_both_sides(char key[32], unsigned first, unsigned second) {
+/* Both sides add the same members: `first` beside others, then `second` with higher scores. If the
+ * key has a `lifetime_ms`, `first` deletes it before, so that its members have none. */
+static struct cluster *add_on_both_sides(char key[32], unsigned first, unsigned second,
+                                         uint64_t lifetime_ms) {
     struct cluster *c = begin(2, key);
     shown_ask(c, 1, key, "ZADD $k 1 a 2 b 3 c", "3");
+    if (lifetime_ms != 0) {
+        shown_expire_in(c, 1, key, lifetime_ms);
+    }
     cluster_elapse_ms(c, 100);
     shown_part(c);
+    if (lifetime_ms != 0) {
+        shown_ask(c, first, key, "DEL $k", "1");
+    }
     add_members(c, first, key, 'f', 0);
     add_members(c, first, key, 'm', 0);
     add_members(c, second, key, 'm', 1000);
@@ -201,7 +209,7 @@ static void expect_ends(struct cluster *c, const char *key, unsigned highest) {
 void scenario_members_added_on_both_sides(struct cluster *c) {
     char key[32];
     assert(c == NULL);
-    c = add_on_both_sides(key, 2, 1);
+    c = add_on_both_sides(key, 2, 1, 0);
     heal(c);
     expect_ends(c, key, 1299);
     shown_ask(c, 1, key, "ZCARD $k", "603");
@@ -211,9 +219,9 @@ void scenario_members_added_on_both_sides(struct cluster *c) {
 static void expire_one_side(unsigned unaware, unsigned expiring, bool reads_before) {
     char key[32];
     struct buf members = {0}, command = {0}, reply = {0};
-    struct cluster *c = add_on_both_sides(key, unaware, expiring);
-    const uint64_t lifetime_ms = 15000, end_ms = shown_wall_ms(c) + lifetime_ms;
-    shown_expire_in(c, expiring, key, lifetime_ms);
+    const uint64_t lifetime_ms = 20000;
+    struct cluster *c = add_on_both_sides(key, unaware, expiring, lifetime_ms);
+    const uint64_t end_ms = shown_wall_ms(c) + lifetime_ms;
     heal(c);
     if (reads_before) {
         expect_ends(c, key, 1299);
@@ -235,7 +243,7 @@ static void expire_one_side(unsigned unaware, unsigned expiring, bool reads_befo
     cluster_stop(&c);
 }
 
-/* One side has given the key an expiry. One copy for both would have the wrong time or score. */
+/* Only on one side the key has an expiry. One copy for both would have the wrong time or score. */
 void scenario_doubled_members_expire_apart(struct cluster *c) {
     assert(c == NULL);
     expire_one_side(1, 2, false);

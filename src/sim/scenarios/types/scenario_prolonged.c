@@ -1,7 +1,8 @@
-/* Scenarios: a collection gets a later expiry, and replicas that have missed this let it expire.
- * None of them may take the elements from the others. */
+/* Scenarios: a key gets another expiry, and some replicas miss that. First a collection is
+ * prolonged, and they let it expire: none of them may take the elements from the others. */
 #include <stdio.h>
 
+#include "replication/node_testing.h"
 #include "sim/scenarios/regions/region_stage.h"
 #include "sim/scenarios/scenario_trees.h"
 #include "sim/world/mem.h"
@@ -129,18 +130,191 @@ void scenario_two_husks_meet_first(struct cluster *model) {
     tree_end(&s, "c=0 d=0 e=0 f=0 g=0 h=0 i=0 j=0 k=0 l=0");
 }
 
-/* The field x was added beside the EXPIRE, so the key outlasts the other fields. */
+/* The field x is added after the deadline, so the key outlasts the other fields. */
 void scenario_read_purges_what_is_prolonged(struct cluster *model) {
     struct tree_stage s = tree_begin(model, FILL);
     tree_isolate(&s, 3);
-    tree_run(&s, 3, "HSET $k x 1");
     shown_expire_in(s.c, 1, s.key, LIFE_MS);
     cluster_elapse_ms(s.c, 100);
     tree_isolate(&s, 1);
     shown_expire_in(s.c, 1, s.key, 0);
+    cluster_elapse_ms(s.c, LIFE_MS);
+    tree_run(&s, 3, "HSET $k x 1");
     cluster_heal(s.c, 2, 3);
     cluster_elapse_ms(s.c, LIFE_MS);
     tree_run(&s, 2, "HLEN $k\n");
     shown_ask(s.c, 2, s.key, "HGETALL $k\n", "x 1");
     tree_end(&s, TREE_SHOWN("0") " x=1");
+}
+
+/* n3 deletes the key, creates it again, and frees that. n1 has prolonged the old one meanwhile. */
+void scenario_husk_keeps_a_deletion(struct cluster *model) {
+    struct tree_stage s = begin_expiring(model);
+    tree_isolate(&s, 3);
+    tree_run(&s, 3, "DEL $k");
+    tree_run(&s, 3, "HSET $k x 1");
+    shown_expire_in(s.c, 3, s.key, LIFE_MS);
+    tree_run(&s, 1, "HSET $k y 1");
+    shown_expire_in(s.c, 1, s.key, 0);
+    cluster_elapse_ms(s.c, UNTIL_HUSKS_MS);
+    tree_heal(&s); /* x is lost, which leaves a gap */
+    for (unsigned node = 1; node <= 3; node++)
+        shown_expect_stored(s.c, node, s.key, "y=1");
+    cluster_stop(&s.c);
+}
+
+/* The time of a field passes too, so the owner looks at the hash. It has a limit to keep. */
+void scenario_cache_deletes_what_is_prolonged(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, "HSET $k a 0 b 0");
+    for (unsigned node = 0; node < 3; node++)
+        node_set_limit(world_node(cluster_world(s.c), node), 1 << 20, POLICY_ALLKEYS_LRU);
+    tree_run(&s, 1, "HPEXPIRE $k 20000 FIELDS 1 a");
+    shown_expire_in(s.c, 1, s.key, LIFE_MS);
+    cluster_elapse_ms(s.c, 100);
+    tree_isolate(&s, 3);
+    shown_expire_in(s.c, 3, s.key, 0);
+    cluster_elapse_ms(s.c, UNTIL_HUSKS_MS);
+    tree_heal(&s);
+    shown_ask(s.c, 1, s.key, "HKEYS $k", "b");
+    cluster_stop(&s.c);
+}
+
+/* ---- an expiry in one region, and a write in the other (replication/collection/expiry.h) ----- */
+
+#define SOON "60000"
+#define SOON_MS 60000
+#define LATER "3600000"
+#define LONG_VALUE_BYTES 30000
+#define RENEWALS 20
+
+/* Two regions that are cut apart write one key. */
+struct pair {
+    const char *start, *first, *second; /* before the cut (may be NULL); in each region */
+    const char *read;
+    const char *met, *passed; /* what that replies when the cut has ended, and after SOON */
+};
+
+static void run_side(struct cluster *c, unsigned node, size_t index, const char *command) {
+    char key[32];
+    (void)snprintf(key, sizeof key, "k%zu", index);
+    if (command != NULL)
+        shown_run(c, node, key, "%s", command);
+}
+
+static void expect_all(struct cluster *c, const struct pair *pairs, size_t count, bool has_passed) {
+    char key[32];
+    for (size_t i = 0; i < count; i++) {
+        const char *reply = has_passed ? pairs[i].passed : pairs[i].met;
+        (void)snprintf(key, sizeof key, "k%zu", i);
+        shown_ask(c, 1, key, pairs[i].read, reply);
+        shown_ask(c, 4, key, pairs[i].read, reply);
+    }
+}
+
+/* The second region writes `gap_ms` after the first. */
+static void tell(struct cluster *model, const struct pair *pairs, size_t count, uint64_t gap_ms) {
+    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+    struct cluster *c = regions_begin(&conf, 6);
+    for (size_t i = 0; i < count; i++)
+        run_side(c, 1, i, pairs[i].start);
+    cluster_elapse_ms(c, 1000);
+    regions_cut(c, 3, false);
+    for (size_t i = 0; i < count; i++)
+        run_side(c, 1, i, pairs[i].first);
+    cluster_elapse_ms(c, gap_ms);
+    for (size_t i = 0; i < count; i++)
+        run_side(c, 4, i, pairs[i].second);
+    regions_heal(c);
+    expect_all(c, pairs, count, false);
+    cluster_elapse_ms(c, SOON_MS);
+    expect_all(c, pairs, count, true);
+    (void)cluster_repair(c);
+    cluster_expect_true(c, cluster_repair(c) == 0, "the replicas are equal");
+    cluster_stop(&c);
+}
+
+void scenario_logout_beside_a_renewal(struct cluster *model) {
+    static const char session[] = "SET $k admin PX " SOON, hash[] = "HSET $k f admin g 1";
+    static const struct pair pairs[] = {
+        {session, "DEL $k", "PEXPIRE $k " LATER, "EXISTS $k", "0", "0"},
+        {session, "DEL $k", "GETEX $k PX " LATER, "EXISTS $k", "0", "0"},
+        {session, "PERSIST $k", "DEL $k", "EXISTS $k", "0", "0"},
+        {session, "SET $k guest", "PEXPIRE $k " LATER, "GET $k", "guest", "guest"},
+        {session, "APPEND $k s", "PERSIST $k", "GET $k", "admins", "admins"},
+        {"INCRBY $k 5", "DEL $k", "PEXPIRE $k " LATER, "EXISTS $k", "0", "0"},
+        {hash, "DEL $k", "PEXPIRE $k " LATER, "EXISTS $k", "0", "0"},
+        {hash, "HDEL $k f", "HPEXPIRE $k " LATER " FIELDS 1 f", "HKEYS $k", "g", "g"},
+        {hash, "DEL $k", "HGETEX $k PX " LATER " FIELDS 1 f", "EXISTS $k", "0", "0"},
+        {hash, "HSET $k f guest", "HPEXPIRE $k " SOON " FIELDS 1 f", "HGET $k f", "guest", "guest"},
+        {"HSETEX $k PX " SOON " FIELDS 1 f 1", "HDEL $k f", "HPERSIST $k FIELDS 1 f", "EXISTS $k",
+         "0", "0"},
+    };
+    tell(model, pairs, sizeof pairs / sizeof *pairs, 3000);
+}
+
+void scenario_key_expires_whole(struct cluster *model) {
+    static const char expire[] = "PEXPIRE $k " SOON, length[] = "STRLEN $k";
+    static const char expire_field[] = "HPEXPIRE $k " SOON " FIELDS 1 f";
+    static const struct pair pairs[] = {
+        {"INCRBY $k 5", expire, "INCRBY $k 5", length, "2", "0"},
+        {NULL, "INCRBY $k 5\nPEXPIRE $k " SOON, "INCRBY $k 5", length, "2", "0"},
+        {"INCRBY $k 5", "PEXPIRE $k " SOON "\nINCR $k", "INCRBY $k 5", length, "2", "0"},
+        {"INCRBY $k 5", "SET $k 9 PX " SOON, "INCR $k", length, "2", "0"},
+        {"SET $k a", expire, "APPEND $k b", length, "2", "0"},
+        {"SADD $k a", expire, "SADD $k b", "SCARD $k", "2", "0"},
+        {"HSET $k " TREE_PAIRS("0"), expire, "HSET $k x 1", "HLEN $k", "13", "0"},
+        {NULL, "RPUSH $k a\nPEXPIRE $k " SOON, "RPUSH $k b", "LLEN $k", "2", "0"},
+        {"HSET $k f 5 g 5", expire_field, "HINCRBY $k f 5", "HSTRLEN $k f", "2", "0"},
+        {"HINCRBY $k f 5", expire_field, "HINCRBY $k f 5", "HSTRLEN $k f", "2", "0"},
+        {"HSET $k g 5", "HSET $k f old", "HSETEX $k PX " SOON " FIELDS 1 f newer", "HSTRLEN $k f",
+         "5", "0"},
+    };
+    tell(model, pairs, sizeof pairs / sizeof *pairs, 3000);
+}
+
+void scenario_longest_expiry_holds(struct cluster *model) {
+    static const char shorten[] = "PEXPIRE $k " SOON, prolong[] = "PEXPIRE $k " LATER;
+    static const struct pair pairs[] = {
+        {"SADD $k a", prolong, shorten, "SCARD $k", "1", "1"},
+        {"SET $k a", prolong, shorten, "GET $k", "a", "a"},
+        {"SET $k a", shorten, "SET $k b PX " LATER, "GET $k", "b", "b"},
+        {"INCR $k", prolong, "INCR $k\nPEXPIRE $k " SOON, "GET $k", "2", "2"},
+        {"SADD $k a\nPEXPIRE $k " SOON, "PERSIST $k", "SADD $k b", "SCARD $k", "2", "2"},
+        {"HSET $k f 1", "HPEXPIRE $k " LATER " FIELDS 1 f", "HPEXPIRE $k " SOON " FIELDS 1 f",
+         "HLEN $k", "1", "1"},
+    };
+    tell(model, pairs, sizeof pairs / sizeof *pairs, 3000);
+}
+
+/* The second region writes just after a deadline that it has not heard of. */
+void scenario_write_after_the_deadline(struct cluster *model) {
+    static const char expire[] = "PEXPIRE $k 5000";
+    static const struct pair pairs[] = {
+        {"SADD $k a", expire, "SADD $k b", "SMEMBERS $k\nPTTL $k", "b -1", "b -1"},
+        {"HSET $k " TREE_PAIRS("0"), expire, "HSET $k x 1", "HKEYS $k\nPTTL $k", "x -1", "x -1"},
+        {"SET $k a", expire, "SET $k b", "GET $k\nPTTL $k", "b -1", "b -1"},
+        {NULL, "INCR $k\nPEXPIRE $k 2000", "INCR $k", "GET $k\nPTTL $k", "1 -1", "1 -1"},
+        {"INCRBY $k 5", expire, "INCR $k", "EXISTS $k", "0", "0"}, /* or it would count on */
+        {"SADD $k a", expire, "PEXPIRE $k " LATER, "EXISTS $k", "0", "0"},
+    };
+    tell(model, pairs, sizeof pairs / sizeof *pairs, 5500);
+}
+
+void scenario_renewal_sends_no_value(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 3, 0);
+    conf.memory = conf.resident = true;
+    struct tree_stage s = {.c = regions_begin(&conf, 6)};
+    shown_run(s.c, 1, "k", "SET $k %0*d PX " SOON, LONG_VALUE_BYTES, 0);
+    cluster_elapse_ms(s.c, 1000);
+    const uint64_t before = tree_bytes_sent(&s);
+    for (unsigned i = 0; i < RENEWALS; i++) {
+        shown_ask(s.c, 1, "k", "PEXPIRE $k " LATER, "1");
+        cluster_elapse_ms(s.c, 10);
+    }
+    cluster_elapse_ms(s.c, 2 * (uint64_t)REGIONS_TRIP_MS);
+    cluster_expect_true(s.c, tree_bytes_sent(&s) - before < (uint64_t)RENEWALS * LONG_VALUE_BYTES,
+                        "all five copies of a renewal are shorter than the value");
+    cluster_elapse_ms(s.c, SOON_MS);
+    shown_ask(s.c, 4, "k", "STRLEN $k", "30000");
+    cluster_stop(&s.c);
 }

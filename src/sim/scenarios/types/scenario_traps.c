@@ -328,7 +328,7 @@ void scenario_fold_misses_a_removal(struct cluster *model) {
 }
 
 /* An EXPIRE has seen the 5, and not the 1. All replicas know that. */
-static struct tree_stage begin_with_two_deadlines(struct cluster *model) {
+static struct tree_stage begin_beside_an_expire(struct cluster *model) {
     struct tree_stage s = begin_with_five(model);
     tree_isolate(&s, 3);
     shown_expire_in(s.c, 3, s.key, LIFE_MS);
@@ -338,16 +338,16 @@ static struct tree_stage begin_with_two_deadlines(struct cluster *model) {
 }
 
 void scenario_fold_across_an_expire(struct cluster *model) {
-    struct tree_stage s = begin_with_two_deadlines(model);
+    struct tree_stage s = begin_beside_an_expire(model);
     struct cluster *c = s.c;
     increment_thrice(&s); /* they inherit that time */
     cluster_elapse_ms(c, LIFE_MS);
-    tree_end(&s, "n=1");
+    tree_end(&s, "");
 }
 
-/* At n1 both go by a PERSIST. n3 lacks that, and removes the 5. */
+/* At n1 both go by a PERSIST. n3 lacks that, and removes the 5 and the 1. */
 void scenario_fold_by_the_own_expire(struct cluster *model) {
-    struct tree_stage s = begin_with_two_deadlines(model);
+    struct tree_stage s = begin_beside_an_expire(model);
     struct cluster *c = s.c;
     tree_run(&s, 1, "HSET $k m 0");
     tree_isolate(&s, 3);
@@ -355,7 +355,7 @@ void scenario_fold_by_the_own_expire(struct cluster *model) {
     increment_thrice(&s);
     cluster_elapse_ms(c, LIFE_MS);
     tree_run(&s, 3, "HSET $k m 1");
-    tree_end(&s, "m=1 n=31");
+    tree_end(&s, "m=1 n=30");
 }
 
 /* The key is gone before two increments or after them, but never between them. */
@@ -381,7 +381,7 @@ void scenario_write_in_the_last_millisecond(struct cluster *model) {
 
 /* The PERSIST is n2's, and has not come to n3 when n1 adds to the counter as the owner. */
 void scenario_fold_by_a_foreign_expire(struct cluster *model) {
-    struct tree_stage s = begin_with_two_deadlines(model);
+    struct tree_stage s = begin_beside_an_expire(model);
     struct cluster *c = s.c;
     tree_run(&s, 1, "HSET $k m 0");
     tree_isolate_all(&s);
@@ -395,8 +395,8 @@ void scenario_fold_by_a_foreign_expire(struct cluster *model) {
     tree_isolate(&s, 3);
     (void)cluster_release(c);
     cluster_elapse_ms(c, LIFE_MS);
-    tree_run(&s, 3, "HSET $k m 1"); /* it removes the 5 */
-    tree_end(&s, "m=1 n=31");
+    tree_run(&s, 3, "HSET $k m 1"); /* it removes the 5 and the 1 */
+    tree_end(&s, "m=1 n=30");
 }
 
 /* n3 keeps apart what n1 has folded since. */

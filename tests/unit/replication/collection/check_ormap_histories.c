@@ -78,6 +78,9 @@ enum action {
     ACTIONS
 };
 
+/* Behind all deadlines, so that no sibling goes with the expiry of another (ormap_sibling.h). */
+#define LATE_STAMP (UINT64_C(1) << 50)
+
 /* Increments are folded only where replicas keep what they have reported. */
 enum mode { MIXED, COUNTER, LOSSY, MODES };
 static const unsigned usual_weights[MODES][ACTIONS] = {
@@ -240,7 +243,7 @@ static uint64_t weigh_name(struct resp_slice siblings, const struct ormap_contex
     struct ormap_expiry expiry;
     uint64_t weight = 0;
     while (ormap_sibling_next(&siblings, &sibling)) {
-        const uint64_t ms = ormap_sibling_expires_ms(&sibling, context);
+        const uint64_t ms = ormap_sibling_expires_ms(&sibling, 0, context);
         uint64_t number = ormap_sibling_step(&sibling).low;
         if (sibling.increments == 0)
             memcpy(&number, sibling.value.data, sizeof number);
@@ -418,7 +421,7 @@ static void command(struct world *world, unsigned node, enum action action) {
     struct ormap_change changes[MOST_NAMES];
     struct increment steps[MOST_NAMES];
     purge(world, node);
-    replica->clock_stamp += below(world, 4);
+    replica->clock_stamp = most(replica->clock_stamp, LATE_STAMP) + below(world, 4);
     struct ormap_write write = {.changes = changes,
                                 .clears = action == DEL,
                                 .sets_expiry = action == EXPIRE,

@@ -23,7 +23,7 @@
 struct copy {
     struct object object;
     struct actor actor;
-    bool agreed, has_far;
+    bool agreed, has_far, has_span;
     uint64_t later_ms; /* its clock shows so much more than NOW_MS */
 };
 
@@ -103,6 +103,7 @@ static struct counter_change change_of(const struct copy *copy, const char *text
                                    .value = slice_of(text),
                                    .was_ms = expires_ms,
                                    .expires_ms = expires_ms,
+                                   .has_span = copy->has_span,
                                    .is_agreed = copy->agreed,
                                    .has_far = copy->has_far};
 }
@@ -311,6 +312,42 @@ START_TEST(an_expiry_outlasts_increments) {
 }
 END_TEST
 
+/* _i: 1 if the other one counts after the deadline. */
+START_TEST(an_expire_with_a_span_takes_concurrent_increments) {
+    struct copy two[2];
+    begin_counting(two);
+    two[0].has_span = true;
+    expire(&two[0], NOW_MS + 50, 4);
+    add(&two[0], 1, 5);
+    add(&two[1], 10, _i == 0 ? 6 : (uint64_t)(NOW_MS + 60) << 16);
+    two[0].later_ms = 70;
+    end_two(two, "");
+}
+END_TEST
+
+/* GET finds it without decoding the row. */
+START_TEST(a_renewed_string_stays_cheap) {
+    char text[1000] = "";
+    struct copy two[2];
+    struct object_glance glance;
+    struct blob *row = NULL;
+    memset(text, 'v', sizeof text - 1);
+    begin_two(two, text);
+    two[0].has_span = true;
+    expire(&two[0], NOW_MS + 20, 4);
+    expire(&two[0], NOW_MS + 50, 5);
+    OK(object_encode_blob(&two[0].object, &row));
+    OK(object_glance(row->bytes, row->len, NOW_MS + 50, &glance));
+    MUST(glance.found && glance.count == 1 && resp_slice_equal(glance.value, slice_of(text)));
+    OK(object_glance(row->bytes, row->len, NOW_MS + 51, &glance));
+    MUST(!glance.found && glance.expires_ms == NOW_MS + 50);
+    blob_unref(row);
+    two[0].later_ms = 51;
+    end_two(two, "");
+}
+END_TEST
+
+/* This and the next are about expiries without a span, which keep their meaning. */
 START_TEST(an_expire_takes_only_what_it_has_seen) {
     struct copy two[2];
     begin_counting(two);
@@ -515,6 +552,8 @@ int main(void) {
     tcase_add_test(tcase, a_sum_beyond_64_bits_does_not_wrap);
     tcase_add_loop_test(tcase, of_a_text_and_an_increment_the_newer_is_shown, 0, 2);
     tcase_add_test(tcase, an_expiry_outlasts_increments);
+    tcase_add_loop_test(tcase, an_expire_with_a_span_takes_concurrent_increments, 0, 2);
+    tcase_add_test(tcase, a_renewed_string_stays_cheap);
     tcase_add_test(tcase, an_expire_takes_only_what_it_has_seen);
     tcase_add_loop_test(tcase, the_newest_expire_counts, 0, 2);
     tcase_add_test(tcase, an_expired_counter_begins_anew);
