@@ -60,6 +60,7 @@ struct wait_question {
 struct wait_report {
     uint16_t near;     /* of `number`: the home replicas in this region */
     uint16_t unsynced; /* SYNC: near members that have not synced, or restarted in `unsynced_us` */
+    bool may_be_lost;  /* SYNC: these are W, and one has restarted: a write may be on none */
     bool is_at_end;    /* DIFFERENCES: this is the last page */
 };
 

@@ -88,6 +88,7 @@ struct peer {                         /* by member index */
     uint64_t checked_us;     /* when peers_check_on probed it last */
     uint64_t process;        /* that had the last ready link, */
     uint64_t met_us;         /* and when it had its first one */
+    bool has_restarted;      /* another process had one before it */
     uint64_t full_until_us;  /* its disk counts as full until then (node_disk.c) */
     bool is_reserve_spent;   /* as it has said last */
     uint8_t limit_state;     /* bits of enum limit_state, as it has said last, */

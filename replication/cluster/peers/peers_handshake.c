@@ -281,6 +281,7 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     if (older != NULL)
         peers_close(peers, older);
     if (peer->process != link->theirs.process) {
+        peer->has_restarted = peer->met_us != 0;
         peer->met_us = now_us(peers);
         peer->stops = peer->lets_go = false;
     }

@@ -71,6 +71,7 @@ static bool count_copies(const struct coordinator *co, const struct request *req
     struct silence silence = {.home_count = op->tally.quorum_homes,
                               .is_strict =
                                   strictness_has_key(&co->core->strictness, request_key(request))};
+    bool has_restarted = false;
     for (size_t i = 0; i < op->count; i++) {
         const struct sync_member *at = &op->members[i];
         const bool is_home = at->reads_in != STAGE_FALLBACKS;
@@ -82,9 +83,13 @@ static bool count_copies(const struct coordinator *co, const struct request *req
         reply->wait.near +=
             counts && !(silence.is_strict && placement_is_far(co->placement, at->member));
         reply->wait.unsynced += !at->synced || !runs_since(co, at->member, oldest_us);
+        has_restarted |=
+            !runs_since(co, at->member, oldest_us) && co->peers->peers[at->member].has_restarted;
         if (!is_witness(co, request, at))
             tally_note_silent(co, &op->write, at->member, is_home, &silence);
     }
+    reply->wait.may_be_lost = !op->wait.skips_sync && has_restarted &&
+                              reply->wait.unsynced >= least(op->write.w, silence.home_count);
     return tally_is_certain(co, &op->write, &silence);
 }
 

@@ -48,6 +48,7 @@ struct replica_wait {
     bool has_last;       /* the last key has been answered, */
     uint32_t last_count; /* with so many copies at best, */
     uint32_t unsynced;   /* and so many near members had not synced */
+    bool may_be_lost;    /* as in struct wait_report */
 
     bool has_page;             /* it is being asked for, or its keys are */
     struct client_reply *page; /* owned; NULL: it has not come */
@@ -86,7 +87,11 @@ static uint32_t count_earlier(const struct replica_wait *wait) {
 }
 
 uint32_t replica_wait_count(const struct replica_wait *wait) {
-    return (uint32_t)least(wait->last_count, count_earlier(wait));
+    return wait->may_be_lost ? 0 : (uint32_t)least(wait->last_count, count_earlier(wait));
+}
+
+bool replica_wait_is_hopeless(const struct replica_wait *wait) {
+    return wait->may_be_lost;
 }
 
 /* Without a question the count would be that of the acknowledgement, though most keys have more. */
@@ -309,6 +314,8 @@ static bool take_counts(struct replica_wait *wait, struct question *question,
     if (question->subject == ABOUT_LAST) {
         wait->last_count = (uint32_t)most(wait->last_count, number);
         wait->unsynced = reply->wait.unsynced;
+        wait->may_be_lost |= reply->wait.may_be_lost;
+        wait->is_stopped |= wait->may_be_lost;
         wait->has_last = true;
         return number >= wait->conf.copies;
     }
@@ -405,7 +412,7 @@ static void keep_synced(struct replica_wait *wait) {
         key->state.counts.synced = (uint8_t)count_known(wait, &key->state);
     }
     written->rest.counts.synced = (uint8_t)count_known(wait, &written->rest);
-    if (count_earlier(wait) > 0) {
+    if (count_earlier(wait) > 0 || wait->may_be_lost) {
         written->unsynced_us = 0;
     }
 }

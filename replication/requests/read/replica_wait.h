@@ -11,7 +11,11 @@
  *            +------------- a pause, and replica_wait_again <----+
  *
  * A key with too few copies keeps its place among the few hundred that are asked about at a time.
- * So the count of a WAIT that gives up may be lower than the truth, and is never higher. */
+ * So the count of a WAIT that gives up may be lower than the truth, and is never higher.
+ *
+ * A power failure of W members may have taken a write that was not synced, and then all replicas
+ * agree without it. So if so many have restarted or are silent, WAITAOF counts 0. It does so once,
+ * as fsync reports a lost write: the client cannot know which keys to write again. */
 #ifndef RD_REPLICATION_REQUESTS_READ_REPLICA_WAIT_H
 #define RD_REPLICATION_REQUESTS_READ_REPLICA_WAIT_H
 
@@ -51,6 +55,9 @@ bool replica_wait_is_open(const struct replica_wait *wait);
 
 /* Has what had too few copies be asked about again. */
 void replica_wait_again(struct replica_wait *wait);
+
+/* True if an earlier write may have been lost: the count stays 0, however long it waits. */
+bool replica_wait_is_hopeless(const struct replica_wait *wait);
 
 /* The count so far. O(listed keys). */
 uint32_t replica_wait_count(const struct replica_wait *wait);

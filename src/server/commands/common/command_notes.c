@@ -250,7 +250,9 @@ static const struct command_note notes[] = {
      "a node serves nobody during that sync. It counts as `WAIT` does; the first copy counts as "
      "local. A restarted node counts only if it still has the write. The reply is 0 and 0 while "
      "all nodes that may have acknowledged the last write are offline, or have started since. So "
-     "give a timeout, and write again if it passes."},
+     "give a timeout, and write again if it passes. If W nodes have restarted or gone offline "
+     "since the first write that no `WAITAOF` has covered, a power failure may have taken it: the "
+     "next `WAITAOF` replies 0 and 0 at once."},
     {"watch",
      "The keys must be of the transaction's slot. A context (`DYNGET`, `DYNSET`) also tells of "
      "values that "

@@ -122,7 +122,7 @@ static enum call_progress go_on(struct wait *wait, uint64_t now_us) {
     }
     const uint32_t copies = replica_wait_count(wait->replicas);
     if (copies >= count_copies(wait) || (wait->wanted <= 0 && !wait->wants_local) ||
-        is_over(wait, now_us)) {
+        replica_wait_is_hopeless(wait->replicas) || is_over(wait, now_us)) {
         return conclude(wait, copies);
     }
     block(wait);

@@ -105,7 +105,7 @@ static uint32_t wait_for(struct connection *conn, uint32_t copies, bool on_disk,
             }
         }
         const uint32_t count = replica_wait_count(wait);
-        if (count >= copies || now_us(conn) >= until_us) {
+        if (count >= copies || replica_wait_is_hopeless(wait) || now_us(conn) >= until_us) {
             replica_wait_end(&wait, &conn->written);
             return count;
         }
@@ -234,6 +234,43 @@ static void tell_small_w(struct cluster *model) {
     close_and_stop(&conn);
 }
 
+/* The first `failing` of the two replicas that have a write lose power before they have synced it.
+ * Returns what WAITAOF counts after a later write. */
+static uint32_t lose_power(unsigned failing) {
+    static const unsigned homes[] = {1, 2, 3};
+    struct connection conn = begin_without_repair(4);
+    struct cluster *c = conn.c;
+    char key[32];
+    conn.node = 4;
+    cluster_key_at(c, homes, 3, key);
+    for (unsigned node = 1; node <= 4; node++) {
+        store_mem_set_fsync(world_disk(cluster_world(c), node - 1)->store, STORE_FSYNC_NO);
+        cluster_lose_writes(c, node == 3 ? 1 : node, 3);
+    }
+    set(&conn, key, "v");
+    cluster_elapse_ms(c, 1000);
+    for (unsigned node = 1; node <= failing; node++) {
+        cluster_crash_losing_unsynced(c, node);
+    }
+    cluster_release(c);
+    for (unsigned node = 1; node <= failing; node++) {
+        cluster_restart(c, node);
+    }
+    cluster_await_up(c, 4);
+    cluster_elapse_ms(c, 1000);
+    set(&conn, "last", "v");
+    const uint32_t count = wait_for(&conn, 1, true, 1000);
+    set(&conn, "last", "again");
+    cluster_expect_true(c, wait_for(&conn, 1, true, 1000) > 0, "the next WAITAOF counts again");
+    close_and_stop(&conn);
+    return count;
+}
+
+static void tell_lost_write(struct cluster *model) {
+    cluster_expect_true(model, lose_power(1) > 0, "one replica still has it");
+    cluster_expect_true(model, lose_power(2) == 0, "a lost write is not said to be on disk");
+}
+
 /* ---- random schedules ------------------------------------------------------------------------ */
 
 #define KEYS 40
@@ -339,6 +376,8 @@ static const struct scenario scenarios[] = {
     {"wait_counts_old_copies", "none counts while the write may be on silent ones", 0,
      tell_silent_holders},
     {"wait_beside_an_offline_replica", "it serves a write with W=1", 0, tell_small_w},
+    {"waitaof_forgets_a_lost_write", "it counts 0 after a power failure of W nodes", 0,
+     tell_lost_write},
     {"wait_among_random_faults", "its count is never too high", 0, tell_random},
 };
 
