@@ -36,11 +36,14 @@ static bool lacks_rows(const struct command *command) {
              replica_is_catching_up(key->row)))
             return true;
     }
-    return command->running.awaits_followers;
+    return false;
 }
 
+/* Only of a command that has just been judged. Of the others `awaits_followers` may be out of date,
+ * and one in front would never make way for them, although it may wait for them (rule 4). */
 static bool is_stalled(const struct command *command) {
-    return long_command_holds_up(command) || lacks_rows(command);
+    return long_command_holds_up(command) || lacks_rows(command) ||
+           command->running.awaits_followers;
 }
 
 static bool waits_for_another(const struct command *command) {
@@ -57,8 +60,8 @@ static bool has_queued_predecessor(const struct partition *partition,
 const struct command *parking_find_passer(const struct partition *partition,
                                           const struct command *command) {
     const struct command *at = command->running.next;
-    while (at != NULL &&
-           (has_queued_predecessor(partition, at) || parking_is_behind(at) || is_stalled(at)))
+    while (at != NULL && (has_queued_predecessor(partition, at) || parking_is_behind(at) ||
+                          long_command_holds_up(at) || lacks_rows(at)))
         at = at->running.next;
     return at;
 }
@@ -77,7 +80,7 @@ bool parking_is_due(const struct owners *owners, const struct command *command) 
     return can_be_kept(owners, command) &&
            (long_command_holds_up(command) ||
             (owners_now_us(owners) - command->running.queued_us >= BRIEF_WAIT_US &&
-             lacks_rows(command)));
+             is_stalled(command)));
 }
 
 void parking_decide(struct owners *owners, struct command *command) {
