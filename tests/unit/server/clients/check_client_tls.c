@@ -52,10 +52,9 @@ START_TEST(silent_clients) {
         }
     }
     ck_assert(tls_is_ready(session) && clients->last->greeted);
-    for (unsigned late = 0; late < 2; late++) {
+    clients->first->handshake.seconds = 0;
+    for (unsigned second = 0; second <= CLIENT_HANDSHAKE_SECONDS; second++) {
         ck_assert_uint_eq(clients->count, 2);
-        clients->first->born_us -= CLIENT_HANDSHAKE_US / 2 + 1;
-        clients->last->born_us -= CLIENT_HANDSHAKE_US / 2 + 1;
         event_active(clients->tick, EV_TIMEOUT, 0);
         fake_settle(fake);
     }
