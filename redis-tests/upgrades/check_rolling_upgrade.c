@@ -199,7 +199,11 @@ START_TEST(a_node_of_the_other_release_joins) {
     node_start(&c->nodes[0]);
     node_start(&c->nodes[1]);
     cluster_wait(c);
-    run_round(&rounds, &c->nodes[0], &c->nodes[1]);
+    if (_i == 0) {
+        run_round(&rounds, &c->nodes[0], &c->nodes[1]);
+    } else { /* an EXPIRE would raise the level, and the last release could not join */
+        ask_node(&c->nodes[0], ":1", "INCR founded");
+    }
     node_start(&c->nodes[2]);
     WAIT_FOR(node_info(&c->nodes[2], "partitions_owned") == 16);
     await_level(c, LAST_LEVEL);
