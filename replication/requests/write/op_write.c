@@ -240,14 +240,17 @@ static enum rd_err clear_beside(struct coordinator *co, struct request *request,
 
 /* True if a later round need only drop the other siblings of `known`. Under a new dot the value
  * would come back after a client, such as one that sends GETDEL, has taken it under the first. A
- * dot of an incarnation that has ended may have been used before. */
+ * dot may have been used before if its incarnation has ended, if others know a later one, or at a
+ * fallback replica, which forgets what it has delivered. */
 static bool is_newest_value(const struct coordinator *co, const struct request *request,
                             const struct object *known) {
     const struct sibling *siblings = known->siblings;
-    return request->order.value != NULL &&
-           request->write.dot.actor.incarnation == co->core->actors.incarnation &&
+    const struct dot *dot = &request->write.dot;
+    return request->order.value != NULL && !request->write.standing_in &&
+           dot->actor.incarnation == co->core->actors.incarnation &&
+           version_get(&known->version, &dot->actor) == dot->counter &&
            co->core->conf.conflict_resolution == CONFLICT_SIBLINGS && known->count > 0 &&
-           object_is_plain(known) && dot_compare(&siblings[0].dot, &request->write.dot) == 0 &&
+           object_is_plain(known) && dot_compare(&siblings[0].dot, dot) == 0 &&
            (known->count == 1 || siblings[0].stamp - siblings[1].stamp >= SAFE_STAMP_LEAD);
 }
 
