@@ -323,8 +323,8 @@ START_TEST(settling_commits_nothing) {
     ck_assert_uint_eq(rig.replies, 2);
     ck_assert_str_eq(rig.value, "old");
     submit_set(rig.drivers[0], 2, "k", "new");
+    driver_settle(rig.drivers[0]); /* it has its row now, so the read comes behind it */
     submit_get(rig.drivers[0], 3, "k");
-    driver_settle(rig.drivers[0]);
     driver_settle(rig.drivers[0]);
     driver_stats(rig.drivers[0], &after);
     ck_assert_uint_eq(rig.replies, 2);

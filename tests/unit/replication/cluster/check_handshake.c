@@ -82,8 +82,7 @@ static void expect_refusal(const struct stranger *stranger, const char *text, bo
     ck_assert_msg(memcmp(refuse.refuse.text.data, text, strlen(text)) == 0, "%.*s",
                   (int)refuse.refuse.text.len, (const char *)refuse.refuse.text.data);
     ck_assert_int_eq(refuse.refuse.why == REFUSED_OUTCAST, outcast);
-    snprintf(line, sizeof(line), ", telling it: %s\n",
-             text); /* and before that, its port if known */
+    snprintf(line, sizeof(line), ", telling it: %s", text); /* and before that, its port if known */
     ck_assert(rig_logged(&rig, line));
     ck_assert(rig_logged(&rig, "Refused the peer at 10.0.0.9"));
     ck_assert(rig_closed(&rig, stranger->link));
