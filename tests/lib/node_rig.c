@@ -768,7 +768,8 @@ void rig_expect(struct rig *rig, uint64_t tag, enum rd_err err) {
 /* ---- the rest -------------------------------------------------------------------------------- */
 
 bool rig_logged(const struct rig *rig, const char *text) {
-    return memmem(buf_data(&rig->log), buf_len(&rig->log), text, strlen(text)) != NULL;
+    return buf_len(&rig->log) > 0 &&
+           memmem(buf_data(&rig->log), buf_len(&rig->log), text, strlen(text)) != NULL;
 }
 
 bool rig_closed(struct rig *rig, uint64_t link) {
