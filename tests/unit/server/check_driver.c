@@ -36,7 +36,8 @@ struct rig {
     size_t replies;
     enum rd_err errs[MAX_REPLIES]; /* by tag */
     bool replied[MAX_REPLIES];
-    char value[64]; /* of the last READ */
+    char value[64]; /* of the last reply */
+    char found[64]; /* of the last one that had a value */
     size_t sleeps;  /* calls of before_sleep */
     size_t replies_at_sleep;
     struct rig_submit {
@@ -81,6 +82,7 @@ static void on_reply(void *arg, uint64_t tag, struct client_reply *reply) {
         const struct blob *value = reply->object.siblings[0].value;
         snprintf(rig->value, sizeof(rig->value), "%.*s", (int)value->len,
                  (const char *)value->bytes);
+        memcpy(rig->found, rig->value, sizeof(rig->found));
     }
     if (rig->again.driver != NULL) {
         struct rig_submit again = rig->again;
@@ -323,16 +325,17 @@ START_TEST(settling_commits_nothing) {
     ck_assert_uint_eq(rig.replies, 2);
     ck_assert_str_eq(rig.value, "old");
     submit_set(rig.drivers[0], 2, "k", "new");
-    driver_settle(rig.drivers[0]); /* it has its row now, so the read comes behind it */
+    submit_get(rig.drivers[0], 4, "other"); /* the write leaves its queue, and gets its row */
+    driver_settle(rig.drivers[0]);
     submit_get(rig.drivers[0], 3, "k");
     driver_settle(rig.drivers[0]);
     driver_stats(rig.drivers[0], &after);
-    ck_assert_uint_eq(rig.replies, 2);
+    ck_assert_uint_eq(rig.replies, 3);
     ck_assert_uint_eq(after.commits, before.commits);
     (void)driver_turn(rig.drivers[0]);
     driver_stats(rig.drivers[0], &after);
-    ck_assert_uint_eq(rig.replies, 4);
-    ck_assert_str_eq(rig.value, "new");
+    ck_assert_uint_eq(rig.replies, 5);
+    ck_assert_str_eq(rig.found, "new");
     ck_assert_uint_eq(after.commits, before.commits + 1);
     stop(&rig);
 }
