@@ -279,9 +279,18 @@ static bool may_outlast_a_husk(const struct session *session, const struct write
     return false;
 }
 
-/* Why the element may go although `prolongation` has seen it. */
+/* True if the replicas may not have met again by the first deadline. */
+static bool may_be_apart_at_deadline(const struct audit *audit) {
+    const uint64_t at_us = ((uint64_t)first_deadline_ms(audit->app) * 1000) - CLOCK_EPOCH_US;
+    return !audit->plan->world.node.hinted_handoff || audit_clocks_differ(audit) ||
+           fault_times_meet(audit->times, FAULTS_AND_RECOVERY, at_us, at_us);
+}
+
+/* Why the element may go although `prolongation` holds for it. */
 static enum excuse may_go_anyway(const struct session *session, const struct write *addition,
                                  const struct write *prolongation) {
+    if (!shows(prolongation, addition) && may_be_apart_at_deadline(session->audit))
+        return EXCUSE_EXPIRED_APART; /* its only copies may have been freed */
     EACH_WRITE(session, at) {
         if (at == prolongation || has_seen(session, at, prolongation))
             continue;
