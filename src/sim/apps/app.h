@@ -69,6 +69,7 @@ struct app {
     bool may_flush;          /* no other instance uses it */
     uint32_t region;         /* where its clients are, or most of them */
     bool is_shared;          /* the others are in all regions */
+    bool is_staged;          /* its first calls lead to a state that chance seldom brings */
     char tag[24];            /* "{queue7}" */
     struct app_call **calls; /* owned, each too; in the order in which they were sent */
     size_t count, cap;

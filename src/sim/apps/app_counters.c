@@ -41,6 +41,8 @@ static const struct counter {
      {"ZSCORE @scores ann\nZREM @scores ann", "ZSCORE @scores ann\nZADD @scores 0 ann"}},
 };
 #define COUNTERS (sizeof counters / sizeof *counters)
+#define RESET_STRING 1 /* the index of the string that is reset */
+#define QUIET_US 1000000
 
 static unsigned count_calls(const struct app *app, enum verb verb, size_t which) {
     unsigned count = 0;
@@ -71,6 +73,24 @@ static void renew_owners(const struct step *step) {
     blob_unref(key);
 }
 
+/* The string that is reset gets many actors, and is left alone until all regions agree on it. */
+static enum verb stage_gathering(const struct step *step, size_t *which) {
+    const struct app *app = step->app;
+    uint64_t quiet_since_us = 0;
+    *which = RESET_STRING;
+    if (count_calls(app, INCREMENT, RESET_STRING) < 2 * COUNTING_PARTS) {
+        renew_owners(step);
+        return INCREMENT;
+    }
+    for (size_t i = 0; i < app->count; i++) {
+        if (app->calls[i]->verb == INCREMENT && app->calls[i]->op != NULL) {
+            quiet_since_us = app->calls[i]->op->asked_us;
+        }
+    }
+    const bool is_nearly_over = app->count + 4 >= app->type->calls;
+    return is_nearly_over || world_now_us(step->world) > quiet_since_us + QUIET_US ? RESET : GET;
+}
+
 /* Where regions share the counters: a reset comes when its counter has many actors, and an
  * increment right behind it. There is no second reset, which would hide what the first has left. */
 static enum verb aim_at_gathering(const struct step *step, enum verb drawn, size_t *which) {
@@ -79,6 +99,9 @@ static enum verb aim_at_gathering(const struct step *step, enum verb drawn, size
     if (last != NULL && last->verb == RESET) {
         *which = (size_t)last->number;
         return INCREMENT;
+    }
+    if (app->is_staged && count_calls(app, RESET, RESET_STRING) == 0) {
+        return stage_gathering(step, which);
     }
     if (prng_chance(step->prng, 1, 4)) {
         renew_owners(step);
