@@ -228,9 +228,6 @@ void replica_trees_free(struct replica *replica, struct replica_entry *entry);
 enum rd_err replica_stall(struct replica *replica, struct replica_entry *entry,
                           struct waiter *waiter);
 
-/* True if somebody is stalled until nodes have come. */
-bool replica_awaits_nodes(const struct replica_entry *entry);
-
 /* True from the start of a long join until its result is taken. */
 bool replica_awaits_join(const struct replica_entry *entry);
 

@@ -13,10 +13,17 @@
  * come. */
 #define VALID_US (4 * (uint64_t)OWNERS_TICK_US)
 
+/* A read is slow if it is found unfinished in so many ticks. Its disk then counts as slow for so
+ * long (rule 3). */
+#define SLOW_READ_TICKS 3
+#define SLOW_DISK_US 30000000
+
 struct fetch {
     struct fetch *prev, *next;
     struct working_key *key; /* a reference */
-    uint64_t until_us;       /* of one that is loaded */
+    struct object delta;     /* owned: of a dry run, whose nodes are to be read; or empty */
+    uint32_t ticks;          /* in which it has waited for the disk */
+    uint64_t until_us;       /* a dry run is given up then, and one that is loaded released */
 };
 
 /* ---- at the owner ---------------------------------------------------------------------------- */
@@ -24,6 +31,13 @@ struct fetch {
 void fetches_pack_names(struct packer *packer, const struct command *command) {
     for (uint32_t i = 0; i < least(command->running.key_count, MOST_KEYS); i++)
         pack_bytes(packer, working_key_name(command->running.keys[i]));
+}
+
+static void note_loading(const struct owners *owners, struct working_key *key, uint32_t places) {
+    if (key->loading_until_us <= owners_now_us(owners))
+        key->loading_places = 0;
+    key->loading_places |= (uint16_t)places;
+    key->loading_until_us = owners_now_us(owners) + VALID_US;
 }
 
 enum rd_err fetches_on_rows(struct owners *owners, struct partition *partition, uint16_t member,
@@ -34,17 +48,13 @@ enum rd_err fetches_on_rows(struct owners *owners, struct partition *partition, 
         const struct resp_slice name = unpack_bytes(&unpacker);
         struct working_key *key =
             unpacker.has_failed ? NULL : working_set_find(&owners->keys, name, false);
-        if (key == NULL)
-            continue;
-        if (key->loading_until_us <= owners_now_us(owners))
-            key->loading_places = 0;
-        if (message->rows.are_loaded != 0) {
+        if (key != NULL && message->rows.are_loaded != 0)
             key->loading_places &= (uint16_t)~bit;
-        } else {
-            key->loading_places |= bit;
-            key->loading_until_us = owners_now_us(owners) + VALID_US;
-        }
+        else if (key != NULL)
+            note_loading(owners, key, bit);
     }
+    if (message->rows.is_slow != 0)
+        owners->slow_reads_until_us[member] = owners_now_us(owners) + SLOW_DISK_US;
     if (message->rows.are_loaded != 0 && partition->queue.first != NULL)
         partition_make_due(owners, partition);
     return unpacker.has_failed ? RD_EPROTO : RD_OK;
@@ -64,16 +74,74 @@ uint32_t fetches_stuck_places(const struct owners *owners, const struct partitio
     return places;
 }
 
+/* The followers with slow disks, unless the batch can do without them (rule 3). */
+static uint32_t find_slow_places(const struct batch *batch) {
+    const struct owners *owners = batch->owners;
+    const struct term *term = batch->term;
+    uint32_t slow = 0;
+    for (uint8_t place = 0; place < term->homes.count; place++)
+        if (term->followers[place].is_enrolled &&
+            owners->slow_reads_until_us[term->homes.members[place]] > owners_now_us(owners))
+            slow |= UINT32_C(1) << place;
+    if (slow == 0)
+        return 0;
+    const int quick = term_count_enrolled(term) -
+                      __builtin_popcount(slow | fetches_stuck_places(owners, batch->partition));
+    return quick < (int)most(term->homes.majority, batch->w) ? slow : 0;
+}
+
+/* `count`: how many changes of the entry are deltas. */
+static void send_dry_run(const struct batch *batch, uint8_t place, const struct entry *entry,
+                         uint32_t count) {
+    struct owners *owners = batch->owners;
+    const struct owner_message message =
+        partition_message(batch->partition, MESSAGE_DRY_RUN, batch->term->epoch);
+    struct packer *packer =
+        outbox_open(&owners->outbox, batch->term->homes.members[place], &message);
+    pack_bytes(packer, (struct resp_slice){0}); /* no sessions */
+    pack_number(packer, count);
+    for (const struct key_change *at = entry->changes; at < entry->changes + entry->count; at++) {
+        if (at->form != FORM_DELTA)
+            continue;
+        key_change_pack(packer, at, FORM_DELTA, 0);
+        note_loading(owners, at->key, UINT32_C(1) << place);
+    }
+    outbox_close(&owners->outbox);
+}
+
+/* A job is too dear to be computed twice, and has previews instead (preview.h). */
+bool fetches_send_dry_run(const struct batch *batch, const struct entry *entry) {
+    const struct command *leader = batch_leader(batch);
+    if (batch->term == NULL || !batch->term->is_shared || leader->running.had_dry_run ||
+        leader->running.job != NULL || command_converts(leader))
+        return false;
+    const uint32_t places = find_slow_places(batch);
+    uint32_t count = 0;
+    for (uint32_t i = 0; places != 0 && i < entry->count; i++)
+        count += entry->changes[i].form == FORM_DELTA;
+    if (count == 0)
+        return false;
+    for (uint8_t place = 0; place < batch->term->homes.count; place++)
+        if ((places >> place & 1) != 0)
+            send_dry_run(batch, place, entry, count);
+    for (uint32_t i = 0; i < batch->count; i++)
+        batch->commands[i]->running.had_dry_run |= !batch->commands[i]->running.is_skipped;
+    return true;
+}
+
 /* ---- at a follower --------------------------------------------------------------------------- */
 
 /* Names the keys from `first` to the end of its list. */
 static void tell(struct owners *owners, const struct partition *partition,
                  const struct fetch *first, bool are_loaded) {
     const struct following *following = &partition->following;
-    if (first == NULL || following->leader == MEMBER_NONE)
+    const bool is_slow = !are_loaded && (following->reading_ticks >= SLOW_READ_TICKS ||
+                                         (first != NULL && first->ticks >= SLOW_READ_TICKS));
+    if ((first == NULL && !is_slow) || following->leader == MEMBER_NONE)
         return;
     struct owner_message message = partition_message(partition, MESSAGE_ROWS, following->promised);
     message.rows.are_loaded = are_loaded;
+    message.rows.is_slow = is_slow;
     struct packer *packer = outbox_open(&owners->outbox, following->leader, &message);
     for (const struct fetch *at = first; at != NULL; at = at->next)
         pack_bytes(packer, working_key_name(at->key));
@@ -96,18 +164,26 @@ struct wanted {
     struct row_name rows[ROWS_PREFETCHED];
 };
 
-static void begin_fetch(struct wanted *wanted, struct row_name row) {
-    struct owners *owners = wanted->owners;
-    struct partition *partition = wanted->partition;
-    struct fetch *fetch = owners->fetch_count < MOST_FETCHES ? malloc(sizeof(*fetch)) : NULL;
+/* Returns one that is in no list yet; NULL without room. */
+static struct fetch *new_fetch(struct owners *owners, struct row_name row) {
+    struct fetch *fetch = owners->fetch_count < MOST_FETCHES ? calloc(1, sizeof(*fetch)) : NULL;
     if (fetch == NULL)
-        return;
+        return NULL;
     fetch->key = working_set_acquire(&owners->keys, row.key, NULL, row.slot, false);
     if (fetch->key == NULL) {
         free(fetch);
-        return;
+        return NULL;
     }
     owners->fetch_count++;
+    return fetch;
+}
+
+static void begin_fetch(struct wanted *wanted, struct row_name row) {
+    struct owners *owners = wanted->owners;
+    struct partition *partition = wanted->partition;
+    struct fetch *fetch = new_fetch(owners, row);
+    if (fetch == NULL)
+        return;
     partition_make_due(owners, partition);
     if (replica_pin_state(fetch->key->row) != PIN_LOADING) {
         keep(owners, partition, fetch);
@@ -185,11 +261,56 @@ void fetches_begin_for_sent(struct owners *owners, struct partition *partition,
     end_wanting(&wanted);
 }
 
+enum rd_err fetches_on_dry_run(struct owners *owners, struct partition *partition, uint16_t member,
+                               const struct owner_message *message) {
+    struct entry *entry = NULL;
+    if (partition->following.leader != member ||
+        !partition_follows(owners, partition, message->epoch))
+        return RD_OK;
+    const enum rd_err err =
+        entry_unpack(&owners->keys, partition->number, message->payload, &entry);
+    if (err != RD_OK)
+        return err == RD_EPROTO ? err : RD_OK;
+    for (struct key_change *at = entry->changes; at < entry->changes + entry->count; at++) {
+        struct fetch *fetch =
+            new_fetch(owners, (struct row_name){at->slot, working_key_name(at->key)});
+        if (fetch == NULL)
+            break;
+        fetch->until_us = owners_now_us(owners) + owners_timeout_us(owners);
+        fetch->delta = at->sent;
+        at->sent = (struct object){0};
+        DL_APPEND(partition->loading, fetch);
+    }
+    entry_free(&owners->keys, entry);
+    partition_make_due(owners, partition);
+    return RD_OK;
+}
+
+/* Rule 2. Earlier entries go first, since they would have to wait for the dry run's nodes. Errors are
+ * left to the entry. */
+static bool awaits_nodes(const struct owners *owners, const struct partition *partition,
+                         const struct fetch *fetch) {
+    const struct working_key *key = fetch->key;
+    struct replica_join join = {.takes_what_fits = true, .is_in_step = true};
+    struct replica_joined joined;
+    if (fetch->delta.collection == NULL || fetch->until_us <= owners_now_us(owners) ||
+        replica_pin_state(key->row) != PIN_LOADED)
+        return false;
+    if (partition->following.arrived != NULL || key->overlay != NULL)
+        return true;
+    const enum rd_err err = replica_join(owners->co->replica, key->row, replica_held(key->row),
+                                         &fetch->delta, &join, &joined);
+    if (err == RD_OK)
+        object_free(&joined.object);
+    return replica_lacks_nodes(err) && working_key_await(&owners->keys, key) == RD_OK;
+}
+
 void fetches_advance(struct owners *owners, struct partition *partition) {
     const struct fetch *first = NULL;
     for (struct fetch *fetch = partition->loading, *next; fetch != NULL; fetch = next) {
         next = fetch->next;
-        if (replica_pin_state(fetch->key->row) == PIN_LOADING)
+        if (replica_pin_state(fetch->key->row) == PIN_LOADING ||
+            awaits_nodes(owners, partition, fetch))
             continue;
         DL_DELETE(partition->loading, fetch);
         keep(owners, partition, fetch);
@@ -201,12 +322,26 @@ void fetches_advance(struct owners *owners, struct partition *partition) {
 static void release_first(struct owners *owners, struct fetch **list) {
     struct fetch *fetch = *list;
     DL_DELETE(*list, fetch);
+    object_free(&fetch->delta);
     working_set_release(&owners->keys, fetch->key);
     free(fetch);
     owners->fetch_count--;
 }
 
+static bool reads_nodes(const struct entry *entry) {
+    for (uint32_t i = 0; entry != NULL && i < entry->count; i++)
+        if (replica_awaits_nodes(entry->changes[i].key->row))
+            return true;
+    return false;
+}
+
 void fetches_tick(struct owners *owners, struct partition *partition) {
+    struct following *following = &partition->following;
+    const bool is_reading = partition_is_shared(&owners->core->conf, partition->number) &&
+                            reads_nodes(following->arrived);
+    following->reading_ticks = is_reading ? following->reading_ticks + 1 : 0;
+    if (partition->loading != NULL)
+        partition->loading->ticks += replica_pin_state(partition->loading->key->row) == PIN_LOADING;
     tell(owners, partition, partition->loading, false);
     while (partition->loaded != NULL && partition->loaded->until_us <= owners_now_us(owners))
         release_first(owners, &partition->loaded);

@@ -4,20 +4,30 @@
  * still pulling another key, would hold up all later commands of the log. So the command waits
  * instead, before it is computed, and can be parked (parking.h).
  *
- * A follower learns of the keys from the COMPARE that the command needs anyway, or is its sender.
- * It starts to read the rows that it lacks, says so in each tick, and says when they are there.
- * Then it keeps them for a few ticks. It says nothing of rows that it has.
+ * 1. A follower learns of the keys from the COMPARE that the command needs anyway, or is its
+ *    sender. It starts to read the rows that it lacks, says so in each tick, and says when they are
+ *    there. Then it keeps them for a few ticks. It says nothing of rows that it has.
+ * 2. Only a change tells which nodes of a collection's tree are needed. So the owner computes the
+ *    batch, sends its changes as a *dry run*, and discards them. A follower joins them with its
+ *    copy, discards the result, and answers as in rule 1. Then the batch is computed again.
+ * 3. A dry run costs a round trip and doubles the work, and a quick read delays other keys less
+ *    than parking does. So there are dry runs only while a write needs a follower that has lately
+ *    reported a slow read.
  *
  * None of this is needed for safety: if a message is lost, the entry waits. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_FETCHES_H
 #define RD_REPLICATION_OWNER_EXECUTION_FETCHES_H
 
-#include "replication/owner/common/state.h"
+#include "replication/owner/execution/batch_state.h"
 
 /* ---- at the owner ---------------------------------------------------------------------------- */
 
 /* Appends the names of a queued command's keys, for fetches_begin_for_names. */
 void fetches_pack_names(struct packer *packer, const struct command *command);
+
+/* Sends the new `entry` of a batch as a dry run, if rule 3 asks for one. True: it has, so the entry
+ * is to be freed, and the commands are to be chosen again. */
+bool fetches_send_dry_run(const struct batch *batch, const struct entry *entry);
 
 /* Takes a ROWS of this epoch. Error: RD_EPROTO. */
 enum rd_err fetches_on_rows(struct owners *owners, struct partition *partition, uint16_t member,
@@ -47,6 +57,10 @@ enum rd_err fetches_begin_for_names(struct owners *owners, struct partition *par
 /* The same for the commands from `first` on, which this node has just sent. */
 void fetches_begin_for_sent(struct owners *owners, struct partition *partition,
                             const struct command *first);
+
+/* Takes a DRY-RUN of `member`. Error: RD_EPROTO. */
+enum rd_err fetches_on_dry_run(struct owners *owners, struct partition *partition, uint16_t member,
+                               const struct owner_message *message);
 
 /* Tells the owner of the rows that have come. */
 void fetches_advance(struct owners *owners, struct partition *partition);

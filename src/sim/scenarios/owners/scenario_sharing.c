@@ -62,6 +62,39 @@ static void tell_cold_follower(struct cluster *model) {
     }
 }
 
+/* The same for the nodes of a large hash, which only its change names. A row or a node has shown
+ * that the followers' disks are slow. Each increment is computed twice, and counts once. */
+static void tell_cold_tree(struct cluster *model) {
+    enum { READ_US = 150000 };
+    for (unsigned run = 0; run < 6; run++) {
+        struct world_conf conf = stage_conf(model, false);
+        conf.node.tree_cache_bytes = 1;
+        conf.node.request_timeout_ms = 5000;
+        struct stage s = stage_begin(&conf);
+        struct disk_conf *disks = world_disk_conf(cluster_world(s.cluster));
+        const unsigned senders[] = {s.a, s.b, s.d};
+        char cold[KEY_BYTES], first[KEY_BYTES];
+        find_key_of_log(&s, 0, cold);
+        find_key_of_log(&s, run / 3, first);
+        cluster_expect_reply(s.cluster, stage_send(&s, s.a, "HSET %s " TREE_PAIRS("0"), cold),
+                             "12");
+        cluster_elapse_ms(s.cluster, 1000);
+        set_resident(&s, s.b, false);
+        set_resident(&s, s.c, false);
+        disks->get_min_us = READ_US;
+        cluster_expect_reply(s.cluster, stage_send(&s, s.a, "HINCRBY %s a 1", first), "1");
+        struct op *op = stage_send(&s, senders[run % 3], "HINCRBY %s f 1", cold);
+        cluster_elapse_ms(s.cluster, 10);
+        *disks = conf.disk;
+        set_resident(&s, s.b, true);
+        set_resident(&s, s.c, true);
+        expect_others_served(&s, op);
+        cluster_expect_reply(s.cluster, op, "1");
+        cluster_expect_reply(s.cluster, stage_send(&s, s.a, "HINCRBY %s f 1", cold), "2");
+        stage_end(&s, "0 0", NULL);
+    }
+}
+
 /* The news that the row has come is lost. */
 static void tell_lost_rows(struct cluster *model) {
     const struct world_conf conf = stage_conf(model, false);
@@ -307,6 +340,8 @@ static void tell_databases(struct cluster *model) {
 static const struct scenario scenarios[] = {
     {"cold_follower_holds_up_only_its_key", "followers read a row before its entry is made", 0,
      tell_cold_follower},
+    {"cold_tree_holds_up_only_its_key", "followers with slow disks read its nodes ahead too", 0,
+     tell_cold_tree},
     {"news_of_a_row_is_lost", "the command does not wait for it for long", 0, tell_lost_rows},
     {"pulls_hold_up_only_their_keys", "also if each follower lacks another key of the log", 0,
      tell_pulls},
