@@ -78,9 +78,15 @@ static bool is_remote(const struct peers *peers, uint16_t member) {
     return conf->has_regions && zone[0] != 0 && region_compare(zone, conf->zone) != 0;
 }
 
+/* A link that has stood still can look many seconds long. What is beyond any real distance halves
+ * in about two seconds, or requests would get minutes for an hour. */
+static uint64_t lower_farthest_us(uint64_t before_us) {
+    const uint64_t excess_us = before_us - least(before_us, DISTANCE_MOST_US);
+    return before_us - least(before_us, PEERS_TICK_US / DISTANCE_FALL_SHARE + excess_us / 64);
+}
+
 void probe_tick(struct peers *peers) {
-    const uint64_t before_us = peers->core->farthest_us;
-    uint64_t farthest_us = before_us - least(before_us, PEERS_TICK_US / DISTANCE_FALL_SHARE);
+    uint64_t farthest_us = lower_farthest_us(peers->core->farthest_us);
     for (uint16_t i = 0; i < peers->peer_count; i++) {
         if (i == MEMBER_SELF)
             continue;

@@ -169,6 +169,24 @@ static void tell_return(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+/* A has ten times the request-timeout of its followers, as it may have after a link stood still. */
+static void tell_idle_owner(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, false);
+    struct stage s = stage_begin(&conf);
+    world_node_conf(cluster_world(s.cluster), s.a - 1)->request_timeout_ms *= 10;
+    stage_restart(&s, s.a);
+    cluster_await_up(s.cluster, s.a);
+    stage_ask(&s, s.a, "INCR {k}n", "1");
+    cluster_elapse_ms(s.cluster, 5000);
+    const uint64_t before = stage_stats(&s, s.a).owner_takeovers;
+    stage_ask(&s, s.a, "INCR {k}n", "2");
+    cluster_elapse_ms(s.cluster, 10000);
+    const struct node_stats stats = stage_stats(&s, s.a);
+    cluster_expect_true(s.cluster, stats.partitions_led > 0 && stats.owner_takeovers == before,
+                        "A keeps the idle log");
+    stage_end(&s, "0 0", NULL);
+}
+
 /* The owner removes a field that has expired. */
 static void tell_chore(struct cluster *model) {
     struct world_conf conf = stage_conf(model, false);
@@ -347,6 +365,8 @@ static const struct scenario scenarios[] = {
      tell_pulls},
     {"shared_log_comes_back", "to its first home replica, soon, beside plain writes", 0,
      tell_return},
+    {"idle_log_keeps_its_owner", "also if the nodes give requests different times", 0,
+     tell_idle_owner},
     {"chore_reads_no_key", "the hash of its slot is enough", 0, tell_chore},
     {"maps_change_under_load", "a join changes them twice, and no command notices", 0, tell_join},
     {"owner_dies_while_maps_change", "open commands get their replies from the next one", 0,

@@ -388,6 +388,22 @@ static void tell_slow_link(struct cluster *model) {
     }
 }
 
+/* n2 shakes hands over a link that takes seconds, and takes that for the distance. */
+static void tell_slow_handshake(struct cluster *model) {
+    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    struct world *world = cluster_world(c);
+    world_network_conf(world)->far_us = 1500000;
+    cluster_crash(c, 2);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 20000);
+    cluster_expect_true(c, node_request_us(world_node(world, 1)) > 20000000, "requests get long");
+    world_network_conf(world)->far_us = conf.network.far_us;
+    cluster_elapse_ms(c, 90000);
+    cluster_expect_true(c, node_request_us(world_node(world, 1)) < 1000000, "and short again");
+    cluster_stop(&c);
+}
+
 /* ---- traffic --------------------------------------------------------------------------------- */
 
 #define ROUNDS 10
@@ -498,6 +514,7 @@ static const struct scenario scenarios[] = {
     {"strict_across_regions", "a job is popped once, and a minority waits", 0, tell_strict},
     {"slow_link_leaves_clocks_right", "a reading that comes late ends no lock early", 0,
      tell_slow_link},
+    {"slow_link_recovers", "the time that requests get soon falls back", 0, tell_slow_handshake},
     {"far_bytes_follow_the_change", "a small collection crosses as deltas", 0, tell_few_bytes},
     {"string_of_two_regions", "it crosses as patches, or else whole", 0, tell_string_bytes},
     {"far_delta_over_a_gap", "a small collection pulls what it has missed", 0, tell_far_gap},
