@@ -730,7 +730,7 @@ static void on_other_event(struct node *node, const struct event *event) {
         on_scanned(node, event);
         break;
     case EV_BACKGROUND_DONE:
-        tree_jobs_go_on(&node->tree_jobs);
+        tree_jobs_on_run(&node->tree_jobs, event->background);
         break;
     case EV_LISTEN:
         messages_listen(&node->messages, event->listens);

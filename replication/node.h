@@ -104,6 +104,7 @@ struct event {
     enum event_kind kind;
     union {
         const struct client_request *client;
+        const struct background_job *background;
         struct {
             uint64_t link;    /* chosen by the driver, never reused */
             uint64_t dial;    /* of the EFF_DIAL it answers; 0: it was accepted */

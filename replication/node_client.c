@@ -98,6 +98,10 @@ static bool refuse_for_level(struct node *node, const struct client_request *cli
 }
 
 void node_on_client(struct node *node, const struct client_request *client) {
+    if (client->op == CLIENT_KILL) {
+        owners_kill_scripts(node->owners, client);
+        return;
+    }
     if (client->op == CLIENT_CONTINUE || (client->resumes && !node_is_open(node)))
         owners_continue(node->owners, client);
     if (client->op == CLIENT_CONTINUE || change_members(node, client) || !node_admits(node, client))

@@ -1,4 +1,4 @@
-/* Long scripts on keys that are too large to be copied: their owner runs them in the background. */
+/* Long scripts on large keys: their owner runs them in the background. */
 #include <string.h>
 
 #include "redis-tests/lib/client.h"
@@ -12,7 +12,6 @@
 static struct cluster *cluster;
 static int size;
 
-/* In a long run the list is larger than a snapshot can be. */
 static void start_with(const char *settings) {
     struct client c;
     size = test_long() ? 75000 : 3000;
@@ -64,7 +63,6 @@ static size_t find_owner(void) {
     return node_that_says("the owner is here");
 }
 
-/* A snapshot would run at each client's node. */
 START_TEST(a_script_runs_at_the_owner) {
     for (size_t i = 0; i < NODES; i++) {
         struct raw c;
@@ -118,18 +116,18 @@ START_TEST(a_script_publishes_once) {
 }
 END_TEST
 
-START_TEST(the_owner_kills_a_script_and_serves_others_meanwhile) {
+START_TEST(any_node_kills_a_script_and_serves_others_meanwhile) {
     struct client other;
     struct raw endless;
     const size_t owner = find_owner();
-    client_open(&other, cluster->nodes[owner].port);
+    client_open(&other, cluster->nodes[(owner + 2 * (size_t)_i) % NODES].port);
     raw_open(&endless, cluster->nodes[(owner + (size_t)_i) % NODES].port);
     raw_command(&endless,
                 "EVAL \"redis.call('SET', KEYS[2], 1) while true do end\" 2 {j}list {j}k");
     for (int i = 0; i < 20; i++)
         expect(&other, ":*", "INCR elsewhere");
     WAIT_FOR(strcmp(ask(&other, "SCRIPT KILL"), "+OK") == 0);
-    raw_expect(&endless, _i == 0 ? "-ERR Script killed *" : "-ERR *");
+    raw_expect(&endless, "-ERR Script killed by user with SCRIPT KILL...");
     expect(&other, ":0", "EXISTS {j}k");
     expect(&other, "-NOTBUSY *", "SCRIPT KILL");
     raw_close(&endless);
@@ -165,6 +163,7 @@ START_TEST(a_job_holds_up_only_its_keys_and_its_connection) {
     raw_command(&endless, "INCR {j}next");
     hold_up_a_command(&waiting, &other);
     expect(&other, ":0", "EXISTS {j}next");
+    expect(&other, ":*", "EVAL_RO \"return redis.call('LLEN', KEYS[1])\" 1 {j}list");
     WAIT_FOR(strcmp(ask(&owner, "SCRIPT KILL"), "+OK") == 0);
     raw_expect(&endless, "-ERR *");
     raw_expect(&endless, ":1");
@@ -173,6 +172,26 @@ START_TEST(a_job_holds_up_only_its_keys_and_its_connection) {
     raw_close(&endless);
     client_close(&other);
     client_close(&owner);
+}
+END_TEST
+
+/* `_i`: the database. Such scripts share the key with the empty name, and must not lock it. */
+START_TEST(a_script_without_keys_holds_up_no_other) {
+    struct client other;
+    struct raw endless;
+    client_open(&other, cluster->nodes[0].port);
+    raw_open(&endless, cluster->nodes[1].port);
+    expect(&other, "+OK", "SELECT %d", _i);
+    expect(&other, ":1", "EVAL \"" SPIN "return redis.call('INCR', '')\" 0");
+    raw_command(&endless, _i == 0 ? "SELECT 0" : "SELECT 1");
+    raw_expect(&endless, "+OK");
+    raw_command(&endless, "EVAL \"while true do end\" 0");
+    for (int i = 0; i < 100; i++)
+        expect(&other, ":*", "EVAL \"return redis.call('INCR', '')\" 0");
+    WAIT_FOR(strcmp(ask(&other, "SCRIPT KILL"), "+OK") == 0);
+    raw_expect(&endless, "-ERR Script killed *");
+    raw_close(&endless);
+    client_close(&other);
 }
 END_TEST
 
@@ -192,8 +211,9 @@ int main(void) {
     tcase_add_test(group, a_script_runs_at_the_owner);
     tcase_add_loop_test(group, a_script_finds_keys_that_it_has_not_named, 0, 2);
     tcase_add_test(group, a_script_publishes_once);
-    tcase_add_loop_test(group, the_owner_kills_a_script_and_serves_others_meanwhile, 0, 2);
+    tcase_add_loop_test(group, any_node_kills_a_script_and_serves_others_meanwhile, 0, 2);
     tcase_add_loop_test(group, a_job_holds_up_only_its_keys_and_its_connection, 0, 2);
+    tcase_add_loop_test(group, a_script_without_keys_holds_up_no_other, 0, 2);
     tcase_add_test(run_group(suite, start_impatient, stop), a_script_outlasts_the_request_timeout);
     return run_tests(suite);
 }

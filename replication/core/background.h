@@ -1,8 +1,8 @@
 /* Work that takes too long for a step of the node.
  *
- * The node hands a job to its driver with EFF_BACKGROUND, one at a time, and does not touch it
- * until EV_BACKGROUND_DONE. A job shares nothing that can change with the node, not even counts of
- * references, so it may run on any thread. It must have ended before the node is freed. */
+ * The node hands a job to its driver with EFF_BACKGROUND, one at a time for each thread, and does
+ * not touch it until EV_BACKGROUND_DONE. A job shares nothing that can change with the node, not
+ * even counts of references. It must have ended before the node is freed. */
 #ifndef RD_REPLICATION_CORE_BACKGROUND_H
 #define RD_REPLICATION_CORE_BACKGROUND_H
 
@@ -10,12 +10,15 @@
 
 #include "replication/core/rmw_port.h"
 
+/* A script may spin for seconds, and no join must wait for that. */
+enum background_thread { BACKGROUND_TREES, BACKGROUND_SCRIPTS, BACKGROUND_THREADS };
+
 struct background_job {
     /* `rmw` is as for node_set_rmw, but safe on the thread that calls this. It may refuse an order
      * with RD_EREFUSED, which the node then computes itself. */
     void (*run)(struct background_job *job, rmw_fn *rmw, void *rmw_arg);
-    const struct blob *order; /* what `rmw` will be given; NULL: nothing. Borrowed */
-    atomic_bool is_cancelled; /* the driver's, for its `rmw`: lasts while the job is begun again */
+    enum background_thread thread; /* of this run */
+    atomic_bool is_cancelled;      /* nobody wants its result, so `rmw` may end early */
 };
 
 /* For node_conf's `long_work_nodes`. About 250,000 short elements. */

@@ -29,6 +29,7 @@ enum client_op {
     CLIENT_JOIN,  /* of a fresh node that was told whom to join (node_join): answered when it is a
                  * member, and its disk has that */
     CLIENT_STRICT,   /* makes `database` strict (strict_switch.h); answered when it serves */
+    CLIENT_KILL,     /* SCRIPT KILL (script_kill.h): the `number` of scripts that it has ended */
     CLIENT_CONTINUE, /* the paused command of `connection` and `key` is over; there is no reply */
     CLIENT_SYNC,     /* WAIT, WAITAOF (op_sync.h): the `number` of home replicas that have the write
                       * of `key` which began `waits_us` ago */
@@ -95,7 +96,7 @@ struct client_request {
 
     /* RMW: a reply may say that the command `is_paused`. The connection's later commands then wait
      * for one that `resumes` it, or for CLIENT_CONTINUE. One that `reserves_ms` always pauses, and
-     * for so long at most no other connection may write its keys. */
+     * for so long at most no other connection may write its `key`. */
     bool may_pause, resumes;
     uint32_t reserves_ms;
 

@@ -53,6 +53,9 @@ bool owners_takes(struct owners *owners, const struct client_request *client);
 void owners_submit(struct owners *owners, const struct requester *from,
                    const struct client_request *client);
 
+/* Takes a CLIENT_KILL. */
+void owners_kill_scripts(struct owners *owners, const struct client_request *client);
+
 /* Takes a CLIENT_CONTINUE. */
 void owners_continue(struct owners *owners, const struct client_request *client);
 

@@ -29,7 +29,6 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/sentinel_channels.c src/exec/table/sentinel_channels.h \
 	src/exec/table/questions.c src/exec/table/questions.h \
 	src/exec/table/requests.c src/exec/table/requests.h \
-	src/exec/table/snapshot.c src/exec/table/snapshot.h \
 	src/exec/table/transaction.c src/exec/table/transaction.h \
 	src/exec/table/transaction_private.h \
 	src/exec/table/transaction_run.c src/exec/table/transaction_run.h \

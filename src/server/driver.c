@@ -134,8 +134,8 @@ void driver_pass(struct driver *driver, struct resp_slice key, uint16_t member) 
     step(driver, &event);
 }
 
-void driver_end_background(struct driver *driver) {
-    const struct event event = {.kind = EV_BACKGROUND_DONE};
+void driver_end_background(struct driver *driver, const struct background_job *job) {
+    const struct event event = {.kind = EV_BACKGROUND_DONE, .background = job};
     driver_read_clock(driver);
     step(driver, &event);
 }

@@ -136,7 +136,7 @@ bool driver_turn(struct driver *driver);
 void driver_stop_listening(struct driver *driver);
 
 /* The job of `on_background` has returned. */
-void driver_end_background(struct driver *driver);
+void driver_end_background(struct driver *driver, const struct background_job *job);
 
 /* For queries (node_stats, node_member, node_seal...) and node_set_quorum; never for node_step. Borrowed. */
 struct node *driver_node(struct driver *driver);

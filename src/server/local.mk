@@ -191,9 +191,7 @@ src_server_libserver_a_SOURCES = \
 	src/server/topology.c src/server/topology.h \
 	src/server/unreached.c src/server/unreached.h \
 	src/server/vitals.c src/server/vitals.h \
-	src/server/workers/background_worker.c src/server/workers/background_worker.h \
-	src/server/workers/script_worker.c src/server/workers/script_worker.h \
-	src/server/workers/worker_thread.c src/server/workers/worker_thread.h
+	src/server/workers/background_worker.c src/server/workers/background_worker.h
 
 # Users and their rights, as pure rules.
 noinst_LIBRARIES += src/server/acl/libacl.a

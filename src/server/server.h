@@ -11,6 +11,7 @@
 #include "exec/lua/shelf.h"
 #include "exec/table/command_table.h"
 #include "replication/cluster/broadcast/subscriber_counts.h"
+#include "replication/core/background.h"
 #include "server/config/config.h"
 #include "server/memory_plan.h"
 
@@ -47,24 +48,23 @@ struct server_counters {
 };
 
 struct server {
-    struct config *config;                  /* owned */
-    struct log *log;                        /* owned */
-    struct event_base *base;                /* owned */
-    struct volley *volley;                  /* owned: the socket calls of a turn */
-    struct tls_context *tls;                /* owned; NULL: nobody speaks TLS */
-    struct expiry *expiry;                  /* owned: of its certificates; NULL with it */
-    struct driver *driver;                  /* owned */
-    struct background_worker *background;   /* owned */
-    struct subscriber_counts job_receivers; /* owned: for the script that it runs */
+    struct config *config;   /* owned */
+    struct log *log;         /* owned */
+    struct event_base *base; /* owned */
+    struct volley *volley;   /* owned: the socket calls of a turn */
+    struct tls_context *tls; /* owned; NULL: nobody speaks TLS */
+    struct expiry *expiry;   /* owned: of its certificates; NULL with it */
+    struct driver *driver;   /* owned */
+    struct background_worker *workers[BACKGROUND_THREADS]; /* owned */
+    struct subscriber_counts job_receivers; /* owned: for the script that one of them runs */
     struct store *store;                    /* the driver's */
     struct clients *clients;                /* owned */
     struct heap *heap;                      /* owned; NULL without huge-pages */
     struct vitals *vitals;                  /* owned: what it measures of itself */
     struct script_engine *scripts;          /* owned: runs them */
-    struct order *long_scripts; /* list of commands/transactions/order.c: the first one runs */
-    struct shelf shelf;         /* the texts of those that EVALSHA may name */
-    struct shelf sent_texts;    /* and of those that it has been sent as an owner */
-    struct script_copies *script_copies; /* owned: the libraries of functions */
+    struct shelf shelf;                     /* the texts of those that EVALSHA may name */
+    struct shelf sent_texts;                /* and of those that it has been sent as an owner */
+    struct script_copies *script_copies;    /* owned: the libraries of functions */
     struct server_counters counters;
     struct memory_plan memory_plan; /* as it was last applied */
     char run_id[SERVER_RUN_ID_HEX + 1];

@@ -146,6 +146,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/owners/scenario_confirmed.c \
 	src/sim/scenarios/owners/scenario_jobs.c \
 	src/sim/scenarios/owners/scenario_parking.c \
+	src/sim/scenarios/owners/scenario_scripts.c \
 	src/sim/scenarios/owners/scenario_key_moves.c \
 	src/sim/scenarios/owners/scenario_multi.c \
 	src/sim/scenarios/owners/scenario_pauses.c \

@@ -454,7 +454,8 @@ void fake_answer(struct fake *fake, size_t index) {
         reply->err = fake->alone ? RD_EREFUSED : RD_OK;
         snprintf(reply->text, sizeof reply->text,
                  "there is no other member that could take over its data");
-    } else if (request.op == CLIENT_JOIN || request.op == CLIENT_USERS) {
+    } else if (request.op == CLIENT_JOIN || request.op == CLIENT_USERS ||
+               request.op == CLIENT_KILL) {
         reply->number = 0; /* as it is */
     } else if (request.op == CLIENT_COUNT) {
         for (size_t i = 0; i < fake->key_count; i++) {

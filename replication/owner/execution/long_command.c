@@ -1,6 +1,8 @@
 /* See long_command.h. */
 #include "replication/owner/execution/long_command.h"
 
+#include <utlist.h>
+
 #include "replication/owner/execution/preview.h"
 #include "replication/owner/execution/room.h"
 #include "replication/replica/joins/tree_job.h"
@@ -8,6 +10,10 @@
 
 /* Plain writes and repair do not wait for a job, and may spoil it. */
 #define MOST_LOST_JOBS 3
+#define MOST_LOST_SCRIPTS 5 /* these cannot run in the event loop instead */
+
+#define KILLED "Script killed by user with SCRIPT KILL..."
+#define SENDER_STOPS "the script was stopped: this node is shutting down. Nothing was written"
 
 /* What a draft is before its command has run. */
 struct draft_start {
@@ -22,10 +28,16 @@ struct draft_start {
 };
 
 struct long_command {
-    struct tree_job job; /* first */
+    struct tree_job job;              /* first */
+    struct long_command *prev, *next; /* in `owners` */
     struct owners *owners;
     uint16_t partition;
-    struct core core; /* private: only its configuration, time and clock are set */
+    uint64_t sender; /* of its command, like the next one */
+    bool only_reads;
+    bool has_locks;
+    const char *why_killed; /* static; NULL: it has not been */
+    bool is_reply_only;     /* rule 3 applies to its result */
+    struct core core;       /* private: only its configuration, time and clock are set */
     uint64_t incarnation;
     struct blob *order; /* a reference, which the job does not touch */
     struct blob lent_order;
@@ -115,13 +127,24 @@ static enum rd_err compute(struct long_command *run, rmw_fn *rmw, void *rmw_arg)
     return err;
 }
 
+static bool has_changes(const struct long_command *run) {
+    for (uint32_t i = 0; i < run->count && !run->out.is_void && !run->only_reads; i++)
+        if (run->starts[i].draft->place.changed)
+            return true;
+    return false;
+}
+
 static enum rd_err work(struct tree_job *job, rmw_fn *rmw, void *rmw_arg) {
     struct long_command *run = (struct long_command *)job;
     close_all(run);
+    if (job->is_script && !run->only_reads) /* its wait for other scripts would shorten its TTLs */
+        run->core.now = job->run_at;
     enum rd_err err = open_all(run);
     if (err == RD_OK)
         err = compute(run, rmw, rmw_arg);
-    for (uint32_t i = 0; i < run->count && err == RD_OK && !run->out.is_void; i++)
+    run->is_reply_only = job->is_script && err == RD_OK && !has_changes(run);
+    const bool makes_changes = !run->out.is_void && !run->is_reply_only;
+    for (uint32_t i = 0; i < run->count && err == RD_OK && makes_changes; i++)
         err = draft_make_ahead(run->starts[i].draft, &run->making);
     for (uint32_t i = 0; i < run->count; i++) {
         const struct key_change *made = err == RD_OK ? run->starts[i].draft->made : NULL;
@@ -221,7 +244,9 @@ enum rd_err long_command_start(struct batch *batch, const struct draft_making *m
     run->core = (struct core){.conf = core->conf, .now = core->now, .hlc = core->hlc};
     run->order = blob_ref(command->order);
     run->lent_order = (struct blob){.refs = 1, .len = run->order->len, .bytes = run->order->bytes};
-    run->job.port.order = &run->lent_order;
+    run->job.is_script = running->has_script;
+    run->sender = command->sender;
+    run->only_reads = command->only_reads;
     run->is_unfenced = batch->term == NULL;
     run->no_room = room_for_command(batch, command);
     run->making = (struct draft_making){.is_logged = making->is_logged, .age_us = making->age_us};
@@ -234,26 +259,113 @@ enum rd_err long_command_start(struct batch *batch, const struct draft_making *m
         return err;
     }
     for (uint32_t i = 0; i < run->count; i++)
-        run->starts[i].key->reserved_by = run;
+        run->starts[i].key->locked_by = run;
+    run->has_locks = true;
+    DL_APPEND(run->owners->long_commands, run);
     run->incarnation = core->actors.incarnation;
     running->job = run;
     tree_job_start(&run->job);
     return RD_OK;
 }
 
-bool long_command_holds_up(const struct command *command) {
+/* ---- locks ----------------------------------------------------------------------------------- */
+
+/* The job that has locked one of its keys, if it has to wait for that (rule 2); else NULL. */
+static const struct long_command *find_blocker(const struct command *command) {
     const struct running *running = &command->running;
-    const struct long_command *run = running->job;
-    if (run != NULL)
-        return !run->job.has_ended ||
-               previews_are_awaited(run->owners, run->owners->partitions[run->partition],
-                                    &run->previews);
     for (uint32_t i = 0; i < running->key_count; i++)
-        if (running->keys[i]->reserved_by != NULL)
-            return true;
+        if (running->keys[i]->locked_by != NULL)
+            return command_is_short_read(command) ? NULL : running->keys[i]->locked_by;
+    return NULL;
+}
+
+bool long_command_holds_up(const struct command *command) {
+    const struct long_command *run = command->running.job;
+    if (run == NULL)
+        return find_blocker(command) != NULL;
+    return run->why_killed == NULL &&
+           (!run->job.has_ended ||
+            previews_are_awaited(run->owners, run->owners->partitions[run->partition],
+                                 &run->previews));
+}
+
+bool long_command_awaits_script(const struct command *command) {
+    const struct long_command *run =
+        command->running.job != NULL ? command->running.job : find_blocker(command);
+    return run != NULL && run->job.is_script;
+}
+
+static void unlock(struct long_command *run) {
+    for (uint32_t i = 0; run->has_locks && i < run->count; i++)
+        run->starts[i].key->locked_by = NULL;
+    run->has_locks = false;
+}
+
+bool long_command_try_unlock(struct command *command) {
+    struct long_command *run = command->running.job;
+    if (run == NULL || !run->only_reads || !run->job.has_all_nodes)
+        return false;
+    unlock(run);
+    command_leave_lines(command);
+    return true;
+}
+
+void long_command_check(const struct command *command) {
+    const struct long_command *run = command->running.job;
+    for (uint32_t i = 0; run != NULL && i < run->count; i++) {
+        assert(command->running.keys[i] == run->starts[i].key);
+        assert((run->starts[i].key->locked_by == run) == run->has_locks);
+        assert(run->has_locks || (run->only_reads && run->job.is_script));
+    }
+}
+
+/* ---- scripts --------------------------------------------------------------------------------- */
+
+static bool is_open_script(const struct long_command *run) {
+    return run->job.is_script && !run->job.has_ended && run->why_killed == NULL;
+}
+
+bool long_command_runs_script(const struct owners *owners, uint16_t partition) {
+    for (const struct long_command *run = owners->long_commands; run != NULL; run = run->next)
+        if (is_open_script(run) && run->partition == partition)
+            return run->job.replica->jobs->scripts != NULL;
     return false;
 }
 
+static void kill_script(struct long_command *run, const char *why) {
+    run->why_killed = why;
+    partition_make_due(run->owners, run->owners->partitions[run->partition]);
+}
+
+bool long_command_kill_script(struct owners *owners) {
+    struct long_command *chosen = NULL;
+    for (struct long_command *run = owners->long_commands; run != NULL; run = run->next)
+        if (is_open_script(run) && (chosen == NULL || run->job.replica->jobs->scripts == &run->job))
+            chosen = run;
+    if (chosen != NULL)
+        kill_script(chosen, KILLED);
+    return chosen != NULL;
+}
+
+bool long_command_fail_if_killed(struct command *command) {
+    const char *why = command->running.job->why_killed;
+    if (why != NULL)
+        command_fail(command, RD_EREFUSED, "%s", why);
+    return why != NULL;
+}
+
+void long_command_tick(struct owners *owners) {
+    for (struct long_command *run = owners->long_commands; run != NULL; run = run->next) {
+        const uint16_t member = liveness_find_process(&owners->liveness, run->sender);
+        if (is_open_script(run) && member != MEMBER_NONE &&
+            liveness_is_leaving(&owners->liveness, member))
+            kill_script(run, SENDER_STOPS);
+    }
+}
+
+/* ---- the result ------------------------------------------------------------------------------ */
+
+/* Rule 1. */
 static bool is_current(const struct long_command *run, const struct batch *batch,
                        const struct draft_making *making) {
     bool is = run->job.err != RD_EAGAIN && run->job.err != RD_EREFUSED &&
@@ -288,20 +400,26 @@ static void exchange_draft(struct batch *batch, struct draft_start *start,
     start->draft = old; /* to be closed with the job */
 }
 
-bool long_command_take(struct batch *batch, const struct draft_making *making,
-                       struct rmw_output *out, enum rd_err *err) {
-    struct running *running = &batch_leader(batch)->running;
-    struct long_command *run = running->job;
-    if (!is_current(run, batch, making)) {
-        running->stays_inline =
-            run->job.err == RD_EREFUSED || ++running->lost_jobs == MOST_LOST_JOBS;
-        return false;
-    }
+static void exchange_drafts(struct batch *batch, struct long_command *run) {
     for (uint32_t i = 0; i < run->count; i++)
         exchange_draft(batch, &run->starts[i], &run->job.inputs[i]);
     for (struct draft **link = &batch->drafts; *link != NULL; link = &(*link)->next)
         *link = (*link)->key->draft;
     hlc_seen(&batch->owners->core->hlc, run->core.hlc.last);
+}
+
+bool long_command_take(struct batch *batch, const struct draft_making *making,
+                       struct rmw_output *out, enum rd_err *err) {
+    struct running *running = &batch_leader(batch)->running;
+    struct long_command *run = running->job;
+    const bool is_reply_only = run->is_reply_only && run->job.err == RD_OK; /* rule 3 */
+    if (!is_reply_only && !is_current(run, batch, making)) {
+        const uint8_t most_lost = run->job.is_script ? MOST_LOST_SCRIPTS : MOST_LOST_JOBS;
+        running->stays_inline = run->job.err == RD_EREFUSED || ++running->lost_jobs == most_lost;
+        return false;
+    }
+    if (!is_reply_only)
+        exchange_drafts(batch, run);
     *out = run->out;
     out->busy_us = 0;
     *err = run->job.err;
@@ -314,8 +432,8 @@ void long_command_end(struct command *command) {
     if (run == NULL)
         return;
     command->running.job = NULL;
-    for (uint32_t i = 0; i < run->count; i++)
-        run->starts[i].key->reserved_by = NULL;
+    unlock(run);
+    DL_DELETE(run->owners->long_commands, run);
     if (run->owners->core->effects != NULL) { /* else the node is being freed */
         struct partition *partition = run->owners->partitions[run->partition];
         if (partition->term != NULL)

@@ -22,7 +22,7 @@ bool parking_is_behind(const struct command *command) {
     for (uint32_t i = 0; running->job == NULL && i < running->key_count; i++) {
         const struct key_turn *first = running->keys[i]->line;
         if (first != NULL && (running->ticket == 0 || first->ticket < running->ticket))
-            return true;
+            return !command_is_short_read(command);
     }
     return false;
 }
@@ -91,7 +91,7 @@ void parking_decide(struct owners *owners, struct command *command) {
     command_decide(command, VERDICT_RETURNED, RESULT_PARKED);
     if (command->running.ticket == 0)
         command->running.ticket = ++owners->serial;
-    if (is_stalled(command)) /* rules 4 and 5 */
+    if (is_stalled(command) && !long_command_try_unlock(command)) /* rules 4 and 5 */
         command_line_up(command);
 }
 

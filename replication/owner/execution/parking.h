@@ -13,7 +13,7 @@
  *    then sends it whole again, as it does to a new owner.
  * 4. A command gets a *ticket* when it is first parked. A stalled one joins the *line* of each of
  *    its keys, which is sorted by ticket. No command begins while a line of its keys has an earlier
- *    ticket, so none starves.
+ *    ticket, so none starves. A short read does, since it delays nobody.
  * 5. A command that waits only because of rule 4 joins no line. Each command in a line takes a
  *    tick, so the line of a busy key would never end.
  *

@@ -1,4 +1,4 @@
-/* Keys that are reserved for long scripts. See reservation.h. */
+/* Keys that are reserved for moves. See reservation.h. */
 #include "replication/owner/execution/reservation.h"
 
 #include <stdlib.h>
@@ -7,8 +7,7 @@ struct reservation {
     struct reservation *next;
     uint64_t sender, connection;
     uint64_t until_us;
-    uint32_t count;
-    struct working_key *keys[]; /* references */
+    struct working_key *key; /* a reference */
 };
 
 static bool is_of(const struct reservation *reservation, const struct command *command) {
@@ -18,21 +17,16 @@ static bool is_of(const struct reservation *reservation, const struct command *c
 static void end(struct owners *owners, struct reservation **link) {
     struct reservation *reservation = *link;
     *link = reservation->next;
-    for (uint32_t i = 0; i < reservation->count; i++) {
-        struct working_key *key = reservation->keys[i];
-        if (key->reservation == reservation)
-            key->reservation = NULL;
-        working_set_release(&owners->keys, key);
-    }
+    if (reservation->key->reservation == reservation)
+        reservation->key->reservation = NULL;
+    working_set_release(&owners->keys, reservation->key);
     free(reservation);
 }
 
-/* Of two scripts, the one whose time ends later gets all keys that they share. So they never wait
- * for each other. Without memory nothing is reserved. */
+/* Of two on one key, the one holds whose time ends later. Without memory nothing is reserved. */
 static void begin(struct owners *owners, struct term *term, const struct command *command) {
-    const struct running *running = &command->running;
-    struct reservation *reservation =
-        malloc(sizeof(*reservation) + running->key_count * sizeof(struct working_key *));
+    struct working_key *key = command->running.keys[0];
+    struct reservation *reservation = malloc(sizeof(*reservation));
     if (reservation == NULL)
         return;
     *reservation = (struct reservation){.next = term->reservations,
@@ -40,15 +34,12 @@ static void begin(struct owners *owners, struct term *term, const struct command
                                         .connection = command->connection,
                                         .until_us = owners_now_us(owners) +
                                                     (uint64_t)command->reserves_ms * 1000,
-                                        .count = running->key_count};
+                                        .key = key};
     term->reservations = reservation;
     owners->reserved_us = most(owners->reserved_us, reservation->until_us);
-    for (uint32_t i = 0; i < running->key_count; i++) {
-        struct working_key *key = reservation->keys[i] = running->keys[i];
-        key->refs++;
-        if (key->reservation == NULL || key->reservation->until_us <= reservation->until_us)
-            key->reservation = reservation;
-    }
+    key->refs++;
+    if (key->reservation == NULL || key->reservation->until_us <= reservation->until_us)
+        key->reservation = reservation;
 }
 
 void reservation_note(struct owners *owners, struct term *term, const struct command *command) {

@@ -1,9 +1,10 @@
-/* A long script runs at its client's node, on a snapshot. The command that takes the snapshot
- * reserves its keys at the owner: other connections' writes of them are returned until the script's
- * connection resumes, or `reserves_ms` have passed. Reads go on.
+/* A move to another slot takes several commands (src/exec/table/key_move.h), and a busy key would
+ * change between them in each attempt. So a command can reserve its key at the owner: other
+ * connections' writes of it are returned until this connection resumes, or `reserves_ms` have
+ * passed. Reads go on.
  *
- * That only saves the script from running again. Its changes are refused anyway if a key has
- * changed, so a reservation ends with the term. */
+ * That only saves the move from beginning again. It checks anyway that the key is unchanged, so a
+ * reservation ends with the term. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_RESERVATION_H
 #define RD_REPLICATION_OWNER_EXECUTION_RESERVATION_H
 

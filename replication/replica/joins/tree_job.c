@@ -15,6 +15,8 @@
 #define PRELOADED_BYTES (UINT64_C(256) << 20)
 #define CHILDREN 32 /* of an inner node, about */
 
+#define SMALL_TREES_BYTES (UINT64_C(4) << 20) /* of all inputs of a script */
+
 /* Ordinary writes count nodes from 1, and SQLite needs numbers below 2^63. */
 #define LEAST_FIRST_NUMBER (UINT64_C(1) << 61)
 
@@ -80,10 +82,11 @@ static bool wants_nodes(const struct tree_job *job) {
     return false;
 }
 
-static void preload(struct job_input *input) {
+static void preload(const struct tree_job *job, struct job_input *input) {
     struct collection_reader reader;
     uint32_t height = 0;
-    if (input->snapshot.used_count < MANY_NODES)
+    if (job->wants_all_nodes ? !object_has_nodes(&input->object)
+                             : input->snapshot.used_count < MANY_NODES)
         return;
     for (uint64_t bytes = object_node_bytes(&input->object); bytes > PRELOADED_BYTES; height++)
         bytes /= CHILDREN;
@@ -95,9 +98,12 @@ static void preload(struct job_input *input) {
 static void run(struct background_job *port, rmw_fn *rmw, void *rmw_arg) {
     struct tree_job *job =
         (struct tree_job *)(void *)((char *)port - offsetof(struct tree_job, port));
-    for (size_t i = 0; i < job->input_count && !job->has_nodes_to_add; i++)
-        preload(&job->inputs[i]);
-    job->err = wants_nodes(job) ? RD_EAGAIN : job->class->work(job, rmw, rmw_arg);
+    const bool is_for_trees = port->thread == BACKGROUND_TREES;
+    for (size_t i = 0; i < job->input_count && is_for_trees && !job->has_nodes_to_add; i++)
+        preload(job, &job->inputs[i]);
+    job->err = wants_nodes(job) || (job->is_script && is_for_trees)
+                   ? RD_EAGAIN
+                   : job->class->work(job, rmw, rmw_arg);
 }
 
 /* ---- on the node's thread -------------------------------------------------------------------- */
@@ -126,11 +132,30 @@ static enum rd_err add_nodes(struct tree_job *job, struct job_input *input, size
     return RD_EAGAIN;
 }
 
-static void hand_over(struct tree_job *job) {
+static void hand_over(struct tree_job *job, enum background_thread thread) {
     struct core *core = job->replica->core;
     job->awaited++;
-    job->replica->jobs->run_us = core->now.mono_us;
+    job->run_at = core->now;
+    job->port.thread = thread;
+    if (thread == BACKGROUND_TREES)
+        job->replica->jobs->run_us = core->now.mono_us;
     effects_push(core->effects, EFF_BACKGROUND)->background = &job->port;
+}
+
+static void queue_script(struct tree_jobs *jobs, struct tree_job *job) {
+    job->is_started = true;
+    job->has_all_nodes = job->wants_all_nodes;
+    DL_APPEND(jobs->scripts, job);
+    if (jobs->scripts == job)
+        hand_over(job, BACKGROUND_SCRIPTS);
+}
+
+static void end(struct tree_job *job) {
+    job->has_ended = true;
+    if (job->is_abandoned)
+        free_job(job);
+    else
+        job->class->on_end(job);
 }
 
 /* False: no portion is left. */
@@ -154,11 +179,11 @@ static bool stage_next(struct tree_job *job) {
     return false;
 }
 
-/* False: it has ended. */
-static bool advance(struct tree_job *job) {
+enum job_step { JOB_WAITS, JOB_RUNS_SCRIPT, JOB_ENDS };
+
+static enum job_step advance(struct tree_job *job) {
     if (job->portion_nodes > 0)
-        return stage_next(job);
-    const bool has_run = job->is_started && job->err != RD_EAGAIN;
+        return stage_next(job) ? JOB_WAITS : JOB_ENDS;
     const bool wanted_nodes = !job->is_started || wants_nodes(job);
     size_t budget = NODES_IN_A_STEP;
     enum rd_err err = RD_OK;
@@ -166,29 +191,32 @@ static bool advance(struct tree_job *job) {
     for (size_t i = 0; i < job->input_count && err == RD_OK; i++)
         err = add_nodes(job, &job->inputs[i], &budget);
     if (err == RD_EAGAIN)
-        return true;
+        return JOB_WAITS;
     if (err != RD_OK && err != RD_EINCOMPLETE) {
         job->err = err == RD_EREFUSED ? RD_EAGAIN : err;
-        return false;
+        return JOB_ENDS;
     }
-    if (!wanted_nodes && (has_run || job->err == RD_EAGAIN))
-        return job->err == RD_OK && stage_next(job);
+    if (!wanted_nodes && job->is_script && job->port.thread == BACKGROUND_TREES)
+        return JOB_RUNS_SCRIPT;
+    if (!wanted_nodes)
+        return job->err == RD_OK && stage_next(job) ? JOB_WAITS : JOB_ENDS;
     job->has_nodes_to_add = err == RD_EINCOMPLETE;
-    hand_over(job);
-    return true;
+    hand_over(job, BACKGROUND_TREES);
+    return JOB_WAITS;
 }
 
 /* Until the first job waits for something. */
 static void advance_first(struct tree_jobs *jobs) {
     struct tree_job *job;
-    while ((job = jobs->queue) != NULL && job->awaited == 0 &&
-           (job->is_abandoned || !advance(job))) {
+    while ((job = jobs->queue) != NULL && job->awaited == 0) {
+        const enum job_step step = job->is_abandoned ? JOB_ENDS : advance(job);
+        if (step == JOB_WAITS)
+            return;
         DL_DELETE(jobs->queue, job);
-        job->has_ended = true;
-        if (job->is_abandoned)
-            free_job(job);
+        if (step == JOB_RUNS_SCRIPT)
+            queue_script(jobs, job);
         else
-            job->class->on_end(job);
+            end(job);
     }
 }
 
@@ -209,22 +237,35 @@ bool tree_jobs_progress(const struct tree_jobs *jobs, struct job_progress *out) 
     return true;
 }
 
-/* Its first run only finds out which nodes it wants, so it need not be looked at before. */
-void tree_job_start(struct tree_job *job) {
-    struct tree_jobs *jobs = job->replica->jobs;
-    job->port.run = run;
+static void queue_for_trees(struct tree_jobs *jobs, struct tree_job *job) {
     job->started_us = job->replica->core->now.mono_us;
     job->effort_us = effort_until(jobs, job->started_us);
     job->paused_us = jobs->paused_us;
     DL_APPEND(jobs->queue, job);
+}
+
+/* Its first run only finds out which nodes it wants, so it need not be looked at before. */
+void tree_job_start(struct tree_job *job) {
+    struct tree_jobs *jobs = job->replica->jobs;
+    uint64_t node_bytes = 0;
+    for (size_t i = 0; i < job->input_count; i++)
+        node_bytes += object_node_bytes(&job->inputs[i].original);
+    job->port.run = run;
+    job->wants_all_nodes = job->is_script && node_bytes <= SMALL_TREES_BYTES;
+    if (job->is_script && node_bytes == 0) {
+        queue_script(jobs, job);
+        return;
+    }
+    queue_for_trees(jobs, job);
     if (jobs->queue != job)
         return;
     job->is_started = true;
-    hand_over(job);
+    hand_over(job, BACKGROUND_TREES);
 }
 
 void tree_job_abandon(struct tree_job *job) {
     job->is_abandoned = true;
+    atomic_store(&job->port.is_cancelled, true);
     if (job->has_ended || job->port.run == NULL)
         free_job(job);
 }
@@ -237,7 +278,36 @@ void tree_jobs_go_on(struct tree_jobs *jobs) {
     advance_first(jobs);
 }
 
+/* True if its work has left nodes to add, to repair or to stage. */
+static bool needs_trees(const struct tree_job *job) {
+    for (size_t i = 0; i < job->input_count; i++)
+        if (job->inputs[i].snapshot.damage.is_found || collection_has_nodes(job->inputs[i].result))
+            return true;
+    return wants_nodes(job);
+}
+
+void tree_jobs_on_run(struct tree_jobs *jobs, const struct background_job *port) {
+    if (port->thread == BACKGROUND_TREES) {
+        tree_jobs_go_on(jobs);
+        return;
+    }
+    struct tree_job *job = jobs->scripts;
+    assert(port == &job->port && job->awaited == 1);
+    job->awaited = 0;
+    DL_DELETE(jobs->scripts, job);
+    if (jobs->scripts != NULL)
+        hand_over(jobs->scripts, BACKGROUND_SCRIPTS);
+    if (job->is_abandoned || !needs_trees(job)) {
+        end(job);
+        return;
+    }
+    queue_for_trees(jobs, job);
+    advance_first(jobs);
+}
+
 void tree_jobs_stop(struct tree_jobs *jobs) {
+    DL_CONCAT(jobs->queue, jobs->scripts);
+    jobs->scripts = NULL;
     while (jobs->queue != NULL) {
         struct tree_job *job = jobs->queue;
         DL_DELETE(jobs->queue, job);

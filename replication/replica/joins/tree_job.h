@@ -5,6 +5,9 @@
  * Most nodes of a large result are stored before the job ends (staging.h).
  *
  *     started --> nodes are added <--> the work runs --> results are staged --> ended
+ *
+ * Jobs take these steps one after the other, in one queue. The work of a script runs from a second
+ * queue, on another thread. Since it is dear to repeat, it first gets all nodes of small trees.
  */
 #ifndef RD_REPLICATION_REPLICA_JOINS_TREE_JOB_H
 #define RD_REPLICATION_REPLICA_JOINS_TREE_JOB_H
@@ -35,18 +38,21 @@ struct tree_job_class {
     void (*free)(struct tree_job *job);
 };
 
-/* Begins zeroed, but for the first two. */
+/* Begins zeroed, but for the first three. */
 struct tree_job {
     const struct tree_job_class *class;
     struct replica *replica; /* borrowed: that of its entries */
+    bool is_script;
     bool has_ended;
+    bool has_all_nodes;       /* of a script: from now on its entries may change */
+    struct instant run_at;    /* when its last run began */
     enum rd_err err;          /* of the work; RD_EAGAIN: an entry has changed or is damaged */
     struct job_input *inputs; /* owned */
     size_t input_count;
-    struct background_job port; /* its `order` may be set before the start */
     /* The rest is private. */
+    struct background_job port;
     struct tree_job *prev, *next;
-    bool is_started, is_abandoned, has_nodes_to_add;
+    bool is_started, is_abandoned, has_nodes_to_add, wants_all_nodes;
     uint32_t awaited;
     size_t portion_nodes;          /* of the last portion that was staged; 0: none was, */
     uint64_t portion_us;           /* and when it began */
@@ -56,10 +62,11 @@ struct tree_job {
 
 /* The jobs of a node. Zeroed: there are none. */
 struct tree_jobs {
-    struct tree_job *queue; /* list: only the first one goes on */
-    uint64_t effort_us;     /* of all runs and fetches so far: see job_progress */
-    uint64_t run_us;        /* monotonic: since when one is on its thread; 0: none is */
-    uint64_t paused_us;     /* for how long the process has stood still while one was */
+    struct tree_job *queue;   /* list: only the first one goes on */
+    struct tree_job *scripts; /* list: the work of the first one runs */
+    uint64_t effort_us;       /* of all runs and fetches so far: see job_progress */
+    uint64_t run_us;          /* monotonic: since when one is on its thread; 0: none is */
+    uint64_t paused_us;       /* for how long the process has stood still while one was */
 };
 
 /* The process has stood still from `from_us` to `to_us`: that is no effort of a job. */
@@ -79,7 +86,7 @@ struct job_progress {
     uint64_t effort_us;
 };
 
-/* False: no job is awaited. */
+/* False: no job is awaited, but for the work of scripts. */
 bool tree_jobs_progress(const struct tree_jobs *jobs, struct job_progress *out);
 
 /* True if this node has jobs at all. */
@@ -104,8 +111,10 @@ struct collection *tree_job_bring_back(const struct job_input *input, struct col
 /* Frees the job, at once or when it has stopped running; `on_end` is not called any more. */
 void tree_job_abandon(struct tree_job *job);
 
-/* EV_BACKGROUND_DONE has come, the replica has answered an ASKER_TREE_JOB, or the commit of a
- * staged portion has ended. */
+/* Takes an EV_BACKGROUND_DONE. */
+void tree_jobs_on_run(struct tree_jobs *jobs, const struct background_job *port);
+
+/* The replica has answered an ASKER_TREE_JOB, or the commit of a staged portion has ended. */
 void tree_jobs_go_on(struct tree_jobs *jobs);
 
 /* Nothing runs any more, and the node is about to be freed: from now on a job is freed when it is

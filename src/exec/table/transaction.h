@@ -117,14 +117,12 @@ enum rd_err transaction_pack(const struct transaction *transaction, int proto, s
 
 /* ---- with scripts ---------------------------------------------------------------------------- */
 
-/* What a home replica is to do with such an order. Scripts that take too long there run at the
- * client's node instead, between a snapshot and its application (snapshot.h). Where that would copy
- * much, they run as a background job of the owner. The numbers stand in orders. */
+/* What the owner is to do with such an order. The numbers stand in orders. */
 enum transaction_task {
     TRANSACTION_COMPUTE = 0,  /* run its commands */
-    TRANSACTION_SNAPSHOT = 4, /* reply a snapshot of its keys, behind one byte */
-    TRANSACTION_APPLY = 8,    /* its one command has two arguments: changes, and their events */
-    TRANSACTION_JOB = 12      /* run them in a job; only after an answer with `needs_job` */
+    TRANSACTION_SNAPSHOT = 4, /* from release 0.5.0, which takes TRANSACTION_LATE for an answer, */
+    TRANSACTION_APPLY = 8,    /* and TRANSACTION_OVERTAKEN for this one */
+    TRANSACTION_JOB = 12      /* run them in a background job, after TRANSACTION_LATE */
 };
 
 /* What an order with scripts is computed with besides. */
@@ -140,8 +138,6 @@ struct transaction_head {
     bool is_by_name;  /* its EVALSHAs name texts of transaction_tools.texts */
     bool gives_texts; /* those of its EVALs are to be kept there */
     bool is_keyless;  /* its one key only stands for the database: its scripts have named none */
-
-    bool knows_jobs; /* TRANSACTION_SNAPSHOT may be answered with `needs_job` */
 };
 
 /* Makes the order of a transaction that has scripts. Errors: RD_ENOMEM, RD_ETOOBIG. */
@@ -155,7 +151,7 @@ enum transaction_outcome {
     TRANSACTION_STOPPED,   /* nothing was written: `reply` is an error that says why */
     TRANSACTION_ASKS,      /* nothing was written: it needs other keys, too */
     TRANSACTION_LATE,      /* as STOPPED, because the time of its scripts was over */
-    TRANSACTION_OVERTAKEN, /* APPLY, JOB: nothing was written, since a key has changed */
+    TRANSACTION_OVERTAKEN, /* JOB: nothing was written, since its keys kept changing */
     TRANSACTION_ASKS_NODE, /* as ASKS, but `keys` are questions to the client's node */
     TRANSACTION_ASKS_TEXTS /* nothing was written: the node lacks the text of a script */
 };
@@ -166,7 +162,6 @@ struct transaction_answer {
     struct resp_slice messages; /* DONE: to be published, see transaction_next_message */
     uint64_t now_ms;            /* ASKS: the time at which it was computed */
     struct resp_slice keys;     /* ASKS: as client_reply_add_key packs them */
-    bool needs_job;             /* LATE: it is to go on with TRANSACTION_JOB, not on a snapshot */
 };
 
 /* A call that a script's user may not make. */

@@ -329,7 +329,6 @@ static enum rd_err check_length(struct run *run) {
     }
     scripted->stop = SCRIPTED_LATE;
     scripted->stopped_at = buf_len(run->reply);
-    scripted->needs_job = true;
     const enum rd_err err = buf_append(run->reply, TOO_LONG, sizeof TOO_LONG - 1);
     return err != RD_OK ? err : RD_EFULL;
 }
@@ -368,18 +367,18 @@ static enum rd_err run_all(struct run *run) {
 /* The answer to an order that asks for a job is sent only if the owner gives it none any more,
  * since other writes have spoiled the earlier ones. */
 static enum rd_err run_task(struct run *run, struct rmw_output *out) {
-    const enum transaction_task task = run->scripted->task;
-    if (task == TRANSACTION_JOB && !run->tools->is_in_job) {
-        out->wants_job = true;
-        run->scripted->stop = SCRIPTED_OVERTAKEN;
-        return buf_append(run->reply, "+", 1); /* no reply is empty */
+    struct scripted *scripted = run->scripted;
+    const bool is_for_job = scripted->task == TRANSACTION_JOB;
+    if (is_for_job && scripted->is_keyless) { /* its request only reads: any key is asked for */
+        scripted->is_keyless = false;
+        run->count = 0;
     }
-    if (task == TRANSACTION_COMPUTE || task == TRANSACTION_JOB) {
+    if (scripted->task == TRANSACTION_COMPUTE || (is_for_job && run->tools->is_in_job)) {
         return run_all(run);
     }
-    run->writes = true;     /* the script runs elsewhere, and may */
-    run->needs_room = true; /* there was some when it began */
-    return scripted_exchange(run);
+    out->wants_job = is_for_job;
+    scripted->stop = scripted->task == TRANSACTION_SNAPSHOT ? SCRIPTED_LATE : SCRIPTED_OVERTAKEN;
+    return buf_append(run->reply, "+", 1); /* no reply is empty */
 }
 
 static enum rd_err open_user(struct run *run, struct resp_slice rights) {
@@ -411,7 +410,6 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in) {
         run->scripted->is_by_name = (flags & TRANSACTION_BY_NAME) != 0;
         run->scripted->gives_texts = (flags & TRANSACTION_GIVES_TEXTS) != 0;
         run->scripted->is_keyless = (flags & TRANSACTION_KEYLESS) != 0 && run->count == 1;
-        run->scripted->knows_jobs = (flags & TRANSACTION_KNOWS_JOBS) != 0;
         right = run->scripted->database < DATABASE_MOST;
         err = open_user(run, (struct resp_slice){parts[2].data + 8, parts[2].len - 8});
         err = err != RD_OK ? err
@@ -453,11 +451,6 @@ static enum rd_err run_scripts(struct run *run, enum transaction_task task,
 
 static unsigned first_byte(const struct blob *order) {
     return order->len == 0 ? 0 : order->bytes[0] & ~(KEY_EVENTS_WANTED | TRANSACTION_BRIEFLY);
-}
-
-bool transaction_is_for_job(const struct blob *order) {
-    return order != NULL &&
-           (first_byte(order) & ~3u) == TRANSACTION_SCRIPTED_MARK + TRANSACTION_JOB;
 }
 
 static bool has_scripts(unsigned first) {
@@ -504,6 +497,10 @@ static enum rd_err run_transaction(const struct transaction_tools *tools,
 
 enum rd_err transaction_run(const struct transaction_tools *tools, const struct rmw_input *in,
                             struct rmw_output *out) {
+    if (in->is_large && !has_scripts(first_byte(in->order))) {
+        out->wants_job = true;
+        return RD_EAGAIN;
+    }
     const bool wants_events = in->order->len > 0 && (in->order->bytes[0] & KEY_EVENTS_WANTED) != 0;
     struct buf found = {0};
     struct buf *events = wants_events ? &found : NULL;

@@ -4,9 +4,6 @@
 
 #include "exec/table/transaction.h"
 
-/* True of an order with TRANSACTION_JOB. False of NULL. */
-bool transaction_is_for_job(const struct blob *order);
-
 /* The computation of read-modify-writes: of an order of value_pack, transaction_pack or
  * transaction_pack_scripted. Errors: as of rmw_fn. */
 enum rd_err transaction_run(const struct transaction_tools *tools, const struct rmw_input *in,

@@ -2,8 +2,8 @@
  *
  * An answer ends with its outcome, a byte. Before that stands, of TRANSACTION_DONE, the reply, the
  * messages and, in 8 bytes, how long these are; of TRANSACTION_ASKS the keys, and the time; of
- * TRANSACTION_ASKS_NODE the questions, and the time; of TRANSACTION_LATE the error, and 1 if it
- * needs a job.
+ * TRANSACTION_ASKS_NODE the questions, and the time; of TRANSACTION_LATE the error, and 1, upon
+ * which release 0.5.0 asks for a job too.
  *
  * A message of three parts is to be published, one of two is a denial, one of one the call
  * trace, and the second of four parts is a key that has changed. */
@@ -22,7 +22,6 @@
 #include "exec/table/key_names.h"
 #include "exec/table/pubsub_facts.h"
 #include "exec/table/sentinel_channels.h"
-#include "exec/table/snapshot.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/sort/sort.h"
 #include "exec/types/values.h"
@@ -108,18 +107,6 @@ static enum rd_err need_places(struct run *run, const struct command_keys *keys,
         run->scripted->is_keyless &= place != run->places; /* it has named that very key */
     }
     return RD_OK;
-}
-
-static bool is_too_much_to_copy(const struct run *run) {
-    const struct found_places *found = &run->scripted->found;
-    uint64_t cost = 0;
-    for (size_t i = 0; i < run->count; i++) {
-        cost += snapshot_cost(&run->places[i]);
-    }
-    for (uint32_t i = 0; i < found->count; i++) {
-        cost += snapshot_cost(found->items[i]);
-    }
-    return cost > SNAPSHOT_MOST_COST;
 }
 
 /* ---- SORT ------------------------------------------------------------------------------------ */
@@ -498,12 +485,6 @@ static enum rd_err check_arguments(struct run *run, const struct command *row,
     return err;
 }
 
-/* True if a long script is to run as a job here, not on a snapshot at the client's node. Only the
- * owner knows which of its commands there is room for. */
-static bool must_stay_with_owner(const struct run *run) {
-    return run->in->no_room != RD_OK || is_too_much_to_copy(run);
-}
-
 /* Names of keys as scripts know them. NULL: no memory. */
 static struct resp_slice *show_keys(const struct resp_slice *keys, size_t count) {
     struct resp_slice *shown = malloc((count + 1) * sizeof *shown);
@@ -558,49 +539,9 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
     if (err == RD_OK && end != SCRIPT_ENDED) {
         scripted->stop = end == SCRIPT_LATE ? SCRIPTED_LATE : SCRIPTED_LARGE;
         scripted->stopped_at = replied;
-        scripted->needs_job = end == SCRIPT_LATE && must_stay_with_owner(run);
         err = RD_EFULL;
     }
     return err != RD_OK ? err : transaction_check_limits(run);
-}
-
-/* ---- scripts that run elsewhere -------------------------------------------------------------- */
-
-static enum rd_err reply_snapshot(struct run *run) {
-    struct scripted *scripted = run->scripted;
-    const enum rd_err err = scripted->knows_jobs && must_stay_with_owner(run)
-                                ? RD_ETOOLARGE
-                                : snapshot_take(run->places, run->count, run->reply);
-    if (err != RD_ETOOLARGE || !scripted->knows_jobs) {
-        return err;
-    }
-    buf_truncate(run->reply, 1);
-    scripted->stop = SCRIPTED_LATE;
-    scripted->needs_job = true;
-    return RD_OK;
-}
-
-enum rd_err scripted_exchange(struct run *run) {
-    const size_t counts = 2 * sizeof(uint64_t); /* of watched keys and of commands */
-    struct resp_slice *parts;
-    size_t count, at = run->at + counts;
-    bool applied = true;
-    enum rd_err err = buf_append(run->reply, "+", 1); /* no reply is empty */
-    if (err != RD_OK || run->scripted->task == TRANSACTION_SNAPSHOT) {
-        return err != RD_OK ? err : reply_snapshot(run);
-    }
-    err = at > run->order.len ? RD_EREFUSED : value_take_args(run->order, &at, &parts, &count);
-    if (err != RD_OK) {
-        return err;
-    }
-    err = count != 2 ? RD_EREFUSED : snapshot_apply(parts[0], run->places, run->count, &applied);
-    if (err == RD_OK && !applied) {
-        run->scripted->stop = SCRIPTED_OVERTAKEN;
-    } else if (err == RD_OK && run->events != NULL) {
-        err = buf_append(run->events, parts[1].data, parts[1].len);
-    }
-    free(parts);
-    return err;
 }
 
 /* ---- the answer ------------------------------------------------------------------------------ */
@@ -694,8 +635,8 @@ enum rd_err scripted_answer(struct run *run, struct buf *reply) {
     }
     if (scripted->stop != SCRIPTED_GOES_ON) {
         buf_consume(reply, scripted->stopped_at); /* what came before it in a transaction */
-        return put_end(reply, scripted->needs_job,
-                       scripted->stop == SCRIPTED_LATE ? TRANSACTION_LATE : TRANSACTION_STOPPED);
+        const bool is_late = scripted->stop == SCRIPTED_LATE;
+        return put_end(reply, is_late, is_late ? TRANSACTION_LATE : TRANSACTION_STOPPED);
     }
     return end_with_messages(scripted, reply);
 }
@@ -713,7 +654,6 @@ enum rd_err transaction_read_answer(struct resp_slice bytes, struct transaction_
     case TRANSACTION_STOPPED:
     case TRANSACTION_LATE:
     case TRANSACTION_OVERTAKEN:
-        out->needs_job = number != 0;
         return len > 0 ? RD_OK : RD_EREFUSED;
     case TRANSACTION_ASKS_TEXTS:
         return RD_OK;

@@ -34,10 +34,6 @@ enum rd_err scripted_pack_function(struct resp_slice name, unsigned flags, struc
  * asked for as those of a script are. Errors as of run->command. */
 enum rd_err scripted_sort(struct run *run, struct value_op *op);
 
-/* Does TRANSACTION_SNAPSHOT or TRANSACTION_APPLY; run->at is behind the order's head. Errors as of
- * run->command. */
-enum rd_err scripted_exchange(struct run *run);
-
 /* Makes of `reply`, which has the transaction's, an answer for transaction_read_answer. Error:
  * RD_ENOMEM. */
 enum rd_err scripted_answer(struct run *run, struct buf *reply);

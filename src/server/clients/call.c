@@ -549,11 +549,6 @@ enum call_progress call_chain(struct call *call) {
     return CALL_WAITS;
 }
 
-void call_go_on(struct call *call, command_fn *next) {
-    call->on_first = next;
-    make_ready(call);
-}
-
 enum call_progress call_when_first(struct call *call, command_fn *next) {
     if (call->client == NULL || call->client->first_call == call) {
         return next(call);

@@ -99,10 +99,6 @@ enum call_progress call_chain(struct call *call);
  * a command's function is to return. */
 enum call_progress call_when_first(struct call *call, command_fn *next);
 
-/* Has another call, which waits for no request and is its connection's first, go on with `next`
- * when the running one has returned. */
-void call_go_on(struct call *call, command_fn *next);
-
 /* The first half of call_submit: the call awaits the reply, and driver_submit must follow. Error:
  * RD_ENOMEM. */
 enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request);

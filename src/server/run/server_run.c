@@ -16,7 +16,6 @@
 #include "base/text.h"
 #include "compat/server/old_keys.h"
 #include "exec/table/command_table.h"
-#include "exec/table/transaction_run.h"
 #include "net/listener.h"
 #include "net/socket.h"
 #include "net/tls.h"
@@ -33,7 +32,6 @@
 #include "server/clock.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/keys/blocking.h"
-#include "server/commands/transactions/order.h"
 #include "server/commands/transactions/script_copies.h"
 #include "server/compute.h"
 #include "server/config/config_load.h"
@@ -106,16 +104,17 @@ static void on_background(void *arg, struct background_job *job) {
     struct transaction_tools tools = server_tools(server, &server->commands.table);
     tools.receivers = receivers_count_in;
     tools.receivers_arg = &server->job_receivers;
-    if (transaction_is_for_job(job->order)) { /* without memory PUBLISH replies too few */
+    if (job->thread == BACKGROUND_SCRIPTS) { /* without memory PUBLISH replies too few */
         (void)receivers_copy(server, &server->job_receivers);
     }
-    background_worker_run(server->background, job, &tools);
+    background_worker_run(server->workers[job->thread], job, &tools);
 }
 
-static void on_background_done(void *arg) {
-    struct server *server = arg;
-    subscriber_counts_clear(&server->job_receivers);
-    driver_end_background(server->driver);
+static void on_background_done(struct server *server, const struct background_job *job) {
+    if (job->thread == BACKGROUND_SCRIPTS) {
+        subscriber_counts_clear(&server->job_receivers);
+    }
+    driver_end_background(server->driver, job);
 }
 
 static void on_users(void *arg, const struct users_view *users) {
@@ -201,7 +200,6 @@ void server_stop(struct server *server) {
     stop_listening(server);
     driver_stop_listening(server->driver);
     clients_stop(server->clients);
-    (void)order_kill_long(server);
     event_add(server->stop_deadline, &limit);
 }
 
@@ -374,8 +372,8 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
     if (err == RD_OK && is_checked) {
         old_keys_note_checked(server->store, status_of(server).incarnation);
     }
-    if (err == RD_OK) {
-        err = background_worker_new(server, on_background_done, &server->background);
+    for (size_t i = 0; i < BACKGROUND_THREADS && err == RD_OK; i++) {
+        err = background_worker_new(server, on_background_done, &server->workers[i]);
         snprintf(why, sizeof why, "%s", rd_err_text(err));
     }
     if (err != RD_OK) {
@@ -517,7 +515,9 @@ void server_free(struct server **server) {
         return;
     }
     stop_listening(s);
-    background_worker_free(&s->background);
+    for (size_t i = 0; i < BACKGROUND_THREADS; i++) {
+        background_worker_free(&s->workers[i]);
+    }
     subscriber_counts_clear(&s->job_receivers);
     clients_free(&s->clients); /* first: the calls that end with them use what follows */
     heap_free(&s->heap);

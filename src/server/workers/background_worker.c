@@ -2,6 +2,8 @@
 #include "server/workers/background_worker.h"
 
 #include <event2/event.h>
+#include <pthread.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -10,11 +12,12 @@
 #include "server/compute.h"
 #include "server/script_clock.h"
 #include "server/server.h"
-#include "server/workers/worker_thread.h"
+
+#define STACK_BYTES (8U << 20) /* scripts may nest as deeply as on the loop */
 
 struct background_worker {
     struct server *server;
-    void (*on_done)(void *server);
+    background_done_fn *on_done;
     int ended;           /* eventfd */
     struct event *event; /* owned: of `ended` */
     pthread_t thread;
@@ -27,7 +30,7 @@ struct background_worker {
 static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
     struct background_worker *worker = arg;
     struct transaction_tools *tools = &worker->tools;
-    enum rd_err err = transaction_is_for_job(in->order)
+    enum rd_err err = worker->job->thread == BACKGROUND_SCRIPTS
                           ? script_engine_new(script_clock_read_us, &tools->engine)
                           : RD_OK;
     err = err != RD_OK ? err : transaction_run(tools, in, out);
@@ -45,6 +48,21 @@ static void *run(void *arg) {
     return NULL;
 }
 
+/* It gets no signals, and a stack like the loop's. False: the system has no thread. */
+static bool start_thread(pthread_t *thread, void *arg) {
+    pthread_attr_t attributes;
+    sigset_t all, before;
+    if (pthread_attr_init(&attributes) != 0)
+        return false;
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, &all, &before);
+    const bool is_started = pthread_attr_setstacksize(&attributes, STACK_BYTES) == 0 &&
+                            pthread_create(thread, &attributes, run, arg) == 0;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    pthread_attr_destroy(&attributes);
+    return is_started;
+}
+
 static void join(struct background_worker *worker) {
     if (worker->is_running)
         pthread_join(worker->thread, NULL);
@@ -58,12 +76,13 @@ static void on_ended(evutil_socket_t fd, short what, void *arg) {
     if (eventfd_read(fd, &count) != 0)
         return;
     join(worker);
+    const struct background_job *job = worker->job;
     worker->job = NULL;
     server_script_log_flush(worker->server, &worker->log);
-    worker->on_done(worker->server);
+    worker->on_done(worker->server, job);
 }
 
-enum rd_err background_worker_new(struct server *server, void (*on_done)(void *server),
+enum rd_err background_worker_new(struct server *server, background_done_fn *on_done,
                                   struct background_worker **out) {
     struct background_worker *worker = malloc(sizeof *worker);
     if (worker == NULL)
@@ -92,23 +111,17 @@ void background_worker_run(struct background_worker *worker, struct background_j
     worker->tools.cancelled = &job->is_cancelled;
     worker->tools.log = server_script_log_keep;
     worker->tools.log_arg = &worker->log;
-    worker->is_running = worker_thread_start(&worker->thread, run, worker);
+    worker->is_running = start_thread(&worker->thread, worker);
     if (!worker->is_running)
         (void)run(worker);
-}
-
-bool background_worker_cancel_script(struct background_worker *worker) {
-    if (worker == NULL || worker->job == NULL || !transaction_is_for_job(worker->job->order))
-        return false;
-    atomic_store(&worker->job->is_cancelled, true);
-    return true;
 }
 
 void background_worker_free(struct background_worker **worker) {
     struct background_worker *old = *worker;
     if (old == NULL)
         return;
-    (void)background_worker_cancel_script(old);
+    if (old->job != NULL)
+        atomic_store(&old->job->is_cancelled, true);
     join(old);
     buf_free(&old->log);
     if (old->event != NULL)

@@ -1,4 +1,4 @@
-/* The thread that runs a node's background jobs (core/background.h), one at a time. */
+/* A thread that runs a node's background jobs (core/background.h), one at a time. */
 #ifndef RD_SERVER_WORKERS_BACKGROUND_WORKER_H
 #define RD_SERVER_WORKERS_BACKGROUND_WORKER_H
 
@@ -8,19 +8,18 @@
 struct background_worker;
 struct server;
 
-/* `on_done` is called with `server` by its loop when a job has ended. Error: RD_ENOMEM. */
-enum rd_err background_worker_new(struct server *server, void (*on_done)(void *server),
+/* Called by the server's loop when a job has returned. */
+typedef void background_done_fn(struct server *server, const struct background_job *job);
+
+/* Borrows `server`. Error: RD_ENOMEM. */
+enum rd_err background_worker_new(struct server *server, background_done_fn *on_done,
                                   struct background_worker **out);
 
-/* Runs `job` (borrowed until `on_done`) with a copy of `tools`. Only a job for scripts
- * (transaction_is_for_job) gets a Lua engine, with script-time-limit, and calls tools->receivers.
+/* Runs `job` (borrowed until `on_done`) with a copy of `tools`. Only one for BACKGROUND_SCRIPTS
+ * gets a Lua engine, with script-time-limit, and calls tools->receivers.
  * If the system has no thread to give, it runs in this call. */
 void background_worker_run(struct background_worker *worker, struct background_job *job,
                            const struct transaction_tools *tools);
-
-/* Has the script of the job end soon, as if its time were over. False: no script runs, or `worker`
- * is NULL. */
-bool background_worker_cancel_script(struct background_worker *worker);
 
 /* Cancels a script, waits for the job, frees and nulls. NULL is ignored. `on_done` is not
  * called. */

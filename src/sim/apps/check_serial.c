@@ -60,6 +60,20 @@ static void add(struct placed **items, size_t *count, size_t *cap, struct placed
     (*items)[(*count)++] = item;
 }
 
+/* A job takes effect between its run and its reply, and reads pass it (long_command.h). So the time
+ * of a read's computation does not tell its place. */
+static bool is_read_beside_job(const struct app *app, const struct app_call *call) {
+    const struct computation *read = last_computation(call);
+    for (size_t i = 0; read != NULL && call->op->only_reads && i < app->count; i++) {
+        const struct computation *job = last_computation(app->calls[i]);
+        if (job != NULL && job->is_in_job && job->number <= read->number &&
+            read->at_us <= app->calls[i]->op->answered_us) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void collect(struct replay *replay, const struct app *app) {
     replay->audit->app = app;
     for (size_t i = 0; i < app->count; i++) {
@@ -69,7 +83,7 @@ static void collect(struct replay *replay, const struct app *app) {
                            call->op != NULL ? call->op->text : "nothing");
         } else if (app->is_strict) {
             continue; /* check_strict compares its reply */
-        } else if (call->op->kind == CLIENT_READ) {
+        } else if (call->op->kind == CLIENT_READ || is_read_beside_job(app, call)) {
             add(&replay->reads, &replay->read_count, &replay->read_cap,
                 (struct placed){.call = call});
         } else {

@@ -5,14 +5,14 @@
 #include <string.h>
 
 static const struct scenario *(*const lists[])(size_t *count) = {
-    scenario_list_core,           scenario_list_owners,        scenario_list_types,
-    scenario_list_trees,          scenario_list_cache,         scenario_list_conversion,
-    scenario_list_jobs,           scenario_list_strict,        scenario_list_strict_logs,
-    scenario_list_strict_members, scenario_list_strict_switch, scenario_list_strict_voters,
-    scenario_list_strict_outages, scenario_list_parking,       scenario_list_shortcuts,
-    scenario_list_distance,       scenario_list_regions,       scenario_list_surveys,
-    scenario_list_region_members, scenario_list_staging,       scenario_list_wait,
-    scenario_list_sharing,        scenario_list_key_moves};
+    scenario_list_core,           scenario_list_owners,         scenario_list_types,
+    scenario_list_trees,          scenario_list_cache,          scenario_list_conversion,
+    scenario_list_jobs,           scenario_list_strict,         scenario_list_strict_logs,
+    scenario_list_strict_members, scenario_list_strict_switch,  scenario_list_strict_voters,
+    scenario_list_strict_outages, scenario_list_parking,        scenario_list_scripts,
+    scenario_list_shortcuts,      scenario_list_distance,       scenario_list_regions,
+    scenario_list_surveys,        scenario_list_region_members, scenario_list_staging,
+    scenario_list_wait,           scenario_list_sharing,        scenario_list_key_moves};
 
 size_t scenario_count(void) {
     size_t sum = 0, count;

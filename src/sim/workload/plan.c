@@ -326,6 +326,7 @@ static void draw_apps(struct plan *plan, uint64_t seed) {
     plan->world.node.long_work_nodes =
         pick(&prng, long_nodes, sizeof long_nodes / sizeof *long_nodes);
     plan->world.job_us = pick(&prng, jobs_us, sizeof jobs_us / sizeof *jobs_us);
+    plan->world.script_us = prng_chance(&prng, 1, 2) ? 300 : 0;
 }
 
 /* Fits the applications to all else that has been drawn. FLUSHDB is for database 0. */

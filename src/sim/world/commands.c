@@ -265,8 +265,13 @@ enum rd_err commands_compute(struct commands *commands, const struct history *hi
                                       .at_us = now_us,
                                       .node_ms = in->now_ms,
                                       .is_unfenced = in->is_unfenced,
+                                      .is_in_job = commands->is_in_job,
                                       .input_digest =
                                           op->is_strict ? commands_input_digest(in) : 0};
+    if (in->may_want_job && op->wrapping == WRAPPED_WITH_SCRIPTS && commands->has_long_scripts) {
+        out->has_script = out->wants_job = true;
+        return RD_EAGAIN;
+    }
     untagged.order = op->order;
     const enum rd_err err = transaction_run(&tools, &untagged, out);
     out->busy_us = op->computes_us;

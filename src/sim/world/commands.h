@@ -20,6 +20,8 @@ struct script_engine;
 
 /* What all machines of a world compute with. */
 struct commands {
+    bool has_long_scripts; /* each asks for a job */
+    bool is_in_job;        /* one is running */
     struct command_index index;
     struct script_engine *engine; /* owned */
     enum partitioner partitioner;

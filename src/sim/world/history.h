@@ -7,6 +7,7 @@
 
 /* A node has computed an op's command. That may happen several times, or on several machines. */
 struct computation {
+    bool is_in_job;
     uint64_t number; /* among all of the world, from 1 */
     uint32_t node;
     uint64_t at_us;        /* true time */

@@ -44,6 +44,9 @@ static void bare_request_text(const struct op *op, struct buf *out) {
     case CLIENT_DIFFERENCES:
         mem_printf(out, "DIFFERENCES");
         break;
+    case CLIENT_KILL:
+        mem_printf(out, "SCRIPT KILL");
+        break;
     case CLIENT_STRICT:
         mem_printf(out, "STRICT");
         break;

@@ -280,14 +280,17 @@ static void count_notice(struct world_notices *counts, const struct notice *noti
 
 static void begin_job(struct world *world, uint32_t i, struct background_job *job) {
     struct machine *machine = &world->machines[i];
-    machine->job = job;
+    const uint64_t spin_us = job->thread == BACKGROUND_SCRIPTS ? world->conf.script_us : 0;
+    machine->jobs[job->thread] = job;
     if (world->now_us - machine->job_ended_us > world->conf.job_us) {
         machine->job_began_us = world->now_us;
     }
-    queue_push(&world->queue, &(struct sim_event){.at_us = world->now_us + world->conf.job_us,
-                                                  .kind = WORLD_JOB,
-                                                  .node = i,
-                                                  .life = machine->life});
+    queue_push(&world->queue,
+               &(struct sim_event){.at_us = world->now_us + world->conf.job_us + spin_us,
+                                   .kind = WORLD_JOB,
+                                   .a = job->thread,
+                                   .node = i,
+                                   .life = machine->life});
 }
 
 static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
@@ -644,7 +647,8 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
     return err;
 }
 
-void machine_run_job(struct world *world, uint32_t i) {
+void machine_run_job(struct world *world, uint32_t i, enum background_thread thread) {
+    struct background_job *job = world->machines[i].jobs[thread];
     struct machine *machine = &world->machines[i];
     const uint64_t took_us = world->now_us - machine->job_began_us;
     if (took_us > world->conf.node.request_timeout_ms * UINT64_C(1000) / 8) {
@@ -653,8 +657,10 @@ void machine_run_job(struct world *world, uint32_t i) {
     }
     machine->job_runs++;
     machine->job_ended_us = world->now_us;
-    machine->job->run(machine->job, compute, machine);
-    machine_step(world, i, &(struct event){.kind = EV_BACKGROUND_DONE});
+    world->commands.is_in_job = true;
+    job->run(job, compute, machine);
+    world->commands.is_in_job = false;
+    machine_step(world, i, &(struct event){.kind = EV_BACKGROUND_DONE, .background = job});
 }
 
 enum rd_err machine_start(struct world *world, uint32_t i) {

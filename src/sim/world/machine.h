@@ -3,6 +3,7 @@
 #ifndef RD_SIM_WORLD_MACHINE_H
 #define RD_SIM_WORLD_MACHINE_H
 
+#include "replication/core/background.h"
 #include "resp/command.h"
 #include "sim/world/commands.h"
 #include "sim/world/trace.h"
@@ -24,11 +25,11 @@ struct machine {
     struct clock clock;
     struct disk disk;
     struct effects effects;
-    struct background_job *job; /* borrowed: a WORLD_JOB is under way for it */
-    uint64_t job_runs;          /* over all its lives */
-    uint64_t job_began_us;      /* of the first of the runs that came back to back */
-    uint64_t job_ended_us;      /* of the last run */
-    struct outgoing *out;       /* frames and closes of this turn */
+    struct background_job *jobs[BACKGROUND_THREADS]; /* borrowed: a WORLD_JOB is under way */
+    uint64_t job_runs;                               /* over all its lives */
+    uint64_t job_began_us; /* of the first of the runs that came back to back */
+    uint64_t job_ended_us; /* of the last run */
+    struct outgoing *out;  /* frames and closes of this turn */
     size_t out_count, out_cap;
     bool turn_open; /* a WORLD_TURN is under way */
     bool commit_asked;
@@ -137,7 +138,7 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
 /* A disk operation has finished. */
 void machine_completion(struct world *world, uint32_t i, enum disk_lane lane);
 
-/* Runs the node's background job, and tells the node. */
-void machine_run_job(struct world *world, uint32_t i);
+/* Runs the node's job on that thread, and tells the node. */
+void machine_run_job(struct world *world, uint32_t i, enum background_thread thread);
 
 #endif

@@ -60,6 +60,7 @@ struct world *world_new(const struct world_conf *conf) {
     world->machines = mem_zero(conf->nodes * sizeof *world->machines);
     world->seeds = mem_zero(conf->nodes * sizeof *world->seeds);
     commands_init(&world->commands, conf->node.partitioner);
+    world->commands.has_long_scripts = conf->script_us != 0;
     resp_limits_default(&world->limits);
     world->limits.allow_inline = false;
     for (uint32_t i = 0; i < conf->nodes; i++) {
@@ -272,7 +273,7 @@ static void handle(struct world *world, const struct sim_event *event) {
         machine_timer(world, event->node, event->a);
         break;
     case WORLD_JOB:
-        machine_run_job(world, event->node);
+        machine_run_job(world, event->node, (enum background_thread)event->a);
         break;
     case WORLD_CLIENT:
         handle_client(world, event);

@@ -27,8 +27,9 @@ struct world_conf {
     struct node_conf node; /* of each; seeds and meta rows are filled in: every node is a seed */
     struct network_conf network;
     struct disk_conf disk;
-    uint64_t turn_us; /* a turn lasts up to this long */
-    uint64_t job_us;  /* each run of a background job takes this long */
+    uint64_t turn_us;   /* a turn lasts up to this long */
+    uint64_t job_us;    /* each run of a background job takes this long */
+    uint64_t script_us; /* and that of a script so much longer. Not 0: all scripts are long */
     bool
         memory; /* nodes find half of their rows in memory (store_peek); else all reads take the disk's time */
     bool resident;        /* with `memory`: they find all of their rows there */

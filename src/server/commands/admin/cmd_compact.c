@@ -8,7 +8,10 @@
 
 enum call_progress cmd_bgrewriteaof(struct call *call) {
     if (!store_compact(driver_store(call_server(call)->driver))) {
-        return call_error(call, "ERR with storage-engine sqlite, free space stays inside the file");
+        return call_error(
+            call,
+            "ERR with storage-engine sqlite, free space stays inside the file and is used again. "
+            "To give it back, stop this node and run 'sqlite3 data.db VACUUM' in its dir");
     }
     resp_write_simple(call_reply(call), "Background append only file rewriting started");
     return CALL_DONE;

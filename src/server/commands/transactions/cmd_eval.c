@@ -346,9 +346,18 @@ enum call_progress cmd_script_show(struct call *call) {
     return lease_use(call, &script_flush_mark, show);
 }
 
+static enum call_progress on_killed(struct call *call, uint32_t part, struct client_reply *reply) {
+    (void)part;
+    if (reply->err != RD_OK) {
+        return call_fail(call, reply->err, reply->text);
+    }
+    return reply->number > 0 ? call_ok(call)
+                             : call_error(call, "NOTBUSY No scripts in execution right now.");
+}
+
 /* And FUNCTION KILL. */
 enum call_progress cmd_script_kill(struct call *call) {
-    return order_kill_long(call_server(call))
-               ? call_ok(call)
-               : call_error(call, "NOTBUSY No scripts in execution right now.");
+    call->on_reply = on_killed;
+    const enum rd_err err = call_submit(call, 0, &(struct client_request){.op = CLIENT_KILL});
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }

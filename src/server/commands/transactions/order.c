@@ -1,28 +1,17 @@
 /* Transactions with scripts on their way; see order.h.
  *
  * Most are one request, which the owner of their keys computes. One that has to come back here, for
- * a text, a fact or a snapshot, is paused at the owner, and the connection's later commands wait
+ * a text, a fact or more keys, is paused at the owner, and the connection's later commands wait
  * there. Invariant: such an order is resumed by its next request, or continued by `release`.
  *
- * An order that needs more than busy-reply-threshold is given up at the owner. It waits in the
- * server's list of long ones, of which a node runs one at a time, and then goes through these
- * stages, in which other connections' commands do not write its keys:
- *
- *     STAGE_SNAPSHOT --> STAGE_BACKGROUND --> STAGE_APPLY --> reply
- *           ^              | more keys          | a plain write has changed a key meanwhile
- *           +--------------+--------------------+
- *
- * If the owner says that too much would have to be copied, at first or in place of a snapshot, the
- * order is sent once more, and computed there by a background job (STAGE_JOB).
- */
+ * An order that needs more than busy-reply-threshold is given up at the owner too. It is sent once
+ * more, with all its texts, and computed there by a background job. */
 #include "server/commands/transactions/order.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <utlist.h>
 
 #include "exec/table/command_table.h"
-#include "exec/table/key_events.h"
 #include "exec/table/pubsub_facts.h"
 #include "exec/table/questions.h"
 #include "exec/table/transaction_run.h"
@@ -38,7 +27,6 @@
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/monitor.h"
-#include "server/clients/pubsub/receivers.h"
 #include "server/commands/common/cmd_scan.h"
 #include "server/commands/common/exec_reply.h"
 #include "server/commands/common/options.h"
@@ -50,66 +38,34 @@
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/workers/background_worker.h"
-#include "server/workers/script_worker.h"
 
 /* A script is sent so often: each time it may have found the name of another key in the last. */
 #define MOST_TRIES 128
 
-/* A long one runs so often while others change its keys. */
-#define MOST_OVERTAKEN 5
-
-enum stage {
-    STAGE_AT_OWNER,   /* the owner computes it */
-    STAGE_SNAPSHOT,   /* the owner sends what its keys hold */
-    STAGE_BACKGROUND, /* a thread of this node computes it on that */
-    STAGE_APPLY,      /* the owner takes the changes */
-    STAGE_JOB         /* the owner computes it in the background */
-};
-
 /* What is kept while it is computed, since it may have to be sent again. */
 struct order {
     struct transaction transaction; /* owned */
-    struct call *call;              /* whose state it is */
-    struct order *prev, *next;      /* of the long ones; `prev` is NULL if it is not among them */
     uint64_t now_ms, seed;
-    unsigned tries, overtaken;
+    unsigned tries;
     bool only;
     bool goes_to_owner; /* of its database, if it has no keys */
     bool is_keyless;    /* its last request did so */
     bool gives_texts;   /* the owner has asked for them */
-    bool needs_job;     /* as the owner has said */
-    bool killed;
-    enum stage stage;
+    bool is_long;       /* it goes to a job */
 
     uint64_t connection; /* of its first request, */
     struct buf key;      /* and the key of that */
     bool is_paused;      /* there */
 
-    struct script_worker *worker;        /* owned: from STAGE_BACKGROUND on */
-    struct subscriber_counts *receivers; /* owned: the worker's */
-    struct buf questions;                /* of its last run (questions.h), */
-    size_t answered;                     /* the bytes of those that have been looked at, */
-    struct resp_slice question;          /* and the one whose keys are being listed, */
-    struct key_listing listing;          /* which borrows from it */
-    struct buf answer;                   /* the last one, while its messages wait */
+    struct buf questions;       /* of its last run (questions.h), */
+    size_t answered;            /* the bytes of those that have been looked at, */
+    struct resp_slice question; /* and the one whose keys are being listed, */
+    struct key_listing listing; /* which borrows from it */
+    struct buf answer;          /* the last one, while its messages wait */
 };
-
-static void free_worker(struct order *order) {
-    script_worker_free(&order->worker);
-    if (order->receivers != NULL) {
-        subscriber_counts_clear(order->receivers);
-        free(order->receivers);
-        order->receivers = NULL;
-    }
-}
 
 static void free_order(void *arg) {
     struct order *order = arg;
-    if (order->prev != NULL) { /* the server ends */
-        DL_DELETE(call_server(order->call)->long_scripts, order);
-    }
-    free_worker(order);
     transaction_free(&order->transaction);
     buf_free(&order->key);
     buf_free(&order->questions);
@@ -123,21 +79,12 @@ static enum call_progress send(struct call *call);
 
 #define NOT_UNDERSTOOD "another node has sent a reply that is not understood"
 
-/* It will not be sent again: lets the connection's later commands, and the next long one, go on. */
+/* It will not be sent again: lets the connection's later commands go on. */
 static void release(struct call *call) {
     struct order *order = call->state;
-    struct server *server = call_server(call);
     if (order->is_paused) {
         order->is_paused = false;
         call_continue(call, order->connection, resp_slice_of(&order->key));
-    }
-    if (order->prev == NULL) {
-        return;
-    }
-    DL_DELETE(server->long_scripts, order);
-    order->prev = NULL;
-    if (server->long_scripts != NULL) {
-        call_go_on(server->long_scripts->call, send);
     }
 }
 
@@ -326,26 +273,14 @@ static enum call_progress send_with_texts(struct call *call) {
     return err != RD_OK ? fail(call, err, NULL) : send(call);
 }
 
-static enum call_progress run_in_background(struct call *call, struct resp_slice snapshot);
-
-/* The order has needed more time than an owner gives it. The connection's earlier calls have ended:
- * it could not wait for them while it holds up other long ones. */
-static enum call_progress become_long(struct call *call) {
+/* The order has needed more time than an event loop gives it. A job cannot look texts up, and only
+ * owners have jobs. */
+static enum call_progress send_to_job(struct call *call) {
     struct order *order = call->state;
-    struct server *server = call_server(call);
-    const enum rd_err err = script_texts_fill_in(call, &order->transaction);
-    if (err != RD_OK) {
-        return fail(call, err, NULL);
-    }
     order->now_ms = 0;
-    order->stage = order->needs_job ? STAGE_JOB : STAGE_SNAPSHOT;
-    DL_APPEND(server->long_scripts, order);
-    return server->long_scripts == order ? send(call) : CALL_WAITS;
-}
-
-static bool may_become_long(const struct call *call) {
-    const struct order *order = call->state;
-    return order->stage == STAGE_AT_OWNER && server_has_long_scripts(call_server(call));
+    order->is_long = order->goes_to_owner = true;
+    const enum rd_err err = script_texts_fill_in(call, &order->transaction);
+    return err != RD_OK ? fail(call, err, NULL) : send(call);
 }
 
 #define OVERTAKEN                                                                                  \
@@ -353,62 +288,21 @@ static bool may_become_long(const struct call *call) {
     "its keys before it had ended. Nothing was written. Make it shorter, or raise "                \
     "busy-reply-threshold"
 
-#define KILLED "ERR Script killed by user with SCRIPT KILL..."
-
-static enum call_progress go_on_as_job(struct call *call) {
-    struct order *order = call->state;
-    order->stage = STAGE_JOB;
-    return order->killed ? give_up(call, KILLED) : send(call);
-}
-
-/* The order goes on in the background, unless that is where its time has run out. */
-static enum call_progress take_late(struct call *call, struct resp_slice bytes,
-                                    const struct transaction_answer *answer) {
-    struct order *order = call->state;
-    if (may_become_long(call)) {
-        order->needs_job = answer->needs_job;
-        return call_when_first(call, become_long);
-    }
-    if (order->stage == STAGE_SNAPSHOT && answer->needs_job) {
-        return go_on_as_job(call);
-    }
-    return order->killed ? give_up(call, KILLED) : conclude_in_order(call, bytes, answer);
-}
-
 static enum call_progress take_answer(struct call *call, struct resp_slice bytes) {
-    struct order *order = call->state;
+    const struct order *order = call->state;
     struct transaction_answer answer;
-    enum rd_err err = transaction_read_answer(bytes, &answer);
-    if (err == RD_OK && answer.outcome == TRANSACTION_DONE && order->stage == STAGE_APPLY) {
-        bytes = script_worker_result(order->worker).answer;
-        err = transaction_read_answer(bytes, &answer);
-    }
-    if (err != RD_OK) {
+    if (transaction_read_answer(bytes, &answer) != RD_OK) {
         return fail(call, RD_EREFUSED, NOT_UNDERSTOOD);
     }
-    const bool done = answer.outcome == TRANSACTION_DONE;
-    if (done && order->stage == STAGE_SNAPSHOT) {
-        return run_in_background(call,
-                                 (struct resp_slice){answer.reply.data + 1, answer.reply.len - 1});
-    }
-    if (done && order->stage == STAGE_BACKGROUND) {
-        order->stage = STAGE_APPLY;
-        call->level = (uint8_t)script_worker_result(order->worker).level;
-        return send(call);
-    }
-    if (answer.outcome == TRANSACTION_LATE) {
-        return take_late(call, bytes, &answer);
-    }
-    if (order->stage == STAGE_BACKGROUND || order->stage == STAGE_APPLY) {
-        order->stage = STAGE_SNAPSHOT; /* if it is sent again */
+    if (answer.outcome == TRANSACTION_LATE && !order->is_long &&
+        server_has_long_scripts(call_server(call))) {
+        return call_when_first(call, send_to_job);
     }
     if (answer.outcome == TRANSACTION_ASKS || answer.outcome == TRANSACTION_ASKS_NODE) {
         return send_again(call, &answer);
     }
     if (answer.outcome == TRANSACTION_OVERTAKEN) {
-        order->now_ms = 0;
-        const bool is_last = order->stage == STAGE_JOB || ++order->overtaken == MOST_OVERTAKEN;
-        return is_last ? give_up(call, OVERTAKEN) : send(call);
+        return give_up(call, OVERTAKEN);
     }
     if (answer.outcome == TRANSACTION_ASKS_TEXTS) {
         return send_with_texts(call);
@@ -448,13 +342,9 @@ static enum rd_err pack(const struct call *call, const struct resp_slice *key, s
     const struct order *order = call->state;
     const struct transaction *transaction = &order->transaction;
     struct buf rights = {0};
-    struct transaction other = {0}; /* in place of its commands */
     enum rd_err err = pack_rights(call, &rights);
     const struct transaction_head head = {
-        .task = order->stage == STAGE_SNAPSHOT ? TRANSACTION_SNAPSHOT
-                : order->stage == STAGE_APPLY  ? TRANSACTION_APPLY
-                : order->stage == STAGE_JOB    ? TRANSACTION_JOB
-                                               : TRANSACTION_COMPUTE,
+        .task = order->is_long ? TRANSACTION_JOB : TRANSACTION_COMPUTE,
         .key = key,
         .now_ms = order->now_ms,
         .seed = order->seed,
@@ -464,18 +354,8 @@ static enum rd_err pack(const struct call *call, const struct resp_slice *key, s
         .is_by_name = transaction->has_names,
         .gives_texts = order->gives_texts,
         .is_keyless = order->is_keyless,
-        .knows_jobs = true,
     };
-    if (err == RD_OK && order->stage == STAGE_APPLY) {
-        const struct script_result result = script_worker_result(order->worker);
-        const struct resp_slice parts[] = {result.changes, result.events};
-        err = transaction_add(&other, parts, 2, UINT64_MAX);
-    }
-    if (err == RD_OK) {
-        const bool runs = head.task == TRANSACTION_COMPUTE || head.task == TRANSACTION_JOB;
-        err = transaction_pack_scripted(runs ? transaction : &other, &head, call->proto, out);
-    }
-    transaction_free(&other);
+    err = err != RD_OK ? err : transaction_pack_scripted(transaction, &head, call->proto, out);
     buf_free(&rights);
     return err;
 }
@@ -500,14 +380,6 @@ static enum call_progress compute_here(struct call *call) {
     return progress;
 }
 
-/* For how long its keys are to be held. A script that only reads need not hold them, but the
- * connection's later commands must wait for it too. */
-static uint32_t reserved_ms(const struct call *call, const struct transaction_keys *keys) {
-    const struct config *config = call_server(call)->config;
-    const int64_t ms = config->script_time_limit_ms + config->request_timeout_ms;
-    return !keys->writes ? 1 : ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
-}
-
 /* Gives the request its place among the connection's commands. A script that has found its keys in
  * another database stays paused where it was, and has no place there. Error: RD_ENOMEM. */
 static enum rd_err place(struct call *call, struct resp_slice key, struct client_request *request) {
@@ -530,8 +402,8 @@ static enum rd_err place(struct call *call, struct resp_slice key, struct client
 static enum call_progress submit(struct call *call, struct transaction_keys *keys) {
     struct order *order = call->state;
     struct client_request request = {0};
-    if (order->stage == STAGE_SNAPSHOT) {
-        request.reserves_ms = reserved_ms(call, keys);
+    if (order->is_long && order->is_keyless) { /* it needs no lock, and no quorum */
+        request.r = 1;
         keys->writes = false;
     }
     call->on_reply = on_reply;
@@ -584,72 +456,6 @@ static enum call_progress send(struct call *call) {
     return progress;
 }
 
-/* ---- in the background ----------------------------------------------------------------------- */
-
-static void on_worker_end(void *arg) {
-    struct call *call = arg;
-    const struct order *order = call->state;
-    const struct script_result result = script_worker_result(order->worker);
-    call->clients->now_us = driver_read_clock(call_server(call)->driver).mono_us;
-    enum call_progress progress =
-        call_server(call)->stopping
-            ? give_up(call, "ERR the script was stopped: this node is shutting down. Nothing was "
-                            "written")
-        : order->killed       ? give_up(call, KILLED)
-        : result.err != RD_OK ? fail_computing(call, result.err)
-                              : take_answer(call, result.answer);
-    if (progress == CALL_DONE) {
-        call_end(call);
-    }
-}
-
-static enum call_progress run_in_background(struct call *call, struct resp_slice snapshot) {
-    struct order *order = call->state;
-    struct server *server = call_server(call);
-    free_worker(order);
-    order->stage = STAGE_BACKGROUND;
-    order->receivers = calloc(1, sizeof *order->receivers);
-    struct script_work work = {.snapshot = snapshot,
-                               .now_ms = call_time_ms(call),
-                               .receivers = receivers_count_in,
-                               .receivers_arg = order->receivers,
-                               .on_end = on_worker_end,
-                               .arg = call};
-    enum rd_err err =
-        order->receivers == NULL ? RD_ENOMEM : receivers_copy(server, order->receivers);
-    err = err != RD_OK ? err : pack(call, NULL, &work.order);
-    if (err == RD_OK && call->clients->observed) {
-        work.order->bytes[0] |= KEY_EVENTS_WANTED;
-    }
-    if (err == RD_OK) {
-        err = script_worker_start(server, call->clients->commands, &work, &order->worker);
-    }
-    if (err != RD_OK) {
-        return fail(call, err, NULL);
-    }
-    if (order->killed || server->stopping) {
-        script_worker_cancel(order->worker);
-    }
-    call->on_reply = on_reply;
-    return CALL_WAITS;
-}
-
-bool order_kill_long(struct server *server) {
-    struct order *order = server->long_scripts;
-    if (order == NULL || order->stage == STAGE_APPLY || order->stage == STAGE_JOB) {
-        const bool has_run = background_worker_cancel_script(server->background);
-        if (has_run && order != NULL && order->stage == STAGE_JOB) {
-            order->killed = true; /* only for the text of its error: the job may be another's */
-        }
-        return has_run;
-    }
-    order->killed = true;
-    if (order->worker != NULL) {
-        script_worker_cancel(order->worker);
-    }
-    return true;
-}
-
 enum call_progress order_run(struct call *call, struct transaction *transaction, bool only) {
     struct order *order = calloc(1, sizeof *order);
     if (order == NULL) {
@@ -657,7 +463,6 @@ enum call_progress order_run(struct call *call, struct transaction *transaction,
         return call_fail(call, RD_ENOMEM, NULL);
     }
     order->transaction = *transaction;
-    order->call = call;
     order->only = only;
     order->goes_to_owner = only && call_is_of_whole_database(call);
     order->seed = driver_now(call_server(call)->driver).mono_us ^

@@ -8,15 +8,10 @@
 #include "exec/types/command.h"
 
 struct call;
-struct server;
 struct transaction;
 
 /* Takes over what `transaction` has, which is empty afterwards, and replies as EXEC does, or,
  * `only`, what its one command does. Returns what the command's function is to return. */
 enum call_progress order_run(struct call *call, struct transaction *transaction, bool only);
-
-/* Ends the script that runs in the background at this node, of which nothing takes effect then.
- * False: there is none. */
-bool order_kill_long(struct server *server);
 
 #endif

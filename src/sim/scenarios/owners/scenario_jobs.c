@@ -59,7 +59,7 @@ static void tell_others_are_served(struct cluster *model) {
     char other[32];
     cluster_key_at(s.c, other_homes, HOMES, other);
     struct op *op = start_job(&s, 4);
-    struct op *behind = shown_send(s.c, 2, s.key, "HGET $k x");
+    struct op *behind = shown_send(s.c, 2, s.key, "HINCRBY $k x 0");
     shown_ask(s.c, 1, other, "SADD $k m", "1");
     cluster_set(s.c, 1, other, "v");
     cluster_expect(s.c, 1, other, "v");

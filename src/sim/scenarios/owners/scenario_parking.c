@@ -73,7 +73,8 @@ static void tell_other_keys(struct cluster *model) {
         struct op *second = send_on(&s, node, 3, "HINCRBY {k}h n 100");
         expect_others_served(&s, op);
         stage_ask(&s, node, "GET {k}x\n", "0");
-        struct op *third = send_on(&s, s.c, 4, "HGET {k}h n\n");
+        struct op *third = send_on(&s, s.c, 4, "HINCRBY {k}h n 0");
+        stage_ask(&s, s.c, "HLEN {k}h\n", "12");
         cluster_expect_true(s.cluster, !next->answered && !first->answered, "these wait");
         cluster_expect_reply(s.cluster, op, LONG_REPLY);
         cluster_expect_reply(s.cluster, next, "2");
@@ -132,7 +133,7 @@ static void tell_minutes(struct cluster *model) {
     struct stage s = begin(model, false);
     world_set_job_us(cluster_world(s.cluster), (uint64_t)SLOW_RUN_MS * 1000);
     struct op *op = send_on(&s, s.d, 1, LONG_COMMAND);
-    struct op *behind = send_on(&s, s.e, 2, "HGET {k}h n\n");
+    struct op *behind = send_on(&s, s.e, 2, "HINCRBY {k}h n 0");
     while (!op->answered) {
         stage_ask(&s, s.d, "GET {k}y\n", "0");
         cluster_elapse_ms(s.cluster, 10);
@@ -209,13 +210,13 @@ static void tell_slow_disk(struct cluster *model) {
     }
 }
 
-/* A long script runs at D, on a snapshot of {k}x. */
-static void tell_script(struct cluster *model) {
+/* D reserves {k}x, as a move does. */
+static void tell_reservation(struct cluster *model) {
     struct stage s = begin(model, false);
     s.connection = 1;
-    struct op *snapshot = stage_send(&s, s.d, "GET {k}x\n");
-    snapshot->reserves_ms = 5000;
-    cluster_expect_reply(s.cluster, snapshot, "0");
+    struct op *read = stage_send(&s, s.d, "GET {k}x\n");
+    read->reserves_ms = 5000;
+    cluster_expect_reply(s.cluster, read, "0");
     struct op *write = send_on(&s, s.e, 2, "APPEND {k}x b");
     expect_others_served(&s, write);
     s.connection = 1;
@@ -309,8 +310,7 @@ static const struct scenario scenarios[] = {
      tell_preview_is_sent_once},
     {"slow_row_holds_up_only_its_key", "and its command fails in time if the disk hangs", 0,
      tell_slow_disk},
-    {"script_reserves_only_its_keys", "other keys are written during a long script", 0,
-     tell_script},
+    {"move_reserves_only_its_key", "other keys are written meanwhile", 0, tell_reservation},
 };
 
 const struct scenario *scenario_list_parking(size_t *count) {

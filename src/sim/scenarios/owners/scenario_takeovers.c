@@ -366,14 +366,13 @@ void scenario_far_owner_stays(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
-/* A long script runs at its client's node, while its owner keeps other writers out and goes on
- * answering. */
-void scenario_long_script_deposes_its_owner(struct cluster *model) {
+/* A key is reserved for seconds. Its owner keeps other writers out, and goes on answering. */
+void scenario_reservation_deposes_its_owner(struct cluster *model) {
     struct stage s = begin(model, 3);
     s.connection = 1;
-    struct op *snapshot = stage_send(&s, s.d, "GET {k}x\n");
-    snapshot->reserves_ms = 5000;
-    cluster_expect_reply(s.cluster, snapshot, "0");
+    struct op *read = stage_send(&s, s.d, "GET {k}x\n");
+    read->reserves_ms = 5000;
+    cluster_expect_reply(s.cluster, read, "0");
     s.connection = 2;
     struct op *other = stage_send(&s, s.e, "APPEND {k}x b");
     cluster_elapse_ms(s.cluster, 2000);

@@ -12,12 +12,12 @@
 #include "exec/table/command_table.h"
 #include "exec/table/key_listing.h"
 #include "exec/table/questions.h"
-#include "exec/table/snapshot.h"
 #include "exec/table/transaction_run.h"
 #include "exec/types/value.h"
 #include "replication/core/client_op.h"
 #include "replication/values/elements/elements.h"
 #include "replication/values/ring/database.h"
+#include "replication/version/bytes.h"
 #include "resp/words.h"
 #include "server/commands/command_rows.h"
 #include "server/script_clock.h"
@@ -172,7 +172,7 @@ START_TEST(long_commands_beside_a_script_need_a_job) {
     add_place(&table, "{k}a");
     compute(&table, lines, LINES);
     ck_assert_int_eq(table.answer.outcome, TRANSACTION_LATE);
-    ck_assert(table.answer.needs_job && table.is_void);
+    ck_assert(table.is_void);
     close_table(&table);
 }
 END_TEST
@@ -372,104 +372,25 @@ START_TEST(orders_that_lie) {
 }
 END_TEST
 
-/* Fills a table with a string, a hash and an absent key. */
-static void open_filled(struct table *table) {
-    open_table(table);
-    add_place(table, "{k}a");
-    add_place(table, "{k}b");
-    add_place(table, "{k}c");
-    ck_assert_int_eq(blob_new("5", 1, &table->places[0].value), RD_OK);
-    table->elements[1].kind = KIND_HASH;
-    elements_put(&table->elements[1], resp_slice_text("f"), resp_slice_text("1"), 0);
-    elements_put(&table->elements[1], resp_slice_text("g"), resp_slice_text("2"), 0);
-}
-
-/* Runs commands on a snapshot of the table. */
-static void change_copy(const struct table *table, struct buf *snapshot, struct buf *changes) {
-    static const char *const lines[] = {"incrby {k}a 2", "hdel {k}b f", "hincrby {k}b g 3"};
-    const struct transaction_tools tools = tools_of(table);
-    struct snapshot copy = {0};
-    struct rmw_output out = {0};
-    struct blob *order = pack(lines, 3, NULL);
-    ck_assert_int_eq(snapshot_take(table->places, table->count, snapshot), RD_OK);
-    ck_assert_int_eq(snapshot_load(resp_slice_of(snapshot), &copy), RD_OK);
-    const struct rmw_input in = {.order = order, .places = copy.places, .place_count = copy.count};
-    ck_assert_int_eq(transaction_run(&tools, &in, &out), RD_OK);
-    ck_assert_int_eq(snapshot_changes(&copy, changes), RD_OK);
-    snapshot_free(&copy);
-    buf_free(&out.reply);
-    blob_unref(order);
-}
-
-/* `_i`: a key that is written in between, though the commands do not touch the last; 3: none is. */
-START_TEST(changes_of_a_copy_apply_to_unchanged_keys) {
+/* Release 0.5.0 reads the 1 as `needs_job`, and begins again when it is overtaken. */
+START_TEST(an_older_node_is_led_to_a_job) {
+    const struct transaction_head head = {.task =
+                                              _i == 0 ? TRANSACTION_SNAPSHOT : TRANSACTION_APPLY};
     struct table table;
-    struct buf snapshot = {0}, changes = {0};
-    bool applied;
-    open_filled(&table);
-    change_copy(&table, &snapshot, &changes);
-    table.places[_i].version++;
-    ck_assert_int_eq(snapshot_apply(resp_slice_of(&changes), table.places, 3, &applied), RD_OK);
-    ck_assert(applied == (_i == 3) && table.places[0].changed == applied);
-    ck_assert(!table.places[2].changed);
-    ck_assert_int_eq(table.places[0].value->bytes[0], applied ? '7' : '5');
-    ck_assert_uint_eq(elements_count(&table.elements[1]), applied ? 1 : 2);
-    if (applied) { /* increments stay increments, so that those of others add up with them */
-        ck_assert_uint_eq(table.places[0].increment.step.low, 2);
-        const struct element *field = elements_find(&table.elements[1], resp_slice_text("g"));
-        ck_assert_uint_eq(field->increment->step.low, 3);
-    }
+    struct rmw_output out = {0};
+    open_table(&table);
+    add_place(&table, "{k}a");
+    ck_assert_int_eq(transaction_pack_scripted(&(struct transaction){0}, &head, 2, &table.order),
+                     RD_OK);
+    const struct transaction_tools tools = tools_of(&table);
+    const struct rmw_input in = {.order = table.order, .places = table.places, .place_count = 1};
+    ck_assert_int_eq(transaction_run(&tools, &in, &out), RD_OK);
+    table.reply = out.reply;
+    ck_assert_int_eq(transaction_read_answer(resp_slice_of(&out.reply), &table.answer), RD_OK);
+    ck_assert_int_eq(table.answer.outcome, _i == 0 ? TRANSACTION_LATE : TRANSACTION_OVERTAKEN);
+    ck_assert_uint_eq(bytes_get_u64(table.answer.reply.data + table.answer.reply.len), _i == 0);
+    ck_assert(out.is_void && out.is_partial);
     close_table(&table);
-    buf_free(&snapshot);
-    buf_free(&changes);
-}
-END_TEST
-
-/* Two turns each begin with a write of the key that was absent. The snapshot is taken in the first,
- * and its changes come in the second. */
-START_TEST(changes_do_not_apply_to_a_write_of_another_turn) {
-    static const char *const writes[] = {"rpush {k}c first", "rpush {k}c second"};
-    struct table turns[2];
-    struct buf snapshot = {0}, changes = {0};
-    bool applied;
-    for (size_t i = 0; i < 2; i++) {
-        open_filled(&turns[i]);
-        turns[i].elements[2].unique = 100 + i;
-        compute(&turns[i], &writes[i], 1);
-    }
-    change_copy(&turns[0], &snapshot, &changes);
-    ck_assert_int_eq(snapshot_apply(resp_slice_of(&changes), turns[1].places, 3, &applied), RD_OK);
-    ck_assert(!applied);
-    close_table(&turns[0]);
-    close_table(&turns[1]);
-    buf_free(&snapshot);
-    buf_free(&changes);
-}
-END_TEST
-
-START_TEST(snapshots_that_lie) {
-    struct prng prng;
-    int refused = 0;
-    prng_seed(&prng, 4);
-    for (int round = 0; round < test_share(1000); round++) {
-        struct table table;
-        struct snapshot copy = {0};
-        struct buf both[2] = {{0}};
-        bool applied;
-        open_filled(&table);
-        change_copy(&table, &both[0], &both[1]);
-        for (size_t i = 0; i < 2; i++) {
-            uint8_t *bytes = (uint8_t *)buf_data(&both[i]);
-            bytes[prng_below(&prng, buf_len(&both[i]))] = (uint8_t)prng_below(&prng, 8);
-        }
-        refused += snapshot_load(resp_slice_of(&both[0]), &copy) != RD_OK;
-        refused += snapshot_apply(resp_slice_of(&both[1]), table.places, 3, &applied) != RD_OK;
-        snapshot_free(&copy);
-        close_table(&table);
-        buf_free(&both[0]);
-        buf_free(&both[1]);
-    }
-    ck_assert_int_gt(refused, test_share(1000) / 4);
 }
 END_TEST
 
@@ -487,9 +408,7 @@ int main(void) {
     tcase_add_loop_test(tcase, lists_that_lie, 0, 2);
     tcase_add_test(tcase, traces_that_lie);
     tcase_add_test(tcase, orders_that_lie);
-    tcase_add_loop_test(tcase, changes_of_a_copy_apply_to_unchanged_keys, 0, 4);
-    tcase_add_test(tcase, changes_do_not_apply_to_a_write_of_another_turn);
-    tcase_add_test(tcase, snapshots_that_lie);
+    tcase_add_loop_test(tcase, an_older_node_is_led_to_a_job, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
