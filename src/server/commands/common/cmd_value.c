@@ -73,9 +73,6 @@ bool cmd_value_check(struct call *call) {
 static enum call_progress change_reply(struct call *call, uint32_t part,
                                        struct client_reply *reply) {
     (void)part;
-    if (reply->err != RD_OK && !command_writes(call->row)) {
-        return reading_fail(call, reply);
-    }
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
@@ -83,28 +80,10 @@ static enum call_progress change_reply(struct call *call, uint32_t part,
     return CALL_DONE;
 }
 
-/* Has a home replica compute the command. `w`: the write quorum; 0: the connection's. */
-static enum call_progress compute_at_home(struct call *call, uint32_t w, reply_fn *on_reply) {
-    struct client_request request = {.w = w};
-    enum rd_err err = request_for_command(call->row, call->argv, call->argc, call->proto, &request);
-    call->on_reply = on_reply;
-    err = err != RD_OK ? err : call_submit(call, keyspace_ask_events(call, 0, &request), &request);
-    blob_unref(request.value);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
-}
-
-/* The same for a command that only reads, but needs more than the object has. */
-static enum call_progress read_at_home(struct call *call) {
-    return compute_at_home(call, 1, change_reply);
-}
-
 /* True if a client's cache may have to be told when the fields that it reads expire. */
 static bool is_tracked(const struct call *call) {
     return call->observation.begun && call->clients->tracking != NULL;
 }
-
-static enum call_progress read_whole(struct call *call);
-static reply_fn read_reply;
 
 /* Lets a reply be put off like that of a read. Without memory it is not. */
 static const struct client_reply *with_key(const struct call *call, struct client_reply *reply) {
@@ -114,31 +93,15 @@ static const struct client_reply *with_key(const struct call *call, struct clien
     return reply;
 }
 
-/* That home replica may have failed, or be unable to
- * compute now. Then the others are read after all. An order would only be waited for again. */
-static enum call_progress long_reply(struct call *call, uint32_t part, struct client_reply *reply) {
-    if (reply->err != RD_OK && reply->err != RD_ELOADING) {
-        return read_whole(call);
-    }
-    if (call_put_off_if_large(call, part, with_key(call, reply))) {
-        call->on_reply = read_reply;
+/* The replicas have been read, and the collection is too large to be sent here. A range of it may
+ * be long, so a connection has one at a time computed. */
+static enum call_progress leave_to_owner(struct call *call, uint32_t part,
+                                         const struct client_reply *reply) {
+    call_leave_order(call);
+    if ((call->row->flags & COMMAND_FAST) == 0 && call_put_off_until_first(call, part, reply)) {
         return CALL_WAITS;
     }
-    reading_count(call, true);
-    return change_reply(call, part, reply);
-}
-
-/* A range may be long, so a connection has one at a time computed by the owner. */
-static bool waits_to_be_first(struct call *call, uint32_t part, const struct client_reply *reply) {
-    return (call->row->flags & COMMAND_FAST) == 0 && call_put_off_until_first(call, part, reply);
-}
-
-/* The collection is too long to be sent here. */
-static enum call_progress read_long(struct call *call, uint32_t part, struct client_reply *reply) {
-    call_leave_order(call);
-    return waits_to_be_first(call, part, with_key(call, reply))
-               ? CALL_WAITS
-               : compute_at_home(call, 0, long_reply);
+    return owner_read(call);
 }
 
 /* Leaves the reply in clients->computed. `trees`: as for request_open_object. */
@@ -190,39 +153,18 @@ static bool compute_on_nodes(struct call *call, struct object *object) {
 
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     reading_join(call, reply);
-    if (reply->err == RD_ETOOBIG && call->brief) {
-        return read_long(call, part, reply);
+    if (reply->err == RD_ETOOBIG) {
+        return leave_to_owner(call, part, with_key(call, reply));
     }
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
-    (void)reading_winner(call, reply);
-    if (collection_read_needs_owner(call, &reply->object)) { /* PFCOUNT needs only the type */
-        if (call->row->joint == VALUE_PLACES)
-            return call_error(call, VALUE_WRONG_TYPE);
-        if (reply->is_own_copy && compute_on_nodes(call, &reply->object))
-            return write_computed(call, RD_OK);
-        call_leave_order(call);
-        return waits_to_be_first(call, part, reply) ? CALL_WAITS : read_at_home(call);
+    const bool has_nodes = collection_read_needs_owner(call, &reply->object);
+    if (has_nodes && !(reply->is_own_copy && compute_on_nodes(call, &reply->object))) {
+        return leave_to_owner(call, part, reply);
     }
-    return write_computed(call, compute_here(call, &reply->object, NULL));
-}
-
-static struct client_request begin_read(struct call *call, bool brief) {
-    const struct resp_slice key = call->argv[call->row->first_key];
-    call->brief = brief;
-    call->on_reply = read_reply;
-    return (struct client_request){.op = CLIENT_READ, .key = key.data, .key_len = key.len};
-}
-
-static enum call_progress submit(struct call *call, struct client_request *request) {
-    const enum rd_err err = call_submit(call, 0, request);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
-}
-
-static enum call_progress read_whole(struct call *call) {
-    struct client_request request = begin_read(call, false);
-    return submit(call, &request);
+    (void)reading_winner(call, reply);
+    return write_computed(call, has_nodes ? RD_OK : compute_here(call, &reply->object, NULL));
 }
 
 /* Goes on with a collection that the node had at hand. */
@@ -251,8 +193,11 @@ enum call_progress cmd_value_read(struct call *call) {
     if (!cmd_value_check(call)) {
         return CALL_DONE;
     }
-    struct client_request request = begin_read(call, true);
+    const struct resp_slice key = call->argv[call->row->first_key];
+    struct client_request request = {.op = CLIENT_READ, .key = key.data, .key_len = key.len};
     struct client_reply reply;
+    call->brief = true;
+    call->on_reply = read_reply;
     client_reply_init(&reply);
     if ((call->row->acl & COMMAND_ACL_COLLECTIONS) != 0 &&
         call_open_collection(call, &request, &reply.object)) {
@@ -263,8 +208,9 @@ enum call_progress cmd_value_read(struct call *call) {
     if (owner_read_is_needed(call)) {
         return owner_read(call);
     }
-    return call_keep_args(call) != RD_OK ? call_fail(call, RD_ENOMEM, NULL)
-                                         : submit(call, &request);
+    enum rd_err err = call_keep_args(call);
+    err = err != RD_OK ? err : call_submit(call, 0, &request);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
 /* Only the home replicas of a key know of its reads. */
@@ -274,7 +220,7 @@ enum call_progress cmd_value_read_use(struct call *call) {
     return node_live(node)->limit->cluster_state != 0 &&
                    !memory_limit_find_use(node_live(node)->limit, call->argv[2], call_time_ms(call),
                                           &use)
-               ? read_at_home(call)
+               ? owner_read(call)
                : cmd_value_read(call);
 }
 
@@ -283,5 +229,10 @@ enum call_progress cmd_value_change(struct call *call) {
     if ((call->argc > 2 || (call->row->flags & COMMAND_EXTENDED) != 0) && !cmd_value_check(call)) {
         return CALL_DONE;
     }
-    return compute_at_home(call, 0, change_reply) == CALL_WAITS ? call_chain(call) : CALL_DONE;
+    struct client_request request = {0};
+    enum rd_err err = request_for_command(call->row, call->argv, call->argc, call->proto, &request);
+    call->on_reply = change_reply;
+    err = err != RD_OK ? err : call_submit(call, keyspace_ask_events(call, 0, &request), &request);
+    blob_unref(request.value);
+    return err != RD_OK ? call_fail(call, err, NULL) : call_chain(call);
 }

@@ -7,6 +7,7 @@
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/value.h"
 #include "server/commands/common/options.h"
+#include "server/commands/common/owner_read.h"
 
 bool collection_read_needs_owner(const struct call *call, const struct object *object) {
     return request_needs_replica(object, call_time_ms(call));
@@ -23,19 +24,9 @@ enum rd_err collection_read_open(const struct call *call, struct object *object,
     return err;
 }
 
-enum rd_err collection_read_ask(struct call *call, uint32_t part, const struct resp_slice *argv,
-                                size_t argc) {
-    struct client_request request = {
-        .op = CLIENT_RMW, .key = argv[1].data, .key_len = argv[1].len, .w = 1, .only_reads = true};
-    enum rd_err err = value_pack(argv, argc, 2, &request.value);
-    err = err != RD_OK ? err : call_submit(call, part, &request);
-    blob_unref(request.value);
-    return err;
-}
-
 enum rd_err collection_read_ask_dump(struct call *call, uint32_t part, struct resp_slice key) {
     const struct resp_slice argv[] = {resp_slice_text("dump"), key};
-    return collection_read_ask(call, part, argv, 2);
+    return owner_read_part(call, part, argv, 2);
 }
 
 struct resp_slice collection_read_string(const struct client_reply *reply) {

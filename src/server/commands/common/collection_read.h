@@ -13,15 +13,10 @@ bool collection_read_needs_owner(const struct call *call, const struct object *o
 enum rd_err collection_read_open(const struct call *call, struct object *object,
                                  struct elements *out, uint64_t *expires_ms);
 
-/* Has the owner compute a command on the key argv[1] that only reads; its reply is in RESP2. `part`
- * and errors: as for call_submit. */
-enum rd_err collection_read_ask(struct call *call, uint32_t part, const struct resp_slice *argv,
-                                size_t argc);
-
-/* The same for DUMP of `key`. */
+/* Asks the owner for the DUMP of `key`, by owner_read_part. */
 enum rd_err collection_read_ask_dump(struct call *call, uint32_t part, struct resp_slice key);
 
-/* The string that is the reply to that; without data if it is none. Borrowed. */
+/* The string that is the reply to an owner_read_part; without data if it is none. Borrowed. */
 struct resp_slice collection_read_string(const struct client_reply *reply);
 
 /* Makes `*out` (overwritten) the elements in the reply to a DUMP: none, if the key is gone or holds

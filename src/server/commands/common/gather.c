@@ -15,8 +15,8 @@
 #include "replication/values/object.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/keyspace.h"
-#include "server/commands/common/collection_read.h"
 #include "server/commands/common/options.h"
+#include "server/commands/common/owner_read.h"
 #include "server/commands/common/reading.h"
 #include "server/config/config.h"
 #include "server/server.h"
@@ -202,7 +202,7 @@ static void take_answer(struct call *call, struct gather_state *state, uint32_t 
 
 static enum rd_err ask_type(struct call *call, uint32_t index) {
     const struct resp_slice argv[] = {resp_slice_text("type"), *key_at(call, index)};
-    return collection_read_ask(call, index | PART_TYPE, argv, 2);
+    return owner_read_part(call, index | PART_TYPE, argv, 2);
 }
 
 /* No later read of the call is brief, since this one may be put off and made again. */

@@ -1,14 +1,13 @@
 /* Reads at the owner. See owner_read.h. */
 #include "server/commands/common/owner_read.h"
 
-#include "exec/table/requests.h"
 #include "exec/table/transaction.h"
+#include "exec/types/value.h"
 #include "server/clients/call_order.h"
 #include "server/clients/client.h"
 #include "server/clients/pubsub/keyspace.h"
 #include "server/commands/common/exec_reply.h"
 #include "server/commands/common/reading.h"
-#include "server/commands/common/slot_submit.h"
 #include "server/driver.h"
 #include "server/server.h"
 
@@ -23,31 +22,46 @@ bool owner_read_is_needed(const struct call *call) {
     return (call->r != 0 ? call->r : node_live(node)->conf->r) > 1;
 }
 
-/* For a command that can have several keys, though this one has not. */
-static enum rd_err submit_as_transaction(struct call *call, struct client_request *request) {
-    struct resp_slice key = call->argv[1];
-    const struct transaction_keys keys = {.items = &key, .count = 1};
+/* Takes request->value. */
+static enum rd_err send(struct call *call, uint32_t part, struct client_request *request) {
+    request->op = CLIENT_RMW;
+    request->only_reads = true;
+    request->w = 1;
+    const enum rd_err err = call_submit(call, part, request);
+    blob_unref(request->value);
+    return err;
+}
+
+enum rd_err owner_read_part(struct call *call, uint32_t part, const struct resp_slice *argv,
+                            size_t argc) {
+    struct client_request request = {.key = argv[1].data, .key_len = argv[1].len};
+    const enum rd_err err = value_pack(argv, argc, 2, &request.value);
+    return err != RD_OK ? err : send(call, part, &request);
+}
+
+/* Owners take a command that could have several keys, such as EXISTS, only in a transaction. */
+static enum rd_err pack(const struct call *call, struct blob **out) {
+    if (call->row->joint == VALUE_ALONE) {
+        return value_pack(call->argv, call->argc, call->proto, out);
+    }
     struct transaction transaction = {0};
     enum rd_err err = transaction_add(&transaction, call->argv, call->argc, UINT64_MAX);
-    err = err != RD_OK ? err : transaction_pack(&transaction, call->proto, &request->value);
-    err = err != RD_OK ? err : slot_submit(call, 0, &keys, request);
-    blob_unref(request->value);
+    err = err != RD_OK ? err : transaction_pack(&transaction, call->proto, out);
     transaction_free(&transaction);
     return err;
 }
 
 /* One that `may_pause` asks for a brief reply. */
 static enum rd_err submit(struct call *call, struct client_request *request) {
-    if (call->row->joint != VALUE_ALONE) {
-        return submit_as_transaction(call, request);
+    const enum rd_err err = pack(call, &request->value);
+    if (err != RD_OK) {
+        return err;
     }
-    enum rd_err err = request_for_command(call->row, call->argv, call->argc, call->proto, request);
-    if (err == RD_OK) {
-        request->value->bytes[0] |= request->may_pause ? TRANSACTION_BRIEFLY : 0;
-        err = call_submit(call, keyspace_ask_events(call, 0, request), request);
-        blob_unref(request->value);
-    }
-    return err;
+    const struct resp_slice key = call->argv[call->row->first_key];
+    request->key = key.data;
+    request->key_len = key.len;
+    request->value->bytes[0] |= request->may_pause ? TRANSACTION_BRIEFLY : 0;
+    return send(call, keyspace_ask_events(call, 0, request), request);
 }
 
 static enum rd_err resume(struct call *call) {
@@ -56,7 +70,7 @@ static enum rd_err resume(struct call *call) {
 
 static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     (void)part;
-    const bool is_long = reply->is_paused && reply->err == RD_OK && buf_len(&reply->reply) == 0;
+    const bool is_long = reply->err == RD_OK && buf_len(&reply->reply) == 0;
     if (is_long && call_put_off_until_room(call, TRANSACTION_BRIEF_BYTES, resume)) {
         return CALL_WAITS;
     }
@@ -91,5 +105,8 @@ enum call_progress owner_read(struct call *call) {
     enum rd_err err = request.may_pause ? call_keep_args(call) : RD_OK;
     call->on_reply = on_reply;
     err = err != RD_OK ? err : submit(call, &request);
-    return err != RD_OK ? call_fail(call, err, NULL) : call_chain(call);
+    if (err != RD_OK) {
+        return call_fail(call, err, NULL);
+    }
+    return call->connection != 0 ? call_chain(call) : CALL_WAITS;
 }

@@ -19,6 +19,7 @@
 #include "server/commands/common/commands.h"
 #include "server/commands/common/gather.h"
 #include "server/commands/common/options.h"
+#include "server/commands/common/owner_read.h"
 #include "server/commands/common/reading.h"
 #include "server/commands/transactions/cmd_multi.h"
 #include "server/commands/transactions/order.h"
@@ -173,7 +174,7 @@ static enum rd_err take_value(struct call *call, uint32_t part, struct client_re
     if (collection_read_needs_owner(call, &reply->object)) {
         const struct resp_slice argv[] = {resp_slice_text("hget"), wanted->lookup.key,
                                           wanted->lookup.field};
-        const enum rd_err err = collection_read_ask(call, part | AT_OWNER, argv, 3);
+        const enum rd_err err = owner_read_part(call, part | AT_OWNER, argv, 3);
         sorting->answered -= err == RD_OK;
         return err;
     }

@@ -7,6 +7,7 @@
 #include "exec/table/value_compute.h"
 #include "replication/values/object_elements.h"
 #include "server/commands/common/collection_read.h"
+#include "server/commands/common/owner_read.h"
 #include "server/commands/common/reading.h"
 
 #define TOO_MANY "this collection has too many siblings to show; ask for one field, member or id"
@@ -90,7 +91,7 @@ static enum call_progress ask_owner(struct call *call, struct client_reply *repl
     call->free_state = free_asking;
     call->on_reply = on_listed;
     call_leave_order(call);
-    const enum rd_err err = collection_read_ask(call, 0, argv, request->element != 0 ? 3 : 2);
+    const enum rd_err err = owner_read_part(call, 0, argv, request->element != 0 ? 3 : 2);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
