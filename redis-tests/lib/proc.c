@@ -103,7 +103,15 @@ static int decode(int status) {
 int proc_wait(pid_t pid) {
     int status = 0;
     pid_t ended = 0;
-    WAIT_FOR((ended = waitpid(pid, &status, WNOHANG)) != 0);
+    const uint64_t began_ms = proc_now_ms();
+    while ((ended = waitpid(pid, &status, WNOHANG)) == 0) {
+        /* In the teardown of a group Check does not print the message of an assertion. */
+        if (proc_now_ms() - began_ms >= WAIT_SECONDS * 1000) {
+            fprintf(stderr, "process %d has not ended in %d s\n", (int)pid, WAIT_SECONDS);
+            ck_abort_msg("see above");
+        }
+        proc_pause_in_wait(began_ms);
+    }
     ck_assert_int_eq(ended, pid);
     return decode(status);
 }

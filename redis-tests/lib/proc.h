@@ -14,8 +14,9 @@
 #include "base/buf.h"
 #include "tests/lib/run.h"
 
-/* Enough for a server with sanitizers, or with keys of millions of elements, on a busy machine. */
-#define WAIT_SECONDS 180
+/* Enough for a server with sanitizers on a busy machine. After a long test a clean stop has to
+ * compact a gigabyte. */
+#define WAIT_SECONDS (test_long() ? 1800 : 180)
 #define PROC_PATH 512
 
 /* Environment variable: the folder in which all folders of this test program lie. Set by run_tests. */

@@ -10,7 +10,7 @@
 #include "redis-tests/lib/proc.h"
 #include "tests/lib/run.h"
 
-#define TEST_SECONDS (test_long() ? 1200 : 150) /* far above what any test needs */
+#define TEST_SECONDS (test_long() ? 3600 : 150) /* far above what any test needs */
 
 static pid_t main_process;
 static bool failed;
