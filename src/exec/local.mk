@@ -23,7 +23,8 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/found_places.c src/exec/table/found_places.h \
 	src/exec/table/key_events.c src/exec/table/key_events.h \
 	src/exec/table/key_listing.c src/exec/table/key_listing.h \
-	src/exec/table/key_move.c src/exec/table/key_move.h \
+	src/exec/table/cross_key.c src/exec/table/cross_key.h \
+	src/exec/table/cross_slot.c src/exec/table/cross_slot.h \
 	src/exec/table/key_names.c src/exec/table/key_names.h \
 	src/exec/table/pubsub_facts.c src/exec/table/pubsub_facts.h \
 	src/exec/table/sentinel_channels.c src/exec/table/sentinel_channels.h \

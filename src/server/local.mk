@@ -108,7 +108,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/keys/cmd_dyn.c \
 	src/server/commands/keys/cmd_inspect.c \
 	src/server/commands/keys/cmd_keys.c \
-	src/server/commands/keys/cmd_move.c src/server/commands/keys/cmd_move.h \
+	src/server/commands/keys/cmd_select.c src/server/commands/keys/cmd_select.h \
 	src/server/commands/keys/cmd_sort.c src/server/commands/keys/cmd_sort.h \
 	src/server/commands/keys/cmd_string.c \
 	src/server/commands/keys/cmd_wait.c \

@@ -1,4 +1,4 @@
-/* A move to another slot takes several commands (src/exec/table/key_move.h), and a busy key would
+/* A move to another slot takes several commands (exec/table/cross_slot.h), and a busy key would
  * change between them in each attempt. So a command can reserve its key at the owner: other
  * connections' writes of it are returned until this connection resumes, or `reserves_ms` have
  * passed. Reads go on.

@@ -8,6 +8,7 @@
 #include "replication/values/ring/database.h"
 #include "resp/words.h"
 #include "sim/world/commands.h"
+#include "sim/world/machine.h"
 #include "sim/world/mem.h"
 #include "sim/world/reply.h"
 
@@ -16,7 +17,7 @@
 
 /* For the trace. */
 static struct blob *describe(const struct moving *moving) {
-    static const char *const steps[] = {"reserve", "read", "expiry", "dump", "write", "remove"};
+    static const char *const steps[] = {"reserve", "read", "write first", "write", "remove"};
     const struct blob *command = moving->whole.command;
     struct buf text = {0};
     mem_printf(&text, "%.*s (%s)", (int)command->len, (const char *)command->bytes,
@@ -39,7 +40,7 @@ static const struct op *find_read(const struct moving *moving) {
     return NULL;
 }
 
-static enum rd_err submit(void *arg, struct client_request *request) {
+static enum rd_err submit(void *arg, uint32_t index, struct client_request *request) {
     struct moving *moving = arg;
     const bool has_reply = request->op != CLIENT_CONTINUE;
     const struct op asked = {
@@ -66,6 +67,7 @@ static enum rd_err submit(void *arg, struct client_request *request) {
         op->command = describe(moving);
     }
     if (has_reply) {
+        moving->asked = index;
         moving->requests =
             mem_grow(moving->requests, &moving->cap, moving->count + 1, sizeof(struct op *));
         moving->requests[moving->count++] = op;
@@ -73,8 +75,8 @@ static enum rd_err submit(void *arg, struct client_request *request) {
     return RD_OK;
 }
 
-/* Fills in the names of the keys, and returns what the command's name says. */
-static struct key_move_args parse(struct moving *moving) {
+/* Fills in the arguments. As in the server, MOVE is a RENAMENX. */
+static void parse(struct moving *moving) {
     const struct op *whole = &moving->whole;
     struct resp_words words = {0};
     mem_must(resp_words_split(&words, whole->command->bytes, whole->command->len, SIZE_MAX));
@@ -85,11 +87,9 @@ static struct key_move_args parse(struct moving *moving) {
     mem_must(database_append_key(&moving->source, whole->database, words.items[1]));
     mem_must(database_append_key(&moving->target, database, words.items[is_move ? 1 : 2]));
     resp_words_free(&words);
-    return (struct key_move_args){.source = resp_slice_of(&moving->source),
-                                  .target = resp_slice_of(&moving->target),
-                                  .removes = true,
-                                  .only_new = !replaces,
-                                  .only_strings = !is_move};
+    moving->argv[0] = resp_slice_text(replaces ? "rename" : "renamenx");
+    moving->argv[1] = resp_slice_of(&moving->source);
+    moving->argv[2] = resp_slice_of(&moving->target);
 }
 
 struct moving *moving_begin(struct world *world, const struct op *request) {
@@ -100,13 +100,17 @@ struct moving *moving_begin(struct world *world, const struct op *request) {
     moving->whole.asked_us = world_now_us(world);
     blob_ref(request->command);
     client_reply_init(&moving->reply);
-    struct key_move_args args = parse(moving);
-    args.source_connection = OF_A_MOVE | moving->whole.tag << 1;
-    args.target_connection = args.source_connection + 1;
-    args.node = world_node(world, request->node);
-    args.submit = submit;
-    args.arg = moving;
-    key_move_begin(&moving->move, &args);
+    parse(moving);
+    const struct command *parent;
+    const uint64_t connection = OF_A_MOVE | moving->whole.tag << 1;
+    const struct cross_slot_args args = {
+        .row = command_resolve(&world->commands.index.table, moving->argv, 3, &parent),
+        .argv = moving->argv,
+        .argc = 3,
+        .own_connections = {connection, connection + 1},
+        .node = world_node(world, request->node),
+        .port = {.submit = submit, .arg = moving, .proto = 2}};
+    cross_slot_begin(&moving->move, &args, 0); /* a RENAME needs no time before its first reply */
     return moving;
 }
 
@@ -115,14 +119,15 @@ bool moving_is_open(const struct moving *moving) {
 }
 
 static void conclude(struct moving *moving) {
-    const struct key_move *move = &moving->move;
+    const struct cross_slot *move = &moving->move;
     struct op *whole = &moving->whole;
     whole->answered = true;
     whole->answered_us = world_now_us(moving->world);
-    whole->err = move->outcome == KEY_MOVE_IN_BOTH ? RD_EUNKNOWN : move->err;
-    (void)snprintf(whole->text, sizeof whole->text, "%s", move->text);
+    whole->err = move->outcome == CROSS_SLOT_IN_BOTH ? RD_EUNKNOWN : move->err;
+    (void)snprintf(whole->text, sizeof whole->text, "%.*s", (int)sizeof whole->text - 1,
+                   move->text);
     if (whole->err == RD_OK) {
-        whole->result = mem_blob(move->outcome == KEY_MOVE_DONE ? ":1\r\n" : ":0\r\n", 4);
+        whole->result = mem_blob(move->written > 0 ? ":1\r\n" : ":0\r\n", 4);
     }
 }
 
@@ -136,10 +141,10 @@ void moving_advance(struct moving *moving) {
     if (last->err == RD_OK && last->result == NULL) { /* audits take that for its acknowledgement */
         last->result = mem_blob("+OK\r\n", 5);
     }
-    key_move_on_reply(&moving->move, &moving->reply, now_ms);
+    cross_slot_on_reply(&moving->move, moving->asked, &moving->reply, now_ms);
     client_reply_release(&moving->reply);
     client_reply_init(&moving->reply);
-    if (moving->move.outcome != KEY_MOVE_OPEN) {
+    if (moving->move.outcome != CROSS_SLOT_OPEN) {
         conclude(moving);
     }
 }
@@ -148,7 +153,7 @@ void moving_free(struct moving *moving) {
     if (moving == NULL) {
         return;
     }
-    key_move_free(&moving->move);
+    cross_slot_free(&moving->move);
     client_reply_release(&moving->reply);
     buf_free(&moving->source);
     buf_free(&moving->target);

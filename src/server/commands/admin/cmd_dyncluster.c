@@ -10,7 +10,7 @@
 #include "server/clock.h"
 #include "server/commands/common/cmd_scan.h"
 #include "server/commands/common/commands.h"
-#include "server/commands/keys/cmd_move.h"
+#include "server/commands/keys/cmd_select.h"
 #include "server/describe.h"
 #include "server/driver.h"
 #include "server/log.h"

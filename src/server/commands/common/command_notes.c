@@ -48,7 +48,7 @@ static const struct command_note notes[] = {
     {"bitop",
      "One step with up to 256 keys of one slot, or of a database above 0. Otherwise each source "
      "is read on its own, and the result is written as by `SET`. A destination that is also a "
-     "source is read and written in one step."},
+     "source loses no write of another command."},
     {"blmove", ONE_SLOT " " WAITING},
     {"blmpop", ANY_SLOT " " WAITING},
     {"blpop", ANY_SLOT " " WAITING},

@@ -118,8 +118,6 @@ command_fn cmd_quit;
 command_fn cmd_randomkey;
 command_fn cmd_readonly;
 command_fn cmd_readwrite;
-command_fn cmd_rename;
-command_fn cmd_renamenx;
 command_fn cmd_reset;
 command_fn cmd_multi;
 command_fn cmd_discard;

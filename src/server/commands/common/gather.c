@@ -33,9 +33,6 @@ struct gather_state {
     size_t sent, answered;
     bool writes;    /* its requests do */
     size_t written; /* keys that were written, or may have been */
-    size_t earlier; /* so many keys have earlier plans of the call written */
-    void *arg;      /* owned */
-    void (*free_arg)(void *arg);
     int64_t number;
     struct blob **values; /* one per key; owned */
     size_t bytes;         /* of these */
@@ -48,9 +45,6 @@ static void free_state(void *arg) {
     struct gather_state *state = arg;
     for (size_t i = 0; state->values != NULL && i < state->keys.count; i++) {
         blob_unref(state->values[i]);
-    }
-    if (state->arg != NULL) {
-        state->free_arg(state->arg);
     }
     free(state->values);
     free(state->order);
@@ -94,10 +88,6 @@ static void drop_repeated(struct call *call, struct gather_state *state) {
 /* Makes the plan's request for a key. */
 static enum rd_err ask(struct call *call, struct gather_state *state, uint32_t part) {
     const uint32_t index = part & ~PART_WHOLE;
-    if (state->plan->send != NULL) {
-        state->writes = command_writes(call->row);
-        return state->plan->send(call, index);
-    }
     const struct resp_slice *key = key_at(call, index);
     struct client_request request = {.key = key->data,
                                      .key_len = key->len,
@@ -124,15 +114,14 @@ static void send_more(struct call *call, struct gather_state *state) {
 
 /* The first error's text may say that nothing was written: of its own key, not of the others. */
 static enum call_progress fail(struct call *call, const struct gather_state *state) {
-    const size_t written = state->earlier + state->written;
+    const size_t written = state->written;
     if (written == 0 || state->err == RD_EUNKNOWN) {
         return call_fail(call, state->err, state->text);
     }
     char text[sizeof(state->text) + 80];
     snprintf(text, sizeof(text),
              "%zu of %zu keys were written, or may have been; of another one: %s", written,
-             state->earlier + state->total,
-             state->text[0] != '\0' ? state->text : rd_err_text(state->err));
+             state->total, state->text[0] != '\0' ? state->text : rd_err_text(state->err));
     return call_fail(call, RD_EUNKNOWN, text);
 }
 
@@ -145,9 +134,6 @@ static enum call_progress conclude(struct call *call, struct gather_state *state
         return fail(call, state);
     }
     assert(state->answered == state->total);
-    if (state->plan->then != NULL) {
-        return state->plan->then(call, state->number, state->values, state->keys.count);
-    }
     state->plan->finish(call, state->number, state->values, state->keys.count);
     return CALL_DONE;
 }
@@ -185,10 +171,6 @@ static void take_answer(struct call *call, struct gather_state *state, uint32_t 
     if (reply->err == RD_OK) {
         state->plan->answer(call, index, reply, &state->number, state->values);
         weigh(call, state, index);
-        if (state->plan->collection != NULL && state->values[index] == NULL &&
-            object_winner(&reply->object, call_time_ms(call)) != NULL) {
-            state->plan->collection(call, index);
-        }
         if (call->observation.announces) {
             keyspace_gathered(call, *key_at(call, index), reply);
         }
@@ -228,9 +210,6 @@ static void take_type(struct call *call, struct gather_state *state, uint32_t in
         take_answer(call, state, index, reply); /* which has no object, as after a miss */
     } else {
         reading_count(call, true);
-        if (state->plan->collection != NULL) {
-            state->plan->collection(call, index);
-        }
         state->number++;
         state->answered++;
     }
@@ -255,13 +234,11 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     return conclude(call, state);
 }
 
-void *gather_arg(const struct call *call) {
-    return ((const struct gather_state *)call->state)->arg;
-}
-
-/* Takes over `state`. */
-static enum call_progress begin(struct call *call, const struct gather_plan *plan,
-                                struct gather_state *state) {
+enum call_progress gather(struct call *call, const struct gather_plan *plan) {
+    struct gather_state *state = calloc(1, sizeof(*state));
+    if (state == NULL) {
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
     call->state = state;
     call->free_state = free_state;
     call->on_reply = on_reply;
@@ -277,46 +254,14 @@ static enum call_progress begin(struct call *call, const struct gather_plan *pla
         state->err = RD_ENOMEM;
         return fail(call, state);
     }
-    state->total = 0;
-    for (size_t i = 0; i < state->keys.count; i++) {
-        if (plan->wants == NULL || plan->wants(call, i)) {
-            state->order[state->total++] = i;
-        }
+    for (size_t i = 0; i < state->total; i++) {
+        state->order[i] = i;
     }
     if (plan->repeated != GATHER_ALL && state->total > 1) {
         drop_repeated(call, state);
     }
     send_more(call, state);
     return conclude(call, state);
-}
-
-enum call_progress gather(struct call *call, const struct gather_plan *plan) {
-    struct gather_state *before = call->state;
-    struct gather_state *state = calloc(1, sizeof(*state));
-    if (state == NULL) {
-        return call_fail(call, before != NULL && before->written > 0 ? RD_EUNKNOWN : RD_ENOMEM,
-                         rd_err_text(RD_ENOMEM));
-    }
-    if (before != NULL) {
-        state->earlier = before->earlier + before->written;
-        state->arg = before->arg;
-        state->free_arg = before->free_arg;
-        before->arg = NULL;
-        free_state(before);
-    }
-    return begin(call, plan, state);
-}
-
-enum call_progress gather_with(struct call *call, const struct gather_plan *plan, void *arg,
-                               void (*free_arg)(void *arg)) {
-    struct gather_state *state = calloc(1, sizeof(*state));
-    if (state == NULL) {
-        free_arg(arg);
-        return call_fail(call, RD_ENOMEM, NULL);
-    }
-    state->arg = arg;
-    state->free_arg = free_arg;
-    return begin(call, plan, state);
 }
 
 /* ---- plans that read -------------------------------------------------------------------------------- */

@@ -18,24 +18,14 @@
 
 /* What differs from command to command. `index` counts keys from 0. */
 struct gather_plan {
-    /* True if the key is to be asked for. NULL: all are. */
-    bool (*wants)(const struct call *call, size_t index);
     /* Fills in op and what goes with it; key is set already. A blob put into request->value is released by the
      * gatherer. Error: RD_ENOMEM. */
     enum rd_err (*request)(struct call *call, size_t index, struct client_request *request);
-    /* In place of `request`, if it is set: sends a command of its own, as part `index`. */
-    enum rd_err (*send)(struct call *call, size_t index);
     /* Notes a good answer in `*number`, or in `values` (one per key, references owned by the gatherer). */
     void (*answer)(struct call *call, size_t index, struct client_reply *reply, int64_t *number,
                    struct blob **values);
-    /* Notes that a key which was read holds a collection, however long. May be NULL. */
-    void (*collection)(struct call *call, size_t index);
     /* Writes the reply of the whole. It may release values, and put NULL in their place. */
     void (*finish)(struct call *call, int64_t number, struct blob **values, size_t count);
-    /* In place of `finish`, if it is set: goes on with what was gathered, and returns what on_reply returns. It may gather
-     * again. */
-    enum call_progress (*then)(struct call *call, int64_t number, struct blob *const *values,
-                               size_t count);
     enum {
         GATHER_ALL,
         GATHER_FIRST_OF_EACH,
@@ -50,14 +40,6 @@ struct gather_plan {
 
 /* Starts; returns what a command's function returns. `plan` is static. */
 enum call_progress gather(struct call *call, const struct gather_plan *plan);
-
-/* The same with `arg` for the plan's functions, also for those of later plans of the call. Takes
- * it, also on an error: `free_arg` frees it. */
-enum call_progress gather_with(struct call *call, const struct gather_plan *plan, void *arg,
-                               void (*free_arg)(void *arg));
-
-/* That `arg`, borrowed. */
-void *gather_arg(const struct call *call);
 
 /* For plans that read: asks for the value of a key; and keeps it in `values`, NULL where there is none, counting in `*number` those that are there. */
 enum rd_err gather_request_read(struct call *call, size_t index, struct client_request *request);

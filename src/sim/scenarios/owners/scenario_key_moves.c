@@ -33,7 +33,7 @@ static void step(struct stage *s, struct moving *moving) {
 
 /* Runs until it has sent the request that writes its target. It goes on only in `step`. */
 static void run_to_write(struct stage *s, struct moving *moving) {
-    while (moving->move.step != KEY_MOVE_WRITE) {
+    while (moving->move.step != CROSS_SLOT_WRITE) {
         step(s, moving);
     }
 }
@@ -169,7 +169,7 @@ static void tell_mover_dies(struct cluster *model) {
             step(&s, moving);
         }
         has_ended = !moving_is_open(moving);
-        const bool has_copied = moving->move.step == KEY_MOVE_REMOVE;
+        const bool has_copied = moving->move.step == CROSS_SLOT_REMOVE;
         stage_restart(&s, s.d);
         moving_free(moving);
         stage_ask(&s, s.b, "LPOP {k}v", has_ended ? "(nil)" : "a");
@@ -188,7 +188,7 @@ static void tell_sets_without_a_pause(struct cluster *model) {
     stage_ask(&s, s.b, "SET {k}v 0", "OK");
     struct moving *moving = begin_move(&s, s.d, "RENAME {k}v new");
     for (size_t seen = 0; moving_is_open(moving); step(&s, moving)) {
-        if (moving->move.step == KEY_MOVE_WRITE && seen != moving->count) {
+        if (moving->move.step == CROSS_SLOT_WRITE && seen != moving->count) {
             seen = moving->count;
             cluster_command(s.cluster, s.b, "SET {k}v %u", ++sets);
         }

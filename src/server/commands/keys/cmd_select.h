@@ -1,6 +1,6 @@
 /* The number of a database, as an argument. */
-#ifndef RD_SERVER_COMMANDS_KEYS_CMD_MOVE_H
-#define RD_SERVER_COMMANDS_KEYS_CMD_MOVE_H
+#ifndef RD_SERVER_COMMANDS_KEYS_CMD_SELECT_H
+#define RD_SERVER_COMMANDS_KEYS_CMD_SELECT_H
 
 #include <stdbool.h>
 #include <stddef.h>
