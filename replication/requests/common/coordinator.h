@@ -60,6 +60,8 @@ struct coordinator_hooks {
     bool (*is_busy)(void *arg, uint16_t partition);
     /* Counts the keys of all commands and logs as touched (watched.h). */
     void (*touch)(void *arg);
+    /* As set_barrier_begin. */
+    bool (*begins_barrier)(void *arg, const struct request *request, const struct object *known);
 };
 
 #define REQUEST_NOT_FOUNDED                                                                        \

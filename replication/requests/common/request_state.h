@@ -152,6 +152,14 @@ struct write_targets {
 
 enum write_state { WRITE_LOADING, WRITE_CATCHING_UP, WRITE_WRITING, WRITE_RELOADING };
 
+/* Of a plain SET between two rounds (owner/set_barrier.h). */
+enum write_barrier {
+    WRITE_BARRIER_NONE,
+    WRITE_BARRIER_AWAITED,
+    WRITE_BARRIER_PASSED,
+    WRITE_BARRIER_FAILED
+};
+
 /* What one replica said. */
 struct write_answer {
     uint16_t member;
@@ -178,6 +186,8 @@ struct op_write {
     uint64_t together;   /* likewise */
     bool sent;           /* something left this node: the outcome may be unknown */
     bool existed;
+    enum write_barrier barrier;
+    struct dot newest;    /* of the siblings, when that began */
     struct dot dot;       /* issued in the last round, unless the order is a deletion */
     uint64_t stamp;       /* of the value with that dot, if the write is a plain one */
     struct object seen;   /* what other replicas hold beyond the local copy, beside the write */

@@ -11,6 +11,8 @@
 #include "replication/values/object_elements.h"
 #include "replication/values/ring/key_order.h"
 
+#define BARRIER_SHARE 4 /* of request-timeout: a SET never fails for lack of an owner */
+
 void op_write_release(struct request *request) {
     object_free(&request->write.seen);
     context_free(&request->write.met);
@@ -235,7 +237,7 @@ static enum rd_err clear_beside(struct coordinator *co, struct request *request,
 }
 
 /* Stamps only count up behind a clock that is ahead. So many commands on an older value may be
- * under way without hiding a SET. */
+ * under way without hiding a SET. After a barrier none is. */
 #define SAFE_STAMP_LEAD 16
 
 /* True if a later round need only drop the other siblings of `known`. Under a new dot the value
@@ -251,7 +253,8 @@ static bool is_newest_value(const struct coordinator *co, const struct request *
            version_get(&known->version, &dot->actor) == dot->counter &&
            co->core->conf.conflict_resolution == CONFLICT_SIBLINGS && known->count > 0 &&
            object_is_plain(known) && dot_compare(&siblings[0].dot, dot) == 0 &&
-           (known->count == 1 || siblings[0].stamp - siblings[1].stamp >= SAFE_STAMP_LEAD);
+           (known->count == 1 || request->write.barrier == WRITE_BARRIER_PASSED ||
+            siblings[0].stamp - siblings[1].stamp >= SAFE_STAMP_LEAD);
 }
 
 /* All that is known of the key: this node's copy, and what others have said. */
@@ -531,6 +534,38 @@ void op_write_start(struct coordinator *co, struct request *request) {
         load(co, request, WRITE_LOADING); /* op_write_loaded goes on */
 }
 
+/* True if the value of a plain SET is about to take a new dot, and waits to learn whether a command
+ * has taken it under its first. */
+static bool awaits_barrier(struct coordinator *co, struct request *request,
+                           const struct replica_entry *entry) {
+    struct op_write *op = &request->write;
+    struct object known = {0};
+    if (op->round == 0 || request->order.value == NULL || op->standing_in ||
+        op->barrier == WRITE_BARRIER_FAILED ||
+        coordinator_waited(co, request->started_us, BARRIER_SHARE))
+        return false;
+    if (gather_known(request, replica_held(entry), &known) == RD_OK && object_is_plain(&known) &&
+        object_has_dot(&known, &op->dot) && !is_newest_value(co, request, &known) &&
+        (op->barrier == WRITE_BARRIER_NONE ||
+         dot_compare(&op->newest, &known.siblings[0].dot) != 0) &&
+        co->hooks.begins_barrier(co->hooks.arg, request, &known)) {
+        op->barrier = WRITE_BARRIER_AWAITED;
+        op->newest = known.siblings[0].dot;
+    }
+    object_free(&known);
+    return op->barrier == WRITE_BARRIER_AWAITED;
+}
+
+void op_write_on_barrier(struct coordinator *co, struct request *request,
+                         const struct object *found) {
+    struct op_write *op = &request->write;
+    if (op->barrier != WRITE_BARRIER_AWAITED)
+        return;
+    const bool has_passed = found != NULL && object_merge(&op->seen, found, NULL) == RD_OK;
+    op->barrier = has_passed ? WRITE_BARRIER_PASSED : WRITE_BARRIER_FAILED;
+    load(co, request, WRITE_RELOADING);
+}
+
 void op_write_loaded(struct coordinator *co, struct request *request, enum rd_err err,
                      struct replica_entry *entry) {
     struct op_write *op = &request->write;
@@ -551,7 +586,8 @@ void op_write_loaded(struct coordinator *co, struct request *request, enum rd_er
             give_up_catching(co, request);
         return;
     }
-    write_round(co, request, entry, NULL);
+    if (!awaits_barrier(co, request, entry))
+        write_round(co, request, entry, NULL);
 }
 
 /* ---- acknowledgements ------------------------------------------------------------------------ */
@@ -737,6 +773,9 @@ void op_write_review(struct coordinator *co, struct request *request) {
     enum write_state state = request->write.state;
     if (state == WRITE_CATCHING_UP && coordinator_waited(co, request->started_us, 2)) {
         stop_catching(co, request);
+    } else if (state == WRITE_RELOADING &&
+               coordinator_waited(co, request->started_us, BARRIER_SHARE)) {
+        op_write_on_barrier(co, request, NULL);
     } else if (state == WRITE_WRITING) {
         write_targets_review(co, request);
         go_on(co, request);
@@ -788,6 +827,7 @@ void op_write_check(const struct request *request) {
     assert(op->state != WRITE_CATCHING_UP || op->catching_up > 0); /* else it waits for nobody */
     assert(op->state != WRITE_WRITING || (op->round > 0 && op->encoded != NULL));
     assert(op->listed == 0 || op->listed >= op->to.home_count);
+    assert(op->barrier != WRITE_BARRIER_AWAITED || op->state == WRITE_RELOADING);
     assert(!op->stored || op->round > 0);
     assert(!op->existed || request->order.value == NULL); /* only a deletion asks for that */
     assert(!request->replied || (op->state == WRITE_WRITING && op->stored));

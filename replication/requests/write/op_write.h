@@ -15,7 +15,8 @@
  * to all other homes at the same time; the reply waits for its own disk and W distinct nodes in
  * all. A plain SET takes the local copy for its context; what replicas hold beyond it is
  * covered by the second round, so it replaces everything acknowledged before it. The value takes a new
- * dot for that only if it is not the newest of them. As long as fewer than
+ * dot for that only if it is not the newest of them, and only after a barrier
+ * (owner/set_barrier.h). As long as fewer than
  * W homes have been heard, a fallback stood in for one: what another home is found to hold in the next
  * round may be older than the write, and is covered by one more.
  *
@@ -32,6 +33,10 @@
 
 /* Starts the write for a request just opened, with request->order filled. May end it at once. */
 void op_write_start(struct coordinator *co, struct request *request);
+
+/* Its barrier has ended. `found`: what a majority has held since, borrowed; NULL: it has failed. */
+void op_write_on_barrier(struct coordinator *co, struct request *request,
+                         const struct object *found);
 
 /* ---- objects that commands have made (owner/execution/fan_out.h) ---------------------------------------- */
 

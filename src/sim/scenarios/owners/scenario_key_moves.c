@@ -219,6 +219,57 @@ static void tell_getdel_between_two_rounds(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+enum { BURSTS = 400, BURST_OPS = 8 };
+
+/* SETs of different numbers and GETDELs, at all home replicas within a few round trips. */
+static void send_burst(struct stage *s, struct prng *prng, struct op **ops) {
+    const unsigned nodes[] = {s->a, s->b, s->c};
+    for (unsigned i = 0; i < BURST_OPS; i++) {
+        const unsigned node = nodes[prng_below(prng, 3)];
+        ops[i] = prng_chance(prng, 1, 2) ? stage_send(s, node, "SET {k}v %u", i)
+                                         : stage_send(s, node, "GETDEL {k}v");
+        world_elapse(cluster_world(s->cluster), prng_below(prng, 400));
+    }
+    for (unsigned i = 0; i < BURST_OPS; i++) {
+        cluster_expect_outcome(s->cluster, ops[i], RD_OK);
+    }
+    ops[BURST_OPS] = cluster_command(s->cluster, s->d, "GETDEL {k}v");
+}
+
+/* In the second half B's clock is ahead, so the others' SETs meet newer ones more often. */
+static void tell_getdel_beside_sets(struct cluster *model) {
+    struct stage s = begin(model);
+    struct prng prng;
+    prng_seed(&prng, 1);
+    for (unsigned burst = 0; burst < BURSTS; burst++) {
+        struct op *ops[BURST_OPS + 1];
+        if (burst == BURSTS / 2) {
+            cluster_skew_ms(s.cluster, s.b, 20);
+        }
+        send_burst(&s, &prng, ops);
+        for (unsigned i = 0; i <= BURST_OPS; i++) {
+            const struct blob *taken = ops[i]->result;
+            for (unsigned k = 0; k < i && memcmp(taken->bytes, "$1", 2) == 0; k++) {
+                cluster_expect_true(s.cluster, !mem_blobs_equal(taken, ops[k]->result),
+                                    "no value is taken twice");
+            }
+        }
+    }
+    stage_end(&s, "0 0", NULL);
+}
+
+/* B's SET meets an earlier one with a newer stamp, and its barrier gets no answer. */
+static void tell_barrier_without_answer(struct cluster *model) {
+    struct stage s = begin(model);
+    cluster_skew_ms(s.cluster, s.a, 100);
+    cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE, 1);
+    stage_ask(&s, s.a, "SET {k}x first", "OK");
+    cluster_keep(s.cluster, s.b, CLUSTER_ANY, WIRE_OWNERS, UINT32_MAX);
+    stage_ask(&s, s.b, "SET {k}x second", "OK");
+    cluster_expect_true(s.cluster, cluster_release(s.cluster) > 0, "it has asked for the owner");
+    stage_end(&s, "second 0", NULL);
+}
+
 static const struct scenario scenarios[] = {
     {"change_in_the_middle_of_a_move", "it waits, and the old value is in one key", 0,
      tell_change_in_the_middle},
@@ -231,6 +282,9 @@ static const struct scenario scenarios[] = {
      tell_sets_without_a_pause},
     {"getdel_between_two_rounds", "the second round of a SET does not bring its value back", 0,
      tell_getdel_between_two_rounds},
+    {"getdel_beside_overlapping_sets", "no value is returned twice", 0, tell_getdel_beside_sets},
+    {"set_barrier_without_an_answer", "the SET goes on, and replaces the earlier one", 0,
+     tell_barrier_without_answer},
 };
 
 const struct scenario *scenario_list_key_moves(size_t *count) {

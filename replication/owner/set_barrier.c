@@ -1,0 +1,81 @@
+/* See set_barrier.h. Its parts name the write by its id, since that may end before them. */
+#include "replication/owner/set_barrier.h"
+
+#include "replication/owner/common/duties.h"
+#include "replication/owner/common/sender.h"
+#include "replication/requests/read/op_read.h"
+#include "replication/requests/write/op_write.h"
+
+static struct requester part_of(const struct request *write, enum part part) {
+    return (struct requester){.kind = FROM_PART, .id = part, .tag = request_id(write)};
+}
+
+/* Step 1. As with a read repair, nobody answers. */
+static enum rd_err spread(struct coordinator *co, const struct request *write,
+                          const struct homes *homes, const struct object *known) {
+    struct wire_msg msg = {.kind = WIRE_WRITE};
+    struct blob *encoded = NULL;
+    struct object copy;
+    enum rd_err err = object_encode_blob(known, &encoded);
+    if (err != RD_OK)
+        return err;
+    msg.write.key = request_key(write);
+    msg.write.object = (struct resp_slice){encoded->bytes, encoded->len};
+    watched_touch(&co->core->watched, write->key);
+    for (uint8_t place = 0; place < homes->count; place++)
+        if (homes->members[place] != MEMBER_SELF &&
+            peers_say(co->peers, homes->members[place], &msg))
+            coordinator_carries(co, homes->members[place], encoded->len);
+    blob_unref(encoded);
+    err = object_copy(known, &copy);
+    return err != RD_OK ? err : replica_merge(co->replica, write->key, &copy, &(struct asker){0});
+}
+
+bool set_barrier_begin(struct owners *owners, const struct request *write,
+                       const struct object *known) {
+    const uint16_t number = partition_of_name(&owners->keys.map, request_key(write));
+    const struct partition *partition = owners->partitions[number];
+    struct homes homes;
+    if (partition == NULL || partition->following.promised == 0 ||
+        owners->core->conf.conflict_resolution != CONFLICT_SIBLINGS)
+        return false;
+    homes_find(&owners->liveness, number, &homes);
+    if (write->order.w < homes.majority || !liveness_has_majority(&owners->liveness, &homes) ||
+        homes_place(&homes, MEMBER_SELF) == homes.count ||
+        spread(owners->co, write, &homes, known) != RD_OK)
+        return false;
+    struct command *command = duties_new_command(owners, write->key, TASK_REFRESH); /* step 2 */
+    if (command == NULL)
+        return false;
+    command->r = command->w = 1;
+    command->sending.from = part_of(write, PART_SET_BARRIER);
+    command->sending.is_counted = true;
+    sender_submit(owners, command);
+    return true;
+}
+
+/* Step 3. False: it could not be begun. */
+static bool read_majority(struct owners *owners, const struct request *write) {
+    const struct requester from = part_of(write, PART_SET_READ);
+    struct request *read;
+    struct homes homes;
+    if (coordinator_open_at(owners->co, REQUEST_READ, &from, write->key, write->hash_slot, &read) !=
+        RD_OK)
+        return false;
+    homes_find(&owners->liveness, write->partition, &homes);
+    read->silent = liveness_silent_places(&owners->liveness, &homes);
+    op_read_for_command(owners->co, read, homes.majority, false);
+    return true;
+}
+
+void set_barrier_on_part(struct owners *owners, const struct requester *from,
+                         const struct client_reply *reply) {
+    struct request *write = coordinator_find(owners->co, from->tag);
+    const bool is_good = reply != NULL && reply->err == RD_OK;
+    if (write == NULL || write->write.barrier != WRITE_BARRIER_AWAITED)
+        return;
+    if (is_good && from->id == PART_SET_READ)
+        op_write_on_barrier(owners->co, write, &reply->object);
+    else if (!is_good || !read_majority(owners, write))
+        op_write_on_barrier(owners->co, write, NULL);
+}

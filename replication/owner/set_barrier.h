@@ -1,0 +1,28 @@
+/* Keeps a plain SET from bringing back a value that a command has taken.
+ *
+ * A SET that meets a newer sibling writes its value again, under a new dot (op_write.h). The owner
+ * may have lacked that sibling, and have given the value to a GETDEL. So before that second round:
+ *
+ * 1. The coordinator sends all siblings to the home replicas. From then on the newer one hides the
+ *    value from commands.
+ * 2. Behind them it sends the owner a command that does nothing. When that is answered, a majority
+ *    has stored what earlier commands have done.
+ * 3. It reads a majority. If the value is gone there, it is not written again.
+ *
+ * None of this changes what a key holds, so the SET may stop waiting at any time. */
+#ifndef RD_REPLICATION_OWNER_SET_BARRIER_H
+#define RD_REPLICATION_OWNER_SET_BARRIER_H
+
+#include "replication/owner/common/state.h"
+
+/* Begins that for a write which knows of the siblings in `known`; both are borrowed.
+ * op_write_on_barrier follows after this call. False: the key's log has never had an owner, W is
+ * too small for commands to be ordered with the SET, or there is no memory. */
+bool set_barrier_begin(struct owners *owners, const struct request *write,
+                       const struct object *known);
+
+/* A PART_SET_BARRIER or PART_SET_READ has ended. `reply` is NULL without memory. */
+void set_barrier_on_part(struct owners *owners, const struct requester *from,
+                         const struct client_reply *reply);
+
+#endif
