@@ -144,6 +144,9 @@ redis_tests_cluster_check_outages_LDADD = $(REDIS_TEST_LIBS)
 QUICK_TESTS += redis-tests/cluster/check_strict
 redis_tests_cluster_check_strict_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/cluster/check_replicas
+redis_tests_cluster_check_replicas_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/cluster/check_strict_faults
 redis_tests_cluster_check_strict_faults_LDADD = $(REDIS_TEST_LIBS)
 

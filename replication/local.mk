@@ -198,6 +198,7 @@ tests_unit_replication_check_node_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 FUZZED_DECODERS = \
 	replication/cluster/certificate.c replication/cluster/layout.c replication/cluster/member.c \
+	replication/cluster/replica_record.c replication/values/ring/replica_table.c \
 	replication/core/scan_page.c replication/core/wire.c \
 	replication/collection/ormap_slice_codec.c \
 	replication/owner/common/command.c replication/owner/common/entry.c replication/owner/common/message.c replication/owner/common/sessions.c \
@@ -297,7 +298,7 @@ tests_fuzz_fuzz_owners_SOURCES = tests/fuzz/fuzz_owners.c tests/lib/node_rig.c t
 tests_fuzz_fuzz_owners_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_owners_LDFLAGS = $(FUZZ_LDFLAGS)
 
-dist_check_SCRIPTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py
+dist_check_SCRIPTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py tests/models/changes.py
 if PLAIN
-TESTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py
+TESTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py tests/models/changes.py
 endif

@@ -41,7 +41,7 @@ static enum rd_err check_conf(const struct node_conf *conf, char reason[256]) {
     else if (database_set_has(&conf->strict_databases, 0) &&
              conf->partitioner != PARTITIONER_DATABASE)
         wrong = "database 0 can be in strict-databases only with 'partitioner database'";
-    else if (conf->has_regions && region_of_zone(conf->zone).len == 0)
+    else if (conf->has_regions && region_of_zone(conf->zone, "").len == 0)
         wrong = "'regions yes' needs a zone that begins with its region, such as 'zone eu/1'";
     else if (conf->max_requests < 1 || conf->request_timeout_ms < 1 ||
              conf->gossip_interval_ms < 1 || conf->failure_timeout_ms < 1 || conf->max_siblings < 1)
@@ -63,6 +63,9 @@ static void init_background(struct node *node, const struct cluster *cluster,
     transfer_serve_votes(&node->transfer, node->owners);
     node->strict_switch =
         (struct strict_switch){.co = &node->co, .owners = node->owners, .hints = &node->hints};
+    node->replica_change.co = &node->co;
+    node->replica_change.owners = node->owners;
+    node->replica_change.compared = &node->replace.compared;
     leftovers_init(&node->leftovers, cluster, copies);
     husks_init(&node->husks, cluster, copies, node->owners);
     expirations_init(&node->expirations, cluster->core, cluster->placement, copies->own,
@@ -457,6 +460,7 @@ static void on_timer(struct node *node) {
         hints_tick(&node->hints);
         if (has_background(node))
             tick_background(node);
+        replica_change_tick(&node->replica_change);
         if (node->co.parked > 0)
             birth_want(&node->birth);
     }

@@ -32,6 +32,7 @@
 #include "replication/values/instant.h"
 #include "replication/values/object.h"
 #include "replication/values/ring/node_id.h"
+#include "replication/values/ring/replica_table.h"
 #include "resp/slice.h"
 
 struct node; /* opaque: one in a server, hundreds in the simulator */
@@ -344,6 +345,17 @@ struct replica_counts {
 /* Counts them in one partition: the others differ only while replicas move. */
 struct replica_counts node_count_replicas(const struct node *node);
 
+/* The replica counts, and how far their change has got (rebalance/replica_change.h). */
+struct replicas_view {
+    char table[REPLICA_TABLE_TEXT_BYTES]; /* that the cluster has, or is changing to */
+    bool is_changing;
+    const char *step;              /* "none", "announced", "moving", "comparing" */
+    char awaited[NODE_ID_HEX + 1]; /* the member that holds it up most; or empty */
+};
+
+/* Describes them. O(partitions) during a change. */
+void node_replicas(const struct node *node, struct replicas_view *out);
+
 struct region_view {
     char name[RING_ZONE_BYTES];
     bool is_own; /* of this node; then the times are 0 */
@@ -388,8 +400,8 @@ struct database_view node_database(const struct node *node, uint32_t database);
 enum rd_err node_join(struct node *node, const struct node_address *seed);
 
 /* Computes what a change of members would move (outlook.h). `gone` is a hex prefix of the id of the
- * member that leaves; `vnodes` 0: as many as this node has. Errors: those of outlook_make, and
- * RD_EREFUSED with a sentence in `why`. */
+ * member that leaves, or the text of a replica table; `vnodes` 0: as many as this node has. Errors:
+ * those of outlook_make, and RD_EREFUSED with a sentence in `why`. */
 enum rd_err node_plan(const struct node *node, struct outlook_change *change,
                       struct resp_slice gone, struct outlook *out, char why[OUTLOOK_REASON_BYTES]);
 

@@ -110,6 +110,10 @@ void node_on_client(struct node *node, const struct client_request *client) {
         strict_switch_ask(&node->strict_switch, client);
         return;
     }
+    if (client->op == CLIENT_SET_REPLICAS) {
+        replica_change_ask(&node->replica_change, client);
+        return;
+    }
     if (client->level != LEVEL_FIRST && client->op == CLIENT_RMW && refuse_for_level(node, client))
         return;
     if (node->core.strictness.marked.count > 0 && take_strict(node, client))

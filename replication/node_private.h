@@ -24,6 +24,7 @@
 #include "replication/rebalance/claim.h"
 #include "replication/rebalance/leftovers.h"
 #include "replication/rebalance/replace.h"
+#include "replication/rebalance/replica_change.h"
 #include "replication/rebalance/transfer.h"
 #include "replication/repair/exchange.h"
 #include "replication/replica/hints/hints.h"
@@ -155,6 +156,7 @@ struct node {
     uint64_t layout_moves;   /* and its moves */
     uint64_t places_version; /* birth_version that requests and protocols have heard of */
     struct replace replace;
+    struct replica_change replica_change;
     struct applicant applicants[APPLICANTS];
     struct claim claim;
     struct removals removals;

@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "base/text.h"
 #include "replication/node_private.h"
+#include "replication/rebalance/replica_proposal.h"
 #include "replication/requests/common/far_write.h"
 
 #define US_PER_MS 1000
@@ -20,6 +22,23 @@ struct replica_counts node_count_replicas(const struct node *node) {
     }
     return (struct replica_counts){.all = (uint32_t)placement_homes(&node->placement, 0, homes),
                                    .near = (uint32_t)placement_near(&node->placement, 0, homes)};
+}
+
+void node_replicas(const struct node *node, struct replicas_view *out) {
+    const struct replica_record *record = &node->birth.certificate.layout.record;
+    const uint16_t awaited = replica_change_awaited(&node->replica_change);
+    struct replica_table table;
+    *out = (struct replicas_view){.is_changing = replica_record_is_open(record), .step = "none"};
+    replica_proposal_current(&node->co, &table);
+    (void)replica_table_show(&table, out->table);
+    if (out->is_changing) {
+        out->step = record->step == REPLICAS_ANNOUNCED       ? "announced"
+                    : placement_is_settled(&node->placement) ? "comparing"
+                                                             : "moving";
+    }
+    if (awaited != MEMBER_NONE) {
+        text_hex(node->members.items[awaited].id.bytes, NODE_ID_BYTES, out->awaited);
+    }
 }
 
 /* ---- the view -------------------------------------------------------------------------------- */
@@ -132,17 +151,18 @@ void node_warn_of_regions(struct node *node) {
         return;
     }
     const uint32_t zones = count_zones(node);
-    if (zones > conf->n && zones > node->warned_zones) {
+    if (!conf->has_set_replicas && zones > conf->n && zones > node->warned_zones) {
         node->warned_zones = zones;
         effects_log(node->core.effects, LOG_WARNING,
                     "The cluster has %u zones, but replication-factor is %u, so its regions have "
                     "fewer replicas than zones. %s",
                     zones, conf->n,
                     node->birth.state == BIRTH_BORN
-                        ? "INFO shows how many"
+                        ? "INFO shows how many, and DYNCLUSTER REPLICAS changes that"
                         : "Raise it on all nodes before the first write");
     }
-    if (!node->warned_of_region && !is_in(node, MEMBER_SELF, region_of_zone(conf->zone))) {
+    if (!node->warned_of_region &&
+        !is_in(node, MEMBER_SELF, region_of_zone(conf->zone, conf->first_region))) {
         node->warned_of_region = true;
         effects_log(node->core.effects, LOG_WARNING,
                     "This node has 'zone %s', but holds replicas of region %s, and stays in that "

@@ -67,7 +67,9 @@ static uint32_t count_most_replicas(const struct node *node) {
     if (placement->regions == NULL) {
         return node->core.conf.n;
     }
-    uint64_t count = find_layout(node).replicas;
+    uint64_t count = most(find_layout(node).replicas,
+                          replica_record_most_near(&node->birth.certificate.layout.record,
+                                                   node_region_of(node, MEMBER_SELF)));
     for (uint32_t p = 0; p < placement->partitions; p++) {
         count = most(count, placement_near(placement, (uint16_t)p, homes));
     }
@@ -75,8 +77,8 @@ static uint32_t count_most_replicas(const struct node *node) {
 }
 
 static uint32_t find_default_quorum(const struct node *node) {
-    const bool is_old =
-        node->birth.state == BIRTH_BORN && birth_level_at_founding(&node->birth) <= LEVEL_VOTERS;
+    const bool is_old = node->birth.state == BIRTH_BORN && !node->core.conf.has_set_replicas &&
+                        birth_level_at_founding(&node->birth) <= LEVEL_VOTERS;
     return is_old ? (uint32_t)least(OLD_QUORUM, node->core.conf.n)
                   : (count_most_replicas(node) / 2) + 1;
 }
@@ -104,8 +106,8 @@ static void warn_of_quorums(struct node *node) {
 
 static void set_quorums(struct node *node) {
     const uint32_t usual = node->set_r == 0 || node->set_w == 0 ? find_default_quorum(node) : 0;
-    node->core.conf.r = node->set_r != 0 ? node->set_r : usual;
-    node->core.conf.w = node->set_w != 0 ? node->set_w : usual;
+    node->core.conf.r = node->set_r != 0 ? (uint32_t)least(node->set_r, node->core.conf.n) : usual;
+    node->core.conf.w = node->set_w != 0 ? (uint32_t)least(node->set_w, node->core.conf.n) : usual;
 }
 
 void node_fit_quorums(struct node *node) {
@@ -119,7 +121,7 @@ void node_fit_quorums(struct node *node) {
 enum rd_err node_configure(struct node *node, const struct node_settings *settings) {
     struct node_conf *conf = &node->core.conf;
     const struct memory_limit *limit = &node->core.limit;
-    if (settings->r > conf->n || settings->w > conf->n) {
+    if (settings->r > most(conf->n, node->set_r) || settings->w > most(conf->n, node->set_w)) {
         return RD_ECONF;
     }
     if (settings->r != node->set_r || settings->w != node->set_w) {

@@ -6,8 +6,11 @@
 #include "base/text.h"
 #include "compat/owner/conversions.h"
 #include "replication/node_private.h"
+#include "replication/rebalance/replica_proposal.h"
 
-static_assert(OUTLOOK_REASON_BYTES == REPLACE_REASON_BYTES, "what others say fits");
+static_assert(OUTLOOK_REASON_BYTES >= REPLACE_REASON_BYTES &&
+                  OUTLOOK_REASON_BYTES >= BIRTH_WHY_BYTES,
+              "what others say fits");
 
 const struct node_live *node_live(const struct node *node) {
     return &node->live;
@@ -53,7 +56,7 @@ struct resp_slice node_region_of(const struct node *node, uint16_t member) {
     }
     return placement->regions != NULL && member < placement->known
                ? resp_slice_text(placement->regions[member].name)
-               : region_of_zone(node->members.items[member].zone);
+               : region_of_zone(node->members.items[member].zone, node->core.conf.first_region);
 }
 
 bool node_is_far(const struct node *node, uint16_t member) {
@@ -166,6 +169,17 @@ void node_transfer_pace(const struct node *node, struct instant now, struct tran
         out->eta_s = (int64_t)((left + out->keys_per_s - 1) / out->keys_per_s);
 }
 
+static enum rd_err plan_replicas(const struct node *node, struct resp_slice text,
+                                 struct outlook *out, char why[OUTLOOK_REASON_BYTES]) {
+    struct replica_record record;
+    const enum rd_err err = replica_proposal_make(&node->co, text, &record, why);
+    if (err != RD_OK)
+        return err;
+    const struct seating_rule rule = placement_rule_of(&record, &record.new_table);
+    const struct outlook_change change = {.kind = OUTLOOK_REPLICAS, .rule = &rule};
+    return outlook_make(&node->core, &node->placement, &node->members, &change, out);
+}
+
 enum rd_err node_plan(const struct node *node, struct outlook_change *change,
                       struct resp_slice gone, struct outlook *out, char why[OUTLOOK_REASON_BYTES]) {
     char hex[NODE_ID_HEX + 1];
@@ -176,6 +190,8 @@ enum rd_err node_plan(const struct node *node, struct outlook_change *change,
                  "there is nothing to move before the cluster has been founded by its first write");
         return RD_EREFUSED;
     }
+    if (change->kind == OUTLOOK_REPLICAS)
+        return plan_replicas(node, gone, out, why);
     if (change->kind != OUTLOOK_JOIN) {
         if (!claim_read_id(gone, hex)) {
             snprintf(why, OUTLOOK_REASON_BYTES, CLAIM_NO_ID);

@@ -33,8 +33,10 @@ static bool refuse(struct coordinator *co, const struct strict_asker *asker, enu
     return true;
 }
 
-/* True if it has been refused. */
-static bool mark(struct coordinator *co, const struct strict_asker *asker) {
+/* True if it has been refused. Hints would prolong the pause, so this node's are delivered first. */
+static bool mark(const struct strict_switch *change, const struct strict_asker *asker,
+                 bool is_late) {
+    struct coordinator *co = change->co;
     char why[BIRTH_WHY_BYTES], hex[NODE_ID_HEX + 1];
     struct strictness news = {0};
     for (uint16_t member = 0; member < co->members->count; member++) {
@@ -47,6 +49,11 @@ static bool mark(struct coordinator *co, const struct strict_asker *asker) {
                  hex);
         return refuse(co, asker, RD_ENOQUORUM, why);
     }
+    if (change->hints->ledger.rows > 0)
+        return is_late &&
+               refuse(
+                   co, asker, RD_EREFUSED,
+                   "hints are waiting to be delivered (see DYNCLUSTER HINTS); nothing has changed");
     (void)database_set_add(&news.marked, asker->database);
     birth_join_strictness(co->birth, &news);
     return false;
@@ -68,7 +75,7 @@ static bool serve(const struct strict_switch *change, const struct strict_asker 
         return true;
     }
     if (!database_set_has(&strictness->marked, asker->database))
-        return mark(co, asker);
+        return mark(change, asker, is_late);
     return is_late &&
            refuse(co, asker, RD_EUNKNOWN,
                   "the database becomes strict as soon as all members are online and have "

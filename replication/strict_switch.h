@@ -9,8 +9,8 @@
  *     DRAINED  each of its links has brought QUIET, and it keeps no hint
  *     strict   all members have said DRAINED. Who sees that first tells the others
  *
- * There is no way back, so nobody has to agree on an outcome. A write that has slipped in after
- * the database was found empty stays: the home replicas compare their rows before any of them
+ * There is no way back, so nobody has to agree on an outcome. What the database holds stays:
+ * the home replicas compare their rows before any of them
  * votes (owner/strict/vote_recovery.h). A member that goes offline holds the rest up until it is
  * back or removed. */
 #ifndef RD_REPLICATION_STRICT_SWITCH_H

@@ -18,7 +18,7 @@ static const char usage[] =
     "                         [--beyond | --tight | --together | --reaping | --members |\n"
     "                          --counting | --conditional | --churn | --unsynced |\n"
     "                          --suspending | --strict | --regions | --expiring | --removing |\n"
-    "                          --moving | --serial]\n"
+    "                          --moving | --resizing | --serial]\n"
     "       redynamo-sim scenario NAME|all|list\n"
     "       redynamo-sim experiment NAME|all|list [--seed S] [--seeds K] [--out DIR]\n"
     "       redynamo-sim --help | --version\n";
@@ -58,12 +58,24 @@ static bool seeds(const char *text, uint64_t *first, uint64_t *last) {
 
 /* The option that chooses a mode, with a space before it; empty for PLAN_AS_DRAWN. */
 static const char *mode_option(enum plan_mode mode) {
-    static const char *const options[] = {
-        "",           " --beyond",   " --tight",      " --together",
-        " --reaping", " --members",  " --counting",   " --conditional",
-        " --churn",   " --unsynced", " --suspending", " --strict",
-        " --regions", " --expiring", " --removing",   " --moving",
-        " --serial"};
+    static const char *const options[] = {"",
+                                          " --beyond",
+                                          " --tight",
+                                          " --together",
+                                          " --reaping",
+                                          " --members",
+                                          " --counting",
+                                          " --conditional",
+                                          " --churn",
+                                          " --unsynced",
+                                          " --suspending",
+                                          " --strict",
+                                          " --regions",
+                                          " --expiring",
+                                          " --removing",
+                                          " --moving",
+                                          " --resizing",
+                                          " --serial"};
     return options[mode];
 }
 

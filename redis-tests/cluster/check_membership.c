@@ -586,8 +586,6 @@ static const struct {
     const char *directives;
     const char *named;
 } changes[] = {
-    {"replication-factor 2\n", "replication-factor"},
-    {"replication-factor 5\n", "replication-factor"},
     {"partitioner md5\n", "partitioner"},
     {"partitioner database\n", "partitioner"},
     {"partitions 64\n", "partitions"},
@@ -614,9 +612,10 @@ START_TEST(settings_fixed_at_birth) {
         ck_assert_uint_ge(node_log_lines(node, text), 1);
         ck_assert_uint_le(proc_count_lines(node->log, ""), lines + 2); /* logged, and said */
     }
-    node_configure(node, c, "write-quorum 1\n");
+    node_configure(node, c, "write-quorum 1\nreplication-factor 5\n");
     node_start(node);
     cluster_wait(c);
+    ck_assert_int_eq(node_info(node, "replication_factor"), 3);
     ask_node(node, "GET a", "\"b\"");
     cluster_free(&c);
 }

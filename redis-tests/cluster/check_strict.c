@@ -72,20 +72,18 @@ START_TEST(wrong_directives_are_refused) {
 }
 END_TEST
 
-START_TEST(an_empty_database_becomes_strict) {
+START_TEST(a_used_database_becomes_strict) {
     static const struct exchange steps[] = {
         {"CONFIG GET strict-databases", "[\"strict-databases\", \"1 2\"]"},
         {"CONFIG SET strict-databases 3", "-ERR *immutable*"},
         {"CONFIG REWRITE", "+OK"},
-        {"SET key value", "+OK"},
-        {"DYNCLUSTER STRICT 3", "-ERR database 3 has keys*"},
+        {"SET key 41", "+OK"},
         {"DYNCLUSTER STRICT 0", "-ERR *'partitioner database'"},
         {"DYNCLUSTER STRICT 16", "-ERR DB index is out of range"},
         {"DYNCLUSTER STRICT x", "-ERR *"},
         {"DYNCLUSTER STRICT 1", "+OK"},
-        {"DEL key", ":1"},
         {"DYNCLUSTER STRICT 3", "+OK"},
-        {"INCR key", ":1"},
+        {"INCR key", ":42"},
         {"DYNCLUSTER STRICT 3", "+OK"}};
     struct cluster *c = cluster_start(3, STRICT);
     struct client client;
@@ -96,7 +94,7 @@ START_TEST(an_empty_database_becomes_strict) {
     wait_for_votes(c);
     for (size_t i = 0; i < c->count; i++) {
         say(&c->nodes[i], 0, "INFO dynamo", "*strict_databases:1,2,3\\r\\n*");
-        say(&c->nodes[i], 3, "GET key", "\"1\"");
+        say(&c->nodes[i], 3, "GET key", "\"42\"");
     }
     run(0, "Strict databases: 1,2,3", TOOLS, "status --from 127.0.0.1:%d", c->nodes[0].port);
     cluster_free(&c);
@@ -390,7 +388,7 @@ int main(void) {
     Suite *suite = suite_create("strict");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, wrong_directives_are_refused);
-    tcase_add_test(own, an_empty_database_becomes_strict);
+    tcase_add_test(own, a_used_database_becomes_strict);
     tcase_add_test(own, only_strict_databases_need_a_majority);
     tcase_add_test(own, a_majority_is_enough_whatever_quorum_is_asked_for);
     tcase_add_test(own, backups_are_restored);

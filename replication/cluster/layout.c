@@ -2,6 +2,7 @@
  *
  * Packed: the number of members, and of each its id and a byte for its status; the number of holders, and their ids; then the changed places in ascending order, each as the distance
  * from the one before, its version, and 0 (nobody) or the holder's index + 1. Numbers are varints.
+ * With a replica record all this comes behind RECORD_MARK, the width and the record.
  *
  * Invariants: members are sorted, each once; `hash` is the sum of the hashes of all members and changed places. */
 #include "replication/cluster/layout.h"
@@ -10,9 +11,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/hash.h"
 #include "replication/values/ring/ring.h"
 #include "replication/version/codec.h"
+
+#define RECORD_MARK (RING_MAX_MEMBERS + 1) /* is no number of members */
 
 void layout_free(struct layout *layout) {
     free(layout->members);
@@ -178,10 +182,65 @@ void layout_give(struct layout *layout, uint32_t place) {
         set_place(layout, place, at->version + 1, at->next);
 }
 
+/* ---- the record ------------------------------------------------------------------------------ */
+
+static uint64_t hash_record(const struct layout *layout) {
+    return layout->record.version == 0 ? 0 : replica_record_hash(&layout->record) + layout->width;
+}
+
+static enum rd_err widen(struct layout *layout, uint32_t partitions, uint32_t width) {
+    const uint32_t old_width = layout->place_count / partitions;
+    if (layout->places == NULL || old_width == width)
+        return RD_OK;
+    struct layout_place *wider = calloc((size_t)partitions * width, sizeof(*wider));
+    if (wider == NULL)
+        return RD_ENOMEM;
+    for (uint32_t i = 0; i < layout->place_count; i++)
+        wider[layout_renumber(i, old_width, width)] = layout->places[i];
+    free(layout->places);
+    layout->places = wider;
+    layout->place_count = partitions * width;
+    layout->hash = layout->member_hash;
+    for (uint32_t i = 0; i < layout->place_count; i++)
+        layout->hash += hash_place(layout, i);
+    return RD_OK;
+}
+
+static enum rd_err merge_record(struct layout *layout, const struct replica_record *record,
+                                uint32_t partitions, uint32_t least_width) {
+    const uint64_t before = hash_record(layout);
+    const uint64_t needed = most(replica_record_n(record), most(record->founded_n, least_width));
+    const uint32_t width =
+        (uint32_t)most(needed, layout_width(layout, layout->place_count / partitions));
+    const enum rd_err err = widen(layout, partitions, width);
+    if (err != RD_OK)
+        return err;
+    layout->width = width;
+    if (replica_record_compare(record, &layout->record) > 0)
+        layout->record = *record;
+    const uint64_t change = hash_record(layout) - before;
+    layout->hash += change;
+    layout->member_hash += change;
+    return RD_OK;
+}
+
+enum rd_err layout_set_record(struct layout *layout, const struct replica_record *record,
+                              uint32_t partitions) {
+    return merge_record(layout, record, partitions, 0);
+}
+
 /* ---- packed ---------------------------------------------------------------------------------------- */
 
+static enum rd_err pack_record(const struct layout *layout, struct buf *out) {
+    enum rd_err err = append_number(out, RECORD_MARK);
+    err = err != RD_OK ? err : append_number(out, layout->width);
+    return err != RD_OK ? err : replica_record_pack(&layout->record, out);
+}
+
 static enum rd_err pack_names(const struct layout *layout, struct buf *out) {
-    enum rd_err err = append_number(out, layout->member_count);
+    enum rd_err err = layout->record.version != 0 ? pack_record(layout, out) : RD_OK;
+    if (err == RD_OK)
+        err = append_number(out, layout->member_count);
     for (size_t i = 0; err == RD_OK && i < layout->member_count; i++) {
         uint8_t status = (uint8_t)layout->members[i].status;
         err = buf_append(out, layout->members[i].id.bytes, NODE_ID_BYTES);
@@ -327,8 +386,24 @@ static enum rd_err merge_place(struct layout *layout, uint32_t place,
     return RD_OK;
 }
 
-enum rd_err layout_merge(struct layout *layout, struct resp_slice bytes, uint32_t place_count,
-                         bool *changed) {
+/* Takes the record and the width from the front of `bytes`, if they are there. */
+static bool take_record(struct resp_slice *bytes, struct replica_record *record, uint32_t *width) {
+    struct resp_slice rest = *bytes;
+    uint64_t number;
+    if (!take_number(&rest, &number) || number != RECORD_MARK)
+        return true;
+    if (!take_number(&rest, &number) || number < 1 || number > PREFLIST_MAX_N)
+        return false;
+    *width = (uint32_t)number;
+    *bytes = rest;
+    return replica_record_take(bytes, record);
+}
+
+enum rd_err layout_merge(struct layout *layout, struct resp_slice bytes, uint32_t partitions,
+                         uint32_t n, bool *changed) {
+    const uint64_t hash = layout->hash;
+    struct replica_record record = {0};
+    uint32_t their_width = layout->record.version != 0 ? layout->record.founded_n : n;
     struct packed packed;
     struct layout_place entry = {0};
     uint32_t place = UINT32_MAX;
@@ -337,27 +412,34 @@ enum rd_err layout_merge(struct layout *layout, struct resp_slice bytes, uint32_
     *changed = false;
     if (bytes.len == 0)
         return RD_OK;
-    if (!take_apart(bytes, place_count, &packed))
+    if (!take_record(&bytes, &record, &their_width) ||
+        !take_apart(bytes, partitions * their_width, &packed))
         return RD_EPROTO;
-    enum rd_err err = packed.places.len == 0 ? RD_OK : have_places(layout, place_count);
+    enum rd_err err =
+        record.version != 0 ? merge_record(layout, &record, partitions, their_width) : RD_OK;
+    const uint32_t width = layout_width(layout, n);
+    *changed = layout->hash != hash;
+    if (err == RD_OK && packed.places.len > 0)
+        err = have_places(layout, partitions * width);
     for (uint64_t i = 0; err == RD_OK && i < packed.member_count; i++) {
         const uint8_t *member = packed.members + i * (NODE_ID_BYTES + 1);
         struct node_id id = id_at(member);
         err = layout_raise(layout, &id, (enum layout_status)member[NODE_ID_BYTES], &raised);
         *changed |= raised;
     }
-    while (err == RD_OK && next_place(&packed, place_count, &at, &place, &entry, &sound)) {
+    while (err == RD_OK &&
+           next_place(&packed, partitions * their_width, &at, &place, &entry, &sound)) {
         struct node_id holder;
         if (entry.holder != LAYOUT_NOBODY)
             holder = id_at(packed.holders + (size_t)entry.holder * NODE_ID_BYTES);
-        err = merge_place(layout, place, &entry, entry.holder == LAYOUT_NOBODY ? NULL : &holder,
-                          changed);
+        err = merge_place(layout, layout_renumber(place, their_width, width), &entry,
+                          entry.holder == LAYOUT_NOBODY ? NULL : &holder, changed);
     }
     return err;
 }
 
 void layout_check(const struct layout *layout) {
-    uint64_t hash = 0;
+    uint64_t hash = hash_record(layout);
     for (size_t i = 0; i < layout->member_count; i++) {
         const struct layout_member *member = &layout->members[i];
         assert(i == 0 || node_id_compare(&member[-1].id, &member->id) < 0);

@@ -1,8 +1,11 @@
 /* Layout (Dynamo 4.8): what has changed since the birth of a cluster of who belongs to it, and of who holds which place.
  *
  * The birth certificate says both for the beginning. Later nodes join and leave, and places go from one holder to the next, one by one (transfer.h). A place is one of the homes of a
- * partition; it is named by partition * n + number, and only who holds it gives it away. So each place has one history, of which the higher version is the newer
+ * partition; it is named by partition * width + number, and only who holds it gives it away. So each place has one history, of which the higher version is the newer
  * one, and a node's status only rises: the whole only grows, is merged in any order, and is the same everywhere in the end.
+ *
+ * The *width* is the highest N that the cluster has had. It grows with the replica record, which
+ * renumbers the places, so each packed layout names both.
  */
 #ifndef RD_REPLICATION_CLUSTER_LAYOUT_H
 #define RD_REPLICATION_CLUSTER_LAYOUT_H
@@ -13,6 +16,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "replication/cluster/replica_record.h"
 #include "replication/values/ring/node_id.h"
 #include "resp/slice.h"
 
@@ -50,8 +54,24 @@ struct layout {                    /* zeroed: all is as at birth */
     struct node_id *holders; /* owned */
     size_t holder_count, holder_cap;
     uint64_t hash;        /* over all of it: equal means the same */
-    uint64_t member_hash; /* over the members */
+    uint64_t member_hash; /* over the members, the record and the width */
+    struct replica_record record;
+    uint32_t width; /* 0: there is no record */
 };
+
+/* How many places a partition has. `n` is the N in force. */
+static inline uint32_t layout_width(const struct layout *layout, uint32_t n) {
+    return layout->width != 0 ? layout->width : n;
+}
+
+/* The number that `place` has in another width, which is no smaller. */
+static inline uint32_t layout_renumber(uint32_t place, uint32_t width, uint32_t new_width) {
+    return place / width * new_width + place % width;
+}
+
+/* Takes `record` if it is higher than the layout's. Error: RD_ENOMEM, and nothing has changed. */
+enum rd_err layout_set_record(struct layout *layout, const struct replica_record *record,
+                              uint32_t partitions);
 
 /* Frees all; zeroed again. */
 void layout_free(struct layout *layout);
@@ -98,9 +118,9 @@ enum rd_err layout_pack_some(const struct layout *layout, const uint32_t *places
 enum rd_err layout_pack_range(const struct layout *layout, uint32_t first, uint32_t count,
                               struct buf *out);
 
-/* Takes in what is newer in a packed layout of a cluster with `place_count` places. Errors: RD_EPROTO (nothing changed), RD_ENOMEM, RD_ETOOBIG. */
-enum rd_err layout_merge(struct layout *layout, struct resp_slice packed, uint32_t place_count,
-                         bool *changed);
+/* Takes in what is newer in a packed layout of a cluster with so many partitions, and an N of `n`. Errors: RD_EPROTO (nothing changed), RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err layout_merge(struct layout *layout, struct resp_slice packed, uint32_t partitions,
+                         uint32_t n, bool *changed);
 
 /* Asserts the invariants: members are sorted, and both hashes are those of what is here. O(places). */
 void layout_check(const struct layout *layout);

@@ -8,6 +8,7 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/cluster.h \
 	replication/cluster/identity.c replication/cluster/identity.h \
 	replication/cluster/layout.c replication/cluster/layout.h \
+	replication/cluster/replica_record.c replication/cluster/replica_record.h \
 	replication/cluster/member.c replication/cluster/member.h \
 	replication/cluster/placement.c replication/cluster/placement.h \
 	replication/cluster/successors.c replication/cluster/successors.h \
@@ -64,3 +65,8 @@ tests_unit_replication_cluster_check_placement_order_LDADD = $(TEST_LIBS) $(UP_T
 QUICK_TESTS += tests/unit/replication/cluster/check_placement
 tests_unit_replication_cluster_check_placement_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
 tests_unit_replication_cluster_check_placement_LDFLAGS = $(OOM_LDFLAGS)
+
+EXTRA_PROGRAMS += tests/fuzz/fuzz_layout
+tests_fuzz_fuzz_layout_LDADD = $(UP_TO_CLUSTER)
+tests_fuzz_fuzz_layout_LDFLAGS = $(FUZZ_LDFLAGS)
+EXTRA_DIST += tests/fuzz/corpus/fuzz_layout/two_regions

@@ -57,23 +57,44 @@ static void invite(struct guests *guests, const struct member *from, const struc
     guests->names[guests->count++] = index;
 }
 
-enum rd_err placement_seat(const struct placement *placement, const struct ring_member *members,
-                           const uint16_t *names, size_t count, struct seating *out) {
-    return (placement->regions != NULL ? seating_make_regions : seating_make)(
-        members, names, count, placement->partitions, placement->n, out);
+struct seating_rule placement_rule_of(const struct replica_record *record,
+                                      const struct replica_table *table) {
+    struct seating_rule rule = {.n = replica_table_sum(table),
+                                .has_regions = replica_table_has_regions(table),
+                                .table = *table};
+    memcpy(rule.first_region, record->first_region, sizeof(rule.first_region));
+    return rule;
+}
+
+/* A place that has never moved is where the founding put it, whatever the counts are now. */
+static struct seating_rule founding_rule(const struct node_conf *conf,
+                                         const struct replica_record *record) {
+    return (struct seating_rule){.n = record->version != 0 ? record->founded_n : conf->n,
+                                 .has_regions =
+                                     conf->has_regions && record->first_region[0] == '\0'};
+}
+
+static struct seating_rule present_rule(const struct node_conf *conf,
+                                        const struct replica_record *record) {
+    if (record->version == 0)
+        return founding_rule(conf, record);
+    return placement_rule_of(record, record->step == REPLICAS_ANNOUNCED ? &record->old_table
+                                                                        : &record->new_table);
 }
 
 static enum rd_err seat(const struct placement *placement, const struct guests *guests,
-                        struct seating *out) {
-    return placement_seat(placement, guests->members, guests->names, guests->count, out);
+                        const struct seating_rule *rule, struct seating *out) {
+    return seating_make(guests->members, guests->names, guests->count, placement->partitions, rule,
+                        out);
 }
 
 /* ---- regions --------------------------------------------------------------------------------- */
 
-static void name_region(struct placement *made, uint16_t member, const char *zone) {
+static void name_region(struct placement *made, uint16_t member, const struct member *entry) {
     if (made->regions == NULL)
         return;
-    const struct resp_slice name = region_of_zone(zone);
+    const struct resp_slice name =
+        region_of_zone(entry->zone, entry->vnodes != 0 ? made->rule.first_region : "");
     memcpy(made->regions[member].name, name.data, name.len);
     made->regions[member].name[name.len] = '\0';
 }
@@ -82,7 +103,7 @@ static void name_region(struct placement *made, uint16_t member, const char *zon
 static enum rd_err begin_regions(struct placement *made, const struct members *known) {
     made->regions = calloc(known->count, sizeof(*made->regions));
     for (uint16_t i = 0; made->regions != NULL && i < known->count; i++) {
-        name_region(made, i, known->items[i].zone);
+        name_region(made, i, &known->items[i]);
         made->regions[i].is_estate = node_id_is_estate(&known->items[i].id);
     }
     return made->regions != NULL ? RD_OK : RD_ENOMEM;
@@ -139,7 +160,8 @@ size_t placement_far(const struct placement *placement, uint16_t partition, uint
 
 /* ---- members --------------------------------------------------------------------------------- */
 
-static enum rd_err seat_founders(struct placement *made, const struct members *founders,
+static enum rd_err seat_founders(struct placement *made, const struct seating_rule *rule,
+                                 const struct members *founders,
                                  const struct successors *successors, const struct members *known) {
     struct guests guests;
     enum rd_err err = guests_init(&guests, founders->count);
@@ -150,7 +172,7 @@ static enum rd_err seat_founders(struct placement *made, const struct members *f
         invite(&guests, &founders->items[i], &holder, index);
     }
     if (err == RD_OK)
-        err = seat(made, &guests, &made->first);
+        err = seat(made, &guests, rule, &made->first);
     guests_free(&guests);
     return err;
 }
@@ -174,7 +196,7 @@ static enum rd_err call(struct placement *made, struct roll *roll, const struct 
     if (index == MEMBER_NONE)
         return RD_ENOTFOUND;
     made->to_member[made->count++] = index;
-    name_region(made, index, from->zone);
+    name_region(made, index, from);
     if ((status == LAYOUT_LEAVING && !roll->keeps_leavers) || node_id_is_estate(&holder)) {
         made->leaving = true;
         return RD_OK;
@@ -236,8 +258,9 @@ static enum rd_err seat_members(struct placement *made, const struct members *fo
     if (err == RD_OK)
         estates_last(made, known);
     number_regions(made);
-    if (err == RD_OK && roll.guests.count > 0 && (layout->member_count > 0 || made->leaving))
-        err = seat(made, &roll.guests, &made->wanted);
+    if (err == RD_OK && roll.guests.count > 0 &&
+        (layout->member_count > 0 || made->leaving || layout->record.version != 0))
+        err = seat(made, &roll.guests, &made->rule, &made->wanted);
     guests_free(&roll.guests);
     return err;
 }
@@ -340,15 +363,20 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
 enum rd_err placement_compute(struct placement *placement, const struct node_conf *conf,
                               const struct members *founders, const struct successors *successors,
                               const struct layout *layout, const struct members *known) {
-    struct placement made = {.partitions = conf->partitions, .n = conf->n, .known = known->count};
+    const struct seating_rule founding = founding_rule(conf, &layout->record);
+    struct placement made = {.rule = present_rule(conf, &layout->record),
+                             .partitions = conf->partitions,
+                             .n = layout_width(layout, conf->n),
+                             .most_held = conf->n,
+                             .known = known->count};
     enum rd_err err = conf->has_regions ? begin_regions(&made, known) : RD_OK;
     if (err == RD_OK)
-        err = seat_founders(&made, founders, successors, known);
+        err = seat_founders(&made, &founding, founders, successors, known);
     if (err == RD_OK)
         err = seat_members(&made, founders, successors, layout, known);
     if (err == RD_OK) {
-        made.places = calloc((size_t)conf->partitions * conf->n, sizeof(*made.places));
-        made.homes = calloc((size_t)conf->partitions * conf->n, sizeof(*made.homes));
+        made.places = calloc((size_t)conf->partitions * made.n, sizeof(*made.places));
+        made.homes = calloc((size_t)conf->partitions * made.n, sizeof(*made.homes));
         made.homes_of = calloc(known->count, sizeof(*made.homes_of));
         made.wanted_of = calloc(known->count, sizeof(*made.wanted_of));
         err = made.places == NULL || made.homes == NULL || made.homes_of == NULL ||
@@ -394,6 +422,22 @@ size_t placement_homes(const struct placement *placement, uint16_t partition, ui
 
 size_t placement_wanted(const struct placement *placement, uint16_t partition, uint16_t *out) {
     return seating_homes(placement_seating(placement), partition, out);
+}
+
+bool placement_has_wanted(const struct placement *placement, uint16_t partition) {
+    uint16_t homes[PREFLIST_MAX_N], wanted[PREFLIST_MAX_N];
+    const size_t count = placement_homes(placement, partition, homes);
+    bool is_same = placement_wanted(placement, partition, wanted) == count;
+    for (size_t i = 0; is_same && i < count; i++)
+        is_same = preflist_contains(homes, count, wanted[i]);
+    return is_same;
+}
+
+bool placement_is_settled(const struct placement *placement) {
+    bool is_settled = placement->complete;
+    for (uint32_t p = 0; is_settled && p < placement->partitions; p++)
+        is_settled = placement_has_wanted(placement, (uint16_t)p);
+    return is_settled;
 }
 
 void placement_expect(const struct placement *placement, uint16_t partition) {

@@ -28,9 +28,12 @@ struct member_region {
 };
 
 struct placement {
-    struct seating first;  /* at birth; both name members by their indexes in the member map */
-    struct seating wanted; /* now; zeroed: as at birth */
-    uint32_t partitions, n;
+    struct seating first;     /* at birth; both name members by their indexes in the member map */
+    struct seating wanted;    /* now; zeroed: as at birth */
+    struct seating_rule rule; /* of now */
+    uint32_t partitions;
+    uint32_t n;         /* places of a partition: the width of the layout, */
+    uint32_t most_held; /* and how many of them may have a holder: the N in force */
     uint16_t *places; /* owned: n for each partition, members; MEMBER_NONE: there is no such home */
     uint16_t *homes;  /* owned: the same in their order, each member once, then MEMBER_NONE */
     uint64_t order_hash; /* of `homes` */
@@ -67,9 +70,9 @@ enum rd_err placement_compute(struct placement *placement, const struct node_con
 enum rd_err placement_move(struct placement *placement, const struct successors *successors,
                            const struct layout *layout, const struct members *known);
 
-/* Seats these members as this cluster would. Errors: as of seating_make. */
-enum rd_err placement_seat(const struct placement *placement, const struct ring_member *members,
-                           const uint16_t *names, size_t count, struct seating *out);
+/* The rule by which members are placed when they have the counts of `table`. */
+struct seating_rule placement_rule_of(const struct replica_record *record,
+                                      const struct replica_table *table);
 
 /* Where places belong by the members of now. */
 const struct seating *placement_seating(const struct placement *placement);
@@ -120,6 +123,12 @@ size_t placement_holders(const struct placement *placement, uint16_t partition, 
 
 /* Those who are to be its homes, in the order of preflist.h. */
 size_t placement_wanted(const struct placement *placement, uint16_t partition, uint16_t *out);
+
+/* True if the homes of `partition` are those that it is to have. */
+bool placement_has_wanted(const struct placement *placement, uint16_t partition);
+
+/* True if that is known to be so of all partitions. O(partitions). */
+bool placement_is_settled(const struct placement *placement);
 
 /* As placement_near, then the fallbacks in this node's region, up to `max` in all. */
 size_t placement_list(const struct placement *placement, uint16_t partition, uint16_t *out,

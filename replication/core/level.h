@@ -34,7 +34,7 @@ enum level {
     LEVEL_STRICT = 4,   /* strict databases */
     LEVEL_VOTERS =
         5, /* the voters of strict databases are elected; the commands of release 0.5.0 */
-    LEVEL_IMPORTS = 6, /* Bloom filters with layers that RedisBloom has made */
+    LEVEL_IMPORTS = 6, /* Bloom filters with layers that RedisBloom has made; replica records */
     LEVELS
 };
 

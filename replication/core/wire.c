@@ -174,6 +174,7 @@ static const struct form forms[WIRE_KINDS] = {
                           {NUM(pull_answer.id), NUM(pull_answer.err), BYTES(pull_answer.object),
                            BYTES(pull_answer.position)}},
     [WIRE_STRICT] = {NAME("STRICT"), {NUM(strict.state), NUM(strict.step)}},
+    [WIRE_REPLICAS] = {NAME("REPLICAS"), {NUM(replicas.state), NUM(replicas.word)}},
     [WIRE_SURVEY] = {NAME("SURVEY"), {NUM(survey.id), BYTES(survey.key)}},
     [WIRE_SURVEY_ANSWER] = {NAME("SURVEY-ANSWER"),
                             {NUM(survey.id), BYTES(survey.key), NUM(survey.incarnation),

@@ -116,6 +116,8 @@ enum wire_kind {
     WIRE_SURVEY_ANSWER,
     /* the last message that the sender has published (messages.h); from protocol 20 on */
     WIRE_PUBLISHED,
+    /* the replica counts are changing (rebalance/replica_change.h); from protocol 20 on */
+    WIRE_REPLICAS,
     WIRE_KINDS
 };
 
@@ -137,7 +139,8 @@ struct wire_hello {
     struct resp_slice nonce;      /* 16 fresh random bytes */
     struct resp_slice cluster;    /* cluster id; empty: not born */
     uint64_t process, generation; /* see struct handshake_facts */
-    uint64_t n, partitions, partitioner, conflict_resolution;
+    uint64_t n; /* 0: the speaker's cluster has a replica record, which overrules the directive */
+    uint64_t partitions, partitioner, conflict_resolution;
     struct resp_slice proof; /* HELLO: empty */
     struct resp_slice
         proofs; /* CHALLENGE: of the other secrets that the speaker knows, as long as the first each */
@@ -232,6 +235,9 @@ struct wire_msg {
         struct {
             uint64_t state, step;
         } strict;
+        struct {
+            uint64_t state, word;
+        } replicas;
         struct {
             struct resp_slice changes; /* a packed layout, or some of it */
             uint64_t hash;             /* of all that the sender knows; 0: these are news */

@@ -132,6 +132,14 @@ void owners_read_strictly(struct owners *owners, const struct client_request *cl
 /* True if a command or a log of this node has a key of `database`, which is not strict yet. */
 bool owners_use_database(const struct owners *owners, uint32_t database);
 
+/* True if the commands that this node began until `since_us` have ended, and in each strict
+ * database of which it is a home replica it votes by the present home replicas and majority. */
+bool owners_are_current(struct owners *owners, uint64_t since_us);
+
+/* True if a barrier has passed in each of those databases since the first call with this `token`,
+ * which is not 0. Otherwise sends those that are missing. */
+bool owners_pass_barriers(struct owners *owners, uint64_t token);
+
 /* Copies the port, before the first step. */
 void owners_set_vote_port(struct owners *owners, const struct vote_port *port);
 

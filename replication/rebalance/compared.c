@@ -26,7 +26,7 @@ bool compared_is_done(struct compared *compared, uint16_t partition, uint16_t me
                       uint64_t passes) {
     struct birth *birth = compared->birth;
     struct compared_member *with = &compared->members[member];
-    const uint32_t n = birth->core->conf.n;
+    const uint32_t n = birth_width(birth);
     const bool has_moved =
         layout_moved_at(&birth->certificate.layout, partition * n, n) > with->done_at;
     if (!has_moved && with->confirmed >= passes)

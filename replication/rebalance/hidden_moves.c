@@ -132,6 +132,7 @@ bool hidden_moves_are_none(struct hidden_moves *moves, bool is_moving) {
     uint16_t awaited = MEMBER_NONE;
     if (RD_PLANTED(moves->birth->core, TWO_HOLDERS_FOR_ONE_PLACE))
         return true;
+    is_moving |= replica_record_is_open(&layout->record);
     for (size_t i = 0; i < layout->member_count && !is_moving; i++)
         is_moving = is_changing(moves, &layout->members[i]);
     is_moving = is_moving && !RD_PLANTED(moves->birth->core, TWO_VOTERS_FOR_ONE_PLACE);

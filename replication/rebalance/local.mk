@@ -16,6 +16,8 @@ replication_rebalance_librebalance_a_SOURCES = \
 	replication/rebalance/passage.c replication/rebalance/passage.h \
 	replication/rebalance/replace.c \
 	replication/rebalance/replace.h \
+	replication/rebalance/replica_change.c replication/rebalance/replica_change.h \
+	replication/rebalance/replica_proposal.c replication/rebalance/replica_proposal.h \
 	replication/rebalance/transfer.c \
 	replication/rebalance/transfer.h \
 	replication/rebalance/transfer_status.c \

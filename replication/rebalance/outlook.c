@@ -105,7 +105,7 @@ static enum rd_err list_nodes(struct draft *draft, const struct node_id *gone,
         name_zone(draft, i, fresh.zone);
         const struct ring_member *member = i < old_count ? old[i] : &fresh;
         *node = (struct outlook_node){.id = member->id, .fresh = i >= old_count};
-        if (change->kind != OUTLOOK_JOIN && node_id_compare(&node->id, gone) == 0) {
+        if (gone != NULL && node_id_compare(&node->id, gone) == 0) {
             draft->gone = (uint16_t)i;
             continue;
         }
@@ -204,6 +204,22 @@ static enum rd_err sum_up(struct draft *draft) {
     return RD_OK;
 }
 
+static struct outlook_majority majority_among(uint64_t replicas, uint64_t n) {
+    return (struct outlook_majority){(uint32_t)least(replicas, n / 2 + 1), (uint32_t)replicas};
+}
+
+static void find_majorities(const struct placement *placement, const struct seating_rule *rule,
+                            struct outlook *out) {
+    uint16_t homes[PREFLIST_MAX_N];
+    const size_t count = placement_wanted(placement, 0, homes);
+    out->before = majority_among(count, placement->most_held);
+    out->during = majority_among(least(count, rule->n), most(placement->most_held, rule->n));
+    out->after = majority_among(rule->n, rule->n);
+    out->is_far = true;
+    for (size_t i = 0; i < rule->table.count; i++)
+        out->is_far &= rule->table.rows[i].replicas < out->after.needed;
+}
+
 enum rd_err outlook_make(const struct core *core, const struct placement *placement,
                          const struct members *members, const struct outlook_change *change,
                          struct outlook *out) {
@@ -216,11 +232,13 @@ enum rd_err outlook_make(const struct core *core, const struct placement *placem
     uint16_t *names = NULL;
     size_t count = 0;
     *out = (struct outlook){0};
-    const struct node_id *gone =
-        change->kind == OUTLOOK_JOIN ? NULL : &members->items[change->member].id;
+    const struct node_id *gone = change->kind == OUTLOOK_JOIN || change->rule != NULL
+                                     ? NULL
+                                     : &members->items[change->member].id;
     enum rd_err err = list_nodes(&draft, gone, &staying, &names, &count);
     if (err == RD_OK && change->kind != OUTLOOK_REPLACE)
-        err = placement_seat(placement, staying, names, count, &draft.to_come);
+        err = seating_make(staying, names, count, placement->partitions,
+                           change->rule != NULL ? change->rule : &placement->rule, &draft.to_come);
     free(staying);
     free(names);
     if (err == RD_OK) {
@@ -233,6 +251,8 @@ enum rd_err outlook_make(const struct core *core, const struct placement *placem
             compare(&draft, (uint16_t)p);
         err = sum_up(&draft);
     }
+    if (change->rule != NULL)
+        find_majorities(placement, change->rule, out);
     draft_free(&draft);
     return err;
 }

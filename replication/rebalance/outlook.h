@@ -17,19 +17,22 @@
 struct core;
 struct members;
 struct placement;
+struct seating_rule;
 
-#define OUTLOOK_REASON_BYTES 180 /* of a sentence that says why there is none */
+#define OUTLOOK_REASON_BYTES 200 /* of a sentence that says why there is none */
 
 enum outlook_kind {
-    OUTLOOK_JOIN,   /* some fresh nodes come */
-    OUTLOOK_LEAVE,  /* a member gives its places to the others */
-    OUTLOOK_REMOVE, /* the same, of one that is dead: others have to give what it had */
-    OUTLOOK_REPLACE /* a fresh node takes the places of one that is dead */
+    OUTLOOK_JOIN,    /* some fresh nodes come */
+    OUTLOOK_LEAVE,   /* a member gives its places to the others */
+    OUTLOOK_REMOVE,  /* the same, of one that is dead: others have to give what it had */
+    OUTLOOK_REPLACE, /* a fresh node takes the places of one that is dead */
+    OUTLOOK_REPLICAS /* the members stay, and get other counts of replicas */
 };
 
 struct outlook_change {
     enum outlook_kind kind;
-    uint16_t member; /* but for JOIN: who goes */
+    uint16_t member;                 /* who goes, if anybody does */
+    const struct seating_rule *rule; /* REPLICAS: the new one; borrowed */
     uint32_t joining, vnodes;
     uint32_t group; /* that they join, if the cluster has replica groups; 0: new ones of N each */
     char zone[RING_ZONE_BYTES];
@@ -49,6 +52,11 @@ struct outlook_move {
     uint64_t keys; /* about */
 };
 
+/* So many of its replicas a strict database needs online. */
+struct outlook_majority {
+    uint32_t needed, replicas;
+};
+
 struct outlook { /* zeroed: an empty one */
     struct outlook_node
         *nodes; /* owned; the members of now in the order of their ids, then fresh ones */
@@ -57,6 +65,8 @@ struct outlook { /* zeroed: an empty one */
     size_t move_count;
     uint32_t partitions; /* all that move, each as often as it does */
     uint64_t keys;
+    struct outlook_majority before, during, after; /* REPLICAS; `during`: at the worst moment */
+    bool is_far; /* REPLICAS: afterwards no region has a majority by itself */
 };
 
 /* Tells it of a placement that is known. To be freed with outlook_free, also on error. Errors: RD_ENOMEM; RD_ECONF: nobody would be left, or too many; or `vnodes`. */

@@ -71,7 +71,7 @@ static struct differences compare(const struct placement *placement, const struc
     const struct list holders = in_region_of(placement, &all_holders, member);
     struct differences now = {.wanted = in_region_of(placement, &all_wanted, member),
                               .heir = estate_heir(members, all_holders.items, all_holders.count),
-                              .has_free_place = all_holders.count < placement->n};
+                              .has_free_place = all_holders.count < placement->most_held};
     for (size_t i = 0; i < holders.count; i++) {
         if (!has(&now.homes, holders.items[i])) {
             add(&now.homes, holders.items[i]);

@@ -49,10 +49,13 @@ void replace_init(struct replace *replace, const struct cluster *cluster,
                   struct exchange *exchange);
 
 /* On so many of `count` homes an acknowledged write is, at least. With regions this node's W may be
- * that of another region, or have risen ahead of its own region's growth. */
+ * that of another region, or have risen ahead of its own region's growth. While the replica
+ * counts change, W is above what earlier writes have, so all other homes are needed. */
 static inline uint32_t replace_w(const struct replace *replace, size_t count) {
     const struct node_conf *conf = &replace->core->conf;
-    return (uint32_t)least(conf->w, conf->has_regions ? count / 2 + 1 : count);
+    const bool is_changing = replica_record_is_open(&replace->birth->certificate.layout.record);
+    return (uint32_t)least(least(conf->w, is_changing ? 2 : count),
+                           conf->has_regions ? count / 2 + 1 : count);
 }
 
 enum replace_for {

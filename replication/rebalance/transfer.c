@@ -237,7 +237,7 @@ static void promise(struct transfer *transfer, uint16_t partition) {
         !find_passage(transfer, partition, member, &passage) ||
         passing->place != passage_place_of(transfer->placement, partition, passage.holder) ||
         layout_promise(&transfer->birth->certificate.layout, passing->place,
-                       conf->partitions * conf->n,
+                       conf->partitions * transfer->width,
                        passage.ends ? NULL : &transfer->members->items[member].id) != RD_OK) {
         end_giving(transfer, partition);
         return;
@@ -363,7 +363,7 @@ static void end_estates(struct transfer *transfer) {
             passage_find_lone(transfer->placement, transfer->members, (uint16_t)p, place);
         const struct node_id *next = change == LONE_BEGINS ? &transfer->core->self : NULL;
         if (may_change_alone(transfer, (uint16_t)p, change) &&
-            layout_promise(layout, *place, conf->partitions * conf->n, next) == RD_OK)
+            layout_promise(layout, *place, conf->partitions * transfer->width, next) == RD_OK)
             transfer->ending_count++;
     }
     if (transfer->ending_count > 0)
@@ -454,10 +454,32 @@ static void take_on(struct transfer *transfer, uint16_t partition, struct outbox
         passing->taken = now_us(transfer);
 }
 
+/* While the replica counts change, a strict database with few home replicas needs them all. So it
+ * gets new ones ahead of the other partitions, and loses them last. */
+struct strict_turn {
+    bool has_database[SLOT_COUNT]; /* by partition */
+    bool others_move;
+};
+
+static void find_strict_turn(const struct transfer *transfer, struct strict_turn *out) {
+    const struct database_set *strict = &transfer->core->strictness.strict;
+    const struct placement *placement = transfer->placement;
+    *out = (struct strict_turn){0};
+    if (!replica_record_is_open(&transfer->birth->certificate.layout.record))
+        return;
+    for (uint32_t at = database_set_next(strict, 0); at < DATABASE_MOST;
+         at = database_set_next(strict, at + 1))
+        out->has_database[slot_partition(strictness_slot(at), placement->partitions)] = true;
+    for (uint32_t p = 0; p < placement->partitions && !out->others_move; p++)
+        out->others_move = !out->has_database[p] && !placement_has_wanted(placement, (uint16_t)p);
+}
+
 /* Asks for what is wanted, a batch from each member that can be reached. */
 static void begin_taking(struct transfer *transfer, struct outboxes *boxes) {
     uint16_t under_way[RING_MAX_MEMBERS] = {0};
     bool waits = false;
+    struct strict_turn turn;
+    find_strict_turn(transfer, &turn);
     for (uint32_t p = 0; transfer->mirror.taking > 0 && p < transfer->core->conf.partitions; p++)
         if (transfer->passing[p].taking != TAKING_NOT)
             under_way[mirror_from(&transfer->mirror, (uint16_t)p)]++;
@@ -468,9 +490,12 @@ static void begin_taking(struct transfer *transfer, struct outboxes *boxes) {
             !find_passage(transfer, (uint16_t)p, MEMBER_SELF, &passage))
             continue;
         waits = true;
+        if (turn.has_database[p] ? passage.ends && turn.others_move
+                                 : under_way[passage.giver] >= TRANSFER_BATCH)
+            continue;
         if (passage.giver == MEMBER_SELF || passing->rest_us > now_us(transfer) ||
             transfer->mirror.erasing == p + 1 || !peers_healthy(transfer->peers, passage.giver) ||
-            under_way[passage.giver] >= TRANSFER_BATCH || passing->giving != GIVING_NOT ||
+            passing->giving != GIVING_NOT ||
             mirror_take(&transfer->mirror, (uint16_t)p, passage.giver) != RD_OK)
             continue;
         passing->taking = TAKING_ASKED;
@@ -683,7 +708,7 @@ static void check_passing(const struct transfer *transfer, uint16_t partition) {
     assert(mirror_from(mirror, partition) != MEMBER_SELF);
     assert(mirror_is_closing(mirror, partition) == closing);
     assert(passing->giving == GIVING_NOT ||
-           passing->place / transfer->core->conf.n == partition); /* it is one of the partition's */
+           passing->place / transfer->width == partition); /* it is one of the partition's */
     assert(passing->giving != GIVING_PROMISED || passing->until <= transfer->birth->row);
     if (passing->giving != GIVING_NOT && transfer->placement->complete)
         passage_check(transfer->placement, transfer->members, partition,

@@ -81,6 +81,8 @@ struct transfer {
     uint64_t ending_row;     /* with this row of the birth */
     struct passing *passing; /* owned; NULL: nothing was ever on its way */
     uint64_t next_number;
+    uint32_t width;       /* of the layout, by which the places here are numbered */
+    uint64_t record_hash; /* of the replica record that transfer_resume has last seen */
     uint64_t
         looked;  /* the version of the placement for which nothing more was wanted; 0: not known */
     bool leaves; /* this node was told to leave */

@@ -68,7 +68,24 @@ static void close_node(struct transfer *transfer) {
     transfer->closed_row = birth_store(transfer->birth);
 }
 
+/* A comparison from before the record says nothing about a place that is to end now. */
+static void follow_record(struct transfer *transfer) {
+    const uint64_t hash = replica_record_hash(&transfer->birth->certificate.layout.record);
+    const uint32_t old = transfer->width, width = birth_width(transfer->birth);
+    if (transfer->record_hash != hash)
+        estates_compare_anew(&transfer->estates);
+    transfer->record_hash = hash;
+    transfer->width = width;
+    if (transfer->passing == NULL || old == width)
+        return;
+    for (uint32_t p = 0; p < transfer->core->conf.partitions; p++)
+        transfer->passing[p].place = layout_renumber(transfer->passing[p].place, old, width);
+    for (size_t i = 0; i < transfer->ending_count; i++)
+        transfer->ending[i] = layout_renumber(transfer->ending[i], old, width);
+}
+
 void transfer_resume(struct transfer *transfer) {
+    follow_record(transfer);
     if (transfer->resumed || !placement_is_known(transfer->placement))
         return;
     transfer->resumed = true;

@@ -33,7 +33,7 @@ struct hint_target {
 
 struct hint_ledger {
     struct core *core;             /* borrowed */
-    const struct members *members; /* borrowed, like the next one; NULL: there are no regions */
+    const struct members *members; /* borrowed, like the next one; NULL: no hint is far */
     const struct placement *placement;
     struct hint_target *targets; /* owned; each node that was ever owed something */
     size_t target_count, target_cap;

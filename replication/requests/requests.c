@@ -271,6 +271,13 @@ bool requests_use_database(const struct coordinator *co, uint32_t database) {
     return false;
 }
 
+bool requests_are_open_from(const struct coordinator *co, uint64_t since_us) {
+    for (const struct request *at = co->deadlines; at != NULL; at = at->next)
+        if (!at->replied && at->started_us <= since_us)
+            return true;
+    return false;
+}
+
 uint32_t requests_parked(const struct coordinator *co) {
     uint32_t parked = 0;
     for (const struct request *at = co->deadlines; at != NULL; at = at->next)

@@ -88,4 +88,7 @@ void requests_check(const struct coordinator *co);
 /* The table, by enum request_kind; static storage. */
 const struct request_row *requests_rows(void);
 
+/* True if a request that began until `since_us` has not been answered. */
+bool requests_are_open_from(const struct coordinator *co, uint64_t since_us);
+
 #endif

@@ -30,7 +30,7 @@ bool quorum_warnings_find(const struct quorum_layout *layout, enum quorum_warnin
     if (kind == QUORUM_NO_REPLICA) {
         (void)snprintf(out, QUORUM_WARNING_BYTES,
                        "%s has no replica of its own, so its requests wait for another region, and "
-                       "fail while it is cut off. replication-factor has no room for it",
+                       "fail while it is cut off. DYNCLUSTER REPLICAS gives it some",
                        who);
     } else if (kind == QUORUM_ONE_COPY && layout->replicas == 1) {
         (void)snprintf(
@@ -39,8 +39,8 @@ bool quorum_warnings_find(const struct quorum_layout *layout, enum quorum_warnin
             "%s",
             who,
             layout->region != NULL
-                ? "If clients write there, give it three zones within replication-factor"
-                : "A higher replication-factor needs a new cluster");
+                ? "If clients write there, give it three with DYNCLUSTER REPLICAS"
+                : "DYNCLUSTER REPLICAS gives it more");
     } else if (kind == QUORUM_ONE_COPY) {
         (void)snprintf(out, QUORUM_WARNING_BYTES,
                        "%s has W=1, so one lost disk can lose acknowledged writes. Raise "

@@ -59,6 +59,8 @@ static void on_event(void *arg, const struct sim_event *event) {
         workload_event(run->workload, event);
     } else if (event->kind < FAULTS_NEXT) {
         apps_event(run->apps, event);
+    } else if (event->kind == RESIZING_STEP) {
+        resizing_step(&run->resizing);
     } else if (event->kind == STRICT_SWITCH_STEP) {
         strict_switch_step(&run->strict_switch);
     } else {
@@ -139,6 +141,9 @@ static void say_what_is_missing(struct run *run) {
             return;
         }
     }
+    if (!resizing_is_done(&run->resizing)) {
+        mem_printf(&run->violation, "the change of replicas does not end");
+    }
 }
 
 /* Runs until everybody serves and sees everybody, and no request is open. Where nodes join and
@@ -149,7 +154,7 @@ static void settle(struct run *run, uint64_t bound_us, const char *what) {
     uint64_t lasting_us = run->grown && run->plan.members_us > 0 ? 30 * SECOND_US : 0;
     for (;;) {
         bool calm = faults_rejoin(run->faults) && all_up(run, false) &&
-                    world_history(run->world)->open == 0;
+                    resizing_is_done(&run->resizing) && world_history(run->world)->open == 0;
         if (!calm) {
             since_us = world_now_us(run->world);
         }
@@ -264,6 +269,7 @@ static void attack(struct run *run) {
     apps_start(run->apps);
     faults_start(run->faults);
     strict_switch_start(&run->strict_switch, run->world, &run->plan);
+    resizing_start(&run->resizing, run->world, &run->plan);
     elapse(run, run->plan.attack_us / (night ? 2 : 1));
     if (night && run_fine(run)) {
         pass_night(run);
@@ -273,7 +279,7 @@ static void attack(struct run *run) {
     workload_stop(run->workload);
     apps_stop(run->apps);
     faults_heal(run->faults);
-    run->grown = true;
+    run->grown = run->resizing.is_ending = true;
 }
 
 /* What connections that stood still have kept back may come long after all has healed. */
@@ -397,6 +403,7 @@ static void collect(const struct run *run, struct fuzz_result *out) {
     out->sometimes[SOMETIMES_UNREADABLE] = run->unreadable;
     out->sometimes[SOMETIMES_ADOPTED] = run->adopted;
     out->sometimes[SOMETIMES_MADE_STRICT] = run->plan.strict_after_us > 0;
+    out->sometimes[SOMETIMES_RESIZED] = run->resizing.changes;
     out->sometimes[SOMETIMES_MOVE_IN_A_CUT] = faults_episodes(run->faults, EPISODE_MOVE);
     out->sometimes[SOMETIMES_EMPTY_NODES] = faults_episodes(run->faults, EPISODE_EMPTY_NODES);
     out->sometimes[SOMETIMES_OUTAGE] = faults_episodes(run->faults, EPISODE_OUTAGE);

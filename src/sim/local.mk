@@ -73,6 +73,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/workload/plan.c src/sim/workload/plan.h \
 	src/sim/workload/plan_regions.c \
 	src/sim/workload/plan_removing.c \
+	src/sim/workload/plan_resizing.c src/sim/workload/resizing.c src/sim/workload/resizing.h \
 	src/sim/workload/workload.c src/sim/workload/workload.h \
 	src/sim/world/agreement.c src/sim/world/agreement.h \
 	src/sim/world/clock.c src/sim/world/clock.h \
@@ -168,6 +169,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/regions/region_stage.h \
 	src/sim/scenarios/regions/scenario_region_members.c \
 	src/sim/scenarios/regions/scenario_regions.c \
+	src/sim/scenarios/regions/scenario_resizing.c \
 	src/sim/scenarios/regions/scenario_surveys.c \
 	src/sim/scenarios/regions/scenario_wait.c \
 	src/sim/scenarios/replicas/scenario_amnesia.c \

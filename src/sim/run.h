@@ -8,6 +8,7 @@
 #include "sim/checks/facts.h"
 #include "sim/checks/judge.h"
 #include "sim/workload/plan.h"
+#include "sim/workload/resizing.h"
 #include "sim/world/world.h"
 
 struct run {
@@ -19,6 +20,7 @@ struct run {
     struct dots *dots;
     struct kept *kept;
     struct strict_switch strict_switch;
+    struct resizing resizing;
     struct refusals refusals;
     struct facts facts;
     struct buf violation; /* empty: none so far */

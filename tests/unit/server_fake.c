@@ -699,6 +699,11 @@ size_t node_far_homes(const struct node *node, uint16_t partition, uint16_t *out
     return 0;
 }
 
+void node_replicas(const struct node *node, struct replicas_view *out) {
+    (void)node;
+    *out = (struct replicas_view){.table = "3", .step = "none"};
+}
+
 struct replica_counts node_count_replicas(const struct node *node) {
     return (struct replica_counts){fake_of(node)->n, fake_of(node)->n};
 }

@@ -224,6 +224,7 @@ static void adopt(struct birth *birth, struct certificate *certificate) {
     birth->certificate = *certificate;
     *certificate = (struct certificate){0};
     birth->core->strictness = birth->certificate.strictness;
+    birth_follow_record(birth);
     buf_free(&birth->view);
     birth->view_hash = 0;
     birth->asking = birth->asked = false;
@@ -470,10 +471,10 @@ static void on_born(struct birth *birth, struct link *link, const struct wire_ms
     }
     told.level = (enum level)msg->born.level;
     char reason[HANDSHAKE_REASON_BYTES];
-    uint32_t places = birth->core->conf.partitions * birth->core->conf.n;
+    const struct node_conf *conf = &birth->core->conf;
     enum rd_err err = successors_merge(&told.successors, msg->born.successors, &any, &all);
     if (err == RD_OK)
-        err = layout_merge(&told.layout, msg->born.changes, places, &any);
+        err = layout_merge(&told.layout, msg->born.changes, conf->partitions, conf->n, &any);
     if (err == RD_OK)
         err = birth_read_strictness(birth, msg, &told.strictness);
     if (err != RD_OK) {
@@ -548,7 +549,18 @@ void birth_message(struct birth *birth, uint16_t member, struct link *link,
     }
 }
 
+static void log_other_factor(struct birth *birth) {
+    if (birth->configured_n != birth->core->conf.n)
+        effects_log(birth->core->effects, LOG_NOTICE,
+                    "This node has 'replication-factor %u', but the cluster's is %u, and that "
+                    "counts. DYNCLUSTER REPLICAS changes it",
+                    birth->configured_n, birth->core->conf.n);
+    birth->configured_n = 0;
+}
+
 void birth_tick(struct birth *birth) {
+    if (birth->configured_n != 0 && birth->state == BIRTH_BORN)
+        log_other_factor(birth);
     if (birth->raised_at_load)
         birth_log_raised_at_load(birth);
     birth->raised_at_load = false;
@@ -679,6 +691,11 @@ static enum rd_err read_born(struct birth *birth, const struct blob *row, char r
         return err;
     if (!certificate_names(&birth->certificate, &birth->core->self))
         return RD_ECORRUPT;
+    struct node_conf stored = {0};
+    (void)birth_row_settings(row, &stored);
+    birth->core->conf.n = stored.n;
+    birth->core->conf.has_regions = stored.has_regions;
+    birth_follow_record(birth);
     birth->core->strictness = birth->certificate.strictness;
     if (!birth_has_configured_strict(&birth->core->conf, &birth->core->strictness, reason, 256))
         return RD_ECONF;
@@ -709,7 +726,8 @@ static enum rd_err read_born(struct birth *birth, const struct blob *row, char r
 
 enum rd_err birth_init(struct birth *birth, struct core *core, struct members *members,
                        struct peers *peers, struct blob *row, char reason[256]) {
-    *birth = (struct birth){.core = core, .members = members, .peers = peers};
+    *birth = (struct birth){
+        .core = core, .members = members, .peers = peers, .configured_n = core->conf.n};
     member_set_level(&members->items[MEMBER_SELF], LEVEL_HIGHEST);
     core->strictness =
         (struct strictness){core->conf.strict_databases, core->conf.strict_databases};

@@ -74,8 +74,10 @@ struct birth {
     uint64_t row_durable;
     uint64_t row_to_sync; /* is not durable before it is synced, whatever `appendfsync` says */
     uint64_t strict_row;  /* the first that has all marked databases */
-    uint64_t warn_us;     /* before this the log is not told again why the cluster is not founded */
-    uint64_t news_sync;   /* the ticket of core_is_synced for the last row; 0: it is synced */
+    uint32_t
+        configured_n; /* replication-factor, until the log has said that the cluster has another */
+    uint64_t warn_us; /* before this the log is not told again why the cluster is not founded */
+    uint64_t news_sync; /* the ticket of core_is_synced for the last row; 0: it is synced */
 };
 
 #define BIRTH_SETTINGS_BYTES 5 /* of those that a birth fixes, behind the state in its row */
@@ -189,6 +191,14 @@ uint64_t birth_store(struct birth *birth);
 
 /* Raises the status of `id`; everybody is told. Errors: as layout_raise. */
 enum rd_err birth_raise(struct birth *birth, const struct node_id *id, enum layout_status status);
+
+/* Makes `record`, which is higher, the cluster's; everybody is told. Error: RD_ENOMEM. */
+enum rd_err birth_set_record(struct birth *birth, const struct replica_record *record);
+
+/* How many places a partition has in the layout. */
+static inline uint32_t birth_width(const struct birth *birth) {
+    return layout_width(&birth->certificate.layout, birth->core->conf.n);
+}
 
 /* Tells all in reach that this node, which has given away all it had, is no member any more, and asks them to say so, too. It has left when it hears that from
  * one of them: from then on the others know, whatever becomes of this node. */

@@ -1,5 +1,7 @@
 /* What changes after the birth of who belongs to the cluster and who holds which place (layout.h): said, heard, and stored with the certificate. */
-#include "replication/cluster/bootstrap/birth.h"
+#include "replication/cluster/bootstrap/birth_private.h"
+
+#include <string.h>
 
 uint64_t birth_store(struct birth *birth) {
     birth->row_to_sync = ++birth->row;
@@ -18,7 +20,7 @@ static struct blob *make_frame(struct resp_slice changes, uint64_t hash, enum la
 /* Says some of the places, and all members, over every link: whatever comes over it afterwards comes from a node that knows this. */
 static void tell_all(struct birth *birth, const uint32_t *places, size_t count) {
     struct buf packed = {0};
-    if (layout_pack_some(&birth->certificate.layout, places, count, birth->core->conf.n, &packed) ==
+    if (layout_pack_some(&birth->certificate.layout, places, count, birth_width(birth), &packed) ==
         RD_OK) {
         struct blob *frame = make_frame(resp_slice_of(&packed), 0, LAYOUT_NEWS);
         if (frame != NULL)
@@ -52,7 +54,7 @@ void birth_ask_layout(struct birth *birth, uint16_t member, uint64_t *next_us) {
 
 void birth_tell_places(struct birth *birth, uint16_t member, uint16_t first, uint16_t last) {
     const struct layout *layout = &birth->certificate.layout;
-    uint32_t n = birth->core->conf.n;
+    uint32_t n = birth_width(birth);
     struct buf packed = {0};
     if (layout_pack_range(layout, first * n, (last - first + 1u) * n, &packed) == RD_OK) {
         struct blob *frame = make_frame(resp_slice_of(&packed), 0, LAYOUT_NEWS);
@@ -104,6 +106,41 @@ enum rd_err birth_raise(struct birth *birth, const struct node_id *id, enum layo
     return RD_OK;
 }
 
+void birth_follow_record(struct birth *birth) {
+    const struct replica_record *record = &birth->certificate.layout.record;
+    struct node_conf *conf = &birth->core->conf;
+    if (record->version == 0)
+        return;
+    conf->has_set_replicas = true;
+    conf->n = replica_record_n(record);
+    conf->has_regions = replica_table_has_regions(&record->new_table);
+    memcpy(conf->first_region, record->first_region, sizeof(conf->first_region));
+}
+
+/* The record goes over all links before anything that rests on it. */
+static void take_new_record(struct birth *birth) {
+    static const char *const steps[] = {[REPLICAS_ANNOUNCED] = "is announced",
+                                        [REPLICAS_MOVING] = "is moving partitions",
+                                        [REPLICAS_DONE] = "is done"};
+    const struct replica_record *record = &birth->certificate.layout.record;
+    char text[REPLICA_TABLE_TEXT_BYTES];
+    (void)birth_take_level(birth, NULL, LEVEL_IMPORTS);
+    birth_follow_record(birth);
+    birth->seats++;
+    birth_store(birth);
+    tell_all(birth, NULL, 0);
+    effects_log(birth->core->effects, LOG_NOTICE, "The change of replicas to %s %s",
+                replica_table_show(&record->new_table, text), steps[record->step]);
+}
+
+enum rd_err birth_set_record(struct birth *birth, const struct replica_record *record) {
+    const enum rd_err err =
+        layout_set_record(&birth->certificate.layout, record, birth->core->conf.partitions);
+    if (err == RD_OK)
+        take_new_record(birth);
+    return err;
+}
+
 void birth_say_left(struct birth *birth) {
     struct layout news = {0};
     struct buf packed = {0};
@@ -131,8 +168,9 @@ enum rd_err birth_merge_layout(struct birth *birth, struct resp_slice changes) {
     const struct node_conf *conf = &birth->core->conf;
     uint64_t hash = layout->hash, members = layout->member_hash;
     enum layout_status before = layout_status(layout, &birth->core->self);
+    const uint64_t record = replica_record_hash(&layout->record);
     bool changed;
-    enum rd_err err = layout_merge(layout, changes, conf->partitions * conf->n, &changed);
+    enum rd_err err = layout_merge(layout, changes, conf->partitions, conf->n, &changed);
     if (layout->hash == hash)
         return err;
     if (birth_learn_layout(birth, layout) != RD_OK)
@@ -141,6 +179,8 @@ enum rd_err birth_merge_layout(struct birth *birth, struct resp_slice changes) {
         birth->seats++;
     else
         birth->moves++;
+    if (replica_record_hash(&layout->record) != record)
+        take_new_record(birth);
     birth->news = true;
     look_at_self(birth, before);
     return err;

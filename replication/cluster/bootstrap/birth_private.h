@@ -39,6 +39,9 @@ bool birth_take_level(struct birth *birth, struct link *link, uint64_t level);
  * one, which may be a disk that was lost before most had heard of it. */
 void birth_begin_anew_if_lost(struct birth *birth, const struct certificate *certificate);
 
+/* Has the node's configuration follow the replica record, if there is one. */
+void birth_follow_record(struct birth *birth);
+
 /* ---- birth_strict.c -------------------------------------------------------------------------- */
 
 /* Makes `*out` (overwritten) what a BORN says. Error: RD_EPROTO. */

@@ -20,6 +20,8 @@
 static void pack_settings(const struct node_conf *conf, uint8_t out[BIRTH_SETTINGS_BYTES]) {
     out[0] = (uint8_t)conf->n;
     out[1] = node_conf_packed_partitioner(conf);
+    if (conf->first_region[0] != '\0') /* it was founded without regions */
+        out[1] &= (uint8_t)~NODE_HAS_REGIONS;
     out[2] = (uint8_t)conf->conflict_resolution;
     out[3] = (uint8_t)(conf->partitions >> 8);
     out[4] = (uint8_t)conf->partitions;
@@ -50,7 +52,8 @@ enum rd_err birth_born_row(const struct node_conf *conf, const struct certificat
                            bool synced, const struct members *known, struct buf *out) {
     struct buf records = {0}, entries = {0}, changes = {0};
     const struct layout *layout = &certificate->layout;
-    bool has_layout = layout->member_count > 0 || layout->places != NULL;
+    bool has_layout =
+        layout->member_count > 0 || layout->places != NULL || layout->record.version != 0;
     bool has_strict = certificate->strictness.marked.count > 0;
     uint8_t head[HEAD_BYTES] = {BIRTH_BORN};
     pack_settings(conf, head + 1);
@@ -102,11 +105,15 @@ static enum rd_err refuse_number(const char *directive, unsigned before, unsigne
     return refuse_change(directive, texts[0], texts[1], reason);
 }
 
-/* Names what is not as it was at birth (scenario n_val_change). */
+/* Names what is not as it was at birth. N and a first region come from the row, not the file. */
 static enum rd_err compare_settings(const struct node_conf *conf,
                                     const uint8_t born[BIRTH_SETTINGS_BYTES], char reason[256]) {
     uint8_t now[BIRTH_SETTINGS_BYTES];
     pack_settings(conf, now);
+    now[0] = born[0];
+    now[1] &= born[1] | (uint8_t)~NODE_HAS_REGIONS;
+    if (born[0] < 1 || born[0] > PREFLIST_MAX_N)
+        return RD_ECORRUPT;
     if (memcmp(now, born, sizeof(now)) == 0)
         return RD_OK;
     if (((now[1] ^ born[1]) & NODE_HAS_GROUPS) != 0) {
@@ -118,10 +125,7 @@ static enum rd_err compare_settings(const struct node_conf *conf,
         return RD_ECONF;
     }
     if (((now[1] ^ born[1]) & NODE_HAS_REGIONS) != 0)
-        return refuse_change("regions", conf->has_regions ? "no" : "yes",
-                             conf->has_regions ? "yes" : "no", reason);
-    if (now[0] != born[0])
-        return refuse_number("replication-factor", born[0], now[0], reason);
+        return refuse_change("regions", "yes", "no", reason);
     if (now[1] != born[1])
         return refuse_change("partitioner",
                              node_conf_partitioner_name(born[1] & NODE_PARTITIONER_BITS),
@@ -169,13 +173,20 @@ enum rd_err birth_read_born(const struct node_conf *conf, const struct blob *row
         return RD_ECORRUPT;
     err = successors_merge(&successors, records, &any, &all);
     if (err == RD_OK)
-        err = layout_merge(&layout, changes, conf->partitions * conf->n, &any);
+        err = layout_merge(&layout, changes, conf->partitions, row->bytes[1], &any);
+    if (err == RD_OK && conf->has_regions && (row->bytes[2] & NODE_HAS_REGIONS) == 0 &&
+        layout.record.first_region[0] == '\0') {
+        snprintf(reason, 256,
+                 "'regions': the cluster was founded with no, and now it is yes. Set it back; "
+                 "DYNCLUSTER REPLICAS gives a running cluster regions");
+        err = RD_ECONF;
+    }
     if (err == RD_OK)
         err = certificate_decode(rest, NULL, certificate);
     if (err != RD_OK) {
         successors_free(&successors);
         layout_free(&layout);
-        return err == RD_ENOMEM ? err : RD_ECORRUPT;
+        return err == RD_ENOMEM || err == RD_ECONF ? err : RD_ECORRUPT;
     }
     certificate->successors = successors;
     certificate->layout = layout;

@@ -40,7 +40,7 @@ bool birth_has_configured_strict(const struct node_conf *conf, const struct stri
     if (missing < DATABASE_MOST)
         snprintf(reason, size,
                  "'strict-databases' names database %u, which is not strict in this cluster. Take "
-                 "it out; DYNCLUSTER STRICT makes an empty database strict",
+                 "it out; DYNCLUSTER STRICT makes a database strict",
                  missing);
     return missing == DATABASE_MOST;
 }

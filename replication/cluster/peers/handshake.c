@@ -43,7 +43,7 @@ void handshake_hello(const struct core *core, const struct handshake_facts *fact
     hello->generation = facts->generation;
     if (facts->born)
         hello->cluster = (struct resp_slice){facts->cluster.bytes, NODE_ID_BYTES};
-    hello->n = conf->n;
+    hello->n = conf->has_set_replicas ? 0 : conf->n;
     hello->partitions = conf->partitions;
     hello->partitioner = node_conf_packed_partitioner(conf);
     hello->conflict_resolution = conf->conflict_resolution;
@@ -101,7 +101,7 @@ static bool same_use_of_regions(bool theirs, bool ours, char *reason) {
     if (theirs != ours)
         snprintf(reason, HANDSHAKE_REASON_BYTES,
                  "you have 'regions %s', I have 'regions %s': it must be the same on all nodes of "
-                 "a cluster",
+                 "a cluster, unless DYNCLUSTER REPLICAS has named its first region",
                  theirs ? "yes" : "no", ours ? "yes" : "no");
     return theirs == ours;
 }
@@ -152,6 +152,18 @@ bool handshake_reads_level(const struct certificate *birth, const struct handsha
     return false;
 }
 
+/* Once a cluster has a replica record, that overrules the directives. Its members then only keep
+ * out a new node that would be in the wrong region. */
+static bool same_replicas(const struct node_conf *conf, const struct wire_hello *hello,
+                          char *reason) {
+    const bool has_regions = (hello->partitioner & NODE_HAS_REGIONS) != 0;
+    if (!conf->has_set_replicas && hello->n != 0)
+        return same_use_of_regions(has_regions, conf->has_regions, reason) &&
+               same_number("replication-factor", hello->n, conf->n, reason);
+    return !conf->has_set_replicas || hello->cluster.len > 0 || conf->first_region[0] != '\0' ||
+           same_use_of_regions(has_regions, conf->has_regions, reason);
+}
+
 static bool same_settings(const struct node_conf *conf, const struct wire_hello *hello,
                           char *reason) {
     if (hello->cluster_name.len != strlen(conf->cluster_name) ||
@@ -165,12 +177,10 @@ static bool same_settings(const struct node_conf *conf, const struct wire_hello 
                 *c = '?';
         return false;
     }
-    return same_number("replication-factor", hello->n, conf->n, reason) &&
+    return same_replicas(conf, hello, reason) &&
            same_number("partitions", hello->partitions, conf->partitions, reason) &&
            same_use_of_groups((hello->partitioner & NODE_HAS_GROUPS) != 0, conf->group != 0,
                               reason) &&
-           same_use_of_regions((hello->partitioner & NODE_HAS_REGIONS) != 0, conf->has_regions,
-                               reason) &&
            same_choice("partitioner", node_conf_partitioner_name,
                        hello->partitioner & ~(uint64_t)(NODE_HAS_GROUPS | NODE_HAS_REGIONS),
                        conf->partitioner, reason) &&

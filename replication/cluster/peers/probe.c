@@ -74,8 +74,9 @@ static void log_state(struct peers *peers, uint16_t member) {
 
 static bool is_remote(const struct peers *peers, uint16_t member) {
     const struct node_conf *conf = &peers->core->conf;
-    const char *zone = peers->members->items[member].zone;
-    return conf->has_regions && zone[0] != 0 && region_compare(zone, conf->zone) != 0;
+    const struct member *entry = &peers->members->items[member];
+    return conf->has_regions && entry->vnodes != 0 &&
+           region_compare(entry->zone, conf->zone, conf->first_region) != 0;
 }
 
 /* A link that has stood still can look many seconds long. What is beyond any real distance halves

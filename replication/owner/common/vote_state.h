@@ -76,6 +76,7 @@ struct vote {
     uint64_t changes; /* counts those of the two */
     struct election election;
     uint64_t next_report_us;
+    uint64_t sent_token, passed_token; /* of owners_pass_barriers: under way, or 0; last passed */
     uint8_t reports[RING_MAX_MEMBERS]; /* by member: its last enum vote_report (vote_reports.h) */
 };
 

@@ -36,17 +36,24 @@ static void note_error(struct barrier *barrier, enum rd_err err) {
     snprintf(barrier->outcome.text, sizeof(barrier->outcome.text), "%s", rd_err_text(err));
 }
 
-static void send_command(struct owners *owners, struct barrier *barrier, enum task task,
-                         struct resp_slice name) {
+/* NULL without memory. */
+static struct command *new_command(struct owners *owners, enum task task, struct resp_slice name) {
     struct blob *key = NULL;
     struct command *command =
         blob_new(name.data, name.len, &key) == RD_OK ? duties_new_command(owners, key, task) : NULL;
     blob_unref(key);
+    if (command != NULL)
+        command->only_reads = task == TASK_BARRIER;
+    return command;
+}
+
+static void send_command(struct owners *owners, struct barrier *barrier, enum task task,
+                         struct resp_slice name) {
+    struct command *command = new_command(owners, task, name);
     if (command == NULL) {
         note_error(barrier, RD_ENOMEM);
         return;
     }
-    command->only_reads = task == TASK_BARRIER;
     command->sending.from = part_requester(PART_BARRIER, barrier);
     barrier->open++;
     sender_submit(owners, command);
@@ -169,4 +176,35 @@ void barriers_free(struct owners *owners) {
         release(barrier);
     }
     owners->barriers = owners->passed_barriers = NULL;
+}
+
+static void send_own(struct owners *owners, struct vote *vote, uint64_t token) {
+    uint8_t head[DATABASE_HEAD_BYTES];
+    const size_t len = database_write_key(vote->database, resp_slice_text(""), head);
+    struct command *command = new_command(owners, TASK_BARRIER, (struct resp_slice){head, len});
+    if (command == NULL)
+        return;
+    command->sending.from = part_requester(PART_OWN_BARRIER, vote);
+    vote->sent_token = token;
+    sender_submit(owners, command);
+}
+
+bool barriers_pass_own(struct owners *owners, uint64_t token) {
+    bool have_all = true;
+    for (struct vote *vote = owners->votes.all; vote != NULL; vote = vote->next) {
+        const uint16_t partition = partition_in_ring(&owners->core->conf, vote->partition->number);
+        if (vote->passed_token == token || !placement_is_home(owners->co->placement, partition))
+            continue;
+        have_all = false;
+        if (vote->sent_token == 0)
+            send_own(owners, vote, token);
+    }
+    return have_all;
+}
+
+void barrier_on_own(const struct requester *from, const struct client_reply *reply) {
+    struct vote *vote = from->subject;
+    if (reply != NULL && reply->err == RD_OK)
+        vote->passed_token = vote->sent_token;
+    vote->sent_token = 0;
 }

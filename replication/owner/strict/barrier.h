@@ -23,4 +23,10 @@ void barriers_free(struct owners *owners);
 /* Does owners_read_strictly (owners.h). */
 void barrier_read(struct owners *owners, const struct client_request *client, uint32_t database);
 
+/* Does owners_pass_barriers (owners.h). */
+bool barriers_pass_own(struct owners *owners, uint64_t token);
+
+/* A PART_OWN_BARRIER has ended with `reply`, which is NULL without memory. */
+void barrier_on_own(const struct requester *from, const struct client_reply *reply);
+
 #endif

@@ -431,7 +431,8 @@ enum rd_err election_on_message(struct owners *owners, struct partition *partiti
     struct homes homes;
     roster_state_unpack(&unpacker, &theirs);
     if (unpacker.has_failed || unpack_has_more(&unpacker) ||
-        most(theirs.decided.voters.count, theirs.proposed.voters.count) > owners->core->conf.n ||
+        most(theirs.decided.voters.count, theirs.proposed.voters.count) >
+            birth_width(owners->co->birth) ||
         (message->kind == MESSAGE_BALLOT && theirs.ballot == 0))
         return RD_EPROTO;
     learn(owners, partition, &theirs.decided);

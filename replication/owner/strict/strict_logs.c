@@ -176,3 +176,26 @@ bool strict_logs_use_database(const struct owners *owners, uint32_t database) {
             has_key_of(partition->following.arrived, database) ||
             has_key_of(partition->unfenced_entries, database));
 }
+
+static bool is_current(struct owners *owners, struct partition *partition) {
+    const struct vote *vote = partition->vote;
+    const struct roster *roster = &vote->roster.decided;
+    struct homes homes;
+    homes_find(&owners->liveness, partition->number, &homes);
+    if (partition->term != NULL && partition->term->homes.majority != homes.majority) {
+        partition_make_due(owners, partition); /* an idle term would not notice */
+        return false;
+    }
+    for (uint8_t place = 0; place < homes.count; place++)
+        if (!voter_set_has(&roster->voters, &owners->co->members->items[homes.members[place]].id))
+            return false;
+    return roster->voters.count == homes.count && !roster->has_move && vote_is_held(owners, vote) &&
+           vote_has_roster_synced(vote) && partition->candidacy == NULL;
+}
+
+bool strict_logs_are_current(struct owners *owners) {
+    bool are_all = open_all(owners);
+    for (const struct vote *vote = owners->votes.all; vote != NULL; vote = vote->next)
+        are_all &= !is_home(owners, vote->partition) || is_current(owners, vote->partition);
+    return are_all;
+}

@@ -39,4 +39,7 @@ bool strict_logs_give_votes(struct owners *owners, const struct place_gift *gift
 /* Does owners_use_database (owners.h). */
 bool strict_logs_use_database(const struct owners *owners, uint32_t database);
 
+/* Does the second half of owners_are_current (owners.h). */
+bool strict_logs_are_current(struct owners *owners);
+
 #endif

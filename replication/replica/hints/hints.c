@@ -36,10 +36,8 @@ void hints_init(struct hints *hints, const struct cluster *cluster, struct repli
     hints->receipts = (struct hint_receipts){
         .copies = &hints->copies, .peers = hints->peers, .last_number = hints->next_id};
     hint_ledger_init(&hints->ledger, core);
-    if (core->conf.has_regions) {
-        hints->ledger.members = cluster->members;
-        hints->ledger.placement = cluster->placement;
-    }
+    hints->ledger.members = cluster->members;
+    hints->ledger.placement = cluster->placement;
     replica_init_hints(&hints->copies, core, &hints->ledger);
 }
 

@@ -97,10 +97,18 @@ void tally_note_silent(const struct coordinator *co, const struct acknowledged *
     silence->others += !is_home;
 }
 
+/* So many home replicas have a strict write, even one from before the replica counts changed. */
+static uint64_t count_strict_copies(const struct coordinator *co) {
+    const struct replica_record *record = &co->birth->certificate.layout.record;
+    return replica_record_is_open(record)
+               ? least(record->old_n, replica_table_sum(&record->new_table)) / 2 + 1
+               : node_conf_majority(&co->core->conf);
+}
+
 bool tally_is_certain(const struct coordinator *co, const struct acknowledged *write,
                       const struct silence *silence) {
     const uint64_t known =
-        most(write->known_homes, silence->is_strict ? node_conf_majority(&co->core->conf) : 0);
+        most(write->known_homes, silence->is_strict ? count_strict_copies(co) : 0);
     return silence->homes < least(known, silence->home_count) ||
            silence->homes + silence->others < least(write->w, silence->home_count);
 }

@@ -66,13 +66,6 @@ static enum rd_err conclude(enum rd_err err, struct seating *made, struct seatin
     return err;
 }
 
-enum rd_err seating_make(const struct ring_member *members, const uint16_t *names, size_t count,
-                         uint32_t partitions, uint32_t n, struct seating *out) {
-    struct seating made = {0};
-    return conclude(n == 0 ? RD_ECONF : seat(members, names, count, partitions, n, &made), &made,
-                    out);
-}
-
 /* ---- regions --------------------------------------------------------------------------------- */
 
 /* Members that stand together in a list that is sorted by region. */
@@ -83,10 +76,12 @@ struct region {
 
 /* Copies the members and their names, sorted by region. */
 static void sort_by_region(const struct ring_member *members, const uint16_t *names, size_t count,
-                           struct ring_member *sorted, uint16_t *sorted_names) {
+                           const char *first_region, struct ring_member *sorted,
+                           uint16_t *sorted_names) {
     for (size_t i = 0; i < count; i++) {
         size_t at = i;
-        for (; at > 0 && region_compare(sorted[at - 1].zone, members[i].zone) > 0; at--) {
+        for (; at > 0 && region_compare(sorted[at - 1].zone, members[i].zone, first_region) > 0;
+             at--) {
             sorted[at] = sorted[at - 1];
             sorted_names[at] = sorted_names[at - 1];
         }
@@ -96,16 +91,17 @@ static void sort_by_region(const struct ring_member *members, const uint16_t *na
 }
 
 /* Fills zeroed `regions`, and returns how many there are. */
-static size_t find_regions(const struct ring_member *sorted, size_t count, struct region *regions) {
+static size_t find_regions(const struct ring_member *sorted, size_t count, const char *first_region,
+                           struct region *regions) {
     size_t found = 0;
     for (size_t i = 0; i < count; i++) {
-        if (i == 0 || region_compare(sorted[i - 1].zone, sorted[i].zone) != 0)
+        if (i == 0 || region_compare(sorted[i - 1].zone, sorted[i].zone, first_region) != 0)
             regions[found++].first = i;
         struct region *region = &regions[found - 1];
         size_t mate = region->first;
         while (strcmp(sorted[mate].zone, sorted[i].zone) != 0)
             mate++;
-        region->zones += mate == i;
+        region->zones += mate == i || sorted[i].zone[0] == '\0';
         region->count++;
     }
     return found;
@@ -120,21 +116,44 @@ static void share_replicas(struct region *regions, size_t count, uint32_t n) {
             }
 }
 
-enum rd_err seating_make_regions(const struct ring_member *members, const uint16_t *names,
-                                 size_t count, uint32_t partitions, uint32_t n,
-                                 struct seating *out) {
-    if (count == 0 || n == 0 || n > PREFLIST_MAX_N)
+static void count_replicas(const struct ring_member *sorted, struct region *regions, size_t count,
+                           const struct seating_rule *rule) {
+    uint32_t sum = 0;
+    for (size_t i = 0; i < count; i++) {
+        const char *zone = sorted[regions[i].first].zone;
+        regions[i].replicas =
+            replica_table_get(&rule->table, region_of_zone(zone, rule->first_region));
+        sum += regions[i].replicas;
+    }
+    if (sum == 0)
+        share_replicas(regions, count, rule->n);
+}
+
+/* Regions without a replica come last. */
+static int compare_regions(const void *a, const void *b) {
+    const struct region *x = a, *y = b;
+    const int by_use = (x->replicas == 0) - (y->replicas == 0);
+    return by_use != 0 ? by_use : (x->first > y->first) - (x->first < y->first);
+}
+
+enum rd_err seating_make(const struct ring_member *members, const uint16_t *names, size_t count,
+                         uint32_t partitions, const struct seating_rule *rule,
+                         struct seating *out) {
+    struct seating made = {0}, *at = &made;
+    if (count == 0 || rule->n == 0 || rule->n > PREFLIST_MAX_N)
         return RD_ECONF;
+    if (!rule->has_regions)
+        return conclude(seat(members, names, count, partitions, rule->n, &made), &made, out);
     struct ring_member *sorted = calloc(count, sizeof(*sorted));
     uint16_t *sorted_names = calloc(count, sizeof(*sorted_names));
     struct region *regions = calloc(count, sizeof(*regions));
-    struct seating made = {0}, *at = &made;
     enum rd_err err = sorted == NULL || sorted_names == NULL || regions == NULL ? RD_ENOMEM : RD_OK;
     size_t region_count = 0;
     if (err == RD_OK) {
-        sort_by_region(members, names, count, sorted, sorted_names);
-        region_count = find_regions(sorted, count, regions);
-        share_replicas(regions, region_count, n);
+        sort_by_region(members, names, count, rule->first_region, sorted, sorted_names);
+        region_count = find_regions(sorted, count, rule->first_region, regions);
+        count_replicas(sorted, regions, region_count, rule);
+        qsort(regions, region_count, sizeof(*regions), compare_regions);
     }
     for (size_t i = 0; err == RD_OK && i < region_count; i++) {
         const struct region *region = &regions[i];

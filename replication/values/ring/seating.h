@@ -2,13 +2,23 @@
  * numbers by which the caller knows the members. A pure function of the members, as these are.
  *
  * With regions (region.h) each one has a ring of its own, so that a change in one moves nothing in
- * the others. Each zone has one replica of a partition. If there are more zones than N, the regions
- * get as equal numbers of replicas as they can, those with the first names one more.
+ * the others. A table says how many replicas each has. Without one, or if none of its regions is
+ * left, each zone has one replica. If there are more zones than N, the regions then get as equal
+ * numbers as they can, those with the first names one more.
  */
 #ifndef RD_REPLICATION_VALUES_RING_SEATING_H
 #define RD_REPLICATION_VALUES_RING_SEATING_H
 
 #include "replication/values/ring/preflist.h"
+#include "replication/values/ring/replica_table.h"
+
+/* How many replicas the members get. */
+struct seating_rule {
+    uint32_t n;
+    bool has_regions;
+    char first_region[RING_ZONE_BYTES]; /* see region.h */
+    struct replica_table table;         /* empty, or its sum is `n` */
+};
 
 struct seating { /* zeroed: there is none */
     struct ring *ring;
@@ -16,19 +26,14 @@ struct seating { /* zeroed: there is none */
     uint16_t *names; /* owned: index in the ring -> the caller's number */
     uint8_t *firsts; /* owned: by partition, as first_homes_choose gives them */
     struct seating
-        *next; /* owned: the next region, by name; it has no preflist if it has no replica */
+        *next; /* owned: the next region by name; last those without a replica and preflist */
 };
 
 /* Seats `count` members (any order; copied), of which the caller knows members[i] as names[i].
- * `partitions` and `n` are those of preflist_new. On error `*out` stays as it was. To be freed with
+ * `partitions` and N are those of preflist_new. On error `*out` stays as it was. To be freed with
  * seating_free. Errors: RD_ENOMEM, RD_ECONF. */
 enum rd_err seating_make(const struct ring_member *members, const uint16_t *names, size_t count,
-                         uint32_t partitions, uint32_t n, struct seating *out);
-
-/* The same for a cluster with regions. */
-enum rd_err seating_make_regions(const struct ring_member *members, const uint16_t *names,
-                                 size_t count, uint32_t partitions, uint32_t n,
-                                 struct seating *out);
+                         uint32_t partitions, const struct seating_rule *rule, struct seating *out);
 
 /* Frees all; zeroed again. */
 void seating_free(struct seating *seating);

@@ -154,10 +154,10 @@ static const struct command dyncluster_subcommands[] = {
      .tips = "nondeterministic_output"},
     {"dyncluster|plan", cmd_dyncluster_plan, -4, .flags = ANYTIME, .group = "dynamo",
      .since = "0.1.0", .complexity = "O(N*M) where N is the number of partitions and M of members",
-     .summary = "Tells what would move if members came or went, from whom to whom, and how many "
-                "partitions each would have. Changes nothing.",
+     .summary = "Tells what would move if members came or went, or with other replicas: from "
+                "whom to whom, and how many partitions each would have. Changes nothing.",
      .syntax = "<change: <join: JOIN nodes [VNODES vnodes] [ZONE zone] [GROUP group]>|"
-               "LEAVE node-id|REMOVE node-id|REPLACE node-id>",
+               "LEAVE node-id|REMOVE node-id|REPLACE node-id|REPLICAS counts...>",
      .tips = "nondeterministic_output"},
     {"dyncluster|remove", cmd_dyncluster_remove, -3, .flags = ADMIN | ANYTIME, .group = "dynamo",
      .since = "0.1.0", .complexity = "O(P) where P is the number of partitions",
@@ -177,14 +177,21 @@ static const struct command dyncluster_subcommands[] = {
      .summary = "Sent to an empty node: it replaces a member that is down for good, and is "
                 "rebuilt from the others.",
      .syntax = "node-id"},
+    {"dyncluster|replicas", cmd_dyncluster_replicas, -3, .flags = ADMIN | ANYTIME,
+     .group = "dynamo", .since = "0.6.0",
+     .complexity = "O(N) where N is the number of keys, in the background",
+     .summary = "Sent to any member while all are online: changes how many replicas each key has. "
+                "The counts are one number, or each region and its number, as in `eu 3 us 3`. "
+                "INFO shows how far the change is.",
+     .syntax = "counts..."},
     {"dyncluster|ring", cmd_dyncluster_ring, -2, .flags = ANYTIME, .group = "dynamo",
      .since = "0.1.0", .complexity = "O(N) where N is the number of partitions",
      .summary = "Shows the slots and the preference list of every partition, or of one.",
      .syntax = "[PARTITION partition]", .tips = "nondeterministic_output"},
     {"dyncluster|strict", cmd_dyncluster_strict, 3, .flags = ADMIN | ANYTIME | COMMAND_SETTLED,
      .group = "dynamo", .since = "0.4.0", .complexity = "O(1)",
-     .summary = "Sent to any member while all are online: makes an empty database strict. That "
-                "cannot be undone.",
+     .summary = "Sent to any member while all are online: makes a database strict, with the keys "
+                "that it has. That cannot be undone.",
      .syntax = "database"},
     {"dyncluster|transfers", cmd_dyncluster_transfers, 2, .flags = ANYTIME, .group = "dynamo",
      .since = "0.1.0", .complexity = "O(N) where N is the number of partitions",

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "replication/values/ring/region.h"
 #include "server/config/config_file.h"
 #include "server/config/config_table.h"
 #include "server/config/config_users.h"
@@ -128,9 +129,9 @@ static const char *check_strict_databases(const struct config *config) {
 
 /* The names of regions appear in INFO, between commas. */
 static bool names_region(const char *zone) {
-    const size_t len =
-        strspn(zone, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
-    return len > 0 && zone[len] == '/' && zone[len + 1] != 0;
+    const struct resp_slice region = region_of_zone(zone, "");
+    const size_t len = region.len;
+    return region_is_name(region) && zone[len] == '/' && zone[len + 1] != 0;
 }
 
 static const char *check_all(const struct config *config) {

@@ -277,7 +277,7 @@ static const struct config_directive directives[] = {
      "yes: the nodes are at distant sites, and a command waits only for the replicas of its own\n"
      "region, except in a strict database. Each zone has one replica of a key, up to\n"
      "replication-factor in all. Two regions can pop the same job: read doc/operate/regions.md.\n"
-     "Fixed when the cluster is founded."},
+     "A cluster that was founded without regions gets them with DYNCLUSTER REPLICAS."},
     {"vnodes", CONFIG_INT, CONFIG_AT_START, AT(vnodes), "256", 1, 4096, NULL, NULL,
      "Virtual nodes of this node; a bigger machine takes more."},
     {"replica-group", CONFIG_INT, CONFIG_AT_START, AT(replica_group), "0", 0, RING_MAX_GROUP, NULL,
@@ -289,10 +289,11 @@ static const struct config_directive directives[] = {
 
     {"replication-factor", CONFIG_INT, CONFIG_AT_BIRTH, AT(replication_factor), "3", 1,
      PREFLIST_MAX_N, NULL, "Replication",
-     "N, how many nodes hold a key. Fixed when the cluster is founded."},
+     "N, how many nodes hold a key when the cluster is founded. DYNCLUSTER REPLICAS changes it."},
     {"read-quorum", CONFIG_INT, CONFIG_MUTABLE, AT(read_quorum), "0", 0, PREFLIST_MAX_N, NULL, NULL,
      "R, how many of them must answer a read. 0: a majority of them; with regions, of those in\n"
-     "this node's region. In a cluster that was founded before release 0.6.0 it is 2."},
+     "this node's region. In a cluster that was founded before release 0.6.0 it is 2,\n"
+     "until its replicas are changed."},
     {"write-quorum", CONFIG_INT, CONFIG_MUTABLE, AT(write_quorum), "0", 0, PREFLIST_MAX_N, NULL,
      NULL, "W, how many of them must have a write. 0: as for read-quorum."},
     {"partitions", CONFIG_INT, CONFIG_AT_BIRTH, AT(partitions), "4096", 1, 16384, NULL, NULL,

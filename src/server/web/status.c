@@ -90,6 +90,9 @@ static enum rd_err write_node(struct server *server, struct resp_writer *w) {
     write_word(w, "run_id", server->run_id);
     write_word(w, "strict_databases", facts.strict.numbers);
     write_word(w, "strict_without_vote", facts.voteless.numbers);
+    write_word(w, "replicas", facts.replicas.table);
+    write_word(w, "replicas_step", facts.replicas.step);
+    write_word(w, "replicas_waits_for", facts.replicas.awaited);
     write_number(w, "keys", facts.store.live_keys);
     resp_write_text(w, "commands");
     resp_write_open(w, &commands);

@@ -32,12 +32,14 @@ static const char *left_of(struct world *world, const struct plan *plan, const s
                            uint64_t before_ms) {
     struct stored_copy copies[JUDGE_MAX_N];
     size_t count = stored_copies(world, key, copies, JUDGE_MAX_N);
+    /* A row may keep as many idle entries as N was when it was stored. */
+    const uint32_t n = plan->world.node.n + (plan->resizes ? 2 : 0);
     const char *left = NULL;
     for (size_t i = 0; i < count; i++) {
         const struct object *object = &copies[i].object;
         uint64_t gone_ms = shrink_gone_ms(object);
         /* The row may have been stored while the reaper was stopped, with that grace. */
-        uint64_t due_ms = shrink_due_ms(object, plan->world.node.n, LONG_MS, UINT64_MAX);
+        uint64_t due_ms = shrink_due_ms(object, n, LONG_MS, UINT64_MAX);
         if (gone_ms != 0 && gone_ms <= before_ms) {
             left = object->count == 0 ? "a tombstone" : "what has expired";
         } else if (due_ms != 0 && due_ms <= before_ms) {

@@ -33,6 +33,7 @@ const struct scenario *scenario_list_strict(size_t *count);
 const struct scenario *scenario_list_strict_logs(size_t *count);
 const struct scenario *scenario_list_strict_members(size_t *count);
 const struct scenario *scenario_list_strict_switch(size_t *count);
+const struct scenario *scenario_list_resizing(size_t *count);
 const struct scenario *scenario_list_strict_voters(size_t *count);
 const struct scenario *scenario_list_strict_outages(size_t *count);
 const struct scenario *scenario_list_shortcuts(size_t *count);

@@ -663,6 +663,12 @@ static void draw_in_one_region(struct plan *plan, uint64_t seed, enum plan_mode 
 }
 
 void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
+    if (mode == PLAN_RESIZING) {
+        draw_in_one_region(plan, seed, plan_resizing_base(seed));
+        plan_resizing_draw(plan);
+        fit_apps(plan);
+        return;
+    }
     draw_in_one_region(plan, seed, mode == PLAN_REGIONS ? plan_regions_base(seed) : mode);
     if (mode == PLAN_REGIONS) {
         plan_regions_draw(plan);
@@ -684,6 +690,9 @@ static void faults_text(const struct plan *plan, struct buf *out) {
                (unsigned long long)(plan->fault_length_us / 1000),
                plan->beyond ? "also BEYOND" : "within",
                plan->birth_us > 0 ? "under attack" : "in peace");
+    if (plan->resizes) {
+        mem_printf(out, "  the replica counts change, and R and W with them\n");
+    }
     if (plan->stop_percent > 0) {
         mem_printf(out, "  %u%% of the kills are clean stops\n", plan->stop_percent);
     }

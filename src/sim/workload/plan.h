@@ -119,6 +119,7 @@ enum plan_mode {
     PLAN_EXPIRING, /* keys expire, or are prolonged, while replicas are cut off */
     PLAN_REMOVING, /* members of sets, databases or a region are removed (plan_removing.c) */
     PLAN_MOVING,   /* keys move between databases while they are written, and owners fail */
+    PLAN_RESIZING, /* one of the others, while the replica counts change (plan_resizing.c) */
     PLAN_SERIAL    /* nothing goes wrong, and each reply is compared with that of one node */
 };
 
@@ -188,6 +189,7 @@ struct plan {
         region_fault_us; /* mean length of a fault of the links between regions; 0: none comes */
     bool has_healthy_regions; /* nothing else goes wrong */
     enum plan_removal removal;
+    bool resizes; /* as PLAN_RESIZING */
 };
 
 /* Draws the plan of `seed`. */
@@ -198,6 +200,12 @@ void plan_text(const struct plan *plan, struct buf *out);
 
 /* Makes one of PLAN_REMOVING of a plan that is drawn as usual (plan_removing.c). */
 void plan_removing_draw(struct plan *plan);
+
+/* The mode whose plan a seed of PLAN_RESIZING begins with. */
+enum plan_mode plan_resizing_base(uint64_t seed);
+
+/* Makes one of PLAN_RESIZING of such a plan. */
+void plan_resizing_draw(struct plan *plan);
 
 /* True if the last region goes as a whole. The others keep their members then. */
 static inline bool plan_removes_a_region(const struct plan *plan) {

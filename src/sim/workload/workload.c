@@ -161,7 +161,11 @@ static uint32_t draw_key(struct workload *workload) {
     return (uint32_t)prng_below(&workload->prng, workload->plan->keys);
 }
 
+/* 0, the node's own, where the counts change: no fixed number promises the same throughout. */
 static uint32_t draw_quorum(struct workload *workload) {
+    if (workload->plan->resizes) {
+        return 0;
+    }
     return 1 + (uint32_t)prng_below(&workload->prng, workload->plan->world.node.n);
 }
 

@@ -63,7 +63,8 @@ static void bare_request_text(const struct op *op, struct buf *out) {
         blob_text(out, op->key);
         break;
     case CLIENT_ADOPTED:
-        mem_printf(out, "ADOPTED ");
+    case CLIENT_SET_REPLICAS:
+        mem_printf(out, "%s ", op->kind == CLIENT_ADOPTED ? "ADOPTED" : "SET REPLICAS");
         blob_text(out, op->key);
         break;
     case CLIENT_LEAVE:

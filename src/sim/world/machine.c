@@ -93,7 +93,7 @@ static size_t homes_seen_by(struct world *world, uint32_t i, const struct blob *
         return 0;
     }
     uint16_t slot = node_slot(node, key->bytes, key->len);
-    node_preflist(node, slot_partition(slot, node_partitions(node)), list, world->conf.node.n,
+    node_preflist(node, slot_partition(slot, node_partitions(node)), list, node_live(node)->conf->n,
                   &homes);
     for (size_t k = 0; out != NULL && k < homes; k++) {
         struct member_view view;
@@ -115,11 +115,11 @@ static void note_region(struct world *world, uint32_t i, struct op *op) {
     for (uint32_t p = first; p < (op->key == NULL ? partitions : first + 1U); p++) {
         uint16_t list[PREFLIST_MAX_N];
         size_t homes = 0;
-        node_preflist(machine->node, (uint16_t)p, list, world->conf.node.n, &homes);
+        node_preflist(machine->node, (uint16_t)p, list, node_live(machine->node)->conf->n, &homes);
         for (size_t k = 0; k < homes; k++) {
             struct member_view view;
             node_member(machine->node, list[k], clock_read(&machine->clock, world->now_us), &view);
-            if (region_compare(view.zone, machine->conf.zone) != 0) {
+            if (region_compare(view.zone, machine->conf.zone, "") != 0) {
                 op->region = WORLD_ANY_REGION;
             }
         }
@@ -134,7 +134,7 @@ void machine_note_homes(struct world *world, uint32_t i, struct op *op) {
     bool reads = op->kind == CLIENT_READ;
     size_t least = op->key == NULL ? 0 : homes_seen_by(world, i, op->key, reads ? NULL : homes);
     size_t count = least;
-    if (world->machines[i].conf.has_regions && world->machines[i].node != NULL) {
+    if (world->conf.region_sizes[0] > 0 && world->machines[i].node != NULL) {
         note_region(world, i, op);
     }
     for (uint32_t k = 0; !reads && k < world->conf.nodes; k++) {
@@ -640,6 +640,9 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
     }
     if (err == RD_OK) {
         err = node_new(&conf, &setup, &machine->node, machine->start_reason);
+    }
+    if (err == RD_OK && machine->world->conf.has_default_quorums) {
+        mem_must(node_set_quorum(machine->node, 0, 0));
     }
     for (size_t i = 0; i < loaded; i++) {
         blob_unref(*metas[i].row);

@@ -75,7 +75,8 @@ struct world *world_new(const struct world_conf *conf) {
         machine->conf.port = WORLD_CLUSTER_PORT - 10000;
         machine->conf.cluster_port = WORLD_CLUSTER_PORT;
         if (conf->region_sizes[0] > 0) {
-            machine->conf.has_regions = true;
+            machine->conf.has_regions = !conf->founds_without_regions || i >= conf->region_sizes[0];
+            machine->conf.n = machine->conf.has_regions ? conf->node.n : 3;
             network_set_region(world->network, i, world_conf_region(conf, i));
             snprintf(machine->conf.zone, sizeof machine->conf.zone, "r%u/%u",
                      world_conf_region(conf, i), conf->zones > 1 ? i % conf->zones : i);
@@ -404,8 +405,9 @@ uint64_t world_answer_us(const struct world *world, const struct op *op) {
     const struct machine *machine = &world->machines[op->node];
     const uint64_t far_us = /* by its clock, which may drift */
         machine->far_until_us >= op->asked_us ? machine->far_more_us * 9 / 8 : 0;
-    more_us +=
-        op->kind == CLIENT_STRICT ? STRICT_PATIENCE_US + 2 * (world->conf.answer_us + far_us) : 0;
+    more_us += op->kind == CLIENT_STRICT || op->kind == CLIENT_SET_REPLICAS
+                   ? STRICT_PATIENCE_US + 2 * (world->conf.answer_us + far_us)
+                   : 0;
     /* A barrier comes before the scan, and the owner's deletions after it (barrier.h). */
     more_us += op->kind == CLIENT_FLUSH && op->is_strict ? 2 * (world->conf.answer_us + far_us) : 0;
     return (world->conf.answer_us + far_us) * (looks ? SCAN_LOCATE_TIMEOUTS + 1 : 1) + more_us +

@@ -23,6 +23,8 @@ struct world_conf {
     /* So many machines in a row are in each region, with `zones` each, or one for each machine. All
      * 0: the cluster has no regions. */
     uint32_t region_sizes[WORLD_MOST_REGIONS];
+    bool founds_without_regions; /* the machines of the first one have `regions no`, and N=3 */
+    bool has_default_quorums;    /* nodes choose R and W as without the directives */
     uint32_t group_size;   /* so many nodes in a row have one replica group; 0: none has any */
     struct node_conf node; /* of each; seeds and meta rows are filled in: every node is a seed */
     struct network_conf network;

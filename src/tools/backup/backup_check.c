@@ -8,6 +8,7 @@
 #include "compat/compat.h"
 #include "replication/cluster/bootstrap/birth.h"
 #include "replication/values/hint.h"
+#include "replication/values/ring/region.h"
 #include "replication/version/bytes.h"
 #include "store/common/disk.h"
 #include "store/common/row.h"
@@ -87,11 +88,35 @@ static bool has_zone(const struct certificate *certificate, const struct member 
            !node_id_is_estate(&member->id);
 }
 
-/* With regions a key has one replica in each zone at most. */
+/* Those that each key has at least, also in the middle of a change. */
+static unsigned count_by_record(const struct backup *backup,
+                                const struct certificate *certificate) {
+    const struct replica_record *record = &certificate->layout.record;
+    struct replica_table held = {0};
+    for (uint16_t i = 0; i < backup->members.count; i++) {
+        const struct member *member = &backup->members.items[i];
+        const struct resp_slice region = replica_table_has_regions(&record->new_table)
+                                             ? region_of_zone(member->zone, record->first_region)
+                                             : resp_slice_text("");
+        const uint32_t count = replica_table_get(&held, region);
+        if (certificate_has_holder(certificate, &member->id) && !node_id_is_estate(&member->id) &&
+            count < replica_table_get(&record->new_table, region) &&
+            (!replica_record_is_open(record) ||
+             count < replica_table_get(&record->old_table, region))) {
+            replica_table_add(&held, region);
+        }
+    }
+    return replica_table_sum(&held);
+}
+
+/* Without a record, and with regions, a key has one replica in each zone at most. */
 static unsigned count_replicas(const struct backup *backup, const struct node_conf *conf,
                                const struct certificate *certificate) {
     const struct member *members = backup->members.items;
     unsigned zones = 0;
+    if (certificate->layout.record.version != 0) {
+        return count_by_record(backup, certificate);
+    }
     for (uint16_t i = 0; conf->has_regions && i < backup->members.count; i++) {
         bool is_new = has_zone(certificate, &members[i]);
         for (uint16_t j = 0; j < i && is_new; j++) {

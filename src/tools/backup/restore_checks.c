@@ -25,7 +25,10 @@ static enum rd_err check_members(const struct restore *restore, const struct bac
     for (size_t i = 0; i < members; i++) {
         missing += backups_of(restore, buf_data(&newest->holders) + i * NODE_ID_BYTES) == 0;
     }
-    bool may_lack_keys = missing > 0 && missing >= newest->replicas;
+    bool may_lack_keys = false;
+    for (size_t i = 0; i < restore->count; i++) { /* the replicas may have changed between them */
+        may_lack_keys |= missing > 0 && missing >= restore->backups[i].replicas;
+    }
     if (may_lack_keys && restore->name == NULL && !restore->force) {
         return disk_say(RD_ECONF, reason,
                         "the backups of %zu of %zu nodes are missing, so some keys may be in none "

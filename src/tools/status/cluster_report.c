@@ -167,6 +167,10 @@ static void note_quorums(const char *info, struct report_member *member) {
     member->n = checked(info_text_number(info, "replication_factor"));
     member->r = checked(info_text_number(info, "read_quorum"));
     member->w = checked(info_text_number(info, "write_quorum"));
+    info_text(info, "replicas", member->replicas, sizeof member->replicas);
+    info_text(info, "replicas_step", member->replicas_step, sizeof member->replicas_step);
+    info_text(info, "replicas_waits_for", member->replicas_waits_for,
+              sizeof member->replicas_waits_for);
     if (read_region(info, 0, &own)) {
         memcpy(member->region, own.name, sizeof member->region);
         member->region_replicas = own.replicas;

@@ -46,6 +46,7 @@ struct report_member {
     char region[272];               /* empty: the cluster has none */
     int64_t region_replicas;
     char strict[256], without_vote[256]; /* numbers of databases, with commas */
+    char replicas[272], replicas_step[16], replicas_waits_for[48]; /* as in INFO */
 };
 
 struct report_region {

@@ -132,14 +132,27 @@ static enum rd_err advise_on_region(const struct report_region *region, struct b
     return RD_OK;
 }
 
+static bool zone_names(const struct report_member *member, const struct report_region *region) {
+    const size_t len = strlen(region->name);
+    return strncmp(member->zone, region->name, len) == 0 && member->zone[len] == '/';
+}
+
+/* Zones without a slash are in the region that has more nodes than name it. */
+static bool is_in_region(const struct cluster_report *report, const struct report_member *member,
+                         const struct report_region *region) {
+    int64_t naming = 0;
+    for (size_t i = 0; i < report->count; i++) {
+        naming += zone_names(&report->members[i], region);
+    }
+    return strchr(member->zone, '/') != NULL ? zone_names(member, region) : naming < region->nodes;
+}
+
 /* Such a member is not named: replacing it would be bad advice. */
 static bool is_in_silent_region(const struct cluster_report *report,
                                 const struct report_member *member) {
     for (size_t i = 0; i < report->region_count; i++) {
-        const struct report_region *region = &report->regions[i];
-        const size_t len = strlen(region->name);
-        if (strncmp(member->zone, region->name, len) == 0 && member->zone[len] == '/') {
-            return region->nodes_up == 0;
+        if (is_in_region(report, member, &report->regions[i])) {
+            return report->regions[i].nodes_up == 0;
         }
     }
     return false;
@@ -185,6 +198,14 @@ enum rd_err cluster_report_advise(struct cluster_report *report) {
     if (strcmp(advice.member->status, "removed") == 0) {
         say(&advice, "was removed or replaced, so its view is outdated. Ask another node.");
         return advice.err;
+    }
+    if (advice.member->replicas_waits_for[0] != 0) {
+        advice.err = buf_printf(
+            &report->problems,
+            "The replicas are changing to %s. Step: %s, waiting for node %.8s. Keep all nodes "
+            "running (doc/operate/replicas.md).%c",
+            advice.member->replicas, advice.member->replicas_step,
+            advice.member->replicas_waits_for, 0);
     }
     for (size_t i = 0; i < report->region_count && advice.err == RD_OK; i++) {
         advice.err = advise_on_region(&report->regions[i], &report->problems);

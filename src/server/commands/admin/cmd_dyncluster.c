@@ -8,8 +8,8 @@
 #include "replication/values/ring/slot.h"
 #include "server/clients/call.h"
 #include "server/clock.h"
-#include "server/commands/common/cmd_scan.h"
 #include "server/commands/common/commands.h"
+#include "server/commands/common/options.h"
 #include "server/commands/keys/cmd_select.h"
 #include "server/describe.h"
 #include "server/driver.h"
@@ -228,34 +228,30 @@ enum call_progress cmd_dyncluster_remove(struct call *call) {
     return ask_to_remove(call, &request);
 }
 
-static enum call_progress make_strict_if_empty(struct call *call, const struct scan_result *keys) {
-    struct client_request request = {.op = CLIENT_STRICT, .database = (uint32_t)call->number};
-    if (keys->err != RD_OK) {
-        return call_fail(call, keys->err, keys->text);
+enum call_progress cmd_dyncluster_strict(struct call *call) {
+    const struct server *server = call_server(call);
+    struct client_request request = {.op = CLIENT_STRICT};
+    if (!database_of_arg(call, 2, &request.database)) {
+        return CALL_DONE;
     }
-    if (keys->names.len > 0) {
-        return call_errorf(call,
-                           "ERR database %u has keys, and only an empty one can become strict. "
-                           "Choose another one, or delete them with FLUSHDB",
-                           request.database);
+    if (request.database == 0 && server->config->partitioner != PARTITIONER_DATABASE) {
+        return call_error(call, "ERR database 0 can be strict only with 'partitioner database'");
+    }
+    if (database_set_has(node_live(driver_node(server->driver))->strict_databases,
+                         request.database)) {
+        return call_ok(call);
     }
     return ask_to_decide(call, &request);
 }
 
-enum call_progress cmd_dyncluster_strict(struct call *call) {
-    const struct server *server = call_server(call);
-    struct key_listing all = {0};
-    if (!database_of_arg(call, 2, &all.database)) {
+enum call_progress cmd_dyncluster_replicas(struct call *call) {
+    char text[REPLICA_TABLE_TEXT_BYTES];
+    if (!words_join(call, 2, text, sizeof text)) {
         return CALL_DONE;
     }
-    if (all.database == 0 && server->config->partitioner != PARTITIONER_DATABASE) {
-        return call_error(call, "ERR database 0 can be strict only with 'partitioner database'");
-    }
-    if (database_set_has(node_live(driver_node(server->driver))->strict_databases, all.database)) {
-        return call_ok(call);
-    }
-    call->number = all.database;
-    return scan_list(call, &all, make_strict_if_empty);
+    struct client_request request = {
+        .op = CLIENT_SET_REPLICAS, .key = text, .key_len = strlen(text)};
+    return ask_to_decide(call, &request);
 }
 
 enum call_progress cmd_dyncluster_ring(struct call *call) {

@@ -5,6 +5,7 @@
 #include "replication/node.h"
 #include "server/clients/call.h"
 #include "server/commands/common/commands.h"
+#include "server/commands/common/options.h"
 #include "server/config/config.h"
 #include "server/describe.h"
 #include "server/driver.h"
@@ -53,7 +54,8 @@ static bool read_options(struct call *call, struct outlook_change *change) {
             return false;
         }
     }
-    if (call_server(call)->config->regions && strcspn(change->zone, "/") == 0) {
+    if (node_live(driver_node(call_server(call)->driver))->conf->has_regions &&
+        strcspn(change->zone, "/") == 0) {
         call_error(call, "ERR this cluster has regions: add ZONE REGION/ZONE, or ZONE REGION for "
                          "nodes in a new zone each");
         return false;
@@ -65,12 +67,14 @@ static bool read_change(struct call *call, struct outlook_change *change) {
     static const char *const words[] = {[OUTLOOK_JOIN] = "join",
                                         [OUTLOOK_LEAVE] = "leave",
                                         [OUTLOOK_REMOVE] = "remove",
-                                        [OUTLOOK_REPLACE] = "replace"};
+                                        [OUTLOOK_REPLACE] = "replace",
+                                        [OUTLOOK_REPLICAS] = "replicas"};
     size_t kind = 0;
     while (kind < sizeof words / sizeof words[0] && !call_arg_is(call, 2, words[kind])) {
         kind++;
     }
-    if (kind == sizeof words / sizeof words[0] || (kind != OUTLOOK_JOIN && call->argc != 4)) {
+    if (kind == sizeof words / sizeof words[0] ||
+        (kind != OUTLOOK_JOIN && kind != OUTLOOK_REPLICAS && call->argc != 4)) {
         call_error(call, "ERR syntax error");
         return false;
     }
@@ -157,6 +161,13 @@ static uint64_t busiest(const struct outlook *outlook) {
     return most;
 }
 
+static void write_majority(struct resp_writer *w, const char *name, struct outlook_majority of) {
+    char text[32];
+    snprintf(text, sizeof text, "%u of %u", of.needed, of.replicas);
+    resp_write_text(w, name);
+    resp_write_text(w, text);
+}
+
 static void write_plan(struct call *call, const struct outlook *outlook) {
     const struct server *server = call_server(call);
     struct resp_writer *w = call_reply(call);
@@ -165,7 +176,8 @@ static void write_plan(struct call *call, const struct outlook *outlook) {
     const uint64_t uncompressed = stats.row_bytes + stats.run_bytes - stats.run_stored_bytes;
     double key_bytes = stats.live_keys == 0 ? 0 : (double)uncompressed / (double)stats.live_keys;
     double rate = (double)server->config->handoff_rate;
-    resp_write_map(w, 6);
+    const bool has_majorities = outlook->after.replicas != 0;
+    resp_write_map(w, has_majorities ? 10 : 6);
     write_number(w, "partitions", outlook->partitions);
     write_number(w, "keys", outlook->keys);
     write_number(w, "bytes", (uint64_t)((double)outlook->keys * key_bytes));
@@ -173,6 +185,12 @@ static void write_plan(struct call *call, const struct outlook *outlook) {
                  rate == 0 ? 0 : (uint64_t)((double)busiest(outlook) * key_bytes / rate + 1));
     write_moves(w, outlook, key_bytes);
     write_balance(w, outlook);
+    if (has_majorities) {
+        write_majority(w, "strict-needs-before", outlook->before);
+        write_majority(w, "strict-needs-during", outlook->during);
+        write_majority(w, "strict-needs-after", outlook->after);
+        write_number(w, "strict-crosses-regions", outlook->is_far);
+    }
 }
 
 enum call_progress cmd_dyncluster_plan(struct call *call) {
@@ -180,10 +198,14 @@ enum call_progress cmd_dyncluster_plan(struct call *call) {
     struct outlook_change change;
     struct outlook outlook;
     char why[OUTLOOK_REASON_BYTES];
-    if (!read_change(call, &change)) {
+    char table[REPLICA_TABLE_TEXT_BYTES];
+    if (!read_change(call, &change) ||
+        (change.kind == OUTLOOK_REPLICAS && !words_join(call, 3, table, sizeof table))) {
         return CALL_DONE;
     }
-    enum rd_err err = node_plan(node, &change, call->argv[3], &outlook, why);
+    const struct resp_slice subject =
+        change.kind == OUTLOOK_REPLICAS ? resp_slice_text(table) : call->argv[3];
+    enum rd_err err = node_plan(node, &change, subject, &outlook, why);
     if (err == RD_OK) {
         write_plan(call, &outlook);
     } else if (err == RD_ECONF) {

@@ -115,15 +115,18 @@ enum call_progress cmd_shutdown(struct call *call) {
 
 /* ---- CONFIG ----------------------------------------------------------------------------------------- */
 
-/* A quorum that is not set is shown as the number in force. */
+/* A quorum that is not set is shown as the number in force, and so are the cluster's replicas. */
 static void emit(void *arg, const char *name, const char *value) {
     struct call *call = arg;
     struct resp_writer *w = call_reply(call);
+    const struct node_conf *conf = node_live(driver_node(call_server(call)->driver))->conf;
     const bool is_r = strcmp(name, "read-quorum") == 0;
     char number[12];
     if ((is_r || strcmp(name, "write-quorum") == 0) && strcmp(value, "0") == 0) {
-        const struct node_conf *conf = node_live(driver_node(call_server(call)->driver))->conf;
         snprintf(number, sizeof number, "%u", is_r ? conf->r : conf->w);
+        value = number;
+    } else if (strcmp(name, "replication-factor") == 0) {
+        snprintf(number, sizeof number, "%u", conf->n);
         value = number;
     }
     resp_write_text(w, name);
@@ -172,10 +175,14 @@ enum call_progress cmd_config_set(struct call *call) {
         pairs[i] = call->argv[2 + 2 * i];
         pairs[count + i] = call->argv[3 + 2 * i];
     }
+    struct config *config = call_server(call)->config;
+    const uint32_t n = node_live(driver_node(call_server(call)->driver))->conf->n;
+    if (config->replication_factor < n) { /* R and W are checked against it */
+        config->replication_factor = n;
+    }
     size_t failed = 0;
     char reason[CONFIG_REASON_BYTES] = "";
-    enum rd_err err =
-        config_set(call_server(call)->config, pairs, pairs + count, count, &failed, reason);
+    enum rd_err err = config_set(config, pairs, pairs + count, count, &failed, reason);
     free(pairs);
     for (size_t i = 2; i < call->argc && err == RD_OK; i += 2) {
         if (call_arg_is(call, i, "requirepass")) {

@@ -63,6 +63,7 @@ command_fn cmd_dyncluster_repair;
 command_fn cmd_dyncluster_strict;
 command_fn cmd_dyncluster_remove;
 command_fn cmd_dyncluster_replace;
+command_fn cmd_dyncluster_replicas;
 command_fn cmd_dyncluster_ring;
 command_fn cmd_dyncluster_hints;
 command_fn cmd_dyncluster_join;

@@ -110,3 +110,18 @@ bool timeout_parse(struct call *call, size_t index, int64_t *out) {
     }
     return true;
 }
+
+bool words_join(struct call *call, size_t first, char *out, size_t size) {
+    size_t len = 0;
+    for (size_t i = first; i < call->argc; i++) {
+        const struct resp_slice word = call->argv[i];
+        if (word.len == 0 || word.len >= size - len || memchr(word.data, 0, word.len) != NULL) {
+            call_error(call, "ERR syntax error");
+            return false;
+        }
+        memcpy(out + len, word.data, word.len);
+        len += word.len;
+        out[len++] = i + 1 < call->argc ? ' ' : '\0';
+    }
+    return true;
+}

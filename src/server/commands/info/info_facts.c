@@ -202,6 +202,7 @@ static void gather_cluster(const struct server *server, struct info_facts *facts
     facts->cluster.has_hints = facts->node.hints_pending > 0;
     facts->cluster.max_hint_bytes = server->config->max_hint_bytes;
     gather_strict(node, facts);
+    node_replicas(node, &facts->replicas);
 }
 
 /* What the clock of an offline member shows is not known. */

@@ -85,6 +85,7 @@ struct info_facts {
         bool ready;
         uint32_t partitions_failing, strict_failing;
     } cluster;
+    struct replicas_view replicas;
     struct info_databases strict, voteless;
 };
 

@@ -48,6 +48,8 @@ function problems(now, earlier) {
     ...regions.map(region => ['warn', region.behindMs >= BEHIND_MS &&
                                       `Region ${region.name} is ${duration(region.behindMs / 1000)} behind.`]),
     ['warn', members.length === 0 && node.members_up < node.members && 'Not all members are up.'],
+    ['warn', node.replicas_changing === 1 && `The replicas are changing to ${node.replicas}. ` +
+             `Step: ${node.replicas_step}, waiting for node ${node.replicas_waits_for.slice(0, 8)}.`],
     ['warn', node.strict_without_vote && `This node has no vote yet in strict database ${node.strict_without_vote}. ` +
              'It gets one when all other home replicas are online.'],
     ['warn', node.disk_full === 0 && node.disk_available_bytes < node.disk_total_bytes / 10 &&

@@ -96,6 +96,37 @@ static void tell_member_goes_offline(struct cluster *model) {
     end(&s);
 }
 
+/* Both sides of a cut have written, so there are siblings and counters with several parts. The
+ * checker of strict databases does not know these keys, so it is not told of the change. */
+static void tell_used_database(struct cluster *model) {
+    struct stage s = begin_ordinary(model);
+    const struct client_request request = {.op = CLIENT_STRICT};
+    stage_ask(&s, s.a, "SET gone 1\nSET lock me PX 60000", "OK OK");
+    cluster_isolate(s.cluster, s.a);
+    cluster_heal(s.cluster, s.a, s.d);
+    cluster_cut(s.cluster, s.d, s.b);
+    cluster_cut(s.cluster, s.d, s.c);
+    cluster_cut(s.cluster, s.d, s.e);
+    cluster_elapse_ms(s.cluster, NOTICE_MS);
+    stage_ask(&s, s.a, "INCR n\nSET s a\nRPUSH q a\nDEL gone", "1 OK 1 1");
+    stage_ask(&s, s.b, "INCR n\nSET s b\nRPUSH q b", "1 OK 1");
+    cluster_heal_all(s.cluster);
+    cluster_elapse_ms(s.cluster, 2 * NOTICE_MS);
+    struct op *op = cluster_ask(s.cluster, &(struct op){.kind = CLIENT_USERS, .given = &request});
+    cluster_expect_outcome(s.cluster, op, RD_OK);
+    cluster_expect_true(s.cluster,
+                        is_strict_at(&s, s.e) && op->answered_us - op->asked_us < 1000000,
+                        "it is strict within a second");
+    cluster_await_votes(s.cluster, 0);
+    cluster_crash(s.cluster, s.a);
+    cluster_elapse_ms(s.cluster, NOTICE_MS);
+    stage_ask(&s, s.e, "INCR n\nAPPEND s c\nLLEN q\nEXISTS gone\nSETNX lock you", "3 2 2 0 0");
+    cluster_expect(s.cluster, s.d, "s", "bc");
+    cluster_elapse_ms(s.cluster, 60000);
+    stage_ask(&s, s.e, "SETNX lock you", "1");
+    cluster_stop(&s.cluster);
+}
+
 static void tell_founders_disagree(struct cluster *model) {
     (void)model;
     struct world_conf conf;
@@ -124,6 +155,8 @@ static const struct scenario scenarios[] = {
      tell_strict_before_a_hint},
     {"strict_without_a_member", "a member that goes offline holds the change up until it is back",
      0, tell_member_goes_offline},
+    {"used_database_becomes_strict", "a database keeps its keys when it becomes strict", 0,
+     tell_used_database},
     {"founders_disagree_on_strict", "nodes with different strict-databases found no cluster", 0,
      tell_founders_disagree},
 };

@@ -152,7 +152,7 @@ START_TEST(damaged_rows_are_refused) {
         for (size_t at = 0; at < row->len; at++)
             for (uint8_t bit = 1; bit != 0; bit <<= 1) { /* the store's checksum guards the rest */
                 enum rd_err err = try_row(row, row->len, at, bit);
-                bool fixed = at >= 1 && at < 1 + settings;
+                bool fixed = at >= 2 && at < 1 + settings; /* N comes from the row */
                 ck_assert(fixed ? err == RD_ECONF : err == RD_OK || err == RD_ECORRUPT);
             }
         if (!born) {
@@ -166,10 +166,10 @@ END_TEST
 
 /* What the birth has fixed stays, also where no peer is there to object. */
 START_TEST(settings_are_fixed_at_birth) {
-    static const char *const names[] = {"replication-factor", "partitioner", "conflict-resolution",
-                                        "partitions", "partitions"};
-    static const char *const before[] = {"3", "crc16", "siblings", "16", "16"};
-    static const char *const now[] = {"4", "md5", "last-write-wins", "32", "4096"};
+    static const char *const names[] = {"partitioner", "conflict-resolution", "partitions",
+                                        "partitions"};
+    static const char *const before[] = {"crc16", "siblings", "16", "16"};
+    static const char *const now[] = {"md5", "last-write-wins", "32", "4096"};
     const struct node_setup node_setup = {.seed = {9, 9, 9, 9}};
     start_born();
     for (size_t i = 0; i <= sizeof(names) / sizeof(names[0]); i++) {
@@ -178,13 +178,14 @@ START_TEST(settings_are_fixed_at_birth) {
         char reason[256] = "", expected[256];
         conf.meta_identity = rig_row(&rig, 2, "identity");
         conf.meta_birth = rig_row(&rig, 2, "birth");
-        conf.n += i == 0;
-        conf.partitioner ^= i == 1;
-        conf.conflict_resolution ^= i == 2;
-        conf.partitions = i == 3 ? conf.partitions * 2 : i == 4 ? 4096 : conf.partitions;
+        conf.n++; /* the stored one counts */
+        conf.partitioner ^= i == 0;
+        conf.conflict_resolution ^= i == 1;
+        conf.partitions = i == 2 ? conf.partitions * 2 : i == 3 ? 4096 : conf.partitions;
         enum rd_err err = node_new(&conf, &node_setup, &node, reason);
         if (i == sizeof(names) / sizeof(names[0])) {
             ck_assert_int_eq(err, RD_OK);
+            ck_assert_uint_eq(node_live(node)->conf->n, 3);
             node_free(&node);
             break;
         }

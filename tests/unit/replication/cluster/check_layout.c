@@ -47,7 +47,7 @@ static struct resp_slice packed(const struct layout *layout, bool for_disk, stru
 static bool tell(struct layout *to, const struct layout *from) {
     struct buf bytes = {0};
     bool changed;
-    ck_assert_int_eq(layout_merge(to, packed(from, false, &bytes), PLACES, &changed), RD_OK);
+    ck_assert_int_eq(layout_merge(to, packed(from, false, &bytes), PLACES, 1, &changed), RD_OK);
     buf_free(&bytes);
     return changed;
 }
@@ -92,7 +92,8 @@ START_TEST(a_place_goes_when_that_is_on_disk) {
     ck_assert_int_eq(layout_promise(&layout, 3, PLACES, &one), RD_OK);
     ck_assert(!layout_holder(&layout, 3, &holder)); /* for everybody it is as it was, */
     ck_assert(!tell(&other, &layout));
-    ck_assert_int_eq(layout_merge(&disk, packed(&layout, true, &bytes), PLACES, &changed), RD_OK);
+    ck_assert_int_eq(layout_merge(&disk, packed(&layout, true, &bytes), PLACES, 1, &changed),
+                     RD_OK);
     expect_holder(&disk, 3, 1); /* but not after a restart */
     layout_give(&layout, 3);
     expect_holder(&layout, 3, 1);
@@ -178,7 +179,7 @@ START_TEST(noise_is_refused_or_makes_sense) {
         for (unsigned i = 0; i <= prng_below(&prng, 3); i++)
             copy[prng_below(&prng, len)] = (uint8_t)prng_below(&prng, 256);
         struct resp_slice noise = {copy, prng_chance(&prng, 1, 2) ? len : prng_below(&prng, len)};
-        enum rd_err err = layout_merge(&to, noise, PLACES, &changed);
+        enum rd_err err = layout_merge(&to, noise, PLACES, 1, &changed);
         ck_assert(err == RD_OK || err == RD_EPROTO);
         if (err == RD_EPROTO)
             ck_assert(!changed && to.hash == 0 && to.member_count == 0 && to.places == NULL);
@@ -201,10 +202,10 @@ START_TEST(without_memory_it_is_told_again) {
         struct layout to = {0};
         bool changed;
         oom_fail_at(n);
-        enum rd_err err = layout_merge(&to, all, PLACES, &changed);
+        enum rd_err err = layout_merge(&to, all, PLACES, 1, &changed);
         bool failed = oom_stop();
         ck_assert_int_eq(err, failed ? RD_ENOMEM : RD_OK);
-        ck_assert_int_eq(layout_merge(&to, all, PLACES, &changed), RD_OK);
+        ck_assert_int_eq(layout_merge(&to, all, PLACES, 1, &changed), RD_OK);
         ck_assert_uint_eq(to.hash, from.hash);
         layout_free(&to);
         if (!failed)
@@ -212,6 +213,26 @@ START_TEST(without_memory_it_is_told_again) {
     }
     layout_free(&from);
     buf_free(&bytes);
+}
+END_TEST
+
+/* One node has moved a place that the other, which has widened its layout, has not heard of. */
+START_TEST(layouts_of_two_widths_merge) {
+    struct replica_record record = {
+        .version = 1, .step = REPLICAS_ANNOUNCED, .founded_n = 1, .old_n = 1};
+    struct layout narrow = {0}, wide = {0};
+    ck_assert_ptr_null(replica_table_parse(resp_slice_text("1"), &record.old_table));
+    ck_assert_ptr_null(replica_table_parse(resp_slice_text("3"), &record.new_table));
+    give(&narrow, 2, 1);
+    give(&wide, 5, 2);
+    ck_assert_int_eq(layout_set_record(&wide, &record, PLACES), RD_OK);
+    ck_assert(tell(&wide, &narrow) && tell(&narrow, &wide) && !tell(&wide, &narrow));
+    ck_assert_uint_eq(narrow.hash, wide.hash);
+    expect_holder(&narrow, 2 * 3, 1);
+    expect_holder(&narrow, 5 * 3, 2);
+    layout_check(&narrow);
+    layout_free(&narrow);
+    layout_free(&wide);
 }
 END_TEST
 
@@ -224,6 +245,7 @@ int main(void) {
     tcase_add_loop_test(tcase, whoever_hears_the_same_knows_the_same, 0, 20);
     tcase_add_loop_test(tcase, noise_is_refused_or_makes_sense, 0, 4);
     tcase_add_test(tcase, without_memory_it_is_told_again);
+    tcase_add_test(tcase, layouts_of_two_widths_merge);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

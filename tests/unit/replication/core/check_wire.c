@@ -82,6 +82,7 @@ static const struct {
     [WIRE_USAGE] = {"USAGE", "nbnnnnb"},
     [WIRE_PULL] = {"PULL", "nbbbn"},
     [WIRE_PULL_ANSWER] = {"PULL-ANSWER", "nnbb"},
+    [WIRE_REPLICAS] = {"REPLICAS", "nn"},
     [WIRE_STRICT] = {"STRICT", "nn"},
     [WIRE_SURVEY] = {"SURVEY", "nb"},
     [WIRE_SURVEY_ANSWER] = {"SURVEY-ANSWER", "nbnbb"},

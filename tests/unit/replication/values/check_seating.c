@@ -39,8 +39,8 @@ static struct cluster cluster_of(const struct layout *layout) {
 }
 
 static enum rd_err seat(const struct cluster *cluster, uint32_t n, struct seating *out) {
-    return seating_make_regions(cluster->members, cluster->names, cluster->count, PARTITIONS, n,
-                                out);
+    return seating_make(cluster->members, cluster->names, cluster->count, PARTITIONS,
+                        &(struct seating_rule){.n = n, .has_regions = true}, out);
 }
 
 START_TEST(regions_share_the_replicas) {

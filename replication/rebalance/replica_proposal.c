@@ -1,0 +1,167 @@
+/* Which changes of replica counts are allowed. See replica_proposal.h. */
+#include "replication/rebalance/replica_proposal.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/text.h"
+
+__attribute__((format(printf, 2, 3))) static enum rd_err refuse_with(char why[BIRTH_WHY_BYTES],
+                                                                     const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(why, BIRTH_WHY_BYTES, format, args);
+    va_end(args);
+    return RD_EREFUSED;
+}
+
+void replica_proposal_current(const struct coordinator *co, struct replica_table *out) {
+    const struct placement *placement = co->placement;
+    uint16_t wanted[PREFLIST_MAX_N];
+    *out = co->birth->certificate.layout.record.new_table;
+    if (out->count == 0 && placement->regions == NULL) {
+        out->rows[out->count++].replicas = (uint8_t)co->core->conf.n;
+    } else if (out->count == 0) {
+        for (size_t i = placement_wanted(placement, 0, wanted); i > 0; i--) {
+            replica_table_add(out, resp_slice_text(placement->regions[wanted[i - 1]].name));
+        }
+    }
+}
+
+/* All members must know of regions before a far one has a replica, or they would fold counters
+ * without asking it. So this is a change of its own. */
+static enum rd_err name_first_region(const struct placement *placement,
+                                     struct replica_record *record, char why[BIRTH_WHY_BYTES]) {
+    const char *name = record->new_table.rows[0].region;
+    size_t count = 0;
+    const struct ring_member *members = ring_members(placement_seating(placement)->ring, &count);
+    if (record->new_table.count > 1) {
+        return refuse_with(why,
+                           "first name the region of the present nodes, with DYNCLUSTER REPLICAS "
+                           "NAME %u. Then add the nodes of the others",
+                           record->old_n);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (region_compare(members[i].zone, "", name) != 0) {
+            return refuse_with(why,
+                               "a node has 'zone %s', which names another region. Use that name, "
+                               "or have the node leave and join with a zone without a slash",
+                               members[i].zone);
+        }
+    }
+    memcpy(record->first_region, name, RING_ZONE_BYTES);
+    memcpy(record->old_table.rows[0].region, name, RING_ZONE_BYTES);
+    return RD_OK;
+}
+
+static unsigned count_nodes(const struct placement *placement, const char *region) {
+    unsigned nodes = 0;
+    for (size_t i = 0; i < placement->present; i++) {
+        nodes += placement->regions == NULL ||
+                 strcmp(placement->regions[placement->to_member[i]].name, region) == 0;
+    }
+    return nodes;
+}
+
+static enum rd_err check_nodes(const struct placement *placement, const struct replica_table *table,
+                               char why[BIRTH_WHY_BYTES]) {
+    for (const struct replica_table_row *row = table->rows; row < table->rows + table->count;
+         row++) {
+        const unsigned nodes = count_nodes(placement, row->region);
+        if (nodes < row->replicas) {
+            return refuse_with(why, "each replica needs a node, and %s%s has %u: add nodes first",
+                               row->region[0] != '\0' ? "region " : "the cluster", row->region,
+                               nodes);
+        }
+    }
+    return RD_OK;
+}
+
+/* A region that has no node left does not count. */
+static bool has_more_somewhere(const struct placement *placement, const struct replica_table *table,
+                               const struct replica_table *other) {
+    for (size_t i = 0; i < table->count; i++) {
+        const struct replica_table_row *row = &table->rows[i];
+        if (row->replicas > replica_table_get(other, resp_slice_text(row->region)) &&
+            count_nodes(placement, row->region) > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum rd_err check_tables(const struct coordinator *co, struct replica_record *record,
+                                char why[BIRTH_WHY_BYTES]) {
+    const bool names_regions = replica_table_has_regions(&record->new_table);
+    char text[REPLICA_TABLE_TEXT_BYTES];
+    enum rd_err err = RD_OK;
+    if (co->core->conf.group != 0) {
+        return refuse_with(why, "a cluster with replica groups cannot change its replicas");
+    }
+    if (co->core->conf.has_regions && !names_regions) {
+        return refuse_with(why, "this cluster has regions: give the replicas of each, now %s",
+                           replica_table_show(&record->old_table, text));
+    }
+    if (!co->core->conf.has_regions && names_regions) {
+        err = name_first_region(co->placement, record, why);
+    }
+    err = err != RD_OK ? err : check_nodes(co->placement, &record->new_table, why);
+    /* Places would end before others are made, and leave fewer copies than either table has. */
+    if (err == RD_OK && has_more_somewhere(co->placement, &record->new_table, &record->old_table) &&
+        has_more_somewhere(co->placement, &record->old_table, &record->new_table)) {
+        return refuse_with(why,
+                           "add replicas first, and take others away with a second command. Name "
+                           "all regions that keep theirs, now %s",
+                           replica_table_show(&record->old_table, text));
+    }
+    return err;
+}
+
+enum rd_err replica_proposal_make(const struct coordinator *co, struct resp_slice text,
+                                  struct replica_record *out, char why[BIRTH_WHY_BYTES]) {
+    const struct replica_record *last = &co->birth->certificate.layout.record;
+    const struct node_conf *conf = &co->core->conf;
+    *out = *last;
+    const char *wrong = replica_table_parse(text, &out->new_table);
+    if (wrong != NULL) {
+        return refuse_with(why, "%s", wrong);
+    }
+    if (co->birth->state != BIRTH_BORN || !placement_is_known(co->placement)) {
+        return refuse_with(why, "the cluster has not been founded yet: write a key first");
+    }
+    replica_proposal_current(co, &out->old_table);
+    /* Regions that share replication-factor by their zones get fixed counts, even the same ones. */
+    if (memcmp(&out->old_table, &out->new_table, sizeof out->new_table) == 0 &&
+        (last->version != 0 || !conf->has_regions)) {
+        return RD_OK;
+    }
+    if (replica_record_is_open(last)) {
+        return refuse_with(why, "the last change of replicas has not ended: see INFO dynamo");
+    }
+    out->version++;
+    out->step = REPLICAS_ANNOUNCED;
+    out->founded_n = last->version != 0 ? last->founded_n : conf->n;
+    out->old_n = conf->n;
+    return check_tables(co, out, why);
+}
+
+enum rd_err replica_proposal_check_members(const struct coordinator *co,
+                                           char why[BIRTH_WHY_BYTES]) {
+    const struct placement *placement = co->placement;
+    bool is_changing = !placement_is_settled(placement);
+    char hex[NODE_ID_HEX + 1];
+    for (size_t i = 0; i < placement->present; i++) {
+        const struct member *member = &co->members->items[placement->to_member[i]];
+        if (!coordinator_healthy(co, placement->to_member[i])) {
+            text_hex(member->id.bytes, NODE_ID_BYTES, hex);
+            (void)refuse_with(
+                why, "all members must be online, and node %.8s is not; nothing has changed", hex);
+            return RD_ENOQUORUM;
+        }
+        is_changing |= member_is_filling(member) ||
+                       layout_status(&co->birth->certificate.layout, &member->id) == LAYOUT_LEAVING;
+    }
+    return is_changing ? refuse_with(why, "partitions are moving, or a node is leaving or being "
+                                          "rebuilt: wait until that has ended")
+                       : RD_OK;
+}
