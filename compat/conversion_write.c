@@ -100,6 +100,7 @@ static enum rd_err make_delta(struct writer *writer, const struct ormap_slices *
         slice->context.vector = after;
         slice->context.expiries =
             drops_expiries ? (struct resp_slice){0} : at.left.context.expiries;
+        slice->context.freed = at.left.context.freed;
         slice->mark = slice->is_full ? after : before;
         if (err == RD_OK)
             err = ormap_slices_add(&writer->arena, out, slice);

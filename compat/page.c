@@ -74,7 +74,7 @@ static uint64_t last_expiry(const struct collection *holder, struct btree_entry 
     struct ormap_sibling sibling;
     uint64_t last_ms = 1;
     while (ormap_sibling_next(&entry.value, &sibling))
-        last_ms = later_of(last_ms, ormap_sibling_expires_ms(&sibling, 0, &context));
+        last_ms = later_of(last_ms, ormap_sibling_expires_ms(&sibling, NULL, &context));
     return last_ms;
 }
 

@@ -214,6 +214,57 @@ START_TEST(a_node_of_the_other_release_joins) {
 }
 END_TEST
 
+/* ---- documents ------------------------------------------------------------------------------- */
+
+#define MEMBERS 200 /* of a document of several leaves */
+
+static void add_members(const struct node *node, int first) {
+    struct client client;
+    client_open(&client, node->port);
+    for (int i = first; i < first + MEMBERS; i++)
+        expect_soon(&client, "+OK", "JSON.SET document $.member%d %d", i, i);
+    client_close(&client);
+}
+
+static void install_on_both(struct cluster *c, const char *program) {
+    for (size_t i = 0; i < c->count; i++) {
+        node_install(&c->nodes[i], program);
+        cluster_wait(c);
+    }
+}
+
+/* Only the summaries of this release describe the root. So the last one changes a tree that has
+ * them, and leaves one without a root that has none. */
+START_TEST(each_release_reads_the_documents_of_the_other) {
+    struct cluster *c =
+        cluster_start_as(node_last_server(), 2, SETTINGS "read-quorum 1\nwrite-quorum 1\n");
+    struct node *one = &c->nodes[0];
+    struct node *other = &c->nodes[1];
+    install_on_both(c, NULL);
+    ask_node(one, "+OK", "JSON.SET document $ {}");
+    add_members(one, 0);
+    install_on_both(c, node_last_server());
+    ask_node(other, ":200", "JSON.OBJLEN document");
+    node_stop(other);
+    ask_node(one, ":1", "DEL document");
+    node_stop(one);
+    node_start(other);
+    add_members(other, MEMBERS);
+    node_start(one);
+    cluster_wait(c);
+    WAIT_FOR(node_info(one, "hints_pending") + node_info(other, "hints_pending") == 0);
+    ask_node(other, ":1", "EXISTS document");
+    install_on_both(c, NULL);
+    for (size_t i = 0; i < c->count; i++) {
+        ask_node(&c->nodes[i], ":0", "EXISTS document");
+        ask_node(&c->nodes[i], ":0", "EXISTS document document");
+        ask_node(&c->nodes[i], "+none", "TYPE document");
+        ask_node(&c->nodes[i], ":-2", "TTL document");
+    }
+    cluster_free(&c);
+}
+END_TEST
+
 /* ---- regions --------------------------------------------------------------------------------- */
 
 static void await_everywhere(const struct cluster *c, const char *reply, const char *command) {
@@ -275,6 +326,7 @@ int main(void) {
     tcase_set_timeout(own, 600);
     tcase_add_loop_test(own, nodes_change_their_release_one_by_one, 0, 2);
     tcase_add_loop_test(own, a_node_of_the_other_release_joins, 0, 2);
+    tcase_add_test(own, each_release_reads_the_documents_of_the_other);
     tcase_add_test(own, regions_change_their_release_one_by_one);
     return run_tests(suite);
 }

@@ -69,6 +69,12 @@ enum rd_err collection_show(const struct collection_reader *reader, struct colle
         err = btree_rank(tree, range.low, &first);
     if (err == RD_OK && end > 0 && copy->summary.kinds >> (kind + 1) != 0)
         err = btree_rank(tree, range.high, &end);
+    if (err == RD_OK && copy->may_lack_root)
+        err = btree_find(tree, range.low, &(struct resp_slice){0}); /* it has the empty name */
+    if (err == RD_ENOTFOUND) {
+        end = first;
+        err = RD_OK;
+    }
     if (err == RD_OK)
         *out = (struct collection_shown){end > first ? (enum kind)kind : KIND_STRING, first,
                                          end > first ? end - first : 0};
@@ -81,9 +87,9 @@ static uint64_t lapsed_in_leaf(const struct btree_walk *walk, const struct ormap
     uint64_t last_ms = 0;
     for (uint32_t i = walk->first; i < walk->end; i++) {
         struct resp_slice rest = btree_node_entry(&walk->leaf, i).value;
-        const uint64_t field_ms = ormap_siblings_own_expiry(rest);
+        const struct ormap_sibling field = ormap_siblings_field(rest);
         while (ormap_sibling_next(&rest, &sibling)) {
-            const uint64_t ms = ormap_sibling_expires_ms(&sibling, field_ms, context);
+            const uint64_t ms = ormap_sibling_expires_ms(&sibling, &field, context);
             last_ms = most(last_ms, ms < now_ms ? ms : 0);
         }
     }

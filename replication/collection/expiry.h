@@ -7,6 +7,8 @@
  * 2. A sibling goes by the earliest expiry that covers it. Without one it goes by the deadline that
  *    its writer knew, which it has *inherited*.
  * 3. An expiry is prolonged by each concurrent one whose span begins by its deadline.
+ * 4. Freeing what has expired removes nothing: it returns if another replica has prolonged it.
+ *    ormap_freed.h says how for collections, and values/lifetime.h for strings.
  * None of this reads a clock. tests/models/expiry.py checks it.
  *
  * An expiry without a span covers just the dots that its writer had seen, and of several the newest
@@ -45,6 +47,12 @@ static inline struct expiry_span expiry_span_of(uint64_t since_ms, uint64_t unti
                                                 uint64_t stamp) {
     const uint64_t own_ms = hlc_wall_ms(stamp);
     return (struct expiry_span){since_ms, expiry_passed(until_ms, own_ms) ? own_ms : until_ms};
+}
+
+/* The time of the last stamp before a deadline. Commands are stamped `lag_ms` early, so that a
+ * concurrent SET is newer (replica/new_object.c). */
+static inline uint64_t expiry_until_ms(uint64_t expires_ms, uint64_t lag_ms) {
+    return expires_ms > lag_ms ? expires_ms - lag_ms : expires_ms != 0;
 }
 
 /* Rule 1, for a sibling with that stamp which would expire at `inherited_ms`. */

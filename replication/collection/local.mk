@@ -26,6 +26,7 @@ replication_collection_libcollection_a_SOURCES = \
 	replication/collection/ormap_bytes.h \
 	replication/collection/ormap_check.c \
 	replication/collection/ormap_context.c replication/collection/ormap_context.h \
+	replication/collection/ormap_freed.c replication/collection/ormap_freed.h \
 	replication/collection/ormap_increment.c \
 	replication/collection/ormap_private.h \
 	replication/collection/ormap_join.c \
@@ -59,6 +60,11 @@ QUICK_TESTS += tests/unit/replication/collection/check_ormap_versions
 LONG_TESTS += tests/unit/replication/collection/check_ormap_versions
 tests_unit_replication_collection_check_ormap_versions_SOURCES = tests/unit/replication/collection/check_ormap_versions.c $(ORMAP_RIG)
 tests_unit_replication_collection_check_ormap_versions_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+
+check_PROGRAMS += tests/unit/replication/collection/check_ormap_freed
+LONG_TESTS += tests/unit/replication/collection/check_ormap_freed
+tests_unit_replication_collection_check_ormap_freed_SOURCES = tests/unit/replication/collection/check_ormap_freed.c $(ORMAP_RIG)
+tests_unit_replication_collection_check_ormap_freed_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
 check_PROGRAMS += tests/unit/replication/collection/check_splice
 LONG_TESTS += tests/unit/replication/collection/check_splice

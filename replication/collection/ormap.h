@@ -18,7 +18,8 @@
  *
  * Invariants:
  * 1. Every write takes one dot, also one that only removes. So equal clocks mean equal elements.
- * 2. A vector never covers a write whose effect on the names of its range is missing.
+ * 2. A vector never covers a write whose effect on the names of its range is missing, except for
+ *    what the context says to have freed (ormap_freed.h).
  * 3. The mark of a subtree covers every write that this copy has and that changed a name in it.
  *    It may cover more, so it counts only as far as the vector of the range in question covers it.
  *
@@ -97,11 +98,17 @@ struct ormap_write {
     uint64_t key_expires_ms; /* what new siblings inherit */
     /* Of that EXPIRE, from now on; zeroed: it gets none. With one, `clears` may come with it. */
     struct expiry_span span;
+    /* For the expiries of fields (ormap_sibling.h). Unless it is 0, the other siblings of a name
+     * are given the expiry of an increment. */
+    uint64_t lag_ms;
+
+    /* Only with `clears` (ormap_freed.h): */
+    bool keeps_freed;    /* the key was found empty, or has become so: that is no DEL */
+    bool notes_deletion; /* the contexts get a `freed`, as from level 6 on */
 
     /* Only for increments: */
-    enum kind kind;  /* of the elements */
-    bool keeps_dots; /* the name's other siblings may be given the expiry of an increment */
-    bool is_agreed;  /* all home replicas have just this copy */
+    enum kind kind; /* of the elements */
+    bool is_agreed; /* all home replicas have just this copy */
     /* They all have stored the actor's writes up to this counter, and nothing that this copy
      * lacks. 0: that is not known. */
     uint64_t stable_counter;
@@ -115,11 +122,15 @@ struct ormap_write {
 enum rd_err ormap_write(struct arena *arena, const struct ormap *map,
                         const struct ormap_write *write, struct ormap_update *out);
 
-/* Makes the update of a write that removes the siblings and EXPIREs that have expired at `now_ms`.
- * It changes nothing if there are none. Subtrees in which nothing has expired, or everything, are
- * not read. A command does this first, so that counts and ranks are of what is alive. */
+/* Makes the update of a write that drops the siblings and EXPIREs that have expired at `now_ms`.
+ * Those of a span are freed, and the others removed. It changes nothing if there are none. Subtrees
+ * in which nothing has expired, or everything, are not read. A command does this first, so that
+ * counts and ranks are of what is alive. `deleted`: as in ormap_freed_expire. */
 enum rd_err ormap_purge(struct arena *arena, const struct ormap *map, const struct dot *dot,
-                        uint64_t now_ms, struct ormap_update *out);
+                        uint64_t now_ms, struct resp_slice deleted, struct ormap_update *out);
+
+/* True if an EXPIRE of the clock has passed at `now_ms`. */
+bool ormap_has_passed_expiry(const struct ormap_slices *clock, uint64_t now_ms);
 
 /* Makes the delta of an update that one of these two has made of a map with `clock`: a slice for
  * each edit, and outlines of all other names, whose mark is the writer's vector before it. */

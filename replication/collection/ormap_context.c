@@ -53,7 +53,8 @@ bool ormap_context_is_valid(const struct ormap_context *context) {
 }
 
 bool ormap_context_equal(const struct ormap_context *a, const struct ormap_context *b) {
-    return resp_slice_equal(a->vector, b->vector) && resp_slice_equal(a->expiries, b->expiries);
+    return resp_slice_equal(a->vector, b->vector) && resp_slice_equal(a->expiries, b->expiries) &&
+           resp_slice_equal(a->freed, b->freed);
 }
 
 static enum rd_err join_expiries(struct arena *arena, const struct ormap_context *a,
@@ -83,7 +84,7 @@ static enum rd_err join_expiries(struct arena *arena, const struct ormap_context
 
 enum rd_err ormap_context_join(struct arena *arena, const struct ormap_context *a,
                                const struct ormap_context *b, struct ormap_context *out) {
-    struct ormap_context joined = {.expiries = a->expiries};
+    struct ormap_context joined = *a;
     enum rd_err err = vector_join(arena, b->vector, a->vector, &joined.vector);
     if (err == RD_OK && !resp_slice_equal(a->expiries, b->expiries))
         err = join_expiries(arena, a, b, &joined.expiries);
@@ -177,6 +178,7 @@ enum rd_err ormap_context_with_vector(struct arena *arena, const struct ormap_co
             return RD_ENOMEM;
         at = put_expiry(at, &expiry);
     }
-    *out = (struct ormap_context){vector, bytes_between(first, at)};
+    *out = (struct ormap_context){.vector = vector, .expiries = bytes_between(first, at)};
+    out->freed = (struct resp_slice){(const uint8_t *)"", context->freed.len > 0}; /* of nothing */
     return RD_OK;
 }

@@ -13,6 +13,7 @@
 struct ormap_context {
     struct resp_slice vector;
     struct resp_slice expiries; /* encoded, the newest first */
+    struct resp_slice freed;    /* encoded: see ormap_freed.h */
 };
 
 /* An EXPIRE or a PERSIST. */
@@ -24,13 +25,14 @@ struct ormap_expiry {
     struct expiry_span span;
 };
 
-/* True if both are well-formed and agree; they may come from anywhere. */
+/* True if vector and EXPIREs are well-formed and agree; they may come from anywhere. */
 bool ormap_context_is_valid(const struct ormap_context *context);
 
 /* True if they are the same. */
 bool ormap_context_equal(const struct ormap_context *a, const struct ormap_context *b);
 
-/* Joins two of the same names. An EXPIRE stays if both have it, or if the other has not seen it. */
+/* Joins two of the same names. An EXPIRE stays if both have it, or if the other has not seen it.
+ * `freed` is that of `a`: see ormap_freed_join. */
 enum rd_err ormap_context_join(struct arena *arena, const struct ormap_context *a,
                                const struct ormap_context *b, struct ormap_context *out);
 
@@ -59,7 +61,8 @@ enum rd_err ormap_expiry_encode(struct arena *arena, const struct ormap_expiry *
 enum rd_err ormap_expiries_alive(struct arena *arena, struct resp_slice expiries, uint64_t now_ms,
                                  struct resp_slice *out);
 
-/* The context with `vector` in place of its own, which covers the dots of its EXPIREs. */
+/* The context with `vector` in place of its own, which covers the dots of its EXPIREs. What it has
+ * freed counts as removed from then on. */
 enum rd_err ormap_context_with_vector(struct arena *arena, const struct ormap_context *context,
                                       struct resp_slice vector, struct ormap_context *out);
 

@@ -244,6 +244,7 @@ static enum rd_err set_expiry(struct counter counter, uint64_t expires_ms,
         return RD_OK;
     for (struct resp_slice rest = *siblings; ormap_sibling_next(&rest, &sibling);) {
         sibling.expires_ms = expires_ms;
+        sibling.lag_ms = expires_ms != 0 ? counter.write->lag_ms : 0;
         sibling.stamp += sibling.stamp < HLC_MAX_STAMP; /* all of them, so their order stays */
         if (push(&counter, &sibling) != RD_OK)
             return RD_ENOMEM;
@@ -261,7 +262,7 @@ static enum rd_err find_old(const struct counter *counter, const struct ormap *m
     if (increment->from == INCREMENT_FROM_NOTHING || counter->write->clears)
         return RD_OK;
     enum rd_err err = btree_find(&map->tree, change->name, out);
-    if (err == RD_OK && counter->write->keeps_dots)
+    if (err == RD_OK && counter->write->lag_ms != 0)
         err = set_expiry(*counter, change->expires_ms, out);
     if (err != RD_OK || !increment->adds)
         return err == RD_ENOTFOUND ? RD_OK : err;

@@ -14,6 +14,8 @@ struct join {
     /* Of the range before, since most ranges of a delta have the same contexts: */
     struct ormap_context mine, theirs, joined;
     bool is_outdated;
+    bool has_prolonged; /* this copy may have elements that stay, though the other has freed them */
+    uint64_t cutoff_ms; /* of `joined` */
 };
 
 static enum rd_err add_edit(struct join *join, const struct ormap_slice *slice) {
@@ -78,21 +80,22 @@ static enum rd_err join_leaf(struct join *join, const struct btree_walk *walk,
         err = ormap_slice_join(join->arena, &mine, theirs, &joined);
     if (err == RD_OK &&
         (!have_same_elements(&mine, &joined) || raises_mark(theirs, context, &walk->child) ||
-         !resp_slice_equal(context->expiries, joined.context.expiries)))
+         (theirs->is_full && !resp_slice_equal(context->expiries, joined.context.expiries))))
         err = add_edit(join, &joined);
     return err;
 }
 
 /* True if the join is the slice itself, whatever this copy has of its names: the slice has seen all
  * of that, and has only siblings that are news. So it is of most writes. */
-static bool replaces_all(const struct ormap_slice *slice, struct resp_slice mine) {
+static bool replaces_all(const struct ormap_slice *slice, struct resp_slice mine,
+                         uint64_t cutoff_ms) {
     struct ormap_sibling sibling;
     if (!vector_covers(slice->context.vector, mine) || vector_covers(mine, slice->mark))
         return false;
     for (size_t i = 0; i < slice->count; i++)
         for (struct resp_slice rest = slice->elements[i].value;
              rest.len > 0 && ormap_sibling_next(&rest, &sibling);)
-            if (vector_has(mine, &sibling.dot))
+            if (vector_has(mine, &sibling.dot) || ormap_freed_drops(cutoff_ms, sibling.stamp))
                 return false;
     return true;
 }
@@ -101,18 +104,31 @@ static enum rd_err join_elements(struct join *join, const struct ormap_context *
                                  const struct ormap_slice *slice) {
     struct btree_walk walk;
     enum rd_err err = RD_OK;
-    if (replaces_all(slice, mine->vector))
+    if (!join->has_prolonged && replaces_all(slice, mine->vector, join->cutoff_ms))
         return add_edit(join, slice);
     btree_walk_begin(&walk, &join->map->tree, slice->range);
     while (err == RD_OK && btree_walk_next(&walk)) {
         const struct ormap_slice theirs = ormap_slice_cut(slice, walk.part);
         const struct btree_child *child = &walk.child;
-        if (theirs.count == 0 && child->count > 0 &&
+        if (theirs.count == 0 && child->count > 0 && !join->has_prolonged &&
             btree_range_contains(slice->range, child->range) &&
             vector_covers_meet(theirs.context.vector, child->mark, mine->vector))
             err = add_edit(join, &theirs);
         else if (enter_leaf(join, &walk, &err))
             err = join_leaf(join, &walk, mine, &theirs);
+    }
+    return err;
+}
+
+/* An outline has raised the cutoff. Each replica drops these siblings itself, so no mark rises. */
+static enum rd_err drop_expired(struct join *join, const struct ormap_context *mine,
+                                const struct ormap_slice *outline) {
+    struct btree_walk walk;
+    enum rd_err err = RD_OK;
+    btree_walk_begin(&walk, &join->map->tree, outline->range);
+    while (err == RD_OK && btree_walk_next(&walk)) {
+        if (walk.child.count > 0 && enter_leaf(join, &walk, &err))
+            err = join_leaf(join, &walk, mine, outline);
     }
     return err;
 }
@@ -159,11 +175,11 @@ static bool brings_concurrent_expiry(const struct ormap_context *mine,
  * costs nothing they are joined: it mends a removal that took no dot. So are equal vectors. */
 static bool is_outdated(const struct join *join, const struct ormap_context *mine,
                         const struct ormap_context *theirs) {
-    return vector_covers(mine->vector, theirs->vector) &&
-           !resp_slice_equal(mine->vector, theirs->vector) && btree_has_nodes(join->map->tree.root);
+    return ormap_freed_covers(mine, theirs) && !resp_slice_equal(mine->vector, theirs->vector) &&
+           btree_has_nodes(join->map->tree.root);
 }
 
-/* Makes `joined` and `is_outdated` those of the two. */
+/* Makes `joined`, and what follows it in `*join`, those of the two. */
 static enum rd_err join_contexts(struct join *join, const struct ormap_context *mine,
                                  const struct ormap_context *theirs) {
     if (ormap_context_equal(mine, &join->mine) && ormap_context_equal(theirs, &join->theirs))
@@ -171,13 +187,18 @@ static enum rd_err join_contexts(struct join *join, const struct ormap_context *
     join->mine = join->joined = *mine;
     join->theirs = *theirs;
     join->is_outdated = is_outdated(join, mine, theirs);
-    return join->is_outdated ? RD_OK : ormap_context_join(join->arena, mine, theirs, &join->joined);
+    if (join->is_outdated)
+        return RD_OK;
+    const enum rd_err err = ormap_freed_join(join->arena, mine, theirs, &join->joined);
+    join->has_prolonged = theirs->freed.len > 0 && ormap_freed_lacks(theirs, mine, mine->vector);
+    join->cutoff_ms = join->joined.freed.len > 0 ? ormap_freed_read(&join->joined).cutoff_ms : 0;
+    return err;
 }
 
 static enum rd_err join_range(struct join *join, const struct ormap_slice *mine,
                               const struct ormap_slice *theirs) {
     struct resp_slice saw;
-    if (!ormap_slice_fits(theirs, mine->context.vector)) {
+    if (!ormap_slice_fits(theirs, &mine->context)) {
         join->update.has_gap = true;
         return add_to_clock(join, mine, &mine->context);
     }
@@ -185,6 +206,9 @@ static enum rd_err join_range(struct join *join, const struct ormap_slice *mine,
     if (err == RD_OK && !join->is_outdated) {
         if (theirs->is_full)
             err = join_elements(join, &mine->context, theirs);
+        else if (join->cutoff_ms != 0 &&
+                 join->cutoff_ms > ormap_freed_read(&mine->context).cutoff_ms)
+            err = drop_expired(join, &mine->context, theirs);
         else if (brings_concurrent_expiry(&mine->context, &theirs->context, &saw))
             err = refresh_summaries(join, mine, saw);
     }
@@ -194,7 +218,7 @@ static enum rd_err join_range(struct join *join, const struct ormap_slice *mine,
 bool ormap_fits(const struct ormap_slices *clock, const struct ormap_slices *slices) {
     struct ormap_overlay at = {.left_list = clock, .right_list = slices};
     while (ormap_overlay_next(&at))
-        if (!ormap_slice_fits(&at.right, at.left.context.vector))
+        if (!ormap_slice_fits(&at.right, &at.left.context))
             return false;
     return true;
 }

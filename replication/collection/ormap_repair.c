@@ -26,9 +26,13 @@ static enum rd_err add_leaf(struct sender *sender, const struct btree_walk *walk
 
 /* All outlines of a range get the same mark, what both have seen, so that neighbours become one. */
 static enum rd_err add_range(struct sender *sender, const struct ormap_slice *mine,
-                             struct resp_slice their_vector) {
+                             const struct ormap_context *theirs) {
+    struct resp_slice their_vector = theirs->vector;
     struct ormap_slice outline = *mine;
     struct btree_walk walk;
+    if (ormap_freed_lacks(theirs, &mine->context, mine->context.vector) &&
+        ormap_freed_least_known(sender->arena, theirs, &their_vector) != RD_OK)
+        return RD_ENOMEM;
     enum rd_err err = vector_meet(sender->arena, their_vector, mine->context.vector, &outline.mark);
     btree_walk_begin(&walk, &sender->map->tree, mine->range);
     while (err == RD_OK && sender->diff.next.len == 0 && btree_walk_next(&walk)) {
@@ -53,8 +57,8 @@ enum rd_err ormap_diff(struct arena *arena, const struct ormap *map,
     struct ormap_overlay at = {.left_list = &map->clock, .right_list = clock, .from = from};
     enum rd_err err = RD_OK;
     while (err == RD_OK && sender.diff.next.len == 0 && ormap_overlay_next(&at))
-        if (!vector_covers(at.right.context.vector, at.left.context.vector))
-            err = add_range(&sender, &at.left, at.right.context.vector);
+        if (!ormap_freed_covers(&at.right.context, &at.left.context))
+            err = add_range(&sender, &at.left, &at.right.context);
     if (err == RD_OK && sender.lacks_nodes)
         return RD_EAGAIN;
     if (err == RD_OK)

@@ -11,7 +11,8 @@
  * HEXPIRE changes the expiry in the siblings of its field, and keeps their dots. So a removal that
  * has seen them takes them all the same. It adds 1 to their stamps, and in a join the expiry of the
  * higher stamp wins; of equal ones the longer. One sibling has the expiry of the *field*: the value
- * that wins, or else the oldest increment. All others that were written by then go with it.
+ * that wins, or else the oldest increment. All others that were written by then go with it, unless
+ * it was set below level 6. A join that prolongs it also prolongs the increments that inherited it.
  *
  * Redis rounds after each increment by a fraction. So where the sum would show otherwise, an
  * increment also has a hash of the sum, as a word, and the value that its writer replied. That
@@ -23,7 +24,7 @@
 
 #include "replication/collection/amount.h"
 #include "replication/collection/kind.h"
-#include "replication/collection/ormap_context.h"
+#include "replication/collection/ormap_freed.h"
 
 struct ormap_sibling {
     struct dot dot;
@@ -32,6 +33,7 @@ struct ormap_sibling {
     uint64_t key_expires_ms; /* the expiry of the key when it was written; 0: never */
     uint64_t increments;     /* 0: it is a value. Otherwise it is a sum of increments, so wide, */
     struct resp_slice value; /* and this begins with an encoded amount. Borrowed */
+    uint64_t lag_ms;         /* of `expires_ms`, as in expiry_until_ms; 0: that is not for others */
 };
 
 /* Reads the first of encoded siblings, and shortens `*rest`. False: there is none. */
@@ -40,9 +42,13 @@ bool ormap_sibling_next(struct resp_slice *rest, struct ormap_sibling *out);
 /* Its value, if there is one sibling only, and that is no increment. False otherwise. */
 bool ormap_siblings_only_value(struct resp_slice siblings, struct resp_slice *out);
 
-/* When it expires in the context of its name; 0: never. `field_ms`: ormap_siblings_own_expiry of
- * all siblings of that name. */
-uint64_t ormap_sibling_expires_ms(const struct ormap_sibling *sibling, uint64_t field_ms,
+/* The one of encoded siblings that has the expiry of the field. */
+struct ormap_sibling ormap_siblings_field(struct resp_slice siblings);
+
+/* When it expires in the context of its name; 0: never. `field`: ormap_siblings_field of that name,
+ * or NULL. */
+uint64_t ormap_sibling_expires_ms(const struct ormap_sibling *sibling,
+                                  const struct ormap_sibling *field,
                                   const struct ormap_context *context);
 
 /* What it adds, if it is an increment. */
@@ -60,10 +66,15 @@ bool ormap_siblings_are_valid(struct resp_slice siblings, struct resp_slice vect
 enum rd_err ormap_siblings_encode(struct arena *arena, const struct ormap_sibling *siblings,
                                   size_t count, struct resp_slice *out);
 
-/* Joins what two sides have of one name, given their vectors for it. Each may be empty. */
-enum rd_err ormap_siblings_join(struct arena *arena, struct resp_slice a,
-                                struct resp_slice a_vector, struct resp_slice b,
-                                struct resp_slice b_vector, struct resp_slice *out);
+/* The contexts of a join. */
+struct ormap_sides {
+    struct ormap_freed a, b;
+    uint64_t cutoff_ms; /* of the joined one */
+};
+
+/* Joins what two sides have of one name. Each may be empty. */
+enum rd_err ormap_siblings_join(struct arena *arena, struct resp_slice a, struct resp_slice b,
+                                const struct ormap_sides *sides, struct resp_slice *out);
 
 /* The expiry of its own that a reader sees of an element: that of the field. */
 uint64_t ormap_siblings_own_expiry(struct resp_slice siblings);

@@ -38,6 +38,10 @@ static enum rd_err join_elements(struct arena *arena, const struct ormap_slice *
     struct btree_entry *joined = arena_alloc(arena, (a->count + b->count) * sizeof *joined);
     if (joined == NULL)
         return RD_ENOMEM;
+    struct ormap_sides sides = {.a = ormap_freed_read(&a->context),
+                                .cutoff_ms = ormap_freed_read(&out->context).cutoff_ms};
+    if (b->is_full) /* an outline removes nothing */
+        sides.b = ormap_freed_read(&b->context);
     out->elements = joined;
     out->count = 0;
     for (size_t i = 0, k = 0; i < a->count || k < b->count;) {
@@ -48,8 +52,7 @@ static enum rd_err join_elements(struct arena *arena, const struct ormap_slice *
         const struct btree_entry right = order >= 0 ? b->elements[k++] : (struct btree_entry){0};
         struct btree_entry *next = &joined[out->count];
         next->key = order <= 0 ? left.key : right.key;
-        if (ormap_siblings_join(arena, left.value, a->context.vector, right.value,
-                                b->context.vector, &next->value) != RD_OK)
+        if (ormap_siblings_join(arena, left.value, right.value, &sides, &next->value) != RD_OK)
             return RD_ENOMEM;
         out->count += next->value.len > 0;
     }
@@ -57,17 +60,18 @@ static enum rd_err join_elements(struct arena *arena, const struct ormap_slice *
 }
 
 static bool can_join(const struct ormap_slice *a, const struct ormap_slice *b) {
-    return ormap_slice_fits(b, a->context.vector) && (a->is_full || !b->is_full);
+    return ormap_slice_fits(b, &a->context) && (a->is_full || !b->is_full);
 }
 
 enum rd_err ormap_slice_join(struct arena *arena, const struct ormap_slice *a,
                              const struct ormap_slice *b, struct ormap_slice *out) {
-    assert(can_join(a, b));
+    assert(b->is_full ? a->is_full : vector_covers(a->context.vector, b->mark));
     struct ormap_slice joined = *a;
-    enum rd_err err = ormap_context_join(arena, &a->context, &b->context, &joined.context);
+    enum rd_err err = ormap_freed_join(arena, &a->context, &b->context, &joined.context);
     if (err == RD_OK && b->is_full)
         err = vector_join(arena, b->mark, a->mark, &joined.mark);
-    if (err == RD_OK && b->is_full)
+    if (err == RD_OK &&
+        (b->is_full || (a->is_full && !resp_slice_equal(a->context.freed, joined.context.freed))))
         err = join_elements(arena, a, b, &joined);
     if (err == RD_OK)
         *out = joined;
@@ -152,9 +156,22 @@ bool ormap_overlay_next(struct ormap_overlay *overlay) {
 bool ormap_slices_cover(const struct ormap_slices *clock, const struct ormap_slices *other) {
     struct ormap_overlay at = {.left_list = clock, .right_list = other};
     while (ormap_overlay_next(&at))
-        if (!vector_covers(at.left.context.vector, at.right.context.vector))
+        if (!ormap_freed_covers(&at.left.context, &at.right.context))
             return false;
     return true;
+}
+
+bool ormap_slices_use_spans(const struct ormap_slices *list) {
+    struct ormap_expiry expiry;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct ormap_context *context = &list->items[i].context;
+        if (context->freed.len > 0)
+            return true;
+        for (struct resp_slice rest = context->expiries; ormap_expiry_next(&rest, &expiry);)
+            if (expiry.span.since_ms != 0)
+                return true;
+    }
+    return false;
 }
 
 /* Where each of two outlines fits the other, the lower mark fits more receivers. */
@@ -172,7 +189,10 @@ enum rd_err ormap_slices_merge(struct arena *arena, const struct ormap_slices *a
         const struct ormap_slice *base = is_left ? &at.left : &at.right;
         const struct ormap_slice *other = is_left ? &at.right : &at.left;
         struct ormap_slice joined;
-        err = can_join(base, other) ? ormap_slice_join(arena, base, other, &joined) : RD_EAGAIN;
+        const bool free_alike = ormap_freed_read(&base->context).cutoff_ms ==
+                                ormap_freed_read(&other->context).cutoff_ms;
+        err = free_alike && can_join(base, other) ? ormap_slice_join(arena, base, other, &joined)
+                                                  : RD_EAGAIN;
         if (err == RD_OK)
             err = ormap_slices_add(arena, &merged, &joined);
     }

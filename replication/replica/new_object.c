@@ -48,9 +48,13 @@ uint64_t new_object_writer(const struct core *core, const struct replica_entry *
  * had come a request's time before its reading: of it and a plain SET that do not know each other
  * the SET is to be the newer, or the next read-modify-write might go on from the wrong one. A value
  * that a SET left half-written longer ago still loses to it. A SET that an owner computes
- * (`is_blind`) is that plain SET, so it is not made earlier by a request's time. */
+ * (`is_blind`) is that plain SET, so it is not made earlier by a request's time. Elements are
+ * equally early on slow links: an expiry tells by their stamps when they were written. */
 static uint64_t new_stamp(struct core *core, const struct change *change, uint64_t newest) {
-    uint64_t early_us = (change->is_blind ? 0 : core_request_us(core)) + change->age_us;
+    const uint64_t request_us = change->collection != NULL
+                                    ? (uint64_t)core->conf.request_timeout_ms * 1000
+                                    : core_request_us(core);
+    uint64_t early_us = (change->is_blind ? 0 : request_us) + change->age_us;
     if (!change->computed && newest < HLC_MAX_STAMP - PLAIN_LEAD)
         hlc_seen(&core->hlc, newest + PLAIN_LEAD);
     uint64_t stamp = hlc_next(&core->hlc, core->now.wall_us);

@@ -14,7 +14,7 @@ bool term_at(const struct object *object, const struct lifetimes *lifetimes, uin
         return false;
     *out = (struct term){sibling,
                          {sibling->value->bytes, sibling->value->len},
-                         !expiry_passed(lifetime_ms(lifetimes, sibling), wall_ms)};
+                         !lifetime_is_over(lifetimes, sibling, wall_ms)};
     return true;
 }
 
@@ -120,6 +120,7 @@ static struct sibling *show(struct fold *fold, const struct term *term, struct r
         return NULL;
     *sibling = *term->sibling;
     sibling->part = false;
+    sibling->key_expires_ms = sibling->lag_ms = 0;
     sibling->expires_ms = lifetime_ms(&fold->lifetimes, term->sibling);
     if (value.data == sibling->value->bytes && value.len == sibling->value->len)
         blob_ref(sibling->value);
@@ -193,7 +194,7 @@ static enum rd_err fold_all(struct object *object, uint64_t wall_ms) {
     if (shown->siblings == NULL)
         return RD_ENOMEM;
     shown->cap = object->count;
-    fold.err = floors_of(object, wall_ms, &fold.floors);
+    fold.err = floors_of(object, wall_ms, 0, &fold.floors);
     if (fold.err == RD_OK)
         fold.err = terms_of(object, wall_ms, &terms, &count);
     fold_terms(&fold, terms, count);
@@ -226,7 +227,7 @@ bool counter_take_simple(struct counter *counter, const struct object *object,
     for (const struct sibling *at = object->siblings; at < object->siblings + object->count; at++) {
         if (lifetime_has_span(at) && !expiry_passed(at->key_expires_ms, wall_ms))
             continue;
-        if (at->kind != KIND_STRING || sibling_expired(at, wall_ms))
+        if (at->kind != KIND_STRING || sibling_expired(at, wall_ms) || at->key_expires_ms != 0)
             return false;
         const struct resp_slice value = {at->value->bytes, at->value->len};
         if (at != but &&
@@ -245,6 +246,7 @@ enum rd_err counter_fold_simple(const struct object *object, uint64_t wall_ms,
     const struct resp_slice value = counter_value(&counter, room);
     *out = object->siblings[0];
     out->part = false;
+    out->lag_ms = 0;
     out->summed = true;
     if (object->count > counter.parts)
         out->expires_ms = lifetime_of_key(object, wall_ms);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/bounds.h"
 #include "replication/values/counter.h"
 
 /* ---- floors ---------------------------------------------------------------------------------- */
@@ -13,15 +14,19 @@ struct ledger {
     struct lifetimes lifetimes;
     struct actor writer;
     uint64_t wall_ms;
+    uint64_t kept_ms; /* the deadline of the siblings that rule 6 keeps; or 0 */
     struct floors old, fresh;
     enum rd_err err; /* the first one */
 };
 
 static struct ledger ledger_open(const struct object *object, const struct actor *writer,
-                                 uint64_t wall_ms) {
-    struct ledger ledger = {
-        .object = object, .lifetimes = lifetimes_of(object), .writer = *writer, .wall_ms = wall_ms};
-    ledger.err = floors_of(object, wall_ms, &ledger.old);
+                                 uint64_t wall_ms, uint64_t kept_ms) {
+    struct ledger ledger = {.object = object,
+                            .lifetimes = lifetimes_of(object),
+                            .writer = *writer,
+                            .wall_ms = wall_ms,
+                            .kept_ms = kept_ms};
+    ledger.err = floors_of(object, wall_ms, kept_ms, &ledger.old);
     return ledger;
 }
 
@@ -56,9 +61,18 @@ static void add_floor(struct ledger *ledger, struct floors *floors, const struct
     note(ledger, floors_add(floors, &floor));
 }
 
-/* The sibling of `term` goes. */
+/* Rule 6. A base that is no number may be long, and no increment would have added to it. */
+static bool is_kept(const struct ledger *ledger, const struct sibling *sibling) {
+    const struct blob *value = sibling->value;
+    struct amount base;
+    return ledger->kept_ms != 0 && lifetime_ms(&ledger->lifetimes, sibling) == ledger->kept_ms &&
+           (sibling->kind == KIND_TTL || sibling->part || value == NULL ||
+            amount_parse((struct resp_slice){value->bytes, value->len}, false, &base));
+}
+
+/* The sibling of `term` does not count any more. */
 static void drop(struct ledger *ledger, const struct term *term) {
-    if (!is_own(ledger, &term->sibling->dot.actor))
+    if (!is_own(ledger, &term->sibling->dot.actor) && !is_kept(ledger, term->sibling))
         add_floor(ledger, &ledger->fresh, term);
 }
 
@@ -101,7 +115,7 @@ static struct sibling floors_sibling(struct blob *value, const struct dot *dot, 
 enum rd_err counting_floors_after(const struct object *object, const struct context *context,
                                   bool writes, const struct actor *writer, uint64_t wall_ms,
                                   struct blob **floors) {
-    struct ledger ledger = ledger_open(object, writer, wall_ms);
+    struct ledger ledger = ledger_open(object, writer, wall_ms, 0);
     struct term term;
     struct part part;
     mark_open(&ledger, false);
@@ -148,7 +162,7 @@ bool counting_is_crowded(const struct object *object) {
 
 bool counting_is_ahead(const struct object *object, const struct context *context,
                        uint64_t wall_ms) {
-    struct ledger ledger = ledger_open(object, &(struct actor){0}, wall_ms);
+    struct ledger ledger = ledger_open(object, &(struct actor){0}, wall_ms, 0);
     struct counter counter = {.floors = &ledger.old};
     struct term term;
     struct part part;
@@ -244,11 +258,14 @@ static void keep_counted(struct plan *plan, const struct term *own, struct count
     }
 }
 
-/* Error: RD_ENOMEM. */
+/* It is written at `wall_ms`. Error: RD_ENOMEM. */
 static enum rd_err make_part(const struct part *part, const struct counter_change *change,
-                             const struct dot *dot, uint64_t stamp, struct sibling *out) {
+                             const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
+                             struct sibling *out) {
     *out = (struct sibling){
         .dot = *dot, .stamp = stamp, .expires_ms = change->expires_ms, .part = true};
+    if (change->lag_ms != 0)
+        out->lag_ms = (uint32_t)least(wall_ms - least(hlc_wall_ms(stamp), wall_ms) + 1, UINT32_MAX);
     const enum rd_err err = blob_alloc(part->shown.len + PART_MAX_BYTES, &out->value);
     if (err == RD_OK)
         blob_shorten(out->value, part_write(part, out->value->bytes));
@@ -273,7 +290,7 @@ static void add_sum(struct plan *plan, const struct survey *survey, struct count
     if (floor != NULL)
         amount_add(&sum.sum, &floor->sum);
     note(&plan->ledger, make_part(&sum, plan->change, &(struct dot){.counter = 0},
-                                  survey->own->sibling->stamp, sibling));
+                                  survey->own->sibling->stamp, plan->ledger.wall_ms, sibling));
     if (plan->ledger.err != RD_OK)
         return;
     (void)counter_take(counter, (struct resp_slice){sibling->value->bytes, sibling->value->len},
@@ -291,7 +308,8 @@ static void plan_increment(struct plan *plan) {
     const bool goes_on = increment->from == INCREMENT_FROM_READ;
     const struct survey survey = survey_of(plan, goes_on ? plan->term_count : 0);
     const struct counter *was = &survey.counter;
-    bool shrinks = plan->change->is_agreed && was->parts + (survey.own == NULL) > COUNTING_PARTS;
+    bool shrinks = plan->change->is_agreed && plan->ledger.kept_ms == 0 &&
+                   was->parts + (survey.own == NULL) > COUNTING_PARTS;
     bool gathers = shrinks && !plan->change->has_far;
     bool sums = shrinks && !gathers && survey.own != NULL &&
                 is_newest_part(plan->ledger.object, survey.own->sibling);
@@ -335,7 +353,7 @@ static const struct sibling *floors_as_they_are(const struct ledger *ledger) {
         return NULL;
     for (uint32_t i = 0; i < ledger->lifetimes.count; i++) {
         const struct sibling *ttl = ledger->lifetimes.ttls[i];
-        if (!lifetime_is_over(&ledger->lifetimes, ttl, ledger->wall_ms))
+        if (!lifetime_is_over(&ledger->lifetimes, ttl, ledger->wall_ms) || is_kept(ledger, ttl))
             continue;
         if (found != NULL || !sibling_is_floors(ttl))
             return NULL;
@@ -394,11 +412,30 @@ static void keep_expires(struct plan *plan) {
     }
 }
 
+/* Rule 6, and the husks whose values are still to come. */
+static void keep_expired(struct plan *plan) {
+    const struct object *object = plan->ledger.object;
+    if (plan->change->increment.from != INCREMENT_FROM_READ)
+        return;
+    for (uint32_t i = 0; i < object->count; i++) {
+        const struct sibling *at = &object->siblings[i];
+        plan->stays[i] |=
+            is_kept(&plan->ledger, at) ||
+            (object_lacks_value(object, at) &&
+             !expiry_passed(lifetime_ms(&plan->ledger.lifetimes, at), plan->ledger.wall_ms));
+    }
+}
+
+/* Now, but behind the deadline of what is kept if the clock is not. */
+static uint64_t write_time_ms(const struct ledger *ledger) {
+    return most(ledger->wall_ms, ledger->kept_ms + 1);
+}
+
 /* When the span of a new EXPIRE begins: early enough for all that stays, and for all that the
  * EXPIREs which it replaces have covered. */
 static uint64_t find_since_ms(const struct plan *plan) {
     const struct ledger *ledger = &plan->ledger;
-    uint64_t since_ms = ledger->wall_ms;
+    uint64_t since_ms = write_time_ms(ledger);
     for (uint32_t i = 0; i < ledger->object->count; i++) {
         const struct sibling *at = &ledger->object->siblings[i];
         if (!lifetime_is_over(&ledger->lifetimes, at, ledger->wall_ms))
@@ -416,8 +453,9 @@ static enum rd_err make_expire(struct plan *plan, const struct dot *dot) {
     *ttl = (struct sibling){.dot = *dot,
                             .stamp = renews ? old->ttls[0]->stamp : plan->stamp,
                             .key_expires_ms = plan->change->expires_ms,
+                            .lag_ms = plan->change->lag_ms,
                             .kind = KIND_TTL};
-    if (plan->change->has_span)
+    if (ttl->lag_ms != 0)
         ttl->expires_ms = find_since_ms(plan);
     else if ((err = version_copy(&plan->ledger.object->version, &seen)) == RD_OK)
         err = version_advance(&seen, dot);
@@ -437,11 +475,12 @@ static void name_additions(struct plan *plan, struct dot next) {
     if (plan->part.writes == 1)
         plan->part.id = dot_name(&next);
     if (plan->part.writes > 0) {
-        note(&plan->ledger,
-             make_part(&plan->part, plan->change, &next, plan->stamp, &plan->added[ADDS_PART]));
+        note(&plan->ledger, make_part(&plan->part, plan->change, &next, plan->stamp,
+                                      write_time_ms(&plan->ledger), &plan->added[ADDS_PART]));
+        plan->added[ADDS_PART].key_expires_ms = plan->ledger.kept_ms;
         next.counter++;
     }
-    if ((plan->keeps_strings || plan->change->has_span) &&
+    if ((plan->keeps_strings || plan->change->lag_ms != 0) &&
         plan->change->expires_ms != plan->change->was_ms)
         note(&plan->ledger, make_expire(plan, &next));
 }
@@ -487,6 +526,7 @@ static void plan_write(struct plan *plan, const struct dot *dot) {
         keep_living(plan);
     plan_floors(plan);
     keep_expires(plan);
+    keep_expired(plan);
     name_additions(plan, *dot);
 }
 
@@ -500,6 +540,28 @@ static struct sibling *own_part(const struct object *object, const struct actor 
                                                                                           : NULL;
     }
     return NULL;
+}
+
+/* Rule 6: the deadline of the siblings to keep; 0: none are. */
+static uint64_t find_kept_ms(const struct object *object, const struct counter_change *change,
+                             const struct actor *writer, uint64_t wall_ms) {
+    const struct lifetimes lifetimes = lifetimes_of(object);
+    uint64_t kept_ms = 0;
+    struct part part;
+    if (change->lag_ms == 0 || change->increment.from != INCREMENT_FROM_READ)
+        return 0;
+    for (uint32_t i = 0; i < object->count; i++) {
+        const uint64_t ms = lifetime_ms(&lifetimes, &object->siblings[i]);
+        if (ms > FLOORS_MS && (ms < wall_ms || ms == lifetimes.expired_ms))
+            kept_ms = most(kept_ms, ms);
+    }
+    const struct sibling *own = own_part(object, writer, &part);
+    if (own == NULL || own->key_expires_ms != kept_ms ||
+        (change->expires_ms == 0 && !counting_is_crowded(object)))
+        return kept_ms;
+    const bool have_all =
+        change->is_agreed || change->stable_counter + part.writes > own->dot.counter;
+    return have_all ? 0 : kept_ms;
 }
 
 /* The usual increment needs no plan: the writer goes on with its own part of a simple counter
@@ -521,7 +583,7 @@ static enum rd_err go_on(struct object *object, const struct counter_change *cha
     part.writes++;
     part.shown = change->value;
     part.total = counter_total(&counter);
-    const enum rd_err err = make_part(&part, change, dot, stamp, &next);
+    const enum rd_err err = make_part(&part, change, dot, stamp, wall_ms, &next);
     if (err != RD_OK)
         return err;
     blob_unref(own->value);
@@ -536,8 +598,10 @@ enum rd_err counting_write(struct object *object, const struct counter_change *c
     enum rd_err err = go_on(object, change, dot, stamp, wall_ms);
     if (err != RD_EAGAIN)
         return err;
-    struct plan plan = {
-        .ledger = ledger_open(object, &dot->actor, wall_ms), .change = change, .stamp = stamp};
+    struct plan plan = {.ledger = ledger_open(object, &dot->actor, wall_ms,
+                                              find_kept_ms(object, change, &dot->actor, wall_ms)),
+                        .change = change,
+                        .stamp = stamp};
     struct object other = {0};
     plan_write(&plan, dot);
     err = plan.ledger.err != RD_OK ? plan.ledger.err : assemble(&plan, &other, dot);

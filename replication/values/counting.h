@@ -13,7 +13,10 @@
  * 5. Another region may remove the counter at any time, and would miss such a base. There the
  *    writer puts the sum of all parts into its own instead, and begins another. The sum keeps that
  *    part's id and `writes`, so the floor of such a removal overrules it. Only the actor of the
- *    newest part does so, lest two regions both do. tests/models/surveys.py checks this. */
+ *    newest part does so, lest two regions both do. tests/models/surveys.py checks this.
+ * 6. Another replica may have prolonged a counter that has expired here. So from level 6 on a write
+ *    keeps the siblings that have expired last, with their EXPIREs. They go when it expires again,
+ *    or has a new expiry and all homes are known to have a part that was written since. */
 #ifndef RD_REPLICATION_VALUES_COUNTING_H
 #define RD_REPLICATION_VALUES_COUNTING_H
 
@@ -29,7 +32,8 @@ struct counter_change {
     uint64_t was_ms;            /* the key's expiry as it was read; 0: never, or there was no key */
     uint64_t expires_ms;        /* the key's expiry from now on */
     bool renews;                /* that gets the stamp of the newest EXPIRE (lifetime.h) */
-    bool has_span;              /* or a span (collection/expiry.h) */
+    uint32_t lag_ms;            /* unless 0, it gets a span instead: as in expiry_until_ms */
+    uint64_t stable_counter;    /* as in struct ormap_write, of all regions */
     bool is_agreed;             /* all home replicas are known to have just the object */
     bool has_far;               /* some of them may be in other regions */
 };

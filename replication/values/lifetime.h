@@ -3,13 +3,16 @@
  *
  * An expiry is a sibling of KIND_TTL. `key_expires_ms` is its deadline (0: PERSIST), and
  * `expires_ms` the beginning of its span. One without a span has, in its value, the vector that its
- * writer saw. Three things are particular to strings:
+ * writer saw. Four things are particular to strings:
  * - SET ... EX stores its deadline in the value. That is an expiry too, of the value and of the
- *   parts that are added to it (counter.h). An older and shorter EXPIRE does not cover the value.
+ *   parts that are added to it from level 6 on (counter.h). An older and shorter EXPIRE does not
+ *   cover the value.
  * - A part has one stamp for all its increments. If it has inherited no deadline, and adds to what
  *   others wrote, it goes with the key however late it is. Otherwise a rate limiter whose side has
  *   missed the EXPIRE would count on for good.
  * - A write of the whole value, such as APPEND, replaces the expiries, and keeps their deadline.
+ * - An increment keeps the siblings that have expired last, in case they were prolonged
+ *   (counting.h). Its part names their deadline, so that they are over for a slow clock, too.
  *
  * What is written beside an expiry without a span keeps the deadline that it has inherited. That
  * may be too early. A replica that sees this has the EXPIRE written again (owner/common/duties.h),
@@ -28,16 +31,12 @@ struct lifetimes {
     const struct sibling *ttls[LIFETIME_MOST];
     uint32_t count;
     const struct sibling *base; /* the newest string that is no part; or NULL */
+    uint64_t expired_ms;        /* the last deadline that a part names; or 0 */
 };
 
 /* True of an expiry with a span. */
 static inline bool lifetime_has_span(const struct sibling *sibling) {
     return sibling->kind == KIND_TTL && sibling->expires_ms != 0;
-}
-
-/* The span of an expiry. */
-static inline struct expiry_span lifetime_span(const struct sibling *ttl) {
-    return expiry_span_of(ttl->expires_ms, ttl->key_expires_ms, ttl->stamp);
 }
 
 /* Looks them up. */
@@ -48,6 +47,9 @@ bool lifetime_covers(const struct sibling *ttl, const struct dot *dot);
 
 /* When `sibling` expires, in wall ms; 0: never. Of an expiry: its deadline, as prolonged. */
 uint64_t lifetime_ms(const struct lifetimes *lifetimes, const struct sibling *sibling);
+
+/* The `key_expires_ms` for the husks of an object that has expired: see object_lacks_value. */
+uint64_t lifetime_freed_ms(const struct object *object);
 
 /* True if it has expired at `wall_ms`. A husk has, whatever the clock says. */
 bool lifetime_is_over(const struct lifetimes *lifetimes, const struct sibling *sibling,
@@ -71,8 +73,9 @@ uint64_t lifetime_renewed_ms(const struct object *object);
  * when, as where only EXPIREs are. */
 uint64_t lifetime_last_ms(const struct object *object);
 
-/* Makes `*out` (overwritten) the floors that count at `wall_ms`, sorted. Error: RD_ENOMEM, nothing
- * is owned. */
-enum rd_err floors_of(const struct object *object, uint64_t wall_ms, struct floors *out);
+/* Makes `*out` (overwritten) the floors that count at `wall_ms`, sorted, but for those of EXPIREs
+ * with the deadline `kept_ms`. Error: RD_ENOMEM, nothing is owned. */
+enum rd_err floors_of(const struct object *object, uint64_t wall_ms, uint64_t kept_ms,
+                      struct floors *out);
 
 #endif

@@ -133,7 +133,8 @@ bool object_equal(const struct object *a, const struct object *b) {
     }
     for (uint32_t i = 0; i < a->count; i++) {
         if (sibling_compare(&a->siblings[i], &b->siblings[i]) != 0 ||
-            a->siblings[i].expires_ms != b->siblings[i].expires_ms) {
+            a->siblings[i].expires_ms != b->siblings[i].expires_ms ||
+            object_lacks_value(a, &a->siblings[i]) != object_lacks_value(b, &b->siblings[i])) {
             return false;
         }
     }
@@ -155,7 +156,7 @@ struct sieve {
     uint32_t from_new;  /* the same of `from` */
     uint32_t from_lost;
     bool clash;
-    const struct object *from;
+    const struct object *into, *from;
 };
 
 static void sieve_keep(struct sieve *sieve, const struct sibling *sibling) {
@@ -176,6 +177,12 @@ static void sieve_one(struct sieve *sieve, const struct sibling *sibling,
     ++*own_lost;
 }
 
+/* True if `husk` is one, and `other` is its value, or was freed at a later deadline. */
+static bool outlives(const struct sibling *other, const struct sibling *husk) {
+    return husk->value == NULL &&
+           (other->value != NULL || other->key_expires_ms > husk->key_expires_ms);
+}
+
 /* The same dot and stamp on both sides. */
 static void sieve_both(struct sieve *sieve, const struct sibling *ours,
                        const struct sibling *theirs) {
@@ -185,7 +192,10 @@ static void sieve_both(struct sieve *sieve, const struct sibling *ours,
         sieve->clash = true;
         return;
     }
-    bool revived = ours->value == NULL && theirs->value != NULL && !object_is_plain(sieve->from);
+    const bool revived =
+        outlives(theirs, ours) && !(object_is_plain(sieve->from) && object_is_plain(sieve->into));
+    sieve->into_new += revived && object_lacks_value(sieve->into, ours);
+    sieve->from_new += outlives(ours, theirs) && object_lacks_value(sieve->from, theirs);
     sieve_keep(sieve, revived ? theirs : ours);
     if (ours->expires_ms > theirs->expires_ms) {
         sieve->from_lost++;
@@ -278,7 +288,8 @@ static void adopt(struct object *object, const struct sieve *sieve) {
 enum rd_err object_merge_siblings(struct object *into, const struct object *from,
                                   struct object_merge_result *result) {
     struct sibling small[SMALL_MERGE];
-    struct sieve sieve = {.siblings = small, .size = into->count + from->count, .from = from};
+    struct sieve sieve = {
+        .siblings = small, .size = into->count + from->count, .into = into, .from = from};
     struct sibling *large = NULL;
     if (sieve.size > SMALL_MERGE) {
         large = malloc(sieve.size * sizeof *large);

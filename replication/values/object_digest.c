@@ -47,7 +47,7 @@ static uint64_t digest_by_sum(const struct digest *digest, const struct object *
         const uint64_t words[] = {htole64(at->dot.actor.incarnation), htole64(at->dot.actor.epoch),
                                   htole64(at->dot.counter), htole64(at->stamp),
                                   htole64(at->expires_ms)};
-        hash += hash_xxh64(words, sizeof words, 0);
+        hash += hash_xxh64(words, sizeof words, object_lacks_value(object, at));
     }
     return hash != 0 ? hash : 1;
 }

@@ -28,6 +28,7 @@ static uint32_t make_husks_of_all(struct object *object, uint64_t wall_ms) {
     uint32_t made = 0;
     if (!object_has_expired(object, wall_ms))
         return 0;
+    const uint64_t freed_ms = lifetime_freed_ms(object);
     for (uint32_t i = 0; i < object->count; i++) {
         struct sibling *sibling = &object->siblings[i];
         if (sibling->value == NULL || sibling->kind == KIND_TTL)
@@ -35,6 +36,7 @@ static uint32_t make_husks_of_all(struct object *object, uint64_t wall_ms) {
         /* The base of a counter may have expired by an EXPIRE beside it. As a husk it is a part:
          * a plain one would need an expiry of its own. */
         sibling->part |= sibling->expires_ms == 0;
+        sibling->key_expires_ms = freed_ms;
         blob_unref(sibling->value);
         sibling->value = NULL;
         made++;

@@ -128,7 +128,7 @@ static const struct finder finders[] = {
     BY_SCENARIO(HUSK_BECOMES_A_REMOVAL, "hint_prolongs_in_its_last_part", "'312', got '12'"),
     BY_SCENARIO(HUSK_BECOMES_A_REMOVAL, "two_husks_meet_first", "l=0\", and not \"\""),
     BY_SEEDS(HUSK_BECOMES_A_REMOVAL, EXPIRING, 13, "was prolonged, and is gone"),
-    BY_SCENARIO(READ_PURGES_ALONE, "read_purges_what_is_prolonged", "and not \"x=1\""),
+    BY_SCENARIO(READ_PURGES_ALONE, "read_purges_what_is_prolonged", "l=0 x=1\""),
     BY_SCENARIO(PART_PASSES_FOR_A_DOCUMENT, "write_to_a_part_of_a_document", "gets an error"),
     BY_SEEDS(PART_PASSES_FOR_A_DOCUMENT, REGIONS, 10, "ignored:"),
     BY_SCENARIO(DELETED_TREE_LEAVES_NODES, "row_number_used_again", "leaked:"),

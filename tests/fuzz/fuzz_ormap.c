@@ -81,9 +81,9 @@ static void compare_clock_readers(struct resp_slice bytes) {
     if (!ormap_slices_read_even(bytes, &even))
         return;
     const bool is_valid = ormap_slices_decode(&arena, bytes, &list) == RD_OK;
-    assert(is_valid == ormap_context_is_valid(&even.context));
+    assert(is_valid == ormap_freed_is_valid(&even.context));
     assert(!is_valid || (list.count == 1 && resp_slice_equal(list.items->mark, even.mark) &&
-                         resp_slice_equal(list.items->context.expiries, even.context.expiries)));
+                         ormap_context_equal(&list.items->context, &even.context)));
     arena_free(&arena);
 }
 
@@ -139,7 +139,14 @@ static void write_to(struct object *object) {
     while (version_get(&object->version, &dot.actor) > 0)
         dot.actor.epoch++;
     must(object_collection(object, &copy));
-    must(collection_purge(copy, &dot, 100, &access, &purged));
+    struct tree_access writing = access;
+    if (collection_freed_until_ms(copy) != 0 ||
+        (ormap_slices_use_spans(&copy->clock) &&
+         (copy->form == COLLECTION_HUSK || ormap_has_passed_expiry(&copy->clock, 100)))) {
+        writing.check_write = NULL; /* made-up spans free other siblings than those that expire */
+        writing.keeps_deltas = true;
+    }
+    must(collection_purge(copy, &dot, 100, &writing, &purged));
     if (purged->refs == 1) { /* from then on it lies in a row, so that the write has a patch */
         struct object alone = {.version = object->version, .collection = purged};
         struct blob *encoded = NULL;
@@ -161,7 +168,7 @@ static void write_to(struct object *object) {
     uint8_t room[OBJECT_FRONT_BYTES];
     must(version_advance(&object->version, &write.dot));
     const struct collection_row row = {object_front(object, room), object_row_around(purged)};
-    must(collection_write_row(purged, &write, &access, row.front.len > 0 ? &row : NULL, &written));
+    must(collection_write_row(purged, &write, &writing, row.front.len > 0 ? &row : NULL, &written));
     assert(row_patch_is_right(row.old, written->patch, written->bytes));
     object_set_collection(object, written);
     check_encoding(object);

@@ -36,7 +36,8 @@ enum rd_err chores_adopt(const struct coordinator *co, struct command *command,
 static void remove_expired_fields(const struct core *core, struct draft *draft, uint64_t now_ms) {
     if (elements_count(&draft->elements) > 0) {
         draft->is_purged = true;
-    } else if (!draft_exists(draft) && core->limit.cluster_state != 0 && draft_may_purge(draft)) {
+    } else if (!draft_exists(draft) && core->limit.cluster_state != 0 && draft_may_purge(draft) &&
+               collection_freed_until_ms(draft->basis.collection) == 0) {
         rmw_place_change(&draft->place, &(struct rmw_update){.change = RMW_DELETE}, now_ms);
     }
 }

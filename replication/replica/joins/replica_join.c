@@ -36,39 +36,14 @@ static void open_husk(struct object *object) {
         object_set_collection(object, empty);
 }
 
-static bool is_husk(const struct object *object) {
-    return object->collection != NULL && object->collection->form == COLLECTION_HUSK;
-}
-
-/* True if the first part of a hint has changes that are new to the husk, and no new EXPIRE. */
-static bool begins_with_old_expiry(const struct collection *hint, const struct collection *husk) {
-    const struct btree backlog = {.root = hint->roots[TREE_BACKLOG]};
-    struct btree_cursor cursor = {0};
-    struct btree_entry first;
-    struct ormap_slices part;
-    struct arena arena = {0};
-    const bool does =
-        collection_is_whole(hint) && backlog.root.len > 0 &&
-        btree_at(&backlog, &cursor, 0, &first) == RD_OK &&
-        ormap_slices_decode(&arena, first.value, &part) == RD_OK && part.count > 0 &&
-        !ormap_slices_cover(&husk->clock, &part) &&
-        resp_slice_equal(part.items->context.expiries, husk->clock.items->context.expiries);
-    arena_free(&arena);
-    return does;
-}
-
-/* Opens a husk wherever object_join would give it a new clock. */
+/* Makes a removal of a husk that meets news. */
 static enum rd_err join_opening_husks(struct object *into, const struct join_operands *operands,
                                       const struct tree_access *access,
                                       struct object_merge_result *result) {
-    const struct collection *sent = operands->sent->collection;
-    if (is_husk(into) && sent != NULL && begins_with_old_expiry(sent, into->collection))
+    if (into->collection != NULL && into->collection->form == COLLECTION_HUSK &&
+        !version_descends(&into->version, &operands->sent->version))
         open_husk(into);
-    const enum rd_err err = object_join(into, operands->sent, access, operands->policy, result);
-    if (err == RD_OK && is_husk(into) && into->collection != operands->base->collection &&
-        (sent == NULL || collection_digest(into->collection) != collection_digest(sent)))
-        open_husk(into);
-    return err;
+    return object_join(into, operands->sent, access, operands->policy, result);
 }
 #else
 #define close_gaps(object) ((void)0)

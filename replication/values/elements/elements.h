@@ -58,7 +58,8 @@ struct elements {
     uint64_t writer; /* likewise: this write has seen all earlier ones with that number; 0: none */
     bool alone;      /* likewise: there is no other node, whose removal a write could meet */
     bool has_gaps; /* likewise: the replica has only a part of some write, so some may be missing */
-    bool replaced; /* elements_clear was called: the changes begin after it */
+    bool has_expired; /* the key is absent, but another replica may have prolonged it */
+    bool replaced;    /* elements_clear was called: the changes begin after it */
     bool is_crowded; /* an element that was incremented has several increments that await folding */
     uint32_t seeds;  /* so many have been given out */
     uint64_t order_stamp; /* a JSON document keeps that of its new members here; 0 after a clear */

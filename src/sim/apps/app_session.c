@@ -27,6 +27,7 @@ enum verb { ADD, REMOVE, SHORTEN, PROLONG, PERSIST, LOOK };
 #define MOST_WAIT_MS 10000       /* for an expiry, in the end */
 #define FIRST_PADDING_BYTES 1500 /* the first elements fill more than one leaf */
 #define PADDING_BYTES 1000       /* a hint merges short changes into one part */
+#define UNTIL_HINT_US 5000000
 #define KEY "session"
 
 enum shape {
@@ -86,13 +87,13 @@ static int64_t first_deadline_ms(const struct app *app) {
     return first_ms;
 }
 
-/* Writes behind the first deadline leave less to demand, so only one instance in four has any. */
+/* Writes behind the first deadline leave less to demand, so only every other instance has any. */
 static enum verb draw_verb(const struct step *step) {
     const struct app *app = step->app;
     const uint64_t drawn = prng_below(step->prng, 100);
     if (app->count <= FIRST_SHORTEN)
         return app->count < FIRST_SHORTEN ? ADD : SHORTEN;
-    if (drawn < 10 || (wall_ms(step->world) >= first_deadline_ms(app) && variant_of(app) % 4 != 0))
+    if (drawn < 10 || (wall_ms(step->world) >= first_deadline_ms(app) && variant_of(app) % 2 != 0))
         return LOOK;
     if (drawn < 20 && type_of(app)->remove != NULL)
         return REMOVE;
@@ -256,28 +257,18 @@ static bool is_after(const struct session *session, const struct write *write,
            (int64_t)asked_ms > shortening->call->number + slow_ms;
 }
 
-/* True if no write can have met an expired key, or has emptied it: either drops its expiries. */
-static bool is_one_life(const struct session *session) {
+/* True if `addition` and all expiries came before the first deadline, and no write has emptied the
+ * key, which drops its expiries. NULL stands for all writes. */
+static bool is_one_life(const struct session *session, const struct write *addition) {
     EACH_WRITE(session, at) {
-        if (may_be_late(session, at) || at->after_ms == -2)
+        if (at->after_ms == -2 ||
+            ((addition == NULL || at == addition || is_expiry(at)) && may_be_late(session, at)))
             return false;
     }
     return true;
 }
 
 /* ---- what must stay -------------------------------------------------------------------------- */
-
-/* True if a replica that has freed the key may count that as a removal when it meets `write`. */
-static bool may_outlast_a_husk(const struct session *session, const struct write *write) {
-    if (write->verb == REMOVE || write->verb == SHORTEN)
-        return write->after_ms == -2;
-    EACH_WRITE(session, at) {
-        if (write->verb == ADD && leaves_it_lasting(write) && may_be_late(session, write) &&
-            at->verb == SHORTEN && !shows(at, write))
-            return true;
-    }
-    return false;
-}
 
 /* True if the replicas may not have met again by the first deadline. */
 static bool may_be_apart_at_deadline(const struct audit *audit) {
@@ -286,20 +277,27 @@ static bool may_be_apart_at_deadline(const struct audit *audit) {
            fault_times_meet(audit->times, FAULTS_AND_RECOVERY, at_us, at_us);
 }
 
-/* Why the element may go although `prolongation` holds for it. */
-static enum excuse may_go_anyway(const struct session *session, const struct write *addition,
-                                 const struct write *prolongation) {
-    if (!shows(prolongation, addition) && may_be_apart_at_deadline(session->audit))
-        return EXCUSE_EXPIRED_APART; /* its only copies may have been freed */
-    EACH_WRITE(session, at) {
-        if (at == prolongation || has_seen(session, at, prolongation))
-            continue;
-        if ((may_be_late(session, at) && !shows(at, addition) &&
-             !has_seen(session, prolongation, at)) ||
-            may_outlast_a_husk(session, at))
-            return EXCUSE_EXPIRED_APART;
+/* True if each node that has missed `change` surely gets a hint of it, which is never freed. A
+ * fallback replica gets none, and a node that stops may not have stored one yet. */
+static bool is_in_hints(const struct audit *audit, const struct write *change) {
+    const struct world_conf *conf = &audit->plan->world;
+    struct node_stats stats;
+    for (size_t i = 0; i < audit->times->count; i++) {
+        const struct fault_time *fault = &audit->times->items[i];
+        if (!fault->parts && fault->from_us - change->call->op->asked_us < UNTIL_HINT_US)
+            return false;
     }
-    return EXCUSE_NONE;
+    world_stats(audit->world, &stats);
+    return conf->node.hinted_handoff && conf->nodes <= conf->node.n && stats.hints_dropped == 0;
+}
+
+/* Why `change` may be lost although `expiry` prolongs the key. What that has seen never is. */
+static enum excuse may_be_freed(const struct session *session, const struct write *change,
+                                const struct write *expiry) {
+    return are_concurrent(session, expiry, change) && may_be_apart_at_deadline(session->audit) &&
+                   !is_in_hints(session->audit, change)
+               ? EXCUSE_ALL_COPIES_FREED
+               : EXCUSE_NONE;
 }
 
 /* True if nothing that the element may go by is newer than `prolongation`. */
@@ -320,7 +318,7 @@ static bool outlasts_all(const struct session *session, const struct write *prol
             (!call_has_reply(at->call) || at->before_ms < 0 || at->before_ms >= NEVER_MS))
             return false;
     }
-    return session->type->shape == SHAPE_ELEMENTS && is_one_life(session);
+    return session->type->shape == SHAPE_ELEMENTS;
 }
 
 /* The write by which the element must be there in the end; NULL: there is none. */
@@ -339,7 +337,8 @@ static const struct write *find_keeper(const struct session *session,
         return addition;
     EACH_WRITE(session, at) {
         if (at->verb == PROLONG && call_has_reply(at->call) &&
-            ((shows(at, addition) && is_last_word(session, at)) || outlasts_all(session, at)))
+            ((shows(at, addition) && is_last_word(session, at)) ||
+             (outlasts_all(session, at) && is_one_life(session, addition))))
             return at;
     }
     return NULL;
@@ -352,12 +351,12 @@ static bool takes(const struct session *session, const struct write *write,
     if (write->verb == REMOVE)
         return write->call->number == addition->call->number;
     if ((write->verb != SHORTEN && write != addition) || leaves_it_lasting(write) ||
-        !(shows(write, addition) || is_one_life(session)))
+        !(shows(write, addition) || is_one_life(session, addition)))
         return false;
     EACH_WRITE(session, at) {
         const bool rewrites = at->verb == ADD && session->type->shape >= SHAPE_MERGED &&
                               leaves_it_lasting(at) &&
-                              (session->type->shape == SHAPE_STRING || !is_one_life(session));
+                              (session->type->shape == SHAPE_STRING || !is_one_life(session, NULL));
         if ((at->verb == PROLONG || rewrites) && !has_seen(session, write, at))
             return false;
     }
@@ -371,15 +370,6 @@ static const struct write *find_taker(const struct session *session, const struc
             return at;
     }
     return NULL;
-}
-
-/* A replica that has freed the key forgets its writes when it hears of a later expiry. */
-static enum excuse may_be_forgotten(const struct session *session, const struct write *taker) {
-    EACH_WRITE(session, at) {
-        if (is_expiry(at) && are_concurrent(session, at, taker))
-            return EXCUSE_EXPIRED_APART;
-    }
-    return EXCUSE_NONE;
 }
 
 /* ---- the check ------------------------------------------------------------------------------- */
@@ -419,9 +409,12 @@ static void check_element(const struct session *session, const struct write *add
     const struct write *taker = find_taker(session, addition);
     enum excuse excuse = may_lose_any(session);
     if (keeper != NULL && keeper != addition && session->disorder != EXCUSE_NONE)
-        excuse = excuse_or(excuse, may_go_anyway(session, addition, keeper));
-    if (taker != NULL && session->disorder != EXCUSE_NONE)
-        excuse = excuse_or(excuse, may_be_forgotten(session, taker));
+        excuse = excuse_or(excuse, may_be_freed(session, addition, keeper));
+    EACH_WRITE(session, at) {
+        if (at->verb == PROLONG && taker != NULL && taker->verb == REMOVE &&
+            session->disorder != EXCUSE_NONE)
+            excuse = excuse_or(excuse, may_be_freed(session, taker, at));
+    }
     if (taker != NULL && taker->verb != REMOVE && !has_time_passed)
         excuse = excuse_or(excuse, EXCUSE_WRONG_CLOCKS);
     if ((keeper == NULL && taker == NULL) || !facts_must_hold(audit->facts, FACT_EXPIRY, excuse))

@@ -79,9 +79,8 @@
       "R, W and all promises about order hold within a region")                                    \
     X(NO_NEAR_REPLICA, "its region had no home replica", "doc/concepts/guarantees.md",             \
       "A region that has no home replica of a key uses those of another")                          \
-    X(EXPIRED_APART, "replicas that had different expiries may have let it expire apart",          \
-      "doc/concepts/guarantees.md",                                                                \
-      "A replica that has missed the later expiry lets the key expire")                            \
+    X(ALL_COPIES_FREED, "all its copies may have been freed before a later expiry arrived",        \
+      "doc/concepts/guarantees.md", "A change is lost if all its copies were freed")               \
     X(FAR_CONTEXT, "its context came from another region", "doc/concepts/guarantees.md",           \
       "whose context comes from another region")                                                   \
     X(COUNTER_JOINED,                                                                              \

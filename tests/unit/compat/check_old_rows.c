@@ -2,10 +2,7 @@
  *
  * A line of old_rows.txt is "row", the row in hex, its digest, and what it showed at NOW_MS
  * (shown_text.h); or "patch", a row, and a patch of that row; or "merge", two concurrent rows, and
- * what that release showed of their merge at NOW_MS and at LATER_MS.
- *
- * Two results are corrected, where that release let a field outlive its HEXPIRE: field 12 of a row
- * has an expiry despite a concurrent increment, and no older value of field 5 of a merge shows. */
+ * what that release showed of their merge at NOW_MS and at LATER_MS. */
 #include <stdio.h>
 
 #include "compat/old_patch.h"

@@ -15,7 +15,7 @@ static enum rd_err put_sibling(struct resp_slice key, const struct ormap_sibling
     const uint64_t numbers[FACTS] = {
         element_key_kind(key),    sibling->dot.actor.incarnation,
         sibling->dot.actor.epoch, sibling->dot.counter,
-        sibling->stamp,           ormap_sibling_expires_ms(sibling, 0, context)};
+        sibling->stamp,           ormap_sibling_expires_ms(sibling, NULL, context)};
     uint8_t facts[sizeof numbers];
     const struct resp_slice parts[PARTS] = {
         {facts, sizeof facts}, element_key_name(key), sibling->value};

@@ -28,7 +28,8 @@ void value_exists(struct value_op *op) {
 void value_remove(struct value_op *op) {
     if (!value_checked(op)) {
         resp_write_int(&op->w, value_is_there(op));
-        op->change = value_is_there(op) ? RMW_DELETE : RMW_KEEP;
+        const bool has_expired = op->elements != NULL && op->elements->has_expired;
+        op->change = value_is_there(op) || has_expired ? RMW_DELETE : RMW_KEEP;
     }
 }
 

@@ -182,6 +182,12 @@ static void take_answer(struct call *call, struct gather_state *state, uint32_t 
 
 /* ---- long collections ------------------------------------------------------------------------ */
 
+/* True if only the nodes of a document tell whether it exists. */
+static bool may_lack_root(const struct call *call, const struct client_reply *reply) {
+    return call->brief && reply->err == RD_OK && reply->object.collection != NULL &&
+           reply->object.collection->may_lack_root;
+}
+
 static enum rd_err ask_type(struct call *call, uint32_t index) {
     const struct resp_slice argv[] = {resp_slice_text("type"), *key_at(call, index)};
     return owner_read_part(call, index | PART_TYPE, argv, 2);
@@ -222,7 +228,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     const bool is_long = reply->err == RD_ETOOBIG && (part & PART_WHOLE) == 0;
     if ((part & PART_TYPE) != 0) {
         take_type(call, state, part & ~PART_TYPE, reply);
-    } else if (is_long && state->plan->only_counts_collections) {
+    } else if ((is_long || may_lack_root(call, reply)) && state->plan->only_counts_collections) {
         note_unasked(state, ask_type(call, part));
     } else if (is_long && state->plan->by_digest) {
         const bool again = digest_tries_again(&state->tries, call->clients->now_us);

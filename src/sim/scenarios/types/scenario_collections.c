@@ -122,7 +122,7 @@ void scenario_late_expire_kills_the_new_life(struct cluster *c) {
     shown_expect_by(c, 1, key, 2, "x=1 y=1");
     cluster_elapse_ms(c, 3000);
     shown_run(c, 1, key, "HSET $k new 1");
-    shown_expect_in_the_end(c, key, "new=1 z=1");
+    shown_expect_in_the_end(c, key, "new=1");
 }
 
 /* One side gives the key a later expiry, or none. The other writes, and knows only the old one. */

@@ -69,8 +69,9 @@ static void prolong_and_heal(struct cluster *c, unsigned last) {
     cluster_stop(&c);
 }
 
-static struct cluster *begin_with_hints(struct cluster *model) {
+static struct cluster *begin_with_hints(struct cluster *model, bool keeps_level) {
     struct world_conf conf = tree_conf(model, 3);
+    conf.node.keeps_level = keeps_level;
     conf.node.hinted_handoff = true;
     conf.node.tree_node_entries = 0;
     conf.node.tree_cache_bytes = 0;
@@ -80,17 +81,20 @@ static struct cluster *begin_with_hints(struct cluster *model) {
     return c;
 }
 
-void scenario_hint_prolongs_in_its_last_part(struct cluster *model) {
-    struct cluster *c = begin_with_hints(model);
+static void miss_a_prolongation(struct cluster *c) {
     expire_all(c, 1);
     cluster_isolate(c, 3);
     cluster_elapse_ms(c, 3000);
     prolong_and_heal(c, 3);
 }
 
+void scenario_hint_prolongs_in_its_last_part(struct cluster *model) {
+    miss_a_prolongation(begin_with_hints(model, false));
+}
+
 /* The additions have no expiry, so the husk cannot stand for them. */
 void scenario_husk_meets_lasting_additions(struct cluster *model) {
-    struct cluster *c = begin_with_hints(model);
+    struct cluster *c = begin_with_hints(model, false);
     cluster_isolate(c, 3);
     cluster_elapse_ms(c, 3000);
     expire_all(c, 3);
@@ -130,7 +134,7 @@ void scenario_two_husks_meet_first(struct cluster *model) {
     tree_end(&s, "c=0 d=0 e=0 f=0 g=0 h=0 i=0 j=0 k=0 l=0");
 }
 
-/* The field x is added after the deadline, so the key outlasts the other fields. */
+/* The field x is added after the deadline, so the key outlasts the other fields. Only n2 has y. */
 void scenario_read_purges_what_is_prolonged(struct cluster *model) {
     struct tree_stage s = tree_begin(model, FILL);
     tree_isolate(&s, 3);
@@ -138,13 +142,14 @@ void scenario_read_purges_what_is_prolonged(struct cluster *model) {
     cluster_elapse_ms(s.c, 100);
     tree_isolate(&s, 1);
     shown_expire_in(s.c, 1, s.key, 0);
+    tree_run(&s, 2, "HSET $k y 1");
     cluster_elapse_ms(s.c, LIFE_MS);
     tree_run(&s, 3, "HSET $k x 1");
     cluster_heal(s.c, 2, 3);
     cluster_elapse_ms(s.c, LIFE_MS);
     tree_run(&s, 2, "HLEN $k\n");
     shown_ask(s.c, 2, s.key, "HGETALL $k\n", "x 1");
-    tree_end(&s, TREE_SHOWN("0") " x=1");
+    tree_end(&s, TREE_SHOWN("0") " x=1 y=1");
 }
 
 /* n3 deletes the key, creates it again, and frees that. n1 has prolonged the old one meanwhile. */
@@ -157,10 +162,32 @@ void scenario_husk_keeps_a_deletion(struct cluster *model) {
     tree_run(&s, 1, "HSET $k y 1");
     shown_expire_in(s.c, 1, s.key, 0);
     cluster_elapse_ms(s.c, UNTIL_HUSKS_MS);
-    tree_heal(&s); /* x is lost, which leaves a gap */
-    for (unsigned node = 1; node <= 3; node++)
-        shown_expect_stored(s.c, node, s.key, "y=1");
+    tree_end(&s, "y=1"); /* x had no other copy */
+}
+
+/* n2 writes beside a later EXPIRE that has no span, and so does not cover that write. */
+static void renew_without_a_span(struct cluster *model, const char *write) {
+    struct world_conf conf = tree_conf(model, 3);
+    conf.node.keeps_level = true;
+    struct tree_stage s = tree_begin_with(&conf, write);
+    shown_expire_in(s.c, 1, s.key, 3 * (uint64_t)LIFE_MS);
+    cluster_elapse_ms(s.c, 100);
+    tree_isolate(&s, 2);
+    tree_run(&s, 1, "EXPIRE $k 3600");
+    tree_run(&s, 2, write);
+    tree_heal(&s);
+    cluster_elapse_ms(s.c, 3 * (uint64_t)LIFE_MS);
+    cluster_expect_true(
+        s.c, node_last_status(world_node(cluster_world(s.c), 0)).level_possible == LEVEL_LOWEST,
+        "the level has stayed");
+    shown_ask(s.c, 3, s.key, write, "3");
     cluster_stop(&s.c);
+}
+
+void scenario_expiry_of_the_last_release(struct cluster *model) {
+    renew_without_a_span(model, "INCR $k");
+    renew_without_a_span(model, "HINCRBY $k f 1");
+    miss_a_prolongation(begin_with_hints(model, true));
 }
 
 /* The time of a field passes too, so the owner looks at the hash. It has a limit to keep. */
@@ -282,6 +309,8 @@ void scenario_longest_expiry_holds(struct cluster *model) {
         {"SADD $k a\nPEXPIRE $k " SOON, "PERSIST $k", "SADD $k b", "SCARD $k", "2", "2"},
         {"HSET $k f 1", "HPEXPIRE $k " LATER " FIELDS 1 f", "HPEXPIRE $k " SOON " FIELDS 1 f",
          "HLEN $k", "1", "1"},
+        {"HSETEX $k PX " SOON " FIELDS 1 f 1", "HPERSIST $k FIELDS 1 f", "HINCRBY $k f 1",
+         "HGET $k f", "2", "2"},
     };
     tell(model, pairs, sizeof pairs / sizeof *pairs, 3000);
 }
@@ -293,7 +322,12 @@ void scenario_write_after_the_deadline(struct cluster *model) {
         {"SADD $k a", expire, "SADD $k b", "SMEMBERS $k\nPTTL $k", "b -1", "b -1"},
         {"HSET $k " TREE_PAIRS("0"), expire, "HSET $k x 1", "HKEYS $k\nPTTL $k", "x -1", "x -1"},
         {"SET $k a", expire, "SET $k b", "GET $k\nPTTL $k", "b -1", "b -1"},
-        {NULL, "INCR $k\nPEXPIRE $k 2000", "INCR $k", "GET $k\nPTTL $k", "1 -1", "1 -1"},
+        {NULL, "INCR $k\nPEXPIRE $k 5000", "INCR $k", "GET $k\nPTTL $k", "1 -1", "1 -1"},
+        {NULL, "SET $k 7 PX 5000", "INCR $k", "GET $k\nPTTL $k", "1 -1", "1 -1"},
+        {NULL, "APPEND $k a\nPEXPIRE $k 5000", "APPEND $k b", "GET $k\nPTTL $k", "b -1", "b -1"},
+        {"SET $k a", expire, "APPEND $k b", "EXISTS $k\nPTTL $k", "1 -1", "1 -1"},
+        {NULL, "INCR $k\nPEXPIRE $k 5000", "SET $k b NX", "GET $k\nPTTL $k", "b -1", "b -1"},
+        {"HSET $k f 5", "HPEXPIRE $k 5000 FIELDS 1 f", "HINCRBY $k f 1", "HGET $k f", "1", "1"},
         {"INCRBY $k 5", expire, "INCR $k", "EXISTS $k", "0", "0"}, /* or it would count on */
         {"SADD $k a", expire, "PEXPIRE $k " LATER, "EXISTS $k", "0", "0"},
     };
@@ -317,4 +351,121 @@ void scenario_renewal_sends_no_value(struct cluster *model) {
     cluster_elapse_ms(s.c, SOON_MS);
     shown_ask(s.c, 4, "k", "STRLEN $k", "30000");
     cluster_stop(&s.c);
+}
+
+/* ---- a key expires in one region, which then writes to it (collection/ormap_freed.h) --------- */
+
+#define EXPIRING "\nPEXPIRE $k 20000" /* LIFE_MS */
+#define OTHER_FILL "HSET $k m 1 n 1 o 1 p 1 q 1 r 1 s 1 t 1"
+
+/* Each command may be NULL. */
+static const struct expiring_key {
+    const char *start;          /* before the cut */
+    const char *first, *second; /* in each region, before the deadline */
+    const char *late, *later;   /* in the second one, after it */
+    const char *read, *reply;
+    const char *without_hints; /* the reply, if that is another one then */
+} expiring_keys[] = {
+    {"SADD $k a" EXPIRING, "PERSIST $k", NULL, "SADD $k b", NULL, "SCARD $k\nTTL $k", "2 -1", NULL},
+    {FILL EXPIRING, "HSET $k x 1\nEXPIRE $k 3600", NULL, "HSET $k y 1", NULL, "HLEN $k", "14",
+     NULL},
+    {"ZADD $k 1 a 2 b 3 c" EXPIRING, "PERSIST $k", NULL, "ZINCRBY $k 5 a", NULL,
+     "ZRANGE $k 0 -1 WITHSCORES", "b 2 c 3 a 6", NULL},
+    {"RPUSH $k a b" EXPIRING, "PERSIST $k", NULL, "RPUSH $k c", "RPOP $k", "LRANGE $k 0 -1", "a b",
+     NULL},
+    {"XADD $k 1-1 f a" EXPIRING, "PERSIST $k", NULL, "XADD $k 2-1 f b", NULL, "XLEN $k", "2", NULL},
+    {"JSON.SET $k $ {} NX\nJSON.SET $k $.a 1" EXPIRING, "PERSIST $k", NULL, "JSON.SET $k $ {} NX",
+     "JSON.SET $k $.b 2", "JSON.OBJLEN $k", "2", NULL},
+    {"BF.ADD $k a" EXPIRING, "PERSIST $k", NULL, "BF.ADD $k b", NULL, "BF.MEXISTS $k a b", "1 1",
+     NULL},
+    {"INCRBY $k 5" EXPIRING, "PERSIST $k", NULL, "INCR $k", "INCR $k", "GET $k\nTTL $k", "7 -1",
+     NULL},
+    {"SET $k 5 PX 20000", "PERSIST $k", NULL, "INCR $k\nEXPIRE $k 900", "INCR $k", "GET $k", "7",
+     NULL},
+    {"SADD $k a" EXPIRING, "PERSIST $k", NULL, "SADD $k b\nPEXPIRE $k 500", "SADD $k c",
+     "SMISMEMBER $k a c", "1 1", NULL},
+    /* What only the second region has is in its hints. */
+    {"SADD $k a b" EXPIRING, "PERSIST $k", "SADD $k c\nSREM $k b", "SADD $k d", NULL,
+     "SMISMEMBER $k a b c d", "1 0 1 1", "1 1 0 1"},
+    {FILL EXPIRING, "PERSIST $k", "HSET $k x 1\nHDEL $k b", "HSET $k y 1", NULL,
+     "HEXISTS $k b\nHEXISTS $k x\nHLEN $k", "0 1 13", "1 0 13"},
+    {"SADD $k a" EXPIRING, "PERSIST $k", "SADD $k b c d e f", "SADD $k g", NULL, "SCARD $k", "7",
+     "2"},
+    {FILL EXPIRING, "PERSIST $k", "HSET $k x 1", NULL, NULL, "HLEN $k", "13", "12"},
+    {"INCRBY $k 5" EXPIRING, "PERSIST $k", "INCRBY $k 10", "INCR $k", NULL, "GET $k", "16", "6"},
+    {"SET $k a PX 20000", "PERSIST $k", "SET $k bb KEEPTTL", NULL, NULL, "STRLEN $k", "2", "0"},
+    /* A DEL stays. */
+    {FILL, "HSET $k x 1\nEXPIRE $k 3600", "DEL $k\n" OTHER_FILL EXPIRING, "HSET $k y 1", NULL,
+     "HEXISTS $k a\nHMGET $k x y", "0 1 1", NULL},
+    {FILL, "HSET $k x 1\nEXPIRE $k 3600", "DEL $k\n" OTHER_FILL EXPIRING, NULL, NULL,
+     "HEXISTS $k a\nHEXISTS $k x", "0 1", NULL},
+    {FILL EXPIRING, "PERSIST $k", NULL, "DEL $k", NULL, "EXISTS $k", "0", NULL},
+    {FILL EXPIRING, "PERSIST $k", NULL, "DEL $k\nEXISTS $k", NULL, "EXISTS $k", "0", NULL},
+    {"SET $k a PX 20000", "PERSIST $k", NULL, "DEL $k", NULL, "EXISTS $k", "0", NULL},
+    {"SET $k a PX 20000", "PERSIST $k", NULL, "DEL $k\nEXISTS $k", NULL, "EXISTS $k", "0", NULL},
+    {FILL EXPIRING, "PERSIST $k", NULL, "HSET $k y 1", "DEL $k", "EXISTS $k", "0", NULL},
+    {"INCRBY $k 5" EXPIRING, "PERSIST $k", NULL, "INCR $k", "DEL $k", "EXISTS $k", "0", NULL},
+    /* What was added before the deadline goes, unless a DEL had taken the expiry. */
+    {"SADD $k a", "SADD $k b", "EXISTS $k" EXPIRING, "SADD $k c", "EXPIRE $k 900", "SMEMBERS $k",
+     "c", NULL},
+    {FILL, OTHER_FILL, "EXISTS $k" EXPIRING, "HSET $k y 1", NULL, "HKEYS $k\nTTL $k", "y -1", NULL},
+    {"INCRBY $k 5", "INCRBY $k 10", "EXISTS $k" EXPIRING, "INCR $k", "EXPIRE $k 900", "GET $k", "1",
+     NULL},
+    {"SADD $k a" EXPIRING, "DEL $k\nSADD $k b", NULL, "SADD $k c", NULL, "SMISMEMBER $k a b c",
+     "0 1 1", NULL},
+};
+
+#define EXPIRING_COUNT (sizeof expiring_keys / sizeof *expiring_keys)
+
+static void expect_expiring_keys(struct cluster *c, bool has_hints) {
+    char key[32];
+    for (size_t i = 0; i < EXPIRING_COUNT; i++) {
+        const struct expiring_key *it = &expiring_keys[i];
+        (void)snprintf(key, sizeof key, "k%zu", i);
+        for (unsigned node = 1; node <= 4; node += 3)
+            shown_ask(c, node, key, it->read,
+                      has_hints || it->without_hints == NULL ? it->reply : it->without_hints);
+    }
+}
+
+static void write_when_expired(struct cluster *model, bool frees, bool has_hints) {
+    struct world_conf conf = regions_conf(model, 3, 3, 0);
+    conf.node.tree_node_entries = 4;
+    conf.node.hinted_handoff = has_hints;
+    conf.node.tombstone_grace_ms = frees ? GRACE_MS : conf.node.tombstone_grace_ms;
+    struct cluster *c = regions_begin(&conf, 6);
+    for (size_t i = 0; i < EXPIRING_COUNT; i++)
+        run_side(c, 1, i, expiring_keys[i].start);
+    cluster_elapse_ms(c, 3000);
+    regions_cut(c, 3, false);
+    for (size_t i = 0; i < EXPIRING_COUNT; i++) {
+        run_side(c, 1, i, expiring_keys[i].first);
+        run_side(c, 4, i, expiring_keys[i].second);
+    }
+    cluster_elapse_ms(c, UNTIL_HUSKS_MS);
+    struct object hash = tree_object(&(struct tree_stage){c, "k1"}, 4);
+    cluster_expect_true(c, object_has_value(&hash) != frees, "the keys are freed in time");
+    object_free(&hash);
+    for (size_t i = 0; i < EXPIRING_COUNT; i++)
+        run_side(c, 4, i, expiring_keys[i].late);
+    cluster_elapse_ms(c, 1000);
+    for (size_t i = 0; i < EXPIRING_COUNT; i++)
+        run_side(c, 4, i, expiring_keys[i].later);
+    regions_heal(c);
+    (void)cluster_repair(c);
+    expect_expiring_keys(c, has_hints);
+    cluster_expect_true(c, cluster_repair(c) == 0, "the replicas are equal");
+    cluster_stop(&c);
+}
+
+void scenario_write_to_a_prolonged_key(struct cluster *model) {
+    write_when_expired(model, false, true);
+}
+
+void scenario_write_to_a_freed_key(struct cluster *model) {
+    write_when_expired(model, true, true);
+}
+
+void scenario_repair_brings_back_what_was_freed(struct cluster *model) {
+    write_when_expired(model, true, false);
 }

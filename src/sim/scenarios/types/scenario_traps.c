@@ -345,7 +345,7 @@ void scenario_fold_across_an_expire(struct cluster *model) {
     tree_end(&s, "");
 }
 
-/* At n1 both go by a PERSIST. n3 lacks that, and removes the 5 and the 1. */
+/* At n1 both go by a PERSIST. n3 lacks that, and frees the 5 and the 1. */
 void scenario_fold_by_the_own_expire(struct cluster *model) {
     struct tree_stage s = begin_beside_an_expire(model);
     struct cluster *c = s.c;
@@ -355,7 +355,7 @@ void scenario_fold_by_the_own_expire(struct cluster *model) {
     increment_thrice(&s);
     cluster_elapse_ms(c, LIFE_MS);
     tree_run(&s, 3, "HSET $k m 1");
-    tree_end(&s, "m=1 n=30");
+    tree_end(&s, "m=1 n=36");
 }
 
 /* The key is gone before two increments or after them, but never between them. */
@@ -395,8 +395,8 @@ void scenario_fold_by_a_foreign_expire(struct cluster *model) {
     tree_isolate(&s, 3);
     (void)cluster_release(c);
     cluster_elapse_ms(c, LIFE_MS);
-    tree_run(&s, 3, "HSET $k m 1"); /* it removes the 5 and the 1 */
-    tree_end(&s, "m=1 n=30");
+    tree_run(&s, 3, "HSET $k m 1"); /* it frees the 5 and the 1 */
+    tree_end(&s, "m=1 n=36");
 }
 
 /* n3 keeps apart what n1 has folded since. */

@@ -243,7 +243,7 @@ static uint64_t weigh_name(struct resp_slice siblings, const struct ormap_contex
     struct ormap_expiry expiry;
     uint64_t weight = 0;
     while (ormap_sibling_next(&siblings, &sibling)) {
-        const uint64_t ms = ormap_sibling_expires_ms(&sibling, 0, context);
+        const uint64_t ms = ormap_sibling_expires_ms(&sibling, NULL, context);
         uint64_t number = ormap_sibling_step(&sibling).low;
         if (sibling.increments == 0)
             memcpy(&number, sibling.value.data, sizeof number);

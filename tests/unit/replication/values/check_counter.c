@@ -103,7 +103,7 @@ static struct counter_change change_of(const struct copy *copy, const char *text
                                    .value = slice_of(text),
                                    .was_ms = expires_ms,
                                    .expires_ms = expires_ms,
-                                   .has_span = copy->has_span,
+                                   .lag_ms = copy->has_span,
                                    .is_agreed = copy->agreed,
                                    .has_far = copy->has_far};
 }
@@ -325,6 +325,38 @@ START_TEST(an_expire_with_a_span_takes_concurrent_increments) {
 }
 END_TEST
 
+/* _i: 1 if the increment is written at level 6. Release 0.5.0 let it outlive the SET. */
+START_TEST(an_increment_goes_with_a_concurrent_set_ex) {
+    struct copy two[2];
+    begin_two(two, "5");
+    set(&two[0], "7", 2);
+    two[0].object.siblings[0].expires_ms = NOW_MS + 50;
+    two[1].has_span = _i == 1;
+    add(&two[1], 10, 3);
+    two[0].later_ms = 51;
+    end_two(two, _i == 1 ? "" : "10");
+}
+END_TEST
+
+/* Each window of a rate limiter. _i: 1 if all replicas have each write before the next. */
+START_TEST(only_the_last_expired_parts_are_kept) {
+    struct copy two[2];
+    begin_two(two, "0");
+    two[0].has_span = true;
+    two[0].agreed = _i == 1;
+    for (uint64_t window = 0; window < 5; window++) {
+        two[0].later_ms = 100 * window;
+        add(&two[0], 1, 10 * window + 2);
+        OK(object_merge(&two[1].object, &two[0].object, NULL));
+        expect_shown(&two[1], "1"); /* although its clock stands still */
+        expire(&two[0], now_of(&two[0]) + 50, 10 * window + 3);
+        add(&two[0], 1, 10 * window + 4);
+    }
+    ck_assert_uint_eq(two[0].object.count, _i == 1 ? 2 : 4);
+    end_two(two, "2");
+}
+END_TEST
+
 /* GET finds it without decoding the row. */
 START_TEST(a_renewed_string_stays_cheap) {
     char text[1000] = "";
@@ -388,7 +420,7 @@ END_TEST
 
 static uint32_t floor_count(const struct copy *copy) {
     struct floors floors;
-    OK(floors_of(&copy->object, NOW_MS, &floors));
+    OK(floors_of(&copy->object, NOW_MS, 0, &floors));
     uint32_t count = floors.count;
     floors_free(&floors);
     return count;
@@ -554,6 +586,8 @@ int main(void) {
     tcase_add_test(tcase, an_expiry_outlasts_increments);
     tcase_add_loop_test(tcase, an_expire_with_a_span_takes_concurrent_increments, 0, 2);
     tcase_add_test(tcase, a_renewed_string_stays_cheap);
+    tcase_add_loop_test(tcase, an_increment_goes_with_a_concurrent_set_ex, 0, 2);
+    tcase_add_loop_test(tcase, only_the_last_expired_parts_are_kept, 0, 2);
     tcase_add_test(tcase, an_expire_takes_only_what_it_has_seen);
     tcase_add_loop_test(tcase, the_newest_expire_counts, 0, 2);
     tcase_add_test(tcase, an_expired_counter_begins_anew);
