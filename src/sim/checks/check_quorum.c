@@ -23,8 +23,12 @@ static void check_read(struct judge *judge, const struct judged_key *key, const 
     const struct reading reading = judge_reading(judge, read);
     /* An excuse is for one write. The read must still show all others. */
     facts_must_hold(&judge->facts, FACT_READ, excuse_of(judge, key, read));
+    /* Where the replica counts change, more than the plan's R may have answered. */
+    const bool has_asked_more =
+        judge->plan->resizes && read->stand_ins < read->node_r && read->stand_ins < read->homes;
     /* A region that gets its first replica meanwhile has fewer than the read has asked. */
-    const bool by_fallbacks_alone = reading.r == 0 && reading.region != WORLD_ANY_REGION;
+    const bool by_fallbacks_alone =
+        reading.r == 0 && !has_asked_more && reading.region != WORLD_ANY_REGION;
     if (by_fallbacks_alone && read->outages == 0 && object_is_empty(&read->object)) {
         judge_violated(judge, "stale: request %llu was told by fallbacks alone that %.*s is absent",
                        (unsigned long long)read->tag, (int)key->key->len,

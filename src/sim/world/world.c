@@ -257,6 +257,7 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         buf_free(&text);
     }
     machine_note_homes(world, event->node, op);
+    op->node_r = node_live(world->machines[event->node].node)->conf->r;
     op->early = !is_born(&world->machines[event->node]);
     op->least_ahead_ms = INT64_MAX;
     machine_note_times(world, op);
