@@ -125,6 +125,7 @@ START_TEST(one_node_grows_to_two_regions_and_back) {
     add_nodes(c, 3, 5, WITH_STRICT);
     change_with_a_kill(&journey, "5", 5, 3);
     change_with_a_kill(&journey, "eu 3", 3, 2);
+    tell_node(&c->nodes[0], "CONFIG GET regions", "[*, \"yes\"]");
     add_nodes(c, 5, 7, WITH_STRICT "regions yes\nzone us/1\n");
     change_with_a_kill(&journey, "eu 3 us 2", 5, 5);
     use_keys(&journey, &c->nodes[6]);

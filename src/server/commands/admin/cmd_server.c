@@ -128,6 +128,8 @@ static void emit(void *arg, const char *name, const char *value) {
     } else if (strcmp(name, "replication-factor") == 0) {
         snprintf(number, sizeof number, "%u", conf->n);
         value = number;
+    } else if (strcmp(name, "regions") == 0) {
+        value = conf->has_regions ? "yes" : "no";
     }
     resp_write_text(w, name);
     resp_write_text(w, value);
