@@ -21,6 +21,7 @@ enum verb { ADD, REMOVE, SHORTEN, PROLONG, PERSIST, LOOK };
 #define CALLS 20 /* the element of an ADD has the number of its call */
 #define FIRST_SHORTEN 3
 #define FIRST_PROLONG 13
+#define LAST_MOMENT_MS 300 /* before its deadline, a staged instance is prolonged */
 #define LEAST_LIFE_MS 700
 #define LIFE_SPREAD_MS 1200
 #define NEVER_MS INT64_C(9000000000000000)
@@ -87,13 +88,31 @@ static int64_t first_deadline_ms(const struct app *app) {
     return first_ms;
 }
 
-/* Writes behind the first deadline leave less to demand, so only every other instance has any. */
+/* Such an instance is prolonged once, shortly before its deadline, and added to after it. So a
+ * replica that is cut off meanwhile writes to a key that has expired only there. */
+static bool is_staged(const struct app *app) {
+    return variant_of(app) % 4 == 1;
+}
+
+/* It does not wait for a clock that was set back. */
+static bool waits_for_its_time(const struct step *step) {
+    const struct app *app = step->app;
+    if (!is_staged(app) || app->count < FIRST_PROLONG)
+        return false;
+    const int64_t left_ms = first_deadline_ms(app) - wall_ms(step->world);
+    return left_ms >= (app->count == FIRST_PROLONG ? LAST_MOMENT_MS : 0) &&
+           left_ms <= LEAST_LIFE_MS + LIFE_SPREAD_MS;
+}
+
+/* Writes behind the first deadline leave less to demand, so only some instances have any. */
 static enum verb draw_verb(const struct step *step) {
     const struct app *app = step->app;
     const uint64_t drawn = prng_below(step->prng, 100);
     if (app->count <= FIRST_SHORTEN)
         return app->count < FIRST_SHORTEN ? ADD : SHORTEN;
-    if (drawn < 10 || (wall_ms(step->world) >= first_deadline_ms(app) && variant_of(app) % 2 != 0))
+    if (is_staged(app) && app->count >= FIRST_PROLONG)
+        return app->count == FIRST_PROLONG ? PROLONG : ADD;
+    if (drawn < 10 || (wall_ms(step->world) >= first_deadline_ms(app) && variant_of(app) % 4 != 0))
         return LOOK;
     if (drawn < 20 && type_of(app)->remove != NULL)
         return REMOVE;
@@ -120,6 +139,8 @@ static void append_command(struct buf *text, const char *command, int64_t elemen
 static void begin(struct step *step) {
     const struct session_type *type = type_of(step->app);
     const int64_t index = (int64_t)step->app->count;
+    if (waits_for_its_time(step))
+        return;
     struct app_call *call = step_call(step, (int)draw_verb(step));
     struct buf write = {0};
     if (call->verb == ADD || call->verb == REMOVE) {
