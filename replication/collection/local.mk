@@ -77,6 +77,7 @@ tests_fuzz_fuzz_ormap_LDFLAGS = $(FUZZ_LDFLAGS)
 EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_ormap/copies \
 	tests/fuzz/corpus/fuzz_ormap/deltas \
+	tests/fuzz/corpus/fuzz_ormap/freed \
 	tests/fuzz/corpus/fuzz_ormap/head \
 	tests/fuzz/corpus/fuzz_ormap/hint \
 	tests/fuzz/corpus/fuzz_ormap/husk
