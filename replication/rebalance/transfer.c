@@ -6,8 +6,8 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
-#include "replication/rebalance/passage.h"
 #include "replication/replica/hints/hints.h"
 #include "replication/version/bytes.h"
 
@@ -117,7 +117,23 @@ static void say_all(struct transfer *transfer, struct outboxes *boxes) {
 
 static bool find_passage(const struct transfer *transfer, uint16_t partition, uint16_t taker,
                          struct passage *out) {
-    return passage_find(transfer->placement, transfer->members, partition, taker, out);
+    const struct placement *placement = transfer->placement;
+    if (transfer->passing == NULL)
+        return passage_find(placement, transfer->members, partition, taker, out);
+    struct passing *passing = &transfer->passing[partition];
+    struct cached_passage *cached = taker == MEMBER_SELF ? &passing->to_self : &passing->to_other;
+    const uint16_t *places = placement->places + (size_t)partition * placement->n;
+    const size_t bytes = placement->n * sizeof(*places);
+    if (cached->seating != transfer->seating || cached->taker != taker ||
+        memcmp(cached->places, places, bytes) != 0) {
+        cached->seating = transfer->seating;
+        cached->taker = taker;
+        memcpy(cached->places, places, bytes);
+        cached->is_found =
+            passage_find(placement, transfer->members, partition, taker, &cached->passage);
+    }
+    *out = cached->passage;
+    return cached->is_found;
 }
 
 /* ---- giving ---------------------------------------------------------------------------------------- */
@@ -167,6 +183,16 @@ static bool may_give(struct transfer *transfer, uint16_t partition, uint16_t mem
             transfer->passing[partition].taking == TAKING_NOT);
 }
 
+/* A new region gets its free places one after the other (passage.h). No quorum rests on the writes
+ * that follow such a place, so they may go to the next taker there at once. */
+static bool may_give_again(struct transfer *transfer, uint16_t partition, uint16_t member) {
+    return transfer->passing[partition].giving == GIVING_DONE &&
+           transfer->mirror.flags[partition] == MIRROR_UNAWAITED &&
+           placement_same_region(transfer->placement, mirror_to(&transfer->mirror, partition),
+                                 member) &&
+           may_give(transfer, partition, member);
+}
+
 /* `member` wants this node's place: what is stored there follows from now on. */
 static void begin_giving(struct transfer *transfer, uint16_t partition, uint16_t member,
                          struct outboxes *boxes) {
@@ -178,6 +204,8 @@ static void begin_giving(struct transfer *transfer, uint16_t partition, uint16_t
         note(boxes, member, TRANSFER_OPEN, passing->number, partition);
         return;
     }
+    if (may_give_again(transfer, partition, member))
+        end_giving(transfer, partition);
     if (passing->giving == GIVING_DONE || passing->giving == GIVING_PROMISED)
         return;
     if (passing->giving != GIVING_NOT && mirror_to(&transfer->mirror, partition) == member)
@@ -307,9 +335,9 @@ static int compare_places(const void *a, const void *b) {
 }
 
 static void give_all_on(struct transfer *transfer, struct outboxes *boxes) {
-    uint32_t given[TRANSFER_BATCH];
+    uint32_t given[SLOT_COUNT];
     size_t count = 0;
-    for (uint32_t p = 0; p < transfer->core->conf.partitions && count < TRANSFER_BATCH; p++) {
+    for (uint32_t p = 0; p < transfer->core->conf.partitions; p++) {
         struct passing *passing = &transfer->passing[p];
         if (passing->giving != GIVING_NOT && give_on(transfer, (uint16_t)p, boxes))
             given[count++] = passing->place;
@@ -358,6 +386,9 @@ static void end_estates(struct transfer *transfer) {
         return;
     }
     for (uint32_t p = 0; p < conf->partitions && transfer->ending_count < TRANSFER_BATCH; p++) {
+        if (!transfer->placement->estates &&
+            passage_count_places(transfer->placement, (uint16_t)p, MEMBER_SELF) < 2)
+            continue;
         uint32_t *place = &transfer->ending[transfer->ending_count];
         const enum lone_change change =
             passage_find_lone(transfer->placement, transfer->members, (uint16_t)p, place);
@@ -434,6 +465,9 @@ static void take_on(struct transfer *transfer, uint16_t partition, struct outbox
     uint16_t member = mirror_from(&transfer->mirror, partition);
     bool again = passing->taken + TRANSFER_AGAIN_US <= now_us(transfer);
     if (has_got(transfer, partition)) {
+        /* A spare place is passed on first. Two would leave this node a grace time apart. */
+        if (passage_count_places(transfer->placement, partition, MEMBER_SELF) > 1)
+            passing->rest_us = now_us(transfer) + grace_us(transfer);
         end_taking(transfer, partition);
         return;
     }
@@ -474,6 +508,13 @@ static void find_strict_turn(const struct transfer *transfer, struct strict_turn
         out->others_move = !out->has_database[p] && !placement_has_wanted(placement, (uint16_t)p);
 }
 
+/* A partition with next to no keys takes only round trips, which any number of them can share. */
+static bool counts_for_batch(const struct transfer *transfer, uint16_t partition) {
+    const struct progress_part part = progress_of(&transfer->mirror.progress, partition);
+    return transfer->passing[partition].taking != TAKING_NOT &&
+           (!part.told || part.expected >= TRANSFER_FEW_KEYS);
+}
+
 /* Asks for what is wanted, a batch from each member that can be reached. */
 static void begin_taking(struct transfer *transfer, struct outboxes *boxes) {
     uint16_t under_way[RING_MAX_MEMBERS] = {0};
@@ -481,7 +522,7 @@ static void begin_taking(struct transfer *transfer, struct outboxes *boxes) {
     struct strict_turn turn;
     find_strict_turn(transfer, &turn);
     for (uint32_t p = 0; transfer->mirror.taking > 0 && p < transfer->core->conf.partitions; p++)
-        if (transfer->passing[p].taking != TAKING_NOT)
+        if (counts_for_batch(transfer, (uint16_t)p))
             under_way[mirror_from(&transfer->mirror, (uint16_t)p)]++;
     for (uint32_t p = 0; p < transfer->core->conf.partitions; p++) {
         struct passing *passing = &transfer->passing[p];

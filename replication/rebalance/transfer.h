@@ -27,11 +27,13 @@
 #include "replication/cluster/placement.h"
 #include "replication/owner/owners.h"
 #include "replication/rebalance/estate.h"
+#include "replication/rebalance/passage.h"
 #include "replication/repair/exchange.h"
 #include "replication/replica/mirror.h"
 #include "replication/requests/common/coordinator.h"
 
-#define TRANSFER_BATCH 128        /* places that one member gets from another at a time */
+#define TRANSFER_BATCH 128        /* places that one member gets from another at a time, */
+#define TRANSFER_FEW_KEYS 4       /* besides those that turn out to have fewer keys than this */
 #define TRANSFER_AGAIN_US 1000000 /* what was said is said again, if nothing came of it */
 
 enum transfer_step { TRANSFER_TAKE, TRANSFER_OPEN, TRANSFER_FILLED, TRANSFER_NO };
@@ -44,6 +46,14 @@ enum transfer_phase {
     PHASE_WAITING, /* its turn has not come, or who has the other part is away */
     PHASE_FILLING, /* what is stored there goes over */
     PHASE_CLOSING  /* it is about to change hands */
+};
+
+/* A result of passage_find, which each tick needs for thousands of partitions. */
+struct cached_passage {
+    uint32_t seating; /* as in struct transfer. These three are what it was made of */
+    uint16_t taker, places[PREFLIST_MAX_N];
+    bool is_found;
+    struct passage passage;
 };
 
 struct passing {        /* by partition */
@@ -61,6 +71,7 @@ struct passing {        /* by partition */
     uint64_t sync;     /* OPEN: the ticket of core_is_synced, once it is filled */
     bool is_last_sync; /* OPEN: that is the second one, which is short. Writes wait for it */
     uint64_t rest_us;  /* it was refused: not to be asked for before */
+    struct cached_passage to_self, to_other;
 };
 
 struct transfer {
@@ -83,6 +94,7 @@ struct transfer {
     uint64_t next_number;
     uint32_t width;       /* of the layout, by which the places here are numbered */
     uint64_t record_hash; /* of the replica record that transfer_resume has last seen */
+    uint32_t seating;     /* the node counts here how often it has computed the placement anew */
     uint64_t
         looked;  /* the version of the placement for which nothing more was wanted; 0: not known */
     bool leaves; /* this node was told to leave */

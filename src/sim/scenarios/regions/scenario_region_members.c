@@ -489,7 +489,32 @@ static void tell_long_distance(struct cluster *model) {
     serve_at_distance(model, 2000, 2000);
 }
 
+static bool holds_all(struct cluster *c, unsigned node, uint32_t partitions) {
+    return places_held(c, 1, node) == partitions && places_all_say(c, node, MEMBER_MEMBER);
+}
+
+static void tell_small_region(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 3, 3, 0);
+    conf.node.partitions = 1024;
+    conf.node.trace = false;
+    conf.check_every = 0;
+    struct cluster *c = regions_begin(&conf, 3);
+    places_write(c, 1, "v");
+    for (unsigned node = 4; node <= 6; node++) {
+        cluster_restart(c, node);
+    }
+    for (unsigned ms = 0, node = 4; node <= 6; ms += 50) {
+        cluster_expect_true(c, ms < 15000, "the region has all partitions within 15 s");
+        cluster_elapse_ms(c, 50);
+        node += holds_all(c, node, conf.node.partitions);
+    }
+    places_expect(c, 4, "v");
+    cluster_stop(&c);
+}
+
 static const struct scenario scenarios[] = {
+    {"small_region_is_added_quickly", "a thousand nearly empty partitions move in seconds", 0,
+     tell_small_region},
     {"new_region_slows_the_old", "it is filled while nobody waits for it", 0, tell_new_region},
     {"commands_stay_with_a_far_owner", "they come home with the first replica", 0, tell_far_owner},
     {"region_is_lost", "it is removed, and added again", 0, tell_lost_region},
