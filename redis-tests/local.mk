@@ -134,6 +134,14 @@ check_PROGRAMS += redis-tests/cluster/check_clocks
 redis_tests_cluster_check_clocks_LDADD = $(REDIS_TEST_LIBS)
 check_DATA += redis-tests/lib/skew.so
 
+check_PROGRAMS += redis-tests/cluster/check_slow_node
+redis_tests_cluster_check_slow_node_LDADD = $(REDIS_TEST_LIBS)
+check_DATA += redis-tests/lib/slow_sync.so
+redis-tests/lib/slow_sync.so: redis-tests/lib/slow_sync.c
+	$(AM_V_CC)$(CC) -std=gnu11 -O2 -Wall -fPIC -shared -o $@ $<
+EXTRA_DIST += redis-tests/lib/slow_sync.c
+CLEANFILES += redis-tests/lib/slow_sync.so
+
 check_PROGRAMS += redis-tests/cluster/check_faults
 redis_tests_cluster_check_faults_LDADD = $(REDIS_TEST_LIBS)
 

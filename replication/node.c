@@ -132,6 +132,7 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
     if (err != RD_OK)
         return err;
     peers_init_secrets(&node->peers);
+    node->timings.peers = &node->peers;
     messages_init(&node->messages, core, &node->peers);
     subscribers_init(&node->subscribers, core, &node->peers);
     node->messages.placement = node->subscribers.placement = &node->placement;
@@ -412,12 +413,30 @@ static void send_synced_answers(struct node *node) {
     }
 }
 
+/* The owners find out at a timer that their votes are synced. */
+static void poll_owners(struct node *node) {
+    const uint64_t sync_us = owners_syncing_since_us(node->owners);
+    owners_on_timer(node->owners);
+    if (sync_us != 0 && owners_syncing_since_us(node->owners) == 0)
+        timings_note_sync(&node->timings, sync_us);
+    timings_poll(&node->timings);
+}
+
+static void note_lag(struct node *node, uint64_t lag_us) {
+    const struct timings_tick tick = {.lag_us = lag_us,
+                                      .commit_us = node->batch.begun_us,
+                                      .sync_us = owners_syncing_since_us(node->owners)};
+    budget_lag(&node->budget, lag_us);
+    if (timings_tick(&node->timings, tick))
+        node->identity.dirty = true;
+}
+
 static void on_timer(struct node *node) {
     uint64_t now = node->core.now.mono_us;
     if (node->compares.due_us <= now)
         op_compare_tick(&node->compares);
     requests_tick(&node->co);
-    owners_on_timer(node->owners);
+    poll_owners(node);
     send_synced_answers(node);
     if (node->co.parked > 0)
         node->co.parked = requests_parked(&node->co);
@@ -433,7 +452,7 @@ static void on_timer(struct node *node) {
     if (node->next_tick_us <= now && node->identity.durable) {
         budget_set_rate(&node->budget, node->core.conf.handoff_rate);
         node->budget.owed = is_data_owed(node);
-        budget_lag(&node->budget, node->next_tick_us == 0 ? 0 : now - node->next_tick_us);
+        note_lag(node, node->next_tick_us == 0 ? 0 : now - node->next_tick_us);
         node->next_tick_us = now + PEERS_TICK_US;
         node_tick_restored(node);
         identity_tick(&node->identity, &node->core, &node->members.items[MEMBER_SELF]);
@@ -709,6 +728,7 @@ static void on_other_event(struct node *node, const struct event *event) {
         assert(false);
         break;
     case EV_TIMER:
+        timings_note_busy(&node->timings, event->timer.busy_us);
         on_timer(node);
         break;
     case EV_LINK_UP:
@@ -728,6 +748,7 @@ static void on_other_event(struct node *node, const struct event *event) {
         on_got(node, event->store_got.token, event->store_got.err, event->store_got.value);
         break;
     case EV_STORE_DONE:
+        timings_note_commit(&node->timings, node->batch.begun_us, event->store_done.blocked_us);
         on_stored(node, event->store_done.token, event->store_done.err, event->store_done.synced);
         break;
     case EV_STORE_SCANNED:
@@ -819,7 +840,7 @@ uint64_t node_deadline_us(const struct node *node) {
         due = reap_slice_us(&node->reap);
     if (husks_slice_us(&node->husks) < due && has_background(node))
         due = husks_slice_us(&node->husks);
-    return due;
+    return least(due, timings_due_us(&node->timings));
 }
 
 bool node_needs_commit(const struct node *node) {

@@ -138,8 +138,12 @@ struct event {
         struct {
             uint64_t token;
             enum rd_err err;
-            bool synced; /* the commit asked for a sync, and that has succeeded */
+            bool synced;         /* the commit asked for a sync, and that has succeeded */
+            uint64_t blocked_us; /* for how long the event loop itself has waited for the disk */
         } store_done;
+        struct {
+            uint64_t busy_us; /* the longest iteration of the event loop since the last timer */
+        } timer;
         struct {
             uint64_t token;
             enum rd_err err;                /* of the page as a whole: count is 0 then */
@@ -283,6 +287,7 @@ struct transfer_pace {
 struct node_health {
     struct readiness readiness;
     struct transfer_pace pace;
+    bool is_disk_slow, is_network_slow; /* beside those of its peers */
 };
 
 /* Sums up the state of all partitions. O(partitions). */

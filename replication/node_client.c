@@ -23,7 +23,7 @@ bool node_admits(struct node *node, const struct client_request *client) {
     const struct requester from = {.tag = client->tag};
     /* WAIT must not slow down the hints and repairs that it waits for. */
     if (client->op != CLIENT_SYNC && client->op != CLIENT_DIFFERENCES)
-        budget_note_client(&node->budget, node->core.now.mono_us);
+        budget_note_requests(&node->budget, 1, node->core.now.mono_us);
     if (!node_is_open(node)) {
         /* Upon -REMOVED operators stop the node and empty its dir, so the members must know. */
         coordinator_turn_away(&node->co, &from, node->birth.gone ? RD_EREMOVED : RD_ECLUSTERDOWN,

@@ -329,6 +329,10 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_DISK:
         node_on_disk(node, link->member, msg);
         return RD_OK;
+    case WIRE_TIMING:
+    case WIRE_TIMING_ANSWER:
+        timings_on_frame(&node->timings, link->member, msg);
+        return RD_OK;
     case WIRE_STOPPING:
     case WIRE_STOPPING_ANSWER:
         node_on_stopping(node, link->member, msg);
@@ -422,12 +426,26 @@ static enum rd_err dispatch(struct node *node, struct link *link, const struct w
     }
 }
 
-/* True if a client waits for it, somewhere. */
-static bool is_for_client(const struct wire_msg *msg) {
-    return msg->kind == WIRE_COMPARE || msg->kind == WIRE_FORWARD || msg->kind == WIRE_TOGETHER ||
-           msg->kind == WIRE_OWNERS ||
-           (msg->kind == WIRE_WRITE && node_is_counted(msg->write.id)) ||
-           (msg->kind == WIRE_READ && node_is_counted(msg->read.id));
+/* About how many requests of clients, here or elsewhere, wait for a frame. A busy peer sends few
+ * frames, but long ones. */
+static uint64_t count_requests(const struct wire_msg *msg) {
+    enum { KEY_BYTES = 32, WRITE_BYTES = 256 };
+    switch (msg->kind) {
+    case WIRE_OWNERS:
+        return 1 + msg->owners.messages.len / WRITE_BYTES;
+    case WIRE_COMPARE:
+        return 1 + msg->compare.keys.len / KEY_BYTES;
+    case WIRE_FORWARD:
+        return 1 + msg->forward.value.len / WRITE_BYTES;
+    case WIRE_TOGETHER:
+        return 1 + msg->together.frames.len / WRITE_BYTES;
+    case WIRE_WRITE:
+        return node_is_counted(msg->write.id) ? 1 + msg->write.object.len / WRITE_BYTES : 0;
+    case WIRE_READ:
+        return node_is_counted(msg->read.id);
+    default:
+        return 0;
+    }
 }
 
 void node_on_message(struct node *node, struct link *link, const struct wire_msg *msg) {
@@ -451,8 +469,9 @@ void node_on_message(struct node *node, struct link *link, const struct wire_msg
     }
     if (node_refuse_unaware(node, link, msg))
         return;
-    if (is_for_client(msg))
-        budget_note_client(&node->budget, node->core.now.mono_us);
+    const uint64_t requests = count_requests(msg);
+    if (requests > 0)
+        budget_note_requests(&node->budget, requests, node->core.now.mono_us);
     if (dispatch(node, link, msg) == RD_EPROTO)
         peers_drop(&node->peers, link, "it sent a frame that cannot be decoded");
 }

@@ -52,7 +52,7 @@ bool node_read_local(struct node *node, struct instant now, struct client_reques
           seen.count > 1)))
         return false;
     hlc_seen(&node->core.hlc, seen.stamp);
-    budget_note_client(&node->budget, now.mono_us);
+    budget_note_requests(&node->budget, 1, now.mono_us);
     *out = (struct client_glance){.object = row.bytes, .found = seen.found, .value = seen.value};
     return true;
 }
@@ -70,7 +70,7 @@ bool node_open_collection(struct node *node, struct instant now, struct client_r
         return false;
     }
     hlc_seen(&node->core.hlc, object_newest_stamp(out));
-    budget_note_client(&node->budget, now.mono_us);
+    budget_note_requests(&node->budget, 1, now.mono_us);
     return true;
 }
 

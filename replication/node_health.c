@@ -87,4 +87,6 @@ static void check_readiness(const struct node *node, struct readiness *out) {
 void node_health(const struct node *node, struct instant now, struct node_health *out) {
     check_readiness(node, &out->readiness);
     node_transfer_pace(node, now, &out->pace);
+    out->is_disk_slow = node->timings.verdicts[TIMED_DISK].is_slow;
+    out->is_network_slow = node->timings.verdicts[TIMED_NETWORK].is_slow;
 }

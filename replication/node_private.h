@@ -12,6 +12,7 @@
 #include "replication/cluster/peers/acks.h"
 #include "replication/cluster/peers/peers.h"
 #include "replication/cluster/peers/synced_answers.h"
+#include "replication/cluster/peers/timings.h"
 #include "replication/cluster/placement.h"
 #include "replication/core/core.h"
 #include "replication/eviction/eviction.h"
@@ -126,6 +127,7 @@ struct node {
     struct scan_jobs scan_jobs;
     struct acks acks;
     struct synced_answers synced_answers;
+    struct timings timings;
     struct budget budget; /* of all that nobody waits for */
     struct exchange exchange;
     struct scrub scrub;

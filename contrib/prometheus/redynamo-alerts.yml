@@ -169,6 +169,26 @@ groups:
           description: "Set that machine's clock and check its NTP service."
           manual: doc/operate/health.md#clocks
 
+      - alert: RedynamoSlowDisk
+        expr: redynamo_slow_disk == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is much slower than that of the other nodes."
+          description: "They run its partitions' commands meanwhile. Check that machine's disk."
+          manual: doc/operate/slow-requests.md#a-slow-node
+
+      - alert: RedynamoSlowNetwork
+        expr: redynamo_slow_network == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The network of {{ $labels.instance }} is much slower than that of the other nodes."
+          description: "They run its partitions' commands meanwhile. Check that machine's network."
+          manual: doc/operate/slow-requests.md#a-slow-node
+
       - alert: RedynamoSlowRequests
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(redynamo_command_duration_seconds_bucket{cmd=~"get|set"}[5m]))) > 0.1
         for: 10m

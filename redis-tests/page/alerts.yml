@@ -19,6 +19,8 @@ tests:
       - {series: 'redynamo_disk_available_bytes', values: 50+0x60 0+0x90}
       - {series: 'redynamo_disk_total_bytes', values: 100+0x60 100+0x90}
       - {series: 'redynamo_disk_full', values: 0+0x60 1+0x90}
+      - {series: 'redynamo_slow_disk', values: 0+0x60 1+0x90}
+      - {series: 'redynamo_slow_network', values: 0+0x60 1+0x90}
       - {series: 'redynamo_store_writable', values: 1+0x60 0+0x90}
       - {series: 'redynamo_store_errors_total', values: 0+0x60 1+1x90}
       - {series: 'redynamo_store_merge_errors_total', values: 0+0x60 0+0x90}
@@ -33,4 +35,4 @@ tests:
       - {series: 'redynamo_command_duration_seconds_bucket{cmd="get",le="+Inf"}', values: 0+100x151}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 60m, exp_samples: []}
-      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 150m, exp_samples: [{value: 19}]}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 150m, exp_samples: [{value: 21}]}

@@ -35,7 +35,9 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/peers/probe.c \
 	replication/cluster/peers/secrets.c replication/cluster/peers/secrets.h \
 	replication/cluster/peers/seeds.c \
-	replication/cluster/peers/synced_answers.c replication/cluster/peers/synced_answers.h
+	replication/cluster/peers/synced_answers.c replication/cluster/peers/synced_answers.h \
+	replication/cluster/peers/outlier.c replication/cluster/peers/outlier.h \
+	replication/cluster/peers/timings.c replication/cluster/peers/timings.h
 
 check_PROGRAMS += tests/unit/replication/cluster/check_clocks
 tests_unit_replication_cluster_check_clocks_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
@@ -46,6 +48,9 @@ tests_unit_replication_cluster_check_identity_LDADD = $(TEST_LIBS) $(UP_TO_CLUST
 
 QUICK_TESTS += tests/unit/replication/cluster/check_failure
 tests_unit_replication_cluster_check_failure_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
+
+QUICK_TESTS += tests/unit/replication/cluster/check_outlier
+tests_unit_replication_cluster_check_outlier_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
 
 QUICK_TESTS += tests/unit/replication/cluster/check_layout
 tests_unit_replication_cluster_check_layout_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)

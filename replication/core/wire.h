@@ -118,6 +118,9 @@ enum wire_kind {
     WIRE_PUBLISHED,
     /* the replica counts are changing (rebalance/replica_change.h); from protocol 20 on */
     WIRE_REPLICAS,
+    /* whose disk or network is slow (timings.h); from protocol 20 on */
+    WIRE_TIMING,
+    WIRE_TIMING_ANSWER,
     WIRE_KINDS
 };
 
@@ -435,6 +438,12 @@ struct wire_msg {
             uint64_t full;      /* 1: only the reserve is free; 2: and that is spent */
             uint64_t commit_ms; /* that a slow commit has taken so far; 0: there is none */
         } disk;
+        struct {
+            uint64_t slow;        /* TIMING: a bit for each enum timed_part of the sender */
+            uint64_t sent_us;     /* by the asker's clock, and given back; 0: no answer is wanted */
+            uint64_t wants_times; /* TIMING: the receiver is to measure its own */
+            uint64_t disk_us, network_us; /* TIMING-ANSWER: those; 0: not known */
+        } timing;
         struct {
             struct resp_slice messages;
         } owners;

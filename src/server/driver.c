@@ -78,10 +78,13 @@ struct driver {
     bool commit_ends_later;  /* not within store_commit */
     uint64_t commit_token;
     uint64_t commit_begun_us;
-    uint64_t rows_in_commit; /* of stats.unsaved_rows */
-    bool settling;           /* effects are being carried out: what comes meanwhile waits */
-    struct instant now;      /* as of driver_read_clock */
-    uint64_t timer_us;       /* when the timer is set to go off; UINT64_MAX: it is not */
+    uint64_t commit_blocked_us; /* that store_commit has taken */
+    uint64_t rows_in_commit;    /* of stats.unsaved_rows */
+    bool settling;              /* effects are being carried out: what comes meanwhile waits */
+    struct instant now;         /* as of driver_read_clock */
+    uint64_t woke_us;           /* the first such time in this iteration of the loop; 0: none yet */
+    uint64_t busy_us;           /* for the next EV_TIMER */
+    uint64_t timer_us;          /* when the timer is set to go off; UINT64_MAX: it is not */
     struct scanned_row page[SCAN_MAX_ROWS]; /* of the scan that is being delivered */
     struct driver_stats stats;
     struct large_share *large_share;
@@ -100,6 +103,7 @@ static void step(struct driver *driver, const struct event *event) {
 
 struct instant driver_read_clock(struct driver *driver) {
     driver->now = clock_now();
+    driver->woke_us = driver->woke_us != 0 ? driver->woke_us : driver->now.mono_us;
     return driver->now;
 }
 
@@ -186,6 +190,7 @@ static void on_store_got(void *arg, uint64_t token, enum rd_err err, struct blob
 static void on_store_done(void *arg, uint64_t token, enum rd_err err) {
     struct event event = {.kind = EV_STORE_DONE, .store_done = {.token = token, .err = err}};
     struct driver *driver = arg;
+    event.store_done.blocked_us = driver->commit_blocked_us;
     if (driver->commit_syncs) {
         event.store_done.synced = err == RD_OK && store_sync(driver->store) == RD_OK;
     }
@@ -219,13 +224,14 @@ static const struct store_handler store_handler = {on_store_got, on_store_done, 
 
 static void on_timer(evutil_socket_t fd, short what, void *arg) {
     struct driver *driver = arg;
-    const struct event event = {.kind = EV_TIMER};
+    const struct event event = {.kind = EV_TIMER, .timer.busy_us = driver->busy_us};
     uint64_t times;
     (void)what;
     if (read(fd, &times, sizeof times) < 0) {
         return; /* it was set anew meanwhile */
     }
     driver->timer_us = UINT64_MAX;
+    driver->busy_us = 0;
     driver_read_clock(driver);
     store_tidy(driver->store);
     step(driver, &event);
@@ -427,7 +433,8 @@ static void commit(struct driver *driver, bool early) {
     if (!driver->committing) {
         return;
     }
-    if (!early && store_commit_waits(driver->store)) {
+    const bool waits = !early && store_commit_waits(driver->store);
+    if (waits) {
         flush_links(driver);
         volley_fire(driver->volley);
     }
@@ -440,9 +447,11 @@ static void commit(struct driver *driver, bool early) {
     driver->rows_in_commit = driver->stats.unsaved_rows;
     driver->commit_begun_us = driver->now.mono_us;
     large_share_begin(driver->large_share, driver->now.mono_us);
+    const uint64_t blocked_since_us = waits ? driver_read_clock(driver).mono_us : 0;
     store_commit(driver->store, driver->commit_token);
     driver->commit_ends_later = store_is_committing(driver->store);
     driver_read_clock(driver);
+    driver->commit_blocked_us = waits ? driver->now.mono_us - blocked_since_us : 0;
 }
 
 /* One round; returns true if it brought something new to do. */
@@ -504,6 +513,8 @@ bool driver_turn(struct driver *driver) {
     driver->before_sleep(driver->arg);
     volley_fire(driver->volley);
     set_timer(driver);
+    driver->busy_us = most(driver->busy_us, clock_now().mono_us - driver->woke_us);
+    driver->woke_us = 0;
     return !more && !driver->stepped && driver->pending.count == 0;
 }
 

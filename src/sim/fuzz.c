@@ -410,6 +410,7 @@ static void collect(const struct run *run, struct fuzz_result *out) {
     out->sometimes[SOMETIMES_LATE_HINTS] = faults_episodes(run->faults, EPISODE_LATE_HINTS);
     out->sometimes[SOMETIMES_REGION_LEFT] = faults_episodes(run->faults, EPISODE_LIVE_REGION);
     out->sometimes[SOMETIMES_REGION_LOST] = faults_episodes(run->faults, EPISODE_LOST_REGION);
+    out->sometimes[SOMETIMES_SLOW_NODE] = faults_slow_nodes(run->faults);
     out->sometimes[SOMETIMES_REGION_CUT] = faults_region_cuts(run->faults);
     out->sometimes[SOMETIMES_SURVEY] = nodes.surveys;
     out->sometimes[SOMETIMES_BEYOND] = run->plan.beyond;

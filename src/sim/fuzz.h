@@ -12,6 +12,7 @@
 
 /* Rare branches that many seeds together must reach. X(name, text) */
 #define FUZZ_SOMETIMES(X)                                                                          \
+    X(SLOW_NODE, "a node has found its disk or network slow")                                      \
     X(TAKEOVER, "a partition was taken over")                                                      \
     X(REPEATED, "commands were sent to the new owner again")                                       \
     X(NEW_LOG, "a log was begun anew")                                                             \

@@ -152,6 +152,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/owners/scenario_multi.c \
 	src/sim/scenarios/owners/scenario_pauses.c \
 	src/sim/scenarios/owners/scenario_sharing.c \
+	src/sim/scenarios/owners/scenario_slow_nodes.c \
 	src/sim/scenarios/owners/scenario_reads.c \
 	src/sim/scenarios/owners/scenario_rmw.c \
 	src/sim/scenarios/owners/scenario_senders.c \
@@ -185,6 +186,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/replicas/scenario_flushing.c \
 	src/sim/scenarios/replicas/scenario_hints.c \
 	src/sim/scenarios/replicas/scenario_husks.c \
+	src/sim/scenarios/replicas/scenario_idle_time.c \
 	src/sim/scenarios/replicas/scenario_large_slot.c \
 	src/sim/scenarios/replicas/scenario_links.c \
 	src/sim/scenarios/replicas/scenario_notices.c \

@@ -54,6 +54,11 @@ struct store_mem {
     uint64_t found_unsure;
     uint64_t ticket;                  /* the highest one of mem_sync_behind */
     struct row *erased[STORE_SPACES]; /* references, or NULL: the row that was erased last */
+    struct {
+        const uint64_t *clock_us; /* borrowed */
+        uint64_t takes_us, ends_us;
+        uint64_t begun, done; /* the tickets that these syncs cover */
+    } slow;                   /* see store_mem_slow_syncs */
 };
 
 struct store_mem_image {
@@ -728,11 +733,31 @@ static enum rd_err mem_sync(struct store *store) {
     return RD_OK;
 }
 
+void store_mem_slow_syncs(struct store *store, const uint64_t *clock_us, uint64_t us) {
+    mem_of(store)->slow.clock_us = clock_us;
+    mem_of(store)->slow.takes_us = us;
+}
+
+static bool sync_slowly(struct store_mem *mem, uint64_t ticket) {
+    if (mem->slow.begun > mem->slow.done && *mem->slow.clock_us >= mem->slow.ends_us) {
+        store_mem_sync(&mem->store, SIZE_MAX);
+        mem->slow.done = mem->slow.begun;
+    }
+    if (ticket > mem->slow.done && mem->slow.begun == mem->slow.done) {
+        mem->slow.begun = mem->store.last_ticket;
+        mem->slow.ends_us = *mem->slow.clock_us + mem->slow.takes_us;
+    }
+    return ticket <= mem->slow.done;
+}
+
 /* It syncs when it is asked about a ticket for the second time. */
 static bool mem_sync_behind(struct store *store, uint64_t ticket) {
     struct store_mem *mem = mem_of(store);
     if (mem->fsync == STORE_FSYNC_ALWAYS) {
         return true;
+    }
+    if (mem->slow.takes_us > 0) {
+        return sync_slowly(mem, ticket);
     }
     if (ticket > mem->ticket) {
         mem->ticket = ticket;

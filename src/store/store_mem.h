@@ -30,6 +30,10 @@ void store_mem_set_fsync(struct store *store, enum store_fsync mode);
  * them, others after each commit. */
 void store_mem_set_resident(struct store *store, bool all);
 
+/* From now on a sync of store_sync_behind takes `us`, by the time at `clock_us`, which is borrowed.
+ * With 0 it ends when its ticket is asked about for the second time. */
+void store_mem_slow_syncs(struct store *store, const uint64_t *clock_us, uint64_t us);
+
 /* Begins or ends holding. While it lasts, completions of new submissions wait, and store_poll does not deliver them;
  * ending it releases them all. */
 void store_mem_hold(struct store *store, bool hold);

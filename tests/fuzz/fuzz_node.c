@@ -289,6 +289,14 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
     case WIRE_REFUSE:
         msg.refuse.text = take_bytes(input, take(input));
         break;
+    case WIRE_TIMING:
+    case WIRE_TIMING_ANSWER:
+        msg.timing.slow = take(input);
+        msg.timing.sent_us = rig->now.mono_us + 1000 - UINT64_C(1000) * take(input);
+        msg.timing.wants_times = take(input) % 2;
+        msg.timing.disk_us = UINT64_MAX >> take(input) % 64;
+        msg.timing.network_us = UINT64_MAX >> take(input) % 64;
+        break;
     case WIRE_PROBE:
     case WIRE_PROBE_ANSWER:
         msg.probe.sent_us = rig->now.mono_us + 2 - take(input) % 4;

@@ -675,10 +675,11 @@ void rig_cut(struct rig *rig, unsigned peer) {
     rig_step(rig, &event);
 }
 
-/* Probes and gossip come between what a test is about: each is passed over where another is looked for. */
+/* Probes, timings and gossip come between what a test is about: each is passed over where another is looked for. */
 static bool is_aside(const struct rig_frame *frame, enum wire_kind wanted) {
     enum wire_kind is = frame->msg.kind;
-    return is != wanted && (is == WIRE_PROBE || is == WIRE_GOSSIP || wanted == WIRE_PROBE);
+    return is != wanted &&
+           (is == WIRE_PROBE || is == WIRE_GOSSIP || is == WIRE_TIMING || wanted == WIRE_PROBE);
 }
 
 struct wire_msg rig_take_on(struct rig *rig, uint64_t link, enum wire_kind kind) {

@@ -93,6 +93,8 @@ struct peer {                         /* by member index */
     bool is_reserve_spent;   /* as it has said last */
     uint8_t limit_state;     /* bits of enum limit_state, as it has said last, */
     uint64_t limit_until_us; /* which hold until then (eviction/reports.h) */
+    uint8_t slow_parts;      /* a bit for each enum timed_part, as it has said last */
+    uint64_t usual_trip_us;  /* a round trip to it without queues; 0: it has had no link */
 
     struct latency_counts times; /* of its answers to reads and writes */
 };
@@ -133,7 +135,9 @@ struct peers {
     struct peer *peers;   /* owned, by member index, grown with the members */
     uint32_t lost_count;  /* of them: lost */
     uint16_t peer_count;
-    uint64_t full_until_us; /* from then on no peer's disk counts as full */
+    uint64_t full_until_us;    /* from then on no peer's disk counts as full */
+    uint8_t slow_parts;        /* of this node, as in struct peer */
+    bool have_commands_waited; /* at this node as their owner, in this round of timings.h */
     struct failure failure;
     bool turned;        /* somebody has become suspect, and peers_take_turned has not said so yet */
     bool revived;       /* the same of somebody who answers again after a while */
@@ -288,6 +292,13 @@ static inline bool peers_is_full(const struct peers *peers, uint16_t member) {
         return peers->core->disk_state == DISK_FULL;
     return member < peers->peer_count &&
            peers->core->now.mono_us < peers->peers[member].full_until_us;
+}
+
+/* What is slow at `member`, which may be this node: a bit for each enum timed_part (timings.h). */
+static inline uint8_t peers_slow_parts(const struct peers *peers, uint16_t member) {
+    if (member == MEMBER_SELF)
+        return peers->slow_parts;
+    return member < peers->peer_count ? peers->peers[member].slow_parts : 0;
 }
 
 /* What is known of the member's `maxmemory`: bits of enum limit_state. */

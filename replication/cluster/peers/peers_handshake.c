@@ -280,10 +280,13 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     }
     if (older != NULL)
         peers_close(peers, older);
+    const uint64_t trip_us = (now_us(peers) - link->since_us) / (link->outgoing ? 2 : 1);
     if (peer->process != link->theirs.process) {
         peer->has_restarted = peer->met_us != 0;
         peer->met_us = now_us(peers);
         peer->stops = peer->lets_go = false;
+        peer->slow_parts = 0;
+        peer->usual_trip_us = trip_us;
     }
     if (peers->first_met_us == 0)
         peers->first_met_us = now_us(peers);
@@ -293,7 +296,7 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     /* There is a cluster. Until its certificate arrives this node must not act as if there were
      * none, or it would answer nil for that cluster's keys. */
     peers->outcast |= peers->birth == NULL && link->theirs.born;
-    watch_measured(&peer->watch, (now_us(peers) - link->since_us) / (link->outgoing ? 2 : 1));
+    watch_measured(&peer->watch, trip_us);
     if (peers_link_to(peers, member) == link->id)
         watch_linked(&peers->failure, &peer->watch, link->since_us);
     else /* requests go over the other link, which may still be stalled after a partition */

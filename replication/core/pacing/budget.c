@@ -24,13 +24,13 @@ void budget_set_rate(struct budget *budget, uint64_t rate) {
 }
 
 void budget_lag(struct budget *budget, uint64_t lag_us) {
-    uint64_t least = budget->rate / (budget->owed ? BUDGET_OWED_SHARE : BUDGET_LEAST_SHARE) + 1;
+    uint64_t step = budget->rate / (budget->owed ? BUDGET_OWED_SHARE : BUDGET_LEAST_SHARE) + 1;
     if (lag_us > BUDGET_LAG_US)
         budget->allowed /= 2;
     else
-        budget->allowed += least;
-    if (budget->allowed < least)
-        budget->allowed = least;
+        budget->allowed += step;
+    if (budget->allowed < step)
+        budget->allowed = step;
     if (budget->allowed > budget->rate)
         budget->allowed = budget->rate;
 }
@@ -43,16 +43,16 @@ bool budget_open_to_peers(struct budget *budget, uint64_t now_us) {
     if (budget->rate == 0)
         return true;
     uint64_t passed = now_us > budget->filled_us ? now_us - budget->filled_us : 0;
-    int64_t most = bucket_bytes(budget);
+    int64_t full = bucket_bytes(budget);
     int64_t added = (int64_t)((double)budget->allowed * (double)passed / 1e6);
     if (added > 0) { /* else the fraction stays in the time */
         budget->tokens += added;
         budget->filled_us = now_us;
     }
-    if (budget->tokens > most) {
-        const int64_t unused = budget->tokens - most;
+    if (budget->tokens > full) {
+        const int64_t unused = budget->tokens - full;
         budget->deferred = budget->deferred > unused ? budget->deferred - unused : 0;
-        budget->tokens = most;
+        budget->tokens = full;
     }
     return budget->tokens > 0;
 }
@@ -61,6 +61,12 @@ bool budget_open_to_peers(struct budget *budget, uint64_t now_us) {
 static uint64_t held_back_us(const struct budget *budget, uint64_t now_us) {
     uint64_t due_us = budget->commit_us + COMMIT_US;
     return budget->commit_us != 0 && now_us > due_us ? now_us - due_us : 0;
+}
+
+bool budget_has_clients(const struct budget *budget, uint64_t now_us) {
+    const uint64_t until_us = budget->clients_until_us;
+    return until_us > now_us || (until_us != 0 && until_us + BUDGET_CLIENTS_US > now_us &&
+                                 held_back_us(budget, now_us) > 0);
 }
 
 uint32_t budget_pulse(const struct budget *budget, uint64_t *next_us, uint64_t now_us) {
@@ -92,6 +98,9 @@ void budget_next_slice(struct budget *budget, uint64_t now_us) {
         budget->next_slice_us = now_us;
     budget->slice_us =
         BUDGET_SLICE_US * budget_pulse(budget, &budget->next_slice_us, now_us) / 256 + 1;
+    if (held_back_us(budget, now_us) == 0) /* a rest is for clients, and ends with their claim */
+        budget->next_slice_us =
+            least(budget->next_slice_us, most(budget->clients_until_us, now_us + BUDGET_PULSE_US));
     budget->held = false;
 }
 

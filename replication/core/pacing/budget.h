@@ -7,6 +7,8 @@
  *    reason is called again when the next slice begins. One that begins late is a smaller one, and the rest behind it longer: clients or other processes want
  *    the processor, or the store holds
  *    commits back until its merge has caught up, which is as if the slice came later.
+ *    Each request claims a millisecond of such care, and claims add up. So beside light traffic the
+ *    time between requests is used as if there were no clients, and heavy traffic leaves no gap.
  * 3. What is owed is done in proportion all the same: while a member waits for its data, a slice makes up for its delay, so that the background
  *    has a quarter of the time whatever the clients do, and the rate keeps a larger part.
  * 4. A long scan pauses between its pages, with or without clients. A store answers at once with
@@ -19,6 +21,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/bounds.h"
+
 #define BUDGET_LAG_US 5000    /* a timer that comes later than this says that the loop is behind */
 #define BUDGET_BURST_MS 200   /* what the bucket holds, in time */
 #define BUDGET_LEAST_SHARE 64 /* the rate never falls below this part of what is configured; */
@@ -28,7 +32,8 @@
 #define BUDGET_PULSE_US 1000     /* between two slices, if they come in time */
 #define BUDGET_SLICE_US 50       /* of work in one */
 #define BUDGET_ROW_US 1          /* of it that reading a row in a scan takes */
-#define BUDGET_CLIENTS_US 200000 /* so long after the last request clients count as being there */
+#define BUDGET_REQUEST_US 1000   /* for so long one request has work done in slices, */
+#define BUDGET_CLIENTS_US 200000 /* and any number of them */
 
 struct budget {
     uint64_t rate;      /* bytes per second, as configured; 0: without limit */
@@ -38,7 +43,7 @@ struct budget {
     uint64_t filled_us; /* when tokens were last added */
     uint64_t spent;     /* bytes, all in all */
 
-    uint64_t clients_until_us; /* until then clients are there */
+    uint64_t clients_until_us; /* requests have claimed the time until then */
     int64_t slice_us;          /* what is left of this slice; may be overdrawn */
     uint64_t next_slice_us;    /* the next one is not before this */
     bool held;                 /* somebody waits for it */
@@ -85,15 +90,16 @@ static inline void budget_pause_scan(struct budget *budget, uint64_t now_us) {
     budget->read_on_us = now_us;
 }
 
-/* A client is served. */
-static inline void budget_note_client(struct budget *budget, uint64_t now_us) {
-    budget->clients_until_us = now_us + BUDGET_CLIENTS_US;
+/* So many requests of clients are served. */
+static inline void budget_note_requests(struct budget *budget, uint64_t count, uint64_t now_us) {
+    budget->clients_until_us =
+        least(most(budget->clients_until_us, now_us) + count * BUDGET_REQUEST_US,
+              now_us + BUDGET_CLIENTS_US);
 }
 
-/* True while clients are there. */
-static inline bool budget_has_clients(const struct budget *budget, uint64_t now_us) {
-    return budget->clients_until_us > now_us;
-}
+/* True while work is done in slices: requests have claimed the time, or may be waiting for a commit
+ * that is late. */
+bool budget_has_clients(const struct budget *budget, uint64_t now_us);
 
 /* When those that were refused are to be called; UINT64_MAX: nobody was. */
 static inline uint64_t budget_due_us(const struct budget *budget) {

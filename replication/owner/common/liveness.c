@@ -1,6 +1,7 @@
 /* Silence and fitness of home replicas. See liveness.h. */
 #include "replication/owner/common/liveness.h"
 
+#include "replication/cluster/peers/timings.h"
 #include "replication/requests/write/disk_space.h"
 
 #define UNFIT_US 1000000
@@ -203,6 +204,20 @@ bool liveness_counts(const struct liveness *liveness, const struct homes *homes,
     return !liveness_is_lost(liveness, member) &&
            liveness_is_fit(liveness, homes->number, member) &&
            (homes->count == 1 || !liveness_is_leaving(liveness, member));
+}
+
+bool liveness_is_slow(const struct liveness *liveness, const struct homes *homes, uint16_t member) {
+    const struct peers *peers = liveness->co->peers;
+    bool is_slow = peers_slow_parts(peers, member) != 0;
+    for (uint8_t place = 0; is_slow && place < homes->count; place++)
+        is_slow = !peers_reachable(peers, homes->members[place]) ||
+                  peers_protocol(peers, homes->members[place]) >= TIMINGS_PROTOCOL;
+    return is_slow;
+}
+
+void liveness_note_open(const struct liveness *liveness, uint64_t since_us) {
+    if (now_us(liveness) >= since_us + TIMINGS_NETWORK_FLOOR_US)
+        liveness->co->peers->have_commands_waited = true;
 }
 
 bool liveness_has_majority(const struct liveness *liveness, const struct homes *homes) {

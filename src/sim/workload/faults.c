@@ -11,6 +11,7 @@
 #include "sim/world/mem.h"
 
 #define STALL_MOST_US (UINT64_C(240) * 1000000)
+#define LONG_SLOWNESS_US 8000000
 
 struct faults *faults_new(struct world *world, const struct plan *plan) {
     struct faults *faults = mem_zero(sizeof *faults);
@@ -223,6 +224,45 @@ static void repeat(struct faults *faults, struct lasting *lasting) {
 
 /* ---- processes and machines ------------------------------------------------------------------ */
 
+/* Slow syncs or a narrow link, for long enough that the node gives up its partitions. */
+static void begin_long_slowness(struct faults *faults, const struct lasting *lasting) {
+    if (lasting->kind == FAULT_SLOW_DISK) {
+        world_slow_syncs(faults->world, lasting->node, 30000 + prng_below(&faults->prng, 70000));
+    } else {
+        (void)network_set_narrow(world_network(faults->world), lasting->node,
+                                 UINT64_C(5000) << prng_below(&faults->prng, 5));
+    }
+    faults_last(faults, lasting, LONG_SLOWNESS_US);
+}
+
+static struct node_health find_health(const struct faults *faults, uint32_t node) {
+    struct node_health health = {0};
+    if (world_state(faults->world, node) == NODE_RUNNING) {
+        node_health(world_node(faults->world, node), world_instant(faults->world, node), &health);
+    }
+    return health;
+}
+
+uint64_t faults_slow_nodes(const struct faults *faults) {
+    return faults->slow_nodes;
+}
+
+static void end_slow_network(struct faults *faults, uint32_t node) {
+    const uint64_t now_us = world_now_us(faults->world);
+    const uint64_t drained_us = network_set_narrow(world_network(faults->world), node, 0);
+    network_set_slow(world_network(faults->world), node, 0);
+    faults->slow_nodes += find_health(faults, node).is_network_slow;
+    if (drained_us > now_us) {
+        faults_note_time(faults, FAULT_SLOW, drained_us - now_us);
+    }
+}
+
+static void end_slow_disk(struct faults *faults, uint32_t node) {
+    world_disk(faults->world, node)->slow_us = 0;
+    world_slow_syncs(faults->world, node, 0);
+    faults->slow_nodes += find_health(faults, node).is_disk_slow;
+}
+
 static void begin_process(struct faults *faults, enum plan_fault kind) {
     struct lasting lasting = {.kind = kind, .node = faults_draw_node(faults)};
     uint64_t inside = 1 + prng_below(&faults->prng, 200);
@@ -230,6 +270,10 @@ static void begin_process(struct faults *faults, enum plan_fault kind) {
         return;
     }
     enum world_crash power = prng_chance(&faults->prng, 1, 3) ? CRASH_POWER_WORST : CRASH_POWER;
+    if ((kind == FAULT_SLOW || kind == FAULT_SLOW_DISK) && inside % 3 == 0) {
+        begin_long_slowness(faults, &lasting);
+        return;
+    }
     switch (kind) {
     case FAULT_KILL:
         if (inside % 100 < faults->plan->stop_percent) {
@@ -311,10 +355,10 @@ static void end(struct faults *faults, size_t number) {
         world_resume(faults->world, lasting.node);
         break;
     case FAULT_SLOW:
-        network_set_slow(world_network(faults->world), lasting.node, 0);
+        end_slow_network(faults, lasting.node);
         break;
     case FAULT_SLOW_DISK:
-        world_disk(faults->world, lasting.node)->slow_us = 0;
+        end_slow_disk(faults, lasting.node);
         break;
     case FAULT_CUT:
     case FAULT_ONE_WAY:
@@ -391,8 +435,8 @@ void faults_heal(struct faults *faults) {
     faults->running = false;
     for (uint32_t a = 0; a < world_nodes(faults->world); a++) {
         world_crash_after(faults->world, a, UINT64_MAX, CRASH_PROCESS); /* none any more */
-        network_set_slow(world_network(faults->world), a, 0);
-        world_disk(faults->world, a)->slow_us = 0;
+        end_slow_network(faults, a);
+        end_slow_disk(faults, a);
         faults_mend(faults, a);
         world_pause_after(faults->world, a, 0, false);
         world_resume(faults->world, a);

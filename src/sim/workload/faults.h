@@ -79,6 +79,9 @@ bool faults_is_removing(const struct faults *faults);
 /* How often a region was cut off. */
 uint64_t faults_region_cuts(const struct faults *faults);
 
+/* How often a node had found itself slow by the end of such a fault. */
+uint64_t faults_slow_nodes(const struct faults *faults);
+
 /* How many came, by kind. */
 const uint64_t *faults_counts(const struct faults *faults);
 

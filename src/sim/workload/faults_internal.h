@@ -48,7 +48,7 @@ struct faults {
     uint64_t leaving_us; /* when the last one was told to leave */
     bool shrinks;        /* with that one a replica of each key ends */
     uint32_t fresh;      /* or was born nowhere when it was last looked at */
-    uint64_t joins, leaves, region_cuts;
+    uint64_t joins, leaves, region_cuts, slow_nodes;
     struct episode episode;
     uint64_t episode_counts[EPISODE_KINDS];
     uint32_t gone;                 /* bit i: machine i has gone with its region, and stays off */

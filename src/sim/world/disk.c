@@ -78,7 +78,8 @@ void disk_commit(struct disk *disk, uint64_t token, uint64_t now_us) {
     }
     disk->commits++;
     store_commit(disk->store, token);
-    schedule(disk, DISK_REST, now_us, disk->conf->commit_min_us, disk->conf->commit_mean_us);
+    schedule(disk, DISK_REST, now_us, disk->conf->commit_min_us + disk->slow_commit_us,
+             disk->conf->commit_mean_us);
 }
 
 void disk_scan(struct disk *disk, const struct store_scan_order *order, uint64_t now_us) {

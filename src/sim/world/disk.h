@@ -56,8 +56,9 @@ struct disk {
     uint32_t node;
     uint64_t life; /* of the process that uses it */
     uint64_t busy_until_us[DISK_LANES];
-    uint64_t slow_us; /* each piece of work takes up to so much longer */
-    uint64_t commits; /* asked for so far */
+    uint64_t slow_us;        /* each piece of work takes up to so much longer */
+    uint64_t slow_commit_us; /* and each commit just so much */
+    uint64_t commits;        /* asked for so far */
     uint64_t failed_commits;
     uint64_t unsynced_us; /* when the oldest commit began that is not synced, if there is one */
     uint8_t hurt_slots[SLOT_COUNT / 8]; /* a bit for each: see trees_hurt_row */

@@ -41,6 +41,8 @@ struct machine {
     uint16_t port; /* 0: nobody listens */
     uint64_t life;
     uint64_t slow_us;
+    uint64_t bytes_per_s;          /* see network_set_narrow */
+    uint64_t sent_us, received_us; /* when all that is queued for that has passed */
     uint32_t region;
 };
 
@@ -209,6 +211,13 @@ void network_set_slow(struct network *network, uint32_t node, uint64_t extra_us)
     network->machines[node].slow_us = extra_us;
 }
 
+uint64_t network_set_narrow(struct network *network, uint32_t node, uint64_t bytes_per_s) {
+    assert(node < network->nodes);
+    struct machine *machine = &network->machines[node];
+    machine->bytes_per_s = bytes_per_s;
+    return machine->sent_us > machine->received_us ? machine->sent_us : machine->received_us;
+}
+
 void network_stats(const struct network *network, struct network_stats *out) {
     *out = network->stats;
 }
@@ -363,6 +372,16 @@ static void push_large(struct network *network, const struct held *sent, uint64_
     push_pieces(network, sent->link, from_us, end->large_last_us);
 }
 
+/* When a frame has passed a queue that it reaches at `at_us`. */
+static uint64_t pass_queue(uint64_t *free_us, uint64_t bytes_per_s, const struct blob *frame,
+                           uint64_t at_us) {
+    if (bytes_per_s == 0 || frame == NULL) {
+        return at_us;
+    }
+    *free_us = (*free_us > at_us ? *free_us : at_us) + frame->len * UINT64_C(1000000) / bytes_per_s;
+    return *free_us;
+}
+
 /* Sends one copy on its way to the end `link`. */
 static void push_frame(struct network *network, const struct held *sent, uint64_t now_us) {
     if (is_large(network, sent->frame)) {
@@ -372,8 +391,12 @@ static void push_frame(struct network *network, const struct held *sent, uint64_
     unsigned side;
     struct connection *connection = connection_of(network, sent->link, &side);
     struct end *end = &connection->ends[side];
-    uint64_t at_us = leave_us(network, end, sent->frame, false, now_us) +
-                     draw_delay(network, connection->ends[!side].node, end->node);
+    struct machine *from = &network->machines[connection->ends[!side].node];
+    struct machine *to = &network->machines[end->node];
+    uint64_t at_us = leave_us(network, end, sent->frame, false, now_us);
+    at_us = pass_queue(&from->sent_us, from->bytes_per_s, sent->frame, at_us);
+    at_us = pass_queue(&to->received_us, to->bytes_per_s, sent->frame, at_us) +
+            draw_delay(network, connection->ends[!side].node, end->node);
     if (end->large_last_us > end->last_us && wire_is_fence(sent->frame)) {
         end->last_us = end->large_last_us;
     }

@@ -144,6 +144,10 @@ void network_set_region(struct network *network, uint32_t node, uint32_t region)
 /* Slows all that machine `node` sends and receives by `extra_us`. */
 void network_set_slow(struct network *network, uint32_t node, uint64_t extra_us);
 
+/* All connections of machine `node` together carry so much in each direction; 0: no limit.
+ * Returns when all that is queued there will have passed. */
+uint64_t network_set_narrow(struct network *network, uint32_t node, uint64_t bytes_per_s);
+
 /* Handles an event of an enum network_kind at its time; the event's blob stays the caller's. A NETWORK_DIAL that is accepted gives an
  * arrival of NETWORK_UP for the accepting end; who cannot step its node now may come back later with an event NETWORK_UP, `a` being the link. */
 struct network_arrival network_arrive(struct network *network, const struct sim_event *event);

@@ -521,6 +521,12 @@ void world_set_job_us(struct world *world, uint64_t job_us) {
     world->conf.job_us = job_us;
 }
 
+void world_slow_syncs(struct world *world, uint32_t node, uint64_t us) {
+    struct disk *disk = world_disk(world, node);
+    disk->slow_commit_us = disk->conf->sync_us == 0 ? us : 0;
+    store_mem_slow_syncs(disk->store, &world->now_us, us);
+}
+
 struct disk *world_disk(struct world *world, uint32_t node) {
     assert(node < world->conf.nodes);
     return &world->machines[node].disk;

@@ -84,6 +84,9 @@ static void advise_on_service(struct advice *advice, int64_t members_up) {
             "names these.",
             figures[FIGURE_HINTS_PENDING]);
     }
+    if (figures[FIGURE_SLOW_NETWORK] > 0) {
+        say(advice, "has a slow network. Check its link (doc/operate/slow-requests.md).");
+    }
     if (figures[FIGURE_CLOCKS_WRONG] > 0) {
         say(advice, "sees a clock that is a second or more off. Its log names the machine: check "
                     "NTP there.");
@@ -100,6 +103,9 @@ static void advise_on_storage(struct advice *advice) {
                figures[FIGURE_DISK_FREE_BYTES] <
                    LOW_RESERVES * figures[FIGURE_DISK_RESERVE_BYTES]) {
         say(advice, "is low on disk space. Make space, or add a node (doc/operate/sizing.md).");
+    }
+    if (figures[FIGURE_SLOW_DISK] > 0) {
+        say(advice, "has a slow disk. Check it, or replace it (doc/operate/slow-requests.md).");
     }
     if (figures[FIGURE_MAXMEMORY_FULL] > 0) {
         say(advice, "is above maxmemory and has nothing to evict, so writes get -OOM. Delete keys, "

@@ -84,6 +84,7 @@ struct info_facts {
         int64_t clock_ahead_ms;
         bool ready;
         uint32_t partitions_failing, strict_failing;
+        bool is_disk_slow, is_network_slow;
     } cluster;
     struct replicas_view replicas;
     struct info_databases strict, voteless;

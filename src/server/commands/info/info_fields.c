@@ -544,6 +544,10 @@ static const struct info_field dynamo_fields[] = {
     COUNTER("peer_bytes_out", driver.bytes_out, BYTES, "Bytes sent to other nodes.",
             .metric = "peer_output"),
     COUNTER("turns", driver.turns, PLAIN, "Rounds of the event loop."),
+    GAUGE("slow_disk", cluster.is_disk_slow, PLAIN,
+          "1 while the disk of this node is much slower than those of the others."),
+    GAUGE("slow_network", cluster.is_network_slow, PLAIN,
+          "1 while the network of this node is much slower than that of the others."),
     LIST("clock_wrong", INFO_CLOCKS,
          "For each clock that is off: its `node`, `address` and `ahead_ms`, which is negative "
          "if the clock is behind."),

@@ -56,6 +56,8 @@ function problems(now, earlier) {
              'Less than a tenth of the disk of this node is left for new data.'],
     ['warn', node.store_errors + node.corrupt_rows > 0 && 'The disk of this node has had errors. See its log.'],
     ['warn', grows('hints_dropped', 'hints_refused') && 'Hints are being dropped or refused. See max-hints.'],
+    ['warn', node.slow_disk === 1 && 'The disk of this node is much slower than those of the others.'],
+    ['warn', node.slow_network === 1 && 'The network of this node is much slower than that of the others.'],
     ['warn', node.clocks_wrong > 0 && `The clock of ${counted(node.clocks_wrong, 'member')} is a second or more off.`],
     ['warn', node.tls_certificate_days_left < 14 * 86400 && 'The TLS certificate expires within two weeks, or has expired.'],
   ].filter(([, text]) => text);

@@ -6,6 +6,7 @@
 #include "tests/lib/run.h"
 
 #define RATE 1000000
+#define MANY 1000 /* requests */
 
 START_TEST(spends_no_more_than_the_rate) {
     struct budget budget;
@@ -82,7 +83,7 @@ START_TEST(beside_clients_it_works_in_slices) {
     for (unsigned i = 0; i < 1000; i++, budget_work(&budget, 100))
         ck_assert(budget_open(&budget, 1000000));
     ck_assert_uint_eq(budget_due_us(&budget), UINT64_MAX);
-    budget_note_client(&budget, 1000000);
+    budget_note_requests(&budget, MANY, 1000000);
     uint64_t until_us = 1000000 + BUDGET_CLIENTS_US;
     uint64_t worked_us = work_until(&budget, 1000000, until_us, 0);
     uint64_t slices = BUDGET_CLIENTS_US / BUDGET_PULSE_US;
@@ -92,11 +93,39 @@ START_TEST(beside_clients_it_works_in_slices) {
 }
 END_TEST
 
+START_TEST(requests_claim_time_in_proportion) {
+    static const struct {
+        uint64_t period_us, percent;
+    } cases[] = {{20000, 5}, {2000, 50}, {1000, 100}, {100, 100}};
+    struct budget budget;
+    uint64_t claimed = 0;
+    budget_init(&budget, 0, 0);
+    for (uint64_t now_us = 0; now_us < 1000000; now_us += 100) {
+        if (now_us % cases[_i].period_us == 0)
+            budget_note_requests(&budget, 1, now_us);
+        claimed += budget_has_clients(&budget, now_us);
+    }
+    ck_assert_uint_eq(claimed / 100, cases[_i].percent);
+    ck_assert(!budget_has_clients(&budget, 1000000 + BUDGET_CLIENTS_US));
+}
+END_TEST
+
+/* Clients that wait for the disk send few requests. */
+START_TEST(a_late_commit_is_no_idle_time) {
+    struct budget budget;
+    budget_init(&budget, 0, 0);
+    budget.commit_us = 1000;
+    ck_assert(!budget_has_clients(&budget, 20000));
+    budget_note_requests(&budget, 1, 20000);
+    ck_assert(budget_has_clients(&budget, 50000));
+}
+END_TEST
+
 /* One that begins 5 ms late is a fifth as long, and a rest of four times the delay follows. */
 START_TEST(late_slices_are_short_and_rare) {
     struct budget budget;
     budget_init(&budget, 0, 0);
-    budget_note_client(&budget, 0);
+    budget_note_requests(&budget, MANY, 0);
     uint64_t worked_us = work_until(&budget, 0, BUDGET_CLIENTS_US, 5000);
     ck_assert_uint_ge(worked_us, BUDGET_SLICE_US);
     ck_assert_uint_le(worked_us, 12 * BUDGET_SLICE_US);
@@ -107,7 +136,7 @@ END_TEST
 START_TEST(a_store_that_is_behind_gets_a_rest) {
     struct budget budget;
     budget_init(&budget, 0, 0);
-    budget_note_client(&budget, 20000);
+    budget_note_requests(&budget, MANY, 20000);
     budget.commit_us = 10000;
     budget.held = true;
     budget.next_slice_us = 20000;
@@ -127,7 +156,7 @@ START_TEST(what_is_owed_is_done_in_proportion) {
     struct budget budget;
     budget_init(&budget, 0, 0);
     budget.owed = true;
-    budget_note_client(&budget, 0);
+    budget_note_requests(&budget, MANY, 0);
     uint64_t worked_us = work_until(&budget, 0, BUDGET_CLIENTS_US, late_us[_i]);
     ck_assert_uint_ge(worked_us, BUDGET_CLIENTS_US / 5);
     ck_assert_uint_le(worked_us, BUDGET_CLIENTS_US / 3);
@@ -152,6 +181,8 @@ int main(void) {
     tcase_add_test(tcase, one_large_piece_is_paid_for_later);
     tcase_add_test(tcase, without_a_rate_there_is_no_limit);
     tcase_add_test(tcase, beside_clients_it_works_in_slices);
+    tcase_add_loop_test(tcase, requests_claim_time_in_proportion, 0, 4);
+    tcase_add_test(tcase, a_late_commit_is_no_idle_time);
     tcase_add_test(tcase, late_slices_are_short_and_rare);
     tcase_add_test(tcase, a_store_that_is_behind_gets_a_rest);
     tcase_add_loop_test(tcase, what_is_owed_is_done_in_proportion, 0, 5);

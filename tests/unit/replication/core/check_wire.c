@@ -78,6 +78,8 @@ static const struct {
     [WIRE_SUBSCRIBERS] = {"SUBSCRIBERS", "nnb"},
     [WIRE_SUBSCRIBERS_ACK] = {"SUBSCRIBERS-ACK", "n"},
     [WIRE_DISK] = {"DISK", "nn"},
+    [WIRE_TIMING] = {"TIMING", "nnn"},
+    [WIRE_TIMING_ANSWER] = {"TIMING-ANSWER", "nnn"},
     [WIRE_OWNERS] = {"OWNERS", "b"},
     [WIRE_USAGE] = {"USAGE", "nbnnnnb"},
     [WIRE_PULL] = {"PULL", "nbbbn"},

@@ -40,7 +40,7 @@ START_TEST(a_page_keeps_its_slice) {
     rig_drop_frames(&rig);
     struct budget *budget = &rig.node->budget;
     for (unsigned ms = 0; ms < 1000 && rig.scan_count == 0; ms++) {
-        budget_note_client(budget, rig.now.mono_us);
+        budget_note_requests(budget, 1000, rig.now.mono_us);
         rig_elapse_probed(&rig, 1, 0);
     }
     ck_assert(rig.scan_count == 1 && rig.node->hints.scanning);
