@@ -1,5 +1,5 @@
 """A cluster with regions on loopback. Each node's peer port lies behind a relay, which delays what
-passes between two regions, and loses it during a cut."""
+passes between two regions, and loses it during a cut. It can also narrow the links of a node."""
 import asyncio
 import contextlib
 import threading
@@ -12,6 +12,7 @@ from .servers import Client, Node, ask, free_port, info
 
 PEER_PORT_OFFSET = 10000
 CHUNK_BYTES = 1 << 20
+PACKET_BYTES = 4096
 PIPELINE = 200
 
 
@@ -64,7 +65,8 @@ class Sites:
         self.far_bytes = 0  # that have passed between regions, in both directions
         self.relay_ports: dict[Node, int] = {}
         self.metrics_ports: dict[Node, int] = {}
-        self.region_of_id: dict[bytes, str] = {}
+        self.narrow: dict[Node, int] = {}  # bytes a second, in each direction of its connections
+        self.known_ids: dict[bytes, tuple[Node, str]] = {}  # with the region
         self.loop = asyncio.new_event_loop()
 
     def __enter__(self) -> Self:
@@ -114,7 +116,7 @@ class Sites:
 
     def learn_id(self, node: Node, region: str) -> bool:
         with contextlib.suppress(OSError):
-            self.region_of_id[bytes.fromhex(ask(node, "CLUSTER", "MYID"))] = region
+            self.known_ids[bytes.fromhex(ask(node, "CLUSTER", "MYID"))] = node, region
             return True
         return False
 
@@ -123,26 +125,26 @@ class Sites:
     def is_cut(self, ends: set[str]) -> bool:
         return len(ends) > 1 and not ends.isdisjoint(self.cut_off)
 
-    def find_dialler(self, greeting: bytes) -> str | None:
-        """The region of the first node id in it."""
-        found = [(greeting.index(node_id), region)
-                 for node_id, region in list(self.region_of_id.items()) if node_id in greeting]
-        return min(found)[1] if found else None
+    def find_dialler(self, greeting: bytes) -> tuple[Node, str] | None:
+        """The node with the first id in it, and its region."""
+        found = [node_id for node_id in list(self.known_ids) if node_id in greeting]
+        return self.known_ids[min(found, key=greeting.index)] if found else None
 
     async def link(self, node: Node, region: str, reader: asyncio.StreamReader,
                    writer: asyncio.StreamWriter) -> None:
         with contextlib.suppress(OSError):
             greeting = await reader.read(CHUNK_BYTES)
             dialler = self.find_dialler(greeting)
-            if dialler is not None and not self.is_cut(ends := {dialler, region}):
+            if dialler is not None and not self.is_cut(ends := {dialler[1], region}):
+                nodes = dialler[0], node
                 answers, requests = await asyncio.open_connection(
                     "127.0.0.1", node.port + PEER_PORT_OFFSET)
-                await asyncio.gather(self.pass_on(reader, requests, ends, greeting),
-                                     self.pass_on(answers, writer, ends, b""))
+                await asyncio.gather(self.pass_on(reader, requests, ends, nodes, greeting),
+                                     self.pass_on(answers, writer, ends, nodes, b""))
         writer.close()
 
     async def pass_on(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter,
-                      ends: set[str], data: bytes) -> None:
+                      ends: set[str], nodes: Sequence[Node], data: bytes) -> None:
         """A connection that has lost bytes is silent, and ends when the cut does."""
         def write(data: bytes) -> None:
             if not writer.is_closing():
@@ -151,12 +153,16 @@ class Sites:
         delay_s = self.delay_s if len(ends) > 1 else 0
         with contextlib.suppress(OSError):
             while (data := data or await reader.read(CHUNK_BYTES)) and not self.is_cut(ends):
+                rest = b""
+                if rate := max(self.narrow.get(node, 0) for node in nodes):
+                    data, rest = data[:PACKET_BYTES], data[PACKET_BYTES:]
+                    await asyncio.sleep(len(data) / rate)
                 if len(ends) > 1:
                     self.far_bytes += len(data)
                     self.loop.call_later(delay_s, write, data)
                 else:
                     write(data)
-                data = b""
+                data = rest
         await asyncio.sleep(2 * delay_s)
         while self.is_cut(ends):
             await asyncio.sleep(0.05)
