@@ -24,9 +24,10 @@ struct background_job {
 /* For node_conf's `long_work_nodes`. About 250,000 short elements. */
 #define BACKGROUND_LEAST_NODES 4096
 
-/* Work is long too with so many changed elements, or bytes of an order or a delta, for each of
- * those nodes. */
+/* Work is long too with so many changed elements, keys, or bytes of an order or a delta, for each
+ * of those nodes. */
 #define BACKGROUND_CHANGES_PER_NODE 8
+#define BACKGROUND_KEYS_PER_NODE 2
 #define BACKGROUND_BYTES_PER_NODE 512
 
 #endif

@@ -54,7 +54,7 @@ struct rmw_input {
     size_t place_count;
     bool is_unfenced;    /* there is no owner, so another node may compute on the same keys */
     bool may_want_job;   /* it holds up the node, and can have a job instead: see `wants_job` */
-    bool is_large;       /* it is to ask for one at once, unless it has scripts: they are timed */
+    bool is_large;       /* nothing is computed: only `has_script` and `wants_job` are to be set */
     enum rd_err no_room; /* RD_EMAXMEMORY, RD_ENOSPACE: what adds data is refused so; else RD_OK */
     /* Finds the place of any other key of their slot, which lasts as long as they do.
      * NULL: there is no way to. Errors: RD_ENOMEM; RD_EFULL: there are RMW_MOST_KEYS already. */

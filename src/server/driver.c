@@ -40,6 +40,8 @@
 #include "store/store.h"
 
 #define ROUNDS_PER_TURN 8 /* before sockets are looked at again */
+#define TURN_US 20000     /* and for so long at most, if effects keep causing effects */
+#define UNTIMED_ROUNDS 4  /* of such a chain: most are shorter, and need no look at the clock */
 #define COMPLETIONS_PER_POLL 4096
 #define EXPECTED_AT_ONCE 32 /* effects */
 #define DIAL_TIMEOUT_MS 2000
@@ -85,6 +87,8 @@ struct driver {
     uint64_t woke_us;           /* the first such time in this iteration of the loop; 0: none yet */
     uint64_t busy_us;           /* for the next EV_TIMER */
     uint64_t timer_us;          /* when the timer is set to go off; UINT64_MAX: it is not */
+    uint64_t turn_until_us;     /* 0: this turn has had no long chain of effects */
+    bool is_turn_over;          /* that time has passed */
     struct scanned_row page[SCAN_MAX_ROWS]; /* of the scan that is being delivered */
     struct driver_stats stats;
     struct large_share *large_share;
@@ -407,17 +411,31 @@ static void carry_out_round(struct driver *driver) {
     effects_clear(&driver->carrying);
 }
 
+/* A command on many keys sends requests upon replies, and memory may answer all of them at once.
+ * `rounds`: how long that has gone on. False: the rest is left to the next turn. */
+static bool may_go_on(struct driver *driver, unsigned rounds) {
+    if (rounds >= UNTIMED_ROUNDS && !driver->is_turn_over) {
+        const uint64_t now_us = clock_now().mono_us;
+        if (driver->turn_until_us == 0) {
+            driver->turn_until_us = now_us + TURN_US;
+        }
+        driver->is_turn_over = now_us >= driver->turn_until_us;
+    }
+    return rounds == 0 || !driver->is_turn_over;
+}
+
 static void carry_out_all(struct driver *driver) {
-    while (driver->pending.count > 0) {
+    for (unsigned i = 0; driver->pending.count > 0 && may_go_on(driver, i); i++) {
         carry_out_round(driver);
     }
 }
 
 /* Carries out all that is pending, and what comes of it. */
 static void settle(struct driver *driver) {
+    unsigned rounds = 0;
     do {
         carry_out_all(driver);
-    } while (poll_store(driver) > 0);
+    } while (poll_store(driver) > 0 && may_go_on(driver, ++rounds));
 }
 
 /* ---- the turn ------------------------------------------------------------------------------------- */
@@ -470,7 +488,7 @@ static bool run_round(struct driver *driver, bool early) {
 }
 
 void driver_settle(struct driver *driver) {
-    if (driver->settling) {
+    if (driver->settling || driver->is_turn_over) {
         return;
     }
     driver->settling = true;
@@ -505,13 +523,15 @@ bool driver_turn(struct driver *driver) {
     driver->settling = true;
     driver_read_clock(driver);
     driver->stats.turns++;
-    for (unsigned i = 0; i < ROUNDS_PER_TURN && more; i++) {
+    for (unsigned i = 0; i < ROUNDS_PER_TURN && more && may_go_on(driver, i); i++) {
         more = run_round(driver, false);
     }
     driver->settling = false;
     flush_links(driver);
     driver->before_sleep(driver->arg);
     volley_fire(driver->volley);
+    driver->turn_until_us = 0;
+    driver->is_turn_over = false;
     set_timer(driver);
     driver->busy_us = most(driver->busy_us, clock_now().mono_us - driver->woke_us);
     driver->woke_us = 0;

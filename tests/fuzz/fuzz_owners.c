@@ -95,7 +95,7 @@ static void alter(struct run *run, struct owner_message *message, struct buf *pa
     const size_t len = buf_len(payload);
     uint64_t *number = &message->numbers[byte / 8 % MESSAGE_MOST_NUMBERS];
     if (byte % 8 == 0) {
-        message->kind = (enum owner_message_kind)(byte / 8 % MESSAGE_KINDS);
+        message->kind = (enum owner_message_kind)((message->kind + byte / 8) % MESSAGE_KINDS);
     } else if (byte == 249) {
         message->map_id = take_seen(run)->message.map_id ^ take(run) % 2 * 2;
     } else if (byte == 241) {

@@ -17,7 +17,7 @@
 
 /* What a draft is before its command has run. */
 struct draft_start {
-    struct draft *draft;          /* owned; NULL: a batch has taken it */
+    struct draft *draft;          /* owned; NULL before the first run, or a batch has it */
     struct draft_setting setting; /* with the job's `core` and `access` */
     struct actor actor;
     struct key_standing standing;
@@ -65,7 +65,11 @@ static void close_all(struct long_command *run) {
 
 static enum rd_err open_one(const struct long_command *run, struct draft_start *start,
                             const struct job_input *input) {
+    if (start->draft == NULL)
+        start->draft = malloc(sizeof *start->draft);
     struct draft *draft = start->draft;
+    if (draft == NULL)
+        return RD_ENOMEM;
     memset(draft, 0, offsetof(struct draft, elements));
     draft->place.key = start->name;
     draft->digest = start->digest;
@@ -85,7 +89,7 @@ static enum rd_err open_all(struct long_command *run) {
     bool lacks_nodes = false;
     for (uint32_t i = 0; i < run->count && err == RD_OK; i++) {
         err = open_one(run, &run->starts[i], &run->job.inputs[i]);
-        lacks_nodes |= run->starts[i].draft->lacks_nodes;
+        lacks_nodes |= err == RD_OK && run->starts[i].draft->lacks_nodes;
     }
     return err == RD_OK && lacks_nodes ? RD_EAGAIN : err;
 }
@@ -189,20 +193,17 @@ static void free_run(struct tree_job *job) {
     close_all(run);
     for (uint32_t i = 0; i < run->count; i++) {
         free(run->starts[i].draft);
-        if (run->starts[i].key != NULL)
-            working_set_release(&run->owners->keys, run->starts[i].key);
+        working_set_release(&run->owners->keys, run->starts[i].key);
     }
     blob_unref(run->order);
     free(run);
 }
 
-static enum rd_err add_key(struct long_command *run, const struct draft *open,
-                           struct draft_start *start) {
+enum rd_err long_command_add_key(struct long_command *run, const struct draft *open) {
+    struct draft_start *start = &run->starts[run->count++];
     start->key = open->key;
     start->key->refs++;
-    start->draft = malloc(sizeof *start->draft);
-    const enum rd_err err =
-        start->draft != NULL ? tree_job_add(&run->job, open->key->row, &open->basis) : RD_ENOMEM;
+    const enum rd_err err = tree_job_add(&run->job, open->key->row, &open->basis);
     if (err != RD_OK)
         return err;
     start->name = open->place.key;
@@ -229,7 +230,19 @@ uint32_t long_command_limit(const struct batch *batch, const struct command *com
     return batch->owners->core->conf.long_work_nodes;
 }
 
-enum rd_err long_command_start(struct batch *batch, const struct draft_making *making) {
+void long_command_classify(const struct owners *owners, struct command *command) {
+    const struct core *core = owners->core;
+    struct rmw_output out = {0};
+    if (core->rmw != NULL)
+        (void)core->rmw(core->rmw_arg,
+                        &(struct rmw_input){.order = command->order, .is_large = true}, &out);
+    buf_free(&out.reply);
+    command->running.has_script = out.has_script;
+    command->running.is_long = out.wants_job;
+    command->running.is_alone |= out.wants_job;
+}
+
+enum rd_err long_command_new(struct batch *batch, const struct draft_making *making) {
     static const struct tree_job_class class = {work, on_end, free_run};
     struct command *command = batch_leader(batch);
     struct running *running = &command->running;
@@ -251,21 +264,18 @@ enum rd_err long_command_start(struct batch *batch, const struct draft_making *m
     run->no_room = room_for_command(batch, command);
     run->making = (struct draft_making){.is_logged = making->is_logged, .age_us = making->age_us};
     run->named_count = running->named_count;
-    enum rd_err err = tree_job_reserve(&run->job, running->key_count);
-    for (; err == RD_OK && run->count < running->key_count; run->count++)
-        err = add_key(run, running->keys[run->count]->draft, &run->starts[run->count]);
-    if (err != RD_OK) {
-        tree_job_abandon(&run->job);
-        return err;
-    }
+    running->job = run;
+    DL_APPEND(run->owners->long_commands, run);
+    return tree_job_reserve(&run->job, running->key_count);
+}
+
+/* Adding a key may have begun a new incarnation. */
+void long_command_start(struct long_command *run) {
     for (uint32_t i = 0; i < run->count; i++)
         run->starts[i].key->locked_by = run;
     run->has_locks = true;
-    DL_APPEND(run->owners->long_commands, run);
-    run->incarnation = core->actors.incarnation;
-    running->job = run;
+    run->incarnation = run->owners->core->actors.incarnation;
     tree_job_start(&run->job);
-    return RD_OK;
 }
 
 /* ---- locks ----------------------------------------------------------------------------------- */
@@ -365,6 +375,18 @@ void long_command_tick(struct owners *owners) {
 
 /* ---- the result ------------------------------------------------------------------------------ */
 
+static bool has_same_view(const struct long_command *run, const struct draft_start *start) {
+    struct object view;
+    uint64_t digest = 0;
+    if (working_key_lend_view(start->key, !run->is_unfenced, &digest) != NULL)
+        return digest == start->digest;
+    if (working_set_view(&run->owners->keys, start->key, !run->is_unfenced, &view, &digest) !=
+        RD_OK)
+        return false;
+    object_free(&view);
+    return digest == start->digest;
+}
+
 /* Rule 1. */
 static bool is_current(const struct long_command *run, const struct batch *batch,
                        const struct draft_making *making) {
@@ -374,57 +396,49 @@ static bool is_current(const struct long_command *run, const struct batch *batch
               run->making.is_logged == making->is_logged;
     for (uint32_t i = 0; is && i < run->count; i++) {
         const struct working_key *key = run->starts[i].key;
-        is = run->starts[i].is_open && key->draft != NULL && !key->draft->lacks_nodes &&
-             key->draft->digest == run->starts[i].digest &&
+        is = run->starts[i].is_open && has_same_view(run, &run->starts[i]) &&
              replica_can_read(key->row, &run->job.inputs[i].original);
     }
     return is;
 }
 
 /* Drafts point into themselves, so the batch is given the job's own ones. */
-static void exchange_draft(struct batch *batch, struct draft_start *start,
-                           const struct job_input *input) {
-    struct draft *old = start->key->draft, *own = start->draft;
+static void give_draft(struct batch *batch, struct draft_start *start,
+                       const struct job_input *input) {
+    struct draft *own = start->draft;
     struct object *made = own->made != NULL ? &own->made->object : NULL;
     if (made != NULL && made->collection != NULL) {
         struct collection *version = tree_job_bring_back(input, made->collection);
         collection_unref(made->collection);
         made->collection = version;
     }
-    own->key = old->key;
-    own->next = old->next;
-    own->standing = old->standing;
-    own->user = old->user;
-    own->key->draft = own;
-    batch->last_draft = batch->last_draft == old ? own : batch->last_draft;
-    start->draft = old; /* to be closed with the job */
+    own->key = start->key;
+    batch_link_draft(batch, own);
+    start->draft = NULL;
+    start->is_open = false;
 }
 
-static void exchange_drafts(struct batch *batch, struct long_command *run) {
-    for (uint32_t i = 0; i < run->count; i++)
-        exchange_draft(batch, &run->starts[i], &run->job.inputs[i]);
-    for (struct draft **link = &batch->drafts; *link != NULL; link = &(*link)->next)
-        *link = (*link)->key->draft;
-    hlc_seen(&batch->owners->core->hlc, run->core.hlc.last);
-}
-
-bool long_command_take(struct batch *batch, const struct draft_making *making,
-                       struct rmw_output *out, enum rd_err *err) {
+bool long_command_give_drafts(struct batch *batch, const struct draft_making *making) {
     struct running *running = &batch_leader(batch)->running;
     struct long_command *run = running->job;
-    const bool is_reply_only = run->is_reply_only && run->job.err == RD_OK; /* rule 3 */
-    if (!is_reply_only && !is_current(run, batch, making)) {
+    if (run->is_reply_only && run->job.err == RD_OK) /* rule 3 */
+        return true;
+    if (!is_current(run, batch, making)) {
         const uint8_t most_lost = run->job.is_script ? MOST_LOST_SCRIPTS : MOST_LOST_JOBS;
         running->stays_inline = run->job.err == RD_EREFUSED || ++running->lost_jobs == most_lost;
         return false;
     }
-    if (!is_reply_only)
-        exchange_drafts(batch, run);
+    for (uint32_t i = 0; i < run->count; i++)
+        give_draft(batch, &run->starts[i], &run->job.inputs[i]);
+    hlc_seen(&batch->owners->core->hlc, run->core.hlc.last);
+    return true;
+}
+
+enum rd_err long_command_take(struct long_command *run, struct rmw_output *out) {
     *out = run->out;
     out->busy_us = 0;
-    *err = run->job.err;
     run->out = (struct rmw_output){0};
-    return true;
+    return run->job.err;
 }
 
 void long_command_end(struct command *command) {

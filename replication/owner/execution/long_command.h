@@ -14,15 +14,40 @@
 #ifndef RD_REPLICATION_OWNER_EXECUTION_LONG_COMMAND_H
 #define RD_REPLICATION_OWNER_EXECUTION_LONG_COMMAND_H
 
+#include "replication/core/background.h"
 #include "replication/owner/execution/batch_state.h"
+
+/* True if so many keys make a command long. */
+static inline bool long_command_has_many_keys(const struct owners *owners, uint32_t count) {
+    const uint32_t nodes = owners->core->conf.long_work_nodes;
+    return count >= nodes * BACKGROUND_KEYS_PER_NODE && nodes != 0;
+}
+
+/* True if it has that many, or so many bytes. */
+static inline bool long_command_is_large(const struct owners *owners,
+                                         const struct command *command) {
+    const uint64_t nodes = owners->core->conf.long_work_nodes;
+    return command->task == TASK_ORDER && nodes != 0 &&
+           (command->order->len >= nodes * BACKGROUND_BYTES_PER_NODE ||
+            long_command_has_many_keys(owners, command->running.key_count));
+}
+
+/* Makes a large command long without trying it, if the driver can compute it in a job. */
+void long_command_classify(const struct owners *owners, struct command *command);
 
 /* The command, whose drafts are open, is long if it reads about so many nodes; see background.h.
  * 0: it is computed in a step in any case. */
 uint32_t long_command_limit(const struct batch *batch, const struct command *command);
 
-/* Starts the job for the batch's only command, whose drafts are open. Errors: RD_ENOMEM,
- * RD_ETOOBIG. */
-enum rd_err long_command_start(struct batch *batch, const struct draft_making *making);
+/* Gives the batch's only command a job without keys. Unless that is started, the batch must call
+ * long_command_end. Error: RD_ENOMEM. */
+enum rd_err long_command_new(struct batch *batch, const struct draft_making *making);
+
+/* Copies the view of its next key from a draft. Errors: RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err long_command_add_key(struct long_command *run, const struct draft *open);
+
+/* Starts a job that has all its keys. */
+void long_command_start(struct long_command *run);
 
 /* True while the command waits for its own job, or for a lock (rule 2). */
 bool long_command_holds_up(const struct command *command);
@@ -45,11 +70,13 @@ bool long_command_fail_if_killed(struct command *command);
 /* Kills the scripts whose senders are shutting down, and would have to wait for them. */
 void long_command_tick(struct owners *owners);
 
-/* Exchanges the batch's open drafts for those of the command's job, which has ended, and makes
- * `*out` what it has computed. False: the job is of no use. In both cases the batch must call
- * long_command_end when it has closed its drafts. */
-bool long_command_take(struct batch *batch, const struct draft_making *making,
-                       struct rmw_output *out, enum rd_err *err);
+/* Of a batch without drafts, whose command's job has ended: gives it the drafts of that, unless
+ * rule 3 applies. False: the job is of no use. In all cases the batch must call long_command_end
+ * when it has closed its drafts. */
+bool long_command_give_drafts(struct batch *batch, const struct draft_making *making);
+
+/* After that: moves what the job has computed to `*out`, and returns its error. */
+enum rd_err long_command_take(struct long_command *run, struct rmw_output *out);
 
 /* Gives up the command's job, if it has one. */
 void long_command_end(struct command *command);

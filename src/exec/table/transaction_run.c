@@ -497,8 +497,11 @@ static enum rd_err run_transaction(const struct transaction_tools *tools,
 
 enum rd_err transaction_run(const struct transaction_tools *tools, const struct rmw_input *in,
                             struct rmw_output *out) {
-    if (in->is_large && !has_scripts(first_byte(in->order))) {
-        out->wants_job = true;
+    if (in->is_large) { /* a script needs its texts first */
+        const unsigned first = first_byte(in->order);
+        out->has_script = has_scripts(first);
+        out->wants_job =
+            !out->has_script || (first & ~3u) == TRANSACTION_SCRIPTED_MARK + TRANSACTION_JOB;
         return RD_EAGAIN;
     }
     const bool wants_events = in->order->len > 0 && (in->order->bytes[0] & KEY_EVENTS_WANTED) != 0;

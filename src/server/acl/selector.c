@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "base/hash.h"
 #include "exec/table/command_access.h"
 #include "server/acl/words.h"
 
@@ -37,7 +38,69 @@ void acl_selector_free(struct acl_selector *selector) {
     drop_rules(selector);
     buf_free(&selector->keys);
     buf_free(&selector->channels);
+    free(selector->filter);
     *selector = (struct acl_selector){0};
+}
+
+/* ---- names that it has ----------------------------------------------------------------------- */
+
+#define FEW_RULES 256
+#define FEW_PATTERN_BYTES 4096
+#define CONTAINER_BYTES 64 /* no command has a longer name */
+#define FILTER_SHIFT 21    /* of its bits; a hash gives three of them */
+
+/* Adds a name. False: it is new. */
+static bool filter_add(uint8_t *filter, const void *name, size_t len) {
+    uint64_t hash = hash_xxh64(name, len, 0);
+    bool was_there = true;
+    for (unsigned i = 0; i < 64 / FILTER_SHIFT; i++, hash >>= FILTER_SHIFT) {
+        uint8_t *byte = &filter[hash % (1U << FILTER_SHIFT) / 8];
+        was_there &= (*byte >> hash % 8 & 1) != 0;
+        *byte |= (uint8_t)(1U << hash % 8);
+    }
+    return was_there;
+}
+
+/* The same with its containers, as "client" of "client|kill". */
+static bool filter_add_all(uint8_t *filter, struct resp_slice name) {
+    for (size_t len = 0; len < name.len && len < CONTAINER_BYTES; len++) {
+        if (name.data[len] == '|') {
+            (void)filter_add(filter, name.data, len);
+        }
+    }
+    return filter_add(filter, name.data, name.len);
+}
+
+static void make_filter(struct acl_selector *selector) {
+    uint8_t *filter = selector->filter = calloc((1U << FILTER_SHIFT) / 8, 1);
+    const char *item;
+    if (filter == NULL) {
+        return;
+    }
+    for (size_t at = 0; (item = acl_next_pattern(&selector->keys, &at)) != NULL;) {
+        (void)filter_add(filter, item + 1, strlen(item + 1));
+    }
+    for (size_t at = 0; (item = acl_next_pattern(&selector->channels, &at)) != NULL;) {
+        (void)filter_add(filter, item, strlen(item));
+    }
+    for (size_t i = 0; i < selector->rule_count; i++) {
+        (void)filter_add_all(filter, resp_slice_text(selector->rules[i].text + 1));
+    }
+}
+
+/* Notes a pattern or a command that is about to be added. False: its list need not be searched for
+ * it, which would take seconds for tens of thousands. */
+static bool may_have(struct acl_selector *selector, const struct acl_syntax *syntax,
+                     struct resp_slice name) {
+    if (syntax->packed) {
+        return false;
+    }
+    if (selector->filter == NULL &&
+        (selector->rule_count > FEW_RULES ||
+         buf_len(&selector->keys) + buf_len(&selector->channels) > FEW_PATTERN_BYTES)) {
+        make_filter(selector);
+    }
+    return selector->filter == NULL || filter_add_all(selector->filter, name);
 }
 
 /* ---- keys and channels ----------------------------------------------------------------------- */
@@ -92,7 +155,8 @@ static enum rd_err add_keys(struct acl_selector *selector, const struct acl_synt
     if (rights == 0 || !acl_is_word(rule)) {
         return refuse(why, ACL_SYNTAX_ERROR);
     }
-    uint8_t *known = syntax->packed ? NULL : find_pattern(&selector->keys, 1, rule);
+    uint8_t *known =
+        may_have(selector, syntax, rule) ? find_pattern(&selector->keys, 1, rule) : NULL;
     if (known != NULL) {
         rights = *known |= rights;
     }
@@ -113,7 +177,8 @@ static enum rd_err add_channels(struct acl_selector *selector, const struct acl_
     if (!acl_is_word(pattern)) {
         return refuse(why, ACL_SYNTAX_ERROR);
     }
-    return !syntax->packed && find_pattern(&selector->channels, 0, pattern) != NULL
+    return may_have(selector, syntax, pattern) &&
+                   find_pattern(&selector->channels, 0, pattern) != NULL
                ? RD_OK
                : append_pattern(&selector->channels, (struct resp_slice){0}, pattern);
 }
@@ -223,7 +288,9 @@ static enum rd_err add_commands(struct acl_selector *selector, const struct acl_
         free(rule.text);
         return refuse(why, wrong);
     }
-    drop_outdone(selector, rule.text + 1);
+    if (may_have(selector, syntax, resp_slice_text(rule.text + 1))) {
+        drop_outdone(selector, rule.text + 1);
+    }
     rules[selector->rule_count++] = rule;
     return RD_OK;
 }

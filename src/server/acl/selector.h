@@ -32,13 +32,14 @@ struct acl_selector {
     struct buf channels; /* each a pattern and a zero */
     struct acl_command_rule *rules; /* owned */
     size_t rule_count;
+    uint8_t *filter; /* owned: a Bloom filter of its patterns and rules, once many are added */
 };
 
 /* What rules are read with. */
 struct acl_syntax {
     const struct command_table *commands;
     bool all_channels; /* acl-pubsub-default: new users and selectors have them */
-    bool packed;       /* the rules are those of acl_user_pack: no pattern is repeated */
+    bool packed;       /* the rules are those of acl_user_pack: none is repeated */
     /* True if rules may name this command ("debug", "cluster|meet") or category ("@json"), which
      * is not in the table. NULL: they may name any command, as rules must that another node has
      * accepted. */

@@ -44,6 +44,7 @@ struct rig {
         struct driver *driver; /* on_reply submits one more request */
         uint64_t tag;
     } again;
+    bool reads_on;    /* each reply is followed by another read at the first node */
     const char *late; /* before_sleep writes this key, as request 99 at the first node */
     uint32_t homes;   /* of a key; 0: 3 */
 };
@@ -72,6 +73,10 @@ static void submit_get_from_one(struct driver *driver, uint64_t tag, const char 
 
 static void on_reply(void *arg, uint64_t tag, struct client_reply *reply) {
     struct rig *rig = arg;
+    if (rig->reads_on) {
+        submit_get(rig->drivers[0], tag, "k");
+        return;
+    }
     ck_assert_uint_lt(tag, MAX_REPLIES);
     ck_assert(!rig->replied[tag]); /* exactly one */
     rig->replied[tag] = true;
@@ -416,6 +421,23 @@ START_TEST(submitting_from_a_reply) {
 }
 END_TEST
 
+/* As those of an MGET of very many keys do. */
+START_TEST(a_turn_ends_while_replies_cause_requests) {
+    struct rig rig;
+    start(&rig, 1);
+    submit_set(rig.drivers[0], 0, "k", "v");
+    run_until_replies(&rig, 1);
+    rig.reads_on = true;
+    submit_get(rig.drivers[0], 1, "k");
+    driver_settle(rig.drivers[0]);
+    ck_assert(!driver_turn(rig.drivers[0]) && !driver_turn(rig.drivers[0]));
+    rig.reads_on = false;
+    run_until_replies(&rig, 2);
+    ck_assert_str_eq(rig.value, "v");
+    stop(&rig);
+}
+END_TEST
+
 START_TEST(a_restart_keeps_identity_and_data) {
     struct rig rig;
     struct store_mem_image *image;
@@ -642,6 +664,7 @@ int main(void) {
     TCase *tc = tcase_create("one node");
     tcase_add_test(tc, set_and_get);
     tcase_add_test(tc, a_turn_is_one_commit);
+    tcase_add_test(tc, a_turn_ends_while_replies_cause_requests);
     tcase_add_test(tc, replies_wait_for_the_commit);
     tcase_add_test(tc, settling_commits_nothing);
     tcase_add_loop_test(tc, many_writes_are_committed_before_the_turn_ends, 0, 3);

@@ -39,59 +39,46 @@ static bool measure_sources(struct value_op *op, size_t *len) {
     return true;
 }
 
-/* A key that is absent or short is continued with zeros. */
-static void combine(enum bit_operation operation, struct blob *to, const struct blob *value) {
-    size_t have = value != NULL ? value->len : 0, len = to->len;
-    uint8_t *bytes = to->bytes;
-    for (size_t i = 0; i < len; i++) {
-        uint8_t byte = i < have ? value->bytes[i] : 0;
-        bytes[i] = (uint8_t)(operation == BIT_AND   ? bytes[i] & byte
-                             : operation == BIT_OR  ? bytes[i] | byte
-                             : operation == BIT_XOR ? bytes[i] ^ byte
-                                                    : ~byte);
+/* Eight bytes from `at` on. A key that is absent or short is continued with zeros. */
+static inline uint64_t word_at(const struct blob *value, size_t at) {
+    uint64_t word = 0;
+    if (value != NULL && at + sizeof word <= value->len) {
+        memcpy(&word, value->bytes + at, sizeof word);
+    } else if (value != NULL && at < value->len) {
+        memcpy(&word, value->bytes + at, value->len - at);
     }
+    return word;
 }
 
-/* `to` is the union of all sources but the first, which is `first`. */
-static void compare_with_first(enum bit_operation operation, struct blob *to,
-                               const struct blob *first) {
-    const size_t have = first != NULL ? first->len : 0;
-    for (size_t i = 0; i < to->len; i++) {
-        const uint8_t byte = i < have ? first->bytes[i] : 0, others = to->bytes[i];
-        to->bytes[i] = (uint8_t)(operation == BIT_DIFF    ? byte & ~others
-                                 : operation == BIT_DIFF1 ? others & ~byte
-                                                          : byte & others);
-    }
-}
-
-static void keep_single_bits(const struct value_op *op, struct blob *to) {
-    for (size_t i = 0; i < to->len; i++) {
-        uint8_t once = 0, twice = 0;
-        for (size_t k = 1; k < op->place_count; k++) {
-            const struct blob *value = op->places[k]->value;
-            const uint8_t byte = value != NULL && i < value->len ? value->bytes[i] : 0;
-            twice |= once & byte;
-            once |= byte;
-        }
-        to->bytes[i] = (uint8_t)(once & ~twice);
-    }
-}
-
-/* `to` is zeroed. */
-static void compute(const struct value_op *op, enum bit_operation operation, struct blob *to) {
-    const bool compares = operation >= BIT_DIFF;
-    if (operation == BIT_ONE) {
-        keep_single_bits(op, to);
-        return;
-    }
-    if (!compares) {
-        combine(operation == BIT_NOT ? BIT_NOT : BIT_OR, to, op->places[1]->value);
-    }
+static uint64_t combine(const struct value_op *op, enum bit_operation operation, size_t at) {
+    const uint64_t first = word_at(op->places[1]->value, at);
+    uint64_t others = 0, all = first, odd = first, twice = 0;
     for (size_t i = 2; i < op->place_count; i++) {
-        combine(compares ? BIT_OR : operation, to, op->places[i]->value);
+        const uint64_t word = word_at(op->places[i]->value, at);
+        twice |= (first | others) & word;
+        others |= word;
+        all &= word;
+        odd ^= word;
     }
-    if (compares) {
-        compare_with_first(operation, to, op->places[1]->value);
+    const uint64_t results[] = {[BIT_AND] = all,
+                                [BIT_OR] = first | others,
+                                [BIT_XOR] = odd,
+                                [BIT_NOT] = ~first,
+                                [BIT_DIFF] = first & ~others,
+                                [BIT_DIFF1] = others & ~first,
+                                [BIT_ANDOR] = first & others,
+                                [BIT_ONE] = odd & ~twice};
+    return results[operation];
+}
+
+static void compute(const struct value_op *op, enum bit_operation operation, struct blob *to) {
+    for (size_t at = 0; at < to->len; at += sizeof(uint64_t)) {
+        const uint64_t word = combine(op, operation, at);
+        if (at + sizeof word <= to->len) {
+            memcpy(to->bytes + at, &word, sizeof word);
+        } else {
+            memcpy(to->bytes + at, &word, to->len - at);
+        }
     }
 }
 
@@ -108,7 +95,6 @@ void value_bitop(struct value_op *op) {
         if (op->err != RD_OK) {
             return;
         }
-        memset(result->bytes, 0, len);
         compute(op, operation, result);
     }
     value_clear_place(op->places[0]);

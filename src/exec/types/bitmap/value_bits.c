@@ -120,6 +120,12 @@ static uint8_t masked(const uint8_t *bytes, uint64_t byte, uint64_t first, uint6
     return bytes[byte] & mask;
 }
 
+static uint64_t word_at(const uint8_t *bytes) {
+    uint64_t word;
+    memcpy(&word, bytes, sizeof word);
+    return word;
+}
+
 void value_bitcount(struct value_op *op) {
     struct range range;
     uint64_t first, last, count = 0;
@@ -129,6 +135,9 @@ void value_bitcount(struct value_op *op) {
     bool crossed = range.start < 0 && range.end < 0 && range.start > range.end;
     if (!crossed && place(op, &range, &first, &last)) {
         for (uint64_t byte = first / 8; byte <= last / 8; byte++) {
+            for (; byte > first / 8 && byte + 8 <= last / 8; byte += 8) {
+                count += (uint64_t)__builtin_popcountll(word_at(op->value->bytes + byte));
+            }
             count += (uint64_t)__builtin_popcount(masked(op->value->bytes, byte, first, last));
         }
     }
@@ -138,8 +147,8 @@ void value_bitcount(struct value_op *op) {
 /* The first bit that is `bit` in first..last; -1: there is none. */
 static int64_t find(const uint8_t *bytes, uint64_t first, uint64_t last, bool bit) {
     for (uint64_t at = first; at <= last; at++) {
-        if (at % 8 == 0 && last - at >= 7 && bytes[at / 8] == (bit ? 0 : 0xff)) {
-            at += 7;
+        if (at % 8 == 0 && last - at >= 63 && word_at(bytes + at / 8) == (bit ? 0 : UINT64_MAX)) {
+            at += 63;
         } else if (((bytes[at / 8] & (0x80u >> (at % 8))) != 0) == bit) {
             return (int64_t)at;
         }

@@ -17,7 +17,9 @@
 #define INT32 0xC2
 #define LZF 0xC3
 
-uint64_t rdb_crc64(uint64_t crc, const void *bytes, size_t len) {
+#define CRC_TABLE_BYTES 16384 /* from so many on it pays to make tables for whole words */
+
+static uint64_t crc_of_nibbles(uint64_t crc, const void *bytes, size_t len) {
     const uint64_t polynomial = UINT64_C(0x95ac9329ac4bc9b5); /* bits reversed */
     uint64_t table[16];
     for (unsigned i = 0; i < 16; i++) {
@@ -33,6 +35,33 @@ uint64_t rdb_crc64(uint64_t crc, const void *bytes, size_t len) {
         crc = crc >> 4 ^ table[(crc ^ at[i] >> 4) & 15];
     }
     return crc;
+}
+
+/* Slicing by eight: table[k][b] is the CRC of the byte b with k zeros behind it. */
+static uint64_t crc_of_words(uint64_t crc, const uint8_t *at, size_t len) {
+    uint64_t table[8][256];
+    for (unsigned b = 0; b < 256; b++) {
+        table[0][b] = crc_of_nibbles(b, "", 1);
+    }
+    for (unsigned k = 1; k < 8; k++) {
+        for (unsigned b = 0; b < 256; b++) {
+            table[k][b] = table[k - 1][b] >> 8 ^ table[0][table[k - 1][b] & 255];
+        }
+    }
+    for (const uint8_t *end = at + len; at < end; at += 8) {
+        uint64_t rest = crc;
+        crc = 0;
+        for (unsigned i = 0; i < 8; i++, rest >>= 8) {
+            crc ^= table[7 - i][(rest ^ at[i]) & 255];
+        }
+    }
+    return crc;
+}
+
+uint64_t rdb_crc64(uint64_t crc, const void *bytes, size_t len) {
+    const size_t head = len < CRC_TABLE_BYTES ? len : len % 8;
+    crc = crc_of_nibbles(crc, bytes, head);
+    return head == len ? crc : crc_of_words(crc, (const uint8_t *)bytes + head, len - head);
 }
 
 void rdb_put_le(uint8_t *to, uint64_t number, size_t bytes) {

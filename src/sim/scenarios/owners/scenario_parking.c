@@ -290,7 +290,20 @@ static void tell_long_computation(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+static void tell_many_keys(struct cluster *model) {
+    for (unsigned run = 0; run < 2; run++) {
+        struct stage s = begin(model, run != 0);
+        struct op *op = stage_send(
+            &s, s.d, "MSET {k}a 1 {k}b 1 {k}c 1 {k}d 1 {k}e 1 {k}f 1 {k}g 1\nAPPEND {k}x a");
+        expect_job(&s, op);
+        cluster_expect_true(s.cluster, op->computation_count == 1 && op->computations->is_in_job,
+                            "it was not tried in a step first");
+        stage_end(&s, "0a 0", NULL);
+    }
+}
+
 static const struct scenario scenarios[] = {
+    {"many_keys_are_a_job", "and other keys are served meanwhile", 0, tell_many_keys},
     {"long_computation_is_a_job", "also on small keys: searches, paths, LCS", 0,
      tell_long_computation},
     {"backlog_of_short_jobs", "together they outlast request-timeout, and none fails", 0,

@@ -238,6 +238,13 @@ START_TEST(payloads_come_back) {
         buf_free(&payload);
     }
     ck_assert_uint_eq(rdb_crc64(0, "123456789", 9), UINT64_C(0xe9c6d914c4b8d9ca));
+    uint8_t many[20003];
+    uint64_t crc = 1;
+    for (size_t i = 0; i < sizeof many; i++) {
+        many[i] = (uint8_t)(crc >> 20);
+        crc = rdb_crc64(crc, &many[i], 1);
+    }
+    ck_assert_uint_eq(rdb_crc64(1, many, sizeof many), crc);
 }
 END_TEST
 

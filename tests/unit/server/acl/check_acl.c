@@ -67,6 +67,26 @@ static const struct {
     {"on >a ~a &b +get (+set) reset", "off sanitize-payload resetchannels -@all"},
 };
 
+/* So many are looked up in a filter, which must know those from before it, too. */
+START_TEST(none_of_many_rules_is_kept_twice) {
+    enum { NAMES = 600 };
+    struct acl_user user;
+    struct acl_mistake mistake;
+    struct buf rules = {0};
+    for (int i = 0; i < 2 * NAMES; i++) {
+        (void)buf_printf(&rules, "~k%03d &c%03d +echo|%d +select|%d ", i % NAMES, i % NAMES,
+                         i % NAMES, i);
+    }
+    (void)buf_printf(&rules, "-select");
+    ck_assert_int_eq(make(&user, text_of(&rules), &mistake), RD_OK);
+    ck_assert_uint_eq(buf_len(&user.selectors->keys), NAMES * sizeof "~k000");
+    ck_assert_uint_eq(buf_len(&user.selectors->channels), NAMES * sizeof "c000");
+    ck_assert_uint_eq(user.selectors->rule_count, NAMES + 1);
+    acl_user_free(&user);
+    buf_free(&rules);
+}
+END_TEST
+
 START_TEST(users_are_described) {
     struct acl_user user;
     struct acl_mistake mistake;
@@ -430,6 +450,7 @@ int main(void) {
     TCase *tcase = tcase_create("acl");
     tcase_set_timeout(tcase, 600);
     tcase_add_loop_test(tcase, users_are_described, 0, COUNT(descriptions));
+    tcase_add_test(tcase, none_of_many_rules_is_kept_twice);
     tcase_add_loop_test(tcase, mistakes_are_named, 0, COUNT(mistakes));
     tcase_add_test(tcase, passwords);
     tcase_add_loop_test(tcase, calls_are_checked, 0, COUNT(calls));
