@@ -241,8 +241,8 @@ const struct node_live *node_live(const struct node *node);
 
 /* The users of the cluster (cluster/broadcast/users.h). EFF_USERS says when they have changed. */
 struct users_view {
-    struct resp_slice roster; /* values/roster.h; borrowed until the next step */
-    uint64_t version;         /* grows with each change of it */
+    struct resp_slice map; /* values/lww_map.h; borrowed until the next step */
+    uint64_t version;      /* grows with each change of it */
     uint64_t catch_ups; /* grows when the node learns of changes that it missed before it started */
     bool behind;        /* it is fetching such changes: no client is to be served */
 };

@@ -241,7 +241,7 @@ static void expect_values(const struct request **requests, size_t count) {
         if (requests[i]->kind != REQUEST_WRITE)
             continue;
         prefetch_to_read(requests[i]->write.encoded);
-        prefetch_to_read(requests[i]->order.value);
+        prefetch_to_read(requests[i]->args.value);
     }
 }
 

@@ -285,7 +285,7 @@ void node_status(const struct node *node, struct instant now, struct node_status
     const enum level possible = birth_level_possible(&node->birth);
     const enum level used = birth_level(&node->birth);
     *out = (struct node_status){.settings = node_settings(node),
-                                .users = {.roster = resp_slice_of(&users->roster),
+                                .users = {.map = resp_slice_of(&users->map),
                                           .version = users->version,
                                           .catch_ups = users->catch_ups,
                                           .behind = users->behind},

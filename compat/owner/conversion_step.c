@@ -13,8 +13,8 @@
 #define MOVE_US 2
 
 struct attempt {
-    struct batch *batch;
-    struct command *command;
+    struct command_batch *batch;
+    struct owner_command *command;
     struct resp_slice head_key;
     struct conversion_object *objects; /* for each key that the command had at first */
     uint32_t count;
@@ -64,7 +64,7 @@ static enum rd_err add_wanted(struct attempt *attempt) {
 }
 
 /* True if the drafts have all that was ever acknowledged of their keys. */
-static bool is_final(const struct batch *batch, const struct running *running) {
+static bool is_final(const struct command_batch *batch, const struct running *running) {
     const struct owners *owners = batch->owners;
     for (uint32_t i = 0; i < running->key_count; i++)
         if (running->keys[i]->draft->standing.missing != 0)
@@ -74,7 +74,7 @@ static bool is_final(const struct batch *batch, const struct running *running) {
            owners_now_us(owners) >= owners->conversions.adopting_until_us;
 }
 
-static enum rd_err reply(struct command *command, enum conversion_progress progress) {
+static enum rd_err reply(struct owner_command *command, enum conversion_progress progress) {
     const uint8_t byte = (uint8_t)progress;
     return buf_append(&command->result.bytes, &byte, sizeof byte);
 }
@@ -87,7 +87,7 @@ static enum rd_err take_plan(struct attempt *attempt, enum rd_err err) {
         return add_wanted(attempt);
     for (uint32_t i = 0; i < attempt->count; i++) {
         const struct conversion_object *object = &attempt->objects[i];
-        struct draft *draft = attempt->command->running.keys[i]->draft;
+        struct key_draft *draft = attempt->command->running.keys[i]->draft;
         draft->lacks_nodes = replica_lacks_nodes(object->err);
         attempt->batch->lacks_nodes |= draft->lacks_nodes;
         if (err == RD_OK && object->edit != NULL) {
@@ -104,8 +104,8 @@ static enum rd_err take_plan(struct attempt *attempt, enum rd_err err) {
 
 /* In the background it waits until it can be final, since then it misses no removal either. */
 static enum rd_err plan(struct attempt *attempt, struct page_id target) {
-    struct batch *batch = attempt->batch;
-    struct command *command = attempt->command;
+    struct command_batch *batch = attempt->batch;
+    struct owner_command *command = attempt->command;
     const struct conversion_step step = {.head = find_object(attempt, attempt->head_key),
                                          .find_page = find_page,
                                          .arg = attempt,
@@ -129,8 +129,8 @@ static enum rd_err plan(struct attempt *attempt, struct page_id target) {
     return take_plan(attempt, conversion_plan(&batch->arena, &step));
 }
 
-enum rd_err conversion_step_compute(struct batch *batch) {
-    struct command *command = batch_leader(batch);
+enum rd_err conversion_step_compute(struct command_batch *batch) {
+    struct owner_command *command = batch_leader(batch);
     const struct running *running = &command->running;
     struct attempt attempt = {.batch = batch,
                               .command = command,
@@ -144,7 +144,7 @@ enum rd_err conversion_step_compute(struct batch *batch) {
     if (attempt.objects == NULL)
         return RD_ENOMEM;
     for (uint32_t i = 0; i < attempt.count; i++) {
-        struct draft *draft = running->keys[i]->draft;
+        struct key_draft *draft = running->keys[i]->draft;
         draft->is_purged = false;
         attempt.objects[i] = (struct conversion_object){
             .collection = draft->basis.collection,
@@ -157,7 +157,7 @@ enum rd_err conversion_step_compute(struct batch *batch) {
     return err;
 }
 
-enum rd_err conversion_step_admit(struct batch *batch, const struct draft *draft) {
+enum rd_err conversion_step_admit(struct command_batch *batch, const struct key_draft *draft) {
     const struct collection *head = draft->basis.collection;
     if (!collection_has_anchors(head) || page_is_key(draft->place.key) ||
         !collection_is_alive(head, batch->owners->core->now.wall_us / 1000))

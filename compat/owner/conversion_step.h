@@ -10,10 +10,10 @@
 /* Computes the only command of the batch, whose drafts are open: gives them their edits, or sets
  * `must_repeat`. Its reply is an enum conversion_progress. Errors: RD_ENOQUORUM, RD_ENOMEM,
  * RD_ETOOBIG, RD_EIO. */
-enum rd_err conversion_step_compute(struct batch *batch);
+enum rd_err conversion_step_compute(struct command_batch *batch);
 
 /* RD_OK if a client's command may look at the draft. Otherwise its conversion is begun, and the
  * error is RD_ELOADING; without an owner it is RD_ENOQUORUM. */
-enum rd_err conversion_step_admit(struct batch *batch, const struct draft *draft);
+enum rd_err conversion_step_admit(struct command_batch *batch, const struct key_draft *draft);
 
 #endif

@@ -1,5 +1,5 @@
-/* The survey and the jobs. See conversions.h. */
-#define HASH_NONFATAL_OOM 1 /* without memory a job is left to the next survey */
+/* The sweep and the jobs. See conversions.h. */
+#define HASH_NONFATAL_OOM 1 /* without memory a job is left to the next sweep */
 #include "compat/owner/conversions.h"
 
 #include <uthash.h>
@@ -101,7 +101,7 @@ void conversions_free(struct conversions *conversions) {
         drop_job(&conversions->jobs, conversions->jobs);
     while (conversions->urgent != NULL)
         drop_job(&conversions->urgent, conversions->urgent);
-    blob_unref(conversions->survey.after);
+    blob_unref(conversions->sweep.after);
     *conversions = (struct conversions){0};
 }
 
@@ -109,7 +109,7 @@ void conversions_free(struct conversions *conversions) {
 
 /* False: there is no memory. An owner needs a majority in any case, and no more is asked. */
 static bool send_step(struct owners *owners, struct blob *key, enum task task) {
-    struct command *command = duties_new_command(owners, key, task);
+    struct owner_command *command = duties_new_command(owners, key, task);
     if (command == NULL)
         return false;
     command->r = command->w = 1;
@@ -117,17 +117,17 @@ static bool send_step(struct owners *owners, struct blob *key, enum task task) {
     return true;
 }
 
-static bool needs_survey(const struct owners *owners) {
-    const struct conversion_survey *survey = &owners->conversions.survey;
+static bool needs_sweep(const struct owners *owners) {
+    const struct conversion_sweep *sweep = &owners->conversions.sweep;
     const struct birth *birth = owners->co->birth;
-    return survey->is_wanted || survey->is_under_way || survey->has_found ||
-           (!survey->is_clean && birth_level_at_founding(birth) < LEVEL_TREES);
+    return sweep->is_wanted || sweep->is_under_way || sweep->has_found ||
+           (!sweep->is_clean && birth_level_at_founding(birth) < LEVEL_TREES);
 }
 
-static void set_clean(struct conversion_survey *survey, bool is_clean) {
-    survey->is_unstored |= survey->is_clean != is_clean || !survey->has_row;
-    survey->is_clean = is_clean;
-    survey->has_row = true;
+static void set_clean(struct conversion_sweep *sweep, bool is_clean) {
+    sweep->is_unstored |= sweep->is_clean != is_clean || !sweep->has_row;
+    sweep->is_clean = is_clean;
+    sweep->has_row = true;
 }
 
 static bool is_home(const struct owners *owners, struct resp_slice key) {
@@ -154,13 +154,14 @@ void conversions_hurry(struct owners *owners, struct blob *key) {
         return;
     if (!send_step(owners, key, TASK_CONVERT_NOW))
         drop_job(&conversions->urgent, find_job(conversions->urgent, slice_of(key)));
-    conversions->survey.is_wanted |= !needs_survey(owners);
-    set_clean(&conversions->survey, false);
+    conversions->sweep.is_wanted |= !needs_sweep(owners);
+    set_clean(&conversions->sweep, false);
 }
 
-bool conversions_hold_up(const struct conversions *conversions, const struct command *command) {
+bool conversions_hold_up(const struct conversions *conversions,
+                         const struct owner_command *command) {
     const struct running *running = &command->running;
-    if (conversions->urgent == NULL || command->task != TASK_ORDER)
+    if (conversions->urgent == NULL || command->task != TASK_COMPUTE)
         return false;
     for (uint32_t i = 0; i < running->key_count; i++)
         if (find_job(conversions->urgent, working_key_name(running->keys[i])) != NULL)
@@ -169,7 +170,7 @@ bool conversions_hold_up(const struct conversions *conversions, const struct com
 }
 
 /* The commands that wait begin an urgent job again if it has failed. */
-void conversions_on_step(struct owners *owners, const struct command *command,
+void conversions_on_step(struct owners *owners, const struct owner_command *command,
                          struct resp_slice progress) {
     struct conversions *conversions = &owners->conversions;
     const unsigned said = progress.len == 1 ? progress.data[0] : CONVERSION_WAITS;
@@ -187,22 +188,22 @@ void conversions_on_step(struct owners *owners, const struct command *command,
         begin_job(owners);
 }
 
-/* ---- the survey ------------------------------------------------------------------------------ */
+/* ---- the sweep ------------------------------------------------------------------------------- */
 
 void conversions_read_on(struct owners *owners) {
-    struct conversion_survey *survey = &owners->conversions.survey;
+    struct conversion_sweep *sweep = &owners->conversions.sweep;
     struct core *core = owners->core;
-    if (!survey->is_under_way || survey->ask_us > core->now.mono_us ||
+    if (!sweep->is_under_way || sweep->ask_us > core->now.mono_us ||
         !budget_open(core->budget, core->now.mono_us))
         return;
     budget_work(core->budget, PAGE_US);
-    survey->ask_us = core->now.mono_us + SCAN_PATIENCE_US;
+    sweep->ask_us = core->now.mono_us + SCAN_PATIENCE_US;
     effects_push(core->effects, EFF_STORE_SCAN)->store_scan =
-        (struct store_scan_order){.token = SCAN_TOKEN(SCAN_CONVERSIONS, ++survey->token),
-                                  .first_slot = survey->slot,
+        (struct store_scan_order){.token = SCAN_TOKEN(SCAN_CONVERSIONS, ++sweep->token),
+                                  .first_slot = sweep->slot,
                                   .last_slot = SLOT_COUNT - 1,
-                                  .after_slot = survey->slot,
-                                  .after_key = blob_ref(survey->after),
+                                  .after_slot = sweep->slot,
+                                  .after_key = blob_ref(sweep->after),
                                   .places = true,
                                   .max_rows = SCAN_MAX_ROWS,
                                   .max_bytes = PAGE_BYTES};
@@ -210,11 +211,11 @@ void conversions_read_on(struct owners *owners) {
 
 void conversions_tick(struct owners *owners) {
     struct conversions *conversions = &owners->conversions;
-    struct conversion_survey *survey = &conversions->survey;
-    if (!survey->is_under_way && conversions->jobs == NULL && needs_survey(owners)) {
-        survey->is_under_way = true;
-        survey->is_wanted = survey->has_found = false;
-        survey->slot = 0;
+    struct conversion_sweep *sweep = &conversions->sweep;
+    if (!sweep->is_under_way && conversions->jobs == NULL && needs_sweep(owners)) {
+        sweep->is_under_way = true;
+        sweep->is_wanted = sweep->has_found = false;
+        sweep->slot = 0;
     }
     conversions_read_on(owners);
     begin_job(owners);
@@ -244,44 +245,44 @@ static enum rd_err look_at(struct owners *owners, const struct scanned_row *row)
         return RD_OK;
     const enum rd_err err = needs_job(row->key, row->value, &is_needed);
     if (is_needed) {
-        conversions->survey.has_found = true;
-        set_clean(&conversions->survey, false);
+        conversions->sweep.has_found = true;
+        set_clean(&conversions->sweep, false);
         queue_job(conversions, row->key);
     }
     return err;
 }
 
-static void end_survey(struct owners *owners) {
-    struct conversion_survey *survey = &owners->conversions.survey;
-    survey->is_under_way = false;
-    survey->ask_us = owners_now_us(owners) + RETRY_US;
-    if (!survey->has_found && !survey->is_clean)
+static void end_sweep(struct owners *owners) {
+    struct conversion_sweep *sweep = &owners->conversions.sweep;
+    sweep->is_under_way = false;
+    sweep->ask_us = owners_now_us(owners) + RETRY_US;
+    if (!sweep->has_found && !sweep->is_clean)
         effects_log(owners->core->effects, LOG_NOTICE,
                     "No large collection of an older release is left to be converted on this node");
-    set_clean(survey, !survey->has_found);
+    set_clean(sweep, !sweep->has_found);
 }
 
 void conversions_scanned(struct owners *owners, uint64_t token, enum rd_err err,
                          const struct scanned_row *rows, size_t count, bool end) {
-    struct conversion_survey *survey = &owners->conversions.survey;
+    struct conversion_sweep *sweep = &owners->conversions.sweep;
     const uint64_t now_us = owners_now_us(owners);
     struct blob *last = NULL;
-    if (token != SCAN_TOKEN(SCAN_CONVERSIONS, survey->token))
+    if (token != SCAN_TOKEN(SCAN_CONVERSIONS, sweep->token))
         return;
     for (size_t i = 0; i < count && err == RD_OK; i++)
         err = look_at(owners, &rows[i]);
     if (err == RD_OK && !end && count > 0)
         err = blob_new(rows[count - 1].key.data, rows[count - 1].key.len, &last);
-    survey->ask_us = err == RD_OK ? now_us : now_us + RETRY_US;
+    sweep->ask_us = err == RD_OK ? now_us : now_us + RETRY_US;
     if (err != RD_OK)
         return;
-    blob_unref(survey->after);
-    survey->after = last;
+    blob_unref(sweep->after);
+    sweep->after = last;
     if (last == NULL) {
-        end_survey(owners);
+        end_sweep(owners);
         return;
     }
-    survey->slot = rows[count - 1].slot;
+    sweep->slot = rows[count - 1].slot;
     if (budget_open(owners->core->budget, now_us))
         budget_pause_scan(owners->core->budget, now_us);
 }
@@ -292,32 +293,32 @@ void conversions_note_adoption(struct owners *owners, struct resp_slice key,
     if (conversion_is_needed(key, object->collection)) {
         if (page_is_key(key) || collection_has_anchors(object->collection))
             conversions->adopting_until_us = owners_now_us(owners) + ADOPTION_US;
-        conversions->survey.is_wanted = true;
-        set_clean(&conversions->survey, false);
+        conversions->sweep.is_wanted = true;
+        set_clean(&conversions->sweep, false);
     }
 }
 
 uint64_t conversions_pending(const struct owners *owners) {
     const struct conversions *conversions = &owners->conversions;
-    return HASH_COUNT(conversions->jobs) + HASH_COUNT(conversions->urgent) + needs_survey(owners);
+    return HASH_COUNT(conversions->jobs) + HASH_COUNT(conversions->urgent) + needs_sweep(owners);
 }
 
 /* ---- the row --------------------------------------------------------------------------------- */
 
 void conversions_restore(struct owners *owners, const struct blob *row) {
     struct conversions *conversions = &owners->conversions;
-    conversions->survey.is_clean = row != NULL && row->len == 1 && row->bytes[0] != 0;
-    conversions->survey.has_row = row != NULL;
-    conversions->survey.is_wanted = row != NULL && !conversions->survey.is_clean;
+    conversions->sweep.is_clean = row != NULL && row->len == 1 && row->bytes[0] != 0;
+    conversions->sweep.has_row = row != NULL;
+    conversions->sweep.is_wanted = row != NULL && !conversions->sweep.is_clean;
 }
 
-/* If the commit fails, the next start surveys once more, or leaves keys to their commands. */
+/* If the commit fails, the next start sweeps once more, or leaves keys to their commands. */
 bool conversions_flush(struct owners *owners) {
     static const char name[] = "converted";
-    struct conversion_survey *survey = &owners->conversions.survey;
-    const uint8_t is_clean = survey->is_clean;
+    struct conversion_sweep *sweep = &owners->conversions.sweep;
+    const uint8_t is_clean = sweep->is_clean;
     struct blob *key = NULL, *value = NULL;
-    if (!survey->is_unstored || blob_new(name, sizeof name - 1, &key) != RD_OK ||
+    if (!sweep->is_unstored || blob_new(name, sizeof name - 1, &key) != RD_OK ||
         blob_new(&is_clean, sizeof is_clean, &value) != RD_OK) {
         blob_unref(key);
         return false;
@@ -325,6 +326,6 @@ bool conversions_flush(struct owners *owners) {
     struct effect *effect = effects_push(owners->core->effects, EFF_STORE_PUT);
     effect->store_put.at = (struct row_key){SPACE_META, 0, key};
     effect->store_put.value = value;
-    survey->is_unstored = false;
+    sweep->is_unstored = false;
     return true;
 }

@@ -170,16 +170,17 @@ static enum rd_err verify_some(const struct btree *tree, struct resp_slice from,
 }
 
 enum rd_err collection_verify(const struct collection_reader *reader, size_t bytes,
-                              struct collection_place *place) {
+                              struct collection_position *position) {
     struct resp_slice next;
     uint64_t seen = 0;
-    assert(place->tree < COLLECTION_TREES);
-    const enum rd_err err = verify_some(&reader->trees[place->tree], resp_slice_of(&place->key),
-                                        most(bytes, 1), &next, &seen);
+    assert(position->tree < COLLECTION_TREES);
+    const enum rd_err err =
+        verify_some(&reader->trees[position->tree], resp_slice_of(&position->key), most(bytes, 1),
+                    &next, &seen);
     if (err != RD_OK)
         return err;
-    buf_truncate(&place->key, 0);
-    place->bytes += seen;
-    place->tree += next.len == 0;
-    return buf_append(&place->key, next.data, next.len);
+    buf_truncate(&position->key, 0);
+    position->bytes += seen;
+    position->tree += next.len == 0;
+    return buf_append(&position->key, next.data, next.len);
 }

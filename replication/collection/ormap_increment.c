@@ -16,7 +16,7 @@
 #include "replication/collection/ormap_bytes.h"
 
 /* The siblings of one name while they are written anew. */
-struct counter {
+struct element_counter {
     struct arena *arena;
     const struct ormap_write *write;
     struct ormap_context context; /* of the name */
@@ -24,12 +24,13 @@ struct counter {
     size_t count;
 };
 
-static bool is_own_increment(const struct counter *counter, const struct ormap_sibling *sibling) {
+static bool is_own_increment(const struct element_counter *counter,
+                             const struct ormap_sibling *sibling) {
     return sibling->increments > 0 &&
            actor_compare(&sibling->dot.actor, &counter->write->dot.actor) == 0;
 }
 
-static bool is_stable(const struct counter *counter, const struct dot *dot) {
+static bool is_stable(const struct element_counter *counter, const struct dot *dot) {
     const struct ormap_write *write = counter->write;
     if (dot_compare(dot, &write->dot) == 0)
         return false; /* no other replica has this write yet, whatever `stable_counter` is */
@@ -41,7 +42,7 @@ static bool is_stable(const struct counter *counter, const struct dot *dot) {
 }
 
 /* The EXPIRE that it goes by; without a dot if none has seen it. */
-static struct ormap_expiry expiry_of(const struct counter *counter,
+static struct ormap_expiry expiry_of(const struct element_counter *counter,
                                      const struct ormap_sibling *sibling) {
     struct ormap_expiry expiry = {.expires_ms = sibling->key_expires_ms};
     (void)ormap_expiry_of(&counter->context, &sibling->dot, &expiry);
@@ -49,7 +50,7 @@ static struct ormap_expiry expiry_of(const struct counter *counter,
 }
 
 /* True of two increments that expire together. */
-static bool are_alike(const struct counter *counter, const struct ormap_sibling *a,
+static bool are_alike(const struct element_counter *counter, const struct ormap_sibling *a,
                       const struct ormap_sibling *b) {
     if (a->increments == 0 || b->increments == 0 || a->expires_ms != b->expires_ms)
         return false;
@@ -57,7 +58,7 @@ static bool are_alike(const struct counter *counter, const struct ormap_sibling 
     return dot_compare(&of_a.dot, &of_b.dot) == 0 && of_a.expires_ms == of_b.expires_ms;
 }
 
-static bool may_fold(const struct counter *counter, const struct ormap_sibling *a,
+static bool may_fold(const struct element_counter *counter, const struct ormap_sibling *a,
                      const struct ormap_sibling *b) {
     if (!is_own_increment(counter, a) || !is_own_increment(counter, b) ||
         !is_stable(counter, &b->dot))
@@ -77,7 +78,7 @@ static enum rd_err set_step(struct arena *arena, struct ormap_sibling *sibling,
 }
 
 /* Folds the sibling at `index` into the next one. */
-static enum rd_err fold(struct counter *counter, size_t index) {
+static enum rd_err fold(struct element_counter *counter, size_t index) {
     struct ormap_sibling *first = &counter->siblings[index], *second = first + 1;
     const struct amount step = ormap_sibling_step(second);
     struct amount sum = ormap_sibling_step(first);
@@ -88,7 +89,7 @@ static enum rd_err fold(struct counter *counter, size_t index) {
     return err;
 }
 
-static enum rd_err push(struct counter *counter, const struct ormap_sibling *sibling) {
+static enum rd_err push(struct element_counter *counter, const struct ormap_sibling *sibling) {
     counter->siblings =
         array_with_room(counter->arena, counter->siblings, counter->count, sizeof *sibling);
     if (counter->siblings == NULL)
@@ -97,7 +98,7 @@ static enum rd_err push(struct counter *counter, const struct ormap_sibling *sib
     return RD_OK;
 }
 
-static enum rd_err append(struct counter *counter, const struct ormap_sibling *sibling) {
+static enum rd_err append(struct element_counter *counter, const struct ormap_sibling *sibling) {
     if (push(counter, sibling) != RD_OK)
         return RD_ENOMEM;
     const struct ormap_sibling *last = &counter->siblings[counter->count - 1];
@@ -107,7 +108,7 @@ static enum rd_err append(struct counter *counter, const struct ormap_sibling *s
 }
 
 /* The actor's increments are the last of the siblings so far. */
-static enum rd_err fold_overflow(struct counter *counter) {
+static enum rd_err fold_overflow(struct element_counter *counter) {
     size_t own = 0;
     while (own < counter->count &&
            is_own_increment(counter, &counter->siblings[counter->count - 1 - own]))
@@ -118,7 +119,7 @@ static enum rd_err fold_overflow(struct counter *counter) {
 }
 
 /* Appends those of `*rest` that are below `limit`; NULL: all. */
-static enum rd_err append_old(struct counter *counter, struct resp_slice *rest,
+static enum rd_err append_old(struct element_counter *counter, struct resp_slice *rest,
                               const struct dot *limit) {
     struct resp_slice ahead = *rest;
     struct ormap_sibling sibling;
@@ -132,15 +133,16 @@ static enum rd_err append_old(struct counter *counter, struct resp_slice *rest,
 }
 
 /* The value that the same write has put before it incremented it. It takes the spare dot. */
-static enum rd_err make_written_base(const struct counter *counter, const struct amount *step,
-                                     struct ormap_sibling put, struct resp_slice *siblings) {
+static enum rd_err make_written_base(const struct element_counter *counter,
+                                     const struct amount *step, struct ormap_sibling put,
+                                     struct resp_slice *siblings) {
     uint8_t room[AMOUNT_TEXT_BYTES];
     put.value = ormap_value_before(put.value, step, counter->write->kind, room);
     put.dot.counter--;
     return ormap_siblings_encode(counter->arena, &put, 1, siblings);
 }
 
-static bool runs_far_away(const struct counter *counter, const struct actor *actor) {
+static bool runs_far_away(const struct element_counter *counter, const struct actor *actor) {
     const struct ormap_far *far = counter->write->far;
     for (size_t i = 0; far != NULL && i < far->count; i++)
         if (far->incarnations[i] == actor->incarnation)
@@ -148,7 +150,7 @@ static bool runs_far_away(const struct counter *counter, const struct actor *act
     return false;
 }
 
-static void note_crowding(const struct counter *counter) {
+static void note_crowding(const struct element_counter *counter) {
     size_t own = 0, actors = 0;
     for (size_t i = 0; i < counter->count; i++) {
         const struct ormap_sibling *at = &counter->siblings[i];
@@ -162,7 +164,7 @@ static void note_crowding(const struct counter *counter) {
 
 /* An actor in another region may go on meanwhile. If it is short of room (fold_overflow) it would
  * fold increments that are gathered here into later ones, and they would count twice. */
-static bool is_worth_gathering(const struct counter *counter, struct resp_slice siblings) {
+static bool is_worth_gathering(const struct element_counter *counter, struct resp_slice siblings) {
     struct ormap_sibling sibling;
     size_t foreign = 0, far = 0;
     while (ormap_sibling_next(&siblings, &sibling)) {
@@ -177,7 +179,7 @@ static bool is_worth_gathering(const struct counter *counter, struct resp_slice 
  *
  * It must be the newest of them. Its actor may fold meanwhile, so it must also be one that keeps
  * its dot then, and become wider than that actor can make it. */
-static uint64_t gathered_width(const struct counter *counter, size_t index) {
+static uint64_t gathered_width(const struct element_counter *counter, size_t index) {
     const struct ormap_sibling *target = &counter->siblings[index];
     uint64_t width = 1;
     size_t before = 0;
@@ -198,7 +200,7 @@ static uint64_t gathered_width(const struct counter *counter, size_t index) {
 }
 
 /* Puts `target` in the place of all that are alike, with their sum. */
-static enum rd_err gather_into(struct counter *counter, struct ormap_sibling target) {
+static enum rd_err gather_into(struct element_counter *counter, struct ormap_sibling target) {
     struct amount sum = {0};
     size_t kept = 0, place = 0;
     for (size_t i = 0; i < counter->count; i++) {
@@ -217,7 +219,7 @@ static enum rd_err gather_into(struct counter *counter, struct ormap_sibling tar
 }
 
 /* Makes one of each set of increments in `*siblings` that are alike. */
-static enum rd_err gather(struct counter counter, struct resp_slice *siblings) {
+static enum rd_err gather(struct element_counter counter, struct resp_slice *siblings) {
     struct ormap_sibling sibling;
     enum rd_err err = RD_OK;
     for (struct resp_slice rest = *siblings; err == RD_OK && ormap_sibling_next(&rest, &sibling);)
@@ -234,7 +236,7 @@ static enum rd_err gather(struct counter counter, struct resp_slice *siblings) {
 }
 
 /* Gives `*siblings` that expiry of their own (ormap_sibling.h). */
-static enum rd_err set_expiry(struct counter counter, uint64_t expires_ms,
+static enum rd_err set_expiry(struct element_counter counter, uint64_t expires_ms,
                               struct resp_slice *siblings) {
     struct ormap_sibling sibling;
     bool differs = false;
@@ -253,7 +255,7 @@ static enum rd_err set_expiry(struct counter counter, uint64_t expires_ms,
 }
 
 /* The siblings that stay beside the new increment. */
-static enum rd_err find_old(const struct counter *counter, const struct ormap *map,
+static enum rd_err find_old(const struct element_counter *counter, const struct ormap *map,
                             const struct ormap_change *change, const struct ormap_sibling *put,
                             struct resp_slice *out) {
     const struct increment *increment = change->increment;
@@ -271,8 +273,9 @@ static enum rd_err find_old(const struct counter *counter, const struct ormap *m
 }
 
 /* Encodes the siblings, so that they show `shown`. `increment`: the new one among them. */
-static enum rd_err encode_showing(const struct counter *counter, struct ormap_sibling *increment,
-                                  struct resp_slice shown, struct resp_slice *out) {
+static enum rd_err encode_showing(const struct element_counter *counter,
+                                  struct ormap_sibling *increment, struct resp_slice shown,
+                                  struct resp_slice *out) {
     const enum kind kind = counter->write->kind;
     uint8_t room[AMOUNT_TEXT_BYTES];
     struct amount sum;
@@ -292,9 +295,10 @@ static enum rd_err encode_showing(const struct counter *counter, struct ormap_si
 enum rd_err ormap_increment_add(struct arena *arena, const struct ormap *map,
                                 const struct ormap_write *write, const struct ormap_change *change,
                                 const struct ormap_sibling *put, struct resp_slice *out) {
-    struct counter counter = {.arena = arena,
-                              .write = write,
-                              .context = ormap_slices_at(&map->clock, change->name).context};
+    struct element_counter counter = {.arena = arena,
+                                      .write = write,
+                                      .context =
+                                          ormap_slices_at(&map->clock, change->name).context};
     struct ormap_sibling increment = *put;
     struct resp_slice old = {0};
     uint8_t step[AMOUNT_MAX_BYTES];

@@ -16,7 +16,7 @@ enum client_op {
     CLIENT_WRITE,    /* set or delete one key */
     CLIENT_REPLICAS, /* what every replica of the key holds (DYNREPLICAS) */
     CLIENT_RMW,      /* read-modify-write of one key: `value` says how (rmw_port.h) */
-    CLIENT_ADOPT,    /* merges what an old disk has of one key: `value` is an adoption_order */
+    CLIENT_ADOPT,    /* merges what an old disk has of one key: `value` is an adoption_args */
     CLIENT_COUNT,    /* live keys of the whole cluster (DBSIZE) */
     CLIENT_SCAN,     /* one page of the keys of the whole cluster */
     CLIENT_FLUSH,    /* deletes the keys of such a page */

@@ -156,7 +156,7 @@ struct wire_hello {
 #define WIRE_FORWARD_HAS_CONTEXT 4u
 #define WIRE_FORWARD_RMW 8u         /* value is the order of a read-modify-write */
 #define WIRE_FORWARD_STAND_IN 16u   /* to a node that is no home: none could take it */
-#define WIRE_FORWARD_ADOPT 32u      /* with RMW: value is an adoption_order */
+#define WIRE_FORWARD_ADOPT 32u      /* with RMW: value is an adoption_args */
 #define WIRE_FORWARD_MONOTONIC 64u  /* with RMW: it only reads, and w replicas are to have that */
 #define WIRE_FORWARD_LAST_READ 128u /* with RMW: it only reads, and no other home has taken it */
 

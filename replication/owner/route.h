@@ -27,6 +27,7 @@ enum rd_err route_on_message(struct owners *owners, struct partition *partition,
 void route_on_lost(struct partition *partition, uint16_t member);
 
 /* A PART_FORWARD has ended with `reply`, which is NULL without memory. */
-void route_on_forwarded(struct owners *owners, struct command *command, struct client_reply *reply);
+void route_on_forwarded(struct owners *owners, struct owner_command *command,
+                        struct client_reply *reply);
 
 #endif

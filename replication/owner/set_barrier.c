@@ -22,10 +22,9 @@ static enum rd_err spread(struct coordinator *co, const struct request *write,
     msg.write.key = request_key(write);
     msg.write.object = (struct resp_slice){encoded->bytes, encoded->len};
     watched_touch(&co->core->watched, write->key);
-    for (uint8_t place = 0; place < homes->count; place++)
-        if (homes->members[place] != MEMBER_SELF &&
-            peers_say(co->peers, homes->members[place], &msg))
-            coordinator_carries(co, homes->members[place], encoded->len);
+    for (uint8_t rank = 0; rank < homes->count; rank++)
+        if (homes->members[rank] != MEMBER_SELF && peers_say(co->peers, homes->members[rank], &msg))
+            coordinator_carries(co, homes->members[rank], encoded->len);
     blob_unref(encoded);
     err = object_copy(known, &copy);
     return err != RD_OK ? err : replica_merge(co->replica, write->key, &copy, &(struct asker){0});
@@ -40,11 +39,12 @@ bool set_barrier_begin(struct owners *owners, const struct request *write,
         owners->core->conf.conflict_resolution != CONFLICT_SIBLINGS)
         return false;
     homes_find(&owners->liveness, number, &homes);
-    if (write->order.w < homes.majority || !liveness_has_majority(&owners->liveness, &homes) ||
-        homes_place(&homes, MEMBER_SELF) == homes.count ||
+    if (write->args.w < homes.majority || !liveness_has_majority(&owners->liveness, &homes) ||
+        homes_rank(&homes, MEMBER_SELF) == homes.count ||
         spread(owners->co, write, &homes, known) != RD_OK)
         return false;
-    struct command *command = duties_new_command(owners, write->key, TASK_REFRESH); /* step 2 */
+    struct owner_command *command =
+        duties_new_command(owners, write->key, TASK_REFRESH); /* step 2 */
     if (command == NULL)
         return false;
     command->r = command->w = 1;
@@ -63,7 +63,7 @@ static bool read_majority(struct owners *owners, const struct request *write) {
         RD_OK)
         return false;
     homes_find(&owners->liveness, write->partition, &homes);
-    read->silent = liveness_silent_places(&owners->liveness, &homes);
+    read->silent = liveness_silent_ranks(&owners->liveness, &homes);
     op_read_for_command(owners->co, read, homes.majority, false);
     return true;
 }

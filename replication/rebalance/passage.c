@@ -5,7 +5,7 @@
 
 #include "replication/rebalance/estate.h"
 
-struct list {
+struct holder_list {
     uint16_t items[PREFLIST_MAX_N];
     size_t count;
 };
@@ -13,24 +13,26 @@ struct list {
 /* What one region has of a partition, and what it is to have. Home replicas are in the order
  * of their places. With regions, estates are left out: their places end and are not handed on. */
 struct differences {
-    struct list homes, wanted;
-    struct list extra;   /* holders that are not wanted, then those that have a place to spare */
-    struct list missing; /* wanted ones that have no place */
-    size_t unwanted;     /* so many of `extra` are not wanted */
-    uint16_t heir;       /* of all regions */
+    struct holder_list homes, wanted;
+    struct holder_list
+        extra; /* holders that are not wanted, then those that have a place to spare */
+    struct holder_list missing; /* wanted ones that have no place */
+    size_t unwanted;            /* so many of `extra` are not wanted */
+    uint16_t heir;              /* of all regions */
     bool has_free_place;
 };
 
-static bool has(const struct list *list, uint16_t member) {
+static bool has(const struct holder_list *list, uint16_t member) {
     return preflist_contains(list->items, list->count, member);
 }
 
-static void add(struct list *list, uint16_t member) {
+static void add(struct holder_list *list, uint16_t member) {
     list->items[list->count++] = member;
 }
 
-static struct list without(const struct list *from, const struct list *others) {
-    struct list left = {0};
+static struct holder_list without(const struct holder_list *from,
+                                  const struct holder_list *others) {
+    struct holder_list left = {0};
     for (size_t i = 0; i < from->count; i++) {
         if (!has(others, from->items[i])) {
             add(&left, from->items[i]);
@@ -39,21 +41,21 @@ static struct list without(const struct list *from, const struct list *others) {
     return left;
 }
 
-static struct list find_holders(const struct placement *placement, uint16_t partition) {
-    struct list holders;
+static struct holder_list find_holders(const struct placement *placement, uint16_t partition) {
+    struct holder_list holders;
     holders.count = placement_holders(placement, partition, holders.items);
     return holders;
 }
 
-static struct list find_wanted(const struct placement *placement, uint16_t partition) {
-    struct list wanted;
+static struct holder_list find_wanted(const struct placement *placement, uint16_t partition) {
+    struct holder_list wanted;
     wanted.count = placement_wanted(placement, partition, wanted.items);
     return wanted;
 }
 
-static struct list in_region_of(const struct placement *placement, const struct list *all,
-                                uint16_t member) {
-    struct list some = {0};
+static struct holder_list in_region_of(const struct placement *placement,
+                                       const struct holder_list *all, uint16_t member) {
+    struct holder_list some = {0};
     for (size_t i = 0; i < all->count; i++) {
         if (placement_same_region(placement, all->items[i], member) &&
             (placement->regions == NULL || !placement->regions[all->items[i]].is_estate)) {
@@ -66,9 +68,9 @@ static struct list in_region_of(const struct placement *placement, const struct 
 /* For the region of `member`. */
 static struct differences compare(const struct placement *placement, const struct members *members,
                                   uint16_t partition, uint16_t member) {
-    const struct list all_holders = find_holders(placement, partition);
-    const struct list all_wanted = find_wanted(placement, partition);
-    const struct list holders = in_region_of(placement, &all_holders, member);
+    const struct holder_list all_holders = find_holders(placement, partition);
+    const struct holder_list all_wanted = find_wanted(placement, partition);
+    const struct holder_list holders = in_region_of(placement, &all_holders, member);
     struct differences now = {.wanted = in_region_of(placement, &all_wanted, member),
                               .heir = estate_heir(members, all_holders.items, all_holders.count),
                               .has_free_place = all_holders.count < placement->most_held};
@@ -89,7 +91,7 @@ static struct differences compare(const struct placement *placement, const struc
 }
 
 /* The first home replica that is to stay one; MEMBER_NONE: there is none. */
-static uint16_t first_staying(const struct list *homes, const struct list *wanted) {
+static uint16_t first_staying(const struct holder_list *homes, const struct holder_list *wanted) {
     for (size_t i = 0; i < homes->count; i++) {
         if (has(wanted, homes->items[i])) {
             return homes->items[i];
@@ -131,8 +133,8 @@ static bool find_new_place(const struct placement *placement, const struct membe
 /* Rule 4. The taker is the first home replica that stays, of the giver's region if there is one. */
 static bool find_end(const struct placement *placement, const struct members *members,
                      uint16_t partition, uint16_t taker, struct passage *out) {
-    const struct list holders = find_holders(placement, partition);
-    const struct list wanted = find_wanted(placement, partition);
+    const struct holder_list holders = find_holders(placement, partition);
+    const struct holder_list wanted = find_wanted(placement, partition);
     for (size_t i = 0; i < holders.count; i++) {
         const uint16_t giver = holders.items[i];
         if (has(&wanted, giver) || estate_is(members, giver)) {
@@ -200,7 +202,8 @@ size_t passage_count_places(const struct placement *placement, uint16_t partitio
 
 /* An estate whose place ends (rule 4). MEMBER_NONE: all such places go to other members. */
 static uint16_t find_needless_estate(const struct placement *placement,
-                                     const struct members *members, const struct list *holders,
+                                     const struct members *members,
+                                     const struct holder_list *holders,
                                      const struct differences *now) {
     if (placement->regions == NULL) {
         return now->extra.count > now->missing.count &&
@@ -218,8 +221,8 @@ static uint16_t find_needless_estate(const struct placement *placement,
 
 enum lone_change passage_find_lone(const struct placement *placement, const struct members *members,
                                    uint16_t partition, uint32_t *place) {
-    const struct list holders = find_holders(placement, partition);
-    const struct list wanted = find_wanted(placement, partition);
+    const struct holder_list holders = find_holders(placement, partition);
+    const struct holder_list wanted = find_wanted(placement, partition);
     const struct differences now = compare(placement, members, partition, MEMBER_SELF);
     const uint16_t estate = find_needless_estate(placement, members, &holders, &now);
     if (holders.count > 0 && now.heir == MEMBER_NONE && wanted.count > 0 &&

@@ -11,8 +11,8 @@ static void end_key(struct tree_scrub *scrub) {
     blob_unref(scrub->keys[scrub->first]);
     scrub->first = (scrub->first + 1) % TREE_SCRUB_KEYS;
     scrub->count--;
-    buf_free(&scrub->place.key);
-    scrub->place = (struct collection_place){0};
+    buf_free(&scrub->position.key);
+    scrub->position = (struct collection_position){0};
 }
 
 void tree_scrub_free(struct tree_scrub *scrub) {
@@ -42,8 +42,9 @@ static enum rd_err read_piece(struct tree_scrub *scrub, struct replica_entry *en
     enum rd_err err = RD_OK;
     collection_read(replica_held(entry)->collection, &access, &reader);
     do
-        err = collection_verify(&reader, PIECE_BYTES, &scrub->place);
-    while (err == RD_OK && scrub->place.tree < COLLECTION_TREES && buf_len(&scrub->place.key) == 0);
+        err = collection_verify(&reader, PIECE_BYTES, &scrub->position);
+    while (err == RD_OK && scrub->position.tree < COLLECTION_TREES &&
+           buf_len(&scrub->position.key) == 0);
     return err;
 }
 
@@ -51,14 +52,14 @@ void tree_scrub_on_answer(struct tree_scrub *scrub, const struct replica_answer 
     struct budget *budget = scrub->replica->core->budget;
     const bool has_nodes = answer->err == RD_OK && replica_is_loaded(answer->entry) &&
                            object_has_nodes(replica_held(answer->entry));
-    const uint64_t before = scrub->place.bytes;
+    const uint64_t before = scrub->position.bytes;
     const enum rd_err err = has_nodes ? read_piece(scrub, answer->entry) : RD_ENOTFOUND;
-    budget_defer(budget, scrub->place.bytes - before);
+    budget_defer(budget, scrub->position.bytes - before);
     if (replica_lacks_nodes(err) &&
         replica_await(scrub->replica, answer->entry, &answer->asker) == RD_OK)
         return;
     scrub->is_waiting = false;
     budget_work(budget, PIECE_WORK_US);
-    if (err != RD_OK || scrub->place.tree == COLLECTION_TREES)
+    if (err != RD_OK || scrub->position.tree == COLLECTION_TREES)
         end_key(scrub);
 }

@@ -12,7 +12,7 @@ struct tree_scrub {
     struct replica *replica;            /* borrowed */
     struct blob *keys[TREE_SCRUB_KEYS]; /* references: a ring, whose first one is being read */
     uint32_t first, count;
-    struct collection_place place;
+    struct collection_position position;
     bool is_waiting; /* for the replica */
 };
 

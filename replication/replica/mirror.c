@@ -163,7 +163,7 @@ static bool strike(struct mirrored *sent, uint16_t member) {
 
 bool mirror_answered(struct mirror *mirror, uint64_t id, uint16_t member, enum rd_err err,
                      struct mirrored *out) {
-    uint32_t index = question_place(id);
+    uint32_t index = question_index(id);
     if (index >= mirror->count || mirror->sent[index].id != id ||
         !strike(&mirror->sent[index], member)) {
         mirror->core->stats.late_answers++;
@@ -215,7 +215,7 @@ void mirror_check(const struct mirror *mirror) {
         if (sent->id == 0)
             continue;
         open++;
-        assert(question_place(sent->id) == i && question_origin(sent->id) == QUESTION_MIRROR);
+        assert(question_index(sent->id) == i && question_origin(sent->id) == QUESTION_MIRROR);
         assert(sent->key != NULL && mirror_to(mirror, sent->partition) != MEMBER_NONE);
     }
     for (uint32_t i = mirror->first_free; i != NO_PLACE; i = mirror->sent[i].next_free) {

@@ -33,8 +33,8 @@ static bool is_outline(const struct object *object) {
     return object->collection != NULL && object->collection->form == COLLECTION_OUTLINE;
 }
 
-enum rd_err adoption_unpack(struct resp_slice packed, struct adoption_order *out) {
-    *out = (struct adoption_order){0};
+enum rd_err adoption_unpack(struct resp_slice packed, struct adoption_args *out) {
+    *out = (struct adoption_args){0};
     if (packed.len < HEAD_BYTES || packed.data[NODE_ID_BYTES] > 1) {
         return RD_EPROTO;
     }
@@ -81,15 +81,15 @@ static bool has_same_elements(const struct object *known, const struct object *o
            known->collection->summary.digest == old->collection->summary.digest;
 }
 
-enum adoption adoption_judge(const struct object *known, const struct adoption_order *order,
+enum adoption adoption_judge(const struct object *known, const struct adoption_args *args,
                              bool remembers) {
-    const struct object *old = &order->object;
+    const struct object *old = &args->object;
     if (is_outline(old)) {
         return has_same_elements(known, old) ? ADOPTION_KNOWN : ADOPTION_CHANGED;
     }
     const bool has_new_writes = adds_writes(known, old);
     const bool adds_any = adds(known, old) || (has_new_writes && object_has_value(old));
-    if (object_is_empty(known) && !remembers && !order->wanted) {
+    if (object_is_empty(known) && !remembers && !args->wanted) {
         return adds_any ? ADOPTION_UNSURE : ADOPTION_KNOWN;
     }
     if (version_descends(&known->version, &old->version) &&
@@ -102,7 +102,7 @@ enum adoption adoption_judge(const struct object *known, const struct adoption_o
         return ADOPTION_TAKEN;
     }
     if (adds_any && !object_is_plain(old) && is_composite(known)) {
-        return order->wanted ? ADOPTION_TAKEN : ADOPTION_CHANGED;
+        return args->wanted ? ADOPTION_TAKEN : ADOPTION_CHANGED;
     }
     return adds_any ? ADOPTION_LATER : ADOPTION_KNOWN;
 }

@@ -9,7 +9,7 @@
  * Dots stay as they are: the disks of several lost nodes can be adopted in any order, each any
  * number of times.
  *
- * A collection with nodes goes in pieces (object_diff), each an order of its own. With the first
+ * A collection with nodes goes in pieces (object_diff), each a request of its own. With the first
  * one the cluster learns of all its writes, so it takes the others whatever is written meanwhile.
  * But it does not wait for them for ever: once reaping has closed the gaps, the missing elements
  * count as deleted. So a last order may have the collection's outline. That changes nothing, and is
@@ -32,7 +32,7 @@ enum adoption {
 };
 
 /* An order to the cluster, about one key. */
-struct adoption_order {
+struct adoption_args {
     struct node_id from;  /* whose disk it is */
     bool wanted;          /* even if the key may have been deleted since, or was changed */
     struct object object; /* owned */
@@ -45,11 +45,11 @@ enum rd_err adoption_pack(const struct node_id *from, bool wanted, bool is_hint,
 
 /* Reads it into `*out` (overwritten); free the object. Errors: those of object_decode;
  * RD_EPROTO also if it has nodes. */
-enum rd_err adoption_unpack(struct resp_slice packed, struct adoption_order *out);
+enum rd_err adoption_unpack(struct resp_slice packed, struct adoption_args *out);
 
-/* Says what becomes of order->object, where the cluster has `known`. `remembers`: it has forgotten
+/* Says what becomes of args->object, where the cluster has `known`. `remembers`: it has forgotten
  * nothing since the disk was lost. If the object is to be taken, merging it does that. */
-enum adoption adoption_judge(const struct object *known, const struct adoption_order *order,
+enum adoption adoption_judge(const struct object *known, const struct adoption_args *args,
                              bool remembers);
 
 #endif

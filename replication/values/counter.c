@@ -8,13 +8,13 @@
 /* ---- siblings -------------------------------------------------------------------------------- */
 
 bool term_at(const struct object *object, const struct lifetimes *lifetimes, uint32_t index,
-             uint64_t wall_ms, struct term *out) {
+             uint64_t wall_ms, struct counter_term *out) {
     const struct sibling *sibling = &object->siblings[index];
     if (sibling->kind == KIND_TTL || sibling->value == NULL)
         return false;
-    *out = (struct term){sibling,
-                         {sibling->value->bytes, sibling->value->len},
-                         !lifetime_is_over(lifetimes, sibling, wall_ms)};
+    *out = (struct counter_term){sibling,
+                                 {sibling->value->bytes, sibling->value->len},
+                                 !lifetime_is_over(lifetimes, sibling, wall_ms)};
     return true;
 }
 
@@ -27,16 +27,16 @@ static bool string_is_over(const struct object *object, const struct lifetimes *
     return false;
 }
 
-enum rd_err terms_of(const struct object *object, uint64_t wall_ms, struct term **out,
+enum rd_err terms_of(const struct object *object, uint64_t wall_ms, struct counter_term **out,
                      uint32_t *count) {
     const struct lifetimes lifetimes = lifetimes_of(object);
-    struct term *terms = malloc(((size_t)object->count + 1) * sizeof *terms);
+    struct counter_term *terms = malloc(((size_t)object->count + 1) * sizeof *terms);
     bool over = string_is_over(object, &lifetimes, wall_ms);
     uint32_t n = 0;
     if (terms == NULL)
         return RD_ENOMEM;
     for (uint32_t i = 0; i < object->count; i++) {
-        struct term *term = &terms[n];
+        struct counter_term *term = &terms[n];
         if (!term_at(object, &lifetimes, i, wall_ms, term))
             continue;
         term->alive &= !over || term->sibling->part;
@@ -114,7 +114,8 @@ struct fold {
 };
 
 /* Adds a sibling like that of `term`, with `value`. Returns it, or NULL after an error. */
-static struct sibling *show(struct fold *fold, const struct term *term, struct resp_slice value) {
+static struct sibling *show(struct fold *fold, const struct counter_term *term,
+                            struct resp_slice value) {
     struct sibling *sibling = &fold->shown.siblings[fold->shown.count];
     if (fold->err != RD_OK)
         return NULL;
@@ -133,8 +134,8 @@ static struct sibling *show(struct fold *fold, const struct term *term, struct r
 }
 
 /* Adds the value of a counter as the newest sibling, with the dot of `term`. */
-static void show_value(struct fold *fold, const struct counter *counter, const struct term *term,
-                       const struct term *newest) {
+static void show_value(struct fold *fold, const struct counter *counter,
+                       const struct counter_term *term, const struct counter_term *newest) {
     uint8_t room[AMOUNT_TEXT_BYTES];
     struct sibling *sibling = show(fold, term, counter_value(counter, room));
     if (sibling == NULL)
@@ -148,7 +149,7 @@ static void show_value(struct fold *fold, const struct counter *counter, const s
 
 /* Adds what is seen of the siblings: the value; bases that it does not include; and
  * what the newest part showed that it does not include. */
-static void fold_terms(struct fold *fold, const struct term *terms, uint32_t count) {
+static void fold_terms(struct fold *fold, const struct counter_term *terms, uint32_t count) {
     const struct counter none = {.floors = &fold->floors};
     struct counter all = none, again = none;
     bool has_value = false, has_part = false;
@@ -156,7 +157,7 @@ static void fold_terms(struct fold *fold, const struct term *terms, uint32_t cou
         if (terms[i].alive)
             (void)counter_take(&all, terms[i].value, terms[i].sibling->part);
     for (uint32_t i = 0; i < count; i++) {
-        const struct term *term = &terms[i];
+        const struct counter_term *term = &terms[i];
         struct part part;
         if (!term->alive)
             continue;
@@ -188,7 +189,7 @@ static int by_order(const void *a, const void *b) {
 static enum rd_err fold_all(struct object *object, uint64_t wall_ms) {
     struct fold fold = {.object = object, .lifetimes = lifetimes_of(object), .wall_ms = wall_ms};
     struct object *shown = &fold.shown;
-    struct term *terms = NULL;
+    struct counter_term *terms = NULL;
     uint32_t count = 0;
     shown->siblings = malloc(object->count * sizeof *shown->siblings);
     if (shown->siblings == NULL)

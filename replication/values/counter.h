@@ -27,7 +27,7 @@
 /* ---- siblings -------------------------------------------------------------------------------- */
 
 /* A base or a part that is no husk. Borrowed from the object. */
-struct term {
+struct counter_term {
     const struct sibling *sibling;
     struct resp_slice value;
     bool alive;
@@ -35,11 +35,11 @@ struct term {
 
 /* Reads sibling `index` < object->count. False: it is an EXPIRE, floors or a husk. */
 bool term_at(const struct object *object, const struct lifetimes *lifetimes, uint32_t index,
-             uint64_t wall_ms, struct term *out);
+             uint64_t wall_ms, struct counter_term *out);
 
 /* Returns all terms in `*out` (free it), the newest first. A base is not alive if a newer one has
  * expired. Error: RD_ENOMEM. */
-enum rd_err terms_of(const struct object *object, uint64_t wall_ms, struct term **out,
+enum rd_err terms_of(const struct object *object, uint64_t wall_ms, struct counter_term **out,
                      uint32_t *count);
 
 /* ---- adding up ------------------------------------------------------------------------------- */

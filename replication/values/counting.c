@@ -45,14 +45,15 @@ static bool is_own(const struct ledger *ledger, const struct actor *actor) {
 }
 
 /* Reads sibling `index`, if that is a part. */
-static bool part_at(const struct ledger *ledger, uint32_t index, struct term *term,
+static bool part_at(const struct ledger *ledger, uint32_t index, struct counter_term *term,
                     struct part *part) {
     return term_at(ledger->object, &ledger->lifetimes, index, ledger->wall_ms, term) &&
            term->sibling->part && part_read(term->value, part);
 }
 
 /* Adds all that `term` has counted to `floors`, if it is a part. */
-static void add_floor(struct ledger *ledger, struct floors *floors, const struct term *term) {
+static void add_floor(struct ledger *ledger, struct floors *floors,
+                      const struct counter_term *term) {
     struct part part;
     if (!term->sibling->part || !part_read(term->value, &part))
         return;
@@ -71,7 +72,7 @@ static bool is_kept(const struct ledger *ledger, const struct sibling *sibling) 
 }
 
 /* The sibling of `term` does not count any more. */
-static void drop(struct ledger *ledger, const struct term *term) {
+static void drop(struct ledger *ledger, const struct counter_term *term) {
     if (!is_own(ledger, &term->sibling->dot.actor) && !is_kept(ledger, term->sibling))
         add_floor(ledger, &ledger->fresh, term);
 }
@@ -116,7 +117,7 @@ enum rd_err counting_floors_after(const struct object *object, const struct cont
                                   bool writes, const struct actor *writer, uint64_t wall_ms,
                                   struct blob **floors) {
     struct ledger ledger = ledger_open(object, writer, wall_ms, 0);
-    struct term term;
+    struct counter_term term;
     struct part part;
     mark_open(&ledger, false);
     for (uint32_t i = 0; i < object->count; i++) {
@@ -164,7 +165,7 @@ bool counting_is_ahead(const struct object *object, const struct context *contex
                        uint64_t wall_ms) {
     struct ledger ledger = ledger_open(object, &(struct actor){0}, wall_ms, 0);
     struct counter counter = {.floors = &ledger.old};
-    struct term term;
+    struct counter_term term;
     struct part part;
     for (uint32_t i = 0; i < object->count; i++)
         if (part_at(&ledger, i, &term, &part) && term.alive &&
@@ -183,7 +184,7 @@ struct plan {
     struct ledger ledger;
     const struct counter_change *change;
     uint64_t stamp;
-    struct term *terms; /* owned */
+    struct counter_term *terms; /* owned */
     uint32_t term_count;
     bool *stays;                     /* owned: for each sibling */
     bool keeps_strings;              /* a base or a part stays, or a base is added */
@@ -213,41 +214,43 @@ static void add_base(struct plan *plan, uint64_t stamp, struct counter *counter)
 }
 
 /* What the siblings are to an increment. */
-struct survey {
+struct summary {
     struct counter counter;
-    const struct term *own;  /* the part that the writer goes on with; or NULL */
-    const struct term *base; /* that counts; or NULL */
-    uint64_t stamp;          /* for a base that includes all (rule 4) */
+    const struct counter_term *own;  /* the part that the writer goes on with; or NULL */
+    const struct counter_term *base; /* that counts; or NULL */
+    uint64_t stamp;                  /* for a base that includes all (rule 4) */
 };
 
-static struct survey survey_of(const struct plan *plan, uint32_t count) {
+static struct summary summary_of(const struct plan *plan, uint32_t count) {
     const struct ledger *ledger = &plan->ledger;
-    struct survey survey = {.counter.floors = &ledger->old};
+    struct summary summary = {.counter.floors = &ledger->old};
     uint64_t since = ledger->object->deleted_stamp, writes = 0;
     struct part part;
-    for (const struct term *term = plan->terms; term < plan->terms + count; term++) {
+    for (const struct counter_term *term = plan->terms; term < plan->terms + count; term++) {
         if (!term->alive)
             continue;
-        enum counter_role role = counter_take(&survey.counter, term->value, term->sibling->part);
+        enum counter_role role = counter_take(&summary.counter, term->value, term->sibling->part);
         if (role == COUNTER_BASE) {
             since = term->sibling->stamp;
-            survey.base = term;
+            summary.base = term;
         }
         if (role != COUNTER_PART || !part_read(term->value, &part))
             continue;
         const struct floor *floor = floors_find(&ledger->old, part.id);
         writes += part.writes - (floor != NULL ? floor->writes : 0);
-        if (survey.own == NULL && is_own(ledger, &term->sibling->dot.actor))
-            survey.own = term;
+        if (summary.own == NULL && is_own(ledger, &term->sibling->dot.actor))
+            summary.own = term;
     }
-    survey.stamp = since + writes < plan->stamp ? since + writes : plan->stamp - 1;
-    return survey;
+    summary.stamp = since + writes < plan->stamp ? since + writes : plan->stamp - 1;
+    return summary;
 }
 
 /* Keeps the base and the parts, but for `own`, and drops the rest. `counter` takes in those that
  * stay; NULL: none does. */
-static void keep_counted(struct plan *plan, const struct term *own, struct counter *counter) {
-    for (const struct term *term = plan->terms; term < plan->terms + plan->term_count; term++) {
+static void keep_counted(struct plan *plan, const struct counter_term *own,
+                         struct counter *counter) {
+    for (const struct counter_term *term = plan->terms; term < plan->terms + plan->term_count;
+         term++) {
         enum counter_role role = COUNTER_BEATEN;
         if (counter != NULL && term->alive && term != own)
             role = counter_take(counter, term->value, term->sibling->part);
@@ -280,24 +283,25 @@ static bool is_newest_part(const struct object *object, const struct sibling *pa
 }
 
 /* Adds the sum of all parts (rule 5), and keeps only the base. `counter` takes in both. */
-static void add_sum(struct plan *plan, const struct survey *survey, struct counter *counter) {
+static void add_sum(struct plan *plan, const struct summary *summary, struct counter *counter) {
     struct sibling *sibling = &plan->added[ADDS_BASE];
     struct part sum = {0};
-    (void)part_read(survey->own->value, &sum);
+    (void)part_read(summary->own->value, &sum);
     const struct floor *floor = floors_find(&plan->ledger.old, sum.id);
     sum.total = 0;
-    sum.sum = survey->counter.added;
+    sum.sum = summary->counter.added;
     if (floor != NULL)
         amount_add(&sum.sum, &floor->sum);
     note(&plan->ledger, make_part(&sum, plan->change, &(struct dot){.counter = 0},
-                                  survey->own->sibling->stamp, plan->ledger.wall_ms, sibling));
+                                  summary->own->sibling->stamp, plan->ledger.wall_ms, sibling));
     if (plan->ledger.err != RD_OK)
         return;
     (void)counter_take(counter, (struct resp_slice){sibling->value->bytes, sibling->value->len},
                        true);
     plan->keeps_strings = true;
-    for (const struct term *term = plan->terms; term < plan->terms + plan->term_count; term++)
-        if (term == survey->base && counter_take(counter, term->value, false) == COUNTER_BASE)
+    for (const struct counter_term *term = plan->terms; term < plan->terms + plan->term_count;
+         term++)
+        if (term == summary->base && counter_take(counter, term->value, false) == COUNTER_BASE)
             keep(plan, term->sibling);
         else
             drop(&plan->ledger, term);
@@ -306,37 +310,38 @@ static void add_sum(struct plan *plan, const struct survey *survey, struct count
 static void plan_increment(struct plan *plan) {
     const struct increment *increment = &plan->change->increment;
     const bool goes_on = increment->from == INCREMENT_FROM_READ;
-    const struct survey survey = survey_of(plan, goes_on ? plan->term_count : 0);
-    const struct counter *was = &survey.counter;
+    const struct summary summary = summary_of(plan, goes_on ? plan->term_count : 0);
+    const struct counter *was = &summary.counter;
     bool shrinks = plan->change->is_agreed && plan->ledger.kept_ms == 0 &&
-                   was->parts + (survey.own == NULL) > COUNTING_PARTS;
+                   was->parts + (summary.own == NULL) > COUNTING_PARTS;
     bool gathers = shrinks && !plan->change->has_far;
-    bool sums = shrinks && !gathers && survey.own != NULL &&
-                is_newest_part(plan->ledger.object, survey.own->sibling);
+    bool sums = shrinks && !gathers && summary.own != NULL &&
+                is_newest_part(plan->ledger.object, summary.own->sibling);
     bool revives = was->parts == 0 && !was->has_base && was->overruled.data != NULL;
     bool based = gathers || revives || increment->from == INCREMENT_FROM_WRITTEN;
     struct counter counter = {.floors = &plan->ledger.old};
     struct part *part = &plan->part;
     uint8_t bytes[PART_MAX_BYTES];
-    if (based || sums || survey.own == NULL || !part_read(survey.own->value, part))
+    if (based || sums || summary.own == NULL || !part_read(summary.own->value, part))
         *part = (struct part){.id = 0}; /* it is named when it has its dot */
     part->shown = (struct resp_slice){0};
     part->writes++;
     amount_add(&part->sum, &increment->step);
     (void)counter_take(&counter, (struct resp_slice){bytes, part_write(part, bytes)}, true);
     if (sums)
-        add_sum(plan, &survey, &counter);
+        add_sum(plan, &summary, &counter);
     else
-        keep_counted(plan, survey.own, goes_on && !based ? &counter : NULL);
+        keep_counted(plan, summary.own, goes_on && !based ? &counter : NULL);
     if (based)
-        add_base(plan, gathers ? survey.stamp : plan->stamp, &counter);
+        add_base(plan, gathers ? summary.stamp : plan->stamp, &counter);
     part->shown = plan->change->value;
     part->total = counter_total(&counter);
 }
 
 /* Where only the expiry changes: what cannot be read any more goes. */
 static void keep_living(struct plan *plan) {
-    for (const struct term *term = plan->terms; term < plan->terms + plan->term_count; term++)
+    for (const struct counter_term *term = plan->terms; term < plan->terms + plan->term_count;
+         term++)
         if (term->alive)
             keep(plan, term->sibling);
         else
@@ -369,7 +374,8 @@ static void plan_floors(struct plan *plan) {
     const bool expires = change->expires_ms != change->was_ms && change->expires_ms != 0;
     struct part part;
     mark_open(ledger, ledger->old.count > COUNTING_FLOORS && change->is_agreed);
-    for (const struct term *term = plan->terms; term < plan->terms + plan->term_count; term++) {
+    for (const struct counter_term *term = plan->terms; term < plan->terms + plan->term_count;
+         term++) {
         if (!term->sibling->part || !part_read(term->value, &part))
             continue;
         mark_part(ledger, &part);

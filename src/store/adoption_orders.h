@@ -9,7 +9,7 @@
 struct adoption_source {
     struct store *store;      /* which no event loop uses */
     const struct node_id *id; /* of the node that it belonged to */
-    bool wanted;              /* as in struct adoption_order */
+    bool wanted;              /* as in struct adoption_args */
     /* Is given each order, which is borrowed. */
     enum rd_err (*take)(void *arg, struct resp_slice order);
     void *arg;

@@ -1,6 +1,6 @@
 /* Changes of users, and how all nodes come to have them. See users.h.
  *
- * Invariants: (1) durable <= flushed <= version; (2) core->users_hash is that of the roster; (3) a
+ * Invariants: (1) durable <= flushed <= version; (2) core->users_hash is that of the map; (3) a
  * node has one change of its own under way at most, so a confirmation needs no more than a number.
  */
 #include "replication/cluster/broadcast/users.h"
@@ -11,7 +11,7 @@
 
 #include <utlist.h>
 
-#include "replication/values/roster.h"
+#include "replication/values/lww_map.h"
 
 #define MOST_CHANGES 1024 /* that wait */
 
@@ -39,16 +39,16 @@ static void drop_first_change(struct users *users) {
 void users_free(struct users *users) {
     while (users->changes != NULL)
         drop_first_change(users);
-    buf_free(&users->roster);
+    buf_free(&users->map);
     free(users->known);
     *users = (struct users){0};
 }
 
 enum rd_err users_restore(struct users *users, struct resp_slice row) {
-    if (!roster_is_valid(row))
+    if (!lww_map_is_valid(row))
         return RD_ECORRUPT;
-    users->core->users_hash = roster_hash(row);
-    return buf_append(&users->roster, row.data, row.len);
+    users->core->users_hash = lww_map_hash(row);
+    return buf_append(&users->map, row.data, row.len);
 }
 
 /* Makes room for all members. False: there is no memory for that. */
@@ -65,12 +65,12 @@ static bool know_all(struct users *users) {
     return true;
 }
 
-/* Merges entries into the roster. `may_grow`: also past USERS_MOST_BYTES, as what others have
+/* Merges entries into the map. `may_grow`: also past USERS_MOST_BYTES, as what others have
  * accepted must. Errors, nothing changed: RD_ENOMEM, RD_ETOOLARGE. */
 static enum rd_err merge(struct users *users, struct resp_slice entries, bool may_grow) {
     struct buf merged = {0};
-    const struct resp_slice before = resp_slice_of(&users->roster);
-    enum rd_err err = roster_merge(before, entries, &merged);
+    const struct resp_slice before = resp_slice_of(&users->map);
+    enum rd_err err = lww_map_merge(before, entries, &merged);
     if (err == RD_OK && !may_grow && buf_len(&merged) > USERS_MOST_BYTES &&
         buf_len(&merged) > before.len)
         err = RD_ETOOLARGE;
@@ -78,10 +78,10 @@ static enum rd_err merge(struct users *users, struct resp_slice entries, bool ma
         buf_free(&merged);
         return err;
     }
-    buf_free(&users->roster);
-    users->roster = merged;
+    buf_free(&users->map);
+    users->map = merged;
     users->version++;
-    users->core->users_hash = roster_hash(resp_slice_of(&merged));
+    users->core->users_hash = lww_map_hash(resp_slice_of(&merged));
     effects_push(users->core->effects, EFF_USERS);
     return RD_OK;
 }
@@ -136,8 +136,8 @@ static enum rd_err begin(struct users *users, struct users_change *change,
     }
     enum rd_err err = know_all(users) ? RD_OK : RD_ENOMEM;
     if (err == RD_OK)
-        err = roster_stamp(entries, resp_slice_of(&users->roster), users->core->now.wall_us,
-                           &stamped);
+        err =
+            lww_map_stamp(entries, resp_slice_of(&users->map), users->core->now.wall_us, &stamped);
     if (err == RD_OK)
         err = merge(users, resp_slice_of(&stamped), false);
     if (err == RD_OK) {
@@ -201,7 +201,7 @@ void users_ask(struct users *users, const struct client_request *request) {
     const struct resp_slice entries = {request->value->bytes, request->value->len};
     struct users_change *change;
     size_t waiting;
-    assert(entries.len > 0 && roster_is_valid(entries));
+    assert(entries.len > 0 && lww_map_is_valid(entries));
     LL_COUNT(users->changes, change, waiting);
     change = waiting < MOST_CHANGES ? malloc(sizeof(*change)) : NULL;
     if (change == NULL) {
@@ -229,7 +229,7 @@ static void end_behind(struct users *users) {
 
 void users_lost(struct users *users, uint16_t member) {
     if (users->behind && peers_reachable_count(users->peers) == 0)
-        end_behind(users); /* nobody is left to send the roster */
+        end_behind(users); /* nobody is left to send the map */
     if (member < users->known_count && !peers_reachable(users->peers, member)) {
         users->known[member].awaited = false;
         go_on(users);
@@ -288,7 +288,7 @@ static void take_entries(struct users *users, uint16_t member, const struct wire
 }
 
 enum rd_err users_take(struct users *users, uint16_t member, const struct wire_msg *msg) {
-    if (msg->users.wanted > 1 || !roster_is_valid(msg->users.entries))
+    if (msg->users.wanted > 1 || !lww_map_is_valid(msg->users.entries))
         return RD_EPROTO;
     if (users->birth->state != BIRTH_BORN || !know_all(users))
         return RD_OK;
@@ -300,7 +300,7 @@ enum rd_err users_take(struct users *users, uint16_t member, const struct wire_m
         }
     } else if (msg->users.wanted == 1) {
         struct wire_msg all = {.kind = WIRE_USERS};
-        all.users.entries = resp_slice_of(&users->roster);
+        all.users.entries = resp_slice_of(&users->map);
         peers_say(users->peers, member, &all);
     } else {
         take_entries(users, member, msg);
@@ -313,7 +313,7 @@ enum rd_err users_take(struct users *users, uint16_t member, const struct wire_m
 bool users_flush(struct users *users) {
     struct blob *key = NULL, *value = NULL;
     if (blob_new("users", strlen("users"), &key) != RD_OK ||
-        blob_new(buf_data(&users->roster), buf_len(&users->roster), &value) != RD_OK) {
+        blob_new(buf_data(&users->map), buf_len(&users->map), &value) != RD_OK) {
         blob_unref(key);
         return false;
     }

@@ -15,7 +15,7 @@ struct conversions {
     bool has_open_job;          /* the first of `jobs` has a step under way */
     uint64_t resume_us;         /* monotonic, like the others: no job is begun before */
     uint64_t adopting_until_us; /* until then an old disk may bring further pages */
-    struct conversion_survey {
+    struct conversion_sweep {
         bool is_wanted;    /* even if `is_clean` */
         bool is_clean;     /* the last one has found nothing */
         bool has_row;      /* the store has been told that, or is going to be */
@@ -25,7 +25,7 @@ struct conversions {
         uint16_t slot;
         struct blob *after; /* a reference, or NULL */
         uint64_t token, ask_us;
-    } survey;
+    } sweep;
 };
 
 #endif

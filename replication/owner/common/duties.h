@@ -11,7 +11,7 @@
 void duties_tick(struct owners *owners);
 
 /* Returns a command on `key` that nobody waits for, still to be submitted; NULL without memory. */
-struct command *duties_new_command(struct owners *owners, struct blob *key, enum task task);
+struct owner_command *duties_new_command(struct owners *owners, struct blob *key, enum task task);
 
 /* Submits a TASK_RENEW. False: there is no memory. */
 bool duties_renew(struct owners *owners, struct blob *key);

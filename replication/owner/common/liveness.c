@@ -38,7 +38,7 @@ static const struct roster *find_roster(const struct liveness *liveness, uint16_
 
 static bool is_home(const struct liveness *liveness, const struct homes *homes,
                     const struct node_id *id) {
-    return homes_place(homes, members_find(liveness->co->members, id)) < homes->count;
+    return homes_rank(homes, members_find(liveness->co->members, id)) < homes->count;
 }
 
 /* A place that was to end at another voter may have been taken from its giver instead. */
@@ -79,11 +79,11 @@ void homes_find(const struct liveness *liveness, uint16_t number, struct homes *
                                              : out->count / 2u + 1);
 }
 
-uint8_t homes_place(const struct homes *homes, uint16_t member) {
-    uint8_t place = 0;
-    while (place < homes->count && homes->members[place] != member)
-        place++;
-    return place;
+uint8_t homes_rank(const struct homes *homes, uint16_t member) {
+    uint8_t rank = 0;
+    while (rank < homes->count && homes->members[rank] != member)
+        rank++;
+    return rank;
 }
 
 static uint32_t strikes_left(const struct liveness *liveness) {
@@ -209,9 +209,9 @@ bool liveness_counts(const struct liveness *liveness, const struct homes *homes,
 bool liveness_is_slow(const struct liveness *liveness, const struct homes *homes, uint16_t member) {
     const struct peers *peers = liveness->co->peers;
     bool is_slow = peers_slow_parts(peers, member) != 0;
-    for (uint8_t place = 0; is_slow && place < homes->count; place++)
-        is_slow = !peers_reachable(peers, homes->members[place]) ||
-                  peers_protocol(peers, homes->members[place]) >= TIMINGS_PROTOCOL;
+    for (uint8_t rank = 0; is_slow && rank < homes->count; rank++)
+        is_slow = !peers_reachable(peers, homes->members[rank]) ||
+                  peers_protocol(peers, homes->members[rank]) >= TIMINGS_PROTOCOL;
     return is_slow;
 }
 
@@ -222,17 +222,17 @@ void liveness_note_open(const struct liveness *liveness, uint64_t since_us) {
 
 bool liveness_has_majority(const struct liveness *liveness, const struct homes *homes) {
     uint8_t count = 0;
-    for (uint8_t place = 0; place < homes->count; place++)
-        count += liveness_counts(liveness, homes, homes->members[place]);
+    for (uint8_t rank = 0; rank < homes->count; rank++)
+        count += liveness_counts(liveness, homes, homes->members[rank]);
     return count >= homes->majority;
 }
 
-uint32_t liveness_silent_places(const struct liveness *liveness, const struct homes *homes) {
-    uint32_t places = 0;
-    for (uint8_t place = 0; place < homes->count; place++)
-        if (liveness_is_silent(liveness, homes->members[place]))
-            places |= UINT32_C(1) << place;
-    return places;
+uint32_t liveness_silent_ranks(const struct liveness *liveness, const struct homes *homes) {
+    uint32_t ranks = 0;
+    for (uint8_t rank = 0; rank < homes->count; rank++)
+        if (liveness_is_silent(liveness, homes->members[rank]))
+            ranks |= UINT32_C(1) << rank;
+    return ranks;
 }
 
 uint64_t liveness_process(const struct liveness *liveness, uint16_t member) {

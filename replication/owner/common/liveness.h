@@ -32,7 +32,7 @@ struct liveness {
     const struct roster **rosters; /* owned, by strict database: borrowed, or NULL */
 };
 
-/* The home replicas that share a log (placement_quorum), by preference. An index is a place. */
+/* The home replicas that share a log (placement_quorum), by preference. An index is a *rank*. */
 struct homes {
     uint16_t number;    /* of the partition (partition_number.h), */
     uint16_t partition; /* and of that of the ring */
@@ -52,8 +52,8 @@ uint8_t homes_electing_majority(const struct liveness *liveness, const struct ho
 bool homes_have_moved(const struct liveness *liveness, const struct homes *homes,
                       const struct roster *roster);
 
-/* The place of `member`, or `count` if it has none. */
-uint8_t homes_place(const struct homes *homes, uint16_t member);
+/* The rank of `member`, or `count` if it has none. */
+uint8_t homes_rank(const struct homes *homes, uint16_t member);
 
 /* True if `member` is of another region than they are, and so has to do with another log. */
 static inline bool homes_are_elsewhere(const struct liveness *liveness, const struct homes *homes,
@@ -107,8 +107,8 @@ void liveness_note_open(const struct liveness *liveness, uint64_t since_us);
 /* True if a majority of the home replicas can be counted on. */
 bool liveness_has_majority(const struct liveness *liveness, const struct homes *homes);
 
-/* A bit for each place whose home replica is silent. */
-uint32_t liveness_silent_places(const struct liveness *liveness, const struct homes *homes);
+/* A bit for each rank whose home replica is silent. */
+uint32_t liveness_silent_ranks(const struct liveness *liveness, const struct homes *homes);
 
 /* The peer that has this process number, or MEMBER_NONE. */
 uint16_t liveness_find_process(const struct liveness *liveness, uint64_t process);

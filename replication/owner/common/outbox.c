@@ -8,7 +8,7 @@
 /* A frame leaves at once when it has so many bytes. */
 #define FRAME_BYTES 60000
 
-static void flush_one(struct outbox *outbox, uint16_t member) {
+static void flush_one(struct owner_outbox *outbox, uint16_t member) {
     struct coordinator *co = outbox->co;
     struct buf *frame = &outbox->frames[member];
     struct wire_msg msg = {.kind = WIRE_OWNERS};
@@ -18,7 +18,7 @@ static void flush_one(struct outbox *outbox, uint16_t member) {
     buf_reset(frame, 2 * FRAME_BYTES);
 }
 
-struct packer *outbox_open(struct outbox *outbox, uint16_t member,
+struct packer *outbox_open(struct owner_outbox *outbox, uint16_t member,
                            const struct owner_message *message) {
     assert(member < RING_MAX_MEMBERS && outbox->packer.out == NULL);
     if (member != MEMBER_SELF && !outbox->is_listed[member]) {
@@ -34,7 +34,7 @@ struct packer *outbox_open(struct outbox *outbox, uint16_t member,
     return &outbox->packer;
 }
 
-void outbox_close(struct outbox *outbox) {
+void outbox_close(struct owner_outbox *outbox) {
     struct buf *frame = outbox->packer.out;
     message_end(&outbox->packer, outbox->payload_at);
     if (outbox->packer.has_failed)
@@ -44,12 +44,13 @@ void outbox_close(struct outbox *outbox) {
         flush_one(outbox, outbox->member);
 }
 
-void outbox_send(struct outbox *outbox, uint16_t member, const struct owner_message *message) {
+void outbox_send(struct owner_outbox *outbox, uint16_t member,
+                 const struct owner_message *message) {
     (void)outbox_open(outbox, member, message);
     outbox_close(outbox);
 }
 
-void outbox_flush(struct outbox *outbox) {
+void outbox_flush(struct owner_outbox *outbox) {
     for (uint16_t i = 0; i < outbox->listed_count; i++) {
         flush_one(outbox, outbox->listed[i]);
         outbox->is_listed[outbox->listed[i]] = false;
@@ -57,17 +58,17 @@ void outbox_flush(struct outbox *outbox) {
     outbox->listed_count = 0;
 }
 
-void outbox_drop(struct outbox *outbox, uint16_t member) {
+void outbox_drop(struct owner_outbox *outbox, uint16_t member) {
     buf_free(&outbox->frames[member]);
 }
 
-struct buf outbox_take_own(struct outbox *outbox) {
+struct buf outbox_take_own(struct owner_outbox *outbox) {
     const struct buf own = outbox->frames[MEMBER_SELF];
     outbox->frames[MEMBER_SELF] = (struct buf){0};
     return own;
 }
 
-void outbox_free(struct outbox *outbox) {
+void outbox_free(struct owner_outbox *outbox) {
     for (size_t i = 0; i < RING_MAX_MEMBERS; i++)
         buf_free(&outbox->frames[i]);
 }

@@ -11,7 +11,7 @@
 struct coordinator;
 
 /* Zeroed but for `co`: it is empty. */
-struct outbox {
+struct owner_outbox {
     struct coordinator *co;              /* borrowed */
     struct buf frames[RING_MAX_MEMBERS]; /* by member */
     uint16_t listed[RING_MAX_MEMBERS];   /* the peers whose frames have been begun */
@@ -23,23 +23,23 @@ struct outbox {
 };
 
 /* Adds a message for `member`. */
-void outbox_send(struct outbox *outbox, uint16_t member, const struct owner_message *message);
+void outbox_send(struct owner_outbox *outbox, uint16_t member, const struct owner_message *message);
 
 /* The same in two steps, between which payload is appended to the packer. */
-struct packer *outbox_open(struct outbox *outbox, uint16_t member,
+struct packer *outbox_open(struct owner_outbox *outbox, uint16_t member,
                            const struct owner_message *message);
-void outbox_close(struct outbox *outbox);
+void outbox_close(struct owner_outbox *outbox);
 
 /* Sends the frames for peers. */
-void outbox_flush(struct outbox *outbox);
+void outbox_flush(struct owner_outbox *outbox);
 
 /* Drops what waits for `member`: it was meant for a process that may be gone. */
-void outbox_drop(struct outbox *outbox, uint16_t member);
+void outbox_drop(struct owner_outbox *outbox, uint16_t member);
 
 /* Takes the messages for this node itself. The caller frees them. */
-struct buf outbox_take_own(struct outbox *outbox);
+struct buf outbox_take_own(struct owner_outbox *outbox);
 
 /* Frees what it owns. */
-void outbox_free(struct outbox *outbox);
+void outbox_free(struct owner_outbox *outbox);
 
 #endif

@@ -196,19 +196,19 @@ static enum rd_err add_answer(struct answers *answers, const struct wire_msg *ms
 
 static enum rd_err on_answer(struct surveys *surveys, uint16_t member, const struct wire_msg *msg) {
     struct survey *survey = find(surveys, msg->survey.key);
-    uint32_t place = 0;
+    uint32_t rank = 0;
     if (survey == NULL || survey->open == NULL || survey->id != msg->survey.id) {
         return RD_OK;
     }
     for (size_t i = 0; i < survey->open->member_count; i++) {
-        place |= survey->open->members[i] == member ? UINT32_C(1) << i : 0;
+        rank |= survey->open->members[i] == member ? UINT32_C(1) << i : 0;
     }
-    if ((survey->awaited & place) == 0) {
+    if ((survey->awaited & rank) == 0) {
         return RD_OK;
     }
     const enum rd_err err =
         msg->survey.incarnation != 0 ? add_answer(survey->open, msg) : RD_EAGAIN;
-    survey->awaited &= ~place;
+    survey->awaited &= ~rank;
     if (err != RD_OK) {
         free_answers(&survey->open);
         set_used(surveys, survey, true);

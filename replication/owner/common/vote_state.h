@@ -27,7 +27,7 @@ struct recovery {
     uint64_t attempt; /* random */
     uint64_t homes_hash;
     uint64_t next_ask_us;
-    struct recovery_source sources[PREFLIST_MAX_N]; /* by place */
+    struct recovery_source sources[PREFLIST_MAX_N]; /* by rank */
 };
 
 /* A vote on its way with a place. */
@@ -69,7 +69,7 @@ struct vote {
     struct buf packed_next; /* of the open batch; empty: that has the same log */
     struct vote_marks written, synced;
     struct recovery recovery;
-    uint64_t answered[PREFLIST_MAX_N]; /* by place: the last attempt of others' recoveries */
+    uint64_t answered[PREFLIST_MAX_N]; /* by rank: the last attempt of others' recoveries */
     struct vote_gift given, taken;
     struct roster_state roster;
     bool may_elect;   /* it has forgotten nothing of that, whatever rows it has lost */

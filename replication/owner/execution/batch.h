@@ -12,6 +12,6 @@
 /* Makes one attempt at commands that are ready, or skipped. Returns the entry with their changes,
  * and each of them has its result. NULL: nothing has come of it, and the commands are to be chosen
  * again. */
-struct entry *batch_compute(struct batch *batch);
+struct entry *batch_compute(struct command_batch *batch);
 
 #endif

@@ -16,11 +16,11 @@ void catch_up_on_read(const struct owners *owners, struct key_reading *reading) 
     state->digest = report->behind_digest;
 }
 
-static uint32_t enrolled_places(const struct term *term) {
-    uint32_t places = 0;
-    for (uint8_t place = 0; place < term->homes.count; place++)
-        places |= (uint32_t)term->followers[place].is_enrolled << place;
-    return places;
+static uint32_t enrolled_ranks(const struct term *term) {
+    uint32_t ranks = 0;
+    for (uint8_t rank = 0; rank < term->homes.count; rank++)
+        ranks |= (uint32_t)term->followers[rank].is_enrolled << rank;
+    return ranks;
 }
 
 /* A short pull is over before a parked command would be asked for again. */
@@ -36,7 +36,7 @@ bool catch_up_is_needed(const struct owners *owners, const struct term *term,
                         const struct working_key *key) {
     struct catch_up *state = &key->reading->catch_up;
     const uint64_t now_us = owners_now_us(owners);
-    state->current &= enrolled_places(term);
+    state->current &= enrolled_ranks(term);
     if (!is_large(owners, key) || __builtin_popcount(state->current) + 1 >= term->homes.majority)
         state->since_us = 0;
     else if (state->since_us == 0)

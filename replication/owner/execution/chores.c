@@ -10,30 +10,31 @@
  * absence. */
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
-enum rd_err chores_adopt(const struct coordinator *co, struct command *command,
-                         struct draft *draft) {
-    struct adoption_order order;
+enum rd_err chores_adopt(const struct coordinator *co, struct owner_command *command,
+                         struct key_draft *draft) {
+    struct adoption_args args;
     if (draft->standing.missing != 0) /* the others may know of a deletion */
         return RD_ENOQUORUM;
     const enum rd_err err =
-        adoption_unpack((struct resp_slice){command->order->bytes, command->order->len}, &order);
+        adoption_unpack((struct resp_slice){command->payload->bytes, command->payload->len}, &args);
     if (err != RD_OK)
         return err;
-    const bool remembers = certificate_awaits(&co->birth->certificate, &order.from);
-    const uint8_t verdict = (uint8_t)adoption_judge(&draft->basis, &order, remembers);
-    if (object_is_delta(&order.object))
+    const bool remembers = certificate_awaits(&co->birth->certificate, &args.from);
+    const uint8_t verdict = (uint8_t)adoption_judge(&draft->basis, &args, remembers);
+    if (object_is_delta(&args.object))
         co->core->keeps_gaps_until_us = co->core->now.mono_us + ADOPTION_US;
     draft->adopts = verdict == ADOPTION_TAKEN;
     if (draft->adopts)
-        draft->adopted = order.object;
+        draft->adopted = args.object;
     else
-        object_free(&order.object);
+        object_free(&args.object);
     return buf_append(&command->result.bytes, &verdict, 1);
 }
 
 /* A hash of which nothing is left is a key that has expired. It keeps its bytes for a minute
  * (reap/husks.h), unless they count towards a limit. */
-static void remove_expired_fields(const struct core *core, struct draft *draft, uint64_t now_ms) {
+static void remove_expired_fields(const struct core *core, struct key_draft *draft,
+                                  uint64_t now_ms) {
     if (elements_count(&draft->elements) > 0) {
         draft->is_purged = true;
     } else if (!draft_exists(draft) && core->limit.cluster_state != 0 && draft_may_purge(draft) &&
@@ -43,7 +44,7 @@ static void remove_expired_fields(const struct core *core, struct draft *draft, 
 }
 
 /* A renewal is computed as an EXPIRE from the earliest time of an element to that of the key. */
-enum rd_err chores_renew(const struct coordinator *co, struct draft *draft, bool is_owner) {
+enum rd_err chores_renew(const struct coordinator *co, struct key_draft *draft, bool is_owner) {
     const uint64_t now_ms = co->core->now.wall_us / 1000;
     struct rmw_place *place = &draft->place;
     if (expiry_passed(object_first_field_expiry_ms(&draft->basis), now_ms)) {

@@ -10,8 +10,8 @@ static bool covers_all(const struct context *context, const struct object *objec
     return object->collection == NULL || version_descends(&context->version, &object->version);
 }
 
-enum rd_err context_put_check(const struct coordinator *co, const struct command *command,
-                              const struct draft *draft) {
+enum rd_err context_put_check(const struct coordinator *co, const struct owner_command *command,
+                              const struct key_draft *draft) {
     struct context context = {0};
     const enum rd_err err =
         buf_len(&command->others) == 0
@@ -24,7 +24,7 @@ enum rd_err context_put_check(const struct coordinator *co, const struct command
     return may ? RD_OK : RD_ETOOMANYSIBLINGS;
 }
 
-enum rd_err context_put_reply(const struct coordinator *co, struct command *command,
+enum rd_err context_put_reply(const struct coordinator *co, struct owner_command *command,
                               const struct object *written) {
     struct context context;
     enum rd_err err = object_context(written, &context);

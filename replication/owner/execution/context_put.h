@@ -11,11 +11,11 @@
 
 /* Whether a TASK_CONTEXT_PUT may replace the draft's key. Errors: RD_ETOOMANYSIBLINGS,
  * RD_EBADCONTEXT, RD_ENOMEM. */
-enum rd_err context_put_check(const struct coordinator *co, const struct command *command,
-                              const struct draft *draft);
+enum rd_err context_put_check(const struct coordinator *co, const struct owner_command *command,
+                              const struct key_draft *draft);
 
 /* Makes the context of what it has written its reply. Error: RD_ENOMEM. */
-enum rd_err context_put_reply(const struct coordinator *co, struct command *command,
+enum rd_err context_put_reply(const struct coordinator *co, struct owner_command *command,
                               const struct object *written);
 
 #endif

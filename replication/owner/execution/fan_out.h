@@ -8,7 +8,7 @@
 
 #include "replication/owner/common/state.h"
 
-/* Sends the next changes of an entry that is stored here. `stored`: a bit for each place that has
+/* Sends the next changes of an entry that is stored here. `stored`: a bit for each rank that has
  * it already. To be called again until fan_out_is_done. */
 void fan_out_stored(struct owners *owners, struct entry *entry, const struct homes *homes,
                     uint32_t stored);

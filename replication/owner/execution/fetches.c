@@ -28,28 +28,28 @@ struct fetch {
 
 /* ---- at the owner ---------------------------------------------------------------------------- */
 
-void fetches_pack_names(struct packer *packer, const struct command *command) {
+void fetches_pack_names(struct packer *packer, const struct owner_command *command) {
     for (uint32_t i = 0; i < least(command->running.key_count, MOST_KEYS); i++)
         pack_bytes(packer, working_key_name(command->running.keys[i]));
 }
 
-static void note_loading(const struct owners *owners, struct working_key *key, uint32_t places) {
+static void note_loading(const struct owners *owners, struct working_key *key, uint32_t ranks) {
     if (key->loading_until_us <= owners_now_us(owners))
-        key->loading_places = 0;
-    key->loading_places |= (uint16_t)places;
+        key->loading_ranks = 0;
+    key->loading_ranks |= (uint16_t)ranks;
     key->loading_until_us = owners_now_us(owners) + VALID_US;
 }
 
 enum rd_err fetches_on_rows(struct owners *owners, struct partition *partition, uint16_t member,
                             const struct owner_message *message) {
-    const uint16_t bit = (uint16_t)(1U << homes_place(&partition->term->homes, member));
+    const uint16_t bit = (uint16_t)(1U << homes_rank(&partition->term->homes, member));
     struct unpacker unpacker = {.bytes = message->payload};
     while (unpack_has_more(&unpacker)) {
         const struct resp_slice name = unpack_bytes(&unpacker);
         struct working_key *key =
             unpacker.has_failed ? NULL : working_set_find(&owners->keys, name, false);
         if (key != NULL && message->rows.are_loaded != 0)
-            key->loading_places &= (uint16_t)~bit;
+            key->loading_ranks &= (uint16_t)~bit;
         else if (key != NULL)
             note_loading(owners, key, bit);
     }
@@ -60,70 +60,70 @@ enum rd_err fetches_on_rows(struct owners *owners, struct partition *partition, 
     return unpacker.has_failed ? RD_EPROTO : RD_OK;
 }
 
-uint32_t fetches_stuck_places(const struct owners *owners, const struct partition *partition) {
+uint32_t fetches_stuck_ranks(const struct owners *owners, const struct partition *partition) {
     const struct term *term = partition->term;
-    uint32_t places = 0;
-    for (uint8_t place = 0; place < term->homes.count; place++) {
-        const struct follower *follower = &term->followers[place];
+    uint32_t ranks = 0;
+    for (uint8_t rank = 0; rank < term->homes.count; rank++) {
+        const struct follower *follower = &term->followers[rank];
         if (follower->is_enrolled && follower->accepted < partition->log.commit &&
             owners_now_us(owners) - follower->progress_us >= OWNERS_TICK_US &&
             owners_now_us(owners) - follower->progress_us - OWNERS_TICK_US >=
-                liveness_distance_us(&owners->liveness, term->homes.members[place]))
-            places |= UINT32_C(1) << place;
+                liveness_distance_us(&owners->liveness, term->homes.members[rank]))
+            ranks |= UINT32_C(1) << rank;
     }
-    return places;
+    return ranks;
 }
 
 /* The followers with slow disks, unless the batch can do without them (rule 3). */
-static uint32_t find_slow_places(const struct batch *batch) {
+static uint32_t find_slow_ranks(const struct command_batch *batch) {
     const struct owners *owners = batch->owners;
     const struct term *term = batch->term;
     uint32_t slow = 0;
-    for (uint8_t place = 0; place < term->homes.count; place++)
-        if (term->followers[place].is_enrolled &&
-            owners->slow_reads_until_us[term->homes.members[place]] > owners_now_us(owners))
-            slow |= UINT32_C(1) << place;
+    for (uint8_t rank = 0; rank < term->homes.count; rank++)
+        if (term->followers[rank].is_enrolled &&
+            owners->slow_reads_until_us[term->homes.members[rank]] > owners_now_us(owners))
+            slow |= UINT32_C(1) << rank;
     if (slow == 0)
         return 0;
     const int quick = term_count_enrolled(term) -
-                      __builtin_popcount(slow | fetches_stuck_places(owners, batch->partition));
+                      __builtin_popcount(slow | fetches_stuck_ranks(owners, batch->partition));
     return quick < (int)most(term->homes.majority, batch->w) ? slow : 0;
 }
 
 /* `count`: how many changes of the entry are deltas. */
-static void send_dry_run(const struct batch *batch, uint8_t place, const struct entry *entry,
+static void send_dry_run(const struct command_batch *batch, uint8_t rank, const struct entry *entry,
                          uint32_t count) {
     struct owners *owners = batch->owners;
     const struct owner_message message =
         partition_message(batch->partition, MESSAGE_DRY_RUN, batch->term->epoch);
     struct packer *packer =
-        outbox_open(&owners->outbox, batch->term->homes.members[place], &message);
+        outbox_open(&owners->outbox, batch->term->homes.members[rank], &message);
     pack_bytes(packer, (struct resp_slice){0}); /* no sessions */
     pack_number(packer, count);
     for (const struct key_change *at = entry->changes; at < entry->changes + entry->count; at++) {
         if (at->form != FORM_DELTA)
             continue;
         key_change_pack(packer, at, FORM_DELTA, 0);
-        note_loading(owners, at->key, UINT32_C(1) << place);
+        note_loading(owners, at->key, UINT32_C(1) << rank);
     }
     outbox_close(&owners->outbox);
 }
 
 /* A job is too dear to be computed twice, and has previews instead (preview.h). */
-bool fetches_send_dry_run(const struct batch *batch, const struct entry *entry) {
-    const struct command *leader = batch_leader(batch);
+bool fetches_send_dry_run(const struct command_batch *batch, const struct entry *entry) {
+    const struct owner_command *leader = batch_leader(batch);
     if (batch->term == NULL || !batch->term->is_shared || leader->running.had_dry_run ||
         leader->running.job != NULL || command_converts(leader))
         return false;
-    const uint32_t places = find_slow_places(batch);
+    const uint32_t ranks = find_slow_ranks(batch);
     uint32_t count = 0;
-    for (uint32_t i = 0; places != 0 && i < entry->count; i++)
+    for (uint32_t i = 0; ranks != 0 && i < entry->count; i++)
         count += entry->changes[i].form == FORM_DELTA;
     if (count == 0)
         return false;
-    for (uint8_t place = 0; place < batch->term->homes.count; place++)
-        if ((places >> place & 1) != 0)
-            send_dry_run(batch, place, entry, count);
+    for (uint8_t rank = 0; rank < batch->term->homes.count; rank++)
+        if ((ranks >> rank & 1) != 0)
+            send_dry_run(batch, rank, entry, count);
     for (uint32_t i = 0; i < batch->count; i++)
         batch->commands[i]->running.had_dry_run |= !batch->commands[i]->running.is_skipped;
     return true;
@@ -243,17 +243,18 @@ enum rd_err fetches_begin_for_names(struct owners *owners, struct partition *par
 }
 
 void fetches_begin_for_sent(struct owners *owners, struct partition *partition,
-                            const struct command *first) {
+                            const struct owner_command *first) {
     struct wanted wanted;
     begin_wanting(&wanted, owners, partition);
-    for (const struct command *command = first; command != NULL; command = command->sending.next) {
+    for (const struct owner_command *command = first; command != NULL;
+         command = command->sending.next) {
         struct resp_slice name = {command->key->bytes, command->key->len};
         size_t at = 0;
         if (!command_may_write(command) || command->parked_id != 0)
             continue;
         want(&wanted, command->slot, name);
         for (uint32_t count = 1;
-             command->task == TASK_ORDER && at < buf_len(&command->others) && count < MOST_KEYS &&
+             command->task == TASK_COMPUTE && at < buf_len(&command->others) && count < MOST_KEYS &&
              client_reply_take_key(&command->others, &at, &name) == RD_OK;
              count++)
             want(&wanted, slot_of_key(owners->core->conf.partitioner, name.data, name.len), name);
@@ -286,7 +287,7 @@ enum rd_err fetches_on_dry_run(struct owners *owners, struct partition *partitio
     return RD_OK;
 }
 
-/* Rule 2. Earlier entries go first, since they would have to wait for the dry run's nodes. Errors are
+/* Rule 2. Earlier entries go first, since they would have to wait for these nodes. Errors are
  * left to the entry. */
 static bool awaits_nodes(const struct owners *owners, const struct partition *partition,
                          const struct fetch *fetch) {

@@ -23,30 +23,30 @@
 /* ---- at the owner ---------------------------------------------------------------------------- */
 
 /* Appends the names of a queued command's keys, for fetches_begin_for_names. */
-void fetches_pack_names(struct packer *packer, const struct command *command);
+void fetches_pack_names(struct packer *packer, const struct owner_command *command);
 
 /* Sends the new `entry` of a batch as a dry run, if rule 3 asks for one. True: it has, so the entry
  * is to be freed, and the commands are to be chosen again. */
-bool fetches_send_dry_run(const struct batch *batch, const struct entry *entry);
+bool fetches_send_dry_run(const struct command_batch *batch, const struct entry *entry);
 
 /* Takes a ROWS of this epoch. Error: RD_EPROTO. */
 enum rd_err fetches_on_rows(struct owners *owners, struct partition *partition, uint16_t member,
                             const struct owner_message *message);
 
-/* The places of the followers that are reading a row of the command. */
-static inline uint32_t fetches_loading_places(const struct owners *owners,
-                                              const struct command *command) {
-    uint32_t places = 0;
+/* The ranks of the followers that are reading a row of the command. */
+static inline uint32_t fetches_loading_ranks(const struct owners *owners,
+                                             const struct owner_command *command) {
+    uint32_t ranks = 0;
     for (uint32_t i = 0; i < command->running.key_count; i++) {
         const struct working_key *key = command->running.keys[i];
-        places |= key->loading_until_us > owners_now_us(owners) ? key->loading_places : 0;
+        ranks |= key->loading_until_us > owners_now_us(owners) ? key->loading_ranks : 0;
     }
-    return places;
+    return ranks;
 }
 
-/* The places of those that have been stuck for a tick at an entry which is committed. So they are
+/* The ranks of those that have been stuck for a tick at an entry which is committed. So they are
  * never needed for a majority. */
-uint32_t fetches_stuck_places(const struct owners *owners, const struct partition *partition);
+uint32_t fetches_stuck_ranks(const struct owners *owners, const struct partition *partition);
 
 /* ---- at a follower --------------------------------------------------------------------------- */
 
@@ -56,7 +56,7 @@ enum rd_err fetches_begin_for_names(struct owners *owners, struct partition *par
 
 /* The same for the commands from `first` on, which this node has just sent. */
 void fetches_begin_for_sent(struct owners *owners, struct partition *partition,
-                            const struct command *first);
+                            const struct owner_command *first);
 
 /* Takes a DRY-RUN of `member`. Error: RD_EPROTO. */
 enum rd_err fetches_on_dry_run(struct owners *owners, struct partition *partition, uint16_t member,

@@ -17,7 +17,7 @@
 
 /* What a draft is before its command has run. */
 struct draft_start {
-    struct draft *draft;          /* owned; NULL before the first run, or a batch has it */
+    struct key_draft *draft;      /* owned; NULL before the first run, or a batch has it */
     struct draft_setting setting; /* with the job's `core` and `access` */
     struct actor actor;
     struct key_standing standing;
@@ -39,8 +39,8 @@ struct long_command {
     bool is_reply_only;     /* rule 3 applies to its result */
     struct core core;       /* private: only its configuration, time and clock are set */
     uint64_t incarnation;
-    struct blob *order; /* a reference, which the job does not touch */
-    struct blob lent_order;
+    struct blob *payload; /* a reference, which the job does not touch */
+    struct blob lent_payload;
     bool is_unfenced;
     enum rd_err no_room;  /* as when it began */
     uint64_t after_stamp; /* as of its drafts */
@@ -67,10 +67,10 @@ static enum rd_err open_one(const struct long_command *run, struct draft_start *
                             const struct job_input *input) {
     if (start->draft == NULL)
         start->draft = malloc(sizeof *start->draft);
-    struct draft *draft = start->draft;
+    struct key_draft *draft = start->draft;
     if (draft == NULL)
         return RD_ENOMEM;
-    memset(draft, 0, offsetof(struct draft, elements));
+    memset(draft, 0, offsetof(struct key_draft, elements));
     draft->place.key = start->name;
     draft->digest = start->digest;
     draft->standing = start->standing;
@@ -111,7 +111,7 @@ static enum rd_err compute(struct long_command *run, rmw_fn *rmw, void *rmw_arg)
         return RD_ENOMEM;
     for (uint32_t i = 0; i < run->named_count; i++)
         places[i] = run->starts[i].draft->place;
-    const struct rmw_input in = {.order = &run->lent_order,
+    const struct rmw_input in = {.order = &run->lent_payload,
                                  .now_ms = run->core.now.wall_us / 1000,
                                  .places = places,
                                  .place_count = run->named_count,
@@ -124,7 +124,7 @@ static enum rd_err compute(struct long_command *run, rmw_fn *rmw, void *rmw_arg)
         run->starts[i].draft->place = places[i];
     free(places);
     for (uint32_t i = 0; i < run->count; i++) {
-        struct draft *draft = run->starts[i].draft;
+        struct key_draft *draft = run->starts[i].draft;
         draft->place.changed |= draft->has_changed;
         err = draft_lacks_nodes(draft) ? RD_EAGAIN : err;
     }
@@ -162,7 +162,7 @@ static enum rd_err work(struct tree_job *job, rmw_fn *rmw, void *rmw_arg) {
 /* ---- on the node's thread -------------------------------------------------------------------- */
 
 /* True if followers may need a job for the draft's change: see long_join_is_due. */
-static bool has_long_join(const struct long_command *run, const struct draft *draft) {
+static bool has_long_join(const struct long_command *run, const struct key_draft *draft) {
     const uint64_t nodes = run->core.conf.long_work_nodes;
     const struct key_change *made = draft->made;
     return made != NULL && made->has_nodes && made->delta != NULL &&
@@ -195,11 +195,11 @@ static void free_run(struct tree_job *job) {
         free(run->starts[i].draft);
         working_set_release(&run->owners->keys, run->starts[i].key);
     }
-    blob_unref(run->order);
+    blob_unref(run->payload);
     free(run);
 }
 
-enum rd_err long_command_add_key(struct long_command *run, const struct draft *open) {
+enum rd_err long_command_add_key(struct long_command *run, const struct key_draft *open) {
     struct draft_start *start = &run->starts[run->count++];
     start->key = open->key;
     start->key->refs++;
@@ -223,28 +223,29 @@ enum rd_err long_command_add_key(struct long_command *run, const struct draft *o
     return RD_OK;
 }
 
-uint32_t long_command_limit(const struct batch *batch, const struct command *command) {
+uint32_t long_command_limit(const struct command_batch *batch,
+                            const struct owner_command *command) {
     const struct running *running = &command->running;
-    if (command->task != TASK_ORDER || running->stays_inline)
+    if (command->task != TASK_COMPUTE || running->stays_inline)
         return 0;
     return batch->owners->core->conf.long_work_nodes;
 }
 
-void long_command_classify(const struct owners *owners, struct command *command) {
+void long_command_classify(const struct owners *owners, struct owner_command *command) {
     const struct core *core = owners->core;
     struct rmw_output out = {0};
     if (core->rmw != NULL)
         (void)core->rmw(core->rmw_arg,
-                        &(struct rmw_input){.order = command->order, .is_large = true}, &out);
+                        &(struct rmw_input){.order = command->payload, .is_large = true}, &out);
     buf_free(&out.reply);
     command->running.has_script = out.has_script;
     command->running.is_long = out.wants_job;
     command->running.is_alone |= out.wants_job;
 }
 
-enum rd_err long_command_new(struct batch *batch, const struct draft_making *making) {
+enum rd_err long_command_new(struct command_batch *batch, const struct draft_making *making) {
     static const struct tree_job_class class = {work, on_end, free_run};
-    struct command *command = batch_leader(batch);
+    struct owner_command *command = batch_leader(batch);
     struct running *running = &command->running;
     const struct core *core = batch->owners->core;
     struct long_command *run = calloc(1, sizeof *run + running->key_count * sizeof *run->starts);
@@ -255,8 +256,9 @@ enum rd_err long_command_new(struct batch *batch, const struct draft_making *mak
     run->owners = batch->owners;
     run->partition = command->partition;
     run->core = (struct core){.conf = core->conf, .now = core->now, .hlc = core->hlc};
-    run->order = blob_ref(command->order);
-    run->lent_order = (struct blob){.refs = 1, .len = run->order->len, .bytes = run->order->bytes};
+    run->payload = blob_ref(command->payload);
+    run->lent_payload =
+        (struct blob){.refs = 1, .len = run->payload->len, .bytes = run->payload->bytes};
     run->job.is_script = running->has_script;
     run->sender = command->sender;
     run->only_reads = command->only_reads;
@@ -281,7 +283,7 @@ void long_command_start(struct long_command *run) {
 /* ---- locks ----------------------------------------------------------------------------------- */
 
 /* The job that has locked one of its keys, if it has to wait for that (rule 2); else NULL. */
-static const struct long_command *find_blocker(const struct command *command) {
+static const struct long_command *find_blocker(const struct owner_command *command) {
     const struct running *running = &command->running;
     for (uint32_t i = 0; i < running->key_count; i++)
         if (running->keys[i]->locked_by != NULL)
@@ -289,7 +291,7 @@ static const struct long_command *find_blocker(const struct command *command) {
     return NULL;
 }
 
-bool long_command_holds_up(const struct command *command) {
+bool long_command_holds_up(const struct owner_command *command) {
     const struct long_command *run = command->running.job;
     if (run == NULL)
         return find_blocker(command) != NULL;
@@ -299,7 +301,7 @@ bool long_command_holds_up(const struct command *command) {
                                  &run->previews));
 }
 
-bool long_command_awaits_script(const struct command *command) {
+bool long_command_awaits_script(const struct owner_command *command) {
     const struct long_command *run =
         command->running.job != NULL ? command->running.job : find_blocker(command);
     return run != NULL && run->job.is_script;
@@ -311,7 +313,7 @@ static void unlock(struct long_command *run) {
     run->has_locks = false;
 }
 
-bool long_command_try_unlock(struct command *command) {
+bool long_command_try_unlock(struct owner_command *command) {
     struct long_command *run = command->running.job;
     if (run == NULL || !run->only_reads || !run->job.has_all_nodes)
         return false;
@@ -320,7 +322,7 @@ bool long_command_try_unlock(struct command *command) {
     return true;
 }
 
-void long_command_check(const struct command *command) {
+void long_command_check(const struct owner_command *command) {
     const struct long_command *run = command->running.job;
     for (uint32_t i = 0; run != NULL && i < run->count; i++) {
         assert(command->running.keys[i] == run->starts[i].key);
@@ -357,7 +359,7 @@ bool long_command_kill_script(struct owners *owners) {
     return chosen != NULL;
 }
 
-bool long_command_fail_if_killed(struct command *command) {
+bool long_command_fail_if_killed(struct owner_command *command) {
     const char *why = command->running.job->why_killed;
     if (why != NULL)
         command_fail(command, RD_EREFUSED, "%s", why);
@@ -388,7 +390,7 @@ static bool has_same_view(const struct long_command *run, const struct draft_sta
 }
 
 /* Rule 1. */
-static bool is_current(const struct long_command *run, const struct batch *batch,
+static bool is_current(const struct long_command *run, const struct command_batch *batch,
                        const struct draft_making *making) {
     bool is = run->job.err != RD_EAGAIN && run->job.err != RD_EREFUSED &&
               run->incarnation == batch->owners->core->actors.incarnation &&
@@ -403,9 +405,9 @@ static bool is_current(const struct long_command *run, const struct batch *batch
 }
 
 /* Drafts point into themselves, so the batch is given the job's own ones. */
-static void give_draft(struct batch *batch, struct draft_start *start,
+static void give_draft(struct command_batch *batch, struct draft_start *start,
                        const struct job_input *input) {
-    struct draft *own = start->draft;
+    struct key_draft *own = start->draft;
     struct object *made = own->made != NULL ? &own->made->object : NULL;
     if (made != NULL && made->collection != NULL) {
         struct collection *version = tree_job_bring_back(input, made->collection);
@@ -418,7 +420,7 @@ static void give_draft(struct batch *batch, struct draft_start *start,
     start->is_open = false;
 }
 
-bool long_command_give_drafts(struct batch *batch, const struct draft_making *making) {
+bool long_command_give_drafts(struct command_batch *batch, const struct draft_making *making) {
     struct running *running = &batch_leader(batch)->running;
     struct long_command *run = running->job;
     if (run->is_reply_only && run->job.err == RD_OK) /* rule 3 */
@@ -441,7 +443,7 @@ enum rd_err long_command_take(struct long_command *run, struct rmw_output *out) 
     return run->job.err;
 }
 
-void long_command_end(struct command *command) {
+void long_command_end(struct owner_command *command) {
     struct long_command *run = command->running.job;
     if (run == NULL)
         return;

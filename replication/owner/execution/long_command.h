@@ -25,38 +25,38 @@ static inline bool long_command_has_many_keys(const struct owners *owners, uint3
 
 /* True if it has that many, or so many bytes. */
 static inline bool long_command_is_large(const struct owners *owners,
-                                         const struct command *command) {
+                                         const struct owner_command *command) {
     const uint64_t nodes = owners->core->conf.long_work_nodes;
-    return command->task == TASK_ORDER && nodes != 0 &&
-           (command->order->len >= nodes * BACKGROUND_BYTES_PER_NODE ||
+    return command->task == TASK_COMPUTE && nodes != 0 &&
+           (command->payload->len >= nodes * BACKGROUND_BYTES_PER_NODE ||
             long_command_has_many_keys(owners, command->running.key_count));
 }
 
 /* Makes a large command long without trying it, if the driver can compute it in a job. */
-void long_command_classify(const struct owners *owners, struct command *command);
+void long_command_classify(const struct owners *owners, struct owner_command *command);
 
 /* The command, whose drafts are open, is long if it reads about so many nodes; see background.h.
  * 0: it is computed in a step in any case. */
-uint32_t long_command_limit(const struct batch *batch, const struct command *command);
+uint32_t long_command_limit(const struct command_batch *batch, const struct owner_command *command);
 
 /* Gives the batch's only command a job without keys. Unless that is started, the batch must call
  * long_command_end. Error: RD_ENOMEM. */
-enum rd_err long_command_new(struct batch *batch, const struct draft_making *making);
+enum rd_err long_command_new(struct command_batch *batch, const struct draft_making *making);
 
 /* Copies the view of its next key from a draft. Errors: RD_ENOMEM, RD_ETOOBIG. */
-enum rd_err long_command_add_key(struct long_command *run, const struct draft *open);
+enum rd_err long_command_add_key(struct long_command *run, const struct key_draft *open);
 
 /* Starts a job that has all its keys. */
 void long_command_start(struct long_command *run);
 
 /* True while the command waits for its own job, or for a lock (rule 2). */
-bool long_command_holds_up(const struct command *command);
+bool long_command_holds_up(const struct owner_command *command);
 
 /* True if the job that it has, or waits for, is that of a script. */
-bool long_command_awaits_script(const struct command *command);
+bool long_command_awaits_script(const struct owner_command *command);
 
 /* Unlocks the keys of its job if rule 3 allows. True if it has a job that locks nothing. */
-bool long_command_try_unlock(struct command *command);
+bool long_command_try_unlock(struct owner_command *command);
 
 /* True if a script of the partition runs, or waits for another one that does. */
 bool long_command_runs_script(const struct owners *owners, uint16_t partition);
@@ -65,7 +65,7 @@ bool long_command_runs_script(const struct owners *owners, uint16_t partition);
 bool long_command_kill_script(struct owners *owners);
 
 /* True if its job, which it must have, was killed. Then it has been given its error (rule 4). */
-bool long_command_fail_if_killed(struct command *command);
+bool long_command_fail_if_killed(struct owner_command *command);
 
 /* Kills the scripts whose senders are shutting down, and would have to wait for them. */
 void long_command_tick(struct owners *owners);
@@ -73,15 +73,15 @@ void long_command_tick(struct owners *owners);
 /* Of a batch without drafts, whose command's job has ended: gives it the drafts of that, unless
  * rule 3 applies. False: the job is of no use. In all cases the batch must call long_command_end
  * when it has closed its drafts. */
-bool long_command_give_drafts(struct batch *batch, const struct draft_making *making);
+bool long_command_give_drafts(struct command_batch *batch, const struct draft_making *making);
 
 /* After that: moves what the job has computed to `*out`, and returns its error. */
 enum rd_err long_command_take(struct long_command *run, struct rmw_output *out);
 
 /* Gives up the command's job, if it has one. */
-void long_command_end(struct command *command);
+void long_command_end(struct owner_command *command);
 
 /* Asserts rules 2 and 3. */
-void long_command_check(const struct command *command);
+void long_command_check(const struct owner_command *command);
 
 #endif

@@ -17,17 +17,17 @@
 /* ---- what a command waits for ---------------------------------------------------------------- */
 
 /* A command whose job is running has begun, so rule 4 does not hold it up. */
-bool parking_is_behind(const struct command *command) {
+bool parking_is_behind(const struct owner_command *command) {
     const struct running *running = &command->running;
     for (uint32_t i = 0; running->job == NULL && i < running->key_count; i++) {
-        const struct key_turn *first = running->keys[i]->line;
+        const struct key_waiter *first = running->keys[i]->line;
         if (first != NULL && (running->ticket == 0 || first->ticket < running->ticket))
             return !command_is_short_read(command);
     }
     return false;
 }
 
-static bool lacks_rows(const struct command *command) {
+static bool lacks_rows(const struct owner_command *command) {
     for (uint32_t i = command->running.key_count; i > 0; i--) {
         const struct working_key *key = command->running.keys[i - 1];
         if (replica_pin_state(key->row) == PIN_LOADING ||
@@ -39,27 +39,27 @@ static bool lacks_rows(const struct command *command) {
     return false;
 }
 
-/* Only of a command that has just been judged. Of the others `awaits_followers` may be out of date,
+/* Only of a command that was just assessed. Of the others `awaits_followers` may be out of date,
  * and one in front would never make way for them, although it may wait for them (rule 4). */
-static bool is_stalled(const struct command *command) {
+static bool is_stalled(const struct owner_command *command) {
     return long_command_holds_up(command) || lacks_rows(command) ||
            command->running.awaits_followers;
 }
 
-static bool waits_for_another(const struct command *command) {
+static bool waits_for_another(const struct owner_command *command) {
     return command->running.job == NULL &&
            (long_command_holds_up(command) || parking_is_behind(command));
 }
 
 static bool has_queued_predecessor(const struct partition *partition,
-                                   const struct command *command) {
+                                   const struct owner_command *command) {
     const struct session *session = sessions_find(&partition->log.sessions, command->sender);
     return command->after > most(session->last, session->floor);
 }
 
-const struct command *parking_find_passer(const struct partition *partition,
-                                          const struct command *command) {
-    const struct command *at = command->running.next;
+const struct owner_command *parking_find_passer(const struct partition *partition,
+                                                const struct owner_command *command) {
+    const struct owner_command *at = command->running.next;
     while (at != NULL && (has_queued_predecessor(partition, at) || parking_is_behind(at) ||
                           long_command_holds_up(at) || lacks_rows(at)))
         at = at->running.next;
@@ -69,12 +69,12 @@ const struct command *parking_find_passer(const struct partition *partition,
 /* ---- making way ------------------------------------------------------------------------------ */
 
 /* A search for hints refers to its command. An unknown sender cannot be told that it is parked. */
-static bool can_be_kept(const struct owners *owners, const struct command *command) {
+static bool can_be_kept(const struct owners *owners, const struct owner_command *command) {
     return command->running.hints != HINTS_AWAITED &&
            liveness_find_process(&owners->liveness, command->sender) != MEMBER_NONE;
 }
 
-bool parking_is_due(const struct owners *owners, const struct command *command) {
+bool parking_is_due(const struct owners *owners, const struct owner_command *command) {
     if (waits_for_another(command))
         return true;
     return can_be_kept(owners, command) &&
@@ -83,7 +83,7 @@ bool parking_is_due(const struct owners *owners, const struct command *command) 
              is_stalled(command)));
 }
 
-void parking_decide(struct owners *owners, struct command *command) {
+void parking_decide(struct owners *owners, struct owner_command *command) {
     if (!can_be_kept(owners, command)) {
         command_decide(command, VERDICT_RETURNED, RD_OK); /* a rest would renew its deadline */
         return;
@@ -97,8 +97,8 @@ void parking_decide(struct owners *owners, struct command *command) {
 
 /* ---- what is kept ---------------------------------------------------------------------------- */
 
-void parking_keep(struct owners *owners, struct term *term, struct command *command) {
-    struct command *kept = command_new(&owners->commands);
+void parking_keep(struct owners *owners, struct term *term, struct owner_command *command) {
+    struct owner_command *kept = command_new(&owners->commands);
     if (kept == NULL)
         return;
     if (command->task == TASK_CONTEXT_PUT && /* of other tasks, they only name its keys */
@@ -110,7 +110,7 @@ void parking_keep(struct owners *owners, struct term *term, struct command *comm
     kept->slot = command->slot;
     kept->partition = command->partition;
     kept->key = blob_ref(command->key);
-    kept->order = blob_ref(command->order);
+    kept->payload = blob_ref(command->payload);
     kept->sender = command->sender;
     kept->id = command->id;
     kept->sending.started_us = owners_now_us(owners);
@@ -118,22 +118,22 @@ void parking_keep(struct owners *owners, struct term *term, struct command *comm
     DL_APPEND2(term->parked, kept, sending.prev, sending.next);
 }
 
-static void forget(struct owners *owners, struct term *term, struct command *kept) {
+static void forget(struct owners *owners, struct term *term, struct owner_command *kept) {
     DL_DELETE2(term->parked, kept, sending.prev, sending.next);
     command_unref(&owners->commands, kept);
 }
 
 /* Senders ask in the order in which their commands were returned, so the search is short. */
-bool parking_resume(struct owners *owners, struct term *term, struct command *command) {
-    struct command *kept = term->parked;
+bool parking_resume(struct owners *owners, struct term *term, struct owner_command *command) {
+    struct owner_command *kept = term->parked;
     while (kept != NULL && (kept->id != command->parked_id || kept->sender != command->sender))
         kept = kept->sending.next;
     if (kept == NULL || kept->task != command->task ||
         !resp_slice_equal((struct resp_slice){kept->key->bytes, kept->key->len},
                           (struct resp_slice){command->key->bytes, command->key->len}))
         return false;
-    blob_unref(command->order);
-    command->order = blob_ref(kept->order);
+    blob_unref(command->payload);
+    command->payload = blob_ref(kept->payload);
     if (command->task == TASK_CONTEXT_PUT) {
         buf_free(&command->others);
         command->others = kept->others;
@@ -145,7 +145,7 @@ bool parking_resume(struct owners *owners, struct term *term, struct command *co
 }
 
 /* Forgetting is always safe (rule 3). But it would waste a job, so its sender gets more time. */
-static bool is_abandoned(const struct owners *owners, const struct command *kept) {
+static bool is_abandoned(const struct owners *owners, const struct owner_command *kept) {
     const struct liveness *liveness = &owners->liveness;
     const uint64_t since_us = most(kept->sending.started_us, liveness->late_us);
     const uint16_t member = kept->running.member;
@@ -157,7 +157,7 @@ static bool is_abandoned(const struct owners *owners, const struct command *kept
 }
 
 void parking_tick(struct owners *owners, struct term *term) {
-    for (struct command *kept = term->parked, *next; kept != NULL; kept = next) {
+    for (struct owner_command *kept = term->parked, *next; kept != NULL; kept = next) {
         next = kept->sending.next;
         if (is_abandoned(owners, kept))
             forget(owners, term, kept);
@@ -165,7 +165,7 @@ void parking_tick(struct owners *owners, struct term *term) {
 }
 
 void parking_forget(struct owners *owners, struct term *term, uint64_t sender) {
-    for (struct command *kept = term->parked, *next; kept != NULL; kept = next) {
+    for (struct owner_command *kept = term->parked, *next; kept != NULL; kept = next) {
         next = kept->sending.next;
         if (sender == 0 || kept->sender == sender)
             forget(owners, term, kept);

@@ -27,25 +27,25 @@
 #include "replication/owner/common/state.h"
 
 /* True if the command must wait, since a line of its keys has an earlier ticket (rule 4). */
-bool parking_is_behind(const struct command *command);
+bool parking_is_behind(const struct owner_command *command);
 
 /* The first command behind `command` in the queue that could go on if those before it made way;
  * NULL: there is none. */
-const struct command *parking_find_passer(const struct partition *partition,
-                                          const struct command *command);
+const struct owner_command *parking_find_passer(const struct partition *partition,
+                                                const struct owner_command *command);
 
 /* True if a command of the queue, which is not ready, has waited long enough to be parked. */
-bool parking_is_due(const struct owners *owners, const struct command *command);
+bool parking_is_due(const struct owners *owners, const struct owner_command *command);
 
 /* Gives such a command its result: it is parked, or returned if it cannot be kept. */
-void parking_decide(struct owners *owners, struct command *command);
+void parking_decide(struct owners *owners, struct owner_command *command);
 
 /* Takes over the arguments, keys and job of a parked command, before it leaves the queue. Without
  * memory nothing is kept (rule 3). */
-void parking_keep(struct owners *owners, struct term *term, struct command *command);
+void parking_keep(struct owners *owners, struct term *term, struct owner_command *command);
 
 /* Gives a command that asks again (rule 2) what was kept of it. False: nothing is kept. */
-bool parking_resume(struct owners *owners, struct term *term, struct command *command);
+bool parking_resume(struct owners *owners, struct term *term, struct owner_command *command);
 
 /* Forgets the commands for which their senders have stopped asking. */
 void parking_tick(struct owners *owners, struct term *term);

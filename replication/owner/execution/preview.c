@@ -25,17 +25,17 @@
 struct queued_preview {
     struct queued_preview *prev, *next;
     uint64_t serial;
-    uint32_t places;
+    uint32_t ranks;
     struct blob *name, *delta; /* references */
 };
 
 static uint32_t find_receivers(const struct owners *owners, const struct term *term) {
-    uint32_t places = 0;
-    for (uint8_t place = 0; place < term->homes.count; place++)
-        if (term->followers[place].is_enrolled &&
-            peers_reachable(owners->co->peers, term->homes.members[place]))
-            places |= UINT32_C(1) << place;
-    return places;
+    uint32_t ranks = 0;
+    for (uint8_t rank = 0; rank < term->homes.count; rank++)
+        if (term->followers[rank].is_enrolled &&
+            peers_reachable(owners->co->peers, term->homes.members[rank]))
+            ranks |= UINT32_C(1) << rank;
+    return ranks;
 }
 
 uint64_t previews_add(struct owners *owners, struct partition *partition, struct previews *previews,
@@ -47,9 +47,9 @@ uint64_t previews_add(struct owners *owners, struct partition *partition, struct
     previews->last = ++owners->serial;
     previews->first = previews->first != 0 ? previews->first : previews->last;
     previews->begun_us = owners_now_us(owners);
-    previews->places = find_receivers(owners, term);
+    previews->ranks = find_receivers(owners, term);
     *queued = (struct queued_preview){.serial = previews->last,
-                                      .places = previews->places,
+                                      .ranks = previews->ranks,
                                       .name = blob_ref(name),
                                       .delta = blob_ref(delta)};
     DL_APPEND(term->previews, queued);
@@ -68,14 +68,14 @@ void previews_withdraw(struct term *term, const struct previews *previews) {
         blob_unref(queued->delta);
         free(queued);
     }
-    for (uint8_t place = 0; term->previews == NULL && place < term->homes.count; place++)
-        term->followers[place].preview.open_parts = 0;
+    for (uint8_t rank = 0; term->previews == NULL && rank < term->homes.count; rank++)
+        term->followers[rank].preview.open_parts = 0;
 }
 
-static void send_part(struct owners *owners, const struct partition *partition, uint8_t place,
+static void send_part(struct owners *owners, const struct partition *partition, uint8_t rank,
                       const struct queued_preview *queued) {
     struct term *term = partition->term;
-    struct preview_progress *progress = &term->followers[place].preview;
+    struct preview_progress *progress = &term->followers[rank].preview;
     const uint64_t part_bytes =
         most(owners->core->conf.long_work_nodes * (uint64_t)PART_BYTES_PER_NODE, LEAST_PART_BYTES);
     const uint64_t offset = progress->sending == queued->serial ? progress->offset : 0;
@@ -85,7 +85,7 @@ static void send_part(struct owners *owners, const struct partition *partition, 
     message.preview.serial = queued->serial;
     message.preview.offset = offset;
     message.preview.len = queued->delta->len;
-    struct packer *packer = outbox_open(&owners->outbox, term->homes.members[place], &message);
+    struct packer *packer = outbox_open(&owners->outbox, term->homes.members[rank], &message);
     if (offset == 0)
         pack_bytes(packer, (struct resp_slice){queued->name->bytes, queued->name->len});
     pack_raw(packer, part);
@@ -97,24 +97,24 @@ static void send_part(struct owners *owners, const struct partition *partition, 
         progress->sent = queued->serial;
 }
 
-static void send_parts(struct owners *owners, const struct partition *partition, uint8_t place) {
+static void send_parts(struct owners *owners, const struct partition *partition, uint8_t rank) {
     const struct term *term = partition->term;
-    const struct preview_progress *progress = &term->followers[place].preview;
-    const uint64_t far_us = peers_far_us(owners->co->peers, term->homes.members[place]);
+    const struct preview_progress *progress = &term->followers[rank].preview;
+    const uint64_t far_us = peers_far_us(owners->co->peers, term->homes.members[rank]);
     const uint64_t most_open = OPEN_PARTS * least(distance_scale(far_us), MOST_OPEN_SCALE);
     const struct queued_preview *queued = term->previews;
     while (queued != NULL && progress->open_parts < most_open) {
-        if (queued->serial > progress->sent && (queued->places >> place & 1) != 0)
-            send_part(owners, partition, place, queued);
+        if (queued->serial > progress->sent && (queued->ranks >> rank & 1) != 0)
+            send_part(owners, partition, rank, queued);
         else
             queued = queued->next;
     }
 }
 
 void previews_send(struct owners *owners, struct partition *partition) {
-    for (uint8_t place = 0; place < partition->term->homes.count; place++)
-        if (partition->term->followers[place].is_enrolled)
-            send_parts(owners, partition, place);
+    for (uint8_t rank = 0; rank < partition->term->homes.count; rank++)
+        if (partition->term->followers[rank].is_enrolled)
+            send_parts(owners, partition, rank);
 }
 
 static bool is_at_work(const struct owners *owners, uint16_t member, uint64_t since_us) {
@@ -131,15 +131,15 @@ bool previews_are_awaited(const struct owners *owners, const struct partition *p
     const struct term *term = partition->term;
     uint64_t last_us = previews->begun_us;
     uint8_t done = 1, at_work = 0;
-    for (uint8_t place = 0; term != NULL && place < term->homes.count; place++) {
-        const struct follower *follower = &term->followers[place];
-        if ((previews->places >> place & 1) == 0 || !follower->is_enrolled)
+    for (uint8_t rank = 0; term != NULL && rank < term->homes.count; rank++) {
+        const struct follower *follower = &term->followers[rank];
+        if ((previews->ranks >> rank & 1) == 0 || !follower->is_enrolled)
             continue;
         if (follower->preview.joined >= previews->last) {
             done++;
             last_us = most(last_us, follower->preview.joined_us);
         } else {
-            at_work += is_at_work(owners, term->homes.members[place],
+            at_work += is_at_work(owners, term->homes.members[rank],
                                   most(previews->begun_us, follower->preview.answered_us));
         }
     }
@@ -152,10 +152,10 @@ static void on_previewed(struct owners *owners, struct partition *partition, uin
     struct term *term = partition->term;
     if (term == NULL || term->epoch != message->epoch)
         return;
-    const uint8_t place = homes_place(&term->homes, member);
-    if (place == term->homes.count)
+    const uint8_t rank = homes_rank(&term->homes, member);
+    if (rank == term->homes.count)
         return;
-    struct preview_progress *progress = &term->followers[place].preview;
+    struct preview_progress *progress = &term->followers[rank].preview;
     progress->answered_us = owners_now_us(owners);
     if (message->previewed.is_joined != 0) {
         progress->joined = most(progress->joined, message->previewed.serial);

@@ -17,7 +17,7 @@
 struct previews {
     uint64_t first, last; /* serials */
     uint64_t begun_us;
-    uint32_t places; /* of the followers that get them */
+    uint32_t ranks; /* of the followers that get them */
 };
 
 /* Queues the delta of the key `name` for the term's followers, as one more of `*previews`, and

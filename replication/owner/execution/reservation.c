@@ -10,7 +10,7 @@ struct reservation {
     struct working_key *key; /* a reference */
 };
 
-static bool is_of(const struct reservation *reservation, const struct command *command) {
+static bool is_of(const struct reservation *reservation, const struct owner_command *command) {
     return reservation->sender == command->sender && reservation->connection == command->connection;
 }
 
@@ -24,7 +24,7 @@ static void end(struct owners *owners, struct reservation **link) {
 }
 
 /* Of two on one key, the one holds whose time ends later. Without memory nothing is reserved. */
-static void begin(struct owners *owners, struct term *term, const struct command *command) {
+static void begin(struct owners *owners, struct term *term, const struct owner_command *command) {
     struct working_key *key = command->running.keys[0];
     struct reservation *reservation = malloc(sizeof(*reservation));
     if (reservation == NULL)
@@ -42,7 +42,8 @@ static void begin(struct owners *owners, struct term *term, const struct command
         key->reservation = reservation;
 }
 
-void reservation_note(struct owners *owners, struct term *term, const struct command *command) {
+void reservation_note(struct owners *owners, struct term *term,
+                      const struct owner_command *command) {
     struct reservation **link = &term->reservations;
     const bool reserves = command->reserves_ms != 0 && command->result.verdict == VERDICT_PAUSED;
     while (*link != NULL && !is_of(*link, command))
@@ -58,7 +59,7 @@ bool reservation_has(const struct owners *owners, const struct working_key *key)
 }
 
 bool reservation_excludes(const struct owners *owners, const struct working_key *key,
-                          const struct command *command) {
+                          const struct owner_command *command) {
     return reservation_has(owners, key) && !command->only_reads &&
            !is_of(key->reservation, command);
 }

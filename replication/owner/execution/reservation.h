@@ -12,14 +12,15 @@
 
 /* Begins or ends the reservation of a command's connection. The command has its result, and still
  * has its keys. */
-void reservation_note(struct owners *owners, struct term *term, const struct command *command);
+void reservation_note(struct owners *owners, struct term *term,
+                      const struct owner_command *command);
 
 /* True if the key is reserved. */
 bool reservation_has(const struct owners *owners, const struct working_key *key);
 
 /* True if the command must not use the key now. */
 bool reservation_excludes(const struct owners *owners, const struct working_key *key,
-                          const struct command *command);
+                          const struct owner_command *command);
 
 /* Frees those whose time is over. */
 void reservations_tick(struct owners *owners, struct term *term);

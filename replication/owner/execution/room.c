@@ -1,7 +1,7 @@
 /* Batches without room. See room.h. */
 #include "replication/owner/execution/room.h"
 
-enum rd_err room_find_lack(const struct batch *batch, struct resp_slice key) {
+enum rd_err room_find_lack(const struct command_batch *batch, struct resp_slice key) {
     const struct coordinator *co = batch->owners->co;
     const uint16_t partition = batch->homes->partition;
     if (disk_space_is_short(co) && disk_space_refuses(co, partition, batch->w)) {
@@ -12,9 +12,9 @@ enum rd_err room_find_lack(const struct batch *batch, struct resp_slice key) {
 }
 
 /* Blocking commands on one key only take elements, or put back what they have just taken. */
-static bool only_restores(const struct batch *batch) {
+static bool only_restores(const struct command_batch *batch) {
     for (uint32_t i = 0; i < batch->count; i++) {
-        const struct command *command = batch->commands[i];
+        const struct owner_command *command = batch->commands[i];
         if (!command->running.is_skipped && command->task != TASK_RENEW &&
             (command->waits_us == 0 || command->running.named_count > 1)) {
             return false;
@@ -23,7 +23,7 @@ static bool only_restores(const struct batch *batch) {
     return true;
 }
 
-enum rd_err room_judge(const struct batch *batch, const struct draft *draft) {
+enum rd_err room_judge(const struct command_batch *batch, const struct key_draft *draft) {
     if (!draft_adds_data(draft) || only_restores(batch)) {
         return RD_OK;
     }

@@ -11,26 +11,27 @@
 #include "replication/requests/write/over_limit.h"
 
 /* The slow part of room_for_command. */
-enum rd_err room_find_lack(const struct batch *batch, struct resp_slice key);
+enum rd_err room_find_lack(const struct command_batch *batch, struct resp_slice key);
 
 /* The slow part of room_admit. */
-enum rd_err room_judge(const struct batch *batch, const struct draft *draft);
+enum rd_err room_judge(const struct command_batch *batch, const struct key_draft *draft);
 
 /* True if some member may lack room. Cheap. */
-static inline bool room_is_short(const struct batch *batch) {
+static inline bool room_is_short(const struct command_batch *batch) {
     const struct coordinator *co = batch->owners->co;
     return disk_space_is_short(co) || over_limit_anywhere(co->core);
 }
 
 /* The command's rmw_input.no_room. */
-static inline enum rd_err room_for_command(const struct batch *batch,
-                                           const struct command *command) {
+static inline enum rd_err room_for_command(const struct command_batch *batch,
+                                           const struct owner_command *command) {
     return room_is_short(batch) ? room_find_lack(batch, working_key_name(command->running.keys[0]))
                                 : RD_OK;
 }
 
 /* May a draft that is concluded be written? Errors: RD_ENOSPACE, RD_EMAXMEMORY. */
-static inline enum rd_err room_admit(const struct batch *batch, const struct draft *draft) {
+static inline enum rd_err room_admit(const struct command_batch *batch,
+                                     const struct key_draft *draft) {
     return room_is_short(batch) ? room_judge(batch, draft) : RD_OK;
 }
 

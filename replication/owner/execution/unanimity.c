@@ -7,50 +7,50 @@
 /* How much later than twice the quickest follower the slowest one may be expected to answer. */
 #define FOLD_SLACK_US DISTANCE_FAR_US
 
-static bool only_repeats(const struct draft *draft) {
+static bool only_repeats(const struct key_draft *draft) {
     return draft->place.changed && draft->place.value == NULL && draft->made == NULL &&
            draft->place.expires_ms == draft->was_ms &&
            elements_have_only_repeated_members(&draft->elements);
 }
 
-static bool waits_to_fold(const struct draft *draft) {
+static bool waits_to_fold(const struct key_draft *draft) {
     if (!draft->place.changed || draft->standing.missing == 0)
         return false;
     return draft->is_counter ? counting_is_crowded(&draft->basis) : draft->elements.is_crowded;
 }
 
 /* For a planted bug: all members have been healthy for seconds, and the home replicas are equal. */
-static bool seems_to_know_all_removals(const struct batch *batch) {
+static bool seems_to_know_all_removals(const struct command_batch *batch) {
     const struct owners *owners = batch->owners;
     for (uint16_t member = MEMBER_SELF + 1; member < owners->co->members->count; member++)
         if (!peers_healthy(owners->co->peers, member) ||
             liveness_is_just_back(&owners->liveness, member))
             return false;
-    for (const struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
+    for (const struct key_draft *draft = batch->drafts; draft != NULL; draft = draft->next)
         if (draft->standing.missing != 0)
             return false;
     return !owners->core->conf.has_regions;
 }
 
-static bool knows_all_removals(const struct batch *batch) {
+static bool knows_all_removals(const struct command_batch *batch) {
     if (RD_PLANTED(batch->owners->core, REPEATED_ADD_TRUSTS_A_TIMER))
         return seems_to_know_all_removals(batch);
     return batch->homes->is_strict || batch->owners->co->members->count == 1;
 }
 
 /* False if they are asked. */
-static bool goes_on_without_all(struct batch *batch) {
+static bool goes_on_without_all(struct command_batch *batch) {
     const struct owners *owners = batch->owners;
     const struct term *term = batch->term;
     uint64_t nearest_us = DISTANCE_MOST_US, farthest_us = 0;
     if (term->unreleased != NULL || batch->busy_us != 0 ||
         batch_leader(batch)->running.asks_all_until_us != 0)
         return true;
-    for (uint8_t place = 0; place < term->homes.count; place++) {
-        const uint16_t member = term->homes.members[place];
-        if (place == term->place)
+    for (uint8_t rank = 0; rank < term->homes.count; rank++) {
+        const uint16_t member = term->homes.members[rank];
+        if (rank == term->rank)
             continue;
-        if (!term->followers[place].is_enrolled || !peers_answers(owners->co->peers, member))
+        if (!term->followers[rank].is_enrolled || !peers_answers(owners->co->peers, member))
             return true;
         nearest_us = least(nearest_us, liveness_distance_us(&owners->liveness, member));
         farthest_us = most(farthest_us, liveness_distance_us(&owners->liveness, member));
@@ -63,17 +63,17 @@ static bool goes_on_without_all(struct batch *batch) {
     return false;
 }
 
-bool unanimity_settle(struct batch *batch) {
+bool unanimity_settle(struct command_batch *batch) {
     bool would_fold = false;
     if (batch->term == NULL || batch->spoiled < batch->count)
         return true;
-    for (const struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
+    for (const struct key_draft *draft = batch->drafts; draft != NULL; draft = draft->next)
         would_fold |= waits_to_fold(draft);
     if (would_fold && !batch->homes->is_strict && batch->homes->count > 1 &&
         !goes_on_without_all(batch))
         return false;
     if (knows_all_removals(batch))
-        for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
+        for (struct key_draft *draft = batch->drafts; draft != NULL; draft = draft->next)
             draft->place.changed &= !only_repeats(draft);
     return true;
 }

@@ -13,6 +13,6 @@
 
 /* All commands have run: marks the sets as unchanged that need no write. False: the batch is to be
  * computed again when all followers have answered. */
-bool unanimity_settle(struct batch *batch);
+bool unanimity_settle(struct command_batch *batch);
 
 #endif

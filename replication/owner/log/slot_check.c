@@ -11,24 +11,24 @@
     50 /* between two questions, so a follower that is far behind costs little */
 
 struct slot_check {
-    uint8_t place;
+    uint8_t rank;
     uint64_t since_us; /* the follower's, when the check began */
     uint64_t serial;   /* of the open question; 0: there is none */
     uint64_t ask_us;   /* when the next one is due */
     size_t count;
-    uint8_t slots[][2]; /* that have not been found equal, as in struct question */
+    uint8_t slots[][2]; /* that have not been found equal, as in struct hash_question */
 };
 
 /* NULL without memory. */
 static struct slot_check *begin(const struct owners *owners, const struct term *term,
-                                uint8_t place) {
+                                uint8_t rank) {
     size_t count = 0;
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++)
         count += partition_of_slot(&owners->keys.map, slot) == term->homes.number;
     struct slot_check *check = malloc(sizeof(*check) + count * sizeof(*check->slots));
     if (check == NULL)
         return NULL;
-    *check = (struct slot_check){.place = place, .since_us = term->followers[place].since_us};
+    *check = (struct slot_check){.rank = rank, .since_us = term->followers[rank].since_us};
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         if (partition_of_slot(&owners->keys.map, slot) != term->homes.number)
             continue;
@@ -38,30 +38,29 @@ static struct slot_check *begin(const struct owners *owners, const struct term *
     return check;
 }
 
-bool slot_check_advance(struct owners *owners, const struct partition *partition, uint8_t place) {
+bool slot_check_advance(struct owners *owners, const struct partition *partition, uint8_t rank) {
     struct term *term = partition->term;
     struct slot_check *check = term->slot_check;
-    if (check == NULL || check->place != place ||
-        check->since_us != term->followers[place].since_us) {
+    if (check == NULL || check->rank != rank || check->since_us != term->followers[rank].since_us) {
         free(check);
-        check = term->slot_check = begin(owners, term, place);
+        check = term->slot_check = begin(owners, term, rank);
     }
     if (check == NULL || check->count == 0 || owners_now_us(owners) < check->ask_us)
         return check != NULL && check->count == 0;
     check->serial = ++owners->serial;
     check->ask_us = owners_now_us(owners) + OWNERS_TICK_US + check->count * PAUSE_PER_SLOT_US +
-                    2 * liveness_distance_us(&owners->liveness, term->homes.members[place]);
-    const struct question question = {
+                    2 * liveness_distance_us(&owners->liveness, term->homes.members[rank]);
+    const struct hash_question question = {
         .serial = check->serial, .slots = {check->slots[0], check->count * sizeof(*check->slots)}};
-    comparison_send(owners, partition, place, &question);
+    comparison_send(owners, partition, rank, &question);
     return false;
 }
 
-bool slot_check_on_hash(const struct owners *owners, const struct term *term, uint8_t place,
+bool slot_check_on_hash(const struct owners *owners, const struct term *term, uint8_t rank,
                         const struct owner_message *message) {
     struct slot_check *check = term->slot_check;
     size_t kept = 0;
-    if (check == NULL || check->place != place || check->serial != message->compare.serial ||
+    if (check == NULL || check->rank != rank || check->serial != message->compare.serial ||
         message->payload.len != 8 * check->count)
         return false;
     for (size_t i = 0; i < check->count; i++) {

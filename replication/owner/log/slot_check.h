@@ -7,12 +7,12 @@
 
 #include "replication/owner/common/state.h"
 
-/* True if each slot has been found equal since the follower at `place` was enrolled. Otherwise it
+/* True if each slot has been found equal since the follower at `rank` was enrolled. Otherwise it
  * is asked, if that is due. A term checks one follower at a time, and frees that with free(). */
-bool slot_check_advance(struct owners *owners, const struct partition *partition, uint8_t place);
+bool slot_check_advance(struct owners *owners, const struct partition *partition, uint8_t rank);
 
-/* Takes a HASH from the follower at `place`. True if it has ended the check. */
-bool slot_check_on_hash(const struct owners *owners, const struct term *term, uint8_t place,
+/* Takes a HASH from the follower at `rank`. True if it has ended the check. */
+bool slot_check_on_hash(const struct owners *owners, const struct term *term, uint8_t rank,
                         const struct owner_message *message);
 
 #endif

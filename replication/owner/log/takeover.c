@@ -21,9 +21,9 @@ struct candidacy {
     struct homes homes;
     bool is_invited;
     bool has_promised;                  /* this node itself has, and waits for its disk */
-    uint32_t promised;                  /* a bit for each place but the own */
-    uint64_t processes[PREFLIST_MAX_N]; /* by place, as in struct follower; 0: it is not asked */
-    uint64_t log_ids[PREFLIST_MAX_N];   /* by place, of those that have promised */
+    uint32_t promised;                  /* a bit for each rank but the own */
+    uint64_t processes[PREFLIST_MAX_N]; /* by rank, as in struct follower; 0: it is not asked */
+    uint64_t log_ids[PREFLIST_MAX_N];   /* by rank, of those that have promised */
     struct log_summary asked_with;      /* the own log, when the others were asked */
     struct log_summary best;            /* the newest of theirs, */
     struct buf best_log;                /* packed, if it is newer than that */
@@ -175,9 +175,8 @@ static void become_owner(struct owners *owners, struct partition *partition,
                    (unsigned long long)candidacy->epoch, goes_on ? "" : ", with a new log");
         stats->owner_takeovers += is_change;
         stats->logs_begun_anew += !goes_on && best->head.id != 0;
-        for (uint8_t place = 0; place < candidacy->homes.count; place++)
-            partition->term->followers[place].has_promised =
-                (candidacy->promised >> place & 1) != 0;
+        for (uint8_t rank = 0; rank < candidacy->homes.count; rank++)
+            partition->term->followers[rank].has_promised = (candidacy->promised >> rank & 1) != 0;
         name_owner(owners, partition, MEMBER_SELF, MEMBER_SELF);
         for (uint8_t i = 0; i < candidacy->asker_count; i++)
             name_owner(owners, partition, candidacy->askers[i], MEMBER_SELF);
@@ -220,13 +219,13 @@ static void try_to_win(struct owners *owners, struct partition *partition) {
         win_strictly(owners, partition, &best, is_own);
         return;
     }
-    for (uint8_t place = 0; place < homes->count; place++) {
-        if ((candidacy->promised >> place & 1) != 0)
-            votes += best.head.id != 0 && (candidacy->log_ids[place] == best.head.id ||
+    for (uint8_t rank = 0; rank < homes->count; rank++) {
+        if ((candidacy->promised >> rank & 1) != 0)
+            votes += best.head.id != 0 && (candidacy->log_ids[rank] == best.head.id ||
                                            RD_PLANTED(owners->core, RESTART_KEEPS_ITS_VOTE));
         else
-            awaited += candidacy->processes[place] != 0 &&
-                       !liveness_is_silent(&owners->liveness, homes->members[place]);
+            awaited += candidacy->processes[rank] != 0 &&
+                       !liveness_is_silent(&owners->liveness, homes->members[rank]);
     }
     const uint8_t needed = votes_needed((uint8_t)most(best.head.homes, homes->count));
     if (votes >= needed || votes + awaited < needed)
@@ -241,11 +240,11 @@ static void ask_for_promises(struct owners *owners, const struct partition *part
     prepare.prepare.is_invited = candidacy->is_invited;
     prepare.prepare.log_epoch = candidacy->asked_with.head.epoch;
     prepare.prepare.last = candidacy->asked_with.last;
-    for (uint8_t place = 0; place < candidacy->homes.count; place++) {
-        if (candidacy->processes[place] == 0 || (candidacy->promised >> place & 1) != 0)
+    for (uint8_t rank = 0; rank < candidacy->homes.count; rank++) {
+        if (candidacy->processes[rank] == 0 || (candidacy->promised >> rank & 1) != 0)
             continue;
-        outbox_send(&owners->outbox, candidacy->homes.members[place], &prepare);
-        liveness_note_asked(&owners->liveness, candidacy->homes.members[place]);
+        outbox_send(&owners->outbox, candidacy->homes.members[rank], &prepare);
+        liveness_note_asked(&owners->liveness, candidacy->homes.members[rank]);
     }
 }
 
@@ -293,8 +292,8 @@ static bool stand(struct owners *owners, struct partition *partition, uint16_t a
     candidacy->homes = homes;
     candidacy->is_invited = is_invited;
     candidacy->asked_with = vote_newest_log(partition);
-    for (uint8_t place = 0; place < homes.count; place++)
-        candidacy->processes[place] = process_to_ask(owners, &homes, homes.members[place]);
+    for (uint8_t rank = 0; rank < homes.count; rank++)
+        candidacy->processes[rank] = process_to_ask(owners, &homes, homes.members[rank]);
     add_asker(candidacy, asker);
     partition->candidacy = candidacy;
     partition_make_due(owners, partition);
@@ -313,9 +312,9 @@ static bool is_outdated(const struct owners *owners, const struct candidacy *can
     homes_find(&owners->liveness, old->number, &homes);
     if (homes.count != old->count || !may_own(owners, &homes))
         return true;
-    for (uint8_t place = 0; place < homes.count; place++)
-        if (homes.members[place] != old->members[place] ||
-            process_to_ask(owners, &homes, homes.members[place]) != candidacy->processes[place])
+    for (uint8_t rank = 0; rank < homes.count; rank++)
+        if (homes.members[rank] != old->members[rank] ||
+            process_to_ask(owners, &homes, homes.members[rank]) != candidacy->processes[rank])
             return true;
     return false;
 }
@@ -383,8 +382,8 @@ static enum rd_err on_promise(struct owners *owners, struct partition *partition
         takeover_abandon(owners, partition);
         return RD_OK;
     }
-    const uint8_t place = homes_place(&candidacy->homes, member);
-    if (place == candidacy->homes.count || candidacy->processes[place] == 0)
+    const uint8_t rank = homes_rank(&candidacy->homes, member);
+    if (rank == candidacy->homes.count || candidacy->processes[rank] == 0)
         return RD_OK;
     if (is_newer(owners, &vote, &candidacy->best) &&
         is_newer(owners, &vote, &candidacy->asked_with)) {
@@ -396,8 +395,8 @@ static enum rd_err on_promise(struct owners *owners, struct partition *partition
         candidacy->best = vote;
         candidacy->best_member = member;
     }
-    candidacy->promised |= UINT32_C(1) << place;
-    candidacy->log_ids[place] = vote.head.id;
+    candidacy->promised |= UINT32_C(1) << rank;
+    candidacy->log_ids[rank] = vote.head.id;
     try_to_win(owners, partition);
     return RD_OK;
 }

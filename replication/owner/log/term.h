@@ -15,7 +15,7 @@
 #include "replication/owner/common/state.h"
 
 /* Makes this node the owner. Its log has just been reset to one entry of the new epoch.
- * `processes`: by place, as in struct follower. Error: RD_ENOMEM. */
+ * `processes`: by rank, as in struct follower. Error: RD_ENOMEM. */
 enum rd_err term_begin(struct owners *owners, struct partition *partition,
                        const struct homes *homes, const uint64_t *processes);
 
@@ -67,7 +67,7 @@ void term_on_lost(struct owners *owners, struct partition *partition, uint16_t m
 
 /* Gives a command that has run the result that its session has kept. `session` may be NULL. */
 void term_recall_result(const struct partition *partition, const struct session *session,
-                        struct command *command);
+                        struct owner_command *command);
 
 /* Sends a result to the sender of a session. */
 void term_send_result(struct owners *owners, const struct partition *partition,

@@ -37,9 +37,10 @@ static void note_error(struct barrier *barrier, enum rd_err err) {
 }
 
 /* NULL without memory. */
-static struct command *new_command(struct owners *owners, enum task task, struct resp_slice name) {
+static struct owner_command *new_command(struct owners *owners, enum task task,
+                                         struct resp_slice name) {
     struct blob *key = NULL;
-    struct command *command =
+    struct owner_command *command =
         blob_new(name.data, name.len, &key) == RD_OK ? duties_new_command(owners, key, task) : NULL;
     blob_unref(key);
     if (command != NULL)
@@ -49,7 +50,7 @@ static struct command *new_command(struct owners *owners, enum task task, struct
 
 static void send_command(struct owners *owners, struct barrier *barrier, enum task task,
                          struct resp_slice name) {
-    struct command *command = new_command(owners, task, name);
+    struct owner_command *command = new_command(owners, task, name);
     if (command == NULL) {
         note_error(barrier, RD_ENOMEM);
         return;
@@ -181,7 +182,8 @@ void barriers_free(struct owners *owners) {
 static void send_own(struct owners *owners, struct vote *vote, uint64_t token) {
     uint8_t head[DATABASE_HEAD_BYTES];
     const size_t len = database_write_key(vote->database, resp_slice_text(""), head);
-    struct command *command = new_command(owners, TASK_BARRIER, (struct resp_slice){head, len});
+    struct owner_command *command =
+        new_command(owners, TASK_BARRIER, (struct resp_slice){head, len});
     if (command == NULL)
         return;
     command->sending.from = part_requester(PART_OWN_BARRIER, vote);

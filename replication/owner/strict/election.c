@@ -29,9 +29,9 @@ static bool is_self(const struct owners *owners, const struct node_id *id) {
 /* The living home replicas: the estates of removed members are left out. */
 static struct voter_set nodes_of(const struct owners *owners, const struct homes *homes) {
     struct voter_set nodes = {0};
-    for (uint8_t place = 0; place < homes->count; place++)
-        if (!node_id_is_estate(id_of(owners, homes->members[place])))
-            voter_set_add(&nodes, id_of(owners, homes->members[place]));
+    for (uint8_t rank = 0; rank < homes->count; rank++)
+        if (!node_id_is_estate(id_of(owners, homes->members[rank])))
+            voter_set_add(&nodes, id_of(owners, homes->members[rank]));
     return nodes;
 }
 
@@ -60,7 +60,7 @@ static bool is_up_to_homes(const struct owners *owners, const struct roster *ros
 
 /* Rule 3. A giver's promises go to its taker, which would not know of later ones. */
 static bool takes_part(const struct owners *owners, const struct homes *homes) {
-    return homes_place(homes, MEMBER_SELF) < homes->count &&
+    return homes_rank(homes, MEMBER_SELF) < homes->count &&
            !mirror_is_closing(owners->co->mirror, homes->partition) &&
            !peers_disowned(owners->co->peers);
 }
@@ -277,9 +277,9 @@ static void begin(struct owners *owners, struct partition *partition, const stru
         election->begin_us = 0;
         return;
     }
-    const uint64_t rank = election->wanted.has_move ? 0 : homes_place(homes, MEMBER_SELF);
+    const uint64_t ticks = election->wanted.has_move ? 0 : homes_rank(homes, MEMBER_SELF);
     if (election->begin_us == 0)
-        election->begin_us = owners_now_us(owners) + rank * PEERS_TICK_US;
+        election->begin_us = owners_now_us(owners) + ticks * PEERS_TICK_US;
     if (election->begin_us > owners_now_us(owners))
         return;
     const uint64_t highest = most(election->highest_ballot, vote->roster.ballot);
@@ -327,8 +327,8 @@ static void ask_others(struct owners *owners, struct partition *partition,
     struct election *election = &partition->vote->election;
     struct owner_message ballot = partition_message(partition, MESSAGE_BALLOT, 0);
     ballot.elector.homes_hash = hash_nodes(&election->nodes);
-    for (uint8_t place = 0; place < homes->count; place++) {
-        const uint16_t member = homes->members[place];
+    for (uint8_t rank = 0; rank < homes->count; rank++) {
+        const uint16_t member = homes->members[rank];
         if (member != MEMBER_SELF && !voter_set_has(&election->counted, id_of(owners, member)) &&
             peers_reachable(owners->co->peers, member))
             send_state(owners, partition, member, &ballot);
@@ -339,9 +339,9 @@ static void ask_others(struct owners *owners, struct partition *partition,
 static void decide(struct owners *owners, struct partition *partition, const struct homes *homes) {
     const struct roster decided = partition->vote->roster.proposed;
     learn(owners, partition, &decided);
-    for (uint8_t place = 0; place < homes->count; place++)
-        if (peers_reachable(owners->co->peers, homes->members[place]))
-            election_tell(owners, partition, homes->members[place]);
+    for (uint8_t rank = 0; rank < homes->count; rank++)
+        if (peers_reachable(owners->co->peers, homes->members[rank]))
+            election_tell(owners, partition, homes->members[rank]);
 }
 
 /* The proposer's next step. Its own promise or proposal must be on its disk (rule 2). */

@@ -168,7 +168,7 @@ bool strict_logs_use_database(const struct owners *owners, uint32_t database) {
     const struct node_conf *conf = &owners->core->conf;
     const struct partition *partition =
         owners->partitions[partition_in_ring(conf, partition_of_database(conf, database))];
-    for (const struct command *at = owners->commands.oldest; at != NULL; at = at->newer)
+    for (const struct owner_command *at = owners->commands.oldest; at != NULL; at = at->newer)
         if (is_of(at->key, database))
             return true;
     return partition != NULL &&
@@ -186,8 +186,8 @@ static bool is_current(struct owners *owners, struct partition *partition) {
         partition_make_due(owners, partition); /* an idle term would not notice */
         return false;
     }
-    for (uint8_t place = 0; place < homes.count; place++)
-        if (!voter_set_has(&roster->voters, &owners->co->members->items[homes.members[place]].id))
+    for (uint8_t rank = 0; rank < homes.count; rank++)
+        if (!voter_set_has(&roster->voters, &owners->co->members->items[homes.members[rank]].id))
             return false;
     return roster->voters.count == homes.count && !roster->has_move && vote_is_held(owners, vote) &&
            vote_has_roster_synced(vote) && partition->candidacy == NULL;

@@ -9,8 +9,8 @@
 static uint64_t hash_homes(const struct owners *owners, const struct vote *vote,
                            const struct homes *homes) {
     uint64_t hash = vote->roster.decided.version;
-    for (uint8_t place = 0; place < homes->count; place++) {
-        const struct node_id *id = &owners->co->members->items[homes->members[place]].id;
+    for (uint8_t rank = 0; rank < homes->count; rank++) {
+        const struct node_id *id = &owners->co->members->items[homes->members[rank]].id;
         hash = hash_xxh64(id->bytes, NODE_ID_BYTES, hash);
     }
     return hash;
@@ -62,13 +62,13 @@ static void ask(struct owners *owners, const struct partition *partition, uint16
 }
 
 static bool has_rows_of(struct owners *owners, struct vote *vote, const struct homes *homes,
-                        uint8_t place) {
-    struct recovery_source *source = &vote->recovery.sources[place];
+                        uint8_t rank) {
+    struct recovery_source *source = &vote->recovery.sources[rank];
     const struct vote_port *port = &owners->votes.port;
     source->is_compared =
         source->is_compared ||
         (source->hash != 0 && source->hash == partition_hash(owners, homes->number)) ||
-        port->has_compared(port->arg, homes->partition, homes->members[place], &source->pass);
+        port->has_compared(port->arg, homes->partition, homes->members[rank], &source->pass);
     return source->is_compared;
 }
 
@@ -100,7 +100,7 @@ void vote_recovery_advance(struct owners *owners, struct partition *partition,
                            const struct homes *homes) {
     struct vote *vote = partition->vote;
     struct recovery *recovery = &vote->recovery;
-    if (vote_is_held(owners, vote) || homes_place(homes, MEMBER_SELF) == homes->count ||
+    if (vote_is_held(owners, vote) || homes_rank(homes, MEMBER_SELF) == homes->count ||
         peers_disowned(owners->co->peers))
         return;
     if (!may_recover(owners, partition, homes)) {
@@ -113,14 +113,14 @@ void vote_recovery_advance(struct owners *owners, struct partition *partition,
                                       .homes_hash = homes_hash};
     const bool asks = recovery->next_ask_us <= owners_now_us(owners);
     bool is_complete = true;
-    for (uint8_t place = 0; place < homes->count; place++) {
-        const uint16_t member = homes->members[place];
+    for (uint8_t rank = 0; rank < homes->count; rank++) {
+        const uint16_t member = homes->members[rank];
         if (member == MEMBER_SELF || node_id_is_estate(&owners->co->members->items[member].id))
             continue;
-        if (!recovery->sources[place].has_answered && asks)
+        if (!recovery->sources[rank].has_answered && asks)
             ask(owners, partition, member);
-        is_complete &= recovery->sources[place].has_answered
-                           ? has_rows_of(owners, vote, homes, place)
+        is_complete &= recovery->sources[rank].has_answered
+                           ? has_rows_of(owners, vote, homes, rank)
                            : !asks && RD_PLANTED(owners->core, REBUILT_FROM_ONE);
     }
     if (asks)
@@ -132,16 +132,16 @@ void vote_recovery_advance(struct owners *owners, struct partition *partition,
 static enum rd_err on_vote(struct owners *owners, struct partition *partition, uint16_t member,
                            const struct owner_message *message, const struct homes *homes) {
     struct recovery *recovery = &partition->vote->recovery;
-    const uint8_t place = homes_place(homes, member);
+    const uint8_t rank = homes_rank(homes, member);
     struct vote_record record;
     if (!vote_record_unpack(message->payload, &record))
         return RD_EPROTO;
     if (recovery->attempt == 0 || message->vote.attempt != recovery->attempt ||
         recovery->homes_hash != hash_homes(owners, partition->vote, homes) ||
-        recovery->sources[place].has_answered)
+        recovery->sources[rank].has_answered)
         return RD_OK;
     if (vote_recovery_merge(owners, partition, &record) == RD_OK)
-        recovery->sources[place] =
+        recovery->sources[rank] =
             (struct recovery_source){.has_answered = true, .hash = message->vote.hash};
     return RD_OK;
 }
@@ -151,7 +151,7 @@ static enum rd_err on_vote(struct owners *owners, struct partition *partition, u
 static void on_recover(struct owners *owners, struct partition *partition, uint16_t member,
                        const struct owner_message *message, const struct homes *homes) {
     struct vote *vote = partition->vote;
-    uint64_t *answered = &vote->answered[homes_place(homes, member)];
+    uint64_t *answered = &vote->answered[homes_rank(homes, member)];
     if (message->recover.homes_hash != hash_homes(owners, vote, homes) ||
         !vote_has_roster_synced(vote))
         return;
@@ -173,8 +173,7 @@ enum rd_err vote_recovery_on_message(struct owners *owners, struct partition *pa
                                      uint16_t member, const struct owner_message *message) {
     struct homes homes;
     homes_find(&owners->liveness, partition->number, &homes);
-    if (homes_place(&homes, member) == homes.count ||
-        homes_place(&homes, MEMBER_SELF) == homes.count)
+    if (homes_rank(&homes, member) == homes.count || homes_rank(&homes, MEMBER_SELF) == homes.count)
         return RD_OK;
     if (message->kind == MESSAGE_VOTE)
         return on_vote(owners, partition, member, message, &homes);

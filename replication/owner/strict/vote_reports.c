@@ -47,8 +47,8 @@ struct vote_count vote_reports_count(const struct owners *owners, uint32_t datab
     struct homes homes;
     homes_find(&owners->liveness, partition_of_database(&owners->core->conf, database), &homes);
     struct vote_count count = {.needed = homes.majority};
-    for (uint8_t place = 0; place < homes.count; place++) {
-        const uint16_t member = homes.members[place];
+    for (uint8_t rank = 0; rank < homes.count; rank++) {
+        const uint16_t member = homes.members[rank];
         if (node_id_is_estate(&co->members->items[member].id))
             continue;
         const bool votes = has_vote(owners, database, member);

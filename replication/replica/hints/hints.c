@@ -355,7 +355,7 @@ void hints_scanned(struct hints *hints, uint64_t number, enum rd_err err,
 /* ---- answers ------------------------------------------------------------------------------------- */
 
 void hints_answered(struct hints *hints, uint64_t id, uint16_t member, enum rd_err err) {
-    const uint32_t place = question_place(id);
+    const uint32_t place = question_index(id);
     struct delivery *delivery = place < hints->window_size ? &hints->window[place] : NULL;
     if (delivery == NULL || delivery->id != id || delivery->member != member) {
         hints->core->stats.late_answers++;

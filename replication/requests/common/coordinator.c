@@ -55,19 +55,19 @@ enum rd_err coordinator_init(struct coordinator *co, const struct cluster *clust
     return RD_OK;
 }
 
-void write_order_free(struct write_order *order) {
+void write_args_free(struct write_args *order) {
     blob_unref(order->value);
     blob_unref(order->token);
     blob_unref(order->rmw);
     buf_free(&order->others);
     context_free(&order->context);
-    *order = (struct write_order){0};
+    *order = (struct write_args){0};
 }
 
 static void request_free(struct coordinator *co, struct request *request) {
     if (co->rows[request->kind].release != NULL)
         co->rows[request->kind].release(request);
-    write_order_free(&request->order);
+    write_args_free(&request->args);
     blob_unref(request->key);
     pool_give(&co->spare, request);
 }

@@ -23,7 +23,7 @@
 struct coordinator;
 
 /* Frees what it owns. */
-void write_order_free(struct write_order *order);
+void write_args_free(struct write_args *order);
 
 /* What a kind of request does about each event. NULL: nothing. */
 struct request_row {

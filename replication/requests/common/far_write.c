@@ -7,8 +7,8 @@
 #include "replication/requests/common/together.h"
 #include "replication/values/patch/object_patch.h"
 
-static uint32_t bit(size_t place) {
-    return UINT32_C(1) << place;
+static uint32_t bit(size_t rank) {
+    return UINT32_C(1) << rank;
 }
 
 /* ---- hints ----------------------------------------------------------------------------------- */
@@ -45,13 +45,13 @@ void far_write_end(struct coordinator *co, struct request *request) {
 
 /* ---- sending --------------------------------------------------------------------------------- */
 
-/* Sends `object` to the replicas at `places`, and returns those to which it could. */
+/* Sends `object` to the replicas at `ranks`, and returns those to which it could. */
 static uint32_t send_to(struct coordinator *co, const struct request *request, struct blob *object,
-                        uint32_t places, uint64_t together) {
+                        uint32_t ranks, uint64_t together) {
     struct wire_msg msg = {.kind = WIRE_WRITE};
     struct blob *frame = NULL;
     uint32_t sent = 0;
-    if (places == 0) {
+    if (ranks == 0) {
         return 0;
     }
     msg.write.id = request_id(request);
@@ -62,7 +62,7 @@ static uint32_t send_to(struct coordinator *co, const struct request *request, s
     }
     for (size_t i = 0; i < request->far.count; i++) {
         const uint16_t member = request->far.members[i];
-        if ((places & bit(i)) == 0 || !peers_send(co->peers, member, frame)) {
+        if ((ranks & bit(i)) == 0 || !peers_send(co->peers, member, frame)) {
             continue;
         }
         sent |= bit(i);
@@ -77,26 +77,26 @@ static uint32_t send_to(struct coordinator *co, const struct request *request, s
 }
 
 static uint32_t find_healthy(const struct coordinator *co, const struct op_far_write *op) {
-    uint32_t places = 0;
+    uint32_t ranks = 0;
     for (size_t i = 0; i < op->count; i++) {
-        places |= peers_healthy(co->peers, op->members[i]) ? bit(i) : 0;
+        ranks |= peers_healthy(co->peers, op->members[i]) ? bit(i) : 0;
     }
-    return places;
+    return ranks;
 }
 
-/* Those of `places` that can read `delta`. */
+/* Those of `ranks` that can read `delta`. */
 static uint32_t find_readers(const struct coordinator *co, const struct op_far_write *op,
-                             uint32_t places, const struct blob *delta) {
+                             uint32_t ranks, const struct blob *delta) {
     if (delta == NULL) {
         return 0;
     }
     const bool is_of_string = object_patch_is_delta((struct resp_slice){delta->bytes, delta->len});
     for (size_t i = 0; is_of_string && i < op->count; i++) {
         if (peers_protocol(co->peers, op->members[i]) < STRING_PATCH_PROTOCOL) {
-            places &= ~bit(i);
+            ranks &= ~bit(i);
         }
     }
-    return places;
+    return ranks;
 }
 
 bool far_write_send(struct coordinator *co, const struct far_write *write) {
@@ -152,9 +152,9 @@ static uint32_t find_awaited(const struct op_far_write *op, uint16_t member) {
     return 0;
 }
 
-static void settle(struct coordinator *co, struct request *request, uint32_t place, bool is_good) {
-    request->far.awaited &= ~place;
-    request->far.missed |= is_good ? 0 : place;
+static void settle(struct coordinator *co, struct request *request, uint32_t rank, bool is_good) {
+    request->far.awaited &= ~rank;
+    request->far.missed |= is_good ? 0 : rank;
     if (request->far.awaited == 0) {
         far_write_end(co, request);
     }
@@ -163,14 +163,14 @@ static void settle(struct coordinator *co, struct request *request, uint32_t pla
 void far_write_answer(struct coordinator *co, struct request *request,
                       const struct write_answer *answer) {
     struct op_far_write *op = &request->far;
-    const uint32_t place = find_awaited(op, answer->member);
-    const bool lacks_base = answer->err == RD_EAGAIN && (op->has_delta & place) != 0;
-    op->has_delta &= ~place;
-    if (place != 0) {
+    const uint32_t rank = find_awaited(op, answer->member);
+    const bool lacks_base = answer->err == RD_EAGAIN && (op->has_delta & rank) != 0;
+    op->has_delta &= ~rank;
+    if (rank != 0) {
         peers_served_since(co->peers, answer->member, request->started_us);
     }
-    if (!lacks_base || send_to(co, request, op->row, place, 0) == 0) {
-        settle(co, request, place, answer->err == RD_OK);
+    if (!lacks_base || send_to(co, request, op->row, rank, 0) == 0) {
+        settle(co, request, rank, answer->err == RD_OK);
     }
 }
 

@@ -52,7 +52,7 @@ struct requester {
 };
 
 /* What a write wants, kept while it waits: everything owned. */
-struct write_order {
+struct write_args {
     struct blob *value; /* NULL: delete */
     bool with_context;
     struct context context;
@@ -66,7 +66,7 @@ struct write_order {
     bool adopts, only_reads, monotonic;
     uint8_t awaited_at;
     uint32_t r;
-    struct blob *rmw; /* its order; NULL: it is a SET or DEL */
+    struct blob *rmw; /* its packed arguments; NULL: it is a SET or DEL */
     struct buf others;
     uint64_t waits_us, behind_us;
 };
@@ -135,7 +135,7 @@ struct write_target {
         missed;
     bool must;    /* a fallback: asked as one that is to count */
     bool filling; /* a home that counts as a fallback does, until it has been filled */
-    uint8_t home; /* a fallback: the place of the home that it stands for */
+    uint8_t home; /* a fallback: the rank of the home that it stands for */
     bool whole;   /* it was sent the whole object after what had changed */
     bool refused; /* it has said RD_EREFUSED once */
     bool has_number;
@@ -174,7 +174,7 @@ struct write_answer {
 struct op_write {
     enum write_state state;
     uint64_t round; /* 1, 2...; at most one more than there are homes */
-    uint32_t heard; /* homes (by place) that acknowledged an earlier round */
+    uint32_t heard; /* homes (by rank) that acknowledged an earlier round */
     struct quorum quorum;
     bool standing_in;    /* the node is no home of the key: its copy is a hint */
     uint8_t catching_up; /* answers still expected in CATCHING_UP */
@@ -230,7 +230,7 @@ struct holding {
     bool meets_goal;
 };
 
-struct tally {
+struct read_tally {
     struct object merged; /* of all answers */
     struct object goal;   /* empty: there is none */
     struct holding own;   /* of this node as a home replica; others need not send the same */
@@ -246,7 +246,7 @@ struct tally {
 
 struct op_report {
     struct client_reply *reply; /* filled line by line; owned. By digest: maybe without clocks */
-    struct tally tally;
+    struct read_tally tally;
     uint16_t members[REPORT_MAX_NODES]; /* as the lines of the reply: homes, then fallbacks */
     uint8_t home_count, count, awaited;
     bool all_asked;
@@ -343,14 +343,13 @@ struct request {
     struct blob *key; /* owned reference; NULL for COUNT, SCAN and DIFFERENCES */
     uint16_t hash_slot, partition;
     uint64_t started_us, deadline_us;
-    bool replied; /* the requester has its answer; the request lives on for late answers */
-    uint32_t
-        silent; /* homes (by place) that have held it up: not waited for in what it does next */
+    bool replied;    /* the requester has its answer; the request lives on for late answers */
+    uint32_t silent; /* homes (by rank) that have held it up: not waited for in what it does next */
     uint32_t more_ms;            /* beyond request-timeout: the most that a DELAY has said */
     uint64_t hedge_us;           /* READ: when more replicas are asked; 0: not wanted */
     struct request *prev, *next; /* by deadline */
     struct request *hedge_prev, *hedge_next;
-    struct write_order order; /* PARKED, WRITE, FORWARD */
+    struct write_args args; /* PARKED, WRITE, FORWARD */
     union {
         struct op_read read;
         struct op_write write;

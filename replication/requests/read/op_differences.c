@@ -14,7 +14,7 @@ enum stage { STAGE_HINTS, STAGE_ROWS, STAGE_SYNC, STAGES };
 
 #define LISTS STAGE_SYNC /* each stage before that one gives a list */
 
-struct list {
+struct difference_list {
     bool is_there;
     struct scan_position to;
     struct buf page;
@@ -27,7 +27,7 @@ struct list {
 struct source {
     bool is_home; /* of a partition that is compared, and its rows are wanted */
     bool counts, is_awaited;
-    struct list lists[LISTS];
+    struct difference_list lists[LISTS];
 };
 
 struct op_differences {
@@ -86,7 +86,7 @@ static bool has_strict(const struct coordinator *co, const struct op_differences
 /* ---- counting -------------------------------------------------------------------------------- */
 
 /* The rows of `member`; NULL if it does not count. */
-static const struct list *rows_of(const struct op_differences *op, uint16_t member) {
+static const struct difference_list *rows_of(const struct op_differences *op, uint16_t member) {
     const struct source *source = member < op->count ? &op->sources[member] : NULL;
     const bool is_done = source != NULL && source->counts && !source->is_awaited &&
                          (op->skips_sync || op->stage >= STAGE_SYNC);
@@ -144,7 +144,7 @@ static void count_copies(const struct coordinator *co, const struct op_differenc
 /* ---- comparing ------------------------------------------------------------------------------- */
 
 /* The page has been checked. */
-static void advance_list(const struct coordinator *co, struct list *list) {
+static void advance_list(const struct coordinator *co, struct difference_list *list) {
     list->has_entry = list->at < buf_len(&list->page) &&
                       scan_page_next(resp_slice_of(&list->page), &list->at, &list->entry) == RD_OK;
     if (list->has_entry) {
@@ -153,7 +153,7 @@ static void advance_list(const struct coordinator *co, struct list *list) {
     }
 }
 
-static struct list *list_at(struct op_differences *op, size_t i) {
+static struct difference_list *list_at(struct op_differences *op, size_t i) {
     return &op->sources[i / LISTS].lists[i % LISTS];
 }
 
@@ -161,7 +161,7 @@ static struct list *list_at(struct op_differences *op, size_t i) {
 static const struct scan_position *find_shortest(struct op_differences *op) {
     const struct scan_position *to = NULL;
     for (size_t i = 0; i < (size_t)op->count * LISTS; i++) {
-        const struct list *list = list_at(op, i);
+        const struct difference_list *list = list_at(op, i);
         if (list->is_there && (to == NULL || scan_position_compare(&list->to, to) < 0)) {
             to = &list->to;
         }
@@ -170,10 +170,10 @@ static const struct scan_position *find_shortest(struct op_differences *op) {
 }
 
 /* The list whose entry comes first; NULL: none has one. */
-static const struct list *find_first(struct op_differences *op) {
-    const struct list *first = NULL;
+static const struct difference_list *find_first(struct op_differences *op) {
+    const struct difference_list *first = NULL;
     for (size_t i = 0; i < (size_t)op->count * LISTS; i++) {
-        const struct list *list = list_at(op, i);
+        const struct difference_list *list = list_at(op, i);
         if (list->has_entry && (first == NULL || key_order(list->slot, list->entry.key, first->slot,
                                                            first->entry.key) < 0)) {
             first = list;
@@ -182,24 +182,24 @@ static const struct list *find_first(struct op_differences *op) {
     return first;
 }
 
-static bool is_at(const struct list *list, struct resp_slice key) {
+static bool is_at(const struct difference_list *list, struct resp_slice key) {
     return list->has_entry && resp_slice_equal(list->entry.key, key);
 }
 
 /* Moves all lists behind the entry of `first`. True if one of them has something else of its key,
  * or a home replica that counts has nothing. */
 static bool pass_key(const struct coordinator *co, struct op_differences *op,
-                     const struct list *first) {
+                     const struct difference_list *first) {
     const struct scan_entry entry = first->entry;
     uint16_t homes[PREFLIST_MAX_N];
     const size_t home_count = placement_homes(co->placement, partition_of(co, first->slot), homes);
     bool differs = false;
     for (size_t i = 0; i < home_count; i++) {
-        const struct list *rows = rows_of(op, homes[i]);
+        const struct difference_list *rows = rows_of(op, homes[i]);
         differs |= rows != NULL && !is_at(rows, entry.key);
     }
     for (size_t i = 0; i < (size_t)op->count * LISTS; i++) {
-        struct list *list = list_at(op, i);
+        struct difference_list *list = list_at(op, i);
         if (is_at(list, entry.key)) {
             differs |= !resp_slice_equal(list->entry.object, entry.object);
             advance_list(co, list);
@@ -210,7 +210,7 @@ static bool pass_key(const struct coordinator *co, struct op_differences *op,
 
 static enum rd_err compare(const struct coordinator *co, struct op_differences *op,
                            const struct scan_position *to, struct buf *keys) {
-    const struct list *first = NULL;
+    const struct difference_list *first = NULL;
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < (size_t)op->count * LISTS; i++) {
         advance_list(co, list_at(op, i));
@@ -398,7 +398,7 @@ void op_differences_listed(struct coordinator *co, struct request *request,
     const bool is_good = is_sound(co, op, answer);
     if (is_good) {
         op->sources[answer->member].lists[op->stage] =
-            (struct list){.is_there = true, .to = answer->to, .page = answer->page};
+            (struct difference_list){.is_there = true, .to = answer->to, .page = answer->page};
         answer->to = (struct scan_position){0};
         answer->page = (struct buf){0};
     }

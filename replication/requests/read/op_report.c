@@ -30,7 +30,7 @@ static void finish(struct coordinator *co, struct request *request) {
 }
 
 bool op_report_ask(struct coordinator *co, struct request *request, uint16_t member, bool home,
-                   const struct tally *tally) {
+                   const struct read_tally *tally) {
     if (member == MEMBER_SELF) {
         struct asker asker = request_asker(request, 0);
         return replica_read(home ? co->replica : co->hints, request->key, &asker) == RD_OK;

@@ -12,7 +12,7 @@ void op_report_start(struct coordinator *co, struct request *request,
 /* Asks `member` what it holds of the key of any request: as a home, or else as a hint. True if an
  * answer may come. */
 bool op_report_ask(struct coordinator *co, struct request *request, uint16_t member, bool home,
-                   const struct tally *tally);
+                   const struct read_tally *tally);
 
 /* A replica has answered. */
 void op_report_answer(struct coordinator *co, struct request *request,

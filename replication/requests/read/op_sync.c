@@ -24,7 +24,7 @@ struct sync_member {
 };
 
 struct op_sync {
-    struct tally tally;
+    struct read_tally tally;
     struct acknowledged write;
     struct wait_question wait;
     uint64_t stage_us; /* when the stage began */
@@ -140,7 +140,7 @@ static void advance(struct coordinator *co, struct request *request) {
 void op_sync_start(struct coordinator *co, struct request *request,
                    const struct client_request *client) {
     uint16_t list[RING_MAX_MEMBERS];
-    struct tally tally = {0};
+    struct read_tally tally = {0};
     size_t home_count;
     size_t count = tally_list(&tally, co, request, client->copies, list, &home_count);
     struct op_sync *op = calloc(1, sizeof *op + count * sizeof *op->members);

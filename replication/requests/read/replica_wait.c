@@ -25,7 +25,7 @@ enum subject {
 
 enum question_state { QUESTION_FREE, QUESTION_READY, QUESTION_ASKED, QUESTION_PAUSED };
 
-struct question {
+struct key_question {
     enum question_state state;
     enum subject subject;
     struct resp_slice key;
@@ -40,7 +40,7 @@ struct replica_wait {
     struct written written;
     struct replica_wait_conf conf;
     uint32_t wanted; /* conf.copies, if there are so many home replicas */
-    struct question *questions;
+    struct key_question *questions;
     uint32_t question_count, load, open, ready;
     size_t listed_at;
     bool has_few, is_stopped;
@@ -102,7 +102,7 @@ static bool is_worth_asking(const struct replica_wait *wait, const struct writte
 /* ---- questions ------------------------------------------------------------------------------- */
 
 /* False: the window is full, or there is no memory. */
-static bool add_question(struct replica_wait *wait, const struct question *question) {
+static bool add_question(struct replica_wait *wait, const struct key_question *question) {
     uint32_t i = 0;
     if (wait->load >= WINDOW) {
         return false;
@@ -111,7 +111,7 @@ static bool add_question(struct replica_wait *wait, const struct question *quest
         i++;
     }
     if (i == wait->question_count) {
-        struct question *grown = realloc(wait->questions, (i + 1) * sizeof *grown);
+        struct key_question *grown = realloc(wait->questions, (i + 1) * sizeof *grown);
         if (grown == NULL) {
             return false;
         }
@@ -126,11 +126,11 @@ static bool add_question(struct replica_wait *wait, const struct question *quest
     return true;
 }
 
-static void end_question(struct replica_wait *wait, struct question *question) {
+static void end_question(struct replica_wait *wait, struct key_question *question) {
     wait->load -= question->weight;
     wait->found_open -= question->subject == ABOUT_FOUND;
     object_free(&question->goal);
-    *question = (struct question){0};
+    *question = (struct key_question){0};
 }
 
 /* If no key was written the empty one is asked about: that still tells who is there, and syncs. */
@@ -142,7 +142,7 @@ static struct resp_slice last_key(const struct written *written) {
 
 static bool add_last(struct replica_wait *wait) {
     struct written *written = &wait->written;
-    struct question question = {.subject = ABOUT_LAST, .key = last_key(written), .weight = 1};
+    struct key_question question = {.subject = ABOUT_LAST, .key = last_key(written), .weight = 1};
     struct written_key *key = written_find(written, question.key);
     if (key != NULL) {
         question.known = &key->state;
@@ -156,10 +156,10 @@ static void add_listed(struct replica_wait *wait) {
     const struct written_key *last = written_find(&wait->written, last_key(&wait->written));
     struct written_key *key = NULL;
     for (size_t at = wait->listed_at; (key = written_next(&wait->written, &at)) != NULL;) {
-        const struct question question = {.subject = ABOUT_LISTED,
-                                          .key = {key->bytes, key->len},
-                                          .known = &key->state,
-                                          .weight = 1 + key->value_bytes / WEIGHT_BYTES};
+        const struct key_question question = {.subject = ABOUT_LISTED,
+                                              .key = {key->bytes, key->len},
+                                              .known = &key->state,
+                                              .weight = 1 + key->value_bytes / WEIGHT_BYTES};
         const bool asks =
             wait->has_few ? is_worth_asking(wait, &key->state) : !is_enough(wait, &key->state);
         if (asks && key != last && !add_question(wait, &question)) {
@@ -172,7 +172,7 @@ static void add_listed(struct replica_wait *wait) {
 /* ---- the walk over the rest ------------------------------------------------------------------ */
 
 static void add_found(struct replica_wait *wait) {
-    struct question question = {
+    struct key_question question = {
         .subject = ABOUT_FOUND, .known = &wait->written.rest, .weight = FOUND_WEIGHT};
     for (size_t at = wait->found_at; client_reply_next_key(&wait->page->keys, &at, &question.key) &&
                                      add_question(wait, &question);) {
@@ -215,7 +215,7 @@ static void walk_on(struct replica_wait *wait) {
                                               .database = written->rest_database,
                                               .counts = {UINT8_MAX, UINT8_MAX, UINT8_MAX}};
     }
-    const struct question page = {.subject = ABOUT_PAGE, .known = &written->rest, .weight = 1};
+    const struct key_question page = {.subject = ABOUT_PAGE, .known = &written->rest, .weight = 1};
     wait->has_page = add_question(wait, &page);
 }
 
@@ -226,7 +226,7 @@ static uint64_t age_us(uint64_t since_us, uint64_t now_us) {
 }
 
 static struct client_request describe(const struct replica_wait *wait,
-                                      const struct question *question, uint64_t now_us) {
+                                      const struct key_question *question, uint64_t now_us) {
     const struct written *written = &wait->written;
     const struct written_state *known = question->known;
     const bool is_last = question->subject == ABOUT_LAST;
@@ -273,7 +273,7 @@ bool replica_wait_next(struct replica_wait *wait, uint64_t now_us, struct client
         add_questions(wait);
     }
     for (uint32_t i = 0; i < wait->question_count && wait->ready > 0; i++) {
-        struct question *question = &wait->questions[i];
+        struct key_question *question = &wait->questions[i];
         if (question->state != QUESTION_READY) {
             continue;
         }
@@ -303,7 +303,7 @@ static void take_page(struct replica_wait *wait, struct client_reply *reply) {
 }
 
 /* Returns whether the question is settled. */
-static bool take_counts(struct replica_wait *wait, struct question *question,
+static bool take_counts(struct replica_wait *wait, struct key_question *question,
                         struct client_reply *reply) {
     const uint8_t number = (uint8_t)least(reply->number, UINT8_MAX);
     const struct copy_counts counts = {(uint8_t)least(reply->wait.near, number), number,
@@ -335,7 +335,7 @@ static bool take_counts(struct replica_wait *wait, struct question *question,
 void replica_wait_answer(struct replica_wait *wait, uint32_t part, struct client_reply *reply,
                          uint64_t now_us) {
     assert(part < wait->question_count && wait->questions[part].state == QUESTION_ASKED);
-    struct question *question = &wait->questions[part];
+    struct key_question *question = &wait->questions[part];
     wait->open--;
     if (reply->err == RD_ETOOBIG && question->by_digest) {
         question->by_digest = digest_tries_again(&question->tries, now_us);
@@ -355,7 +355,7 @@ void replica_wait_answer(struct replica_wait *wait, uint32_t part, struct client
 
 void replica_wait_again(struct replica_wait *wait) {
     for (uint32_t i = 0; i < wait->question_count; i++) {
-        struct question *question = &wait->questions[i];
+        struct key_question *question = &wait->questions[i];
         if (question->state == QUESTION_PAUSED) {
             question->state = QUESTION_READY;
             question->by_digest = true;

@@ -3,15 +3,16 @@
 
 #include "replication/values/object_elements.h"
 
-void tally_begin(struct tally *tally, const struct client_request *client) {
+void tally_begin(struct read_tally *tally, const struct client_request *client) {
     tally->by_digest = client->by_digest;
     if (client->goal != NULL) {
         (void)object_copy(client->goal, &tally->goal);
     }
 }
 
-size_t tally_list(struct tally *tally, const struct coordinator *co, const struct request *request,
-                  uint32_t copies, uint16_t *out, size_t *home_count) {
+size_t tally_list(struct read_tally *tally, const struct coordinator *co,
+                  const struct request *request, uint32_t copies, uint16_t *out,
+                  size_t *home_count) {
     uint16_t near[RING_MAX_MEMBERS];
     const size_t near_count =
         placement_list(co->placement, request->partition, near, RING_MAX_MEMBERS);
@@ -38,7 +39,7 @@ size_t tally_list(struct tally *tally, const struct coordinator *co, const struc
     return count;
 }
 
-bool tally_count(struct tally *tally, const struct read_answer *answer, bool is_own,
+bool tally_count(struct read_tally *tally, const struct read_answer *answer, bool is_own,
                  struct holding *out) {
     *out = (struct holding){0};
     if (tally->by_digest && answer->withheld != 0) {
@@ -65,11 +66,11 @@ bool tally_count(struct tally *tally, const struct read_answer *answer, bool is_
     return true;
 }
 
-uint64_t tally_digest(const struct tally *tally) {
+uint64_t tally_digest(const struct read_tally *tally) {
     return tally->withheld != 0 ? tally->withheld : object_digest(&tally->merged);
 }
 
-void tally_give_goal(struct tally *tally, struct client_reply *reply) {
+void tally_give_goal(struct read_tally *tally, struct client_reply *reply) {
     if (tally->withheld == 0) {
         reply->object = tally->merged;
         tally->merged = (struct object){0};
@@ -113,7 +114,7 @@ bool tally_is_certain(const struct coordinator *co, const struct acknowledged *w
            silence->homes + silence->others < least(write->w, silence->home_count);
 }
 
-void tally_free(struct tally *tally) {
+void tally_free(struct read_tally *tally) {
     object_free(&tally->merged);
     object_free(&tally->goal);
 }

@@ -11,25 +11,26 @@
 #include "replication/requests/common/coordinator.h"
 
 /* Begins a zeroed tally. If there is no memory to copy the client's goal, it has none. */
-void tally_begin(struct tally *tally, const struct client_request *client);
+void tally_begin(struct read_tally *tally, const struct client_request *client);
 
 /* Writes whom to ask to `out` (room for RING_MAX_MEMBERS), and returns how many: `*home_count` home
  * replicas, then the fallback replicas. `copies`: as in struct client_request. */
-size_t tally_list(struct tally *tally, const struct coordinator *co, const struct request *request,
-                  uint32_t copies, uint16_t *out, size_t *home_count);
+size_t tally_list(struct read_tally *tally, const struct coordinator *co,
+                  const struct request *request, uint32_t copies, uint16_t *out,
+                  size_t *home_count);
 
 /* Counts an answer, and writes to `*out` what that replica holds. `is_own`: it is this node's, as a
  * home replica. False: the answer is an error, or there was no memory for it. */
-bool tally_count(struct tally *tally, const struct read_answer *answer, bool is_own,
+bool tally_count(struct read_tally *tally, const struct read_answer *answer, bool is_own,
                  struct holding *out);
 
 /* True if an object was too large to send, and another replica holds something else. */
-static inline bool tally_cannot_compare(const struct tally *tally) {
+static inline bool tally_cannot_compare(const struct read_tally *tally) {
     return tally->withheld != 0 && tally->is_mixed;
 }
 
 /* The digest of all that the answers hold together. It takes a pass over the object. */
-uint64_t tally_digest(const struct tally *tally);
+uint64_t tally_digest(const struct read_tally *tally);
 
 /* True if such a replica is current. `all`: the tally's digest. */
 static inline bool holding_is_current(const struct holding *holding, uint64_t all) {
@@ -38,7 +39,7 @@ static inline bool holding_is_current(const struct holding *holding, uint64_t al
 
 /* Moves the merged object into `reply`, as the goal of the next question, unless an object was
  * withheld. */
-void tally_give_goal(struct tally *tally, struct client_reply *reply);
+void tally_give_goal(struct read_tally *tally, struct client_reply *reply);
 
 /* On which replicas the acknowledgement of a write rests. */
 struct acknowledged {
@@ -68,6 +69,6 @@ bool tally_is_certain(const struct coordinator *co, const struct acknowledged *w
                       const struct silence *silence);
 
 /* Frees what it owns. */
-void tally_free(struct tally *tally);
+void tally_free(struct read_tally *tally);
 
 #endif

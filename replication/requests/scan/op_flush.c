@@ -116,7 +116,7 @@ enum rd_err op_flush_add(struct coordinator *co, struct request *request, struct
 /* Lists the homes of the item's key; false if too few of them can be reached. */
 static bool find_homes(struct coordinator *co, struct request *request, struct flush_item *item) {
     uint16_t slot = slot_of_key(co->core->conf.partitioner, item->key->bytes, item->key->len);
-    uint32_t reachable = 0, w = request->order.w;
+    uint32_t reachable = 0, w = request->args.w;
     item->home_count =
         (uint8_t)placement_quorum(co->placement, slot_partition(slot, co->core->conf.partitions),
                                   request->scan.is_strict, item->homes);

@@ -114,7 +114,7 @@ void op_scan_start(struct coordinator *co, struct request *request,
                    const struct client_request *client) {
     struct op_scan *op = &request->scan;
     uint64_t slot = client->cursor >> SCAN_PLACE_BITS;
-    request->order.w = client->w != 0 ? client->w : co->core->conf.w;
+    request->args.w = client->w != 0 ? client->w : co->core->conf.w;
     op->flush = client->op == CLIENT_FLUSH;
     op->exact = op->flush || client->exact;
     op->r = client->r != 0 ? client->r : co->core->conf.r;

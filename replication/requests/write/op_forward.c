@@ -20,12 +20,12 @@ static struct resp_slice blob_slice(const struct blob *blob) {
 }
 
 /* The value, or what makes it. */
-static struct blob *carried(const struct write_order *order) {
+static struct blob *carried(const struct write_args *order) {
     return order->rmw != NULL ? order->rmw : order->value;
 }
 
 static void make_message(const struct request *request, struct wire_msg *msg) {
-    const struct write_order *order = &request->order;
+    const struct write_args *order = &request->args;
     *msg = (struct wire_msg){.kind = WIRE_FORWARD};
     msg->forward.id = request_id(request);
     msg->forward.r = order->r;
@@ -47,7 +47,7 @@ static void make_message(const struct request *request, struct wire_msg *msg) {
 }
 
 static bool disk_will_do(const struct coordinator *co, const struct request *request) {
-    return co->core->store_err == RD_OK || request->order.only_reads;
+    return co->core->store_err == RD_OK || request->args.only_reads;
 }
 
 /* True if this node may coordinate the write itself: as a fallback, or since it has become a home
@@ -56,7 +56,7 @@ static bool may_coordinate(const struct coordinator *co, const struct request *r
                            const uint16_t *homes, size_t count) {
     for (size_t i = 0; i < count; i++)
         if (homes[i] == MEMBER_SELF)
-            return !request->order.is_command && co->core->store_err == RD_OK;
+            return !request->args.is_command && co->core->store_err == RD_OK;
     return coordinator_uses_fallbacks(co) && disk_will_do(co, request);
 }
 
@@ -70,7 +70,7 @@ static void begin_here(struct coordinator *co, struct request *request, uint32_t
 /* No healthy home takes it: the node that was asked does, as a fallback. */
 static void stand_in(struct coordinator *co, struct request *request, const uint16_t *homes,
                      size_t count) {
-    if (request->order.is_command) {
+    if (request->args.is_command) {
         uint32_t passed = 0;
         for (size_t i = 0; i < count; i++)
             if (peers_healthy(co->peers, homes[i]) || was_tried(&request->forward, homes[i]))
@@ -86,7 +86,7 @@ static void stand_in(struct coordinator *co, struct request *request, const uint
 /* True if a command is computed here. One that only reads goes where the writes go. */
 static bool is_for_here(const struct coordinator *co, const struct request *request,
                         uint16_t home) {
-    return home == MEMBER_SELF && request->order.is_command && co->core->store_err == RD_OK;
+    return home == MEMBER_SELF && request->args.is_command && co->core->store_err == RD_OK;
 }
 
 /* Sends it to `member` as `msg` says; says whether it could. */
@@ -95,7 +95,7 @@ static bool hand_to(struct coordinator *co, struct request *request, uint16_t me
     struct op_forward *op = &request->forward;
     assert(member != MEMBER_SELF);
     if (op->tried_count == FORWARD_MAX_TRIES || was_tried(op, member) ||
-        !peers_say_around(co->peers, member, msg, carried(&request->order)))
+        !peers_say_around(co->peers, member, msg, carried(&request->args)))
         return false;
     coordinator_carries(co, member, msg->forward.value.len);
     op->checking = false;
@@ -112,7 +112,7 @@ static bool hand_to(struct coordinator *co, struct request *request, uint16_t me
  * back from them. A command keeps the order, so that all run at one place. */
 static void quickest_first(const struct coordinator *co, const struct request *request,
                            uint16_t *homes, size_t count) {
-    for (size_t i = 1; !request->order.is_command && i < count; i++) {
+    for (size_t i = 1; !request->args.is_command && i < count; i++) {
         uint16_t home = homes[i];
         uint32_t slowness = peers_slowness(co->peers, home);
         size_t at = i;
@@ -135,7 +135,7 @@ static bool try_fallbacks(struct coordinator *co, struct request *request, struc
 
 /* True if a home that could take it, and has not answered lately, is worth waiting for before the next one gets a command. */
 static bool keeps_order(const struct coordinator *co, const struct request *request) {
-    return request->order.is_command && !coordinator_waited(co, request->forward.began_us, 4);
+    return request->args.is_command && !coordinator_waited(co, request->forward.began_us, 4);
 }
 
 static bool may_take(const struct coordinator *co, const struct request *request, uint16_t home) {
@@ -191,7 +191,7 @@ static bool try_anyone(struct coordinator *co, struct request *request, const ui
         if (homes[i] != MEMBER_SELF && hand_to(co, request, homes[i], msg))
             return true;
     for (size_t i = 0; i < count; i++)
-        if (homes[i] == MEMBER_SELF && request->order.is_command && disk_will_do(co, request)) {
+        if (homes[i] == MEMBER_SELF && request->args.is_command && disk_will_do(co, request)) {
             begin_here(co, request, 0);
             return true;
         }
@@ -204,14 +204,14 @@ static bool try_next(struct coordinator *co, struct request *request) {
     struct wire_msg msg;
     uint16_t homes[PREFLIST_MAX_N];
     size_t count = coordinator_homes(co, request, homes);
-    if (request->order.rmw != NULL && mirror_is_closing(co->mirror, request->partition)) {
+    if (request->args.rmw != NULL && mirror_is_closing(co->mirror, request->partition)) {
         request->forward.checking = co->checking = true; /* until somebody else is its home */
         return true;
     }
     make_message(request, &msg);
     bool fallback = may_coordinate(co, request, homes, count);
     /* A fallback replica cannot read the nodes of a collection; a home with a full disk can. */
-    if (fallback && request->order.only_reads && request->forward.tried_count + 1u >= count)
+    if (fallback && request->args.only_reads && request->forward.tried_count + 1u >= count)
         msg.forward.flags |= WIRE_FORWARD_LAST_READ;
     quickest_first(co, request, homes, count);
     disk_space_sort(co, request, homes, count);
@@ -307,7 +307,7 @@ void op_forward_delay(struct request *request, uint16_t member, uint64_t more_ms
 /* The home that has the request will not answer. A read is given to the next one, unless it is so
  * heavy that it may have silenced this one. */
 static void give_up_on_home(struct coordinator *co, struct request *request, const char *why) {
-    if (request->order.only_reads && request->more_ms == 0 && try_next(co, request))
+    if (request->args.only_reads && request->more_ms == 0 && try_next(co, request))
         return;
     co->core->stats.quorum_failures_write++;
     coordinator_fail(co, request, RD_EUNKNOWN, "%s: it may have been written", why);

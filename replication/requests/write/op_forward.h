@@ -23,7 +23,7 @@
 
 #include "replication/requests/common/coordinator.h"
 
-/* Starts, with request->order filled. May end the request at once. */
+/* Starts, with request->args filled. May end the request at once. */
 void op_forward_start(struct coordinator *co, struct request *request);
 
 /* The same for a command without an owner (owner/route.h), which began at `started_us`. It goes to

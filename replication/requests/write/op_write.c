@@ -24,7 +24,7 @@ void op_write_release(struct request *request) {
 }
 
 static bool is_blind(const struct request *request) {
-    return !request->order.with_context && !request->write.is_made;
+    return !request->args.with_context && !request->write.is_made;
 }
 
 static void load(struct coordinator *co, struct request *request, enum write_state state) {
@@ -41,11 +41,11 @@ static void load(struct coordinator *co, struct request *request, enum write_sta
 static bool open_write(struct coordinator *co, struct request *request) {
     struct op_write *op = &request->write;
     uint32_t reachable = write_targets_reachable(co, request->partition, false),
-             w = request->order.w;
+             w = request->args.w;
     write_targets_start(co, request);
     if (w > op->to.home_count)
         w = op->to.home_count;
-    request->order.w = w;
+    request->args.w = w;
     if (reachable < w || w == 0) { /* 0: by what peers say nobody has a place any more */
         co->core->stats.quorum_failures_write++;
         coordinator_fail(co, request, op->sent ? RD_EUNKNOWN : RD_ENOQUORUM,
@@ -176,7 +176,7 @@ void op_write_caught_up(struct coordinator *co, struct request *request, uint16_
     }
     assert(op->catching_up > 0);
     op->catching_up--;
-    if (version_covers(&op->seen.version, &request->order.context.dot))
+    if (version_covers(&op->seen.version, &request->args.context.dot))
         load(co, request, WRITE_RELOADING);
     else if (op->catching_up == 0)
         give_up_catching(co, request);
@@ -190,7 +190,7 @@ static void remember(struct coordinator *co, const struct request *request,
                      const struct replica_entry *entry) {
     struct core *core = co->core;
     const struct object *held = replica_held(entry);
-    const struct context *context = &request->order.context;
+    const struct context *context = &request->args.context;
     bool lone = context->has_dot && context->dot.actor.incarnation == core->actors.incarnation &&
                 version_get(&held->version, &context->dot.actor) < context->dot.counter;
     if (request->write.standing_in)
@@ -205,7 +205,7 @@ static void remember(struct coordinator *co, const struct request *request,
 static bool is_overtaken(const struct coordinator *co, const struct request *request,
                          const struct object *object) {
     const struct dot *dot = &request->write.dot;
-    if (request->order.value == NULL || co->core->conf.conflict_resolution != CONFLICT_SIBLINGS)
+    if (request->args.value == NULL || co->core->conf.conflict_resolution != CONFLICT_SIBLINGS)
         return false;
     return version_covers(&object->version, dot) && !object_has_dot(object, dot);
 }
@@ -248,7 +248,7 @@ static bool is_newest_value(const struct coordinator *co, const struct request *
                             const struct object *known) {
     const struct sibling *siblings = known->siblings;
     const struct dot *dot = &request->write.dot;
-    return request->order.value != NULL && !request->write.standing_in &&
+    return request->args.value != NULL && !request->write.standing_in &&
            dot->actor.incarnation == co->core->actors.incarnation &&
            version_get(&known->version, &dot->actor) == dot->counter &&
            co->core->conf.conflict_resolution == CONFLICT_SIBLINGS && known->count > 0 &&
@@ -274,7 +274,7 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
                              const struct replica_entry *entry, uint64_t newest,
                              struct object *next) {
     struct op_write *op = &request->write;
-    const struct write_order *order = &request->order;
+    const struct write_args *order = &request->args;
     bool blind = is_blind(request) || RD_PLANTED(co->core, CONTEXT_IGNORED);
     struct change change = {.value = order->value,
                             .expires_ms = order->expires_ms,
@@ -300,9 +300,9 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
 static enum rd_err seal_context(const struct coordinator *co, struct request *request,
                                 const struct object *next) {
     struct op_write *op = &request->write;
-    const struct dot *dot = request->order.value == NULL ? NULL : &op->dot;
+    const struct dot *dot = request->args.value == NULL ? NULL : &op->dot;
     struct context after = {0};
-    enum rd_err err = object_context_after(next, &request->order.context, dot, &after);
+    enum rd_err err = object_context_after(next, &request->args.context, dot, &after);
     if (err == RD_OK && after.has_dot && RD_PLANTED(co->core, LONE_DOT_JOINED)) {
         err = version_advance(&after.version, &after.dot);
         after.has_dot = false;
@@ -405,7 +405,7 @@ enum rd_err op_write_store(struct coordinator *co, struct request *request,
         return replica_replace(co->replica, entry, next,
                                object_has_nodes(next) ? NULL : own_row(co, request), &asker);
     write_targets_own(co, request, &owed);
-    bool adds = request->order.value != NULL || op->is_made;
+    bool adds = request->args.value != NULL || op->is_made;
     if (adds && op->dot.counter > 0 && version_get(&next->version, &op->dot.actor) > 0) {
         owed.has_own = true;
         owed.own = op->dot.actor;
@@ -417,13 +417,13 @@ enum rd_err op_write_store(struct coordinator *co, struct request *request,
 
 static void open_round(const struct coordinator *co, struct request *request) {
     struct op_write *op = &request->write;
-    uint32_t fewer = RD_PLANTED(co->core, WRONG_QUORUM_COUNT) && request->order.w > 1;
+    uint32_t fewer = RD_PLANTED(co->core, WRONG_QUORUM_COUNT) && request->args.w > 1;
     op->round++;
     assert(op->round < WRITE_ROUND_MUST); /* what is above says something else on the wire */
     op->state = WRITE_WRITING;
     op->stored = false;
     op->heard |= write_targets_good_homes(request);
-    quorum_init(&op->quorum, request->order.w - fewer);
+    quorum_init(&op->quorum, request->args.w - fewer);
 }
 
 /* True if the write would make one more copy where too many share a place already. What another replica has is taken all the same. */
@@ -484,7 +484,7 @@ static bool knows_past(const struct coordinator *co, const struct request *reque
                        struct replica_past *past) {
     const struct resp_slice key = {request->key->bytes, request->key->len};
     bool replaces_all =
-        is_blind(request) && request->order.value != NULL && !request->write.standing_in;
+        is_blind(request) && request->args.value != NULL && !request->write.standing_in;
     return replaces_all && replica_past(co->replica, key, request->hash_slot, past);
 }
 
@@ -540,7 +540,7 @@ static bool awaits_barrier(struct coordinator *co, struct request *request,
                            const struct replica_entry *entry) {
     struct op_write *op = &request->write;
     struct object known = {0};
-    if (op->round == 0 || request->order.value == NULL || op->standing_in ||
+    if (op->round == 0 || request->args.value == NULL || op->standing_in ||
         op->barrier == WRITE_BARRIER_FAILED ||
         coordinator_waited(co, request->started_us, BARRIER_SHARE))
         return false;
@@ -579,7 +579,7 @@ void op_write_loaded(struct coordinator *co, struct request *request, enum rd_er
         op_write_expired(co, request);
         return;
     }
-    const struct context *context = &request->order.context;
+    const struct context *context = &request->args.context;
     if (op->state == WRITE_LOADING && context->has_dot &&
         !version_covers(&replica_held(entry)->version, &context->dot)) {
         if (!catch_up(co, request))
@@ -609,7 +609,7 @@ static void reply(struct coordinator *co, struct request *request) {
     assert(op->state == WRITE_WRITING && op->stored);
     uint32_t stand_ins = quorum_stand_ins(&op->quorum);
     co->core->stats.stand_ins += stand_ins;
-    if (request->from.kind == FROM_CLIENT && !request->order.with_context && !op->existed &&
+    if (request->from.kind == FROM_CLIENT && !request->args.with_context && !op->existed &&
         stand_ins == 0) {
         coordinator_say_stored(co, request);
         close_if_complete(co, request);
@@ -632,7 +632,7 @@ static void fail_unknown(struct coordinator *co, struct request *request) {
     coordinator_fail(co, request, RD_EUNKNOWN,
                      "%u of %u replicas acknowledged, %u are needed: the write may have happened "
                      "or may still spread",
-                     quorum_counted(&op->quorum), op->to.home_count, request->order.w);
+                     quorum_counted(&op->quorum), op->to.home_count, request->args.w);
 }
 
 /* True if no replica that has acknowledged the round kept anything that it did not cover. */
@@ -678,7 +678,7 @@ enum rd_err op_write_open_made(struct coordinator *co, const struct requester *f
     op->encoded = blob_ref(write->row);
     op->delta = blob_ref(write->delta);
     write_targets_start(co, request);
-    request->order.w = (uint32_t)least(write->w, op->to.home_count);
+    request->args.w = (uint32_t)least(write->w, op->to.home_count);
     open_round(co, request);
     write_targets_plan(co, request);
     return RD_OK;
@@ -697,7 +697,7 @@ static bool may_be_older(const struct request *request, const struct write_targe
     const struct op_write *op = &request->write;
     ptrdiff_t at = target - op->to.all;
     return op->round == 1 || (at < op->to.home_count && (op->heard >> at & 1) == 0 &&
-                              (uint32_t)__builtin_popcount(op->heard) < request->order.w);
+                              (uint32_t)__builtin_popcount(op->heard) < request->args.w);
 }
 
 /* Takes in what a replica kept beside the round: the object as it is now, and what it knew of when it merged the write. */
@@ -822,13 +822,13 @@ void op_write_expired(struct coordinator *co, struct request *request) {
 void op_write_check(const struct request *request) {
     const struct op_write *op = &request->write;
     write_targets_check(request);
-    assert(request->order.w >= 1 && request->order.w <= op->to.home_count);
+    assert(request->args.w >= 1 && request->args.w <= op->to.home_count);
     assert(op->heard >> op->to.home_count == 0);
     assert(op->state != WRITE_CATCHING_UP || op->catching_up > 0); /* else it waits for nobody */
     assert(op->state != WRITE_WRITING || (op->round > 0 && op->encoded != NULL));
     assert(op->listed == 0 || op->listed >= op->to.home_count);
     assert(op->barrier != WRITE_BARRIER_AWAITED || op->state == WRITE_RELOADING);
     assert(!op->stored || op->round > 0);
-    assert(!op->existed || request->order.value == NULL); /* only a deletion asks for that */
+    assert(!op->existed || request->args.value == NULL); /* only a deletion asks for that */
     assert(!request->replied || (op->state == WRITE_WRITING && op->stored));
 }

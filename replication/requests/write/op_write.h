@@ -31,7 +31,7 @@
 
 #include "replication/requests/common/coordinator.h"
 
-/* Starts the write for a request just opened, with request->order filled. May end it at once. */
+/* Starts the write for a request just opened, with request->args filled. May end it at once. */
 void op_write_start(struct coordinator *co, struct request *request);
 
 /* Its barrier has ended. `found`: what a majority has held since, borrowed; NULL: it has failed. */

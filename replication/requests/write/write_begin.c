@@ -37,39 +37,39 @@ enum rd_err write_open_context(const struct coordinator *co, struct resp_slice s
 
 /* Fills a zeroed order from what a client or a peer gave; on an error, too, it is to be freed. */
 static enum rd_err fill_order(const struct coordinator *co, const struct client_request *client,
-                              const struct blob *key, struct write_order *order) {
-    order->with_context = client->with_context;
-    order->expires_ms = client->expires_ms;
-    order->level = client->level;
-    order->w = client->w != 0 ? client->w : co->core->conf.w;
+                              const struct blob *key, struct write_args *args) {
+    args->with_context = client->with_context;
+    args->expires_ms = client->expires_ms;
+    args->level = client->level;
+    args->w = client->w != 0 ? client->w : co->core->conf.w;
     if (client->with_context && client->context != NULL) {
         enum rd_err err = write_open_context(
             co, (struct resp_slice){(const uint8_t *)client->context, client->context_len}, key,
-            &order->context);
+            &args->context);
         if (err == RD_OK)
-            err = blob_new(client->context, client->context_len, &order->token);
+            err = blob_new(client->context, client->context_len, &args->token);
         if (err != RD_OK)
             return err;
     }
-    order->value = blob_ref(client->value);
+    args->value = blob_ref(client->value);
     return RD_OK;
 }
 
-/* Opens a request with its order. NULL: that failed, and the requester has been answered. */
+/* Opens a request with its arguments. NULL: that failed, and the requester has been answered. */
 static struct request *open_request(struct coordinator *co, const struct requester *from,
                                     const struct client_request *client, struct blob *key,
                                     uint16_t slot) {
     struct request *request;
-    struct write_order order = {0};
-    enum rd_err err = fill_order(co, client, key, &order);
+    struct write_args args = {0};
+    enum rd_err err = fill_order(co, client, key, &args);
     if (err == RD_OK)
         err = coordinator_open_at(co, REQUEST_PARKED, from, key, slot, &request);
     if (err != RD_OK) {
-        write_order_free(&order);
+        write_args_free(&args);
         coordinator_turn_away(co, from, err, rd_err_text(err));
         return NULL;
     }
-    request->order = order;
+    request->args = args;
     if (client->value != NULL)
         coordinator_carries(co, from->kind == FROM_PEER ? from->member : MEMBER_SELF,
                             client->value->len);
@@ -79,7 +79,7 @@ static struct request *open_request(struct coordinator *co, const struct request
 /* True if another home replica has the space for a write that this one has not. */
 static bool fits_elsewhere(const struct coordinator *co, const struct request *request) {
     return request->from.kind == FROM_CLIENT &&
-           disk_space_is_elsewhere(co, request->partition, request->order.w);
+           disk_space_is_elsewhere(co, request->partition, request->args.w);
 }
 
 /* True if this node is to coordinate the write: it is a home whose disk takes writes. Else the
@@ -87,7 +87,7 @@ static bool fits_elsewhere(const struct coordinator *co, const struct request *r
 static bool stays_here(struct coordinator *co, struct request *request) {
     char why[BIRTH_WHY_BYTES];
     assert(co->birth->state == BIRTH_BORN && request->kind == REQUEST_PARKED);
-    if (!birth_use_level(co->birth, request->order.level, why)) {
+    if (!birth_use_level(co->birth, request->args.level, why)) {
         coordinator_fail(co, request, RD_EOLDNODES, "%s; nothing was written", why);
         return false;
     }

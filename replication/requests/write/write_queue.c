@@ -117,7 +117,7 @@ static bool put_alone(struct coordinator *co, const struct waiting_write *write)
     return false;
 }
 
-/* The road with its middle left out, for a node that is the key's only home. False: the write needs
+/* The path with its middle left out, for a node that is the key's only home. False: the write needs
  * a request, and nothing was done. */
 static bool run_alone(struct coordinator *co, const struct waiting_write *write,
                       const struct client_request *client) {

@@ -1,4 +1,4 @@
-/* Writes on their way in: where the road of each of them begins.
+/* Writes on their way in: where the path of each of them begins.
  *
  *   a client's write --write_queue_add--a plain SET, at a home--> WAITING
  *                          |                                        | write_queue_run

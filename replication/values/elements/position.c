@@ -10,7 +10,7 @@
 #define WIDEST_STEP (INT64_C(1) << 30)
 
 /* One part of a path, and where it begins. */
-struct part {
+struct path_part {
     int64_t n;
     size_t at;
 };
@@ -38,7 +38,7 @@ static size_t put_part(uint8_t *out, int64_t n, uint64_t unique) {
 }
 
 /* Reads the part at *at and moves *at behind it; false if there is none in its only spelling. */
-static bool take_part(struct resp_slice name, size_t *at, struct part *out) {
+static bool take_part(struct resp_slice name, size_t *at, struct path_part *out) {
     if (*at >= name.len) {
         return false;
     }
@@ -63,7 +63,7 @@ static bool take_part(struct resp_slice name, size_t *at, struct part *out) {
 }
 
 /* Finds the first and the last part of a path; false if it is none. */
-static bool ends_of(struct resp_slice name, struct part *first, struct part *last) {
+static bool ends_of(struct resp_slice name, struct path_part *first, struct path_part *last) {
     size_t at = 0;
     if (!take_part(name, &at, first)) {
         return false;
@@ -78,7 +78,7 @@ static bool ends_of(struct resp_slice name, struct part *first, struct part *las
 }
 
 bool position_ok(struct resp_slice name) {
-    struct part first, last;
+    struct path_part first, last;
     return ends_of(name, &first, &last);
 }
 
@@ -95,7 +95,7 @@ static struct resp_slice follow(struct resp_slice path, size_t keep, int64_t n, 
 
 /* True if the `last` part of `path` can move by `step` towards `bound`, and leaves as much room on
  * that side. First parts stay close together, since they choose the page. `room` is overwritten. */
-static bool has_room(struct resp_slice path, struct part last, int64_t step,
+static bool has_room(struct resp_slice path, struct path_part last, int64_t step,
                      struct resp_slice bound, uint64_t unique, uint8_t *room) {
     const int64_t sign = step > 0 ? 1 : -1;
     int64_t far;
@@ -106,7 +106,7 @@ static bool has_room(struct resp_slice path, struct part last, int64_t step,
 
 size_t position_between(struct resp_slice after, struct resp_slice before, uint64_t unique,
                         uint8_t *out) {
-    struct part first_a, last_a, first_b, last_b;
+    struct path_part first_a, last_a, first_b, last_b;
     bool some_a = after.len > 0, some_b = before.len > 0;
     if ((some_a && !ends_of(after, &first_a, &last_a)) ||
         (some_b && !ends_of(before, &first_b, &last_b)) ||

@@ -12,7 +12,7 @@
 #define LOW_PERCENT 90
 #define HIGH_PERCENT 110
 
-struct tally {
+struct owner_counts {
     const struct ring_member *members; /* borrowed */
     uint64_t partitions;
     uint64_t vnodes;                   /* of all members */
@@ -20,13 +20,14 @@ struct tally {
 };
 
 /* Negative, 0 or positive as `member` has less than `percent` of its fair share, that, or more. */
-static int64_t compare_with_share(const struct tally *tally, uint16_t member, uint64_t percent) {
+static int64_t compare_with_share(const struct owner_counts *tally, uint16_t member,
+                                  uint64_t percent) {
     return (int64_t)(tally->vnodes * tally->counts[member] * 100) -
            (int64_t)(tally->partitions * tally->members[member].vnodes * percent);
 }
 
 /* True if one partition is to go from one member to the other. */
-static bool is_improvement(const struct tally *tally, uint16_t from, uint16_t to) {
+static bool is_improvement(const struct owner_counts *tally, uint16_t from, uint16_t to) {
     const uint64_t gain = (2 * (uint64_t)tally->counts[from] - 1) * tally->members[to].vnodes;
     const uint64_t cost = (2 * (uint64_t)tally->counts[to] + 1) * tally->members[from].vnodes;
     return cost < gain && (compare_with_share(tally, from, HIGH_PERCENT) > 0 ||
@@ -34,7 +35,7 @@ static bool is_improvement(const struct tally *tally, uint16_t from, uint16_t to
 }
 
 /* One pass over all partitions. Returns whether it has changed any. */
-static bool improve(struct tally *tally, const struct preflist *preflist, uint8_t *firsts) {
+static bool improve(struct owner_counts *tally, const struct preflist *preflist, uint8_t *firsts) {
     const uint32_t n = preflist_n(preflist);
     bool changed = false;
     for (uint32_t p = 0; p < tally->partitions; p++) {
@@ -54,7 +55,8 @@ static bool improve(struct tally *tally, const struct preflist *preflist, uint8_
 void first_homes_choose(const struct ring *ring, const struct preflist *preflist,
                         uint32_t partitions, uint8_t *out) {
     size_t member_count = 0;
-    struct tally tally = {.members = ring_members(ring, &member_count), .partitions = partitions};
+    struct owner_counts tally = {.members = ring_members(ring, &member_count),
+                                 .partitions = partitions};
     for (size_t m = 0; m < member_count; m++) {
         tally.vnodes += tally.members[m].vnodes;
     }

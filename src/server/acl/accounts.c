@@ -1,10 +1,10 @@
-/* The users of a node; see accounts.h. Invariant: no name ever leaves a roster, so every account
+/* The users of a node; see accounts.h. Invariant: no name ever leaves a map, so every account
  * has an entry in one of the two. */
 #include "server/acl/accounts.h"
 
 #include <stdlib.h>
 
-#include "replication/values/roster.h"
+#include "replication/values/lww_map.h"
 
 /* Where the account of that name is, or belongs. */
 static size_t place_of(const struct acl_accounts *accounts, struct resp_slice name, bool *found) {
@@ -64,7 +64,7 @@ static struct acl_account *open_account(struct acl_accounts *accounts, struct re
     return account;
 }
 
-static enum rd_err take_entry(struct acl_accounts *accounts, const struct roster_entry *entry) {
+static enum rd_err take_entry(struct acl_accounts *accounts, const struct lww_map_entry *entry) {
     struct acl_account *account = open_account(accounts, entry->name);
     if (account == NULL) {
         return RD_ENOMEM;
@@ -87,13 +87,13 @@ static enum rd_err take_entry(struct acl_accounts *accounts, const struct roster
     return err == RD_ENOMEM ? err : RD_OK;
 }
 
-static bool is_last_load(const struct roster_entry *entry) {
+static bool is_last_load(const struct lww_map_entry *entry) {
     return resp_slice_compare(entry->name, resp_slice_text(ACL_LAST_LOAD)) == 0;
 }
 
 static bool file_is_replaced(const struct acl_accounts *accounts, struct resp_slice cluster) {
-    struct roster_entry entry;
-    for (size_t at = 0; accounts->file_us != 0 && roster_next(cluster, &at, &entry);) {
+    struct lww_map_entry entry;
+    for (size_t at = 0; accounts->file_us != 0 && lww_map_next(cluster, &at, &entry);) {
         if (is_last_load(&entry)) {
             return entry.stamp > accounts->file_us;
         }
@@ -104,12 +104,12 @@ static bool file_is_replaced(const struct acl_accounts *accounts, struct resp_sl
 enum rd_err acl_accounts_follow(struct acl_accounts *accounts, struct resp_slice cluster) {
     const bool replaced = file_is_replaced(accounts, cluster);
     struct buf both = {0};
-    struct roster_entry entry;
+    struct lww_map_entry entry;
     for (size_t i = 0; i < accounts->count; i++) {
         accounts->items[i]->changed = false;
     }
-    enum rd_err err = roster_merge(resp_slice_of(&accounts->configured), cluster, &both);
-    for (size_t at = 0; err == RD_OK && roster_next(resp_slice_of(&both), &at, &entry);) {
+    enum rd_err err = lww_map_merge(resp_slice_of(&accounts->configured), cluster, &both);
+    for (size_t at = 0; err == RD_OK && lww_map_next(resp_slice_of(&both), &at, &entry);) {
         if (replaced && entry.stamp == 0) { /* only the file has it; ACL LOAD sets "default" */
             entry.text = (struct resp_slice){0};
         }
@@ -120,10 +120,10 @@ enum rd_err acl_accounts_follow(struct acl_accounts *accounts, struct resp_slice
 }
 
 enum rd_err acl_accounts_init(struct acl_accounts *accounts, const struct command_table *commands) {
-    const struct roster_entry first = {.name = resp_slice_text(ACL_DEFAULT_USER),
-                                       .text = resp_slice_text(ACL_FIRST_DEFAULT)};
+    const struct lww_map_entry first = {.name = resp_slice_text(ACL_DEFAULT_USER),
+                                        .text = resp_slice_text(ACL_FIRST_DEFAULT)};
     *accounts = (struct acl_accounts){.commands = commands};
-    enum rd_err err = roster_add(&accounts->configured, &first);
+    enum rd_err err = lww_map_add(&accounts->configured, &first);
     if (err == RD_OK) {
         err = acl_accounts_follow(accounts, (struct resp_slice){0});
     }

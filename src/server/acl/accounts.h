@@ -1,6 +1,6 @@
 /* All users that a node knows, by name.
  *
- * They come from two rosters (replication/values/roster.h) of packed users: that of the node's own
+ * They come from two maps (replication/values/lww_map.h) of packed users: that of the node's own
  * configuration, and that of the cluster, which commands have made. Where both have a name the
  * cluster's entry counts, also if it says that the user was deleted. A user of an ACL
  * file counts only if that file was written after the cluster's last ACL LOAD. */
@@ -30,7 +30,7 @@ struct acl_accounts {
     struct acl_account **items;           /* owned; in the order of their names */
     size_t count;
     struct acl_account *standard; /* the user "default" */
-    struct buf configured;        /* the roster of this node's configuration */
+    struct buf configured;        /* the map of this node's configuration */
     uint64_t file_us;             /* when its ACL file was written, in wall time; 0: it has none */
 };
 
@@ -41,7 +41,7 @@ enum rd_err acl_accounts_init(struct acl_accounts *accounts, const struct comman
 /* Frees what it owns. */
 void acl_accounts_free(struct acl_accounts *accounts);
 
-/* Brings the accounts in line with `configured` and the cluster's roster. Error: RD_ENOMEM: some
+/* Brings the accounts in line with `configured` and the cluster's map. Error: RD_ENOMEM: some
  * are not as they should be, and it is to be called again before they are relied on. */
 enum rd_err acl_accounts_follow(struct acl_accounts *accounts, struct resp_slice cluster);
 

@@ -1,10 +1,10 @@
-/* From lines "user NAME RULE..." to a roster; see listing.h. */
+/* From lines "user NAME RULE..." to a map; see listing.h. */
 #include "server/acl/listing.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "replication/values/roster.h"
+#include "replication/values/lww_map.h"
 #include "server/acl/accounts.h"
 #include "server/acl/describe.h"
 #include "server/acl/selector.h"
@@ -144,20 +144,20 @@ enum rd_err acl_listing_read(struct acl_listing *listing, const struct acl_synta
     return RD_ECONF;
 }
 
-enum rd_err acl_listing_roster(const struct acl_listing *listing, struct buf *out) {
-    const struct roster_entry first = {.name = resp_slice_text(ACL_DEFAULT_USER),
-                                       .text = resp_slice_text(ACL_FIRST_DEFAULT)};
+enum rd_err acl_listing_map(const struct acl_listing *listing, struct buf *out) {
+    const struct lww_map_entry first = {.name = resp_slice_text(ACL_DEFAULT_USER),
+                                        .text = resp_slice_text(ACL_FIRST_DEFAULT)};
     bool listed;
     size_t default_at = place_of(listing, first.name, &listed);
     enum rd_err err = RD_OK;
     for (size_t i = 0; i <= listing->count && err == RD_OK; i++) {
         if (i == default_at && !listed) {
-            err = roster_add(out, &first);
+            err = lww_map_add(out, &first);
         }
         if (i < listing->count && err == RD_OK) {
-            const struct roster_entry entry = {.name = resp_slice_of(&listing->items[i].name),
-                                               .text = resp_slice_of(&listing->items[i].packed)};
-            err = roster_add(out, &entry);
+            const struct lww_map_entry entry = {.name = resp_slice_of(&listing->items[i].name),
+                                                .text = resp_slice_of(&listing->items[i].packed)};
+            err = lww_map_add(out, &entry);
         }
     }
     return err;

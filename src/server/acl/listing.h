@@ -1,4 +1,4 @@
-/* Users as an ACL file or the `user` directives list them, made into a roster. */
+/* Users as an ACL file or the `user` directives list them, made into a map. */
 #ifndef RD_SERVER_ACL_LISTING_H
 #define RD_SERVER_ACL_LISTING_H
 
@@ -24,9 +24,9 @@ enum rd_err acl_listing_read(struct acl_listing *listing, const struct acl_synta
                              struct resp_slice text, const char *name,
                              char reason[ACL_REASON_BYTES]);
 
-/* Appends the roster of all who are listed to `out`, which is empty, with stamps of 0. The default
+/* Appends the map of all who are listed to `out`, which is empty, with stamps of 0. The default
  * user is among them in any case. Error: RD_ENOMEM. */
-enum rd_err acl_listing_roster(const struct acl_listing *listing, struct buf *out);
+enum rd_err acl_listing_map(const struct acl_listing *listing, struct buf *out);
 
 /* Frees what it owns. */
 void acl_listing_free(struct acl_listing *listing);

@@ -195,7 +195,7 @@ void access_on_users(void *arg, const struct users_view *users) {
     struct clients *clients = arg;
     struct access *access = clients->access;
     bool missed = users->catch_ups != access->catch_ups;
-    access->starved = acl_accounts_follow(&access->accounts, users->roster) != RD_OK;
+    access->starved = acl_accounts_follow(&access->accounts, users->map) != RD_OK;
     access->loading = users->behind || access->starved;
     access->version = users->version;
     if (!access->starved) {

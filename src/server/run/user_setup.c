@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 
 #include "replication/node.h"
-#include "replication/values/roster.h"
+#include "replication/values/lww_map.h"
 #include "server/clients/access.h"
 #include "server/clients/client_list.h"
 #include "server/commands/command_rows.h"
@@ -38,8 +38,8 @@ static void follow(struct server *server) {
 /* Who has edited a file and restarted expects it to count. */
 static void tell_outdone(const struct server *server) {
     const struct acl_accounts *accounts = &server->clients->access->accounts;
-    struct roster_entry entry;
-    for (size_t at = 0; roster_next(resp_slice_of(&accounts->configured), &at, &entry);) {
+    struct lww_map_entry entry;
+    for (size_t at = 0; lww_map_next(resp_slice_of(&accounts->configured), &at, &entry);) {
         const struct acl_account *account = acl_accounts_find(accounts, entry.name);
         bool listed = resp_slice_compare(entry.text, resp_slice_text(ACL_FIRST_DEFAULT)) != 0;
         if (listed && (account == NULL ||

@@ -38,7 +38,7 @@ static struct counter_past *past_of(struct counter_joins *joins, struct resp_sli
 /* The application sets its counters only to 0, so any other base is a sum of parts. */
 static bool has_sum(const struct object *object) {
     const struct lifetimes lifetimes = lifetimes_of(object);
-    struct term term;
+    struct counter_term term;
     struct part part;
     for (uint32_t i = 0; i < object->count; i++) {
         if (term_at(object, &lifetimes, i, 0, &term) &&

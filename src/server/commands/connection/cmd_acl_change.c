@@ -1,11 +1,11 @@
-/* ACL SETUSER, DELUSER and LOAD. Each makes a roster of the users that it changes and gives it to
+/* ACL SETUSER, DELUSER and LOAD. Each makes a map of the users that it changes and gives it to
  * the node (replication/cluster/broadcast/users.h), from which this node learns of it as all others
  * do. If users have changed in between the node says so, and the command starts again. */
 #include "server/commands/connection/cmd_acl.h"
 
 #include <stdlib.h>
 
-#include "replication/values/roster.h"
+#include "replication/values/lww_map.h"
 #include "server/acl/describe.h"
 #include "server/acl/words.h"
 #include "server/clients/access.h"
@@ -33,32 +33,32 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     return call_ok(call);
 }
 
-/* Sends the roster unless `err` says that it could not be made, and frees it. The arguments are
+/* Sends the map unless `err` says that it could not be made, and frees it. The arguments are
  * kept: they are needed again, and the slow log hides passwords only in those that were. */
 static enum call_progress submit(struct call *call, enum part part, enum rd_err err,
-                                 struct buf *roster) {
+                                 struct buf *map) {
     struct client_request request = {.op = CLIENT_USERS, .cursor = call->clients->access->version};
     if (err == RD_OK) {
         err = call_keep_args(call);
     }
     if (err == RD_OK) {
-        err = blob_new(buf_data(roster), buf_len(roster), &request.value);
+        err = blob_new(buf_data(map), buf_len(map), &request.value);
     }
     if (err == RD_OK) {
         call->on_reply = on_reply;
         err = call_submit(call, part, &request);
     }
     blob_unref(request.value);
-    buf_free(roster);
+    buf_free(map);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
 /* ---- one user -------------------------------------------------------------------------------- */
 
-/* Makes a roster of the user as the rules leave it. Errors as of acl_user_apply. */
+/* Makes a map of the user as the rules leave it. Errors as of acl_user_apply. */
 static enum rd_err make_user(const struct call *call, struct resp_slice name,
                              const struct resp_slice *rules, size_t count,
-                             struct acl_mistake *mistake, struct buf *roster) {
+                             struct acl_mistake *mistake, struct buf *map) {
     const struct config *config = call_server(call)->config;
     const struct acl_syntax syntax = user_sources_syntax(config, call->clients->commands);
     const struct acl_account *account = acl_accounts_find(&call->clients->access->accounts, name);
@@ -78,7 +78,7 @@ static enum rd_err make_user(const struct call *call, struct resp_slice name,
         err = acl_user_pack(&user, &packed);
     }
     if (err == RD_OK) {
-        err = roster_add(roster, &(struct roster_entry){name, resp_slice_of(&packed), 0});
+        err = lww_map_add(map, &(struct lww_map_entry){name, resp_slice_of(&packed), 0});
     }
     buf_free(&packed);
     acl_user_free(&user);
@@ -88,15 +88,15 @@ static enum rd_err make_user(const struct call *call, struct resp_slice name,
 enum call_progress cmd_acl_setuser(struct call *call) {
     const struct resp_slice name = call->argv[2];
     struct acl_mistake mistake = {0};
-    struct buf roster = {0};
+    struct buf map = {0};
     if (name.len == 0 || !acl_is_word(name)) {
         return call_error(call, name.len == 0
                                     ? "ERR Usernames can't be empty"
                                     : "ERR Usernames can't contain spaces or null characters");
     }
-    enum rd_err err = make_user(call, name, call->argv + 3, call->argc - 3, &mistake, &roster);
+    enum rd_err err = make_user(call, name, call->argv + 3, call->argc - 3, &mistake, &map);
     if (err != RD_ECONF) {
-        return submit(call, PART_OK, err, &roster);
+        return submit(call, PART_OK, err, &map);
     }
     return mistake.why == NULL
                ? call_errorf(call, "ERR Unmatched parenthesis in acl selector starting at '%s'.",
@@ -109,17 +109,17 @@ enum call_progress cmd_acl_take_requirepass(struct call *call) {
     const struct acl_account *standard = call->clients->access->accounts.standard;
     const char *password = call_server(call)->config->requirepass;
     struct acl_mistake mistake;
-    struct buf rule = {0}, roster = {0};
+    struct buf rule = {0}, map = {0};
     if (standard->user.by_requirepass) {
         return call_ok(call);
     }
     enum rd_err err = buf_printf(&rule, "%s%s", password[0] == '\0' ? "nopass" : ">", password);
     if (err == RD_OK) {
         const struct resp_slice rules[] = {resp_slice_text("resetpass"), resp_slice_of(&rule)};
-        err = make_user(call, standard->name, rules, 2, &mistake, &roster);
+        err = make_user(call, standard->name, rules, 2, &mistake, &map);
     }
     buf_free(&rule);
-    return submit(call, PART_REQUIREPASS, err, &roster);
+    return submit(call, PART_REQUIREPASS, err, &map);
 }
 
 /* ---- several --------------------------------------------------------------------------------- */
@@ -131,7 +131,7 @@ static int compare_names(const void *a, const void *b) {
 enum call_progress cmd_acl_deluser(struct call *call) {
     const struct acl_accounts *accounts = &call->clients->access->accounts;
     size_t count = call->argc - 2;
-    struct buf roster = {0};
+    struct buf map = {0};
     for (size_t i = 2; i < call->argc; i++) {
         if (resp_slice_compare(call->argv[i], accounts->standard->name) == 0) {
             return call_error(call, "ERR The 'default' user cannot be removed");
@@ -149,35 +149,35 @@ enum call_progress cmd_acl_deluser(struct call *call) {
         bool repeated = i > 0 && resp_slice_compare(names[i - 1], names[i]) == 0;
         /* Who is gone here is deleted again: too few nodes may have heard of it. */
         if (!repeated && acl_accounts_have_had(accounts, names[i])) {
-            err = roster_add(&roster, &(struct roster_entry){.name = names[i]});
+            err = lww_map_add(&map, &(struct lww_map_entry){.name = names[i]});
             call->number += acl_accounts_find(accounts, names[i]) != NULL;
         }
     }
     free(names);
-    if (err == RD_OK && buf_len(&roster) == 0) {
+    if (err == RD_OK && buf_len(&map) == 0) {
         resp_write_int(call_reply(call), 0);
         return CALL_DONE;
     }
-    return submit(call, PART_COUNT, err, &roster);
+    return submit(call, PART_COUNT, err, &map);
 }
 
-/* Makes a roster of those who are `listed`, in which all other users are deleted: those of this
+/* Makes a map of those who are `listed`, in which all other users are deleted: those of this
  * node by name, those in the files of others by ACL_LAST_LOAD. */
 static enum rd_err replace_all(const struct acl_accounts *accounts, struct resp_slice listed,
-                               struct buf *roster) {
-    const struct roster_entry load = {resp_slice_text(ACL_LAST_LOAD), resp_slice_text("load"), 0};
+                               struct buf *map) {
+    const struct lww_map_entry load = {resp_slice_text(ACL_LAST_LOAD), resp_slice_text("load"), 0};
     struct buf deleted = {0}, mark = {0}, marked = {0}, newer = {0};
-    enum rd_err err = roster_add(&mark, &load);
-    err = err != RD_OK ? err : roster_merge(listed, resp_slice_of(&mark), &marked);
+    enum rd_err err = lww_map_add(&mark, &load);
+    err = err != RD_OK ? err : lww_map_merge(listed, resp_slice_of(&mark), &marked);
     err = err != RD_OK ? err
-                       : roster_stamp(resp_slice_of(&marked), (struct resp_slice){0}, 1, &newer);
+                       : lww_map_stamp(resp_slice_of(&marked), (struct resp_slice){0}, 1, &newer);
     for (size_t i = 0; i < accounts->count && err == RD_OK; i++) {
         if (acl_account_exists(accounts->items[i])) {
-            err = roster_add(&deleted, &(struct roster_entry){.name = accounts->items[i]->name});
+            err = lww_map_add(&deleted, &(struct lww_map_entry){.name = accounts->items[i]->name});
         }
     }
     if (err == RD_OK) {
-        err = roster_merge(resp_slice_of(&deleted), resp_slice_of(&newer), roster);
+        err = lww_map_merge(resp_slice_of(&deleted), resp_slice_of(&newer), map);
     }
     buf_free(&deleted);
     buf_free(&mark);
@@ -188,14 +188,14 @@ static enum rd_err replace_all(const struct acl_accounts *accounts, struct resp_
 
 enum call_progress cmd_acl_load(struct call *call) {
     char reason[CONFIG_REASON_BYTES];
-    struct buf listed = {0}, roster = {0};
+    struct buf listed = {0}, map = {0};
     if (!cmd_acl_has_file(call)) {
         return CALL_DONE;
     }
     enum rd_err err =
         user_sources_read(call_server(call)->config, call->clients->commands, &listed, reason);
     if (err == RD_OK) {
-        err = replace_all(&call->clients->access->accounts, resp_slice_of(&listed), &roster);
+        err = replace_all(&call->clients->access->accounts, resp_slice_of(&listed), &map);
     }
     buf_free(&listed);
     if (err == RD_ECONF || err == RD_EIO) {
@@ -204,5 +204,5 @@ enum call_progress cmd_acl_load(struct call *call) {
                            "active ACL rules was performed",
                            reason);
     }
-    return submit(call, PART_OK, err, &roster);
+    return submit(call, PART_OK, err, &map);
 }

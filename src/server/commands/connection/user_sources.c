@@ -1,4 +1,4 @@
-/* From the configuration to a roster of users; see user_sources.h. */
+/* From the configuration to a map of users; see user_sources.h. */
 #include "server/commands/connection/user_sources.h"
 
 #include <assert.h>
@@ -50,7 +50,7 @@ enum rd_err user_sources_read(const struct config *config, const struct command_
         err = acl_listing_read(&listing, &syntax, resp_slice_of(&text), config->aclfile, reason);
     }
     if (err == RD_OK) {
-        err = acl_listing_roster(&listing, out);
+        err = acl_listing_map(&listing, out);
     }
     buf_free(&text);
     acl_listing_free(&listing);

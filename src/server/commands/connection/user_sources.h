@@ -10,7 +10,7 @@
 struct acl_syntax user_sources_syntax(const struct config *config,
                                       const struct command_table *commands);
 
-/* Appends their roster (acl_listing_roster) to `out`, which is empty. `reason`: one line that names
+/* Appends their map (acl_listing_map) to `out`, which is empty. `reason`: one line that names
  * the place and the cause. Errors: RD_ECONF, RD_EIO, RD_ENOMEM. */
 enum rd_err user_sources_read(const struct config *config, const struct command_table *commands,
                               struct buf *out, char reason[CONFIG_REASON_BYTES]);

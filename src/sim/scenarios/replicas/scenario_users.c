@@ -6,7 +6,7 @@
 
 #include "base/prng.h"
 #include "replication/node_testing.h"
-#include "replication/values/roster.h"
+#include "replication/values/lww_map.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/world/mem.h"
 
@@ -17,16 +17,16 @@ static struct users_view view_of(struct cluster *c, unsigned node) {
 /* `text` "": the user is deleted. */
 static struct op *change_later(struct cluster *c, unsigned node, const char *name,
                                const char *text) {
-    struct buf roster = {0};
-    const struct roster_entry entry = {resp_slice_text(name), resp_slice_text(text), 0};
-    cluster_expect_true(c, roster_add(&roster, &entry) == RD_OK, "there is memory");
+    struct buf map = {0};
+    const struct lww_map_entry entry = {resp_slice_text(name), resp_slice_text(text), 0};
+    cluster_expect_true(c, lww_map_add(&map, &entry) == RD_OK, "there is memory");
     struct op request = {.kind = CLIENT_USERS,
                          .node = node - 1,
-                         .value = mem_blob(buf_data(&roster), buf_len(&roster)),
+                         .value = mem_blob(buf_data(&map), buf_len(&map)),
                          .cursor = view_of(c, node).version};
     struct op *op = cluster_ask(c, &request);
     blob_unref(request.value);
-    buf_free(&roster);
+    buf_free(&map);
     return op;
 }
 
@@ -35,8 +35,8 @@ static void change(struct cluster *c, unsigned node, const char *name, const cha
 }
 
 static bool has(struct cluster *c, unsigned node, const char *name, const char *text) {
-    struct roster_entry entry;
-    for (size_t at = 0; roster_next(view_of(c, node).roster, &at, &entry);) {
+    struct lww_map_entry entry;
+    for (size_t at = 0; lww_map_next(view_of(c, node).map, &at, &entry);) {
         if (resp_slice_compare(entry.name, resp_slice_text(name)) == 0) {
             return resp_slice_compare(entry.text, resp_slice_text(text)) == 0;
         }
@@ -179,8 +179,7 @@ void scenario_users_at_random(struct cluster *c) {
         cluster_expect_true(c, !acknowledged[round] || has(c, 1, name, "on"), "none is lost");
     }
     for (unsigned node = 2; node <= NODES; node++) {
-        cluster_expect_true(c,
-                            resp_slice_compare(view_of(c, 1).roster, view_of(c, node).roster) == 0,
+        cluster_expect_true(c, resp_slice_compare(view_of(c, 1).map, view_of(c, node).map) == 0,
                             "all nodes have the same users");
     }
 }

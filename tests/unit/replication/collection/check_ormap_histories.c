@@ -103,10 +103,10 @@ struct world {
 };
 
 /* So that a test is known to reach what it is about. */
-struct tally {
+struct read_tally {
     unsigned gaps, merged_hints, folded, split_clocks, deep_trees, purges;
 };
-static struct tally tally;
+static struct read_tally tally;
 
 #define HOLDS(world, condition)                                                                    \
     do {                                                                                           \

@@ -345,7 +345,7 @@ START_TEST(verifying_in_steps_finds_any_damaged_node) {
     put_members(30, 1);
     one->is_cold = true;
     for (one->damaged = 1; one->damaged <= replica_copy(one)->last_number; one->damaged++) {
-        struct collection_place place = {0};
+        struct collection_position place = {0};
         struct collection_reader reader;
         enum rd_err err = RD_OK;
         collection_read(replica_copy(one), replica_access(one), &reader);

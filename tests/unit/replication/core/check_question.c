@@ -21,7 +21,7 @@ START_TEST(names_are_taken_apart_again) {
     ck_assert_uint_eq(name, cases[_i].name);
     ck_assert_int_eq(question_origin(name), cases[_i].origin);
     ck_assert_uint_eq(question_number(name), cases[_i].number);
-    ck_assert_uint_eq(question_place(name), cases[_i].place);
+    ck_assert_uint_eq(question_index(name), cases[_i].place);
 }
 END_TEST
 

@@ -52,32 +52,33 @@ END_TEST
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
-static const struct command plain = {.task = TASK_ORDER, .id = 9, .after = 4, .r = 2, .w = 2};
+static const struct owner_command plain = {
+    .task = TASK_COMPUTE, .id = 9, .after = 4, .r = 2, .w = 2};
 
-static void pack_command(struct buf *out, struct command command, const char *key,
+static void pack_command(struct buf *out, struct owner_command command, const char *key,
                          const char *order) {
     ck_assert_int_eq(blob_new(key, strlen(key), &command.key), RD_OK);
     if (order != NULL)
-        ck_assert_int_eq(blob_new(order, strlen(order), &command.order), RD_OK);
+        ck_assert_int_eq(blob_new(order, strlen(order), &command.payload), RD_OK);
     command_pack(&(struct packer){.out = out}, &command);
     blob_unref(command.key);
-    blob_unref(command.order);
+    blob_unref(command.payload);
 }
 
 /* `out` keeps its numbers and flags. */
-static enum rd_err unpack_command(struct resp_slice bytes, struct command *out) {
+static enum rd_err unpack_command(struct resp_slice bytes, struct owner_command *out) {
     const struct core core = {.conf = rig_conf()};
-    *out = (struct command){0};
+    *out = (struct owner_command){0};
     const enum rd_err err =
         command_unpack(&(struct unpacker){.bytes = bytes}, &(struct log_map){.core = &core}, out);
     blob_unref(out->key);
-    blob_unref(out->order);
+    blob_unref(out->payload);
     buf_free(&out->others);
     return err;
 }
 
 START_TEST(a_command_comes_back_and_no_part_of_it_does) {
-    struct command sent = plain, got;
+    struct owner_command sent = plain, got;
     struct buf bytes = {0};
     sent.connection = UINT64_MAX;
     sent.keeps_reply = sent.resumes = true;
@@ -98,17 +99,17 @@ START_TEST(a_command_comes_back_and_no_part_of_it_does) {
 END_TEST
 
 static const struct {
-    struct command command;
+    struct owner_command command;
     const char *order;
 } senseless[] = {
-    {{.task = TASK_ORDER, .id = 0, .r = 2, .w = 2}, "x"},
-    {{.task = TASK_ORDER, .id = UINT64_MAX, .r = 2, .w = 2}, "x"},
-    {{.task = TASK_ORDER, .id = 9, .after = 10, .r = 2, .w = 2}, "x"},
-    {{.task = TASK_ORDER, .id = 9, .r = 0, .w = 2}, "x"},
-    {{.task = TASK_ORDER, .id = 9, .r = 2, .w = 0}, "x"},
-    {{.task = TASK_ORDER, .id = 9, .r = 2, .w = PREFLIST_MAX_N + 1}, "x"},
-    {{.task = TASK_ORDER, .id = 9, .r = 2, .w = 2, .expires_ms = UINT64_MAX}, "x"},
-    {{.task = TASK_ORDER, .id = 9, .r = 2, .w = 2}, NULL},
+    {{.task = TASK_COMPUTE, .id = 0, .r = 2, .w = 2}, "x"},
+    {{.task = TASK_COMPUTE, .id = UINT64_MAX, .r = 2, .w = 2}, "x"},
+    {{.task = TASK_COMPUTE, .id = 9, .after = 10, .r = 2, .w = 2}, "x"},
+    {{.task = TASK_COMPUTE, .id = 9, .r = 0, .w = 2}, "x"},
+    {{.task = TASK_COMPUTE, .id = 9, .r = 2, .w = 0}, "x"},
+    {{.task = TASK_COMPUTE, .id = 9, .r = 2, .w = PREFLIST_MAX_N + 1}, "x"},
+    {{.task = TASK_COMPUTE, .id = 9, .r = 2, .w = 2, .expires_ms = UINT64_MAX}, "x"},
+    {{.task = TASK_COMPUTE, .id = 9, .r = 2, .w = 2}, NULL},
     {{.task = TASK_ADOPT, .id = 9, .r = 2, .w = 2}, NULL},
     {{.task = TASK_PUT, .id = 9, .r = 2, .w = 2, .only_reads = true}, "x"},
     {{.task = TASK_PUT, .id = 9, .r = 2, .w = 2, .if_digest = 1}, "x"},
@@ -117,7 +118,7 @@ static const struct {
 };
 
 START_TEST(a_senseless_command_is_refused) {
-    struct command got;
+    struct owner_command got;
     struct buf bytes = {0};
     pack_command(&bytes, senseless[_i].command, KEY, senseless[_i].order);
     ck_assert_int_eq(unpack_command(resp_slice_of(&bytes), &got), RD_EPROTO);
@@ -163,7 +164,7 @@ START_TEST(an_update_has_one_item_for_the_unsent_results_of_a_sender) {
     struct resp_slice reply;
     struct session *session = sessions_open(&owners, 7, SESSIONS_MOST, 1);
     for (uint64_t id = 1; id <= 5; id++)
-        session_add(session, &(struct command){.id = id}, id == 2 || id == 4);
+        session_add(session, &(struct owner_command){.id = id}, id == 2 || id == 4);
     sessions_pack_unsent(&(struct packer){.out = &update}, &owners);
     ck_assert_int_eq(sessions_apply(&followers, resp_slice_of(&update), 1), RD_OK);
     for (uint64_t id = 1; id <= 5; id++)
@@ -186,7 +187,7 @@ END_TEST
 START_TEST(sessions_and_their_replies_are_bounded) {
     static uint8_t reply[SESSION_REPLY_BYTES + 1];
     struct sessions sessions = {0};
-    struct command command = {0};
+    struct owner_command command = {0};
     struct result result;
     struct resp_slice bytes;
     for (uint64_t sender = 1; sender <= SESSIONS_MOST + 1; sender++)

@@ -55,7 +55,7 @@ static const struct {
 
 START_TEST(what_is_known_decides) {
     struct object known = made_of(cases[_i].known);
-    struct adoption_order order = {.object = made_of(cases[_i].old)};
+    struct adoption_args order = {.object = made_of(cases[_i].old)};
     ck_assert_int_eq(adoption_judge(&known, &order, false), cases[_i].forgetful);
     ck_assert_int_eq(adoption_judge(&known, &order, true), cases[_i].remembers);
     order.wanted = true;
@@ -67,7 +67,7 @@ END_TEST
 
 /* One of two siblings was deleted, and the vector says nothing of it any more. */
 START_TEST(a_deletion_is_known_by_its_time) {
-    struct adoption_order order = {.object = made_of("a")};
+    struct adoption_args order = {.object = made_of("a")};
     struct object other = made_of("b"), known = {0};
     MUST(object_merge(&order.object, &other, NULL) == RD_OK);
     MUST(object_copy(&other, &known) == RD_OK);
@@ -81,7 +81,7 @@ END_TEST
 
 /* Of a collection that was made anew old elements may be missed: who names the key gets them. */
 START_TEST(a_changed_collection_is_told) {
-    struct adoption_order order = {.object = made_of("a")};
+    struct adoption_args order = {.object = made_of("a")};
     struct object known = made_of("c");
     order.object.siblings[0].kind = KIND_HASH;
     ck_assert_int_eq(adoption_judge(&known, &order, true), ADOPTION_LATER); /* a string by now */
@@ -98,7 +98,7 @@ START_TEST(orders_come_back) {
     const struct node_id from = {{1, 2, 3}};
     struct object object = made_of("ab");
     struct hint_owed owed = {.born_ms = 7};
-    struct adoption_order order;
+    struct adoption_args order;
     struct buf packed = {0};
     struct blob *row;
     bool hint = _i != 0;

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/prng.h"
-#include "replication/values/roster.h"
+#include "replication/values/lww_map.h"
 #include "server/acl/accounts.h"
 #include "server/acl/denials.h"
 #include "server/acl/describe.h"
@@ -345,12 +345,12 @@ END_TEST
 
 /* ---- files and accounts ---------------------------------------------------------------------- */
 
-static enum rd_err read_file(const char *text, struct buf *roster, char reason[ACL_REASON_BYTES]) {
+static enum rd_err read_file(const char *text, struct buf *map, char reason[ACL_REASON_BYTES]) {
     const struct acl_syntax strict = syntax();
     struct acl_listing listing = {0};
     enum rd_err err = acl_listing_read(&listing, &strict, resp_slice_text(text), "f", reason);
     if (err == RD_OK) {
-        err = acl_listing_roster(&listing, roster);
+        err = acl_listing_map(&listing, map);
     }
     acl_listing_free(&listing);
     return err;
@@ -376,8 +376,8 @@ static const struct {
 
 START_TEST(bad_files_are_refused) {
     char reason[ACL_REASON_BYTES];
-    struct buf roster = {0};
-    ck_assert_int_eq(read_file(bad_files[_i].text, &roster, reason), RD_ECONF);
+    struct buf map = {0};
+    ck_assert_int_eq(read_file(bad_files[_i].text, &map, reason), RD_ECONF);
     ck_assert_str_eq(reason, bad_files[_i].reason);
 }
 END_TEST
@@ -394,14 +394,14 @@ static enum rd_err load(struct acl_accounts *accounts, struct resp_slice cluster
 }
 
 START_TEST(the_cluster_counts_before_the_file) {
-    const struct roster_entry entries[] = {
+    const struct lww_map_entry entries[] = {
         {resp_slice_text("ann"), resp_slice_text("off +later-command"), 1},
         {resp_slice_text("bob"), {0}, 1},
         {resp_slice_text("eve"), resp_slice_text("on nopass +@all -@later-category"), 1}};
     struct buf cluster = {0};
     struct acl_accounts accounts;
     for (size_t i = 0; i < COUNT(entries); i++) {
-        ck_assert_int_eq(roster_add(&cluster, &entries[i]), RD_OK);
+        ck_assert_int_eq(lww_map_add(&cluster, &entries[i]), RD_OK);
     }
     for (unsigned n = 1;; n++) {
         oom_fail_at(n);

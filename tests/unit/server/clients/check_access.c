@@ -4,17 +4,17 @@
 #include <unistd.h>
 
 #include "replication/node.h"
-#include "replication/values/roster.h"
+#include "replication/values/lww_map.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"
 
 static void set_default(struct fake *fake, const char *rules, uint64_t catch_ups) {
-    const struct roster_entry entry = {resp_slice_text("default"), resp_slice_text(rules), 1};
-    struct buf roster = {0};
-    ck_assert_int_eq(roster_add(&roster, &entry), RD_OK);
-    const struct users_view view = {.roster = resp_slice_of(&roster), .catch_ups = catch_ups};
+    const struct lww_map_entry entry = {resp_slice_text("default"), resp_slice_text(rules), 1};
+    struct buf map = {0};
+    ck_assert_int_eq(lww_map_add(&map, &entry), RD_OK);
+    const struct users_view view = {.map = resp_slice_of(&map), .catch_ups = catch_ups};
     access_on_users(fake->server.clients, &view);
-    buf_free(&roster);
+    buf_free(&map);
     fake_settle(fake);
 }
 
