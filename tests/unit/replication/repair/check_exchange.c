@@ -58,8 +58,8 @@ static void setup(void) {
     conf.n = conf.r = conf.w = 2;
     rig_reset(&rig);
     rig_start_born(&rig, &conf, 1, true);
-    struct conversion_survey *survey = &rig.node->owners->conversions.survey;
-    survey->is_clean = survey->has_row = true; /* so it stores nothing when it ends */
+    struct conversion_sweep *sweep = &rig.node->owners->conversions.sweep;
+    sweep->is_clean = sweep->has_row = true; /* so it stores nothing when it ends */
     rig_show_leaves(&rig, &ours);
     memset(asked, 0, sizeof(asked));
     when_listed = NULL;
