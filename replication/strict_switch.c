@@ -33,7 +33,7 @@ static bool refuse(struct coordinator *co, const struct strict_asker *asker, enu
     return true;
 }
 
-/* True if it has been refused. Hints would prolong the pause, so this node's are delivered first. */
+/* True if it has been refused. Hints would prolong the pause, so this node's go first. */
 static bool mark(const struct strict_switch *change, const struct strict_asker *asker,
                  bool is_late) {
     struct coordinator *co = change->co;
