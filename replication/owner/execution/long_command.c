@@ -38,6 +38,7 @@ struct long_command {
     const char *why_killed; /* static; NULL: it has not been */
     bool is_reply_only;     /* rule 3 applies to its result */
     struct core core;       /* private: only its configuration, time and clock are set */
+    uint64_t begun_us;      /* monotonic */
     uint64_t incarnation;
     struct blob *payload; /* a reference, which the job does not touch */
     struct blob lent_payload;
@@ -256,6 +257,7 @@ enum rd_err long_command_new(struct command_batch *batch, const struct draft_mak
     run->owners = batch->owners;
     run->partition = command->partition;
     run->core = (struct core){.conf = core->conf, .now = core->now, .hlc = core->hlc};
+    run->begun_us = core->now.mono_us;
     run->payload = blob_ref(command->payload);
     run->lent_payload =
         (struct blob){.refs = 1, .len = run->payload->len, .bytes = run->payload->bytes};
@@ -337,11 +339,11 @@ static bool is_open_script(const struct long_command *run) {
     return run->job.is_script && !run->job.has_ended && run->why_killed == NULL;
 }
 
-bool long_command_runs_script(const struct owners *owners, uint16_t partition) {
+uint64_t long_command_script_begun_us(const struct owners *owners, uint16_t partition) {
     for (const struct long_command *run = owners->long_commands; run != NULL; run = run->next)
         if (is_open_script(run) && run->partition == partition)
-            return run->job.replica->jobs->scripts != NULL;
-    return false;
+            return run->job.replica->jobs->scripts != NULL ? run->begun_us : UINT64_MAX;
+    return UINT64_MAX;
 }
 
 static void kill_script(struct long_command *run, const char *why) {

@@ -58,8 +58,9 @@ bool long_command_awaits_script(const struct owner_command *command);
 /* Unlocks the keys of its job if rule 3 allows. True if it has a job that locks nothing. */
 bool long_command_try_unlock(struct owner_command *command);
 
-/* True if a script of the partition runs, or waits for another one that does. */
-bool long_command_runs_script(const struct owners *owners, uint16_t partition);
+/* Since when a script of the partition runs, or waits for another one that does. Monotonic;
+ * UINT64_MAX: none does. */
+uint64_t long_command_script_begun_us(const struct owners *owners, uint16_t partition);
 
 /* Kills the script that runs, or else the oldest. False: there is none. */
 bool long_command_kill_script(struct owners *owners);
