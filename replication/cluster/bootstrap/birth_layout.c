@@ -3,11 +3,6 @@
 
 #include <string.h>
 
-uint64_t birth_store(struct birth *birth) {
-    birth->row_to_sync = ++birth->row;
-    return birth->row;
-}
-
 static struct blob *make_frame(struct resp_slice changes, uint64_t hash, enum layout_wish wish) {
     struct wire_msg msg = {.kind = WIRE_LAYOUT};
     struct blob *frame = NULL;

@@ -196,3 +196,8 @@ enum rd_err birth_read_born(const struct node_conf *conf, const struct blob *row
     *entries = known;
     return RD_OK;
 }
+
+uint64_t birth_store(struct birth *birth) {
+    birth->row_to_sync = ++birth->row;
+    return birth->row;
+}
