@@ -206,7 +206,8 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
     bytes_put_u64(database, head->database | (head->traced ? TRANSACTION_TRACED : 0) |
                                 (head->is_by_name ? TRANSACTION_BY_NAME : 0) |
                                 (head->gives_texts ? TRANSACTION_GIVES_TEXTS : 0) |
-                                (head->is_keyless ? TRANSACTION_KEYLESS : 0));
+                                (head->is_keyless ? TRANSACTION_KEYLESS : 0) |
+                                (uint64_t)head->limit_ms << TRANSACTION_LIMIT_SHIFT);
     if (head->key != NULL) {
         parts[3] = *head->key;
     }

@@ -132,6 +132,7 @@ struct transaction_head {
     uint64_t now_ms;              /* 0: the time at the node that computes it */
     uint64_t seed;                /* of what is left to chance */
     uint32_t database;            /* in which its scripts are */
+    uint32_t limit_ms;            /* of a job's processor time; 0: that of the node that runs it */
     struct resp_slice rights;     /* of their user, for transaction_acl; empty: all */
     bool traced; /* the answer is to tell what they have called: transaction_call_trace */
 

@@ -410,6 +410,8 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in) {
         run->scripted->is_by_name = (flags & TRANSACTION_BY_NAME) != 0;
         run->scripted->gives_texts = (flags & TRANSACTION_GIVES_TEXTS) != 0;
         run->scripted->is_keyless = (flags & TRANSACTION_KEYLESS) != 0 && run->count == 1;
+        const uint64_t limit_ms = run->tools->is_in_job ? flags >> TRANSACTION_LIMIT_SHIFT : 0;
+        run->scripted->most_cpu_us = limit_ms != 0 ? limit_ms * 1000 : run->tools->most_script_us;
         right = run->scripted->database < DATABASE_MOST;
         err = open_user(run, (struct resp_slice){parts[2].data + 8, parts[2].len - 8});
         err = err != RD_OK ? err

@@ -505,7 +505,7 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
     struct scripted *scripted = run->scripted;
     struct script_order order = {.proto = run->proto,
                                  .seed = scripted->seed,
-                                 .most_cpu = run->tools->most_script_us,
+                                 .most_cpu = scripted->most_cpu_us,
                                  .used_cpu = scripted->cpu_us,
                                  .cancelled = run->tools->cancelled};
     char wrong[SCRIPT_WRONG_BYTES];

@@ -349,6 +349,7 @@ static enum rd_err pack(const struct call *call, const struct resp_slice *key, s
         .now_ms = order->now_ms,
         .seed = order->seed,
         .database = order->only ? call->database : transaction->began_in,
+        .limit_ms = order->is_long ? (uint32_t)call_server(call)->config->script_time_limit_ms : 0,
         .rights = resp_slice_of(&rights),
         .traced = call->clients->monitors != NULL,
         .is_by_name = transaction->has_names,
