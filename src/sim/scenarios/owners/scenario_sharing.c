@@ -95,6 +95,33 @@ static void tell_cold_tree(struct cluster *model) {
     }
 }
 
+/* The command goes to A, which dies, and is then parked by B. If its sender sent it whole again, it
+ * would wait behind what B has kept of it, for a quarter of request-timeout. */
+static void tell_parked_by_successor(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.request_timeout_ms = 20000;
+    struct stage s = stage_begin(&conf);
+    struct disk_conf *disks = world_disk_conf(cluster_world(s.cluster));
+    char cold[KEY_BYTES];
+    find_key_of_log(&s, 0, cold);
+    set_resident(&s, s.b, false);
+    set_resident(&s, s.c, false);
+    disks->get_min_us = 300000;
+    struct op *op = stage_send(&s, s.d, "HSET %s f v", cold);
+    cluster_elapse_ms(s.cluster, 20);
+    *disks = conf.disk;
+    set_resident(&s, s.b, true);
+    set_resident(&s, s.c, true);
+    cluster_crash(s.cluster, s.a);
+    cluster_elapse_ms(s.cluster, 50);
+    stage_ask(&s, s.b, "SET {k}y 0\n", "OK");
+    cluster_expect_true(s.cluster, !op->answered, "the command has made way");
+    cluster_elapse_ms(s.cluster, 1000);
+    cluster_expect_true(s.cluster, op->answered, "it goes on when its row is there");
+    cluster_expect_reply(s.cluster, op, "1");
+    cluster_stop(&s.cluster);
+}
+
 /* The news that the row has come is lost. */
 static void tell_lost_rows(struct cluster *model) {
     const struct world_conf conf = stage_conf(model, false);
@@ -355,11 +382,33 @@ static void tell_databases(struct cluster *model) {
     cluster_stop(&load.cluster);
 }
 
+/* n1 starts in the next map, while the others enroll it in the logs of their old one. */
+static void tell_follower_ahead(struct cluster *model) {
+    struct world_conf conf = three_and_one();
+    conf.node.request_timeout_ms = 20000;
+    struct load load = {.cluster = places_begin_with(&conf, 3), .first_node = 2};
+    (void)model;
+    run_load(&load, 50);
+    cluster_crash(load.cluster, 1);
+    run_load(&load, 1200);
+    network_set_slow(world_network(cluster_world(load.cluster)), 0, 30000);
+    const uint64_t before = all_stats(load.cluster).map_changes;
+    world_node_conf(cluster_world(load.cluster), 0)->databases = 4000;
+    cluster_restart(load.cluster, 1);
+    run_load(&load, 1000);
+    cluster_expect_true(load.cluster, all_stats(load.cluster).map_changes >= before + 2,
+                        "the others have not waited for n1 to store their entries");
+    end_load(&load);
+    cluster_stop(&load.cluster);
+}
+
 static const struct scenario scenarios[] = {
     {"cold_follower_holds_up_only_its_key", "followers read a row before its entry is made", 0,
      tell_cold_follower},
     {"cold_tree_holds_up_only_its_key", "followers with slow disks read its nodes ahead too", 0,
      tell_cold_tree},
+    {"parked_by_the_next_owner", "a command does not wait behind itself", 0,
+     tell_parked_by_successor},
     {"news_of_a_row_is_lost", "the command does not wait for it for long", 0, tell_lost_rows},
     {"pulls_hold_up_only_their_keys", "also if each follower lacks another key of the log", 0,
      tell_pulls},
@@ -373,6 +422,8 @@ static const struct scenario scenarios[] = {
      tell_death},
     {"node_has_an_old_map", "it gets the news at once, and no command of it fails", 0,
      tell_stale_map},
+    {"follower_is_in_the_next_map", "the owners close their logs without it", 0,
+     tell_follower_ahead},
     {"nodes_offer_other_databases", "they agree on a map all the same", 0, tell_databases},
 };
 
