@@ -3,10 +3,9 @@
  * A depth-first search: it runs one more command on the model, compares the reply, and remembers
  * the states from which no order can be completed.
  *
- * Each command of unknown outcome can double that work. So a first, *guided* pass tries only what
- * the nodes have noted: their computations in their order, each on the input that it had. If that
- * fails, a second pass tries all orders. An order that either finds is right by what clients saw,
- * whatever the notes say. */
+ * Each command of unknown outcome can double that work. So the first passes are guided by what the
+ * nodes have noted of their computations, and only the last tries all orders. An order that any
+ * pass finds is right by what clients saw, whatever the notes say. */
 #include "sim/checks/serial_order.h"
 
 #include <inttypes.h>
@@ -23,11 +22,19 @@
 #define MOST_EXPIRING 16       /* keys and fields of one command */
 #define SHOWN_BYTES 100        /* of a reply or a command in a violation */
 
+/* What a pass tries. Each includes the one before it. */
+enum pass {
+    PASS_NOTED_ORDER,  /* the computations in their order, each on the input that it had */
+    PASS_NOTED_INPUTS, /* those in any order: a replaced owner may compute a confirmed read late */
+    PASS_ALL
+};
+
 struct call {
     const struct op *op;
     size_t *keys; /* owned; indexes of search.keys */
     size_t key_count;
     uint64_t last_number; /* of the last computation that has given its reply; 0: none has */
+    bool has_job;         /* one of those was a background job */
     size_t settled_at;    /* the depth at which it has run, or cannot any more; 0: it is open */
 };
 
@@ -45,7 +52,7 @@ struct search {
     struct move *moves;      /* in the order in which they are tried */
     struct model_key *keys;
     size_t call_count, move_count, move_cap, key_count, key_cap;
-    bool is_guided;
+    enum pass pass;
     uint64_t runs;
     uint64_t *dead_ends; /* a hash set of states; NULL: it is empty */
     size_t most_replies; /* that an order has explained before a dead end, plus 1 */
@@ -56,7 +63,7 @@ struct search {
 struct position {
     size_t depth;    /* commands that have run */
     size_t replies;  /* of these, those with a reply */
-    uint64_t number; /* of the last computation in a guided pass */
+    uint64_t number; /* of the last computation that keeps_noted_order */
 };
 
 /* What the open calls with replies allow to run next. */
@@ -109,6 +116,7 @@ static void add_call(struct search *search, const struct op *op) {
         if (!has_reply(call) || mem_blobs_equal(note->reply, op->result)) {
             add_move(search, call, note);
             call->last_number = note->number;
+            call->has_job |= note->is_in_job;
         }
     }
     if (call->last_number == 0) {
@@ -145,25 +153,33 @@ static struct limits find_limits(const struct search *search) {
         if (limits.first == NULL || call->op->answered_us < limits.first->op->answered_us) {
             limits.first = call;
         }
-        if (call->last_number != 0) {
+        if (call->last_number != 0 && !call->has_job) {
             limits.number = least(limits.number, call->last_number);
         }
     }
     return limits;
 }
 
-static bool follows_notes(const struct move *move, struct position at, struct limits limits) {
+/* A job does not take effect when it is computed: reads pass one that writes, and writes pass one
+ * that reads (rules 2 and 3 of long_command.h). */
+static bool keeps_noted_order(const struct search *search, const struct move *move) {
+    return search->pass == PASS_NOTED_ORDER && move->note != NULL && !move->note->is_in_job;
+}
+
+static bool follows_notes(const struct search *search, const struct move *move, struct position at,
+                          struct limits limits) {
     if (move->note == NULL) {
         return has_reply(move->call) || move->call->op->kind == CLIENT_WRITE;
     }
-    return move->note->number > at.number && move->note->number <= limits.number;
+    return !keeps_noted_order(search, move) ||
+           (move->note->number > at.number && move->note->number <= limits.number);
 }
 
 static bool may_run(const struct search *search, const struct move *move, struct position at,
                     struct limits limits) {
     const struct call *call = move->call;
     if (call->settled_at != 0 || call->op->asked_us > limits.first->op->answered_us ||
-        (search->is_guided && !follows_notes(move, at, limits))) {
+        (search->pass != PASS_ALL && !follows_notes(search, move, at, limits))) {
         return false;
     }
     for (const struct call *earlier = search->calls; earlier < call; earlier++) {
@@ -233,7 +249,7 @@ static bool fits(struct search *search, const struct move *move, struct model_ke
     struct blob *reply =
         model_run(search->commands, move->prepared, keys, move->call->key_count, expired, &digest);
     bool is_right = op->result == NULL || mem_blobs_equal(reply, op->result);
-    if (search->is_guided && move->note != NULL) {
+    if (search->pass != PASS_ALL && move->note != NULL) {
         is_right &= digest == move->note->input_digest && mem_blobs_equal(reply, move->note->reply);
     }
     search->runs++;
@@ -305,7 +321,7 @@ static void note_dead_end(struct search *search, struct position at, const struc
     }
     const uint64_t hash = hash_state(search, at);
     *find_slot(search, hash) = hash;
-    if (!search->is_guided && at.replies >= search->most_replies) {
+    if (search->pass == PASS_ALL && at.replies >= search->most_replies) {
         search->most_replies = at.replies + 1;
         write_report(search, first);
     }
@@ -325,12 +341,12 @@ static bool complete(struct search *search, struct position at);
 static enum outcome go_on(struct search *search, const struct move *move, struct position at,
                           struct model_key *keys, uint64_t expired) {
     struct call *call = move->call;
-    const bool is_noted = search->is_guided && move->note != NULL;
+    const bool is_ordered = keeps_noted_order(search, move);
     const bool changes =
         call->op->kind != CLIENT_READ && (!move->prepared->only_reads || expired != 0);
     const struct position next = {.depth = at.depth + 1,
                                   .replies = at.replies + has_reply(call),
-                                  .number = is_noted ? move->note->number : at.number};
+                                  .number = is_ordered ? move->note->number : at.number};
     const bool rules_out = settle(search, call, next.depth);
     if (changes) {
         swap_keys(search, call, keys);
@@ -344,7 +360,7 @@ static enum outcome go_on(struct search *search, const struct move *move, struct
         return OUTCOME_FOUND;
     }
     /* A read that fits now takes nothing from any other order by coming first. */
-    return changes || rules_out || is_noted ? OUTCOME_TRY_OTHERS : OUTCOME_DEAD_END;
+    return changes || rules_out || is_ordered ? OUTCOME_TRY_OTHERS : OUTCOME_DEAD_END;
 }
 
 /* An expiry matters only to the next command on its key, so it is tried only there. */
@@ -385,8 +401,8 @@ static bool complete(struct search *search, struct position at) {
     return outcome == OUTCOME_FOUND;
 }
 
-static bool run_pass(struct search *search, bool is_guided) {
-    search->is_guided = is_guided;
+static bool run_pass(struct search *search, enum pass pass) {
+    search->pass = pass;
     search->runs = 0;
     const bool is_found = complete(search, (struct position){0});
     free(search->dead_ends);
@@ -403,7 +419,8 @@ void serial_order_find(struct commands *commands, const struct op *const *ops, s
     if (search.move_count > 0) {
         qsort(search.moves, search.move_count, sizeof *search.moves, by_rank);
     }
-    if (!run_pass(&search, true) && !run_pass(&search, false)) {
+    if (!run_pass(&search, PASS_NOTED_ORDER) && !run_pass(&search, PASS_NOTED_INPUTS) &&
+        !run_pass(&search, PASS_ALL)) {
         mem_printf(violation, "not strict%s: ",
                    search.runs >= MOST_RUNS ? ", as far as the search has come" : "");
         mem_append(violation, buf_data(&search.report), buf_len(&search.report));

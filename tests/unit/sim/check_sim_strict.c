@@ -4,11 +4,13 @@
 
 #include <string.h>
 
+#include "sim/checks/model.h"
 #include "sim/world/commands.h"
 #include "sim/world/mem.h"
 #include "tests/lib/run.h"
 
 #define MOST_STEPS 6
+#define LOST_WRITES 24 /* too many to try each subset */
 #define OK "+OK\r\n"
 #define NIL "$-1\r\n"
 #define VALUE(letter) "$1\r\n" #letter "\r\n"
@@ -200,11 +202,49 @@ START_TEST(rests_on_replies_and_not_on_notes) {
 }
 END_TEST
 
+/* Notes that a node has computed the op on an absent key. */
+static void note_on_absent_key(struct commands *commands, struct op *op, bool is_in_job) {
+    struct history scratch = {0};
+    const struct op request = {.command = op->command, .database = op->database};
+    struct op *prepared = history_add(&scratch, &request, 0);
+    struct model_key key = {0};
+    struct computation note = {.number = op->tag, .is_in_job = is_in_job};
+    size_t at = 0;
+    ck_assert(history_next_key(op, &at, &key.name));
+    commands_prepare_transaction(commands, prepared);
+    note.reply = model_run(commands, prepared, &key, 1, 0, &note.input_digest);
+    op->computations = mem_zero(sizeof *op->computations);
+    op->computations[op->computation_count++] = note;
+    blob_unref(key.state);
+    history_free(&scratch);
+}
+
+/* The read is computed after the write, and does not see it. A search without the notes would put
+ * the write first, and then try all subsets of the lost ones. */
+START_TEST(finds_a_read_that_passes_a_write) {
+    const struct step lost = STEP(1, 2, "SADD s lost", UNKNOWN);
+    const struct step write = STEP(3, 6, "SADD s a", NUMBER(1));
+    const struct step read = STEP(4, 5, "SCARD s", NUMBER(0));
+    const bool is_in_job = _i == 1;
+    struct history history = {0};
+    struct commands commands;
+    commands_init(&commands, PARTITIONER_CRC16);
+    for (size_t i = 0; i < LOST_WRITES; i++) {
+        (void)add_step(&history, &commands, &lost);
+    }
+    note_on_absent_key(&commands, add_step(&history, &commands, &write), is_in_job);
+    note_on_absent_key(&commands, add_step(&history, &commands, &read), false);
+    ck_assert_uint_eq(expect_verdict(&history, "a read that passes a write", 0), 2);
+    commands_free(&commands);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("sim_strict");
     TCase *tcase = tcase_create("sim_strict");
     tcase_add_loop_test(tcase, judges_an_example, 0, sizeof examples / sizeof *examples);
     tcase_add_test(tcase, rests_on_replies_and_not_on_notes);
+    tcase_add_loop_test(tcase, finds_a_read_that_passes_a_write, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
