@@ -42,11 +42,12 @@ enum rd_err node_take_setup(struct node *node, const struct node_setup *setup, c
 
 /* ---- R and W --------------------------------------------------------------------------------- */
 
-/* This node's region as it is going to be, or the cluster. Estates and leavers are left out. */
+/* This node's region as it will be, or the cluster. A leaver is a node without replicas. */
 static struct quorum_layout find_layout(const struct node *node) {
     const struct placement *placement = &node->placement;
     uint16_t wanted[PREFLIST_MAX_N];
-    struct quorum_layout layout = {.r = node->core.conf.r, .w = node->core.conf.w};
+    struct quorum_layout layout = {
+        .n = node->core.conf.n, .r = node->core.conf.r, .w = node->core.conf.w};
     if (placement->regions != NULL) {
         layout.region = placement->regions[MEMBER_SELF].name;
     }

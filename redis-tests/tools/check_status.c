@@ -198,6 +198,18 @@ START_TEST(quorums_follow_the_layout_or_it_is_warned_of) {
 }
 END_TEST
 
+START_TEST(a_cluster_that_lacks_nodes_is_told_to_add_some) {
+    struct cluster *c = cluster_start(2, "partitions 16\n" FOUR);
+    struct client leaver;
+    client_open(&leaver, c->nodes[1].port);
+    expect_soon(&leaver, "+OK", "SET key v");
+    expect_soon(&leaver, "+OK", "DYNCLUSTER LEAVE");
+    WAIT_FOR(node_log_lines(&c->nodes[0], "acknowledged writes. Add nodes") > 0);
+    client_close(&leaver);
+    finish(&c);
+}
+END_TEST
+
 START_TEST(a_quorum_is_set_and_unset) {
     struct cluster *c = cluster_start(2, "partitions 16\n");
     struct node *node = &c->nodes[0];
@@ -229,6 +241,7 @@ int main(void) {
     tcase_add_test(own, no_node_is_a_failure);
     tcase_add_loop_test(own, quorums_follow_the_layout_or_it_is_warned_of, 0,
                         sizeof layouts / sizeof *layouts);
+    tcase_add_test(own, a_cluster_that_lacks_nodes_is_told_to_add_some);
     tcase_add_test(own, a_quorum_is_set_and_unset);
     return run_tests(suite);
 }

@@ -18,6 +18,14 @@ static bool applies(const struct quorum_layout *layout, enum quorum_warning kind
            (kind == QUORUM_WRITES_MISS && w + w <= layout->replicas);
 }
 
+static const char *advise_on_one_replica(const struct quorum_layout *layout) {
+    if (layout->region != NULL) {
+        return "If clients write there, it needs three nodes, and three replicas from DYNCLUSTER "
+               "REPLICAS";
+    }
+    return layout->n > 1 ? "Add nodes" : "DYNCLUSTER REPLICAS gives it more";
+}
+
 bool quorum_warnings_find(const struct quorum_layout *layout, enum quorum_warning kind,
                           char out[QUORUM_WARNING_BYTES]) {
     char who[NAME_BYTES + 8] = "The cluster";
@@ -37,10 +45,7 @@ bool quorum_warnings_find(const struct quorum_layout *layout, enum quorum_warnin
             out, QUORUM_WARNING_BYTES,
             "%s has one replica of each key, so one lost disk loses acknowledged writes. "
             "%s",
-            who,
-            layout->region != NULL
-                ? "If clients write there, give it three with DYNCLUSTER REPLICAS"
-                : "DYNCLUSTER REPLICAS gives it more");
+            who, advise_on_one_replica(layout));
     } else if (kind == QUORUM_ONE_COPY) {
         (void)snprintf(out, QUORUM_WARNING_BYTES,
                        "%s has W=1, so one lost disk can lose acknowledged writes. Raise "

@@ -12,6 +12,7 @@
 struct quorum_layout {
     const char *region; /* its name, borrowed; NULL: the cluster has none */
     uint32_t nodes;
+    uint32_t n;        /* the replicas that the whole cluster has, given enough nodes */
     uint32_t replicas; /* that it has of a key */
     uint32_t r, w;     /* may be above that */
 };

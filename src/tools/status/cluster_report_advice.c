@@ -187,6 +187,7 @@ static enum rd_err warn_of_layout(struct cluster_report *report,
     }
     const struct quorum_layout layout = {.region = has_region ? member->region : NULL,
                                          .nodes = (uint32_t)report->count,
+                                         .n = (uint32_t)member->n,
                                          .replicas =
                                              (uint32_t)least((uint64_t)replicas, report->count),
                                          .r = (uint32_t)member->r,
