@@ -147,12 +147,6 @@ bool peers_never_left(const struct peers *peers, uint64_t link, uint64_t turn) {
     return found == NULL && turn == peers->core->turns && peers->closed_turn != turn;
 }
 
-/* What may want an answer goes over a link: if that is to end, its time begins anew. */
-static void note_use(const struct peers *peers, struct link *link) {
-    if (link->retired_us != 0)
-        link->retired_us = now_us(peers);
-}
-
 static void send_on(struct peers *peers, struct link *link, struct blob *frame) {
     effects_send(peers->core->effects, link->id, frame);
     link->sent_us = now_us(peers);
@@ -186,7 +180,6 @@ static bool send_frame(struct peers *peers, uint16_t member, struct blob *frame,
     struct link *link = best_link(peers, member);
     if (link == NULL)
         return false;
-    note_use(peers, link);
     send_on(peers, link, frame);
     if (is_asked)
         watch_asked(&peers->failure, &peers->peers[member].watch);
@@ -312,6 +305,13 @@ void peers_retire(struct peers *peers, struct link *link) {
     peers_say_on(peers, link, &msg);
 }
 
+/* True if a link ends as both sides expect. The side that closes it waits a whole request-timeout.
+ * The other one may have heard of the retirement later, so half of that is enough here. */
+static bool is_drained(const struct peers *peers, const struct link *link) {
+    return link->retired_us != 0 && best_link(peers, link->member) != link &&
+           now_us(peers) >= link->retired_us + core_request_us(peers->core) / 2;
+}
+
 /* Forgets a link; its member may lose its last one. */
 static void forget(struct peers *peers, struct link *link) {
     uint16_t member = link->member;
@@ -320,7 +320,7 @@ static void forget(struct peers *peers, struct link *link) {
         dialler_failed(peers, dialler);
     if (link->state == LINK_READY && member < peers->peer_count) {
         struct peer *peer = &peers->peers[member];
-        bool idle = peers_is_idle(peers, link); /* its end says nothing about the member */
+        bool idle = is_drained(peers, link); /* its end says nothing about the member */
         const bool was_in_use = !idle && (peer->outgoing == link || peer->incoming == link);
         if (peer->outgoing == link)
             peer->outgoing = NULL;

@@ -31,14 +31,6 @@ static inline void peers_note_retired(struct peers *peers, struct link *link) {
     peers->retiring = true;
 }
 
-/* True if a link has been retired for so long that whatever was asked over it has been answered, or
- * never will be. */
-static inline bool peers_is_idle(const struct peers *peers, const struct link *link) {
-    uint64_t patience_us = core_request_us(peers->core);
-    return link->retired_us != 0 &&
-           peers->core->now.mono_us >= link->retired_us + patience_us + PEERS_TICK_US;
-}
-
 /* Fills in the proofs of a CHALLENGE for the node that has dialled `link`. `proofs` is borrowed by
  * `hello`. */
 void peers_prove_all(struct peers *peers, struct link *link, uint8_t proofs[PEERS_PROOFS_BYTES],

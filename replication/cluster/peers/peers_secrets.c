@@ -91,7 +91,11 @@ static void end_retired(struct peers *peers) {
         if (link->retired_us == 0)
             continue;
         peers->retiring = true;
-        bool idle = peers_is_idle(peers, link) || now_us >= link->ends_us;
+        if (peers_link_to(peers, link->member) == link->id)
+            link->retired_us = now_us; /* no other link serves yet, so either end may use it */
+        const uint64_t answered_us =
+            link->retired_us + core_request_us(peers->core) + PEERS_TICK_US;
+        bool idle = now_us >= answered_us || now_us >= link->ends_us;
         if (idle && (link->outgoing || now_us >= link->ends_us + PEERS_RETIRE_US))
             peers_close(peers, link);
     }

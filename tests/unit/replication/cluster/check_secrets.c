@@ -203,6 +203,43 @@ START_TEST(links_with_the_old_secret_are_replaced) {
 }
 END_TEST
 
+/* Time passes, in which the peer keeps both links alive. */
+static void elapse_linked(uint64_t one, uint64_t other, uint64_t ms) {
+    const struct wire_msg pong = {.kind = WIRE_PONG};
+    for (uint64_t passed = 0; passed < ms; passed += 50) {
+        rig_say_on(&rig, one, &pong);
+        rig_say_on(&rig, other, &pong);
+        rig_elapse(&rig, 50);
+        rig_drop_frames(&rig);
+    }
+}
+
+/* The peer may use it although this node has nothing to say. */
+START_TEST(a_retired_link_stays_until_another_serves) {
+    start("new", "old", false);
+    const uint64_t link = make_outgoing("old");
+    rig.node->core.conf.request_timeout_ms = 100; /* shorter than the pauses of gossip */
+    change("new", "", false);
+    elapse_linked(link, link, 5000);
+    ck_assert(!rig_closed(&rig, link));
+}
+END_TEST
+
+/* Its RETIRE was longer under way than its end, so this node has waited less than the peer. */
+START_TEST(the_end_of_a_retired_link_loses_no_member) {
+    const struct wire_msg retire = {.kind = WIRE_RETIRE};
+    start("new", "old", false);
+    const uint64_t outgoing = make_outgoing("new");
+    struct visitor peer = make_visitor(1);
+    visit(&peer, "127.0.0.1", "old");
+    expect_welcome(&peer);
+    rig_say_on(&rig, peer.link, &retire);
+    elapse_linked(outgoing, peer.link, rig.conf.request_timeout_ms * 3 / 4);
+    peers_link_down(&rig.node->peers, peer.link, "closed");
+    ck_assert_uint_eq(peers_take_lost(&rig.node->peers), MEMBER_NONE);
+}
+END_TEST
+
 /* ---- a password, and no cluster-secret ------------------------------------------------------- */
 
 #define NEEDS_PASSWORD "your cluster-secret differs from mine (requirepass"
@@ -253,6 +290,8 @@ static Suite *make_suite(void) {
     tcase_add_loop_test(tcase, and_both_when_the_node_dials, 0, 3);
     tcase_add_loop_test(tcase, the_seal_key_is_masked_by_the_secret_of_the_link, 0, 2);
     tcase_add_loop_test(tcase, links_with_the_old_secret_are_replaced, 0, 2);
+    tcase_add_test(tcase, a_retired_link_stays_until_another_serves);
+    tcase_add_test(tcase, the_end_of_a_retired_link_loses_no_member);
     tcase_add_test(tcase, newcomers_need_the_password);
     tcase_add_test(tcase, members_need_none);
     tcase_add_test(tcase, who_answers_in_the_place_of_a_member_needs_the_password);
