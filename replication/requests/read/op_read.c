@@ -572,13 +572,13 @@ static bool absorb(struct coordinator *co, struct request *request, const struct
 }
 
 /* Collections with nodes can be joined only in a store. So a home replica that is to compute on one
- * merges the answers into its own copy. False: there is no memory. */
+ * merges the answers into its own copy, also while it is being filled. False: there is no memory. */
 static bool absorb_for_command(struct coordinator *co, struct request *request,
                                const struct read_home *home, const struct object *answer) {
     const struct op_read *op = &request->read;
     const bool had_nodes = object_has_nodes(&op->merged);
     if (!op->for_command || answer == NULL || !(had_nodes || object_has_nodes(answer)) ||
-        !coordinator_is_home(co, request->partition))
+        !placement_is_home(co->placement, request->partition))
         return true;
     return (had_nodes || object_is_empty(&op->merged) || absorb(co, request, &op->merged, NULL)) &&
            ((home->member == MEMBER_SELF && !home->fallback) || absorb(co, request, answer, home));

@@ -124,6 +124,7 @@ void scenario_one_member_among_many(struct cluster *model);
 void scenario_scrub_yields_to_repair(struct cluster *model);
 void scenario_hints_have_only_the_changes(struct cluster *model);
 void scenario_full_hint_refuses_a_write(struct cluster *model);
+void scenario_empty_replica_computes_on_a_tree(struct cluster *model);
 void scenario_tree_is_transferred_in_pieces(struct cluster *model);
 void scenario_pull_cannot_begin(struct cluster *model);
 void scenario_command_needs_two_cold_keys(struct cluster *model);

@@ -143,6 +143,37 @@ void scenario_full_hint_refuses_a_write(struct cluster *model) {
     tree_end(&s, NULL);
 }
 
+static void refuse_commits(struct cluster *c, uint64_t count) {
+    for (uint32_t machine = 0; machine < 2; machine++)
+        store_mem_fail(world_disk(cluster_world(c), machine)->store, STORE_MEM_COMMIT, RD_EFULL,
+                       count);
+}
+
+/* n3 comes back with an empty disk, and is filled slowly. The disks of n1 and n2 refuse writes, so
+ * they take no command, and n3 computes. */
+void scenario_empty_replica_computes_on_a_tree(struct cluster *model) {
+    struct world_conf conf = tree_conf(model, 3);
+    conf.node.r = conf.node.w = 2;
+    struct tree_stage s = tree_begin_with(&conf, FILL);
+    struct cluster *c = s.c;
+    cluster_crash(c, 3);
+    cluster_wipe(c, 3);
+    cluster_elapse_ms(c, 8000);
+    world_node_conf(cluster_world(c), 2)->handoff_rate = 1;
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 3000);
+    refuse_commits(c, UINT64_MAX);
+    (void)cluster_await(c, shown_send(c, 1, "other", "SET $k 1"));
+    cluster_expect_true(c, shown_count_nodes(c, 3) == 0, "n3 lacks the hash");
+    cluster_expect_reply(c, shown_send(c, 3, s.key, "HLEN $k"), "12");
+    refuse_commits(c, 0);
+    cluster_crash(c, 3);
+    world_node_conf(cluster_world(c), 2)->handoff_rate = conf.node.handoff_rate;
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 20000);
+    tree_end(&s, TREE_SHOWN("0"));
+}
+
 /* n3 comes back with an empty disk, and is killed once while it is filled. */
 void scenario_tree_is_transferred_in_pieces(struct cluster *model) {
     struct world_conf conf = large_conf(model, 3);
