@@ -7,8 +7,11 @@
 #include "replication/owner/execution/comparison.h"
 #include "replication/version/bytes.h"
 
-#define PAUSE_PER_SLOT_US                                                                          \
-    50 /* between two questions, so a follower that is far behind costs little */
+/* Between two questions, for each slot that differs: a follower that is far behind costs little. */
+#define PAUSE_PER_SLOT_US 50
+
+/* Of one question. A longer answer would count as a large value, and extend all deadlines. */
+#define MOST_SLOTS (CARGO_LEAST_BYTES / 2 / sizeof(uint64_t))
 
 struct slot_check {
     uint8_t rank;
@@ -47,11 +50,13 @@ bool slot_check_advance(struct owners *owners, const struct partition *partition
     }
     if (check == NULL || check->count == 0 || owners_now_us(owners) < check->ask_us)
         return check != NULL && check->count == 0;
+    const size_t asked = least(check->count, MOST_SLOTS); /* the last ones */
     check->serial = ++owners->serial;
-    check->ask_us = owners_now_us(owners) + OWNERS_TICK_US + check->count * PAUSE_PER_SLOT_US +
+    check->ask_us = owners_now_us(owners) + OWNERS_TICK_US + asked * PAUSE_PER_SLOT_US +
                     2 * liveness_distance_us(&owners->liveness, term->homes.members[rank]);
     const struct hash_question question = {
-        .serial = check->serial, .slots = {check->slots[0], check->count * sizeof(*check->slots)}};
+        .serial = check->serial,
+        .slots = {check->slots[check->count - asked], asked * sizeof(*check->slots)}};
     comparison_send(owners, partition, rank, &question);
     return false;
 }
@@ -59,15 +64,18 @@ bool slot_check_advance(struct owners *owners, const struct partition *partition
 bool slot_check_on_hash(const struct owners *owners, const struct term *term, uint8_t rank,
                         const struct owner_message *message) {
     struct slot_check *check = term->slot_check;
-    size_t kept = 0;
     if (check == NULL || check->rank != rank || check->serial != message->compare.serial ||
-        message->payload.len != 8 * check->count)
+        message->payload.len != 8 * least(check->count, MOST_SLOTS))
         return false;
-    for (size_t i = 0; i < check->count; i++) {
+    const size_t first = check->count - least(check->count, MOST_SLOTS);
+    size_t kept = first;
+    for (size_t i = first; i < check->count; i++) {
         const uint16_t slot = (uint16_t)(check->slots[i][0] | check->slots[i][1] << 8);
-        if (bytes_get_u64(message->payload.data + 8 * i) != owners_slot_hash(owners, slot))
+        if (bytes_get_u64(message->payload.data + 8 * (i - first)) !=
+            owners_slot_hash(owners, slot))
             memmove(check->slots[kept++], check->slots[i], sizeof(*check->slots));
     }
+    check->ask_us -= (check->count - kept) * PAUSE_PER_SLOT_US;
     check->count = kept;
     check->serial = 0;
     return kept == 0;
