@@ -435,6 +435,15 @@ bool machine_glance(struct world *world, uint32_t i, struct client_request *requ
 
 /* ---- the end of a turn ----------------------------------------------------------------------- */
 
+/* A job that waits for its nodes between short runs is long work, too. */
+static void note_announced_work(struct world *world, const struct blob *frame) {
+    const uint64_t busy_us =
+        trace_frame_kind(frame) == WIRE_OWNERS ? trace_frame_busy_us(frame) : 0;
+    if (busy_us > 0) {
+        world->slow_until_us = most(world->slow_until_us, world->now_us + busy_us);
+    }
+}
+
 static void flush(struct world *world, uint32_t i) {
     struct machine *machine = &world->machines[i];
     for (size_t k = 0; k < machine->out_count && machine->node != NULL; k++) {
@@ -453,6 +462,7 @@ static void flush(struct world *world, uint32_t i) {
                        network_name(world->network, network_peer(world->network, i, out->link)),
                        out->frame);
         }
+        note_announced_work(world, out->frame);
         network_send(world->network, i, out->link, out->frame, world->now_us);
     }
     for (size_t k = 0; k < machine->out_count; k++) {
