@@ -1,7 +1,9 @@
-/* Commands that come from other nodes: an owner queues them, and a follower relays them.
+/* Receives the commands that other nodes send for their clients. The owner queues them. A follower
+ * relays them to the owner, for a sender that cannot reach it directly.
  *
- * An owner takes a sender's commands only in their order. After a gap it waits for the sender's
- * next poll, whose answer makes the sender send all that are open again. */
+ * The owner takes a sender's commands only in the order of their ids. If a message was lost, it
+ * ignores later ones. Its answer to the sender's next poll shows the gap, and the sender then
+ * retransmits all unanswered commands. */
 #ifndef RD_REPLICATION_OWNER_INTAKE_H
 #define RD_REPLICATION_OWNER_INTAKE_H
 

@@ -23,7 +23,23 @@
  * unfenced.
  *
  * Events only note what has happened. The work is done in owners_run, so that all commands of one
- * pass of the event loop share batches and frames. */
+ * pass of the event loop share batches and frames.
+ *
+ * Terms of this folder, beside those of doc/concepts/glossary.md:
+ *
+ *   sender    the node that a client has asked; it routes the command to the owner
+ *   open      of a command or request: not answered yet
+ *   epoch     Raft's term number; `struct term` is the owner's state in one epoch
+ *   rank      a home replica's index in the preference list
+ *   place     one of a partition's N replica assignments; rebalancing moves it to another node
+ *   process   a number for one run of a node, which a restart changes
+ *   serial    a value of a local counter, which orders events within one node
+ *   object    a key's values with their version vector; a *row* is an object as it is stored
+ *   view      a key's row, merged with unapplied entries and quorum reads (working_set.h)
+ *   nodes     of a collection: the nodes of its B-tree, which are loaded on demand
+ *   pages     the rows of a large collection in an old format; a *conversion* makes them a tree
+ *   driver    the server or the simulator; a *step* is the handling of one of its events
+ *   tick      a timer event, every OWNERS_TICK_US while something is awaited */
 #ifndef RD_REPLICATION_OWNER_OWNERS_H
 #define RD_REPLICATION_OWNER_OWNERS_H
 
@@ -32,7 +48,8 @@
 
 struct owners; /* opaque */
 
-/* Makes them, and becomes the coordinator's hooks. Borrows `co`. NULL without memory. */
+/* Creates the state of this folder, and installs the coordinator's hooks. Borrows `co`. NULL
+ * without memory. */
 struct owners *owners_new(struct coordinator *co);
 
 /* Frees all; nobody is answered. To be called before the replicas are freed. NULL is ignored. */
@@ -49,7 +66,7 @@ bool owners_follows_a_command(struct owners *owners, const struct client_request
 /* True if a write of a client, or a forwarded one, is a command. */
 bool owners_takes(struct owners *owners, const struct client_request *client);
 
-/* Begins such a one. It is answered in this step or a later one. */
+/* Begins a write for which owners_takes is true. It is answered in this step or a later one. */
 void owners_submit(struct owners *owners, const struct requester *from,
                    const struct client_request *client);
 
@@ -59,12 +76,12 @@ void owners_kill_scripts(struct owners *owners, const struct client_request *cli
 /* Takes a CLIENT_CONTINUE. */
 void owners_continue(struct owners *owners, const struct client_request *client);
 
-/* True if commands have been submitted that owners_run has not seen, and if so many have that it
- * should not wait for the end of the turn. */
+/* True if commands have been submitted since the last owners_run; and if they are so many that it
+ * should be called before this pass of the event loop ends. */
 bool owners_has_fresh(const struct owners *owners);
 bool owners_has_many(const struct owners *owners);
 
-/* Says who is told how evictions end, before the first one. Borrows `arg`. */
+/* Sets the callback for the outcome of owners_evict, before its first call. Borrows `arg`. */
 void owners_set_evicted(struct owners *owners, owners_evicted_fn *evicted, void *arg);
 
 /* Deletes `key` (copied) on all replicas, if its object has this digest, which is not 0. The
@@ -143,26 +160,26 @@ bool owners_pass_barriers(struct owners *owners, uint64_t token);
 /* Copies the port, before the first step. */
 void owners_set_vote_port(struct owners *owners, const struct vote_port *port);
 
-/* True if the voters of the strict databases there have agreed that this node's votes go to the
- * taker. Else sees to that. */
+/* True if each strict database in the gift's partition has agreed that this node's vote moves to
+ * the taker. Otherwise asks for that; call again later. */
 bool owners_may_give_votes(struct owners *owners, const struct place_gift *gift);
 
-/* True if the taker has this node's votes in the strict databases there. Else sees to that. */
+/* True if the taker has stored those votes. Otherwise sends them; call again later. */
 bool owners_give_votes(struct owners *owners, const struct place_gift *gift);
 
 /* Counts the votes in strict `database`, but for that of `without`, which may be MEMBER_NONE. */
 struct vote_count owners_count_votes(const struct owners *owners, uint32_t database,
                                      uint16_t without);
 
-/* Says who is told how owners_expire ends, before its first call. Borrows `arg`. */
+/* Sets the callback for the outcome of owners_expire, before its first call. Borrows `arg`. */
 void owners_set_expired(struct owners *owners, owners_expired_fn *expired, void *arg);
 
 /* Has the owner of a strict database remove `key` (borrowed) if it has expired. The outcome is told
  * once, with `token`, perhaps before this returns. */
 void owners_expire(struct owners *owners, struct blob *key, uint64_t token);
 
-/* True if there are votes for the next batch; and their rows, of which the number is returned. They
- * are to be emitted behind the replica's. */
+/* Whether votes wait to be written in the store's next commit. owners_flush_votes emits their rows,
+ * which must follow the replica's, and returns how many there are. */
 bool owners_have_due_votes(const struct owners *owners);
 size_t owners_flush_votes(struct owners *owners);
 
@@ -186,7 +203,7 @@ bool owners_is_unsettled(const struct owners *owners, uint64_t until_us);
 /* Asserts the invariants (invariants.c). */
 void owners_check(const struct owners *owners);
 
-/* When the commands for `key` were last given their time anew (monotonic); 0: never. */
+/* When the timeouts of the commands for `key` were last restarted (monotonic); 0: never. */
 uint64_t owners_renewed_us(const struct owners *owners, struct resp_slice key);
 
 /* What a checker compares between the replicas of a strict database. */

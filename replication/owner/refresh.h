@@ -1,12 +1,14 @@
-/* Writes that go around the owner of a whole database: DYNSET, DYNDEL, FLUSHDB, and commands that
- * have run without an owner.
+/* Tells the owner of a whole database about writes that bypassed its log: DYNSET, DYNDEL, FLUSHDB,
+ * and commands that ran without an owner.
  *
- * An owner trusts its rows there, and may be the one replica that such a write has missed. So its
- * client is answered only when the owner has been told to compare its rows again. If there is no
+ * In a whole database all other writes go through the log, so the owner trusts its own rows. But a
+ * quorum write can miss the owner: with W=2, a DYNSET may reach only the two followers, and the
+ * next INCR would use the old value. So the reply to such a write is held back until the owner has
+ * got a TASK_REFRESH, after which it compares its rows with the followers' again. If there is no
  * owner, the next one does that anyway.
  *
- * In any database FLUSHDB also waits here for owners to delete the keys whose tombstones were
- * overtaken (op_flush.h). */
+ * In any database, the reply to FLUSHDB also waits here while owners delete the keys again whose
+ * tombstones were overtaken by another write (op_flush.h). */
 #ifndef RD_REPLICATION_OWNER_REFRESH_H
 #define RD_REPLICATION_OWNER_REFRESH_H
 
@@ -17,15 +19,15 @@
 bool refresh_delays_reply(struct owners *owners, const struct request *request,
                           struct client_reply *reply);
 
-/* The writes of an entry that was computed without an owner have ended. True if a majority has
- * taken them in a whole database: then it has one more request to wait for (fan_out_on_answer). */
+/* Call when the plain writes of an unfenced entry have ended. True if the entry must wait for a
+ * refresh too, whose end is reported to fan_out_on_answer. */
 bool refresh_delays_entry(struct owners *owners, struct entry *entry, const struct homes *homes);
 
 /* A PART_REFRESH has ended with `reply`, which is NULL without memory. */
 void refresh_on_done(struct owners *owners, struct refresh *refresh,
                      const struct client_reply *reply);
 
-/* Answers those whose time is over. */
+/* Answers the clients whose requests have timed out. */
 void refresh_tick(struct owners *owners);
 
 /* Frees those that wait; nobody is answered. */

@@ -1,10 +1,14 @@
-/* How a sender's commands find the owner of their partition, and how their results come back.
+/* Leader discovery and retransmission: how a node's commands find the owner of their partition, and
+ * how their results come back.
  *
- * A sender asks the first home replica that is not silent, which names the owner or becomes it.
- * Commands are sent for one epoch, straight to the owner, or by way of the replica that named it if
- * the owner is silent only here. If every home replica declines or is lost, they go on without an
- * owner: to the first healthy home replica, or a fallback replica (op_forward.h). Those of a strict
- * database never do. */
+ * The node, their *sender*, asks the first responsive home replica, which names the owner or
+ * becomes it. Commands are addressed to one epoch. They go straight to the owner, or through the
+ * replica that named it if only the sender cannot reach the owner. When the epoch ends, unanswered
+ * commands are sent to the next owner.
+ *
+ * If every home replica declines or is out of reach, commands run without an owner (*unfenced*): at
+ * the first healthy home replica, or at a fallback replica (op_forward.h). Those of a strict
+ * database fail instead. */
 #ifndef RD_REPLICATION_OWNER_ROUTE_H
 #define RD_REPLICATION_OWNER_ROUTE_H
 
@@ -13,7 +17,7 @@
 /* Sends the commands that are ready, or looks for an owner. */
 void route_advance(struct owners *owners, struct partition *partition, const struct homes *homes);
 
-/* Polls an owner that is late, and gives one up that is silent. */
+/* Polls an owner whose results are late, and looks for another if it stays silent. */
 void route_tick(struct owners *owners, struct partition *partition);
 
 /* Tells the owner which replies it may drop. */

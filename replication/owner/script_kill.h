@@ -14,7 +14,7 @@ void script_kill_begin(struct owners *owners, uint64_t tag);
 void script_kill_on_message(struct owners *owners, uint16_t member,
                             const struct owner_message *message);
 
-/* Answers those whose time is over. To be called about each PEERS_TICK_US. */
+/* Answers the requests that have timed out. To be called about each PEERS_TICK_US. */
 void script_kill_tick(struct owners *owners);
 
 /* Frees all, without replies. */

@@ -1,4 +1,4 @@
-/* See set_barrier.h. Its parts name the write by its id, since that may end before them. */
+/* See set_barrier.h. Subrequests refer to the SET by its id, since it may end before them. */
 #include "replication/owner/set_barrier.h"
 
 #include "replication/owner/common/duties.h"

@@ -1,12 +1,13 @@
-/* Keeps a plain SET from bringing back a value that a command has taken.
+/* Keeps a plain SET from bringing back a value that a command has removed.
  *
- * A SET that meets a newer sibling writes its value again, under a new dot (op_write.h). The owner
- * may have lacked that sibling, and have given the value to a GETDEL. So before that second round:
+ * A SET that meets a newer sibling writes its value again, under a new dot (op_write.h). For
+ * example, SET a and SET b overlap. The owner has only a, which a GETDEL returns and removes. If
+ * SET a then meets b and writes again, a second GETDEL returns a too. So before that second round:
  *
  * 1. The coordinator sends all siblings to the home replicas. From then on the newer one hides the
  *    value from commands.
- * 2. Behind them it sends the owner a command that does nothing. When that is answered, a majority
- *    has stored what earlier commands have done.
+ * 2. It then sends the owner a no-op command. When that is answered, a majority has stored what
+ *    earlier commands have done.
  * 3. It reads a majority. If the value is gone there, it is not written again.
  *
  * None of this changes what a key holds, so the SET may stop waiting at any time. */
@@ -15,9 +16,10 @@
 
 #include "replication/owner/common/state.h"
 
-/* Begins that for a write which knows of the siblings in `known`; both are borrowed.
- * op_write_on_barrier follows after this call. False: the key's log has never had an owner, W is
- * too small for commands to be ordered with the SET, or there is no memory. */
+/* Begins these steps for a write that knows the siblings in `known`; both are borrowed.
+ * op_write_on_barrier follows after this call. False if the barrier is skipped: this node has
+ * promised no epoch of the key's log since it started, is no home replica, or reaches no majority;
+ * W is below a majority; siblings are not kept; or there is no memory. */
 bool set_barrier_begin(struct owners *owners, const struct request *write,
                        const struct object *known);
 

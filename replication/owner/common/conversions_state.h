@@ -1,4 +1,5 @@
-/* What a node knows of its conversions (conversions.h). `struct owners` embeds it. */
+/* The progress of converting collections from the paged format of old releases to trees
+ * (compat/owner/conversions.h). `struct owners` embeds it. */
 #ifndef RD_REPLICATION_OWNER_COMMON_CONVERSIONS_STATE_H
 #define RD_REPLICATION_OWNER_COMMON_CONVERSIONS_STATE_H
 

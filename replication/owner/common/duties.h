@@ -1,13 +1,16 @@
-/* Commands that a node gives itself, as the first home replica of a key, while all are online:
- * renewals (core/renewals.h). Evictions (owners_evict) and the removal of what has expired in a
- * strict database (owners_expire) are begun here too, by any home replica. */
+/* Submits the maintenance commands that no client has sent. They go through the owner like any
+ * other, so that they are ordered with clients' writes.
+ *
+ * - A *renewal* writes a key's expiry again, if a merge has left elements that it does not cover
+ *   (core/renewals.h). The first home replica or a past owner submits it, while all are online.
+ * - An eviction (owners_evict) deletes a key unless it has changed.
+ * - In a strict database an expired key is removed through the log (owners_expire). */
 #ifndef RD_REPLICATION_OWNER_COMMON_DUTIES_H
 #define RD_REPLICATION_OWNER_COMMON_DUTIES_H
 
 #include "replication/owner/common/state.h"
 
-/* Begins some of those that are listed. To be called about each
- * PEERS_TICK_US. */
+/* Submits some of the pending renewals. To be called about each PEERS_TICK_US. */
 void duties_tick(struct owners *owners);
 
 /* Returns a command on `key` that nobody waits for, still to be submitted; NULL without memory. */

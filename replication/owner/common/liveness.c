@@ -41,7 +41,8 @@ static bool is_home(const struct liveness *liveness, const struct homes *homes,
     return homes_rank(homes, members_find(liveness->co->members, id)) < homes->count;
 }
 
-/* A place that was to end at another voter may have been taken from its giver instead. */
+/* The last condition excludes a giver that was removed before it had handed over to another
+ * voter. */
 bool homes_have_moved(const struct liveness *liveness, const struct homes *homes,
                       const struct roster *roster) {
     return roster->has_move && !is_home(liveness, homes, &roster->giver) &&
@@ -50,7 +51,8 @@ bool homes_have_moved(const struct liveness *liveness, const struct homes *homes
              successors_is_gone(&liveness->co->birth->certificate.successors, &roster->giver));
 }
 
-/* It does not shrink with the number of voters: an old majority and a new one overlap. */
+/* The majority of N, as far as there are voters. It does not shrink with their number, so that an
+ * old majority and a new one overlap. */
 static uint8_t majority_of(const struct liveness *liveness, uint8_t voters) {
     return (uint8_t)least(most(voters, 1), node_conf_majority(&liveness->co->core->conf));
 }
@@ -164,7 +166,7 @@ bool liveness_is_just_back(const struct liveness *liveness, uint16_t member) {
     return now_us(liveness) - peer->watch.up_us < JUST_BACK_US;
 }
 
-/* Who is about to give its place away has passed its vote on, or is going to (vote_transfer.h). */
+/* A replica that is about to hand the partition over has stopped voting (vote_transfer.h). */
 static bool may_vote(const struct coordinator *co, uint16_t number) {
     const struct node_conf *conf = &co->core->conf;
     return !partition_is_strict(conf, number) ||

@@ -1,13 +1,14 @@
-/* Which home replicas of a partition can take part in its log now.
+/* Decides which home replicas of a partition can take part in its log now: the election timeout,
+ * and the size of a majority.
  *
  * The failure detector (failure.h) takes some tenths of a second for its verdict. An owner is
- * replaced sooner, which is safe at any time, so silence has two grades here:
+ * replaced sooner, which is safe at any time. So a peer that does not answer has two grades here:
  *
- *   silent  it has owed an answer for a fifth of request-timeout: another node should own
- *   lost    it has owed one for half of it, is suspect, or has no link: commands go on without it
+ *   silent  no answer for a fifth of request-timeout: another node should become the owner
+ *   lost    none for half of it, or it is suspect or has no link: commands go on without it
  *
- * Frequent takeovers lengthen the first, so that a busy machine does not cause one after the
- * other. */
+ * Frequent takeovers (*strikes*) double the first time, so that a busy machine does not cause one
+ * after the other. */
 #ifndef RD_REPLICATION_OWNER_COMMON_LIVENESS_H
 #define RD_REPLICATION_OWNER_COMMON_LIVENESS_H
 
@@ -27,7 +28,7 @@ struct liveness {
     uint64_t late_us;              /* when this node's own timer last came late */
     uint64_t strike_us;            /* when `strikes` last changed */
     uint32_t strikes;              /* recent takeovers from a silent owner */
-    bool is_stopping;              /* this node is (node_stop.c) */
+    bool is_stopping;              /* this node is shutting down (node_stop.c) */
     struct refusals *refusals;     /* owned, by partition */
     const struct roster **rosters; /* owned, by strict database: borrowed, or NULL */
 };
@@ -41,21 +42,22 @@ struct homes {
     uint16_t members[PREFLIST_MAX_N];
 };
 
-/* Looks them up, as they are now. */
+/* Finds the current home replicas of the partition `number`. */
 void homes_find(const struct liveness *liveness, uint16_t number, struct homes *out);
 
-/* So many voters of a strict database elect the next roster. Its `majority` is as large, or larger
- * while there are more home replicas than voters. */
+/* How many voters of a strict database must agree on the next set of voters. `homes->majority` is
+ * the same, or larger while there are more home replicas than voters. */
 uint8_t homes_electing_majority(const struct liveness *liveness, const struct homes *homes);
 
-/* True if the roster permits a move, and that place has changed hands. */
+/* True if the roster permits a vote to move, and the taker has replaced the giver as a home
+ * replica. */
 bool homes_have_moved(const struct liveness *liveness, const struct homes *homes,
                       const struct roster *roster);
 
 /* The rank of `member`, or `count` if it has none. */
 uint8_t homes_rank(const struct homes *homes, uint16_t member);
 
-/* True if `member` is of another region than they are, and so has to do with another log. */
+/* True if `member` is in another region than `homes`. Each region has its own log. */
 static inline bool homes_are_elsewhere(const struct liveness *liveness, const struct homes *homes,
                                        uint16_t member) {
     return !homes->is_strict && homes->count > 0 &&
@@ -116,10 +118,10 @@ uint16_t liveness_find_process(const struct liveness *liveness, uint64_t process
 /* The process number that `member` had when it last had a link; 0: it has had none. */
 uint64_t liveness_process(const struct liveness *liveness, uint16_t member);
 
-/* Something was sent to `member` that it answers soon. */
+/* Starts to count the silence of `member`, which has just been sent a request. */
 void liveness_note_asked(const struct liveness *liveness, uint16_t member);
 
-/* `member` computes for so long, and says nothing meanwhile. */
+/* `member` has announced work of `for_us`, during which its silence does not count. */
 void liveness_note_busy(const struct liveness *liveness, uint16_t member, uint64_t for_us);
 
 /* Until when a peer has, or had, large values to move, long work to do, or a collection to pull. */

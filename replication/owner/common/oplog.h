@@ -1,10 +1,11 @@
-/* The log of one partition at one replica: the last few entries, in memory.
+/* The log of one partition at one replica. Unlike Raft's it has only the last few entries, in
+ * memory. The stored rows serve as its snapshot.
  *
  *     appended --a majority has it--> committed --> applied to the rows --> stored --> settled
  *
- * Until an entry is applied its objects are the overlays of their keys (working_set.h). Once a
- * majority has stored it, and the other home replicas have it or a hint of it, it is settled and
- * leaves the log. */
+ * Until an entry is applied, later commands see its objects as *overlays* of their keys
+ * (working_set.h). It is *settled* once a majority has stored it, and each other home replica has
+ * it or is owed a hint. Then it leaves the log. */
 #ifndef RD_REPLICATION_OWNER_COMMON_OPLOG_H
 #define RD_REPLICATION_OWNER_COMMON_OPLOG_H
 
@@ -57,8 +58,9 @@ void oplog_reset(struct working_set *keys, struct oplog *log, struct entry *entr
 /* Drops the log. */
 void oplog_forget(struct working_set *keys, struct oplog *log);
 
-/* To be called before this node computes on rows that lack its own entries: their dots, and the
- * names of their elements, must not be given out again. */
+/* Begins a new incarnation if this node has computed entries that are not applied. Call before
+ * computing without those entries: other replicas may have them, so their dots and element names
+ * must never be used again. */
 void oplog_burn_dots(struct core *core, struct oplog *log);
 
 /* Applies committed entries, each in one commit, as far as their rows are loaded. An error is that
@@ -88,7 +90,7 @@ uint64_t oplog_first_counter_after(const struct oplog *log, uint64_t index,
  * are digests, but for those whose bits are among `whole`. */
 void oplog_pack(struct packer *packer, const struct oplog *log, uint64_t whole);
 
-/* Counts the keys of its entries as touched (watched.h). */
+/* Keeps tombstone GC away from the keys of its entries (watched.h). */
 void oplog_touch(struct core *core, const struct oplog *log);
 
 /* Frees what it owns; no answer may come any more. */

@@ -1,7 +1,8 @@
-/* Messages on their way out: those for one member wait for each other, and leave as one frame.
+/* Batches outgoing messages: all that one pass of the event loop has for a member leave as one
+ * frame.
  *
- * Messages for this node itself wait here too, so that no handler calls another one. Without memory
- * or a link a frame is lost, as any may be. */
+ * Messages to this node itself are queued too, so that no handler calls another one. Without memory
+ * or a link a frame is dropped; the protocol tolerates lost frames anyway. */
 #ifndef RD_REPLICATION_OWNER_COMMON_OUTBOX_H
 #define RD_REPLICATION_OWNER_COMMON_OUTBOX_H
 

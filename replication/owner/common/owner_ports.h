@@ -20,7 +20,7 @@ enum eviction_outcome {
 typedef void owners_evicted_fn(void *arg, struct resp_slice key, uint64_t digest,
                                enum eviction_outcome outcome);
 
-/* What votes need to know of transfers and exchanges, which lie above. Each function gets `arg`. */
+/* Callbacks into rebalancing and anti-entropy, which are higher layers. Each gets `arg`. */
 struct vote_port {
     void *arg;
     /* True if this node has all rows for a place that `member` is giving it in this attempt. */
@@ -32,11 +32,11 @@ struct vote_port {
     void (*take_again)(void *arg, uint16_t partition);
 };
 
-/* A place that this node is about to give away. */
+/* A replica of a partition that this node is about to hand over to `taker`. */
 struct place_gift {
     uint16_t partition, taker;
     uint64_t attempt; /* another one each time that the transfer begins */
-    bool giver_stays; /* a home replica of the partition */
+    bool giver_stays; /* this node remains a home replica of the partition */
 };
 
 /* The home replicas of a strict database that are online, as one node has last heard of them. */

@@ -1,7 +1,8 @@
-/* The roster of a strict database: which nodes vote there.
+/* The *roster* of a strict database: its set of voters, like a configuration in Raft.
  *
- * It follows the home replicas, but only a majority of its voters changes it (election.h). So two
- * nodes that disagree on the members still cannot both find a majority. */
+ * The home replicas come from gossip, so nodes can disagree on them. The roster follows the home
+ * replicas, but only a majority of its voters can change it (election.h). So two nodes that
+ * disagree on the members still cannot both find a majority. */
 #ifndef RD_REPLICATION_OWNER_COMMON_ROSTER_H
 #define RD_REPLICATION_OWNER_COMMON_ROSTER_H
 
@@ -24,8 +25,8 @@ struct roster {
     struct node_id giver, taker;
 };
 
-/* What a replica keeps of rosters. The last three are those of an acceptor in Paxos, and are about
- * the version behind `decided`. */
+/* What a replica stores about rosters. The last three fields are the state of a Paxos acceptor, for
+ * the version after `decided`. */
 struct roster_state {
     struct roster decided;
     uint64_t ballot;          /* it accepts no lower one */

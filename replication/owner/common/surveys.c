@@ -10,7 +10,7 @@
 #include "replication/values/object_elements.h"
 
 #define MOST_BYTES (32U << 20)
-/* A result that no increment has used for so long makes room for another key. */
+/* A result that no increment has used for so long may be evicted. */
 #define KEPT_US (UINT64_C(3600) * 1000 * 1000)
 
 static_assert(ORMAP_MOST_FAR >= PREFLIST_MAX_N, "each far home replica has an incarnation");
@@ -31,7 +31,7 @@ struct survey {
     struct answers *open;  /* owned; NULL: none is under way */
     uint64_t id, asked_us; /* of the last one */
     uint32_t awaited;      /* a bit for each of open->members */
-    bool is_used;          /* `done` has been */
+    bool is_used;          /* a write has used `done` */
 };
 
 static struct coordinator *co_of(const struct surveys *surveys) {
@@ -49,7 +49,7 @@ static void free_answers(struct answers **answers) {
     *answers = NULL;
 }
 
-/* About what one takes. */
+/* About how much memory a survey takes. */
 static size_t bytes_of(const struct blob *key) {
     return sizeof(struct survey) + 2 * sizeof(struct answers) + key->len;
 }
@@ -84,7 +84,8 @@ void surveys_free(struct surveys *surveys) {
     }
 }
 
-/* If results that wait for their next increment made room, keys in turn would never get one. */
+/* Evicts only results that are used or old. Otherwise, with many keys incremented in rotation, each
+ * would be evicted before its use. */
 static bool make_room(struct surveys *surveys, size_t bytes) {
     const uint64_t now_us = co_of(surveys)->core->now.mono_us;
     while (surveys->bytes + bytes > MOST_BYTES && surveys->line != NULL &&
@@ -253,7 +254,8 @@ const struct ormap_far *surveys_use(struct surveys *surveys, const struct workin
 
 /* ---- answering ------------------------------------------------------------------------------- */
 
-/* False: the row does not tell, or there is no memory. */
+/* Encodes the two vectors of surveys.h. False: this node is no home replica, its copy is
+ * incomplete, or there is no memory. */
 static bool describe(const struct surveys *surveys, struct replica_entry *row, struct buf *stored,
                      struct buf *seen) {
     const struct coordinator *co = co_of(surveys);

@@ -1,16 +1,19 @@
-/* Surveys: what the other regions have of a key whose counter has grown long.
+/* Finds out when the increments of a counter can be compacted in a cluster with regions.
  *
- * Two increments may be folded into one only if no replica can remove just one of them
- * (collection/ormap_increment.c). An owner knows that of its followers. Of each far home replica it
- * asks for two vectors, in the background:
+ * Increments are stored one by one, since a concurrent removal must take only those that it has
+ * seen. Two may be *folded* into their sum only if no replica can remove just one of them
+ * (collection/ormap_increment.c). An owner knows that of its followers, but other regions have
+ * their own logs. So when a counter has many increments, the owner begins a *survey*: in the
+ * background it asks each home replica in another region (a *far* one) for two version vectors.
  *
- *   stored  of its row. Each removal that it computes from now on sees that much
- *   seen    of its row and the open entries of its log. Each removal that it has computed is in it
+ *   stored  of its row: any removal that it computes from now on sees at least that much
+ *   seen    of its row and unapplied entries: includes every removal that it has computed
  *
- * So once the owner's copy covers `seen` of all, what is in `stored` of all can be folded. That
- * stays true, and the next increment uses it. tests/models/surveys.py checks this.
+ * Once the owner's copy covers every `seen`, the increments that are in every `stored` can be
+ * folded. That stays true, and the next increment does it. tests/models/surveys.py checks this.
  *
- * Results are kept in memory only. A key for which there is no room keeps its increments longer. */
+ * Results are cached in memory only. A key for which there is no room keeps its increments
+ * longer. */
 #ifndef RD_REPLICATION_OWNER_COMMON_SURVEYS_H
 #define RD_REPLICATION_OWNER_COMMON_SURVEYS_H
 
@@ -20,7 +23,7 @@
 struct surveys {
     struct working_set *keys; /* borrowed */
     struct survey *by_key;    /* hash, owned */
-    struct survey *line;      /* list of all: the first one makes room for a new one */
+    struct survey *line;      /* list of all, in the order of eviction */
     size_t bytes;
     uint64_t last_id;
 };
@@ -32,18 +35,19 @@ void surveys_free(struct surveys *surveys);
  * after the key's last write has been sent there. */
 void surveys_begin(struct surveys *surveys, struct blob *key);
 
-/* What a write on `view` may rely on; NULL: the key has no far replicas. It is borrowed until the
- * next call of another function here. Clears `*is_agreed` unless they all have just the view. */
+/* Returns what a write on `view` may fold; NULL: the key has no far replicas. It is borrowed until
+ * the next call of another function here. Clears `*is_agreed` unless all far replicas equal the
+ * view. */
 const struct ormap_far *surveys_use(struct surveys *surveys, const struct working_key *key,
                                     const struct object *view, bool *is_agreed);
 
-/* What is known without a survey; static storage. */
+/* A result that allows no folding; static storage. */
 const struct ormap_far *surveys_nothing(void);
 
 /* Takes a SURVEY or SURVEY-ANSWER. Error: RD_EPROTO. */
 enum rd_err surveys_on_frame(struct surveys *surveys, uint16_t member, const struct wire_msg *msg);
 
-/* The replica has answered an ASKER_SURVEY. */
+/* Answers a peer's SURVEY, once the local replica has loaded the row. */
 void surveys_on_loaded(const struct surveys *surveys, const struct replica_answer *answer);
 
 #endif

@@ -6,7 +6,7 @@
 #include "replication/owner/common/owner_ports.h"
 #include "replication/owner/common/roster.h"
 
-/* How far a vote had got when it was written. */
+/* A summary of a vote, as of one write to the disk. */
 struct vote_marks {
     uint64_t promised;
     bool may_vote;
@@ -15,7 +15,7 @@ struct vote_marks {
     uint64_t applied_epoch, applied; /* the rows had the entries of that log up to this index */
 };
 
-/* Another home replica, for one that has no vote. */
+/* The answer of another home replica during recovery (vote_recovery.h). */
 struct recovery_source {
     bool has_answered, is_compared;
     uint64_t hash; /* of its rows then */
@@ -30,7 +30,7 @@ struct recovery {
     struct recovery_source sources[PREFLIST_MAX_N]; /* by rank */
 };
 
-/* A vote on its way with a place. */
+/* A vote that is being handed over (vote_transfer.h). */
 struct vote_gift {
     bool is_sent, is_taken;
     uint16_t member;  /* at the other end */
@@ -73,7 +73,7 @@ struct vote {
     struct vote_gift given, taken;
     struct roster_state roster;
     bool may_elect;   /* it has forgotten nothing of that, whatever rows it has lost */
-    uint64_t changes; /* counts those of the two */
+    uint64_t changes; /* counts the changes of `roster` and `may_elect` */
     struct election election;
     uint64_t next_report_us;
     uint64_t sent_token, passed_token; /* of owners_pass_barriers: under way, or 0; last passed */

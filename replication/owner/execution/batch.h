@@ -1,17 +1,22 @@
-/* Computes a batch: the one place where commands run.
+/* Executes a batch of commands, and turns their changes into one log entry.
  *
- * All commands of a batch work on the same drafts, so each key is read once and written once,
- * however many of them change it. A command that fails halfway, or finds a key that is not ready,
- * may have changed drafts: it is to run alone, and the others are computed again without it. If
- * the new objects cannot be made, the next batch is half as long. */
+ * The commands work on *drafts*, scratch copies of their keys (draft.h). They share these, so a
+ * hundred INCRs of a key read it once and write it once. An attempt changes nothing but drafts, so
+ * it can be discarded and repeated:
+ *
+ * - A command that fails halfway, or uses an undeclared key that is not loaded, has *spoiled* the
+ *   drafts. It is marked to run alone, and the others run again without it.
+ * - If B-tree nodes of a large collection are not in memory, all run again when these are loaded.
+ * - A command that turns out to be long runs again as a background job (long_command.h).
+ * - If the entry cannot be made, for example since it is too large, the next batch is half as
+ *   long. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_BATCH_H
 #define RD_REPLICATION_OWNER_EXECUTION_BATCH_H
 
 #include "replication/owner/execution/batch_state.h"
 
-/* Makes one attempt at commands that are ready, or skipped. Returns the entry with their changes,
- * and each of them has its result. NULL: nothing has come of it, and the commands are to be chosen
- * again. */
+/* Makes one attempt at the batch. Returns the entry with its changes, and each command has its
+ * result. NULL: the attempt was discarded, and the executor is to choose a batch again. */
 struct entry *batch_compute(struct command_batch *batch);
 
 #endif

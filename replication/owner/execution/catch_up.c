@@ -23,15 +23,15 @@ static uint32_t enrolled_ranks(const struct term *term) {
     return ranks;
 }
 
-/* A short pull is over before a parked command would be asked for again. */
+/* Small keys are not waited for: pulling one is quicker than parking the command. */
 static bool is_large(const struct owners *owners, const struct working_key *key) {
     const uint64_t nodes = owners->core->conf.long_work_nodes;
     return nodes != 0 &&
            object_node_bytes(replica_held(key->row)) >= nodes * BACKGROUND_BYTES_PER_NODE;
 }
 
-/* Who has once had all gets the rest as entries, for as long as it is enrolled. So a reading that
- * races with those does not count against it. */
+/* A follower that was once up to date gets all later changes as entries, while it is enrolled. So
+ * it still counts if a read that races with those entries finds it behind. */
 bool catch_up_is_needed(const struct owners *owners, const struct term *term,
                         const struct working_key *key) {
     struct catch_up *state = &key->reading->catch_up;

@@ -1,17 +1,18 @@
-/* A write of a large key waits until a majority has that key.
+/* Makes a write to a large collection wait until a majority has an up-to-date copy of it.
  *
- * Followers accept entries in their order, and one that lacks earlier writes of a collection pulls
- * these first. If the owner needs it for the majority, all later commands of the partition would
- * wait for the pull. So the command waits instead, before it is computed, and can be parked.
+ * Followers accept entries in order. One that has missed earlier writes of a collection must first
+ * fetch (*pull*) them, which can take seconds. If the owner needs that follower for a majority, all
+ * later commands of the log would wait too. So the write waits before it gets into the log, where
+ * other commands can pass it (parking.h).
  *
- * The reading of the key (readiness.h) shows who is behind, and its repair starts their pulls. It
- * is repeated until enough of them have caught up, or their copies have stopped changing. */
+ * The quorum read of the key (readiness.h) shows which followers are behind, and its read repair
+ * starts their pulls. It is repeated until enough have caught up, or they make no more progress. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_CATCH_UP_H
 #define RD_REPLICATION_OWNER_EXECUTION_CATCH_UP_H
 
 #include "replication/owner/common/state.h"
 
-/* Takes note of the report of a reading that has just ended well. */
+/* Notes which followers a successful quorum read has found up to date. */
 void catch_up_on_read(const struct owners *owners, struct key_reading *reading);
 
 /* True if a write has to wait. The key has been read, and its row is loaded. */

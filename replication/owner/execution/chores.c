@@ -6,8 +6,7 @@
 #include "replication/values/lifetime.h"
 #include "replication/values/object_elements.h"
 
-/* The other parts of a large collection may come later: for so long nothing is concluded from their
- * absence. */
+/* A large collection is adopted in pieces. For this long, missing pieces are not taken for lost. */
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
 enum rd_err chores_adopt(const struct coordinator *co, struct owner_command *command,
@@ -31,8 +30,8 @@ enum rd_err chores_adopt(const struct coordinator *co, struct owner_command *com
     return buf_append(&command->result.bytes, &verdict, 1);
 }
 
-/* A hash of which nothing is left is a key that has expired. It keeps its bytes for a minute
- * (reap/husks.h), unless they count towards a limit. */
+/* If all fields have expired, the hash counts as an expired key, whose bytes are freed a minute
+ * later (reap/husks.h). Under a memory limit it is deleted at once. */
 static void remove_expired_fields(const struct core *core, struct key_draft *draft,
                                   uint64_t now_ms) {
     if (elements_count(&draft->elements) > 0) {
@@ -48,7 +47,7 @@ enum rd_err chores_renew(const struct coordinator *co, struct key_draft *draft, 
     const uint64_t now_ms = co->core->now.wall_us / 1000;
     struct rmw_place *place = &draft->place;
     if (expiry_passed(object_first_field_expiry_ms(&draft->basis), now_ms)) {
-        if (!is_owner) /* another side may have prolonged them */
+        if (!is_owner) /* an unreachable replica may have extended their TTLs */
             return RD_ENOQUORUM;
         remove_expired_fields(co->core, draft, now_ms);
     }

@@ -14,7 +14,7 @@
 enum rd_err context_put_check(const struct coordinator *co, const struct owner_command *command,
                               const struct key_draft *draft);
 
-/* Makes the context of what it has written its reply. Error: RD_ENOMEM. */
+/* Sets the command's reply to the context of `written`. Error: RD_ENOMEM. */
 enum rd_err context_put_reply(const struct coordinator *co, struct owner_command *command,
                               const struct object *written);
 

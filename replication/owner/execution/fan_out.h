@@ -1,8 +1,9 @@
-/* Gives the changes of an entry to plain writes (op_write.h), which know fallback replicas and
- * hints.
+/* Replicates the changes of an entry as plain Dynamo writes (op_write.h), with their fallback
+ * replicas and hints. That reaches the replicas which the log does not.
  *
- * An owner does so for the home replicas that are not following it. A node that computes without an
- * owner does so for all. Each change is one request, and what leaves for one peer is one frame. */
+ * An owner uses it for home replicas that are not following it, and for other regions. A node that
+ * computes without an owner uses it for all replicas. Each change is one request, and all that go
+ * to one peer share a frame. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_FAN_OUT_H
 #define RD_REPLICATION_OWNER_EXECUTION_FAN_OUT_H
 

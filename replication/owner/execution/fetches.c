@@ -5,7 +5,7 @@
 
 #include <utlist.h>
 
-/* Of further keys a follower reads the rows when their entry comes. */
+/* Beyond these limits a follower loads a row only when its entry arrives. */
 #define MOST_KEYS 256      /* of one command */
 #define MOST_FETCHES 16384 /* of a node */
 
@@ -109,7 +109,7 @@ static void send_dry_run(const struct command_batch *batch, uint8_t rank, const 
     outbox_close(&owners->outbox);
 }
 
-/* A job is too dear to be computed twice, and has previews instead (preview.h). */
+/* A background job costs too much to run twice, and has previews instead (preview.h). */
 bool fetches_send_dry_run(const struct command_batch *batch, const struct entry *entry) {
     const struct owner_command *leader = batch_leader(batch);
     if (batch->term == NULL || !batch->term->is_shared || leader->running.had_dry_run ||
@@ -131,7 +131,7 @@ bool fetches_send_dry_run(const struct command_batch *batch, const struct entry 
 
 /* ---- at a follower --------------------------------------------------------------------------- */
 
-/* Names the keys from `first` to the end of its list. */
+/* Sends the owner a ROWS with the keys from `first` to the end of its list. */
 static void tell(struct owners *owners, const struct partition *partition,
                  const struct fetch *first, bool are_loaded) {
     const struct following *following = &partition->following;
@@ -148,7 +148,8 @@ static void tell(struct owners *owners, const struct partition *partition,
     outbox_close(&owners->outbox);
 }
 
-/* A parked command is asked for in the next tick, and its entry comes a round trip later. */
+/* Keeps a loaded row pinned until its entry is likely to have come: a parked command is retried in
+ * the next tick, and the entry takes another round trip. */
 static void keep(const struct owners *owners, struct partition *partition, struct fetch *fetch) {
     fetch->until_us = owners_now_us(owners) + VALID_US +
                       2 * liveness_distance_us(&owners->liveness, partition->following.leader);
@@ -287,8 +288,8 @@ enum rd_err fetches_on_dry_run(struct owners *owners, struct partition *partitio
     return RD_OK;
 }
 
-/* Rule 2. Earlier entries go first, since they would have to wait for these nodes. Errors are
- * left to the entry. */
+/* Merges the delta of a dry run, to load its tree nodes (rule 2). True while it has to wait.
+ * Earlier entries go first, and errors are left to the real entry. */
 static bool awaits_nodes(const struct owners *owners, const struct partition *partition,
                          const struct fetch *fetch) {
     const struct working_key *key = fetch->key;

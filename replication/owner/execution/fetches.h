@@ -1,4 +1,5 @@
-/* In a shared log a write waits until enough followers have its rows in memory.
+/* Lets followers load rows from disk ahead of a write's entry. In a shared log (sharing.h), the
+ * write waits until enough followers have them in memory.
  *
  * Followers accept entries in their order. One that had to read a row from its disk first, or was
  * still pulling another key, would hold up all later commands of the log. So the command waits
@@ -44,8 +45,8 @@ static inline uint32_t fetches_loading_ranks(const struct owners *owners,
     return ranks;
 }
 
-/* The ranks of those that have been stuck for a tick at an entry which is committed. So they are
- * never needed for a majority. */
+/* The ranks of the followers that have made no progress for a tick, and lack a committed entry. The
+ * others are a majority without them. */
 uint32_t fetches_stuck_ranks(const struct owners *owners, const struct partition *partition);
 
 /* ---- at a follower --------------------------------------------------------------------------- */
@@ -62,10 +63,10 @@ void fetches_begin_for_sent(struct owners *owners, struct partition *partition,
 enum rd_err fetches_on_dry_run(struct owners *owners, struct partition *partition, uint16_t member,
                                const struct owner_message *message);
 
-/* Tells the owner of the rows that have come. */
+/* Tells the owner which rows have been loaded. */
 void fetches_advance(struct owners *owners, struct partition *partition);
 
-/* Tells it of those that have not, and releases those that have been kept for long enough. */
+/* Tells the owner which rows are still loading, and unpins those that were kept long enough. */
 void fetches_tick(struct owners *owners, struct partition *partition);
 
 /* Releases all. */

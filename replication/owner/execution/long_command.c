@@ -8,7 +8,8 @@
 #include "replication/replica/joins/tree_job.h"
 #include "replication/values/object_elements.h"
 
-/* Plain writes and repair do not wait for a job, and may spoil it. */
+/* Plain writes and repair ignore a job's locks, and can invalidate it. After so many attempts the
+ * command gets no further job. */
 #define MOST_LOST_JOBS 3
 #define MOST_LOST_SCRIPTS 5 /* these cannot run in the event loop instead */
 
@@ -95,7 +96,8 @@ static enum rd_err open_all(struct long_command *run) {
     return err == RD_OK && lacks_nodes ? RD_EAGAIN : err;
 }
 
-/* A key that the command has not found before is not ready for it. */
+/* rmw_input.find: a job has only the undeclared keys that an attempt in the event loop has
+ * found. */
 static enum rd_err find_place(void *arg, struct resp_slice key, struct rmw_place **out) {
     struct long_command *run = arg;
     for (uint32_t i = run->named_count; i < run->count; i++) {

@@ -1,9 +1,9 @@
 /* A long script, or a command that reads or changes very many elements, is computed as a background
  * job (replica/joins/tree_job.h), so that the node serves other keys meanwhile.
  *
- * It runs on the same drafts as any other, but on private copies of its keys' views. When it has
- * ended, followers join its changes ahead (preview.h). Then a batch takes the drafts over, and
- * makes the entry.
+ * The job runs on another thread, on a snapshot of its keys (their *views*), and is validated
+ * afterwards, as in optimistic concurrency control. Its changes are sent to the followers in
+ * advance (preview.h). Then a batch takes over its drafts (draft.h), and makes the entry.
  *
  * 1. A job's changes are taken only if its views are still the same. Otherwise it is done again.
  * 2. It locks its keys, so that this is rare: writes and other long commands wait. Short reads do
@@ -23,7 +23,7 @@ static inline bool long_command_has_many_keys(const struct owners *owners, uint3
     return count >= nodes * BACKGROUND_KEYS_PER_NODE && nodes != 0;
 }
 
-/* True if it has that many, or so many bytes. */
+/* True if the command is long by the number of its keys, or by the size of its arguments. */
 static inline bool long_command_is_large(const struct owners *owners,
                                          const struct owner_command *command) {
     const uint64_t nodes = owners->core->conf.long_work_nodes;
@@ -35,8 +35,8 @@ static inline bool long_command_is_large(const struct owners *owners,
 /* Makes a large command long without trying it, if the driver can compute it in a job. */
 void long_command_classify(const struct owners *owners, struct owner_command *command);
 
-/* The command, whose drafts are open, is long if it reads about so many nodes; see background.h.
- * 0: it is computed in a step in any case. */
+/* Returns about how many tree nodes the command may read before it counts as long (background.h).
+ * 0: it runs in the event loop in any case. */
 uint32_t long_command_limit(const struct command_batch *batch, const struct owner_command *command);
 
 /* Gives the batch's only command a job without keys. Unless that is started, the batch must call
@@ -71,9 +71,9 @@ bool long_command_fail_if_killed(struct owner_command *command);
 /* Kills the scripts whose senders are shutting down, and would have to wait for them. */
 void long_command_tick(struct owners *owners);
 
-/* Of a batch without drafts, whose command's job has ended: gives it the drafts of that, unless
- * rule 3 applies. False: the job is of no use. In all cases the batch must call long_command_end
- * when it has closed its drafts. */
+/* Moves the drafts of a finished job into a batch that has none, unless rule 3 applies. False: the
+ * job is outdated (rule 1). In all cases the batch must call long_command_end when it has closed
+ * its drafts. */
 bool long_command_give_drafts(struct command_batch *batch, const struct draft_making *making);
 
 /* After that: moves what the job has computed to `*out`, and returns its error. */

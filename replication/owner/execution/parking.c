@@ -1,7 +1,8 @@
 /* Parked commands. See parking.h.
  *
- * What is kept of one is a command of its own, in the term's list. `sending.prev` and
- * `sending.next` link it, and `sending.started_us` is when it was last asked for. */
+ * The state of a parked command moves into a new struct owner_command, in term->parked. That reuses
+ * `sending.prev` and `sending.next` as links, and `sending.started_us` for when the sender last
+ * asked. */
 #include "replication/owner/execution/parking.h"
 
 #include <utlist.h>
@@ -9,7 +10,7 @@
 #include "replication/owner/execution/catch_up.h"
 #include "replication/owner/execution/long_command.h"
 
-/* A parked command loses up to a tick. So one that waits for a row gets time first (rule 1). */
+/* Parking delays a command by up to a tick, so short waits for a row are sat out (rule 1). */
 #define BRIEF_WAIT_US (2 * (uint64_t)OWNERS_TICK_US)
 
 #define ABSENCE_SHARE 4 /* of request-timeout: for so long a sender need not ask */
@@ -39,8 +40,8 @@ static bool lacks_rows(const struct owner_command *command) {
     return false;
 }
 
-/* Only of a command that was just assessed. Of the others `awaits_followers` may be out of date,
- * and one in front would never make way for them, although it may wait for them (rule 4). */
+/* Call only right after readiness_assess, which sets `awaits_followers`. A stale flag could keep a
+ * command in front from being parked for this one, although it waits for this one (rule 4). */
 static bool is_stalled(const struct owner_command *command) {
     return long_command_holds_up(command) || lacks_rows(command) ||
            command->running.awaits_followers;
@@ -68,7 +69,7 @@ const struct owner_command *parking_find_passer(const struct partition *partitio
 
 /* ---- making way ------------------------------------------------------------------------------ */
 
-/* A search for hints refers to its command. An unknown sender cannot be told that it is parked. */
+/* False while a search for hints points to the command, or if its sender is no known peer. */
 static bool can_be_kept(const struct owners *owners, const struct owner_command *command) {
     return command->running.hints != HINTS_AWAITED &&
            liveness_find_process(&owners->liveness, command->sender) != MEMBER_NONE;
@@ -85,7 +86,7 @@ bool parking_is_due(const struct owners *owners, const struct owner_command *com
 
 void parking_decide(struct owners *owners, struct owner_command *command) {
     if (!can_be_kept(owners, command)) {
-        command_decide(command, VERDICT_RETURNED, RD_OK); /* a rest would renew its deadline */
+        command_decide(command, VERDICT_RETURNED, RD_OK); /* an error would restart its timeout */
         return;
     }
     command_decide(command, VERDICT_RETURNED, RESULT_PARKED);
@@ -101,7 +102,7 @@ void parking_keep(struct owners *owners, struct term *term, struct owner_command
     struct owner_command *kept = command_new(&owners->commands);
     if (kept == NULL)
         return;
-    if (command->task == TASK_CONTEXT_PUT && /* of other tasks, they only name its keys */
+    if (command->task == TASK_CONTEXT_PUT && /* other tasks have only key names in `others` */
         buf_append(&kept->others, buf_data(&command->others), buf_len(&command->others)) != RD_OK) {
         command_unref(&owners->commands, kept);
         return;

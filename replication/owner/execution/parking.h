@@ -5,17 +5,17 @@
  * command's arguments, keys and background job. A command is *stalled* while it waits for a job,
  * for a row from the disk, for a key from another replica, or for a follower's row (fetches.h).
  *
- * 1. A command is parked only if a later one can then go on. One that waits for a row or a key
- *    gets two ticks first.
+ * 1. A command is parked only if a later one can then go on. One that waits for a row or a key gets
+ *    two timer ticks (OWNERS_TICK_US) first.
  * 2. Its sender asks again in each tick, with a short command that has a new id and names the old
  *    one. Meanwhile it holds back the later commands of that connection.
  * 3. To the log a parked command has not run. So the owner may forget it at any time: the sender
  *    then sends it whole again, as it does to a new owner.
- * 4. A command gets a *ticket* when it is first parked. A stalled one joins the *line* of each of
- *    its keys, which is sorted by ticket. No command begins while a line of its keys has an earlier
- *    ticket, so none starves. A short read does, since it delays nobody.
- * 5. A command that waits only because of rule 4 joins no line. Each command in a line takes a
- *    tick, so the line of a busy key would never end.
+ * 4. A command gets a *ticket*, a rising number, when it is first parked. A stalled one joins the
+ *    wait queue (*line*) of each of its keys, which is sorted by ticket. No command begins while a
+ *    line of its keys has an earlier ticket, so none starves. Short reads are exempt.
+ * 5. A command that waits only because of rule 4 joins no line. A line advances by one command in a
+ *    tick, so that of a busy key would otherwise grow without end.
  *
  * An example: SORT of a is a long job, and other clients send LPUSH a and then INCR b. SORT and
  * LPUSH are parked, and join the line of a in that order. INCR runs.

@@ -124,8 +124,9 @@ static bool is_at_work(const struct owners *owners, uint16_t member, uint64_t si
                                                   liveness_delay_us(liveness, member, since_us);
 }
 
-/* The log has to keep all entries for a follower that is behind, and has little room. So the owner
- * waits for it too, but only as long again as the majority took: then their results expire. */
+/* The owner waits for a majority. It also waits for slower followers, since the log would have to
+ * keep all entries for them. But it gives them only as long again as the others took, whose
+ * previews would expire. */
 bool previews_are_awaited(const struct owners *owners, const struct partition *partition,
                           const struct previews *previews) {
     const struct term *term = partition->term;
@@ -261,7 +262,8 @@ static struct entry *find_preview(const struct following *following,
     return NULL;
 }
 
-/* Each change is exchanged for the one that names it, so both keep a reference to the key. */
+/* Swaps each placeholder of the entry with its preview's change, so both keep a reference to the
+ * key. */
 bool previews_complete(struct partition *partition, struct entry *entry) {
     for (uint32_t i = 0; i < entry->count; i++) {
         const struct key_change named = entry->changes[i];

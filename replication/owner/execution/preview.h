@@ -1,19 +1,21 @@
-/* Followers accept entries in their order. While they joined the delta of a long command, all later
- * commands of the partition would wait for them. So the owner sends each such change ahead, as a
- * preview, and appends the entry when the followers have joined them. The entry then only names
- * the previews, and each follower takes the changes out of these.
+/* Sends the large changes of a long command to the followers ahead of their log entry.
  *
- * A preview travels in parts, of which only a few are unanswered at a time. So no step copies much,
- * and other frames pass between them.
+ * Followers accept entries in order. While they merged (*joined*) a delta of a million elements,
+ * all later commands of the log would wait. So the owner sends each such change as a *preview*,
+ * which followers merge in the background, and appends the entry afterwards. The entry only names
+ * the previews.
  *
- * A preview changes no row and no log. A follower that lacks one takes its entry for lost, and is
- * sent that again with all changes. */
+ * A preview travels in parts, of which only a few are unacknowledged at a time. So the event loop
+ * never copies much at once, and other frames pass between the parts.
+ *
+ * A preview changes no row and no log. A follower that lacks one rejects the entry, and is sent it
+ * again with all changes. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_PREVIEW_H
 #define RD_REPLICATION_OWNER_EXECUTION_PREVIEW_H
 
 #include "replication/owner/common/state.h"
 
-/* What the owner knows of those of one command. Zeroed: there are none. */
+/* The previews of one command, at the owner. Zeroed: there are none. */
 struct previews {
     uint64_t first, last; /* serials */
     uint64_t begun_us;

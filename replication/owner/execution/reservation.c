@@ -23,7 +23,8 @@ static void end(struct owners *owners, struct reservation **link) {
     free(reservation);
 }
 
-/* Of two on one key, the one holds whose time ends later. Without memory nothing is reserved. */
+/* Of two reservations of one key, the one that ends later holds. Without memory nothing is
+ * reserved. */
 static void begin(struct owners *owners, struct term *term, const struct owner_command *command) {
     struct working_key *key = command->running.keys[0];
     struct reservation *reservation = malloc(sizeof(*reservation));

@@ -1,10 +1,12 @@
-/* A move to another slot takes several commands (exec/table/cross_slot.h), and a busy key would
- * change between them in each attempt. So a command can reserve its key at the owner: other
- * connections' writes of it are returned until this connection resumes, or `reserves_ms` have
- * passed. Reads go on.
+/* Short leases on a key, for commands such as MOVE, or RENAME to another slot.
  *
- * That only saves the move from beginning again. It checks anyway that the key is unchanged, so a
- * reservation ends with the term. */
+ * Such a move takes several commands (exec/table/cross_slot.h), and starts over if the key changes
+ * between them. With a busy key it would never end. So a command can reserve its key at the owner:
+ * other connections' writes of it are sent back to be retried, until this connection's next
+ * command, or until `reserves_ms` have passed. Reads go on.
+ *
+ * Safety does not depend on it, since the move checks anyway that the key is unchanged. So
+ * reservations are not replicated, and end with the term. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_RESERVATION_H
 #define RD_REPLICATION_OWNER_EXECUTION_RESERVATION_H
 

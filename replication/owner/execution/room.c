@@ -1,4 +1,4 @@
-/* Batches without room. See room.h. */
+/* Admission of writes while memory or disk space is short. See room.h. */
 #include "replication/owner/execution/room.h"
 
 enum rd_err room_find_lack(const struct command_batch *batch, struct resp_slice key) {

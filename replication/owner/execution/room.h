@@ -1,8 +1,7 @@
-/* Which commands of a batch may add data while a home replica is above its `maxmemory`, or the
- * disks are full.
+/* Refuses writes that add data while a home replica is above its `maxmemory`, or disks are full.
  *
- * Those may that the driver lets through (rmw_output.may_add), so that a queue can be worked off.
- * On a full disk they may use a part of the reserve. */
+ * Deletions always pass. So do the commands that set rmw_output.may_add, so that workers can still
+ * drain a queue. On a full disk these may use a part of the reserved space. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_ROOM_H
 #define RD_REPLICATION_OWNER_EXECUTION_ROOM_H
 
@@ -22,7 +21,7 @@ static inline bool room_is_short(const struct command_batch *batch) {
     return disk_space_is_short(co) || over_limit_anywhere(co->core);
 }
 
-/* The command's rmw_input.no_room. */
+/* Returns the error that the command gets if it adds data, or RD_OK (rmw_input.no_room). */
 static inline enum rd_err room_for_command(const struct command_batch *batch,
                                            const struct owner_command *command) {
     return room_is_short(batch) ? room_find_lack(batch, working_key_name(command->running.keys[0]))

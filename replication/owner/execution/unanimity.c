@@ -7,6 +7,7 @@
 /* How much later than twice the quickest follower the slowest one may be expected to answer. */
 #define FOLD_SLACK_US DISTANCE_FAR_US
 
+/* True if the commands have only added members that the set had already. */
 static bool only_repeats(const struct key_draft *draft) {
     return draft->place.changed && draft->place.value == NULL && draft->made == NULL &&
            draft->place.expires_ms == draft->was_ms &&
@@ -19,7 +20,8 @@ static bool waits_to_fold(const struct key_draft *draft) {
     return draft->is_counter ? counting_is_crowded(&draft->basis) : draft->elements.is_crowded;
 }
 
-/* For a planted bug: all members have been healthy for seconds, and the home replicas are equal. */
+/* The wrong rule that the simulator must catch (core/planted.h): all members have been healthy for
+ * seconds, and the home replicas are equal. */
 static bool seems_to_know_all_removals(const struct command_batch *batch) {
     const struct owners *owners = batch->owners;
     for (uint16_t member = MEMBER_SELF + 1; member < owners->co->members->count; member++)
@@ -38,7 +40,8 @@ static bool knows_all_removals(const struct command_batch *batch) {
     return batch->homes->is_strict || batch->owners->co->members->count == 1;
 }
 
-/* False if they are asked. */
+/* True if waiting for all followers would take too long, or has been tried. Otherwise marks the
+ * commands to wait for them. */
 static bool goes_on_without_all(struct command_batch *batch) {
     const struct owners *owners = batch->owners;
     const struct term *term = batch->term;

@@ -1,11 +1,11 @@
-/* What an owner may do only when it knows that nobody has a write which it lacks.
+/* Two optimizations that are safe only if no replica has a write that the owner lacks.
  *
- * - A member that is added to a set which has it gets a new dot, so that it wins against a removal
- *   that this node has not seen. Equal home replicas do not rule one out, since any node may keep
- *   it as a hint. Only in a strict database, and in a cluster of one node, is nothing written.
- * - Increments are folded only when all home replicas have confirmed the command (comparison.h,
- *   ormap_increment.c, counting.h). A command goes on with a majority, so a batch that turns out to
- *   gain by it waits for the rest. */
+ * - Skipping an SADD of a member that is already there. Normally it gets a new dot, so that it wins
+ *   against a removal that this node has not seen. Equal home replicas do not rule one out, since
+ *   any node may keep it as a hint. So only a strict database and a single node skip the write.
+ * - *Folding* a counter's increments into their sum (ormap_increment.c, counting.h). That needs
+ *   equal hashes from all home replicas (comparison.h), but a command waits only for a majority. So
+ *   a batch that has much to fold waits briefly for the rest, and runs again. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_UNANIMITY_H
 #define RD_REPLICATION_OWNER_EXECUTION_UNANIMITY_H
 

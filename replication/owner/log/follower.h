@@ -1,10 +1,13 @@
-/* A home replica as the follower of another node.
+/* The follower's side of log replication, like the receiver of Raft's AppendEntries.
  *
- * It accepts the entries of the epoch that it has promised, in their order, once the rows of their
- * keys are in memory. With up to three home replicas it and the owner are a majority, so it applies
- * an entry at once; otherwise it waits until the owner says that it is committed. So it does in a
- * strict database, where the owner's copy counts only once it is synced (vote.h). After a gap, or a
- * change that does not fit its copy, it rejects the entry, and the owner sends it again. */
+ * A follower accepts the entries of the epoch that it has promised, in order, once the rows of
+ * their keys are in memory. After a gap, or a change that does not fit its copy, it rejects the
+ * entry, and the owner sends it again.
+ *
+ * With up to three home replicas, the follower and the owner are a majority, so an accepted entry
+ * is committed and is applied at once. With more, the follower waits for the owner's commit index.
+ * It also waits in a strict database, where the owner's copy counts only once it is synced
+ * (vote.h). */
 #ifndef RD_REPLICATION_OWNER_LOG_FOLLOWER_H
 #define RD_REPLICATION_OWNER_LOG_FOLLOWER_H
 

@@ -1,4 +1,5 @@
-/* Whether a follower of a shared log has caught up, so that it may get the log back.
+/* Checks whether a follower of a shared log (sharing.h) has caught up. An owner that stands in for
+ * a preferred home replica hands the log back then.
  *
  * One hash over all its slots would hardly ever equal the owner's while clients write. So the owner
  * compares them one by one, and asks again about those that have differed, until none is left. */

@@ -67,7 +67,8 @@ static void say(struct owners *owners, const struct partition *partition, uint16
 
 /* ---- adopting a log -------------------------------------------------------------------------- */
 
-/* A log that was written for `homes` replicas has each committed entry on one of so many. */
+/* The fewest of `homes` replicas that overlap with every majority, and so have each committed
+ * entry. */
 static uint8_t votes_needed(uint8_t homes) {
     return (uint8_t)(homes - homes / 2);
 }
@@ -133,6 +134,8 @@ static enum rd_err prepare_first_entry(struct owners *owners, struct partition *
                          &unfit);
 }
 
+/* Replaces this node's log by the first entry of its epoch. `is_own`: the `best` log is this
+ * node's. `goes_on`: that log is continued, with its id and sessions. */
 static enum rd_err adopt(struct owners *owners, struct partition *partition,
                          const struct log_summary *best, bool is_own, bool goes_on) {
     struct candidacy *candidacy = partition->candidacy;
@@ -184,7 +187,8 @@ static void become_owner(struct owners *owners, struct partition *partition,
     takeover_abandon(owners, partition);
 }
 
-/* Nobody may have an entry of the epoch before this node cannot forget that it has promised it. */
+/* In a strict database the candidate syncs its own promise before it sends any entry of the
+ * epoch. */
 static void win_strictly(struct owners *owners, struct partition *partition,
                          const struct log_summary *best, bool is_own) {
     struct candidacy *candidacy = partition->candidacy;
@@ -269,7 +273,7 @@ static void add_asker(struct candidacy *candidacy, uint16_t member) {
         candidacy->askers[candidacy->asker_count++] = member;
 }
 
-/* False: it cannot be the owner. */
+/* Becomes a candidate, unless it is one. False: this node cannot be the owner. */
 static bool stand(struct owners *owners, struct partition *partition, uint16_t asker,
                   bool is_invited) {
     struct homes homes;

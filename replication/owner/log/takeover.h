@@ -1,4 +1,5 @@
-/* How a home replica becomes the owner.
+/* Leader election: how a home replica becomes the owner. It works like phase 1 of Paxos, so unlike
+ * in Raft the winner need not have the newest log, but fetches it.
  *
  *     WANT, HANDOVER --> CANDIDATE --a majority has promised--> adopts a log --> term.h
  *                            +--one still hears the owner, or time is over--> gives up
@@ -6,16 +7,16 @@
  * A candidate proposes a higher epoch. A replica that promises it accepts no lower one, and answers
  * with its log. The candidate adopts the newest log, and sends it as the first entry of its epoch.
  *
- * Promises are not stored, but in strict databases (vote.h). There each one is synced before it
- * counts, the candidate's own too, and the newest log of any majority is adopted.
+ * Promises are stored only in strict databases (vote.h). There each one is synced before it counts,
+ * the candidate's own too, and the newest log of any majority is adopted.
  *
- * Elsewhere a replica that has restarted has no log, and joins only epochs that are
- * proposed from then on. A log is adopted only if so many of the answers have it, in any state,
- * that one of them has each committed entry. Otherwise it is begun anew, under another id, and
- * senders repeat nothing that the old one may have.
+ * Elsewhere a replica that has restarted has no log, and joins only epochs that are proposed from
+ * then on. A log is adopted only if the answers that still have it overlap with every majority: two
+ * of three, for example. Otherwise a new log begins, with another id. Acknowledged writes are safe
+ * in the rows, but writes in flight get -UNKNOWN, and are not repeated.
  *
- * A replica that hears a busy owner promises to nobody else, and names the owner instead. That is
- * only for availability: a takeover is safe at any time. */
+ * A replica that hears a busy owner promises to nobody else, and names the owner instead. As with
+ * Raft's pre-vote, that is only for availability: a takeover is safe at any time. */
 #ifndef RD_REPLICATION_OWNER_LOG_TAKEOVER_H
 #define RD_REPLICATION_OWNER_LOG_TAKEOVER_H
 
@@ -26,8 +27,8 @@
 enum rd_err takeover_on_message(struct owners *owners, struct partition *partition, uint16_t member,
                                 const struct owner_message *message);
 
-/* `member` sends a round of `epoch`. True if this node follows it from now on; otherwise it has
- * been told why not, unless it is no voter. */
+/* `member` has sent a PREPARE, RESET, ENTRY or POLL of `epoch`. True if this node follows it from
+ * now on; otherwise it has been told why not, unless it is no voter. */
 bool takeover_admits(struct owners *owners, struct partition *partition, uint16_t member,
                      uint64_t epoch);
 

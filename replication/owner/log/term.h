@@ -1,14 +1,14 @@
-/* A node as the owner of a partition, for one epoch.
+/* The leader's side of log replication: a node as the owner of a partition, for one epoch.
  *
  *     term_begin --> SERVING --another should own, or a home replica has changed--> DRAINING
  *                       |                                                              |
  *                       +--a higher epoch, a failed commit--> term_end <--all answered-+
  *
- * Each entry goes to all enrolled followers at once, with any number in flight. It is committed
- * when a majority has accepted it, and its commands are answered when a majority and W have stored
- * it; in a strict database at once, since logs are on disk there. A follower that is lost or lags
- * is dropped: it gets changes as plain writes (fan_out.h) until it is enrolled again, with the
- * whole log. */
+ * Each entry goes at once to all followers that keep up (the *enrolled* ones), with any number in
+ * flight. It is committed when a majority has accepted it, and its commands are answered when a
+ * majority and W have stored it; in a strict database at once, since logs are on disk there. A
+ * follower that is lost or lags is dropped: it gets changes as plain writes (fan_out.h) until it is
+ * enrolled again, with the whole log. */
 #ifndef RD_REPLICATION_OWNER_LOG_TERM_H
 #define RD_REPLICATION_OWNER_LOG_TERM_H
 
@@ -31,7 +31,7 @@ bool term_has_room(const struct partition *partition);
 /* Takes over an entry with its commands, appends it to the log, and sends it. */
 void term_append(struct owners *owners, struct partition *partition, struct entry *entry);
 
-/* Answers the commands of an entry that needs no place in the log, and frees it. */
+/* Answers the commands of an entry that need not be logged, and frees it. */
 void term_answer(struct owners *owners, struct partition *partition, struct entry *entry);
 
 /* Commits, applies, answers and settles as far as it can. May end the term. `homes`: as they are
@@ -73,7 +73,7 @@ void term_recall_result(const struct partition *partition, const struct session 
 void term_send_result(struct owners *owners, const struct partition *partition,
                       const struct session *session, uint64_t id, const struct result *result);
 
-/* Tells those who wait for its keys that an entry has left elements there. */
+/* Wakes blocked clients, as of BLPOP, for whose keys the entry has left elements. */
 void term_wake(struct owners *owners, const struct entry *entry);
 
 #endif

@@ -35,7 +35,8 @@ void vote_set_right(struct owners *owners, struct vote *vote, enum vote_right ri
         database_set_remove(&owners->core->rights.held, vote->database);
 }
 
-/* The right that a taker has to elect would become one to vote by itself. */
+/* A node that is no voter yet loses the right to elect too, since the next roster would turn that
+ * into a right to vote. */
 void vote_give_up(struct owners *owners, struct vote *vote) {
     const bool elects =
         vote->may_elect && roster_admits(&vote->roster.decided, &owners->core->self);
@@ -246,8 +247,8 @@ size_t votes_flush(struct owners *owners) {
     struct votes *votes = &owners->votes;
     const struct replica *replica = owners->co->replica;
     size_t count = 0;
-    /* An applied change is only named in the log, so its row must be in this batch. One that could
-     * not be flushed has left an answer. */
+    /* The stored log only names an applied change, so its row must be in this commit or an earlier
+     * one. A pending answer of the replica may mean that a row could not be flushed. */
     if (votes->writing != NULL || replica_dirty(replica) || replica->answer_count > 0)
         return 0;
     while (votes->due != NULL) {
@@ -288,7 +289,7 @@ struct vote *votes_on_commit(struct owners *owners, enum rd_err err) {
     votes->ticket = 0;
     votes->sync_us = owners_now_us(owners);
     votes_poll(owners);
-    if (has_lost_a_right) /* a repaired row may be waiting, which must not be stored without that */
+    if (has_lost_a_right) /* the loss must be stored no later than a repaired row */
         votes_interrupt(owners);
     return NULL;
 }

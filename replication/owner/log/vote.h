@@ -1,4 +1,5 @@
-/* A replica's vote in a strict database: its promise and its log, which are on its disk.
+/* The persistent state of a replica in a strict database, called its *vote*: its promised epoch and
+ * its log, like Raft's currentTerm, votedFor and log.
  *
  * A strict database has a partition of its own (partition_number.h), with the same owner, followers
  * and log as any other. What differs is that nobody relies on a promise or an entry before it is
@@ -11,8 +12,9 @@
  * candidates, until an owner sends a new one.
  *
  * A replica that may have forgotten a promise, an entry or a row has no right to vote, until
- * vote_recovery.h has got it back. vote_transfer.h passes it on with a place. Either needs a roster
- * that allows it (election.h), which is stored in the same row. */
+ * vote_recovery.h has got it back. vote_transfer.h passes it on when the replica moves to another
+ * node. Either must be allowed by the set of voters, the *roster* (election.h), which is stored in
+ * the same row. */
 #ifndef RD_REPLICATION_OWNER_LOG_VOTE_H
 #define RD_REPLICATION_OWNER_LOG_VOTE_H
 
@@ -22,14 +24,15 @@
 /* Frees it. NULL is ignored. */
 void vote_free(struct vote *vote);
 
-/* Has its row read, if that is still to be done. True if it has been. */
+/* Begins to read the vote from the store, if need be. True once it is loaded. */
 bool vote_load(struct owners *owners, struct vote *vote);
 
 /* The store has answered that; `row` is borrowed. */
 void vote_on_loaded(struct owners *owners, struct vote *vote, enum rd_err err,
                     const struct blob *row);
 
-/* What a replica may take part in. Each includes the one before. */
+/* What a replica may take part in: nothing; choosing the next roster (election.h); or also
+ * takeovers and commits. */
 enum vote_right { RIGHT_TO_NOTHING, RIGHT_TO_ELECT, RIGHT_TO_VOTE };
 
 /* True if this replica has the right to vote. */
@@ -56,7 +59,7 @@ enum rd_err vote_replace_log(struct vote *vote, const struct vote_record *record
 /* True if the stored log names a key. */
 bool vote_has_changes(const struct vote *vote);
 
-/* Counts these keys as touched (watched.h). */
+/* Keeps tombstone GC away from the keys of the stored log (watched.h). */
 void vote_touch(struct core *core, const struct vote *vote);
 
 /* ---- of any partition: an ordinary one has no vote, and waits for no disk -------------------- */
@@ -67,13 +70,13 @@ struct log_summary vote_newest_log(const struct partition *partition);
 /* Appends that log, as oplog_pack does with all its changes whole. */
 void vote_pack_newest_log(struct packer *packer, const struct partition *partition);
 
-/* True if others may rely on its promise. */
+/* True if its promise is synced, so that others may rely on it. */
 static inline bool vote_has_promised(const struct partition *partition) {
     return partition->vote == NULL ||
            partition->vote->synced.promised >= partition->following.promised;
 }
 
-/* Up to which index they may rely on its log, and on its rows. */
+/* The highest index that is durable in its log (vote_accepted), and in its rows (vote_stored). */
 static inline uint64_t vote_accepted(const struct partition *partition) {
     const struct oplog *log = &partition->log;
     if (partition->vote == NULL)
@@ -93,7 +96,8 @@ static inline uint64_t vote_stored(const struct partition *partition) {
 /* True if the disk has all of it. */
 bool vote_is_synced(const struct owners *owners, const struct partition *partition);
 
-/* Has it written if it is not. With `tidies` also if only settled entries are to leave the disk. */
+/* Schedules a write of the vote unless it is synced. `tidies` forces one, to drop settled entries
+ * from the disk. */
 void vote_save(struct owners *owners, struct partition *partition, bool tidies);
 
 /* Has the votes that wait for a sync written again, so that the next batch can have votes. */

@@ -60,7 +60,8 @@ static void send_command(struct owners *owners, struct barrier *barrier, enum ta
     sender_submit(owners, command);
 }
 
-/* It has had one part more than were sent, so that none could end it meanwhile. */
+/* Counts one subrequest as done. `open` starts at 1, so that it cannot reach 0 while they are being
+ * sent. */
 static void end_part(struct owners *owners, struct barrier *barrier) {
     if (--barrier->open > 0)
         return;

@@ -1,4 +1,5 @@
-/* Requests that read the rows of a strict database without its owner: scans, DYNGET, WATCH.
+/* Linearizable reads for requests that read the rows of a strict database directly: scans, DYNGET,
+ * WATCH.
  *
  * A command is acknowledged when a majority has it in their logs, and gets into their rows a moment
  * later. So such a request first sends a TASK_BARRIER, which the owner answers when a majority has
@@ -14,7 +15,7 @@
 /* A PART_BARRIER has ended with `reply`, which is NULL without memory, and may be emptied. */
 void barrier_on_part(struct owners *owners, struct barrier *barrier, struct client_reply *reply);
 
-/* Goes on with those whose parts have ended. */
+/* Continues the requests whose barrier, scan or deletions have ended. */
 void barriers_advance(struct owners *owners);
 
 /* Frees all; nobody is answered. */

@@ -26,7 +26,7 @@ static bool is_self(const struct owners *owners, const struct node_id *id) {
     return node_id_compare(id, &owners->core->self) == 0;
 }
 
-/* The living home replicas: the estates of removed members are left out. */
+/* The home replicas, without the placeholders of removed members (estate.h). */
 static struct voter_set nodes_of(const struct owners *owners, const struct homes *homes) {
     struct voter_set nodes = {0};
     for (uint8_t rank = 0; rank < homes->count; rank++)

@@ -2,7 +2,8 @@
  * configuration. This does not elect the owner; log/takeover.h does.
  *
  * A voter proposes a new roster if the home replicas are no longer the roster's voters, or if it is
- * about to give its place to another node (a *move*). The log goes on meanwhile.
+ * about to hand its replica (its *place*) to another node: a *move*, from *giver* to *taker*. The
+ * log goes on meanwhile.
  *
  *     proposer                           each home replica
  *     BALLOT                        -->  promises it, and answers ELECTOR with what it has accepted

@@ -85,7 +85,7 @@ void strict_logs_tick(struct owners *owners) {
     }
 }
 
-/* The rows of that batch are lost, so what a log in memory rests on may be too. */
+/* A failed commit has lost rows that the logs in memory may rest on, so these are discarded. */
 void strict_logs_on_commit(struct owners *owners, enum rd_err err) {
     for (struct vote *vote = votes_on_commit(owners, err); vote != NULL; vote = vote->next_due) {
         if (vote->partition->term != NULL)
@@ -123,8 +123,8 @@ void strict_logs_on_met(const struct owners *owners) {
         vote->next_report_us = 0;
 }
 
-/* All givers ask in the order of the databases, and give back the permits behind one that they
- * lack. Otherwise two could wait for each other's. */
+/* As with lock ordering, all givers ask in the order of the databases, and give up the permissions
+ * after the first that they lack. Otherwise two could deadlock. */
 bool strict_logs_may_give_votes(struct owners *owners, const struct place_gift *gift) {
     const struct node_conf *conf = &owners->core->conf;
     const struct database_set *strict = &owners->core->strictness.strict;

@@ -1,5 +1,6 @@
-/* What the partitions of strict databases do besides the others: they see to their votes
- * (vote.h). */
+/* Drives what only strict databases need: loading and saving each replica's durable promise and log
+ * (its *vote*, vote.h), changes of the voters (election.h), and the recovery and handover of votes.
+ * owners.c calls these hooks, which pass the events on to those modules. */
 #ifndef RD_REPLICATION_OWNER_STRICT_STRICT_LOGS_H
 #define RD_REPLICATION_OWNER_STRICT_STRICT_LOGS_H
 
@@ -20,7 +21,7 @@ void strict_logs_tick(struct owners *owners);
 /* A commit has ended with `err`. */
 void strict_logs_on_commit(struct owners *owners, enum rd_err err);
 
-/* Counts the keys of the stored logs as touched (watched.h). */
+/* Keeps tombstone GC away from the keys of the stored logs (watched.h). */
 void strict_logs_touch(const struct owners *owners);
 
 /* Takes a message of a kind from MESSAGE_RECOVER to MESSAGE_REPORT. Error: RD_EPROTO. */

@@ -47,7 +47,7 @@ void vote_recovery_on_loss(struct owners *owners, struct partition *partition) {
     port->take_again(port->arg, partition_in_ring(&owners->core->conf, partition->number));
     election_step_down(owners, partition);
     follower_fail(owners, partition);
-    votes_interrupt(owners); /* no repaired row may be stored before this is */
+    votes_interrupt(owners); /* the loss must be stored no later than a repaired row */
     partition_make_due(owners, partition);
 }
 

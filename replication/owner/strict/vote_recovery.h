@@ -1,4 +1,5 @@
-/* How a home replica of a strict database gets the right to vote (vote.h).
+/* How a home replica of a strict database gets the right to vote (vote.h), much as in the recovery
+ * protocol of Viewstamped Replication.
  *
  * It has none at first, nor after it has lost its disk or found a row damaged. Whatever it had
  * promised, accepted or stored, another home replica knows of. So it asks all of them:

@@ -12,7 +12,8 @@ static bool is_same_gift(const struct vote_gift *given, uint16_t member, uint64_
     return given->is_sent && given->member == member && given->attempt == attempt;
 }
 
-/* An applied change is only named in the log. Its row counts as stored when the taker has it. */
+/* Steps down, and returns true once all is stored and synced. The log only names an applied change,
+ * but during a handover its row counts as stored only when the taker has it too. */
 static bool has_stopped(struct owners *owners, struct partition *partition) {
     struct homes homes;
     takeover_abandon(owners, partition);
@@ -71,7 +72,7 @@ static enum vote_right right_that_comes(const struct owners *owners, const struc
                : RIGHT_TO_NOTHING;
 }
 
-/* A home replica that takes a second place keeps its right to vote, or the lack of it. */
+/* Step 4. A taker that is a home replica already keeps its right to vote, or the lack of it. */
 static enum rd_err on_give(struct owners *owners, struct partition *partition, uint16_t member,
                            const struct owner_message *message) {
     struct vote *vote = partition->vote;
@@ -90,7 +91,7 @@ static enum rd_err on_give(struct owners *owners, struct partition *partition, u
             return RD_OK;
         if (!placement_is_home(owners->co->placement, in_ring)) {
             vote_set_right(owners, vote, right_that_comes(owners, vote, &record));
-            vote->recovery = (struct recovery){0}; /* of an earlier place */
+            vote->recovery = (struct recovery){0}; /* from an earlier time as a replica */
         }
         vote->given = (struct vote_gift){0};
     }

@@ -1,9 +1,13 @@
-/* How the vote in a strict database goes with a place that changes hands (rebalance/transfer.h).
+/* Hands a replica's promise and log in a strict database (its *vote*, vote.h) to the node that
+ * replaces it, when rebalancing moves the partition (rebalance/transfer.h).
  *
- * When the taker has all rows, the giver has a roster elected that permits the move (election.h).
- * Then it stops voting and sends its promise and its log. It gives the place away only when the
- * taker has synced these. With them the taker helps to elect the next roster, and votes if that has
- * it. So a place has one voter at a time, who knows all that was ever promised or accepted there.
+ * 1. The new replica, the *taker*, copies all rows from the old one, the *giver*.
+ * 2. The giver has the voters agree on the move (election.h).
+ * 3. It stops voting, and sends its promise and its log in a GIVE.
+ * 4. The taker syncs them and answers GIVEN. Only then does the partition change hands.
+ * 5. The taker helps to elect the next set of voters, and votes if it is among them.
+ *
+ * So only one of the two votes at a time, and it knows all that either has promised or accepted.
  *
  * A giver that stays a home replica, or has no vote itself, says so. The taker then gets one as
  * vote_recovery.h says. */
@@ -12,7 +16,7 @@
 
 #include "replication/owner/log/vote.h"
 
-/* The place is about to change hands. True if the taker has the vote; else sees to that. */
+/* Step 3. True once the taker has the vote; to be called again until then. */
 bool vote_transfer_give(struct owners *owners, struct partition *partition,
                         const struct place_gift *gift);
 
