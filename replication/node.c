@@ -741,7 +741,7 @@ static void on_other_event(struct node *node, const struct event *event) {
         peers_dial_failed(&node->peers, event->dial_failed.dial, event->dial_failed.reason);
         break;
     case EV_MOVES:
-        cargo_moves(&node->core.cargo, node->core.now.mono_us);
+        extension_restart(&node->core.extension, node->core.now.mono_us);
         peers_moves(&node->peers, event->moves.link);
         break;
     case EV_STORE_GOT:

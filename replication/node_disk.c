@@ -26,8 +26,9 @@ static uint64_t slow_us(const struct node *node) {
                               : node->batch.token != 0 ? node->batch.begun_us
                                                        : core->now.mono_us;
     const uint64_t took_us = core->now.mono_us - since_us;
-    const uint64_t hangs_us =
-        node->members.count > 1 ? (uint64_t)core->conf.failure_timeout_ms * 1000 : CARGO_MOST_US;
+    const uint64_t hangs_us = node->members.count > 1
+                                  ? (uint64_t)core->conf.failure_timeout_ms * 1000
+                                  : EXTENSION_MOST_US;
     const uint64_t usual_us = (uint64_t)core->conf.request_timeout_ms * 1000 / SLOW_SHARE;
     return took_us > usual_us && took_us <= hangs_us ? took_us : 0;
 }
@@ -70,7 +71,7 @@ void node_watch_disk(struct node *node) {
     core->is_reserve_spent = is_full && core->view.is_reserve_spent != NULL &&
                              core->view.is_reserve_spent(core->view.arg);
     if (commit_us > 0) {
-        cargo_moves(&core->slow_disks, core->now.mono_us);
+        extension_restart(&core->slow_disks, core->now.mono_us);
     }
     if (commit_us > 0 || is_full != was_full || core->is_reserve_spent != was_spent ||
         (is_full && core->now.mono_us - node->disk_told_us >= REPEAT_US)) {
@@ -91,9 +92,9 @@ void node_on_disk(struct node *node, uint16_t member, const struct wire_msg *msg
     node->peers.full_until_us = most(node->peers.full_until_us, peer->full_until_us);
     if (commit_us > 0) {
         if (!placement_is_far(&node->placement, member) || core->strictness.strict.count > 0) {
-            cargo_lasts(&core->slow_disks, now_us, commit_us);
+            extension_allow(&core->slow_disks, now_us, commit_us);
         }
-        cargo_lasts(&peer->watch.cargo, now_us, commit_us);
+        extension_allow(&peer->watch.extension, now_us, commit_us);
     }
 }
 

@@ -40,7 +40,7 @@ static void compute_placement(struct node *node) {
             placement_compute(&node->placement, &node->core.conf, is_born ? &born->members : &known,
                               &born->successors, &born->layout, &node->members);
     if (err == RD_OK) {
-        node->transfer.seating++;
+        node->transfer.assignment++;
         node->layout_hash = hash;
         node->layout_epoch = is_born ? node->birth.epoch + node->birth.seats : 0;
         node->layout_moves = node->birth.moves;

@@ -30,15 +30,14 @@ static bool may_list(struct node *node, uint16_t member, const struct wire_msg *
 }
 
 enum rd_err node_on_scan(struct node *node, uint16_t member, const struct wire_msg *msg) {
-    struct scan_order_for order = {.member = member,
-                                   .id = msg->scan.id,
-                                   .round = msg->scan.round,
-                                   .tombstones = (msg->scan.flags & WIRE_SCAN_TOMBSTONES) != 0,
-                                   .hints = (msg->scan.flags & WIRE_SCAN_HINTS) != 0,
-                                   .with_key = (msg->scan.flags & WIRE_SCAN_WITH_KEY) != 0,
-                                   .is_of_database_0 =
-                                       (msg->scan.flags & WIRE_SCAN_DATABASE_0) != 0,
-                                   .place = msg->scan.place};
+    struct scan_job_args order = {.member = member,
+                                  .id = msg->scan.id,
+                                  .round = msg->scan.round,
+                                  .tombstones = (msg->scan.flags & WIRE_SCAN_TOMBSTONES) != 0,
+                                  .hints = (msg->scan.flags & WIRE_SCAN_HINTS) != 0,
+                                  .with_key = (msg->scan.flags & WIRE_SCAN_WITH_KEY) != 0,
+                                  .is_of_database_0 = (msg->scan.flags & WIRE_SCAN_DATABASE_0) != 0,
+                                  .cursor_hash = msg->scan.cursor_hash};
     if (msg->scan.slot >= SLOT_COUNT || msg->scan.last_slot >= SLOT_COUNT)
         return RD_EPROTO;
     order.last_slot = (uint16_t)msg->scan.last_slot;

@@ -175,7 +175,7 @@ static enum rd_err plan_replicas(const struct node *node, struct resp_slice text
     const enum rd_err err = replica_proposal_make(&node->co, text, &record, why);
     if (err != RD_OK)
         return err;
-    const struct seating_rule rule = placement_rule_of(&record, &record.new_table);
+    const struct assignment_rule rule = placement_rule_of(&record, &record.new_table);
     const struct outlook_change change = {.kind = OUTLOOK_REPLICAS, .rule = &rule};
     return outlook_make(&node->core, &node->placement, &node->members, &change, out);
 }

@@ -65,7 +65,7 @@ dist_check_SCRIPTS += scripts/manual scripts/tidy scripts/tidy-selftest
 if PLAIN
 QUICK_SCRIPT_TESTS += scripts/manual
 endif
-EXTRA_DIST += replication/values/cargo.h scripts/tidy.allow tests/lib/make-certificates
+EXTRA_DIST += replication/values/deadline_extension.h scripts/tidy.allow tests/lib/make-certificates
 
 AM_TESTS_ENVIRONMENT = \
 	TOP_SRCDIR='$(abs_top_srcdir)'; export TOP_SRCDIR; \

@@ -159,7 +159,7 @@ enum rd_err conversion_step_compute(struct command_batch *batch) {
 
 enum rd_err conversion_step_admit(struct command_batch *batch, const struct key_draft *draft) {
     const struct collection *head = draft->basis.collection;
-    if (!collection_has_anchors(head) || page_is_key(draft->place.key) ||
+    if (!collection_has_anchors(head) || page_is_key(draft->state.key) ||
         !collection_is_alive(head, batch->owners->core->now.wall_us / 1000))
         return RD_OK;
     if (batch->term == NULL) {

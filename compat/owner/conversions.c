@@ -199,14 +199,14 @@ void conversions_read_on(struct owners *owners) {
     budget_work(core->budget, PAGE_US);
     sweep->ask_us = core->now.mono_us + SCAN_PATIENCE_US;
     effects_push(core->effects, EFF_STORE_SCAN)->store_scan =
-        (struct store_scan_order){.token = SCAN_TOKEN(SCAN_CONVERSIONS, ++sweep->token),
-                                  .first_slot = sweep->slot,
-                                  .last_slot = SLOT_COUNT - 1,
-                                  .after_slot = sweep->slot,
-                                  .after_key = blob_ref(sweep->after),
-                                  .places = true,
-                                  .max_rows = SCAN_MAX_ROWS,
-                                  .max_bytes = PAGE_BYTES};
+        (struct store_scan_args){.token = SCAN_TOKEN(SCAN_CONVERSIONS, ++sweep->token),
+                                 .first_slot = sweep->slot,
+                                 .last_slot = SLOT_COUNT - 1,
+                                 .after_slot = sweep->slot,
+                                 .after_key = blob_ref(sweep->after),
+                                 .positions = true,
+                                 .max_rows = SCAN_MAX_ROWS,
+                                 .max_bytes = PAGE_BYTES};
 }
 
 void conversions_tick(struct owners *owners) {

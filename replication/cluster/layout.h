@@ -1,12 +1,14 @@
-/* Layout (Dynamo 4.8): what has changed since the birth of a cluster of who belongs to it, and of who holds which place.
+/* Layout (Dynamo 4.8): what has changed since the birth of a cluster of who belongs to it, and of
+ * who holds which place.
  *
- * The birth certificate says both for the beginning. Later nodes join and leave, and places go from one holder to the next, one by one (transfer.h). A place is one of the homes of a
- * partition; it is named by partition * width + number, and only who holds it gives it away. So each place has one history, of which the higher version is the newer
- * one, and a node's status only rises: the whole only grows, is merged in any order, and is the same everywhere in the end.
+ * The birth certificate says both for the beginning. Later nodes join and leave, and places go from
+ * one holder to the next, one by one (transfer.h). A place is one of the homes of a partition; it
+ * is named by partition * width + number, and only who holds it gives it away. So each place has
+ * one history, of which the higher version is the newer one, and a node's status only rises: the
+ * whole only grows, is merged in any order, and is the same everywhere in the end.
  *
  * The *width* is the highest N that the cluster has had. It grows with the replica record, which
- * renumbers the places, so each packed layout names both.
- */
+ * renumbers the places, so each packed layout names both. */
 #ifndef RD_REPLICATION_CLUSTER_LAYOUT_H
 #define RD_REPLICATION_CLUSTER_LAYOUT_H
 
@@ -118,7 +120,8 @@ enum rd_err layout_pack_some(const struct layout *layout, const uint32_t *places
 enum rd_err layout_pack_range(const struct layout *layout, uint32_t first, uint32_t count,
                               struct buf *out);
 
-/* Takes in what is newer in a packed layout of a cluster with so many partitions, and an N of `n`. Errors: RD_EPROTO (nothing changed), RD_ENOMEM, RD_ETOOBIG. */
+/* Takes in what is newer in a packed layout of a cluster with so many partitions, and an N of `n`.
+ * Errors: RD_EPROTO (nothing changed), RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err layout_merge(struct layout *layout, struct resp_slice packed, uint32_t partitions,
                          uint32_t n, bool *changed);
 

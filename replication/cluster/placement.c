@@ -9,8 +9,8 @@
 #include "base/prefetch.h"
 
 void placement_free(struct placement *placement) {
-    seating_free(&placement->first);
-    seating_free(&placement->wanted);
+    assignment_free(&placement->first);
+    assignment_free(&placement->wanted);
     free(placement->places);
     free(placement->homes);
     free(placement->to_member);
@@ -24,7 +24,7 @@ bool placement_is_known(const struct placement *placement) {
     return placement->places != NULL;
 }
 
-/* ---- seatings -------------------------------------------------------------------------------------- */
+/* ---- assignments ----------------------------------------------------------------------------------- */
 
 static struct ring_member ring_member_of(const struct member *from, const struct node_id *holder) {
     struct ring_member member = {
@@ -57,25 +57,25 @@ static void invite(struct guests *guests, const struct member *from, const struc
     guests->names[guests->count++] = index;
 }
 
-struct seating_rule placement_rule_of(const struct replica_record *record,
-                                      const struct replica_table *table) {
-    struct seating_rule rule = {.n = replica_table_sum(table),
-                                .has_regions = replica_table_has_regions(table),
-                                .table = *table};
+struct assignment_rule placement_rule_of(const struct replica_record *record,
+                                         const struct replica_table *table) {
+    struct assignment_rule rule = {.n = replica_table_sum(table),
+                                   .has_regions = replica_table_has_regions(table),
+                                   .table = *table};
     memcpy(rule.first_region, record->first_region, sizeof(rule.first_region));
     return rule;
 }
 
 /* A place that has never moved is where the founding put it, whatever the counts are now. */
-static struct seating_rule founding_rule(const struct node_conf *conf,
-                                         const struct replica_record *record) {
-    return (struct seating_rule){.n = record->version != 0 ? record->founded_n : conf->n,
-                                 .has_regions =
-                                     conf->has_regions && record->first_region[0] == '\0'};
+static struct assignment_rule founding_rule(const struct node_conf *conf,
+                                            const struct replica_record *record) {
+    return (struct assignment_rule){.n = record->version != 0 ? record->founded_n : conf->n,
+                                    .has_regions =
+                                        conf->has_regions && record->first_region[0] == '\0'};
 }
 
-static struct seating_rule present_rule(const struct node_conf *conf,
-                                        const struct replica_record *record) {
+static struct assignment_rule present_rule(const struct node_conf *conf,
+                                           const struct replica_record *record) {
     if (record->version == 0)
         return founding_rule(conf, record);
     return placement_rule_of(record, record->step == REPLICAS_ANNOUNCED ? &record->old_table
@@ -83,9 +83,9 @@ static struct seating_rule present_rule(const struct node_conf *conf,
 }
 
 static enum rd_err seat(const struct placement *placement, const struct guests *guests,
-                        const struct seating_rule *rule, struct seating *out) {
-    return seating_make(guests->members, guests->names, guests->count, placement->partitions, rule,
-                        out);
+                        const struct assignment_rule *rule, struct assignment *out) {
+    return assignment_make(guests->members, guests->names, guests->count, placement->partitions,
+                           rule, out);
 }
 
 /* ---- regions --------------------------------------------------------------------------------- */
@@ -160,7 +160,7 @@ size_t placement_far(const struct placement *placement, uint16_t partition, uint
 
 /* ---- members --------------------------------------------------------------------------------- */
 
-static enum rd_err seat_founders(struct placement *made, const struct seating_rule *rule,
+static enum rd_err seat_founders(struct placement *made, const struct assignment_rule *rule,
                                  const struct members *founders,
                                  const struct successors *successors, const struct members *known) {
     struct guests guests;
@@ -265,7 +265,7 @@ static enum rd_err seat_members(struct placement *made, const struct members *fo
     return err;
 }
 
-const struct seating *placement_seating(const struct placement *placement) {
+const struct assignment *placement_assignment(const struct placement *placement) {
     return placement->wanted.preflist != NULL ? &placement->wanted : &placement->first;
 }
 
@@ -283,7 +283,7 @@ static void order_homes_of(struct placement *placement, uint16_t partition) {
     uint16_t *homes = placement->homes + (size_t)partition * placement->n;
     const size_t held = placement_holders(placement, partition, holders);
     const size_t preferred =
-        seating_balanced_homes(placement_seating(placement), partition, wanted);
+        assignment_balanced_homes(placement_assignment(placement), partition, wanted);
     size_t count = 0;
     for (size_t i = 0; i < preferred; i++)
         if (preflist_contains(holders, held, wanted[i]))
@@ -337,7 +337,7 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
     placement->has_spare = false;
     for (uint32_t p = 0; p < placement->partitions; p++) {
         struct holders at_birth;
-        at_birth.count = seating_homes(&placement->first, (uint16_t)p, at_birth.members);
+        at_birth.count = assignment_homes(&placement->first, (uint16_t)p, at_birth.members);
         for (uint32_t i = 0; i < placement->n; i++) {
             uint16_t *holder = &placement->places[p * placement->n + i];
             err = holder_of(placement, p, i, &at_birth, successors, layout, known, holder);
@@ -363,7 +363,7 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
 enum rd_err placement_compute(struct placement *placement, const struct node_conf *conf,
                               const struct members *founders, const struct successors *successors,
                               const struct layout *layout, const struct members *known) {
-    const struct seating_rule founding = founding_rule(conf, &layout->record);
+    const struct assignment_rule founding = founding_rule(conf, &layout->record);
     struct placement made = {.rule = present_rule(conf, &layout->record),
                              .partitions = conf->partitions,
                              .n = layout_width(layout, conf->n),
@@ -421,7 +421,7 @@ size_t placement_homes(const struct placement *placement, uint16_t partition, ui
 }
 
 size_t placement_wanted(const struct placement *placement, uint16_t partition, uint16_t *out) {
-    return seating_homes(placement_seating(placement), partition, out);
+    return assignment_homes(placement_assignment(placement), partition, out);
 }
 
 bool placement_has_wanted(const struct placement *placement, uint16_t partition) {
@@ -463,15 +463,15 @@ size_t placement_list(const struct placement *placement, uint16_t partition, uin
     memcpy(out, homes, count * sizeof(*out));
     if (placement->places == NULL || count == max)
         return count;
-    const struct seating *seating = placement_seating(placement);
+    const struct assignment *assignment = placement_assignment(placement);
     size_t first = placement_wanted(placement, partition, others), most = max - count;
     for (size_t i = 0; i < home_count; i++)
         most += !preflist_contains(others, first, homes[i]); /* it may be among the fallbacks */
     if (placement->regions != NULL)
         most = RING_MAX_MEMBERS; /* those of other regions may come first */
     size_t other_count =
-        first + seating_fallbacks(seating, partition, others + first,
-                                  most < RING_MAX_MEMBERS ? most : RING_MAX_MEMBERS);
+        first + assignment_fallbacks(assignment, partition, others + first,
+                                     most < RING_MAX_MEMBERS ? most : RING_MAX_MEMBERS);
     for (size_t i = 0; i < other_count && count < max; i++)
         if (!preflist_contains(homes, home_count, others[i]) &&
             !placement_is_far(placement, others[i]))

@@ -17,8 +17,8 @@
 #include "replication/cluster/member.h"
 #include "replication/cluster/successors.h"
 #include "replication/core/node_conf.h"
+#include "replication/values/ring/assignment.h"
 #include "replication/values/ring/region.h"
-#include "replication/values/ring/seating.h"
 
 /* A member's region is that of the place that it was given, or has inherited. */
 struct member_region {
@@ -28,9 +28,9 @@ struct member_region {
 };
 
 struct placement {
-    struct seating first;     /* at birth; both name members by their indexes in the member map */
-    struct seating wanted;    /* now; zeroed: as at birth */
-    struct seating_rule rule; /* of now */
+    struct assignment first;  /* at birth; both name members by their indexes in the member map */
+    struct assignment wanted; /* now; zeroed: as at birth */
+    struct assignment_rule rule; /* of now */
     uint32_t partitions;
     uint32_t n;         /* places of a partition: the width of the layout, */
     uint32_t most_held; /* and how many of them may have a holder: the N in force */
@@ -71,11 +71,11 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
                            const struct layout *layout, const struct members *known);
 
 /* The rule by which members are placed when they have the counts of `table`. */
-struct seating_rule placement_rule_of(const struct replica_record *record,
-                                      const struct replica_table *table);
+struct assignment_rule placement_rule_of(const struct replica_record *record,
+                                         const struct replica_table *table);
 
 /* Where places belong by the members of now. */
-const struct seating *placement_seating(const struct placement *placement);
+const struct assignment *placement_assignment(const struct placement *placement);
 
 /* Writes the member indexes of the homes of `partition` to `out` (room for PREFLIST_MAX_N) and
  * returns how many. Each is listed once, the most preferred first. */

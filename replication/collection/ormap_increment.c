@@ -202,20 +202,20 @@ static uint64_t gathered_width(const struct element_counter *counter, size_t ind
 /* Puts `target` in the place of all that are alike, with their sum. */
 static enum rd_err gather_into(struct element_counter *counter, struct ormap_sibling target) {
     struct amount sum = {0};
-    size_t kept = 0, place = 0;
+    size_t kept = 0, target_at = 0;
     for (size_t i = 0; i < counter->count; i++) {
         const struct ormap_sibling at = counter->siblings[i];
         const bool is_alike = are_alike(counter, &at, &target);
         const bool is_target = dot_compare(&at.dot, &target.dot) == 0;
         const struct amount step = is_alike ? ormap_sibling_step(&at) : (struct amount){0};
         amount_add(&sum, &step);
-        place = is_target ? kept : place;
+        target_at = is_target ? kept : target_at;
         if (is_target || !is_alike)
             counter->siblings[kept++] = at;
     }
     counter->count = kept;
-    counter->siblings[place] = target;
-    return set_step(counter->arena, &counter->siblings[place], &sum);
+    counter->siblings[target_at] = target;
+    return set_step(counter->arena, &counter->siblings[target_at], &sum);
 }
 
 /* Makes one of each set of increments in `*siblings` that are alike. */

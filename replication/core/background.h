@@ -14,7 +14,7 @@
 enum background_thread { BACKGROUND_TREES, BACKGROUND_SCRIPTS, BACKGROUND_THREADS };
 
 struct background_job {
-    /* `rmw` is as for node_set_rmw, but safe on the thread that calls this. It may refuse an order
+    /* `rmw` is as for node_set_rmw, but safe on the thread that calls this. It may refuse a command
      * with RD_EREFUSED, which the node then computes itself. */
     void (*run)(struct background_job *job, rmw_fn *rmw, void *rmw_arg);
     enum background_thread thread; /* of this run */
@@ -24,7 +24,7 @@ struct background_job {
 /* For node_conf's `long_work_nodes`. About 250,000 short elements. */
 #define BACKGROUND_LEAST_NODES 4096
 
-/* Work is long too with so many changed elements, keys, or bytes of an order or a delta, for each
+/* Work is long too with so many changed elements, keys, or bytes of a command or a delta, for each
  * of those nodes. */
 #define BACKGROUND_CHANGES_PER_NODE 8
 #define BACKGROUND_KEYS_PER_NODE 2

@@ -78,7 +78,7 @@ struct client_request {
     bool brief;     /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
     bool by_digest; /* SYNC, a monotonic READ: see op_read.h */
     struct blob *
-        value; /* WRITE: borrowed (a reference is taken if kept); NULL: delete. RMW: the order, never NULL */
+        value; /* WRITE: borrowed (a reference is taken if kept); NULL: delete. RMW: the payload, never NULL */
     bool
         with_context; /* WRITE: replace exactly what `context` covers (DYNSET, DYNDEL); else all that is there (SET, DEL) */
     const char *context; /* WRITE with_context: a sealed token; borrowed; NULL: covers nothing */
@@ -112,7 +112,7 @@ struct client_request {
 
     /* RMW of one key: if nothing is changed, this node, whose oldest client has waited for so long,
      * is told when the key has elements (EFF_FILLED); if something is, the one that waits behind
-     * it. In us, plus one; 0: nobody waits. See awaited.h. A full disk does not refuse an order
+     * it. In us, plus one; 0: nobody waits. See awaited.h. A full disk does not refuse a command
      * of one key that has `waits_us`: it must add nothing but what was just removed. */
     uint64_t waits_us, behind_us;
     uint8_t
@@ -147,9 +147,9 @@ struct replica_report {
 /* Of a read for a command: who has answered, and with what. */
 struct read_report {
     uint64_t digest;         /* of all that they have together */
-    uint32_t places;         /* a bit for each home replica that has, by its place */
+    uint32_t ranks;          /* a bit for each home replica that has, by its rank */
     uint32_t missing;        /* bit `member % 32` for each one that has not */
-    uint32_t behind;         /* of `places`: those that have to pull a part of a collection, */
+    uint32_t behind;         /* of `ranks`: those that have to pull a part of a collection, */
     uint64_t behind_digest;  /* and the sum of their digests */
     uint8_t answers, copies; /* so many replicas have answered; so many with all of it */
     uint8_t fallbacks;       /* so many of them have counted for R */

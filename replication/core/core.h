@@ -19,7 +19,7 @@
 #include "replication/core/strictness.h"
 #include "replication/core/watched.h"
 #include "replication/values/actors.h"
-#include "replication/values/cargo.h"
+#include "replication/values/deadline_extension.h"
 #include "replication/values/instant.h"
 #include "replication/values/object.h"
 #include "replication/values/ring/node_id.h"
@@ -59,10 +59,11 @@ struct core {
     struct tombstones tombstones;
     struct due_count *expiring; /* keys with a TTL; borrowed. NULL: nobody counts them */
     struct budget *budget;      /* of all that nobody waits for; borrowed */
-    struct cargo cargo;         /* large values that this node takes in, sends and stores */
-    struct cargo slow_disks;    /* until when a commit was slow, here or at a peer */
-    uint64_t farthest_us;       /* the round trip to the farthest peer that is up (distance.h) */
-    struct blob *lent;          /* borrowed; `whole` of the EV_FRAME being stepped */
+    struct deadline_extension
+        extension; /* large values that this node takes in, sends and stores */
+    struct deadline_extension slow_disks; /* until when a commit was slow, here or at a peer */
+    uint64_t farthest_us; /* the round trip to the farthest peer that is up (distance.h) */
+    struct blob *lent;    /* borrowed; `whole` of the EV_FRAME being stepped */
     uint64_t
         husks_ms; /* values that expired before this, in wall ms, are stored as husks (husks.h); 0: none */
     uint64_t users_hash; /* of the roster of users (users.h); 0: there are none */
@@ -90,8 +91,8 @@ static inline uint64_t core_request_us(const struct core *core) {
 /* How much longer than that what was asked at `since_us` may take, for large values and
  * slow disks. */
 static inline uint64_t core_delay_us(const struct core *core, uint64_t since_us) {
-    return most(cargo_delay_us(&core->cargo, since_us),
-                cargo_delay_us(&core->slow_disks, since_us));
+    return most(extension_delay_us(&core->extension, since_us),
+                extension_delay_us(&core->slow_disks, since_us));
 }
 
 /* How long an answer to it may take in all. */

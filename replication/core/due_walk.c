@@ -20,15 +20,15 @@ void due_walk_ask(struct due_walk *walk, struct core *core, uint64_t before_ms, 
     struct effect *effect = effects_push(core->effects, EFF_STORE_SCAN);
     walk->scanning = true;
     effect->store_scan =
-        (struct store_scan_order){.token = SCAN_TOKEN(walk->user, ++walk->token),
-                                  .last_slot = SLOT_COUNT - 1,
-                                  .due = true,
-                                  .due_before_ms = before_ms,
-                                  .due_after_ms = walk->after_ms,
-                                  .after_slot = walk->after_slot,
-                                  .after_key = walk->after == NULL ? NULL : blob_ref(walk->after),
-                                  .max_rows = max_rows,
-                                  .max_bytes = max_bytes};
+        (struct store_scan_args){.token = SCAN_TOKEN(walk->user, ++walk->token),
+                                 .last_slot = SLOT_COUNT - 1,
+                                 .due = true,
+                                 .due_before_ms = before_ms,
+                                 .due_after_ms = walk->after_ms,
+                                 .after_slot = walk->after_slot,
+                                 .after_key = walk->after == NULL ? NULL : blob_ref(walk->after),
+                                 .max_rows = max_rows,
+                                 .max_bytes = max_bytes};
 }
 
 bool due_walk_is_answered(struct due_walk *walk, uint64_t token) {

@@ -43,13 +43,13 @@ struct row_key {
 };
 
 /* A page of rows in order of (slot, key), as key_order.h has it, or of those that are due. The answer is EV_STORE_SCANNED with the same token. */
-struct store_scan_order {
+struct store_scan_args {
     uint64_t token;
     uint8_t space;
     uint16_t first_slot, last_slot; /* both included */
-    bool places;          /* where many rows have just been erased a page may end with a place */
-    bool only_live;       /* with `places`: tombstones are passed like erased rows */
-    uint64_t first_place; /* without after_key: in first_slot, rows before it are left out */
+    bool positions; /* where many rows have just been erased a page may end with a position */
+    bool only_live; /* with `positions`: tombstones are passed like erased rows */
+    uint64_t first_position; /* without after_key: in first_slot, rows before it are left out */
     bool due; /* objects only: rows whose due_ms is in 1..due_before_ms, in order of (due_ms, slot,
                * key); the range means nothing then */
     uint64_t due_before_ms;
@@ -95,7 +95,7 @@ struct effect {
             uint64_t token;
             bool sync; /* afterwards all commits so far are to be synced, whatever the mode */
         } store_commit;
-        struct store_scan_order store_scan;
+        struct store_scan_args store_scan;
         struct {
             uint64_t tag;
             struct client_reply *reply; /* owned; NULL: there was no memory for one (RD_ENOMEM) */

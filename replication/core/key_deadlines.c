@@ -34,7 +34,7 @@ static size_t bytes_of(const struct key_deadline *entry) {
     return sizeof(*entry) + sizeof(void *) + sizeof(*entry->key) + entry->key->len;
 }
 
-static void place(struct key_deadlines *deadlines, struct key_deadline *entry, size_t position) {
+static void put_at(struct key_deadlines *deadlines, struct key_deadline *entry, size_t position) {
     deadlines->heap[position] = entry;
     entry->position = position;
 }
@@ -43,16 +43,16 @@ static void place(struct key_deadlines *deadlines, struct key_deadline *entry, s
 static void sift(struct key_deadlines *deadlines, struct key_deadline *entry, size_t position) {
     struct key_deadline **heap = deadlines->heap;
     while (position > 0 && heap[(position - 1) / 2]->at_ms > entry->at_ms) {
-        place(deadlines, heap[(position - 1) / 2], position);
+        put_at(deadlines, heap[(position - 1) / 2], position);
         position = (position - 1) / 2;
     }
     for (size_t child; (child = 2 * position + 1) < deadlines->count; position = child) {
         child += child + 1 < deadlines->count && heap[child + 1]->at_ms < heap[child]->at_ms;
         if (heap[child]->at_ms >= entry->at_ms)
             break;
-        place(deadlines, heap[child], position);
+        put_at(deadlines, heap[child], position);
     }
-    place(deadlines, entry, position);
+    put_at(deadlines, entry, position);
 }
 
 static bool make_room(struct key_deadlines *deadlines) {

@@ -22,7 +22,7 @@ replication_core_libcore_a_SOURCES = \
 	replication/core/progress.c replication/core/progress.h \
 	replication/core/question.h \
 	replication/core/renewals.c replication/core/renewals.h \
-	replication/core/rmw_place.c \
+	replication/core/rmw_key.c \
 	replication/core/rmw_port.h \
 	replication/core/scan_page.c replication/core/scan_page.h \
 	replication/core/store_port.h \

@@ -10,11 +10,11 @@ static uint64_t hash_of(struct resp_slice key) {
 
 void renewals_add(struct renewals *renewals, struct resp_slice key) {
     const uint64_t hash = hash_of(key);
-    uint64_t *place = &renewals->hashes[hash % RENEWALS_REMEMBERED];
-    if (*place == hash || buf_len(&renewals->keys) + key.len > RENEWALS_MOST_BYTES ||
+    uint64_t *remembered = &renewals->hashes[hash % RENEWALS_REMEMBERED];
+    if (*remembered == hash || buf_len(&renewals->keys) + key.len > RENEWALS_MOST_BYTES ||
         client_reply_add_key(&renewals->keys, key) != RD_OK)
         return;
-    *place = hash;
+    *remembered = hash;
     renewals->count++;
 }
 

@@ -1,10 +1,10 @@
 /* What a read-modify-write computes: a pure function that the driver supplies, since the core knows no commands.
  *
- * It is called with what the key holds and with the order as it came from the client, at a home of the key, perhaps more than once for one
- * request (owner/execution/batch.h), and perhaps on another node than the one that the client asked. So the order must say everything, and the function
+ * It is called with what the key holds and with the payload as it came from the client, at a home of the key, perhaps more than once for one
+ * request (owner/execution/batch.h), and perhaps on another node than the one that the client asked. So the payload must say everything, and the function
  * must look at nothing but its input and the limits of its node.
  *
- * The keys of an order are its places. It is computed on all of them at once, and changes them where they stand.
+ * A command is computed on all its keys at once, and changes them where they stand.
  *
  * A key holds a string, `value`, or a collection, `elements` (elements.h), or nothing: then `value` is NULL and there are no elements.
  * Elements are changed where they stand, and RMW_ELEMENTS says so. */
@@ -29,7 +29,7 @@ struct elements;
 #define RMW_MOST_KEYS 100000
 
 /* A key while something is computed on it. */
-struct rmw_place {
+struct rmw_key {
     struct resp_slice key; /* borrowed */
     struct blob *
         value; /* what a reader would see, and then what the key is to hold; NULL: there is no such key. An owned
@@ -48,17 +48,17 @@ struct rmw_place {
 };
 
 struct rmw_input {
-    const struct blob *order; /* the client's; opaque to the core */
-    uint64_t now_ms;          /* wall time */
-    struct rmw_place *places; /* of the keys that the order names, sorted */
-    size_t place_count;
+    const struct blob *payload; /* the client's; opaque to the core */
+    uint64_t now_ms;            /* wall time */
+    struct rmw_key *keys;       /* those that the command names, sorted */
+    size_t key_count;
     bool is_unfenced;    /* there is no owner, so another node may compute on the same keys */
     bool may_want_job;   /* it holds up the node, and can have a job instead: see `wants_job` */
     bool is_large;       /* nothing is computed: only `has_script` and `wants_job` are to be set */
     enum rd_err no_room; /* RD_EMAXMEMORY, RD_ENOSPACE: what adds data is refused so; else RD_OK */
-    /* Finds the place of any other key of their slot, which lasts as long as they do.
+    /* Finds any other key of their slot, which lasts as long as they do.
      * NULL: there is no way to. Errors: RD_ENOMEM; RD_EFULL: there are RMW_MOST_KEYS already. */
-    enum rd_err (*find)(void *arg, struct resp_slice key, struct rmw_place **out);
+    enum rd_err (*find)(void *arg, struct resp_slice key, struct rmw_key **out);
     void *find_arg;
 };
 
@@ -82,18 +82,18 @@ struct rmw_output {
     bool wants_job;   /* it is void, and to be computed by a background job if possible */
     bool only_reads;  /* it has run no command that might have changed something */
     bool may_add;     /* what it adds is to be written although there is no room */
-    bool is_void;     /* what it has done to the places is to be thrown away */
+    bool is_void;     /* what it has done to the keys is to be thrown away */
     bool is_partial;  /* and its client will send it again, before its later commands */
 };
 
 /* Applies an update that is not RMW_KEEP, so that the next command on the key finds it. Takes over
  * `update->value`. */
-void rmw_place_change(struct rmw_place *place, const struct rmw_update *update, uint64_t now_ms);
+void rmw_key_change(struct rmw_key *state, const struct rmw_update *update, uint64_t now_ms);
 
-/* Notes that the place's value is about to be replaced by `value` (NULL: removed), and not by an
+/* Notes that the key's value is about to be replaced by `value` (NULL: removed), and not by an
  * increment. */
-static inline void rmw_place_forget(struct rmw_place *place, const struct blob *value) {
-    place->increment =
+static inline void rmw_key_forget(struct rmw_key *state, const struct blob *value) {
+    state->increment =
         (struct increment){.from = value != NULL ? INCREMENT_FROM_WRITTEN : INCREMENT_FROM_NOTHING};
 }
 
@@ -101,7 +101,7 @@ static inline void rmw_place_forget(struct rmw_place *place, const struct blob *
 #define RMW_TOO_MUCH "one command, transaction or script cannot do or reply that much: split it up"
 
 /* On an error the output is ignored but for being released. Errors: RD_ENOMEM; RD_EREFUSED: the
- * order is not understood here; RD_ETOOLARGE: it asks for too much. */
+ * payload is not understood here; RD_ETOOLARGE: it asks for too much. */
 typedef enum rd_err rmw_fn(void *arg, const struct rmw_input *in, struct rmw_output *out);
 
 #endif

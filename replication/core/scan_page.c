@@ -52,9 +52,9 @@ int scan_position_compare(const struct scan_position *a, const struct scan_posit
     return key_order(a->slot, blob_slice(a->key), b->slot, blob_slice(b->key));
 }
 
-uint64_t scan_place(struct resp_slice key) {
-    uint64_t place = hash_xxh64(key.data, key.len, 3) & ((UINT64_C(1) << SCAN_PLACE_BITS) - 1);
-    return place == 0 ? 1 : place;
+uint64_t scan_cursor_hash(struct resp_slice key) {
+    uint64_t hash = hash_xxh64(key.data, key.len, 3) & ((UINT64_C(1) << SCAN_CURSOR_HASH_BITS) - 1);
+    return hash == 0 ? 1 : hash;
 }
 
 /* ---- pages --------------------------------------------------------------------------------------- */

@@ -39,12 +39,12 @@ int scan_position_compare(const struct scan_position *a, const struct scan_posit
 
 /* ---- cursors ------------------------------------------------------------------------------------- */
 
-/* A cursor is slot << SCAN_PLACE_BITS | place, 52 bits in all, so that clients may keep it in a double. Place 0 is the start of the slot;
- * else the scan goes on behind the first key of the slot that has this place. Cursor 0 is the beginning, and in a reply the end. */
-#define SCAN_PLACE_BITS CLIENT_CURSOR_SLOT_SHIFT
+/* A cursor is slot << SCAN_CURSOR_HASH_BITS | hash, 52 bits in all, so that clients may keep it in a double. Hash 0 is the start of the slot;
+ * else the scan goes on behind the first key of the slot that has this hash. Cursor 0 is the beginning, and in a reply the end. */
+#define SCAN_CURSOR_HASH_BITS CLIENT_CURSOR_SLOT_SHIFT
 
-/* The place of a key: a hash, never 0. */
-uint64_t scan_place(struct resp_slice key);
+/* The hash of a key in a cursor; never 0. */
+uint64_t scan_cursor_hash(struct resp_slice key);
 
 /* ---- pages --------------------------------------------------------------------------------------- */
 

@@ -26,7 +26,7 @@ struct scanned_row {
     struct resp_slice key; /* borrowed, as is the value */
     struct blob *value;    /* NULL if the row is damaged, or only its name was wanted */
     enum rd_err
-        err; /* RD_OK, RD_ECORRUPT; RD_ENOTFOUND: a place in a scan that asked for these, or of due rows: nothing is there */
+        err; /* RD_OK, RD_ECORRUPT; RD_ENOTFOUND: a position in a scan that asked for these, or of due rows: nothing is there */
     bool is_live;
     uint64_t due_ms;
 };

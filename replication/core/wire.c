@@ -113,7 +113,7 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_COUNT_ANSWER] = {NAME("COUNT-ANSWER"), {NUM(count_answer.id), NUM(count_answer.number)}},
     [WIRE_SCAN] = {NAME("SCAN"),
                    {NUM(scan.id), NUM(scan.round), NUM(scan.flags), NUM(scan.slot), BYTES(scan.key),
-                    NUM(scan.last_slot), NUM(scan.max_rows), NUM(scan.place)}},
+                    NUM(scan.last_slot), NUM(scan.max_rows), NUM(scan.cursor_hash)}},
     [WIRE_SCAN_ANSWER] = {NAME("SCAN-ANSWER"),
                           {NUM(scan_answer.id), NUM(scan_answer.round), NUM(scan_answer.err),
                            NUM(scan_answer.slot), NUM(scan_answer.behind_key),

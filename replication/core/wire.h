@@ -154,7 +154,7 @@ struct wire_hello {
 #define WIRE_FORWARD_DELETE 1u
 #define WIRE_FORWARD_WITH_CONTEXT 2u
 #define WIRE_FORWARD_HAS_CONTEXT 4u
-#define WIRE_FORWARD_RMW 8u         /* value is the order of a read-modify-write */
+#define WIRE_FORWARD_RMW 8u         /* value is the payload of a read-modify-write */
 #define WIRE_FORWARD_STAND_IN 16u   /* to a node that is no home: none could take it */
 #define WIRE_FORWARD_ADOPT 32u      /* with RMW: value is an adoption_args */
 #define WIRE_FORWARD_MONOTONIC 64u  /* with RMW: it only reads, and w replicas are to have that */
@@ -338,7 +338,8 @@ struct wire_msg {
             struct resp_slice key; /* with BEHIND_KEY; may be empty */
             uint64_t last_slot;    /* included */
             uint64_t max_rows;
-            uint64_t place; /* not 0: where the first key of the slot with this place is wanted */
+            uint64_t
+                cursor_hash; /* not 0: where the first key of the slot with this hash is wanted */
         } scan;
         struct {
             uint64_t id;

@@ -129,14 +129,14 @@ static void ask_page(struct census *census) {
     struct core *core = census->core;
     census->ask_us = core->now.mono_us + PATIENCE_US;
     effects_push(core->effects, EFF_STORE_SCAN)->store_scan =
-        (struct store_scan_order){.token = SCAN_TOKEN(SCAN_CENSUS, ++census->token),
-                                  .first_slot = census->slot,
-                                  .last_slot = SLOT_COUNT - 1,
-                                  .after_slot = census->slot,
-                                  .after_key = blob_ref(census->after),
-                                  .places = true,
-                                  .max_rows = SCAN_MAX_ROWS,
-                                  .max_bytes = PAGE_BYTES};
+        (struct store_scan_args){.token = SCAN_TOKEN(SCAN_CENSUS, ++census->token),
+                                 .first_slot = census->slot,
+                                 .last_slot = SLOT_COUNT - 1,
+                                 .after_slot = census->slot,
+                                 .after_key = blob_ref(census->after),
+                                 .positions = true,
+                                 .max_rows = SCAN_MAX_ROWS,
+                                 .max_bytes = PAGE_BYTES};
 }
 
 void census_run(struct census *census) {

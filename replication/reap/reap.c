@@ -286,7 +286,7 @@ enum rd_err reap_message(struct reap *reap, uint16_t member, const struct wire_m
     budget_spend(reap->budget,
                  msg->kind == WIRE_REAP_ANSWER ? msg->reap_answer.states.len : msg->reap.items.len);
     return msg->kind == WIRE_REAP_ANSWER ? reap_round_answer(reap, member, msg)
-                                         : reap_part_order(reap, member, msg);
+                                         : reap_part_on_request(reap, member, msg);
 }
 
 bool reap_idle(const struct reap *reap) {

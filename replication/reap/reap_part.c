@@ -343,7 +343,7 @@ static enum rd_err on_replace(struct reap *reap, struct reap_part *part,
     return RD_OK;
 }
 
-enum rd_err reap_part_order(struct reap *reap, uint16_t member, const struct wire_msg *msg) {
+enum rd_err reap_part_on_request(struct reap *reap, uint16_t member, const struct wire_msg *msg) {
     if (msg->kind == WIRE_REAP_WATCH)
         return on_watch(reap, member, msg);
     enum reap_step step = msg->kind == WIRE_REAP_CHECK ? REAP_CHECK : REAP_REPLACE;

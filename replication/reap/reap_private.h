@@ -41,8 +41,8 @@ struct reap_part {
     uint64_t until_us; /* forgotten then */
 };
 
-/* Answers an order of `member`, who may be this node. Error: RD_EPROTO. */
-enum rd_err reap_part_order(struct reap *reap, uint16_t member, const struct wire_msg *msg);
+/* Answers a request of `member`, who may be this node. Error: RD_EPROTO. */
+enum rd_err reap_part_on_request(struct reap *reap, uint16_t member, const struct wire_msg *msg);
 
 /* Forgets what has had its time. */
 void reap_part_tick(struct reap *reap);

@@ -114,7 +114,7 @@ static void let_go(struct reap *reap, const struct reap_round *round) {
         if (!voice->member || (round->step == REAP_REPLACE && !voice->answered))
             continue;
         if (i == MEMBER_SELF)
-            reap_part_order(reap, i, &msg);
+            reap_part_on_request(reap, i, &msg);
         else
             reap_say(reap, i, &msg);
     }
@@ -166,7 +166,7 @@ static void ask(struct reap *reap, struct reap_round *round, const struct wire_m
             return;
         }
     if (round->voices[MEMBER_SELF].member && !round->voices[MEMBER_SELF].answered)
-        reap_part_order(reap, MEMBER_SELF, msg);
+        reap_part_on_request(reap, MEMBER_SELF, msg);
 }
 
 static bool is_home_of_any(const struct reap *reap, const struct reap_round *round,

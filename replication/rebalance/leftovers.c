@@ -89,13 +89,13 @@ static void ask_page(struct leftovers *leftovers) {
     uint32_t slots = SLOT_COUNT / core->conf.partitions;
     uint16_t first = slot_first(partition_of(leftovers), core->conf.partitions);
     struct effect *effect = effects_push(core->effects, EFF_STORE_SCAN);
-    effect->store_scan = (struct store_scan_order){
+    effect->store_scan = (struct store_scan_args){
         .token = SCAN_TOKEN(SCAN_LEFTOVERS, ++leftovers->token),
         .first_slot = first,
         .last_slot = (uint16_t)(first + slots - 1),
         .after_slot = leftovers->after != NULL ? leftovers->after_slot : first,
         .after_key = leftovers->after != NULL ? blob_ref(leftovers->after) : NULL,
-        .places = true,
+        .positions = true,
         .max_rows = PAGE_ROWS};
     leftovers->scanning = true;
     leftovers->asked_us = now_us(leftovers);

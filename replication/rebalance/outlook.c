@@ -1,4 +1,4 @@
-/* Two seatings side by side; see outlook.h. */
+/* Two assignments side by side; see outlook.h. */
 #include "replication/rebalance/outlook.h"
 
 #include <assert.h>
@@ -24,7 +24,7 @@ struct draft {
     uint16_t gone;         /* in outlook->nodes; OUTLOOK_NOBODY: nobody goes */
     struct tally *tallies; /* owned: node_count + 1 for each node that gets something */
     uint64_t usual_keys;   /* of a partition of which this node is no home */
-    struct seating
+    struct assignment
         to_come; /* in indexes of outlook->nodes; zeroed: places stay, but for who has them */
 };
 
@@ -35,7 +35,7 @@ void outlook_free(struct outlook *outlook) {
 }
 
 static void draft_free(struct draft *draft) {
-    seating_free(&draft->to_come);
+    assignment_free(&draft->to_come);
     free(draft->tallies);
 }
 
@@ -59,7 +59,7 @@ static uint32_t group_of(const struct draft *draft, size_t number) {
 /* Numbers the members of now as the outlook lists them, and returns how many there are. */
 static size_t number_members(struct draft *draft, const struct ring_member **out) {
     size_t all = 0;
-    for (const struct seating *at = placement_seating(draft->placement); at != NULL;
+    for (const struct assignment *at = placement_assignment(draft->placement); at != NULL;
          at = at->next) {
         size_t count;
         const struct ring_member *members = ring_members(at->ring, &count);
@@ -124,7 +124,7 @@ static size_t homes_after(const struct draft *draft, uint16_t partition, const u
                 before[i] == draft->gone ? (uint16_t)(draft->outlook->node_count - 1) : before[i];
         return count;
     }
-    return seating_homes(&draft->to_come, partition, out);
+    return assignment_homes(&draft->to_come, partition, out);
 }
 
 /* Who gives a place that `holder` has (OUTLOOK_NOBODY: it is one more): the dead give nothing. */
@@ -208,7 +208,7 @@ static struct outlook_majority majority_among(uint64_t replicas, uint64_t n) {
     return (struct outlook_majority){(uint32_t)least(replicas, n / 2 + 1), (uint32_t)replicas};
 }
 
-static void find_majorities(const struct placement *placement, const struct seating_rule *rule,
+static void find_majorities(const struct placement *placement, const struct assignment_rule *rule,
                             struct outlook *out) {
     uint16_t homes[PREFLIST_MAX_N];
     const size_t count = placement_wanted(placement, 0, homes);
@@ -237,8 +237,9 @@ enum rd_err outlook_make(const struct core *core, const struct placement *placem
                                      : &members->items[change->member].id;
     enum rd_err err = list_nodes(&draft, gone, &staying, &names, &count);
     if (err == RD_OK && change->kind != OUTLOOK_REPLACE)
-        err = seating_make(staying, names, count, placement->partitions,
-                           change->rule != NULL ? change->rule : &placement->rule, &draft.to_come);
+        err =
+            assignment_make(staying, names, count, placement->partitions,
+                            change->rule != NULL ? change->rule : &placement->rule, &draft.to_come);
     free(staying);
     free(names);
     if (err == RD_OK) {

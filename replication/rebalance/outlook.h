@@ -17,7 +17,7 @@
 struct core;
 struct members;
 struct placement;
-struct seating_rule;
+struct assignment_rule;
 
 #define OUTLOOK_REASON_BYTES 200 /* of a sentence that says why there is none */
 
@@ -31,8 +31,8 @@ enum outlook_kind {
 
 struct outlook_change {
     enum outlook_kind kind;
-    uint16_t member;                 /* who goes, if anybody does */
-    const struct seating_rule *rule; /* REPLICAS: the new one; borrowed */
+    uint16_t member;                    /* who goes, if anybody does */
+    const struct assignment_rule *rule; /* REPLICAS: the new one; borrowed */
     uint32_t joining, vnodes;
     uint32_t group; /* that they join, if the cluster has replica groups; 0: new ones of N each */
     char zone[RING_ZONE_BYTES];

@@ -34,7 +34,7 @@ static enum rd_err name_first_region(const struct placement *placement,
                                      struct replica_record *record, char why[BIRTH_WHY_BYTES]) {
     const char *name = record->new_table.rows[0].region;
     size_t count = 0;
-    const struct ring_member *members = ring_members(placement_seating(placement)->ring, &count);
+    const struct ring_member *members = ring_members(placement_assignment(placement)->ring, &count);
     if (record->new_table.count > 1) {
         return refuse_with(why,
                            "first name the region of the present nodes, with DYNCLUSTER REPLICAS "

@@ -124,9 +124,9 @@ static bool find_passage(const struct transfer *transfer, uint16_t partition, ui
     struct cached_passage *cached = taker == MEMBER_SELF ? &passing->to_self : &passing->to_other;
     const uint16_t *places = placement->places + (size_t)partition * placement->n;
     const size_t bytes = placement->n * sizeof(*places);
-    if (cached->seating != transfer->seating || cached->taker != taker ||
+    if (cached->assignment != transfer->assignment || cached->taker != taker ||
         memcmp(cached->places, places, bytes) != 0) {
-        cached->seating = transfer->seating;
+        cached->assignment = transfer->assignment;
         cached->taker = taker;
         memcpy(cached->places, places, bytes);
         cached->is_found =

@@ -50,7 +50,7 @@ enum transfer_phase {
 
 /* A result of passage_find, which each tick needs for thousands of partitions. */
 struct cached_passage {
-    uint32_t seating; /* as in struct transfer. These three are what it was made of */
+    uint32_t assignment; /* as in struct transfer. These three are what it was made of */
     uint16_t taker, places[PREFLIST_MAX_N];
     bool is_found;
     struct passage passage;
@@ -94,7 +94,7 @@ struct transfer {
     uint64_t next_number;
     uint32_t width;       /* of the layout, by which the places here are numbered */
     uint64_t record_hash; /* of the replica record that transfer_resume has last seen */
-    uint32_t seating;     /* the node counts here how often it has computed the placement anew */
+    uint32_t assignment;  /* the node counts here how often it has computed the placement anew */
     uint64_t
         looked;  /* the version of the placement for which nothing more was wanted; 0: not known */
     bool leaves; /* this node was told to leave */

@@ -103,14 +103,14 @@ static void refuse_rows(struct exchange *x, uint16_t member, uint64_t id, enum r
 static void scan_slot(struct exchange *x, uint64_t token, uint16_t slot, struct blob *after) {
     struct effect *effect = effects_push(x->core->effects, EFF_STORE_SCAN);
     budget_work(x->budget, SCAN_US);
-    effect->store_scan = (struct store_scan_order){.token = token,
-                                                   .first_slot = slot,
-                                                   .last_slot = slot,
-                                                   .after_slot = slot,
-                                                   .after_key = blob_ref(after),
-                                                   .places = true,
-                                                   .max_rows = PAGE_ROWS,
-                                                   .max_bytes = PAGE_BYTES};
+    effect->store_scan = (struct store_scan_args){.token = token,
+                                                  .first_slot = slot,
+                                                  .last_slot = slot,
+                                                  .after_slot = slot,
+                                                  .after_key = blob_ref(after),
+                                                  .positions = true,
+                                                  .max_rows = PAGE_ROWS,
+                                                  .max_bytes = PAGE_BYTES};
 }
 
 void exchange_serve_rows(struct exchange *x, uint16_t member, const struct wire_msg *msg) {

@@ -66,14 +66,14 @@ static void ask_page(struct scrub *scrub) {
     struct effect *effect = effects_push(scrub->core->effects, EFF_STORE_SCAN);
     budget_work(scrub->budget, PAGE_US);
     scrub->busy = true;
-    effect->store_scan = (struct store_scan_order){.token = SCAN_TOKEN(SCAN_SCRUB, ++scrub->token),
-                                                   .first_slot = scrub->slot,
-                                                   .last_slot = scrub->slot,
-                                                   .after_slot = scrub->slot,
-                                                   .after_key = blob_ref(scrub->after),
-                                                   .places = true,
-                                                   .max_rows = PAGE_ROWS,
-                                                   .max_bytes = PAGE_BYTES};
+    effect->store_scan = (struct store_scan_args){.token = SCAN_TOKEN(SCAN_SCRUB, ++scrub->token),
+                                                  .first_slot = scrub->slot,
+                                                  .last_slot = scrub->slot,
+                                                  .after_slot = scrub->slot,
+                                                  .after_key = blob_ref(scrub->after),
+                                                  .positions = true,
+                                                  .max_rows = PAGE_ROWS,
+                                                  .max_bytes = PAGE_BYTES};
 }
 
 static bool is_own(const struct scrub *scrub, uint16_t slot) {

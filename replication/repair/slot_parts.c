@@ -31,7 +31,7 @@ bool slot_range_is_valid(struct slot_range range) {
 }
 
 int slot_range_part(struct slot_range range, uint16_t slot, struct resp_slice key) {
-    uint64_t hash = key_place(slot, key) % SLOT_HASHES;
+    uint64_t hash = key_position(slot, key) % SLOT_HASHES;
     if (hash < range.first) {
         return -1;
     }
@@ -41,7 +41,7 @@ int slot_range_part(struct slot_range range, uint16_t slot, struct resp_slice ke
 
 /* Hashes are spread evenly: how far the first rows get tells how many there are. */
 bool slot_is_large(uint16_t slot, size_t count, struct resp_slice last) {
-    return key_place(slot, last) % SLOT_HASHES < count * (SLOT_HASHES / LARGE_ROWS);
+    return key_position(slot, last) % SLOT_HASHES < count * (SLOT_HASHES / LARGE_ROWS);
 }
 
 /* ---- sums ------------------------------------------------------------------------------------ */

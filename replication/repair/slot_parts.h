@@ -19,7 +19,7 @@
 #include "replication/values/ring/key_order.h"
 
 #define SLOT_PARTS 16
-#define SLOT_HASHES (UINT64_C(1) << KEY_PLACE_BITS)
+#define SLOT_HASHES (UINT64_C(1) << KEY_POSITION_BITS)
 
 /* The hashes from `first` on, `width` of them. Zeroed: all of the slot. */
 struct slot_range {
@@ -55,7 +55,7 @@ struct slot_step {
 };
 
 /* Each split takes four bits of the hash. */
-#define SLOT_MOST_STEPS (SLOT_PARTS * (KEY_PLACE_BITS / 4 + 1))
+#define SLOT_MOST_STEPS (SLOT_PARTS * (KEY_POSITION_BITS / 4 + 1))
 
 /* The way down through one slot. Zeroed: it is about to sum up all of it. */
 struct slot_descent {

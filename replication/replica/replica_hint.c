@@ -145,7 +145,7 @@ enum rd_err replica_hint_row(struct replica *replica, struct replica_entry *entr
         enum rd_err err = hint_encode_blob(&hint->owed, &entry->held, &row);
         if (err != RD_OK)
             return err;
-        cargo_add(&replica->core->cargo, replica->core->now.mono_us, row->len);
+        extension_add(&replica->core->extension, replica->core->now.mono_us, row->len);
     }
     uint64_t len = row == NULL ? 0 : row->len + object_node_bytes(&entry->held);
     hint_ledger_change(replica->ledger, entry->slot, entry->key, &hint->counted,

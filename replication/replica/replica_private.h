@@ -57,9 +57,9 @@ struct replica_entry {
     bool overlaid;        /* see replica_set_overlaid */
     bool logged;          /* see replica_mark_logged */
     bool detached;        /* no longer in the hash: only answers name it */
-    bool crowded;         /* the store had no row, and too many others at its place */
+    bool crowded;         /* the store had no row, and too many others at its position */
     bool born;            /* it is counted among the births: */
-    uint64_t place;       /* key_place; 0: not known yet */
+    uint64_t position;    /* key_position; 0: not known yet */
     enum rd_err
         load_err; /* RD_OK, RD_ENOTFOUND, or RD_ECORRUPT: the row was damaged and counts as lost */
     uint64_t token;                                    /* of the store read under way */
@@ -163,8 +163,8 @@ struct replica_entry *replica_find(const struct replica *replica, struct resp_sl
 struct replica_entry *replica_entry_new(struct replica *replica, struct blob *key, uint16_t slot,
                                         uint64_t hash);
 
-/* Are as many keys of this place on their way to the store as may share it? Now and then some of another place count too, never that many. */
-bool replica_births_full(const struct replica *replica, uint64_t place);
+/* Are as many keys of this position on their way to the store as may share it? Now and then some of another position count too, never that many. */
+bool replica_births_full(const struct replica *replica, uint64_t position);
 
 /* From now on an entry that is new to the store counts as one, until it leaves the table. */
 void replica_note_birth(struct replica *replica, struct replica_entry *entry);

@@ -16,31 +16,32 @@ static struct resp_slice text_of(const struct replica_entry *entry) {
     return (struct resp_slice){entry->key->bytes, entry->key->len};
 }
 
-/* Keys that are new to the store, by place. There are as many counters as keys in flight, or more,
- * so that hardly ever more than a few share one. */
-static uint32_t *births_at(const struct replica *replica, uint64_t place) {
-    uint64_t spread = hash_spread(place, hash_factor(replica->core->conf.hash_secret));
+/* Keys that are new to the store, by position. There are as many counters as keys in flight, or
+ * more, so that hardly ever more than a few share one. */
+static uint32_t *births_at(const struct replica *replica, uint64_t position) {
+    uint64_t spread = hash_spread(position, hash_factor(replica->core->conf.hash_secret));
     return &replica->births[spread & (replica->table.bucket_count - 1)];
 }
 
-bool replica_births_full(const struct replica *replica, uint64_t place) {
-    return replica->table.bucket_count > 0 && *births_at(replica, place) >= KEY_PLACE_MOST;
+bool replica_births_full(const struct replica *replica, uint64_t position) {
+    return replica->table.bucket_count > 0 && *births_at(replica, position) >= KEY_POSITION_MOST;
 }
 
 void replica_note_birth(struct replica *replica, struct replica_entry *entry) {
     if (entry->stored_digest != 0 || entry->born || entry->detached)
         return;
-    if (entry->place == 0)
-        entry->place = key_place(entry->slot, text_of(entry));
+    if (entry->position == 0)
+        entry->position = key_position(entry->slot, text_of(entry));
     entry->born = true;
-    ++*births_at(replica, entry->place);
+    ++*births_at(replica, entry->position);
 }
 
 bool replica_is_crowded(const struct replica *replica, const struct replica_entry *entry) {
     assert(entry->loaded);
     if (entry->packed || !object_is_empty(&entry->held))
         return false;
-    return entry->crowded || replica_births_full(replica, key_place(entry->slot, text_of(entry)));
+    return entry->crowded ||
+           replica_births_full(replica, key_position(entry->slot, text_of(entry)));
 }
 
 /* Doubles the table; without memory it stays as it is, correct and slower. Only the first buckets
@@ -58,7 +59,7 @@ static enum rd_err table_grow(struct replica *replica) {
     for (struct hash_node *node = NULL; (node = hash_table_walk(table, node)) != NULL;) {
         const struct replica_entry *entry = (const struct replica_entry *)node;
         if (entry->born)
-            ++*births_at(replica, entry->place);
+            ++*births_at(replica, entry->position);
     }
     return RD_OK;
 }
@@ -93,7 +94,7 @@ void replica_detach(struct replica *replica, struct replica_entry *entry) {
     hash_table_remove(&replica->table, &entry->node);
     entry->detached = true;
     if (entry->born)
-        --*births_at(replica, entry->place);
+        --*births_at(replica, entry->position);
     entry->born = false;
 }
 

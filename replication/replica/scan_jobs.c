@@ -106,7 +106,7 @@ static void go_on(struct scan_jobs *jobs, struct scan_job *job) {
     uint32_t rows = job->order.max_rows - job->rows;
     if (rows < LEAST_ROWS)
         rows = LEAST_ROWS;
-    if (rows > SCAN_MAX_ROWS || job->order.place != 0)
+    if (rows > SCAN_MAX_ROWS || job->order.cursor_hash != 0)
         rows = SCAN_MAX_ROWS;
     job->run_last = slot;
     for (uint16_t next = slot; next <= job->order.last_slot && next <= job->run_last + GAP_SLOTS;
@@ -116,29 +116,29 @@ static void go_on(struct scan_jobs *jobs, struct scan_job *job) {
     assert(slot <= job->run_last && job->run_last <= job->order.last_slot);
     struct effect *effect = effects_push(jobs->core->effects, EFF_STORE_SCAN);
     uint64_t number = (uint64_t)job->run * SCAN_JOBS + (uint64_t)(job - jobs->jobs);
-    effect->store_scan = (struct store_scan_order){
+    effect->store_scan = (struct store_scan_args){
         .token = SCAN_TOKEN(SCAN_KEYS, number),
         .space = job->order.hints ? SPACE_HINTS : SPACE_OBJECTS,
         .first_slot = slot,
         .last_slot = job->run_last,
-        .places = true,
-        .only_live = !job->order.tombstones && !job->order.hints && job->order.place == 0,
+        .positions = true,
+        .only_live = !job->order.tombstones && !job->order.hints && job->order.cursor_hash == 0,
         .after_slot = slot,
         .after_key = blob_ref(job->at.key),
         .max_rows = rows,
         .max_bytes = PAGE_BYTES};
     if (job->order.with_key && job->looked == 0 && job->at.key != NULL) {
         const struct resp_slice key = {job->at.key->bytes, job->at.key->len};
-        effect->store_scan.first_place = key_place(slot, key);
+        effect->store_scan.first_position = key_position(slot, key);
         effect->store_scan.after_key = NULL;
         blob_unref(job->at.key);
     }
 }
 
 /* True if this very order is being looked into: asked for again, since nobody knows whether it has arrived. */
-static bool is_under_way(const struct scan_jobs *jobs, const struct scan_order_for *order) {
+static bool is_under_way(const struct scan_jobs *jobs, const struct scan_job_args *order) {
     for (uint32_t i = 0; i < SCAN_JOBS; i++) {
-        const struct scan_order_for *at = &jobs->jobs[i].order;
+        const struct scan_job_args *at = &jobs->jobs[i].order;
         if (jobs->jobs[i].used && at->member == order->member && at->id == order->id &&
             at->round == order->round)
             return true;
@@ -146,9 +146,9 @@ static bool is_under_way(const struct scan_jobs *jobs, const struct scan_order_f
     return false;
 }
 
-enum rd_err scan_jobs_start(struct scan_jobs *jobs, const struct scan_order_for *order) {
+enum rd_err scan_jobs_start(struct scan_jobs *jobs, const struct scan_job_args *order) {
     uint32_t i = 0;
-    if ((order->place != 0 || order->hints) && is_under_way(jobs, order))
+    if ((order->cursor_hash != 0 || order->hints) && is_under_way(jobs, order))
         return RD_OK;
     if (jobs->used + jobs->answer_count >= SCAN_JOBS)
         return RD_EOVERLOADED;
@@ -189,9 +189,10 @@ static bool is_too_early(const struct scan_job *job, const struct scanned_row *r
 /* Takes a row; true if the answer is complete with it. */
 static bool take(struct scan_job *job, const struct scanned_row *row, enum rd_err *err) {
     bool wanted = row->value != NULL && (row->is_live || job->order.tombstones || job->order.hints);
-    bool found = job->order.place != 0 && scan_place(row->key) == job->order.place;
+    bool found =
+        job->order.cursor_hash != 0 && scan_cursor_hash(row->key) == job->order.cursor_hash;
     *err = RD_OK;
-    if (job->order.place == 0 && wanted && !is_too_early(job, row)) {
+    if (job->order.cursor_hash == 0 && wanted && !is_too_early(job, row)) {
         *err = add(job, row);
         job->rows += *err == RD_OK;
         if (*err == RD_ECORRUPT)
@@ -199,7 +200,7 @@ static bool take(struct scan_job *job, const struct scanned_row *row, enum rd_er
     }
     job->looked_bytes += row->value == NULL ? 0 : row->value->len;
     job->looked += row->err == RD_ENOTFOUND ? SCAN_PASSED_ROWS : 1;
-    if (job->order.place != 0)
+    if (job->order.cursor_hash != 0)
         return found;
     return job->rows >= job->order.max_rows || buf_len(&job->page) >= SCAN_ANSWER_BYTES ||
            job->looked >= SCAN_LOOKED_ROWS || job->looked_bytes >= SCAN_LOOKED_BYTES;

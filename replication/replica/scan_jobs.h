@@ -19,7 +19,7 @@
     (4u << 20) /* of values: a store with large ones reads long for each row */
 
 /* What is asked for. */
-struct scan_order_for {
+struct scan_job_args {
     uint16_t member;    /* who asks: MEMBER_SELF or a peer */
     uint64_t id, round; /* the asker's words, given back */
     struct scan_position from;
@@ -29,7 +29,8 @@ struct scan_order_for {
     bool hints;            /* what is kept for others, with or without a value; else own rows */
     bool with_key;         /* the key of `from` is listed too */
     bool is_of_database_0; /* slots that have only keys of other ones may be left out */
-    uint64_t place; /* not 0: no page, but where the first key of the slot with this place is */
+    uint64_t
+        cursor_hash; /* not 0: no page, but where the first key of the slot with this hash is */
 };
 
 /* An answer. Free with scan_answer_free. */
@@ -38,14 +39,14 @@ struct scan_answer {
     uint64_t id, round;
     enum rd_err err;
     struct scan_position
-        to; /* how far it came; of a place: behind the key, or else the start of some slot */
+        to; /* how far it came; of a hash: behind the key, or else the start of some slot */
     struct buf page;
 };
 
 struct scan_job {
     bool used;
     uint32_t run; /* of this place in the table, so that no token is used twice */
-    struct scan_order_for order;
+    struct scan_job_args order;
     struct scan_position at; /* how far it has come */
     uint16_t run_last;       /* the last slot of the page that the store was asked for */
     uint32_t rows, looked;
@@ -67,7 +68,7 @@ void scan_jobs_init(struct scan_jobs *jobs, struct core *core);
 void scan_jobs_free(struct scan_jobs *jobs);
 
 /* Takes an order on; its position is copied. Errors: RD_EOVERLOADED: no answer will come. */
-enum rd_err scan_jobs_start(struct scan_jobs *jobs, const struct scan_order_for *order);
+enum rd_err scan_jobs_start(struct scan_jobs *jobs, const struct scan_job_args *order);
 
 /* A page of the store has come for `token`. A token that nobody waits for is ignored; says whether somebody did. */
 bool scan_jobs_scanned(struct scan_jobs *jobs, uint64_t token, enum rd_err err,

@@ -12,8 +12,8 @@
  * A collection with nodes goes in pieces (object_diff), each a request of its own. With the first
  * one the cluster learns of all its writes, so it takes the others whatever is written meanwhile.
  * But it does not wait for them for ever: once reaping has closed the gaps, the missing elements
- * count as deleted. So a last order may have the collection's outline. That changes nothing, and is
- * answered ADOPTION_KNOWN if the key has exactly those elements, else ADOPTION_CHANGED. */
+ * count as deleted. So a last request may have the collection's outline. That changes nothing, and
+ * is answered ADOPTION_KNOWN if the key has exactly those elements, else ADOPTION_CHANGED. */
 #ifndef RD_REPLICATION_VALUES_ADOPTION_H
 #define RD_REPLICATION_VALUES_ADOPTION_H
 
@@ -31,14 +31,14 @@ enum adoption {
     ADOPTION_COUNT
 };
 
-/* An order to the cluster, about one key. */
+/* A request to the cluster, about one key. */
 struct adoption_args {
     struct node_id from;  /* whose disk it is */
     bool wanted;          /* even if the key may have been deleted since, or was changed */
     struct object object; /* owned */
 };
 
-/* Appends the order for a row of that disk: the node's own copy of a key, or a hint. Errors:
+/* Appends the request for a row of that disk: the node's own copy of a key, or a hint. Errors:
  * RD_ENOMEM; of a hint those of hint_decode. */
 enum rd_err adoption_pack(const struct node_id *from, bool wanted, bool is_hint,
                           const struct blob *row, struct buf *out);

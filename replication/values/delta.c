@@ -7,7 +7,7 @@
  *   length of the new value; its checksum, 8 bytes
  *   runs, up to the end: how many bytes stay, how many new ones follow, the new ones
  *
- * Bytes keep their places. Behind its end the old value counts as zeros, as it does for SETBIT. */
+ * Bytes keep their offsets. Behind its end the old value counts as zeros, as it does for SETBIT. */
 #include "replication/values/delta.h"
 
 #include <assert.h>
@@ -58,18 +58,18 @@ static const struct blob *find_string(const struct object *object, const struct 
 /* Fills `value` with the old bytes and the new ones. Errors: RD_EPROTO, RD_EAGAIN. */
 static enum rd_err fill(struct blob *value, const struct blob *old,
                         const struct string_delta *delta) {
-    size_t kept = least(old->len, value->len), place = 0;
+    size_t kept = least(old->len, value->len), offset = 0;
     assert(value->len == delta->len);
     memcpy(value->bytes, old->bytes, kept);
     memset(value->bytes + kept, 0, value->len - kept);
     for (struct resp_slice rest = delta->runs; rest.len > 0;) {
         uint64_t stay;
         struct resp_slice run;
-        if (!take_number(&rest, &stay) || !take_string(&rest, &run) || stay > value->len - place ||
-            run.len > value->len - place - stay)
+        if (!take_number(&rest, &stay) || !take_string(&rest, &run) || stay > value->len - offset ||
+            run.len > value->len - offset - stay)
             return RD_EPROTO;
-        memcpy(value->bytes + place + stay, run.data, run.len);
-        place += (size_t)stay + run.len;
+        memcpy(value->bytes + offset + stay, run.data, run.len);
+        offset += (size_t)stay + run.len;
     }
     return hash_xxh64(value->bytes, value->len, 0) == delta->sum ? RD_OK : RD_EAGAIN;
 }

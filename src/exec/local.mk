@@ -54,7 +54,7 @@ src_exec_lua_liblua_a_SOURCES = \
 	src/exec/lua/script.c src/exec/lua/script.h \
 	src/exec/lua/script_header.c \
 	src/exec/lua/script_private.h \
-	src/exec/lua/shelf.c src/exec/lua/shelf.h \
+	src/exec/lua/script_cache.c src/exec/lua/script_cache.h \
 	src/exec/lua/struct_library.c
 
 # The commands of each type: pure functions on values, and their rows.

@@ -190,7 +190,7 @@ src_server_libserver_a_SOURCES = \
 	src/server/store_wait.c src/server/store_wait.h \
 	src/server/topology.c src/server/topology.h \
 	src/server/unreached.c src/server/unreached.h \
-	src/server/vitals.c src/server/vitals.h \
+	src/server/telemetry.c src/server/telemetry.h \
 	src/server/workers/background_worker.c src/server/workers/background_worker.h
 
 # Users and their rights, as pure rules.
@@ -343,7 +343,7 @@ check_PROGRAMS += tests/unit/server/clients/check_clients_random
 tests_unit_server_clients_check_clients_random_SOURCES = tests/unit/server/clients/check_clients_random.c $(SERVER_FAKE)
 tests_unit_server_clients_check_clients_random_LDADD = $(READER) $(TEST_LIBS) $(CLIENT_SIDE)
 
-SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake_feed.c \
+SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake_store.c \
 	tests/unit/server_fake_elements.c tests/unit/server_fake_send.c tests/unit/server_fake.h
 
 dist_check_SCRIPTS += redis-tests/compare_with_redis.py redis-tests/compare_commands.py

@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "exec/lua/shelf.h"
+#include "exec/lua/script_cache.h"
 #include "exec/table/command_table.h"
 #include "replication/cluster/broadcast/subscriber_counts.h"
 #include "replication/core/background.h"
@@ -30,7 +30,7 @@ struct script_copies;
 struct script_engine;
 struct store;
 struct tls_context;
-struct vitals;
+struct telemetry;
 struct volley;
 struct web;
 
@@ -60,10 +60,10 @@ struct server {
     struct store *store;                    /* the driver's */
     struct clients *clients;                /* owned */
     struct heap *heap;                      /* owned; NULL without huge-pages */
-    struct vitals *vitals;                  /* owned: what it measures of itself */
+    struct telemetry *telemetry;            /* owned: what it measures of itself */
     struct script_engine *scripts;          /* owned: runs them */
-    struct shelf shelf;                     /* the texts of those that EVALSHA may name */
-    struct shelf sent_texts;                /* and of those that it has been sent as an owner */
+    struct script_cache script_cache;       /* the texts of those that EVALSHA may name */
+    struct script_cache sent_texts;         /* and of those that it has been sent as an owner */
     struct script_copies *script_copies;    /* owned: the libraries of functions */
     struct server_counters counters;
     struct memory_plan memory_plan; /* as it was last applied */

@@ -31,7 +31,7 @@ struct slot_index {
 
 /* The first place of a slot, which may be SLOT_COUNT. */
 static uint64_t start_of(unsigned slot) {
-    return (uint64_t)slot << KEY_PLACE_BITS;
+    return (uint64_t)slot << KEY_POSITION_BITS;
 }
 
 /* ---- which slots have one -------------------------------------------------------------------- */
@@ -188,7 +188,7 @@ void live_index_build(struct live_index *index) {
  * out of an index. It may begin at or behind its end: then nothing is left. */
 static bool choose_part(struct live_index *index, struct store_range *part) {
     while (part->first_place < part->end_place) {
-        unsigned slot = key_place_slot(part->first_place);
+        unsigned slot = key_position_slot(part->first_place);
         const struct slot_index *own = find(index, (uint16_t)slot);
         if (own == NULL || part->first_place >= own->known_end) {
             while (index->count > 0 && ++slot <= part->last_slot)
@@ -221,7 +221,7 @@ enum rd_err live_index_scan(struct live_index *index, const struct store_range *
                             const struct store_key *behind, size_t max_rows, size_t max_bytes,
                             struct page *page) {
     uint64_t from = behind != NULL ? row_place(behind) : store_range_first(range);
-    walk(index, key_place_slot(from), ROWS_PER_SCAN);
+    walk(index, key_position_slot(from), ROWS_PER_SCAN);
     for (unsigned seeks = 0; seeks < MOST_SEEKS || page->count == 0; behind = NULL) {
         struct store_range part = *range;
         part.first_place = from;
@@ -231,8 +231,8 @@ enum rd_err live_index_scan(struct live_index *index, const struct store_range *
         if (page->end)
             break;
         const size_t before = page->count;
-        part.first_slot = key_place_slot(part.first_place);
-        part.last_slot = key_place_slot(part.end_place - 1);
+        part.first_slot = key_position_slot(part.first_place);
+        part.last_slot = key_position_slot(part.end_place - 1);
         const enum rd_err err =
             index->scan(index->scan_arg, &part, part.first_place == from ? behind : NULL, max_rows,
                         max_bytes, page);

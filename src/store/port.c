@@ -33,14 +33,14 @@ enum rd_err port_put(struct store *store, const struct effect *effect) {
     return store_put(store, &row);
 }
 
-void port_scan(struct store *store, const struct store_scan_order *order) {
+void port_scan(struct store *store, const struct store_scan_args *order) {
     assert(order->max_rows >= 1 && order->max_rows <= SCAN_MAX_ROWS);
     const struct store_range range = {.space = (enum store_space)order->space,
                                       .first_slot = order->first_slot,
                                       .last_slot = order->last_slot,
-                                      .places = order->places,
+                                      .places = order->positions,
                                       .only_live = order->only_live,
-                                      .first_place = order->first_place};
+                                      .first_place = order->first_position};
     struct store_key after = {.slot = order->after_slot};
     if (order->after_key != NULL) {
         after.key = order->after_key->bytes;

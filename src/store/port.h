@@ -14,7 +14,7 @@ void port_get(struct store *store, const struct effect *effect);
 enum rd_err port_put(struct store *store, const struct effect *effect);
 
 /* Carries out an EFF_STORE_SCAN. */
-void port_scan(struct store *store, const struct store_scan_order *order);
+void port_scan(struct store *store, const struct store_scan_args *order);
 
 /* Says `count` rows of a scan in the node's words, into `out` with room for SCAN_MAX_ROWS. What they point to stays the store's. */
 void port_rows(const struct store_row *rows, size_t count, struct scanned_row *out);

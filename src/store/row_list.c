@@ -95,8 +95,8 @@ struct row *row_list_from(const struct row_list *list, const struct store_key *a
 
 /* Nothing comes before the least hash of a place and no key. */
 struct row *row_list_first(const struct row_list *list, enum store_space space, uint64_t place) {
-    const struct store_key start = {.space = space, .slot = key_place_slot(place)};
-    return from(list, &start, place << (64 - KEY_PLACE_BITS), true);
+    const struct store_key start = {.space = space, .slot = key_position_slot(place)};
+    return from(list, &start, place << (64 - KEY_POSITION_BITS), true);
 }
 
 struct row *row_list_find(const struct row_list *list, const struct store_key *at) {
@@ -107,15 +107,15 @@ struct row *row_list_find(const struct row_list *list, const struct store_key *a
 /* Nothing comes before the least hash of a place and no key. */
 bool row_list_is_crowded(const struct row_list *list, const struct store_key *at) {
     const struct store_key start = {.space = at->space, .slot = at->slot};
-    const uint64_t least = row_hash(at) >> (64 - KEY_PLACE_BITS) << (64 - KEY_PLACE_BITS);
+    const uint64_t least = row_hash(at) >> (64 - KEY_POSITION_BITS) << (64 - KEY_POSITION_BITS);
     const struct row *row = from(list, &start, least, true);
     unsigned count = 0;
-    while (row != NULL && row->at.space == at->space && count < KEY_PLACE_MOST &&
-           key_place_of(row->at.slot, row->hash) == key_place_of(at->slot, least)) {
+    while (row != NULL && row->at.space == at->space && count < KEY_POSITION_MOST &&
+           key_position_of(row->at.slot, row->hash) == key_position_of(at->slot, least)) {
         count++;
         row = row->next[0];
     }
-    return count == KEY_PLACE_MOST;
+    return count == KEY_POSITION_MOST;
 }
 
 void row_list_link(struct row_list *list, struct row *row) {

@@ -47,7 +47,7 @@ void row_unref(struct row *row);
 /* The row at `at`, or NULL. */
 struct row *row_list_find(const struct row_list *list, const struct store_key *at);
 
-/* Are there KEY_PLACE_MOST rows or more at the place of `at`? */
+/* Are there KEY_POSITION_MOST rows or more at the place of `at`? */
 bool row_list_is_crowded(const struct row_list *list, const struct store_key *at);
 
 /* The first row of a space at `place` or behind it; NULL if there is none. */

@@ -132,7 +132,7 @@ struct store {
     uint8_t doubted[SLOT_COUNT / 8]; /* a bit per slot: see store_doubt */
     bool doubting;                   /* there is one */
     struct live_index live_index;
-    /* Is shown the rows of each commit that has succeeded (feed.h); NULL: nobody is. */
+    /* Is shown the rows of each commit that has succeeded (backup_stream.h); NULL: nobody is. */
     void (*on_commit)(void *arg, const struct batch *batch);
     void *on_commit_arg;
     struct table_snapshot *snapshot; /* the engine's (table_snapshot.h); NULL: it makes none */

@@ -203,7 +203,7 @@ static enum rd_err mem_scan(struct store *store, const struct store_range *range
             return page_add_place(page, place, 0, RD_ENOTFOUND);
         }
         if (row == NULL || row->at.space != range->space ||
-            key_place_of(row->at.slot, row->hash) >= store_range_end(range)) {
+            key_position_of(row->at.slot, row->hash) >= store_range_end(range)) {
             page->end = true;
             break;
         }

@@ -348,11 +348,11 @@ static void make_token(struct rig *rig, struct input *input, const char *key, st
 /* Makes all that a transaction, or a read-modify-write, is about hold its order; a short one changes nothing. */
 static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
     (void)arg, (void)out;
-    struct blob *order = in->order->len > 2 ? (struct blob *)(uintptr_t)in->order : NULL;
-    for (size_t i = 0; i < in->place_count && order != NULL; i++) {
-        blob_unref(in->places[i].value);
-        in->places[i].value = blob_ref(order);
-        in->places[i].changed = true;
+    struct blob *order = in->payload->len > 2 ? (struct blob *)(uintptr_t)in->payload : NULL;
+    for (size_t i = 0; i < in->key_count && order != NULL; i++) {
+        blob_unref(in->keys[i].value);
+        in->keys[i].value = blob_ref(order);
+        in->keys[i].changed = true;
     }
     return RD_OK;
 }

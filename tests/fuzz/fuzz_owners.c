@@ -214,7 +214,7 @@ static void finish(struct run *run) {
         cluster->commits_end_with[i] = RD_OK;
     }
     for (uint64_t ms = 0; has_unanswered(cluster); ms += 10) {
-        if (ms > MOST_WAIT_MS + 3 * CARGO_MOST_US / 1000)
+        if (ms > MOST_WAIT_MS + 3 * EXTENSION_MOST_US / 1000)
             abort();
         rig_cluster_elapse(cluster, 10);
     }

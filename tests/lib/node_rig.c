@@ -166,7 +166,7 @@ static void describe(const struct rig *rig, bool due, struct scanned_row *row) {
 }
 
 /* Collects the rows in the range of a scan and behind its cursor, sorted; returns how many. */
-static size_t collect(struct rig *rig, const struct store_scan_order *order,
+static size_t collect(struct rig *rig, const struct store_scan_args *order,
                       struct scanned_row **rows) {
     size_t count = 0;
     for (const struct rig_row *row = rig->rows; row != NULL; row = row->hh.next) {
@@ -179,7 +179,7 @@ static size_t collect(struct rig *rig, const struct store_scan_order *order,
         if (row->value == NULL || row->key[0] != order->space ||
             (order->due && (found.due_ms == 0 || found.due_ms > order->due_before_ms)) ||
             found.slot < order->first_slot || found.slot > order->last_slot ||
-            key_place(found.slot, found.key) < order->first_place ||
+            key_position(found.slot, found.key) < order->first_position ||
             (order->after_key != NULL && compare_rows(&found, &after) <= 0))
             continue;
         *(struct scanned_row *)append(rows, &count, sizeof(found)) = found;
@@ -192,7 +192,7 @@ static size_t collect(struct rig *rig, const struct store_scan_order *order,
 void rig_scanned(struct rig *rig, enum rd_err err) {
     struct scanned_row *rows = NULL;
     assert(rig->scan_count > 0);
-    struct store_scan_order order = rig->scans[0];
+    struct store_scan_args order = rig->scans[0];
     drop(rig->scans, &rig->scan_count, sizeof(order), 0);
     size_t count = err == RD_OK ? collect(rig, &order, &rows) : 0;
     struct event event = {.kind = EV_STORE_SCANNED};
@@ -349,7 +349,7 @@ static void on_effect(struct rig *rig, struct effect *effect) {
         break;
     }
     case EFF_STORE_SCAN: {
-        struct store_scan_order *scan = append(&rig->scans, &rig->scan_count, sizeof(*scan));
+        struct store_scan_args *scan = append(&rig->scans, &rig->scan_count, sizeof(*scan));
         *scan = effect->store_scan;
         blob_ref(scan->after_key);
         break;
@@ -675,7 +675,8 @@ void rig_cut(struct rig *rig, unsigned peer) {
     rig_step(rig, &event);
 }
 
-/* Probes, timings and gossip come between what a test is about: each is passed over where another is looked for. */
+/* Probes, timings and gossip come between what a test is about: each is passed over where another
+ * is looked for. */
 static bool is_aside(const struct rig_frame *frame, enum wire_kind wanted) {
     enum wire_kind is = frame->msg.kind;
     return is != wanted &&

@@ -55,7 +55,7 @@ struct rig {
     struct rig_frame *frames;
     struct rig_get *gets;
     struct rig_put *puts;
-    struct store_scan_order *scans;
+    struct store_scan_args *scans;
     uint64_t *commits; /* tokens */
     struct rig_reply *replies;
     struct effect *dials;

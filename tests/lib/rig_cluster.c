@@ -269,38 +269,38 @@ unsigned rig_cluster_home(const struct rig_cluster *cluster, const char *key, un
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
-static enum rd_err append(const struct rmw_input *in, struct rmw_place *place) {
+static enum rd_err append(const struct rmw_input *in, struct rmw_key *place) {
     const size_t old = place->value != NULL ? place->value->len : 0;
     struct rmw_update change = {.change = RMW_SET};
-    const enum rd_err err = blob_alloc(old + in->order->len, &change.value);
+    const enum rd_err err = blob_alloc(old + in->payload->len, &change.value);
     if (err != RD_OK)
         return err;
     if (old > 0)
         memcpy(change.value->bytes, place->value->bytes, old);
-    memcpy(change.value->bytes + old, in->order->bytes, in->order->len);
-    rmw_place_change(place, &change, in->now_ms);
+    memcpy(change.value->bytes + old, in->payload->bytes, in->payload->len);
+    rmw_key_change(place, &change, in->now_ms);
     return RD_OK;
 }
 
-static enum rd_err add_member(const struct rmw_input *in, struct rmw_place *place) {
-    const struct resp_slice member = {in->order->bytes, in->order->len};
+static enum rd_err add_member(const struct rmw_input *in, struct rmw_key *place) {
+    const struct resp_slice member = {in->payload->bytes, in->payload->len};
     struct elements *elements = place->elements;
     if (place->value != NULL || elements == NULL)
         return RD_EREFUSED;
     elements->kind = KIND_SET;
     (void)elements_put(elements, member, (struct resp_slice){0}, 0);
-    rmw_place_change(place, &(struct rmw_update){.change = RMW_ELEMENTS}, in->now_ms);
+    rmw_key_change(place, &(struct rmw_update){.change = RMW_ELEMENTS}, in->now_ms);
     return elements_error(elements);
 }
 
 enum rd_err rig_compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
-    const int kind = in->order->len > 0 ? in->order->bytes[0] : '!';
+    const int kind = in->payload->len > 0 ? in->payload->bytes[0] : '!';
     enum rd_err err = kind == '!' ? RD_EREFUSED : RD_OK;
     (void)arg;
     out->only_reads = kind == '?';
-    for (size_t i = 0; i < in->place_count && err == RD_OK && !out->only_reads; i++)
-        err = kind == '+' ? add_member(in, &in->places[i]) : append(in, &in->places[i]);
-    const struct blob *value = in->places[0].value;
+    for (size_t i = 0; i < in->key_count && err == RD_OK && !out->only_reads; i++)
+        err = kind == '+' ? add_member(in, &in->keys[i]) : append(in, &in->keys[i]);
+    const struct blob *value = in->keys[0].value;
     return err == RD_OK && value != NULL ? buf_append(&out->reply, value->bytes, value->len) : err;
 }
 

@@ -30,7 +30,7 @@
 #include "server/driver.h"
 #include "server/log.h"
 #include "server/script_clock.h"
-#include "server/vitals.h"
+#include "server/telemetry.h"
 #include "store/common/spare_memory.h"
 #include "store/directory/open.h"
 #include "store/store.h"
@@ -78,7 +78,8 @@ struct fake *fake_new(uint64_t seed) {
     fake->members[0] = (struct fake_member){.id = 1, .port = 6379, .status = MEMBER_MEMBER};
     fake->partitions = 16;
     ck_assert_int_eq(clients_new(server, command_rows(), &server->clients), RD_OK);
-    ck_assert_int_eq(vitals_new(server, command_total(command_rows()), &server->vitals), RD_OK);
+    ck_assert_int_eq(telemetry_new(server, command_total(command_rows()), &server->telemetry),
+                     RD_OK);
     ck_assert_int_eq(script_engine_new(script_clock_read_us, &server->scripts), RD_OK);
     ck_assert_int_eq(script_copies_new(&server->script_copies), RD_OK);
     return fake;
@@ -93,11 +94,11 @@ static void free_request(struct client_request *request) {
 
 void fake_free(struct fake *fake) {
     clients_free(&fake->server.clients);
-    vitals_free(&fake->server.vitals);
+    telemetry_free(&fake->server.telemetry);
     script_engine_free(fake->server.scripts);
     script_copies_free(fake->server.script_copies);
-    shelf_clear(&fake->server.shelf);
-    shelf_clear(&fake->server.sent_texts);
+    script_cache_clear(&fake->server.script_cache);
+    script_cache_clear(&fake->server.sent_texts);
     for (size_t i = 0; i < fake->request_count; i++) {
         free_request(&fake->requests[i].request);
     }
@@ -256,7 +257,7 @@ static void answer_write(struct fake *fake, struct object *object,
 
 /* Shows a computation what the key holds. The elements are to be freed. */
 static void fill_place(struct fake *fake, const struct object *object, uint64_t now_ms,
-                       struct elements *elements, struct rmw_place *place) {
+                       struct elements *elements, struct rmw_key *place) {
     const struct sibling *winner = object_winner(object, now_ms);
     ck_assert_int_eq(
         elements_open(object, &TREE_ACCESS_ONE_LEAF, now_ms, ++fake->counter, elements), RD_OK);
@@ -272,7 +273,7 @@ static void fill_place(struct fake *fake, const struct object *object, uint64_t 
 
 /* Writes what has become of it. */
 static void store_place(struct fake *fake, struct object *object, uint64_t now_ms,
-                        const struct rmw_place *place, struct client_reply *reply) {
+                        const struct rmw_key *place, struct client_reply *reply) {
     if (place->value == NULL && elements_count(place->elements) > 0) {
         fake->counter = fake_write_elements(object, place, next_dot(fake), now_ms);
         return;
@@ -296,7 +297,7 @@ static enum rd_err compute(struct fake *fake, const struct rmw_input *in, struct
  * the request does not name. */
 static void answer_rmw(struct fake *fake, const struct client_request *request,
                        struct client_reply *reply) {
-    struct rmw_place places[TRANSACTION_FEW_KEYS] = {{.key = {request->key, request->key_len}}};
+    struct rmw_key places[TRANSACTION_FEW_KEYS] = {{.key = {request->key, request->key_len}}};
     struct elements elements[TRANSACTION_FEW_KEYS];
     struct buf others = {0};
     struct rmw_output out = {0};
@@ -311,7 +312,7 @@ static void answer_rmw(struct fake *fake, const struct client_request *request,
                    &elements[i], &places[i]);
     }
     const struct rmw_input in = {
-        .order = request->value, .now_ms = now_ms, .places = places, .place_count = count};
+        .payload = request->value, .now_ms = now_ms, .keys = places, .key_count = count};
     reply->existed = places[0].version != 0;
     reply->err = compute(fake, &in, &out);
     reply->is_paused = reply->err == RD_OK && (out.is_partial || request->reserves_ms != 0);

@@ -115,7 +115,7 @@ void fake_answer(struct fake *fake, size_t index);
 
 /* For server_fake.c: stores the elements of `place`, of which there are some, in place of all else.
  * Returns the counter of the last dot that it has taken, from `dot` on. */
-uint64_t fake_write_elements(struct object *object, const struct rmw_place *place, struct dot dot,
+uint64_t fake_write_elements(struct object *object, const struct rmw_key *place, struct dot dot,
                              uint64_t now_ms);
 
 #endif

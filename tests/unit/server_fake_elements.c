@@ -12,7 +12,7 @@ static void remove_strings(struct object *object, uint64_t stamp) {
     context_free(&all);
 }
 
-uint64_t fake_write_elements(struct object *object, const struct rmw_place *place, struct dot dot,
+uint64_t fake_write_elements(struct object *object, const struct rmw_key *place, struct dot dot,
                              uint64_t now_ms) {
     const struct elements *elements = place->elements;
     const struct collection *shown = elements_collection(elements);

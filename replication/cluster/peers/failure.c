@@ -10,7 +10,7 @@
 #define CALM_US 400000    /* so long in time takes one off the score */
 #define HOLD_US 500000    /* who misses request after request is suspect for so long at least */
 #define SUSPECT_PROBES 20 /* in failure-timeout */
-#define CARGO_SHARE 4     /* of failure-timeout: the most that large values add to the patience */
+#define EXTENSION_SHARE 4 /* of failure-timeout: the most that large values add to the patience */
 
 static uint64_t later(uint64_t a, uint64_t b) {
     return a > b ? a : b;
@@ -72,9 +72,9 @@ uint64_t failure_patience_us(const struct failure *failure) {
 /* The same with one that was asked at `since_us`, and may have been busy with large values then. */
 static uint64_t patience_since(const struct failure *failure, const struct watch *watch,
                                uint64_t since_us) {
-    uint64_t delay_us = cargo_delay_us(&watch->cargo, since_us);
+    uint64_t delay_us = extension_delay_us(&watch->extension, since_us);
     return failure_patience_us(failure) + watch_far_us(watch) +
-           sooner(delay_us, failure->timeout_us / CARGO_SHARE);
+           sooner(delay_us, failure->timeout_us / EXTENSION_SHARE);
 }
 
 /* ---- what happens to a peer ------------------------------------------------------------------ */
@@ -160,11 +160,11 @@ void watch_asked(const struct failure *failure, struct watch *watch) {
 }
 
 void watch_carries(const struct failure *failure, struct watch *watch, uint64_t bytes) {
-    cargo_add(&watch->cargo, failure->step_us, bytes);
+    extension_add(&watch->extension, failure->step_us, bytes);
 }
 
 void watch_moves(const struct failure *failure, struct watch *watch) {
-    cargo_moves(&watch->cargo, failure->step_us);
+    extension_restart(&watch->extension, failure->step_us);
 }
 
 void watch_heard(const struct failure *failure, struct watch *watch) {

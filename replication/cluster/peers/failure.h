@@ -35,7 +35,7 @@
 #include <stdint.h>
 
 #include "replication/core/pacing/distance.h"
-#include "replication/values/cargo.h"
+#include "replication/values/deadline_extension.h"
 
 /* What a node knows of itself. */
 struct failure {
@@ -73,7 +73,7 @@ struct watch {
     uint64_t times_up;    /* and how often it has */
     uint32_t missed;      /* requests in a row */
     uint32_t probes;      /* since it is doubted or suspect */
-    struct cargo cargo;   /* large values on their way to it, and from it */
+    struct deadline_extension extension; /* large values on their way to it, and from it */
 };
 #define WATCH_MISSES 10
 

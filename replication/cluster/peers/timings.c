@@ -28,7 +28,7 @@ static uint64_t minus(uint64_t a, uint64_t b) {
 
 /* The time since `begun_us` that large values do not explain; 0 if that is 0. */
 static uint64_t taken_us(const struct timings *timings, uint64_t begun_us) {
-    const uint64_t since_us = most(begun_us, timings->peers->core->cargo.until_us);
+    const uint64_t since_us = most(begun_us, timings->peers->core->extension.until_us);
     return begun_us != 0 ? minus(now_us(timings), since_us) : 0;
 }
 

@@ -119,14 +119,14 @@ uint64_t liveness_silence_us(const struct liveness *liveness, uint16_t member) {
     if (!peers_reachable(peers, member))
         return UINT64_MAX;
     const struct watch *watch = &peers->peers[member].watch;
-    if (watch->cargo.until_us > now_us(liveness))
+    if (watch->extension.until_us > now_us(liveness))
         return 0;
     if (watch->state != WATCH_UP)
         return UINT64_MAX;
     if (watch->waiting_us == 0)
         return 0;
     const uint64_t since_us =
-        watch->distance_us + most(most(watch->waiting_us, watch->cargo.until_us),
+        watch->distance_us + most(most(watch->waiting_us, watch->extension.until_us),
                                   most(liveness->late_us, peers->failure.late_us));
     return now_us(liveness) > since_us ? now_us(liveness) - since_us : 0;
 }
@@ -151,7 +151,7 @@ bool liveness_confirm(const struct liveness *liveness, uint16_t member) {
     const struct peer *peer = peer_of(liveness, member);
     if (peer == NULL || !peers_reachable(liveness->co->peers, member))
         return member == MEMBER_SELF;
-    if (peer->watch.cargo.until_us > now_us(liveness) ||
+    if (peer->watch.extension.until_us > now_us(liveness) ||
         now_us(liveness) - peer->watch.heard_us <=
             liveness_patience_us(liveness) / 4 + watch_far_us(&peer->watch))
         return true;
@@ -262,18 +262,18 @@ void liveness_note_asked(const struct liveness *liveness, uint16_t member) {
 void liveness_note_busy(const struct liveness *liveness, uint16_t member, uint64_t for_us) {
     struct peer *peer = peer_of(liveness, member);
     if (peer != NULL)
-        cargo_lasts(&peer->watch.cargo, now_us(liveness), for_us);
+        extension_allow(&peer->watch.extension, now_us(liveness), for_us);
 }
 
 uint64_t liveness_busy_until_us(const struct liveness *liveness, uint16_t member) {
     const struct peer *peer = peer_of(liveness, member);
-    return peer != NULL ? peer->watch.cargo.until_us : 0;
+    return peer != NULL ? peer->watch.extension.until_us : 0;
 }
 
 uint64_t liveness_delay_us(const struct liveness *liveness, uint16_t member, uint64_t since_us) {
     const struct peer *peer = peer_of(liveness, member);
     return most(core_delay_us(liveness->co->core, since_us),
-                peer != NULL ? cargo_delay_us(&peer->watch.cargo, since_us) : 0);
+                peer != NULL ? extension_delay_us(&peer->watch.extension, since_us) : 0);
 }
 
 void liveness_note_unfit(struct liveness *liveness, uint16_t number, uint16_t member) {

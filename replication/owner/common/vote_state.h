@@ -41,7 +41,7 @@ struct vote_gift {
 struct election {
     bool is_due;             /* it is to look whether it has something to propose */
     uint16_t taker;          /* who was last about to get its place; MEMBER_SELF: nobody */
-    uint16_t asker;          /* who is answered after the next sync; MEMBER_SELF: nobody */
+    uint16_t proposer;       /* who is answered after the next sync; MEMBER_SELF: nobody */
     uint8_t yields;          /* to other nodes' ballots */
     uint64_t begin_us;       /* it proposes nothing before; 0: that is not planned yet */
     uint64_t highest_ballot; /* of others */

@@ -9,7 +9,7 @@
 void catch_up_on_read(const struct owners *owners, struct key_reading *reading) {
     struct catch_up *state = &reading->catch_up;
     const struct read_report *report = &reading->report;
-    state->current |= report->places & ~report->behind;
+    state->current |= report->ranks & ~report->behind;
     state->read_us = owners_now_us(owners);
     if (state->digest != report->behind_digest)
         state->moved_us = owners_now_us(owners);

@@ -38,14 +38,14 @@ static void remove_expired_fields(const struct core *core, struct key_draft *dra
         draft->is_purged = true;
     } else if (!draft_exists(draft) && core->limit.cluster_state != 0 && draft_may_purge(draft) &&
                collection_freed_until_ms(draft->basis.collection) == 0) {
-        rmw_place_change(&draft->place, &(struct rmw_update){.change = RMW_DELETE}, now_ms);
+        rmw_key_change(&draft->state, &(struct rmw_update){.change = RMW_DELETE}, now_ms);
     }
 }
 
 /* A renewal is computed as an EXPIRE from the earliest time of an element to that of the key. */
 enum rd_err chores_renew(const struct coordinator *co, struct key_draft *draft, bool is_owner) {
     const uint64_t now_ms = co->core->now.wall_us / 1000;
-    struct rmw_place *place = &draft->place;
+    struct rmw_key *state = &draft->state;
     if (expiry_passed(object_first_field_expiry_ms(&draft->basis), now_ms)) {
         if (!is_owner) /* an unreachable replica may have extended their TTLs */
             return RD_ENOQUORUM;
@@ -58,13 +58,13 @@ enum rd_err chores_renew(const struct coordinator *co, struct key_draft *draft, 
     if (draft->standing.missing != 0)
         return RD_ENOQUORUM;
     if (is_union) {
-        place->changed = place->value != NULL && hll_is(place->value);
-        rmw_place_forget(place, place->value);
+        state->changed = state->value != NULL && hll_is(state->value);
+        rmw_key_forget(state, state->value);
     } else {
         draft->was_ms = early_ms;
         draft->renews = true;
-        place->expires_ms = lifetime_renewed_ms(&draft->basis);
-        place->changed = true;
+        state->expires_ms = lifetime_renewed_ms(&draft->basis);
+        state->changed = true;
     }
     return RD_OK;
 }

@@ -73,7 +73,7 @@ static enum rd_err open_one(const struct long_command *run, struct draft_start *
     if (draft == NULL)
         return RD_ENOMEM;
     memset(draft, 0, offsetof(struct key_draft, elements));
-    draft->place.key = start->name;
+    draft->state.key = start->name;
     draft->digest = start->digest;
     draft->standing = start->standing;
     draft->setting = start->setting;
@@ -98,10 +98,10 @@ static enum rd_err open_all(struct long_command *run) {
 
 /* rmw_input.find: a job has only the undeclared keys that an attempt in the event loop has
  * found. */
-static enum rd_err find_place(void *arg, struct resp_slice key, struct rmw_place **out) {
+static enum rd_err find_key(void *arg, struct resp_slice key, struct rmw_key **out) {
     struct long_command *run = arg;
     for (uint32_t i = run->named_count; i < run->count; i++) {
-        *out = &run->starts[i].draft->place;
+        *out = &run->starts[i].draft->state;
         if (resp_slice_equal((*out)->key, key))
             return RD_OK;
     }
@@ -109,26 +109,26 @@ static enum rd_err find_place(void *arg, struct resp_slice key, struct rmw_place
 }
 
 static enum rd_err compute(struct long_command *run, rmw_fn *rmw, void *rmw_arg) {
-    struct rmw_place *places = malloc(run->named_count * sizeof *places);
-    if (places == NULL)
+    struct rmw_key *states = malloc(run->named_count * sizeof *states);
+    if (states == NULL)
         return RD_ENOMEM;
     for (uint32_t i = 0; i < run->named_count; i++)
-        places[i] = run->starts[i].draft->place;
-    const struct rmw_input in = {.order = &run->lent_payload,
+        states[i] = run->starts[i].draft->state;
+    const struct rmw_input in = {.payload = &run->lent_payload,
                                  .now_ms = run->core.now.wall_us / 1000,
-                                 .places = places,
-                                 .place_count = run->named_count,
+                                 .keys = states,
+                                 .key_count = run->named_count,
                                  .is_unfenced = run->is_unfenced,
                                  .no_room = run->no_room,
-                                 .find = find_place,
+                                 .find = find_key,
                                  .find_arg = run};
     enum rd_err err = rmw(rmw_arg, &in, &run->out);
     for (uint32_t i = 0; i < run->named_count; i++)
-        run->starts[i].draft->place = places[i];
-    free(places);
+        run->starts[i].draft->state = states[i];
+    free(states);
     for (uint32_t i = 0; i < run->count; i++) {
         struct key_draft *draft = run->starts[i].draft;
-        draft->place.changed |= draft->has_changed;
+        draft->state.changed |= draft->has_changed;
         err = draft_lacks_nodes(draft) ? RD_EAGAIN : err;
     }
     return err;
@@ -136,7 +136,7 @@ static enum rd_err compute(struct long_command *run, rmw_fn *rmw, void *rmw_arg)
 
 static bool has_changes(const struct long_command *run) {
     for (uint32_t i = 0; i < run->count && !run->out.is_void && !run->only_reads; i++)
-        if (run->starts[i].draft->place.changed)
+        if (run->starts[i].draft->state.changed)
             return true;
     return false;
 }
@@ -209,7 +209,7 @@ enum rd_err long_command_add_key(struct long_command *run, const struct key_draf
     const enum rd_err err = tree_job_add(&run->job, open->key->row, &open->basis);
     if (err != RD_OK)
         return err;
-    start->name = open->place.key;
+    start->name = open->state.key;
     start->digest = open->digest;
     start->standing = open->standing;
     if (start->standing.far != NULL) { /* a survey may be replaced while the job runs */
@@ -239,7 +239,7 @@ void long_command_classify(const struct owners *owners, struct owner_command *co
     struct rmw_output out = {0};
     if (core->rmw != NULL)
         (void)core->rmw(core->rmw_arg,
-                        &(struct rmw_input){.order = command->payload, .is_large = true}, &out);
+                        &(struct rmw_input){.payload = command->payload, .is_large = true}, &out);
     buf_free(&out.reply);
     command->running.has_script = out.has_script;
     command->running.is_long = out.wants_job;

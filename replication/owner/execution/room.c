@@ -23,11 +23,11 @@ static bool only_restores(const struct command_batch *batch) {
     return true;
 }
 
-enum rd_err room_judge(const struct command_batch *batch, const struct key_draft *draft) {
+enum rd_err room_check(const struct command_batch *batch, const struct key_draft *draft) {
     if (!draft_adds_data(draft) || only_restores(batch)) {
         return RD_OK;
     }
-    const enum rd_err lack = room_find_lack(batch, draft->place.key);
+    const enum rd_err lack = room_find_lack(batch, draft->state.key);
     const bool is_spent =
         lack == RD_ENOSPACE && disk_space_is_spent(batch->owners->co, batch->homes->partition);
     return batch->needs_room || is_spent ? lack : RD_OK;

@@ -13,7 +13,7 @@
 enum rd_err room_find_lack(const struct command_batch *batch, struct resp_slice key);
 
 /* The slow part of room_admit. */
-enum rd_err room_judge(const struct command_batch *batch, const struct key_draft *draft);
+enum rd_err room_check(const struct command_batch *batch, const struct key_draft *draft);
 
 /* True if some member may lack room. Cheap. */
 static inline bool room_is_short(const struct command_batch *batch) {
@@ -31,7 +31,7 @@ static inline enum rd_err room_for_command(const struct command_batch *batch,
 /* May a draft that is concluded be written? Errors: RD_ENOSPACE, RD_EMAXMEMORY. */
 static inline enum rd_err room_admit(const struct command_batch *batch,
                                      const struct key_draft *draft) {
-    return room_is_short(batch) ? room_judge(batch, draft) : RD_OK;
+    return room_is_short(batch) ? room_check(batch, draft) : RD_OK;
 }
 
 #endif

@@ -9,13 +9,13 @@
 
 /* True if the commands have only added members that the set had already. */
 static bool only_repeats(const struct key_draft *draft) {
-    return draft->place.changed && draft->place.value == NULL && draft->made == NULL &&
-           draft->place.expires_ms == draft->was_ms &&
+    return draft->state.changed && draft->state.value == NULL && draft->made == NULL &&
+           draft->state.expires_ms == draft->was_ms &&
            elements_have_only_repeated_members(&draft->elements);
 }
 
 static bool waits_to_fold(const struct key_draft *draft) {
-    if (!draft->place.changed || draft->standing.missing == 0)
+    if (!draft->state.changed || draft->standing.missing == 0)
         return false;
     return draft->is_counter ? counting_is_crowded(&draft->basis) : draft->elements.is_crowded;
 }
@@ -77,6 +77,6 @@ bool unanimity_settle(struct command_batch *batch) {
         return false;
     if (knows_all_removals(batch))
         for (struct key_draft *draft = batch->drafts; draft != NULL; draft = draft->next)
-            draft->place.changed &= !only_repeats(draft);
+            draft->state.changed &= !only_repeats(draft);
     return true;
 }

@@ -9,7 +9,7 @@
 #include "replication/owner/log/term.h"
 #include "replication/owner/log/vote.h"
 
-#define MOST_ASKERS 8 /* further ones ask again */
+#define MOST_REQUESTERS 8 /* further ones ask again */
 
 /* The low bits of an epoch are random, so that two candidates hardly ever choose the same. If they
  * do, a replica still promises it only to one of them. */
@@ -20,18 +20,18 @@ struct candidacy {
     uint64_t begun_us;
     struct homes homes;
     bool is_invited;
-    bool has_promised;                  /* this node itself has, and waits for its disk */
-    uint32_t promised;                  /* a bit for each rank but the own */
-    uint64_t processes[PREFLIST_MAX_N]; /* by rank, as in struct follower; 0: it is not asked */
-    uint64_t log_ids[PREFLIST_MAX_N];   /* by rank, of those that have promised */
-    struct log_summary asked_with;      /* the own log, when the others were asked */
-    struct log_summary best;            /* the newest of theirs, */
-    struct buf best_log;                /* packed, if it is newer than that */
-    uint16_t best_member;               /* who has it */
-    struct entry *first;                /* owned: the first entry, while it waits for rows; */
-    struct log_summary first_of;        /* it was made of that log */
-    uint16_t askers[MOST_ASKERS];       /* who has sent a WANT */
-    uint8_t asker_count;
+    bool has_promised;                    /* this node itself has, and waits for its disk */
+    uint32_t promised;                    /* a bit for each rank but the own */
+    uint64_t processes[PREFLIST_MAX_N];   /* by rank, as in struct follower; 0: it is not asked */
+    uint64_t log_ids[PREFLIST_MAX_N];     /* by rank, of those that have promised */
+    struct log_summary asked_with;        /* the own log, when the others were asked */
+    struct log_summary best;              /* the newest of theirs, */
+    struct buf best_log;                  /* packed, if it is newer than that */
+    uint16_t best_member;                 /* who has it */
+    struct entry *first;                  /* owned: the first entry, while it waits for rows; */
+    struct log_summary first_of;          /* it was made of that log */
+    uint16_t requesters[MOST_REQUESTERS]; /* who has sent a WANT */
+    uint8_t requester_count;
 };
 
 static bool is_newer(const struct owners *owners, const struct log_summary *a,
@@ -181,8 +181,8 @@ static void become_owner(struct owners *owners, struct partition *partition,
         for (uint8_t rank = 0; rank < candidacy->homes.count; rank++)
             partition->term->followers[rank].has_promised = (candidacy->promised >> rank & 1) != 0;
         name_owner(owners, partition, MEMBER_SELF, MEMBER_SELF);
-        for (uint8_t i = 0; i < candidacy->asker_count; i++)
-            name_owner(owners, partition, candidacy->askers[i], MEMBER_SELF);
+        for (uint8_t i = 0; i < candidacy->requester_count; i++)
+            name_owner(owners, partition, candidacy->requesters[i], MEMBER_SELF);
     }
     takeover_abandon(owners, partition);
 }
@@ -267,14 +267,15 @@ static bool may_own(const struct owners *owners, const struct homes *homes) {
            liveness_has_majority(&owners->liveness, homes);
 }
 
-static void add_asker(struct candidacy *candidacy, uint16_t member) {
-    if (member != MEMBER_SELF && member != MEMBER_NONE && candidacy->asker_count < MOST_ASKERS &&
-        !preflist_contains(candidacy->askers, candidacy->asker_count, member))
-        candidacy->askers[candidacy->asker_count++] = member;
+static void add_requester(struct candidacy *candidacy, uint16_t member) {
+    if (member != MEMBER_SELF && member != MEMBER_NONE &&
+        candidacy->requester_count < MOST_REQUESTERS &&
+        !preflist_contains(candidacy->requesters, candidacy->requester_count, member))
+        candidacy->requesters[candidacy->requester_count++] = member;
 }
 
 /* Becomes a candidate, unless it is one. False: this node cannot be the owner. */
-static bool stand(struct owners *owners, struct partition *partition, uint16_t asker,
+static bool stand(struct owners *owners, struct partition *partition, uint16_t requester,
                   bool is_invited) {
     struct homes homes;
     homes_find(&owners->liveness, partition->number, &homes);
@@ -283,7 +284,7 @@ static bool stand(struct owners *owners, struct partition *partition, uint16_t a
         return false;
     }
     if (partition->candidacy != NULL) {
-        add_asker(partition->candidacy, asker);
+        add_requester(partition->candidacy, requester);
         return true;
     }
     struct candidacy *candidacy = calloc(1, sizeof(*candidacy));
@@ -298,7 +299,7 @@ static bool stand(struct owners *owners, struct partition *partition, uint16_t a
     candidacy->asked_with = vote_newest_log(partition);
     for (uint8_t rank = 0; rank < homes.count; rank++)
         candidacy->processes[rank] = process_to_ask(owners, &homes, homes.members[rank]);
-    add_asker(candidacy, asker);
+    add_requester(candidacy, requester);
     partition->candidacy = candidacy;
     partition_make_due(owners, partition);
     ask_for_promises(owners, partition);
@@ -524,8 +525,8 @@ static void on_owner(struct owners *owners, struct partition *partition, uint16_
     if (candidacy == NULL || member == MEMBER_SELF || epoch < partition->following.promised ||
         epoch < partition->route.least_epoch || candidacy->promised != 0)
         return;
-    for (uint8_t i = 0; i < candidacy->asker_count; i++)
-        say(owners, partition, candidacy->askers[i], MESSAGE_DECLINE, 0, 0);
+    for (uint8_t i = 0; i < candidacy->requester_count; i++)
+        say(owners, partition, candidacy->requesters[i], MESSAGE_DECLINE, 0, 0);
     takeover_abandon(owners, partition);
 }
 
@@ -540,8 +541,8 @@ static void on_refuse(struct owners *owners, struct partition *partition, uint16
     const struct candidacy old = *candidacy;
     takeover_abandon(owners, partition);
     (void)stand(owners, partition, MEMBER_NONE, old.is_invited);
-    for (uint8_t i = 0; partition->candidacy != NULL && i < old.asker_count; i++)
-        add_asker(partition->candidacy, old.askers[i]);
+    for (uint8_t i = 0; partition->candidacy != NULL && i < old.requester_count; i++)
+        add_requester(partition->candidacy, old.requesters[i]);
 }
 
 enum rd_err takeover_on_message(struct owners *owners, struct partition *partition, uint16_t member,

@@ -210,7 +210,7 @@ static void on_ballot(struct owners *owners, struct partition *partition, uint16
         yield(owners, &vote->election);
     promise(owners, partition, theirs->ballot,
             theirs->proposed_ballot == theirs->ballot ? &theirs->proposed : NULL);
-    vote->election.asker = member;
+    vote->election.proposer = member;
     partition_make_due(owners, partition);
 }
 
@@ -221,8 +221,8 @@ static void answer(struct owners *owners, struct partition *partition, const str
     answer.elector.homes_hash = hash_nodes(&nodes);
     answer.elector.takes_part = takes_part(owners, homes);
     answer.elector.has_vote = is_elector(owners, vote, homes);
-    send_state(owners, partition, vote->election.asker, &answer);
-    vote->election.asker = MEMBER_SELF;
+    send_state(owners, partition, vote->election.proposer, &answer);
+    vote->election.proposer = MEMBER_SELF;
 }
 
 /* ---- the proposer ---------------------------------------------------------------------------- */
@@ -393,7 +393,7 @@ void election_advance(struct owners *owners, struct partition *partition,
     election->is_due = false;
     if (!vote_has_roster_synced(vote)) /* rule 2 */
         return;
-    if (election->asker != MEMBER_SELF)
+    if (election->proposer != MEMBER_SELF)
         answer(owners, partition, homes);
     if (election->ballot != 0)
         go_on(owners, partition, homes);

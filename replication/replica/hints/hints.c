@@ -136,7 +136,7 @@ static void send(struct hints *hints, uint16_t member, const struct node_id *tar
         (struct strike){.target = *target, .digest = object_digest(object), .is_unsynced = !must};
     place->bytes = bytes.len + key.len;
     place->since_us = now_us(hints);
-    cargo_add(&hints->core->cargo, now_us(hints), bytes.len);
+    extension_add(&hints->core->extension, now_us(hints), bytes.len);
     place->deadline_us = find_deadline_us(hints, object_has_nodes(object));
     hints->on_the_way++;
     hints->streams[member].on_the_way++;
@@ -209,14 +209,14 @@ static void ask_page(struct hints *hints, uint32_t width) {
     assert(hints->passing && !hints->scanning && !hints->at_end);
     struct effect *effect = effects_push(hints->core->effects, EFF_STORE_SCAN);
     effect->store_scan =
-        (struct store_scan_order){.token = SCAN_TOKEN(SCAN_HINTS, ++hints->scan),
-                                  .space = SPACE_HINTS,
-                                  .last_slot = SLOT_COUNT - 1,
-                                  .places = true,
-                                  .after_slot = after != NULL ? ledger->passed_slot : 0,
-                                  .after_key = after != NULL ? blob_ref(after) : NULL,
-                                  .max_rows = room < PAGE_ROWS ? room : PAGE_ROWS,
-                                  .max_bytes = PAGE_BYTES};
+        (struct store_scan_args){.token = SCAN_TOKEN(SCAN_HINTS, ++hints->scan),
+                                 .space = SPACE_HINTS,
+                                 .last_slot = SLOT_COUNT - 1,
+                                 .positions = true,
+                                 .after_slot = after != NULL ? ledger->passed_slot : 0,
+                                 .after_key = after != NULL ? blob_ref(after) : NULL,
+                                 .max_rows = room < PAGE_ROWS ? room : PAGE_ROWS,
+                                 .max_bytes = PAGE_BYTES};
     hints->scanning = true;
 }
 

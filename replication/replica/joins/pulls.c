@@ -132,8 +132,8 @@ static struct pull *find_pull(const struct pulls *pulls, uint64_t id, enum pull_
 static void count_piece(struct pulls *pulls, const struct pull *pull, size_t bytes) {
     struct core *core = core_of(pulls);
     if (!pull->source.is_background) {
-        if (bytes >= CARGO_LEAST_BYTES)
-            cargo_lasts(&core->cargo, core->now.mono_us, core_request_us(core));
+        if (bytes >= EXTENSION_LEAST_BYTES)
+            extension_allow(&core->extension, core->now.mono_us, core_request_us(core));
         return;
     }
     budget_spend(core->budget, bytes);
@@ -266,7 +266,7 @@ static void serve(struct pulls *pulls, struct pull_request *request,
         msg.pull_answer.position = resp_slice_of(&next);
     }
     struct peers *peers = pulls->cluster.peers;
-    if (member != MEMBER_SELF && msg.pull_answer.object.len >= CARGO_LEAST_BYTES)
+    if (member != MEMBER_SELF && msg.pull_answer.object.len >= EXTENSION_LEAST_BYTES)
         watch_moves(&peers->failure, &peers->peers[member].watch); /* it is catching up */
     (void)say(pulls, member, &msg);
     blob_unref(piece);

@@ -99,14 +99,14 @@ void dropped_trees_tick(struct dropped_trees *dropped) {
     dropped->ended_stages = dropped->staging->ended_count;
     dropped->may_have_work &= dropped->after_key != NULL;
     effects_push(core->effects, EFF_STORE_SCAN)->store_scan =
-        (struct store_scan_order){.token = SCAN_TOKEN(SCAN_DROPPED, ++dropped->scan),
-                                  .space = SPACE_DROPPED_NODES,
-                                  .last_slot = SLOT_COUNT - 1,
-                                  .places = true,
-                                  .after_slot = dropped->after_slot,
-                                  .after_key = blob_ref(dropped->after_key),
-                                  .max_rows = DROPPED_TREES_AT_ONCE,
-                                  .max_bytes = COLLECTION_NODE_BYTES};
+        (struct store_scan_args){.token = SCAN_TOKEN(SCAN_DROPPED, ++dropped->scan),
+                                 .space = SPACE_DROPPED_NODES,
+                                 .last_slot = SLOT_COUNT - 1,
+                                 .positions = true,
+                                 .after_slot = dropped->after_slot,
+                                 .after_key = blob_ref(dropped->after_key),
+                                 .max_rows = DROPPED_TREES_AT_ONCE,
+                                 .max_bytes = COLLECTION_NODE_BYTES};
 }
 
 void dropped_trees_scanned(struct dropped_trees *dropped, uint64_t number, enum rd_err err,

@@ -55,13 +55,13 @@ enum rd_err coordinator_init(struct coordinator *co, const struct cluster *clust
     return RD_OK;
 }
 
-void write_args_free(struct write_args *order) {
-    blob_unref(order->value);
-    blob_unref(order->token);
-    blob_unref(order->rmw);
-    buf_free(&order->others);
-    context_free(&order->context);
-    *order = (struct write_args){0};
+void write_args_free(struct write_args *args) {
+    blob_unref(args->value);
+    blob_unref(args->token);
+    blob_unref(args->rmw);
+    buf_free(&args->others);
+    context_free(&args->context);
+    *args = (struct write_args){0};
 }
 
 static void request_free(struct coordinator *co, struct request *request) {
@@ -256,9 +256,9 @@ void coordinator_deadline_at(struct coordinator *co, struct request *request, ui
 }
 
 void coordinator_carries(struct coordinator *co, uint16_t member, uint64_t bytes) {
-    if (bytes < CARGO_LEAST_BYTES)
+    if (bytes < EXTENSION_LEAST_BYTES)
         return;
-    cargo_add(&co->core->cargo, co->core->now.mono_us, bytes);
+    extension_add(&co->core->extension, co->core->now.mono_us, bytes);
     if (member != MEMBER_SELF && member < co->peers->peer_count)
         watch_carries(&co->peers->failure, &co->peers->peers[member].watch, bytes);
 }
@@ -269,7 +269,7 @@ void coordinator_announce_delay(struct coordinator *co, struct request *request)
 
 void coordinator_announce_delay_to(struct coordinator *co, const struct requester *from,
                                    uint64_t since_us, uint32_t *told_ms) {
-    const uint64_t more_ms = cargo_delay_us(&co->core->cargo, since_us) / 1000;
+    const uint64_t more_ms = extension_delay_us(&co->core->extension, since_us) / 1000;
     if (more_ms <= *told_ms)
         return;
     *told_ms = (uint32_t)more_ms;
@@ -311,8 +311,8 @@ bool coordinator_may_answer(const struct coordinator *co, uint16_t member) {
            (peers_reachable(co->peers, member) && co->peers->peers[member].watch.state == WATCH_UP);
 }
 
-uint32_t coordinator_place_bit(const struct coordinator *co, const struct request *request,
-                               uint16_t member) {
+uint32_t coordinator_rank_bit(const struct coordinator *co, const struct request *request,
+                              uint16_t member) {
     uint16_t homes[PREFLIST_MAX_N];
     size_t count = coordinator_homes(co, request, homes);
     for (size_t i = 0; i < count; i++)
@@ -324,21 +324,22 @@ uint32_t coordinator_place_bit(const struct coordinator *co, const struct reques
 bool coordinator_is_silent(const struct coordinator *co, const struct request *request,
                            uint16_t member) {
     return request->silent != 0 &&
-           (request->silent & coordinator_place_bit(co, request, member)) != 0;
+           (request->silent & coordinator_rank_bit(co, request, member)) != 0;
 }
 
 void coordinator_note_silent(const struct coordinator *co, struct request *request, uint16_t member,
                              bool silent) {
     if (silent)
-        request->silent |= coordinator_place_bit(co, request, member);
+        request->silent |= coordinator_rank_bit(co, request, member);
     else if (request->silent != 0)
-        request->silent &= ~coordinator_place_bit(co, request, member);
+        request->silent &= ~coordinator_rank_bit(co, request, member);
 }
 
 /* A slow disk is no reason to wait for a replica that the request can do without. */
 bool coordinator_waited(const struct coordinator *co, uint64_t since_us, uint32_t share) {
     const struct core *core = co->core;
-    const uint64_t timeout_us = core_request_us(core) + cargo_delay_us(&core->cargo, since_us);
+    const uint64_t timeout_us =
+        core_request_us(core) + extension_delay_us(&core->extension, since_us);
     return core->now.mono_us - since_us >= timeout_us / share;
 }
 
@@ -346,7 +347,7 @@ bool coordinator_holds_up(const struct coordinator *co, const struct request *re
                           uint16_t member, bool home, uint64_t asked_us) {
     /* Large values make this node late, too. Who has not proven since that he lives is not to be
      * replaced for that: it would cost one more of them. */
-    bool busy = cargo_delay_us(&co->core->cargo, asked_us) > 0;
+    bool busy = extension_delay_us(&co->core->extension, asked_us) > 0;
     if (!(busy ? coordinator_may_answer(co, member) : coordinator_healthy(co, member)))
         return true;
     bool late = coordinator_waited(co, request->started_us, 2);

@@ -23,7 +23,7 @@
 struct coordinator;
 
 /* Frees what it owns. */
-void write_args_free(struct write_args *order);
+void write_args_free(struct write_args *args);
 
 /* What a kind of request does about each event. NULL: nothing. */
 struct request_row {
@@ -75,14 +75,14 @@ struct scan_memory {
     struct {
         uint64_t cursor;
         struct blob *key;
-    } places[SCAN_REMEMBERED];
+    } cursors[SCAN_REMEMBERED];
     uint32_t next;
 };
 
 /* Frees what is remembered. */
 static inline void scan_memory_free(struct scan_memory *memory) {
     for (uint32_t i = 0; i < SCAN_REMEMBERED; i++)
-        blob_unref(memory->places[i].key);
+        blob_unref(memory->cursors[i].key);
     *memory = (struct scan_memory){0};
 }
 
@@ -157,7 +157,7 @@ void coordinator_deadline_at(struct coordinator *co, struct request *request, ui
  * own disk, or from a client. */
 void coordinator_carries(struct coordinator *co, uint16_t member, uint64_t bytes);
 
-/* If a peer has forwarded the request, tells it how much longer it takes here (cargo.h). */
+/* If a peer has forwarded the request, tells it how much longer it takes here (deadline_extension.h). */
 void coordinator_announce_delay(struct coordinator *co, struct request *request);
 
 /* The same for a command that came at `since_us`. `*told_ms`: what the peer has been told. */
@@ -165,7 +165,7 @@ void coordinator_announce_delay_to(struct coordinator *co, const struct requeste
                                    uint64_t since_us, uint32_t *told_ms);
 
 /* To be asked when the request's deadline has come, and before anything is done about that: true if
- * it is to go on waiting, since large values are on their way (cargo.h), or it was allowed more
+ * it is to go on waiting, since large values are on their way (deadline_extension.h), or it was allowed more
  * time. Then the deadline has been moved by a bit. `hopes`: it waits for somebody who may answer;
  * else nothing is gained by waiting. */
 bool coordinator_waits_on(struct coordinator *co, struct request *request, bool hopes);
@@ -179,9 +179,9 @@ bool coordinator_is_overdue(const struct coordinator *co, const struct request *
  * suspect. */
 bool coordinator_may_answer(const struct coordinator *co, uint16_t member);
 
-/* The bit of `member` by its place among the homes of the request's key; 0: it is none of them. */
-uint32_t coordinator_place_bit(const struct coordinator *co, const struct request *request,
-                               uint16_t member);
+/* The bit of `member` by its rank among the homes of the request's key; 0: it is none of them. */
+uint32_t coordinator_rank_bit(const struct coordinator *co, const struct request *request,
+                              uint16_t member);
 
 /* The homes of the request's key that are in `silent`; and notes that `member`, if it is a home, is one of them, or has answered after all. */
 bool coordinator_is_silent(const struct coordinator *co, const struct request *request,

@@ -9,12 +9,12 @@ static uint64_t bit_of(uint16_t member) {
 }
 
 static bool ask_self(struct coordinator *co, const struct request *request, struct blob *behind) {
-    const struct scan_order_for order = {.member = MEMBER_SELF,
-                                         .id = request_id(request),
-                                         .from = {request->hash_slot, behind},
-                                         .last_slot = request->hash_slot,
-                                         .max_rows = 1,
-                                         .hints = true};
+    const struct scan_job_args order = {.member = MEMBER_SELF,
+                                        .id = request_id(request),
+                                        .from = {request->hash_slot, behind},
+                                        .last_slot = request->hash_slot,
+                                        .max_rows = 1,
+                                        .hints = true};
     return scan_jobs_start(co->scan_jobs, &order) == RD_OK;
 }
 

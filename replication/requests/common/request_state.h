@@ -188,7 +188,7 @@ struct op_write {
     bool existed;
     enum write_barrier barrier;
     struct dot newest;    /* of the siblings, when that began */
-    struct dot dot;       /* issued in the last round, unless the order is a deletion */
+    struct dot dot;       /* issued in the last round, unless the write is a deletion */
     uint64_t stamp;       /* of the value with that dot, if the write is a plain one */
     struct object seen;   /* what other replicas hold beyond the local copy, beside the write */
     struct object over;   /* what others have in its place: its writers saw it */
@@ -308,10 +308,11 @@ struct op_scan {
     bool is_strict;     /* `database` is: only home replicas with a vote count */
     bool all_databases; /* else only keys of `database` are wanted */
     uint32_t database;
-    uint32_t passed;              /* keys of others that lay between */
-    uint16_t last_slot;           /* of what is wanted */
-    struct scan_position at;      /* all before it is done */
-    uint64_t began_cursor, place; /* where the request began; LOCATING: what is looked for */
+    uint32_t passed;         /* keys of others that lay between */
+    uint16_t last_slot;      /* of what is wanted */
+    struct scan_position at; /* all before it is done */
+    uint64_t began_cursor;   /* where the request began */
+    uint64_t cursor_hash;    /* LOCATING: what is looked for */
     uint64_t round;
     uint16_t wave_last;            /* the last slot of the wave under way */
     uint32_t wave_partitions;      /* how many the next one is to have */

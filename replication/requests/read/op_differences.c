@@ -247,14 +247,14 @@ void op_differences_give_up(struct coordinator *co, struct request *request) {
 
 static bool ask_for_list(struct coordinator *co, const struct request *request, uint16_t member) {
     const struct op_differences *op = request->differences;
-    const struct scan_order_for order = {.member = MEMBER_SELF,
-                                         .id = request_id(request),
-                                         .round = op->stage,
-                                         .from = op->from,
-                                         .last_slot = op->last_slot,
-                                         .max_rows = SCAN_ANSWER_ROWS,
-                                         .tombstones = true,
-                                         .hints = op->stage == STAGE_HINTS};
+    const struct scan_job_args order = {.member = MEMBER_SELF,
+                                        .id = request_id(request),
+                                        .round = op->stage,
+                                        .from = op->from,
+                                        .last_slot = op->last_slot,
+                                        .max_rows = SCAN_ANSWER_ROWS,
+                                        .tombstones = true,
+                                        .hints = op->stage == STAGE_HINTS};
     if (member == MEMBER_SELF) {
         return scan_jobs_start(co->scan_jobs, &order) == RD_OK;
     }

@@ -381,8 +381,8 @@ static struct read_report make_report(const struct coordinator *co, const struct
         report.answers += is_good;
         report.copies += is_good && home->digest == report.digest;
         if (i < op->home_count && is_good && !home->filling) {
-            const uint32_t place = coordinator_place_bit(co, request, home->member);
-            report.places |= place;
+            const uint32_t place = coordinator_rank_bit(co, request, home->member);
+            report.ranks |= place;
             report.behind |= home->is_behind ? place : 0;
             report.behind_digest += home->is_behind ? home->digest : 0;
             agreeing += home->digest == report.digest;

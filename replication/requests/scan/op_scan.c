@@ -104,7 +104,7 @@ static void locate(struct coordinator *co, struct request *request) {
 static void located(struct coordinator *co, struct request *request) {
     struct op_scan *op = &request->scan;
     assert(op->state == SCAN_LOCATING);
-    op->place = 0;
+    op->cursor_hash = 0;
     op->state = SCAN_WAVE;
     coordinator_deadline_at(co, request, co->core->now.mono_us + timeout_us(co));
     next_wave(co, request);
@@ -113,7 +113,7 @@ static void located(struct coordinator *co, struct request *request) {
 void op_scan_start(struct coordinator *co, struct request *request,
                    const struct client_request *client) {
     struct op_scan *op = &request->scan;
-    uint64_t slot = client->cursor >> SCAN_PLACE_BITS;
+    uint64_t slot = client->cursor >> SCAN_CURSOR_HASH_BITS;
     request->args.w = client->w != 0 ? client->w : co->core->conf.w;
     op->flush = client->op == CLIENT_FLUSH;
     op->exact = op->flush || client->exact;
@@ -132,21 +132,22 @@ void op_scan_start(struct coordinator *co, struct request *request,
         return;
     }
     scan_position_slot(&op->at, (uint16_t)slot);
-    op->place = client->cursor & ((UINT64_C(1) << SCAN_PLACE_BITS) - 1);
+    op->cursor_hash = client->cursor & ((UINT64_C(1) << SCAN_CURSOR_HASH_BITS) - 1);
     op->wave_partitions = first_guess(co, op->count);
-    struct blob *known = op->place == 0 ? NULL : scan_recall(&co->scan_memory, client->cursor);
+    struct blob *known =
+        op->cursor_hash == 0 ? NULL : scan_recall(&co->scan_memory, client->cursor);
     if (client->key != NULL) {
         const struct resp_slice key = {client->key, client->key_len};
         if (scan_position_key(&op->at, (uint16_t)slot, key) != RD_OK) {
             fail_memory(co, request);
             return;
         }
-        op->place = 0;
+        op->cursor_hash = 0;
     } else if (known != NULL) {
         op->at.key = blob_ref(known);
-        op->place = 0;
+        op->cursor_hash = 0;
     }
-    if (op->place != 0)
+    if (op->cursor_hash != 0)
         locate(co, request);
     op->asked_us = co->core->now.mono_us;
     coordinator_hedge_at(co, request, op->asked_us + patience(co));
@@ -574,5 +575,5 @@ void op_scan_check(const struct request *request) {
         awaited += !op->sources[i].answered;
     assert(awaited == op->awaited && awaited > 0);
     assert(op->at.slot <= op->wave_last && op->wave_last <= op->last_slot);
-    assert((op->state == SCAN_LOCATING) == (op->place != 0));
+    assert((op->state == SCAN_LOCATING) == (op->cursor_hash != 0));
 }

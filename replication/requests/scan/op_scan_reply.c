@@ -4,24 +4,24 @@
 #include <assert.h>
 
 uint64_t scan_cursor_of(const struct scan_position *at) {
-    uint64_t place =
-        at->key == NULL ? 0 : scan_place((struct resp_slice){at->key->bytes, at->key->len});
-    return (uint64_t)at->slot << SCAN_PLACE_BITS | place;
+    uint64_t hash =
+        at->key == NULL ? 0 : scan_cursor_hash((struct resp_slice){at->key->bytes, at->key->len});
+    return (uint64_t)at->slot << SCAN_CURSOR_HASH_BITS | hash;
 }
 
 static void remember(struct scan_memory *memory, uint64_t cursor, struct blob *key) {
     if (key->len > SCAN_REMEMBERED_BYTES)
         return;
     uint32_t i = memory->next++ % SCAN_REMEMBERED;
-    blob_unref(memory->places[i].key);
-    memory->places[i].cursor = cursor;
-    memory->places[i].key = blob_ref(key);
+    blob_unref(memory->cursors[i].key);
+    memory->cursors[i].cursor = cursor;
+    memory->cursors[i].key = blob_ref(key);
 }
 
 struct blob *scan_recall(const struct scan_memory *memory, uint64_t cursor) {
     for (uint32_t i = 0; i < SCAN_REMEMBERED; i++)
-        if (memory->places[i].key != NULL && memory->places[i].cursor == cursor)
-            return memory->places[i].key;
+        if (memory->cursors[i].key != NULL && memory->cursors[i].cursor == cursor)
+            return memory->cursors[i].key;
     return NULL;
 }
 

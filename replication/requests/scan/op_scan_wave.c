@@ -176,7 +176,7 @@ bool scan_wave_plan(struct coordinator *co, struct request *request) {
     uint32_t partitions = co->core->conf.partitions;
     uint32_t first = slot_partition(op->at.slot, partitions);
     uint32_t last = slot_partition(op->last_slot, partitions);
-    if (op->place != 0)
+    if (op->cursor_hash != 0)
         last = first;
     else if (last - first >= op->wave_partitions)
         last = first + op->wave_partitions - 1;
@@ -205,7 +205,7 @@ bool scan_wave_plan(struct coordinator *co, struct request *request) {
     }
     uint32_t end = (last + 1) * (SLOT_COUNT / partitions) - 1;
     op->wave_last = end < op->last_slot ? (uint16_t)end : op->last_slot;
-    if (op->place != 0)
+    if (op->cursor_hash != 0)
         op->wave_last = op->at.slot;
     op->awaited = op->source_count;
     return true;
@@ -226,7 +226,7 @@ static uint32_t rows_wanted(const struct op_scan *op) {
 }
 
 static bool ask_peer(struct coordinator *co, const struct op_scan *op, uint16_t member,
-                     const struct scan_order_for *order) {
+                     const struct scan_job_args *order) {
     const struct blob *key = order->from.key;
     struct wire_msg msg = {.kind = WIRE_SCAN};
     msg.scan.id = order->id;
@@ -241,25 +241,24 @@ static bool ask_peer(struct coordinator *co, const struct op_scan *op, uint16_t 
         msg.scan.key = (struct resp_slice){key->bytes, key->len};
     msg.scan.last_slot = order->last_slot;
     msg.scan.max_rows = order->max_rows;
-    msg.scan.place = order->place;
+    msg.scan.cursor_hash = order->cursor_hash;
     return peers_say(co->peers, member, &msg);
 }
 
 static bool ask(struct coordinator *co, const struct request *request,
                 const struct scan_source *source, bool with_key) {
     const struct op_scan *op = &request->scan;
-    const struct scan_order_for order = {.member = MEMBER_SELF,
-                                         .id = request_id(request),
-                                         .round = scan_wave_word(op, source->hints),
-                                         .from = with_key ? op->disputed : op->at,
-                                         .last_slot = op->wave_last,
-                                         .max_rows = rows_wanted(op),
-                                         .tombstones = op->tombstones,
-                                         .hints = source->hints,
-                                         .with_key = with_key,
-                                         .is_of_database_0 =
-                                             !op->all_databases && op->database == 0,
-                                         .place = op->place};
+    const struct scan_job_args order = {.member = MEMBER_SELF,
+                                        .id = request_id(request),
+                                        .round = scan_wave_word(op, source->hints),
+                                        .from = with_key ? op->disputed : op->at,
+                                        .last_slot = op->wave_last,
+                                        .max_rows = rows_wanted(op),
+                                        .tombstones = op->tombstones,
+                                        .hints = source->hints,
+                                        .with_key = with_key,
+                                        .is_of_database_0 = !op->all_databases && op->database == 0,
+                                        .cursor_hash = op->cursor_hash};
     if (source->member != MEMBER_SELF)
         return ask_peer(co, op, source->member, &order);
     /* A flush needs these hints: op_scan_hedge asks again. */

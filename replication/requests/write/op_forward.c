@@ -74,7 +74,7 @@ static void stand_in(struct coordinator *co, struct request *request, const uint
         uint32_t passed = 0;
         for (size_t i = 0; i < count; i++)
             if (peers_healthy(co->peers, homes[i]) || was_tried(&request->forward, homes[i]))
-                passed |= coordinator_place_bit(co, request, homes[i]);
+                passed |= coordinator_rank_bit(co, request, homes[i]);
         begin_here(co, request, passed);
         return;
     }
@@ -301,7 +301,8 @@ void op_forward_answer(struct coordinator *co, struct request *request, uint16_t
 
 void op_forward_delay(struct request *request, uint16_t member, uint64_t more_ms) {
     if (!request->forward.checking && member == request->forward.member)
-        request->more_ms = (uint32_t)most(request->more_ms, least(more_ms, CARGO_MOST_US / 1000));
+        request->more_ms =
+            (uint32_t)most(request->more_ms, least(more_ms, EXTENSION_MOST_US / 1000));
 }
 
 /* The home that has the request will not answer. A read is given to the next one, unless it is so

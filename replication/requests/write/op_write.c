@@ -359,7 +359,7 @@ static void refuse(struct coordinator *co, struct request *request, enum rd_err 
         coordinator_fail(co, request, err,
                          "%d other keys have the same hash as this one, which happens only if "
                          "somebody chooses such names; nothing was written",
-                         KEY_PLACE_MOST);
+                         KEY_POSITION_MOST);
     else if (err == RD_ETOOMANYSIBLINGS)
         coordinator_fail(co, request, err,
                          "the key has %u siblings already: read it with DYNGET, and write with its "
@@ -426,7 +426,7 @@ static void open_round(const struct coordinator *co, struct request *request) {
     quorum_init(&op->quorum, request->args.w - fewer);
 }
 
-/* True if the write would make one more copy where too many share a place already. What another replica has is taken all the same. */
+/* True if the write would make one more copy where too many share a position already. What another replica has is taken all the same. */
 static bool is_one_too_many(const struct coordinator *co, const struct request *request,
                             const struct replica_entry *entry, const struct object *next) {
     const struct op_write *op = &request->write;
@@ -685,7 +685,7 @@ enum rd_err op_write_open_made(struct coordinator *co, const struct requester *f
 }
 
 void op_write_send_made(struct coordinator *co, struct request *request, uint32_t stored) {
-    request->write.stored = (stored & coordinator_place_bit(co, request, MEMBER_SELF)) != 0;
+    request->write.stored = (stored & coordinator_rank_bit(co, request, MEMBER_SELF)) != 0;
     write_targets_have(request, stored);
     write_targets_send(co, request);
     go_on(co, request);

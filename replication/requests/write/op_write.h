@@ -61,7 +61,7 @@ enum rd_err op_write_open_made(struct coordinator *co, const struct requester *f
 enum rd_err op_write_store(struct coordinator *co, struct request *request,
                            struct replica_entry *entry, struct object *next);
 
-/* Sends it. `stored`: a bit for each place whose home has it on disk already. Unless this node is
+/* Sends it. `stored`: a bit for each rank whose home has it on disk already. Unless this node is
  * among them, op_write_store must have been called. May end the request. */
 void op_write_send_made(struct coordinator *co, struct request *request, uint32_t stored);
 

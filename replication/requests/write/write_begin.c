@@ -35,9 +35,9 @@ enum rd_err write_open_context(const struct coordinator *co, struct resp_slice s
     return RD_OK;
 }
 
-/* Fills a zeroed order from what a client or a peer gave; on an error, too, it is to be freed. */
-static enum rd_err fill_order(const struct coordinator *co, const struct client_request *client,
-                              const struct blob *key, struct write_args *args) {
+/* Fills zeroed arguments from what a client or a peer gave; on an error, too, it is to be freed. */
+static enum rd_err fill_args(const struct coordinator *co, const struct client_request *client,
+                             const struct blob *key, struct write_args *args) {
     args->with_context = client->with_context;
     args->expires_ms = client->expires_ms;
     args->level = client->level;
@@ -61,7 +61,7 @@ static struct request *open_request(struct coordinator *co, const struct request
                                     uint16_t slot) {
     struct request *request;
     struct write_args args = {0};
-    enum rd_err err = fill_order(co, client, key, &args);
+    enum rd_err err = fill_args(co, client, key, &args);
     if (err == RD_OK)
         err = coordinator_open_at(co, REQUEST_PARKED, from, key, slot, &request);
     if (err != RD_OK) {

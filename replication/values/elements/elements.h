@@ -18,7 +18,7 @@
  *     zset    member      its score: the 8 bytes of score.h
  *     list    position    the element; position.h says how a position sorts, and makes new ones
  *     stream  id          fields and values; and what outlives them (stream.h)
- *     JSON    its place   one value of a document (exec/types/json/document.h)
+ *     JSON    location    one value of a document (exec/types/json/document.h)
  *     Bloom   its number  bits of a filter, or a count (exec/types/bloom/bloom_filter.h)
  *
  * There is no empty collection: a key with no element is no key, and may become any kind.

@@ -41,7 +41,7 @@ static inline bool elements_check(const struct elements *elements, enum rd_err e
     return err == RD_OK;
 }
 
-/* A name with its place in `by_name`. */
+/* A name with its position in `by_name`. */
 static inline struct ordered_element elements_key_of(const struct elements_state *state,
                                                      struct resp_slice name) {
     return (struct ordered_element){kind_is_hashed(state->kind) ? element_name_hash(name) : 0,
@@ -51,7 +51,7 @@ static inline struct ordered_element elements_key_of(const struct elements_state
 /* The `order` of a member with that score in `by_score`. */
 uint64_t elements_order_of_score(double score);
 
-/* An element with its place there. */
+/* An element with its position there. */
 struct ordered_element elements_ranked(const struct element *element);
 
 /* Tells the source that the tree of scores disagrees with the elements. Returns RD_ECORRUPT. */

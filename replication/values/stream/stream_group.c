@@ -29,7 +29,7 @@ static struct stream_span notes_of(const struct stream_group *group, enum stream
     return stream_notes(group->elements, group->name, type);
 }
 
-/* The place of a run among the state's; run_count if it is not listed. */
+/* The position of a run among the state's; run_count if it is not listed. */
 static uint32_t find_run(const struct stream_state *state, uint64_t tag) {
     uint32_t i = 0;
     while (i < state->run_count && state->runs[i].tag != tag) {

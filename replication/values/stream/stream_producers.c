@@ -204,7 +204,8 @@ static void remove_record(const struct stream_producers *producers, uint32_t ind
         (void)elements_remove(elements, name_by_iid(elements, &record));
 }
 
-/* The places follow from the counter, so a command that is computed again needs the same nodes. */
+/* The positions follow from the counter, so a command that is computed again needs the same
+ * nodes. */
 static void sweep(const struct stream_producers *producers, uint64_t now_ms) {
     for (uint64_t i = 0; i < SWEPT_PER_WRITE; i++) {
         const struct stream_span all = producers_records(producers);

@@ -202,7 +202,7 @@ static void write_array(struct writing *writing) {
     lua_State *lua = writing->lua;
     int count = 0;
     /* A list may be long, and contain itself. */
-    script_glance(lua);
+    script_check_limits(lua);
     for (bool more = true; more; count += more) { /* up to the first nil */
         lua_rawgeti(lua, -1, count + 1);
         more = !lua_isnil(lua, -1);
@@ -220,7 +220,7 @@ static void write_array(struct writing *writing) {
 static void write_keyed(struct writing *writing, bool map) {
     lua_State *lua = writing->lua;
     size_t count = 0;
-    script_glance(lua);
+    script_check_limits(lua);
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
         count++;
     }

@@ -153,7 +153,7 @@ static void add_table(struct encoder *encoder) {
         !lua_checkstack(encoder->lua, 3)) {
         luaL_error(encoder->lua, "Cannot serialise, excessive nesting (%d)", encoder->depth);
     }
-    script_glance(encoder->lua); /* a table may have a million empty slots */
+    script_check_limits(encoder->lua); /* a table may have a million empty slots */
     const bool is_marked = is_marked_as_array(encoder->lua);
     const int length = is_marked ? (int)lua_objlen(encoder->lua, -1) : array_length(encoder);
     if (is_marked || length > 0) {

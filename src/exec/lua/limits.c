@@ -4,9 +4,9 @@
  * that no pcall of its own can hold it up.
  *
  * Garbage is not held against a script. But Lua 5.1 cannot collect from within its allocator, so
- * that lets a state grow beyond COLLECT_BYTES, and the next instruction or script_glance collects
- * and judges what is left. Until then Lua's own collector keeps the garbage smaller than the rest
- * (script.c), and the allocator refuses only at CEILING_BYTES. */
+ * that lets a state grow beyond COLLECT_BYTES, and the next instruction or script_check_limits
+ * collects and judges what is left. Until then Lua's own collector keeps the garbage smaller than
+ * the rest (script.c), and the allocator refuses only at CEILING_BYTES. */
 #include <assert.h>
 #include <lauxlib.h>
 #include <stdlib.h>
@@ -50,7 +50,7 @@ struct script_run *script_running(lua_State *lua) {
 
 void script_on_count(lua_State *lua, lua_Debug *where) {
     (void)where;
-    script_glance(lua);
+    script_check_limits(lua);
     if (lua_gethookcount(lua) == 1) { /* the allocator has asked for a collection */
         lua_sethook(lua, script_on_count, LUA_MASKCOUNT, SCRIPT_HOOK_INSTRUCTIONS);
     }
@@ -80,10 +80,10 @@ static bool is_late(struct script_engine *engine) {
     const struct script_run *run = engine->run;
     const atomic_bool *cancelled = run->order->cancelled;
     const uint64_t now_us = engine->read_us(SCRIPT_CLOCK_COARSE);
-    if (now_us == engine->glanced_us) {
+    if (now_us == engine->checked_us) {
         return false;
     }
-    engine->glanced_us = now_us;
+    engine->checked_us = now_us;
     return script_cpu_us(engine) >= run->deadline_us ||
            (cancelled != NULL && atomic_load(cancelled));
 }
@@ -108,7 +108,7 @@ static bool collect(lua_State *lua, const struct script_engine *engine) {
     return engine->bytes <= HELD_BYTES;
 }
 
-void script_glance(lua_State *lua) {
+void script_check_limits(lua_State *lua) {
     struct script_engine *engine = script_engine_of(lua);
     if (script_running(lua)->stop != STOP_NOT || is_late(engine)) {
         script_give_up(lua, STOP_TIME);
@@ -120,7 +120,7 @@ void script_glance(lua_State *lua) {
 
 void script_count_work(lua_State *lua, struct script_run *run, size_t bytes) {
     if (is_due(run, bytes)) {
-        script_glance(lua);
+        script_check_limits(lua);
     }
 }
 

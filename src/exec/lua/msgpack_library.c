@@ -81,7 +81,7 @@ static size_t count_elements(lua_State *lua, bool *array) {
     size_t count = 0;
     lua_Number highest = 0;
     *array = true;
-    script_glance(lua); /* a table may have a million empty places */
+    script_check_limits(lua); /* a table may have a million empty places */
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
         lua_Number key = lua_type(lua, -2) == LUA_TNUMBER ? lua_tonumber(lua, -2) : 0;
         *array = *array && key > 0 && key < INT32_MAX && key == (lua_Number)(int64_t)key;

@@ -223,7 +223,7 @@ static const struct item *read_pattern(lua_State *lua, const uint8_t *at, size_t
 
 static void step(struct matcher *m) {
     if (++m->steps % LOOK_EVERY == 0) {
-        script_glance(m->lua);
+        script_check_limits(m->lua);
     }
 }
 
@@ -337,7 +337,7 @@ static const uint8_t *skip_again(struct matcher *m, const uint8_t *at, const str
     }
     const struct capture *capture = &m->captures[item->first];
     size_t len = capture->len < 0 ? SIZE_MAX : (size_t)capture->len;
-    script_glance(m->lua); /* this one step may compare megabytes */
+    script_check_limits(m->lua); /* this one step may compare megabytes */
     bool same = (size_t)(m->end - at) >= len && memcmp(at, capture->from, len) == 0;
     return same ? at + len : NULL;
 }
@@ -430,7 +430,7 @@ static int find_plain(lua_State *lua, const uint8_t *text, size_t len, size_t fr
     const uint8_t *at =
         wanted_len == 0 ? text + from : memmem(text + from, len - from, wanted, wanted_len);
     if (len > LOOK_EVERY) {
-        script_glance(lua);
+        script_check_limits(lua);
     }
     if (at == NULL) {
         lua_pushnil(lua);

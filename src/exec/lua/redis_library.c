@@ -105,7 +105,7 @@ static int run_command(lua_State *lua, bool raises) {
     if (!take_arguments(lua, argv, argc)) {
         return fail(lua, raises, "ERR Lua redis lib command arguments must be strings or integers");
     }
-    script_glance(lua);
+    script_check_limits(lua);
     buf_reset(&run->said, KEPT_BYTES);
     script_check_err(lua,
                      run->host->call(run->host->arg, argv, (size_t)argc, run->proto, &run->said));

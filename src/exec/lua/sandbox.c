@@ -75,7 +75,7 @@ static void check_position(lua_State *lua) {
     luaL_checktype(lua, 1, LUA_TTABLE);
     const int64_t moved = (int64_t)lua_objlen(lua, 1) - luaL_checkint(lua, 2);
     luaL_argcheck(lua, moved < MOST_MOVED, 2, "position out of bounds");
-    script_glance(lua);
+    script_check_limits(lua);
 }
 
 static int table_insert(lua_State *lua) {
@@ -217,13 +217,13 @@ static int base_collectgarbage(lua_State *lua) {
 }
 
 static int is_less(lua_State *lua) {
-    script_glance(lua); /* no instruction of Lua comes between */
+    script_check_limits(lua); /* no instruction of Lua comes between */
     lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
     return 1;
 }
 
 static int call_watched(lua_State *lua) {
-    script_glance(lua);
+    script_check_limits(lua);
     lua_pushvalue(lua, lua_upvalueindex(1));
     lua_insert(lua, 1);
     lua_call(lua, lua_gettop(lua) - 1, 1);
@@ -262,7 +262,7 @@ static bool is_sorted_quickly(lua_State *lua) {
 static int table_sort(lua_State *lua) {
     luaL_checktype(lua, 1, LUA_TTABLE);
     lua_settop(lua, 2);
-    script_glance(lua);
+    script_check_limits(lua);
     watch_callback(lua);
     if (lua_isnil(lua, 2) && !is_sorted_quickly(lua)) {
         lua_pushvalue(lua, lua_upvalueindex(2));

@@ -32,7 +32,7 @@ struct script_run {
     enum rd_err err;       /* with STOP_HOST: the host's */
     uint64_t deadline_us;  /* of processor time */
     uint64_t random;       /* state of math.random */
-    size_t work;           /* since the last glance: see script_count_work */
+    size_t work;           /* since the last check: see script_count_work */
     int proto;             /* of replies to redis.call */
     struct buf said;       /* a reply to redis.call */
     struct buf scratch;    /* a string that cjson or cmsgpack is making */
@@ -53,7 +53,7 @@ struct script_engine {
     struct script_run *run; /* NULL: none */
     uint64_t read_cpu_us, read_mono_us; /* when the processor time was last asked for */
     uint64_t told_cpu_us;               /* what script_engine_cpu_us has last returned */
-    uint64_t glanced_us;                /* the coarse clock at the last script_glance */
+    uint64_t checked_us;                /* the coarse clock at the last script_check_limits */
     uint64_t bytes;                     /* that Lua has */
     uint32_t compiled;                  /* scripts that are kept as functions */
     uint64_t secret;                    /* of the hashes by which they are found */
@@ -82,10 +82,10 @@ struct script_run *script_running(lua_State *lua);
 
 /* Raises an error that no script can catch for long if the script is over a limit. To be called by
  * whatever takes long; cheap enough for every call of a function. It may collect garbage. */
-void script_glance(lua_State *lua);
+void script_check_limits(lua_State *lua);
 
-/* Calls script_glance now and then, for loops whose steps are too short for that. `bytes`: that one
- * step has handled. */
+/* Calls script_check_limits now and then, for loops whose steps are too short for that. `bytes`:
+ * that one step has handled. */
 void script_count_work(lua_State *lua, struct script_run *run, size_t bytes);
 
 /* Ends the script likewise, for another reason. Does not return. */

@@ -64,7 +64,7 @@ enum rd_err cross_key_ask(const struct cross_port *port, struct cross_key *key, 
 
 enum rd_err cross_key_write(const struct cross_port *port, struct cross_key *key, bool is_dump,
                             unsigned flags) {
-    const struct rmw_place *place = &key->place;
+    const struct rmw_key *place = &key->place;
     if (place->value == NULL)
         return cross_key_ask(port, key, "del", flags);
     const struct resp_slice bytes = {place->value->bytes, place->value->len};

@@ -35,8 +35,8 @@ struct cross_key {
     enum cross_awaited awaited;
     uint64_t version; /* as for transaction_watch; of `value` */
     struct cross_value value;
-    struct rmw_place place; /* what the command has made of it */
-    struct buf reply;       /* of its part of a command on documents */
+    struct rmw_key place; /* what the command has made of it */
+    struct buf reply;     /* of its part of a command on documents */
 };
 
 /* Flags of a command for the key's owner. */

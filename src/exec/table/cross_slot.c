@@ -239,19 +239,19 @@ static enum rd_err run_function(struct cross_slot *run) {
     struct value_op op = make_op(run);
     struct elements none, some;
     op.place_count = run->key_count;
-    op.places = calloc(op.place_count, sizeof(struct rmw_place *));
+    op.places = calloc(op.place_count, sizeof(struct rmw_key *));
     if (op.places == NULL)
         return RD_ENOMEM;
     elements_init(&none, KIND_STRING, 0);
     elements_init(&some, KIND_SET, 0);
     for (uint32_t i = 0; i < run->key_count; i++) {
         const struct cross_value *value = &run->keys[repeats_guarded(run, i) ? 0 : i].value;
-        struct rmw_place *place = op.places[i] = &run->keys[i].place;
+        struct rmw_key *place = op.places[i] = &run->keys[i].place;
         blob_unref(place->value);
-        *place = (struct rmw_place){
-            .value = blob_ref(value->bytes),
-            .expires_ms = value->expires_ms,
-            .elements = value->is_collection && value->bytes == NULL ? &some : &none};
+        *place = (struct rmw_key){.value = blob_ref(value->bytes),
+                                  .expires_ms = value->expires_ms,
+                                  .elements =
+                                      value->is_collection && value->bytes == NULL ? &some : &none};
     }
     buf_truncate(&run->reply, 0);
     enum rd_err err = elements_put(&some, resp_slice_text("any"), resp_slice_text(""), 0);

@@ -10,7 +10,7 @@
 #define FIRST_ROOM 16
 
 struct guess {
-    struct rmw_place place; /* first: the table has its address */
+    struct rmw_key place; /* first: the table has its address */
     struct elements elements;
     uint8_t key[];
 };
@@ -25,14 +25,14 @@ static uint32_t *slot_of(const struct found_places *found, struct resp_slice key
     return &found->index[at];
 }
 
-struct rmw_place *found_places_get(const struct found_places *found, struct resp_slice key) {
+struct rmw_key *found_places_get(const struct found_places *found, struct resp_slice key) {
     const uint32_t position = found->count > 0 ? *slot_of(found, key) : 0;
     return position != 0 ? found->items[position - 1] : NULL;
 }
 
 static enum rd_err grow(struct found_places *found) {
     const uint32_t room = found->room == 0 ? FIRST_ROOM : 4 * found->room;
-    struct rmw_place **items = realloc(found->items, room * sizeof(*items));
+    struct rmw_key **items = realloc(found->items, room * sizeof(*items));
     if (items == NULL)
         return RD_ENOMEM;
     found->items = items;
@@ -47,13 +47,13 @@ static enum rd_err grow(struct found_places *found) {
     return RD_OK;
 }
 
-static enum rd_err guess_place(struct resp_slice key, uint64_t seed, struct rmw_place **out) {
+static enum rd_err guess_place(struct resp_slice key, uint64_t seed, struct rmw_key **out) {
     struct guess *guess = malloc(sizeof(*guess) + key.len);
     if (guess == NULL)
         return RD_ENOMEM;
     if (key.len > 0)
         memcpy(guess->key, key.data, key.len);
-    guess->place = (struct rmw_place){.key = {guess->key, key.len}, .elements = &guess->elements};
+    guess->place = (struct rmw_key){.key = {guess->key, key.len}, .elements = &guess->elements};
     elements_init(&guess->elements, KIND_STRING, seed);
     *out = &guess->place;
     return RD_OK;
@@ -61,8 +61,8 @@ static enum rd_err guess_place(struct resp_slice key, uint64_t seed, struct rmw_
 
 enum rd_err found_places_add(struct found_places *found, const struct rmw_input *in,
                              struct resp_slice key, uint64_t seed) {
-    struct rmw_place *place;
-    if (in->place_count + found->count >= RMW_MOST_KEYS)
+    struct rmw_key *place;
+    if (in->key_count + found->count >= RMW_MOST_KEYS)
         return RD_EFULL;
     enum rd_err err = found->count == found->room ? grow(found) : RD_OK;
     found->are_guesses = in->find == NULL;

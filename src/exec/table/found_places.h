@@ -9,14 +9,14 @@
 
 /* Zeroed: there are none. */
 struct found_places {
-    struct rmw_place **items; /* owned array, in the order in which they were found */
-    uint32_t *index;          /* owned: a hash table of 1 + their positions */
+    struct rmw_key **items; /* owned array, in the order in which they were found */
+    uint32_t *index;        /* owned: a hash table of 1 + their positions */
     uint32_t count, room;
     bool are_guesses; /* then the places are owned too */
 };
 
 /* The place of a key, or NULL. */
-struct rmw_place *found_places_get(const struct found_places *found, struct resp_slice key);
+struct rmw_key *found_places_get(const struct found_places *found, struct resp_slice key);
 
 /* Adds that of a key which has none yet. `seed`: as `unique` of elements_init. Errors: as
  * rmw_input.find. */

@@ -110,7 +110,7 @@ static bool has_condition(const struct key_watch *watch, enum event_condition co
 }
 
 static struct key_facts facts_of(const struct key_watch *watch, size_t index) {
-    const struct rmw_place *place =
+    const struct rmw_key *place =
         watch->find == NULL ? NULL : watch->find(watch->arg, key_at(watch, index));
     if (place == NULL || (place->value == NULL && !value_collects(place->elements))) {
         return (struct key_facts){0};

@@ -30,7 +30,7 @@ struct key_watch {
     size_t argc;
     /* What a key holds right now; NULL: nothing. The function is NULL if that cannot be known, as
      * of a plain SET: then the reply alone decides, and there is no `new`, `del` or `keymiss`. */
-    const struct rmw_place *(*find)(void *arg, const struct resp_slice *key);
+    const struct rmw_key *(*find)(void *arg, const struct resp_slice *key);
     void *arg;
 
     struct command_keys keys; /* the rest is private */

@@ -116,7 +116,7 @@ static enum rd_err ask(struct scripted *scripted, const struct resp_slice *argv,
     return err;
 }
 
-static bool is_listed(const struct key_listing *listing, const struct rmw_place *place) {
+static bool is_listed(const struct key_listing *listing, const struct rmw_key *place) {
     if (place->value == NULL && !value_collects(place->elements)) {
         return false;
     }
@@ -136,7 +136,7 @@ static enum rd_err write_told(const struct run *run, const struct key_listing *l
     while (err == RD_OK && client_reply_take_key(facts, &at, &name) == RD_OK) {
         buf_truncate(&stored, 0);
         err = database_append_key(&stored, listing->database, name);
-        const struct rmw_place *place = find(run, resp_slice_of(&stored));
+        const struct rmw_key *place = find(run, resp_slice_of(&stored));
         if (place == NULL || (!listing->whole && is_listed(listing, place))) {
             resp_write_bulk(w, name.data, name.len);
         }
@@ -151,7 +151,7 @@ static enum rd_err write_places(struct run *run, const struct key_listing *listi
     const struct resp_slice pattern = listing->pattern;
     const struct found_places *found = &run->scripted->found;
     for (size_t i = 0; i < run->count + found->count && run->work <= TRANSACTION_MOST_WORK; i++) {
-        const struct rmw_place *place =
+        const struct rmw_key *place =
             i < run->count ? &run->places[i] : found->items[i - run->count];
         const struct resp_slice name = database_shown(place->key);
         const size_t allowed = (size_t)(TRANSACTION_MOST_WORK - run->work) / STEP_WORK_BYTES;

@@ -10,7 +10,7 @@
 #include "resp/slice.h"
 
 struct command;
-struct rmw_place;
+struct rmw_key;
 struct run;
 
 /* Which keys are asked for. */
@@ -36,7 +36,7 @@ enum rd_err key_listing_read(const struct command *row, const struct resp_slice 
                              struct key_listing *out);
 
 /* The place that an order has for a stored key, or NULL. */
-typedef const struct rmw_place *key_listing_find(const struct run *run, struct resp_slice key);
+typedef const struct rmw_key *key_listing_find(const struct run *run, struct resp_slice key);
 
 /* Runs such a command in an order with scripts, and appends its reply. Keys that the order has are
  * listed as it has left them so far. Errors as of run->command. */

@@ -27,7 +27,7 @@
 struct command;
 struct command_table;
 struct script_engine;
-struct shelf;
+struct script_cache;
 struct value_op;
 
 #define TRANSACTION_MOST_COMMANDS (1U << 17)
@@ -93,7 +93,7 @@ enum rd_err transaction_watch(struct transaction *transaction, struct resp_slice
                               uint64_t version, uint64_t max_bytes);
 
 /* The same for keys that can change and keep their version. An absent one may come and go: `since`
- * is its history, as of an rmw_place. The elements of a collection may expire: `since` is the wall
+ * is its history, as of an rmw_key. The elements of a collection may expire: `since` is the wall
  * time in ms. */
 enum rd_err transaction_watch_since(struct transaction *transaction, struct resp_slice key,
                                     uint64_t version, uint64_t since, uint64_t max_bytes);
@@ -205,7 +205,7 @@ struct transaction_tools {
     const struct transaction_acl *acl; /* NULL: scripts with rights are refused */
     uint32_t databases;                /* that scripts can select */
 
-    struct shelf *texts; /* of the scripts that orders have given; NULL: none are kept */
+    struct script_cache *texts; /* of the scripts that orders have given; NULL: none are kept */
 
     /* What PUBLISH replies; NULL: 0. */
     uint64_t (*receivers)(void *arg, const struct message *message);

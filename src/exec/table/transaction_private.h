@@ -56,7 +56,7 @@ struct scripted {
 struct run {
     const struct transaction_tools *tools;
     uint64_t now_ms;
-    struct rmw_place *places; /* by key */
+    struct rmw_key *places; /* by key */
     size_t count;
     const struct rmw_input *in;
     struct resp_slice order;

@@ -25,7 +25,7 @@
 #define MOST_MISSES 1024
 #define MOST_MISSES_IN_JOB 65536
 
-static struct rmw_place *find_place(const struct run *run, const struct resp_slice *key) {
+static struct rmw_key *find_place(const struct run *run, const struct resp_slice *key) {
     size_t low = 0, high = run->count;
     while (low < high) {
         size_t middle = (low + high) / 2;
@@ -83,7 +83,7 @@ static enum rd_err append_number(struct buf *reply, char marker, uint64_t number
 
 /* Runs a command's function on one place (NULL: it has no key); the reply is in run->one. */
 static enum rd_err apply(struct run *run, const struct command *row, const struct resp_slice *argv,
-                         size_t argc, struct rmw_place *place) {
+                         size_t argc, struct rmw_key *place) {
     struct value_op op = {.argv = argv,
                           .argc = argc,
                           .name = row->name,
@@ -140,7 +140,7 @@ static enum rd_err apply_to_each(struct run *run, const struct command *row,
     for (size_t i = 0; i < keys.count && err == RD_OK; i++) {
         const struct resp_slice *key = &argv[command_key(&keys, i)];
         const struct resp_slice one[] = {argv[0], key[0], keys.step > 1 ? key[1] : key[0]};
-        struct rmw_place *place = find_place(run, key);
+        struct rmw_key *place = find_place(run, key);
         err = place == NULL ? RD_EREFUSED : apply(run, row, one, 1 + keys.step, place);
         if (err == RD_OK && row->joint == VALUE_LISTED) {
             err = buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
@@ -160,7 +160,7 @@ static enum rd_err apply_to_each(struct run *run, const struct command *row,
 static enum rd_err apply_to_all(struct run *run, const struct command *row,
                                 const struct resp_slice *argv, size_t argc) {
     struct command_keys keys = command_keys(row, argv, argc);
-    struct rmw_place **places = calloc(keys.count + 1, sizeof *places);
+    struct rmw_key **places = calloc(keys.count + 1, sizeof *places);
     const uint64_t allowed =
         run->work < TRANSACTION_MOST_WORK ? TRANSACTION_MOST_WORK - run->work : 0;
     uint64_t work_left = allowed;
@@ -215,7 +215,7 @@ static enum rd_err run_unwatched(struct run *run, const struct resp_slice *argv,
     if (row->joint != VALUE_ALONE) {
         return apply_to_each(run, row, argv, argc);
     }
-    struct rmw_place *place = NULL;
+    struct rmw_key *place = NULL;
     if (row->first_key != 0 && (place = find_place(run, &argv[row->first_key])) == NULL) {
         return RD_EREFUSED;
     }
@@ -226,7 +226,7 @@ static enum rd_err run_unwatched(struct run *run, const struct resp_slice *argv,
     return err != RD_OK ? err : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
 }
 
-static const struct rmw_place *find_watched(void *run, const struct resp_slice *key) {
+static const struct rmw_key *find_watched(void *run, const struct resp_slice *key) {
     return find_place(run, key);
 }
 
@@ -275,7 +275,7 @@ static enum rd_err take_count(struct run *run, uint64_t *out) {
 
 /* `noted`: a version, and perhaps a history or a time (transaction.h). Of a key that has been
  * forgotten nobody can tell whether it was written in between. */
-static bool is_as_watched(const struct rmw_place *place, struct resp_slice noted) {
+static bool is_as_watched(const struct rmw_key *place, struct resp_slice noted) {
     if (bytes_get_u64(noted.data) != place->version) {
         return false;
     }
@@ -299,7 +299,7 @@ static enum rd_err check_watched(struct run *run, bool *same) {
         if (err != RD_OK) {
             return err;
         }
-        const struct rmw_place *place = argc == 2 ? find_place(run, &pair[0]) : NULL;
+        const struct rmw_key *place = argc == 2 ? find_place(run, &pair[0]) : NULL;
         if (place == NULL ||
             (pair[1].len != sizeof(uint64_t) && pair[1].len != 2 * sizeof(uint64_t))) {
             err = RD_EREFUSED;
@@ -467,20 +467,20 @@ static bool is_transaction(unsigned first) {
 static enum rd_err run_transaction(const struct transaction_tools *tools,
                                    const struct rmw_input *in, struct rmw_output *out,
                                    struct buf *events) {
-    const struct blob *order = in->order;
+    const struct blob *order = in->payload;
     const unsigned first = first_byte(order), task = (first & ~3u) - TRANSACTION_SCRIPTED_MARK;
     struct run run = {.tools = tools,
                       .in = in,
                       .events = events,
                       .now_ms = in->now_ms,
-                      .places = in->places,
-                      .count = in->place_count,
+                      .places = in->keys,
+                      .count = in->key_count,
                       .order = {order->bytes, order->len},
                       .at = 1,
                       .proto = (int)(first & 3u),
                       .reply = &out->reply};
-    for (size_t i = 0; i < in->place_count; i++) {
-        (void)take_effort(&run, in->places[i].elements, 0); /* that of earlier commands */
+    for (size_t i = 0; i < in->key_count; i++) {
+        (void)take_effort(&run, in->keys[i].elements, 0); /* that of earlier commands */
     }
     enum rd_err err = has_scripts(first) ? run_scripts(&run, (enum transaction_task)task, in, out)
                                          : run_all(&run);
@@ -500,16 +500,17 @@ static enum rd_err run_transaction(const struct transaction_tools *tools,
 enum rd_err transaction_run(const struct transaction_tools *tools, const struct rmw_input *in,
                             struct rmw_output *out) {
     if (in->is_large) { /* a script needs its texts first */
-        const unsigned first = first_byte(in->order);
+        const unsigned first = first_byte(in->payload);
         out->has_script = has_scripts(first);
         out->wants_job =
             !out->has_script || (first & ~3u) == TRANSACTION_SCRIPTED_MARK + TRANSACTION_JOB;
         return RD_EAGAIN;
     }
-    const bool wants_events = in->order->len > 0 && (in->order->bytes[0] & KEY_EVENTS_WANTED) != 0;
+    const bool wants_events =
+        in->payload->len > 0 && (in->payload->bytes[0] & KEY_EVENTS_WANTED) != 0;
     struct buf found = {0};
     struct buf *events = wants_events ? &found : NULL;
-    enum rd_err err = is_transaction(first_byte(in->order))
+    enum rd_err err = is_transaction(first_byte(in->payload))
                           ? run_transaction(tools, in, out, events)
                           : value_compute(tools, in, out, events);
     if (wants_events) {

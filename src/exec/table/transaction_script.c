@@ -16,7 +16,7 @@
 
 #include "base/text.h"
 #include "exec/lua/script.h"
-#include "exec/lua/shelf.h"
+#include "exec/lua/script_cache.h"
 #include "exec/table/command_table.h"
 #include "exec/table/key_listing.h"
 #include "exec/table/key_names.h"
@@ -34,23 +34,23 @@
 
 static int compare_with_place(const void *key, const void *place) {
     return resp_slice_compare(*(const struct resp_slice *)key,
-                              ((const struct rmw_place *)place)->key);
+                              ((const struct rmw_key *)place)->key);
 }
 
 /* The place of a key that the order names, or NULL. */
-static const struct rmw_place *named_place(const struct run *run, struct resp_slice key) {
+static const struct rmw_key *named_place(const struct run *run, struct resp_slice key) {
     return run->count == 0
                ? NULL
                : bsearch(&key, run->places, run->count, sizeof *run->places, compare_with_place);
 }
 
-static const struct rmw_place *any_place(const struct run *run, struct resp_slice key) {
-    const struct rmw_place *named = named_place(run, key);
+static const struct rmw_key *any_place(const struct run *run, struct resp_slice key) {
+    const struct rmw_key *named = named_place(run, key);
     return named != NULL ? named : found_places_get(&run->scripted->found, key);
 }
 
 /* The place of any key that the scripts have named, or NULL. */
-static struct rmw_place *first_place(const struct run *run) {
+static struct rmw_key *first_place(const struct run *run) {
     const struct found_places *found = &run->scripted->found;
     if (run->count > 0 && !run->scripted->is_keyless) {
         return run->places;
@@ -93,8 +93,8 @@ static enum rd_err need_places(struct run *run, const struct command_keys *keys,
                                const struct resp_slice *argv, struct buf *reply) {
     for (size_t i = 0; i < keys->count; i++) {
         struct resp_slice key = argv[command_key(keys, i)];
-        const struct rmw_place *place = any_place(run, key);
-        const struct rmw_place *first = first_place(run);
+        const struct rmw_key *place = any_place(run, key);
+        const struct rmw_key *first = first_place(run);
         const bool is_new = place == NULL || (run->scripted->is_keyless && place == run->places);
         if (is_new && first != NULL && !are_of_one_slot(run, key, first->key)) {
             return buf_append(reply, OTHER_SLOT, strlen(OTHER_SLOT));
@@ -122,7 +122,7 @@ static enum rd_err find_for_sort(struct sort_op *sort, const struct sort_lookup 
     if (err != RD_OK) {
         return err;
     }
-    const struct rmw_place *place = any_place(run, lookup->key);
+    const struct rmw_key *place = any_place(run, lookup->key);
     *value = sort_value_of(lookup, place->value, place->elements);
     sort->incomplete |= found_places_have_guesses(&run->scripted->found);
     return transaction_check_limits(run);
@@ -196,7 +196,7 @@ static enum rd_err publish(struct run *run, const struct resp_slice *argv, size_
 static enum rd_err keep_arguments(struct run *run, const struct command *row,
                                   const struct resp_slice **argv, size_t argc,
                                   struct resp_slice **kept) {
-    struct rmw_place *first = first_place(run);
+    struct rmw_key *first = first_place(run);
     bool strings = (row->acl & (COMMAND_ACL_STRING | COMMAND_ACL_BITMAP)) != 0;
     if ((row->flags & COMMAND_WRITE) == 0 || strings || first == NULL || first->elements == NULL) {
         return RD_OK;
@@ -397,7 +397,7 @@ static enum rd_err keep_text(const struct run *run, struct resp_slice body) {
     if (run->scripted->gives_texts && run->tools->texts != NULL) {
         char name[SCRIPT_SHA_HEX + 1];
         script_name(body, name);
-        (void)shelf_put(run->tools->texts, name, body); /* else it is asked for again */
+        (void)script_cache_put(run->tools->texts, name, body); /* else it is asked for again */
     }
     /* No EVALSHA can name the text of the last command, and most orders have only one. */
     return run->at < run->order.len ? note_text(run->scripted, body) : RD_OK;
@@ -410,7 +410,7 @@ static bool find_named(const struct run *run, struct resp_slice *given) {
         return find_text(scripted, given);
     }
     const struct blob *body =
-        run->tools->texts != NULL ? shelf_find(run->tools->texts, *given) : NULL;
+        run->tools->texts != NULL ? script_cache_find(run->tools->texts, *given) : NULL;
     if (body == NULL) {
         scripted->stop = SCRIPTED_NO_TEXT;
         return false;

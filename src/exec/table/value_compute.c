@@ -64,7 +64,7 @@ static inline enum rd_err unpack(const struct command_table *commands, const str
     return RD_OK;
 }
 
-static const struct rmw_place *only_key(void *place, const struct resp_slice *key) {
+static const struct rmw_key *only_key(void *place, const struct resp_slice *key) {
     (void)key;
     return place;
 }
@@ -73,12 +73,12 @@ enum rd_err value_compute(const struct transaction_tools *tools, const struct rm
                           struct rmw_output *out, struct buf *events) {
     struct unpacked command;
     enum rd_err err =
-        in->place_count == 1 ? unpack(tools->commands, in->order, &command) : RD_EREFUSED;
+        in->key_count == 1 ? unpack(tools->commands, in->payload, &command) : RD_EREFUSED;
     if (err != RD_OK) {
         return err;
     }
     const struct command *row = command.row;
-    struct rmw_place *place = in->places;
+    struct rmw_key *place = in->keys;
     struct key_watch watch = {.commands = tools->commands,
                               .row = row,
                               .argv = command.argv,
@@ -117,7 +117,7 @@ enum rd_err value_compute(const struct transaction_tools *tools, const struct rm
                   events);
     value_free_args(command.argv, command.room);
     if (out->only_reads && buf_len(&out->reply) > TRANSACTION_BRIEF_BYTES &&
-        (in->order->bytes[0] & TRANSACTION_BRIEFLY) != 0) {
+        (in->payload->bytes[0] & TRANSACTION_BRIEFLY) != 0) {
         buf_free(&out->reply);
         out->is_void = out->is_partial = true;
     }

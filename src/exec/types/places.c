@@ -6,7 +6,7 @@
 #include "exec/types/value_kind.h"
 
 bool place_is(struct value_op *op, size_t index, enum kind kind) {
-    const struct rmw_place *place = op->places[index];
+    const struct rmw_key *place = op->places[index];
     if (place->value != NULL ||
         (value_collects(place->elements) && place->elements->kind != kind)) {
         value_error(op, VALUE_WRONG_TYPE);
@@ -20,7 +20,7 @@ uint32_t place_count(const struct value_op *op, size_t index) {
     return elements != NULL ? elements_count(elements) : 0;
 }
 
-void place_note_change(struct rmw_place *place) {
+void place_note_change(struct rmw_key *place) {
     place->changed = true;
     place->use.used_ms = 0;
     if (!value_collects(place->elements)) { /* a new life has no expiry */
@@ -33,7 +33,7 @@ struct element place_member(struct resp_slice name, double score, uint8_t room[S
     return (struct element){.name = name, .value = {room, SCORE_BYTES}};
 }
 
-enum rd_err place_fill(struct rmw_place *place, enum kind kind, uint32_t count,
+enum rd_err place_fill(struct rmw_key *place, enum kind kind, uint32_t count,
                        elements_source_fn *source, void *arg) {
     if (place->value == NULL && !value_collects(place->elements) && count == 0) {
         return RD_OK;
@@ -56,7 +56,7 @@ static struct element stored_element(void *arg, uint32_t index) {
                                      : (struct element){.name = at->name, .value = at->value};
 }
 
-enum rd_err place_store(struct rmw_place *place, struct elements *from) {
+enum rd_err place_store(struct rmw_key *place, struct elements *from) {
     struct stored stored = {.kind = from->kind, .all = elements_list(from)};
     if (stored.all == NULL) {
         return RD_ENOMEM;

@@ -14,14 +14,14 @@ bool place_is(struct value_op *op, size_t index, enum kind kind);
 uint32_t place_count(const struct value_op *op, size_t index);
 
 /* Notes that the elements of a place were changed where they stand. */
-void place_note_change(struct rmw_place *place);
+void place_note_change(struct rmw_key *place);
 
 /* Makes the key hold copies of elements that elements_init has made, without an expiry, instead of
  * what it held; nothing, if there are none. Error: RD_ENOMEM. */
-enum rd_err place_store(struct rmw_place *place, struct elements *from);
+enum rd_err place_store(struct rmw_key *place, struct elements *from);
 
 /* The same with the `count` elements of a source (elements_fill.h). */
-enum rd_err place_fill(struct rmw_place *place, enum kind kind, uint32_t count,
+enum rd_err place_fill(struct rmw_key *place, enum kind kind, uint32_t count,
                        elements_source_fn *source, void *arg);
 
 /* A member of a sorted set as it is stored. Its value lies in `room`. */

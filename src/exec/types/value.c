@@ -94,8 +94,8 @@ struct blob *value_grown(struct value_op *op, size_t len) {
     return blob;
 }
 
-void value_put(struct rmw_place *place, struct blob *blob, uint64_t expires_ms) {
-    rmw_place_forget(place, blob);
+void value_put(struct rmw_key *place, struct blob *blob, uint64_t expires_ms) {
+    rmw_key_forget(place, blob);
     blob_unref(place->value);
     place->value = blob;
     place->expires_ms = blob != NULL ? expires_ms : 0;
@@ -207,13 +207,13 @@ enum rd_err value_run(value_fn *fn, struct value_op *op, int proto, struct buf *
     return op->err;
 }
 
-void value_apply(const struct value_op *op, struct rmw_place *place) {
+void value_apply(const struct value_op *op, struct rmw_key *place) {
     if (op->change != RMW_KEEP) {
         const struct rmw_update update = {.change = op->change,
                                           .value = op->next,
                                           .expires_ms = op->next_expires_ms,
                                           .increment = op->increment};
-        rmw_place_change(place, &update, op->now_ms);
+        rmw_key_change(place, &update, op->now_ms);
     }
 }
 

@@ -44,7 +44,7 @@ struct value_op {
     const struct bloom_settings *bloom; /* of a new filter; NULL or zeroed: Redis's defaults */
     bool checking; /* there is no value yet: only the arguments are to be looked at */
 
-    struct rmw_place **
+    struct rmw_key **
         places; /* VALUE_PLACES: of its keys, in their order; changed with value_put. Nothing of what follows is set then */
     size_t place_count;
     uint64_t *work_left; /* VALUE_PLACES: bytes, see value_may_work; NULL: there is no limit */
@@ -106,7 +106,7 @@ void value_set_bytes(struct value_op *op, const void *bytes, size_t len);
 struct blob *value_grown(struct value_op *op, size_t len);
 
 /* VALUE_PLACES: makes a key hold `blob` (a reference is taken over; NULL: nothing) until `expires_ms`. */
-void value_put(struct rmw_place *place, struct blob *blob, uint64_t expires_ms);
+void value_put(struct rmw_key *place, struct blob *blob, uint64_t expires_ms);
 
 /* Before a function goes over many more bytes than its command and its reply have: takes them from
  * *op->work_left. False, and op->err is RD_ETOOLARGE, if so many are not left. False too if it has
@@ -139,7 +139,7 @@ const char *value_encoding(const void *bytes, size_t len);
 enum rd_err value_run(value_fn *fn, struct value_op *op, int proto, struct buf *out);
 
 /* After a value_run without an error: applies its change, if any, to the key. Takes over op->next. */
-void value_apply(const struct value_op *op, struct rmw_place *place);
+void value_apply(const struct value_op *op, struct rmw_key *place);
 
 /* Packs a command as the order of a read-modify-write. Errors: RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err value_pack(const struct resp_slice *argv, size_t argc, int proto, struct blob **out);

@@ -91,7 +91,7 @@ enum rd_err value_copy_elements(const struct elements *from, struct elements *to
     return elements_error(from) != RD_OK ? elements_error(from) : err;
 }
 
-enum rd_err value_copy_place(const struct rmw_place *from, struct rmw_place *to) {
+enum rd_err value_copy_place(const struct rmw_key *from, struct rmw_key *to) {
     if (!value_collects(from->elements)) {
         value_clear_place(to);
         value_put(to, from->value != NULL ? blob_ref(from->value) : NULL, from->expires_ms);
@@ -109,7 +109,7 @@ enum rd_err value_copy_place(const struct rmw_place *from, struct rmw_place *to)
     return elements_error(to->elements);
 }
 
-void value_clear_place(struct rmw_place *place) {
+void value_clear_place(struct rmw_key *place) {
     value_put(place, NULL, 0);
     if (place->elements != NULL)
         elements_clear(place->elements);

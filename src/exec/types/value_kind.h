@@ -29,9 +29,9 @@ value_fn value_wrong_type;
 enum rd_err value_copy_elements(const struct elements *from, struct elements *to);
 
 /* Makes one place hold what another holds, instead of what it held. Error: RD_ENOMEM. */
-enum rd_err value_copy_place(const struct rmw_place *from, struct rmw_place *to);
+enum rd_err value_copy_place(const struct rmw_key *from, struct rmw_key *to);
 
 /* Makes a place hold nothing. */
-void value_clear_place(struct rmw_place *place);
+void value_clear_place(struct rmw_key *place);
 
 #endif

@@ -4,7 +4,7 @@
 #include "server/clock.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/vitals.h"
+#include "server/telemetry.h"
 
 /* The time that the call took. Mostly it is known from when the node's answer came. Only what may
  * have been busy by itself for long (LCS) is worth a look at the clock; it is the driver's, so that
@@ -52,8 +52,8 @@ void call_count(struct call *call) {
     stats->calls++;
     stats->usec += took_us;
     stats->failed += call->failed;
-    vitals_command(clients->server->vitals, ordinal, (call->row->flags & COMMAND_FAST) != 0,
-                   took_us);
+    telemetry_command(clients->server->telemetry, ordinal, (call->row->flags & COMMAND_FAST) != 0,
+                      took_us);
     if (took_us >= (uint64_t)clients->server->config->slowlog_log_slower_than_us) { /* -1: never */
         log_slow(call, took_us);
     }

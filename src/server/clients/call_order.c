@@ -201,12 +201,12 @@ static bool is_whole(const struct call *call, const struct command_keys *keys) {
 /* A script that lists keys must not see what later ones write in other slots. */
 static enum sort sort_of_script(const struct call *call, uint32_t slot) {
     const enum command_route route = call->row->route;
-    bool may_list =
-        slot == ALL_SLOTS || route == ROUTE_FCALL ||
-        (route == ROUTE_EVAL ? shelf_text_may_list(call->argv[1])
-                             : shelf_may_list(&call_server(call)->shelf, call->argv[1]));
+    bool may_list = slot == ALL_SLOTS || route == ROUTE_FCALL ||
+                    (route == ROUTE_EVAL
+                         ? script_cache_text_may_list(call->argv[1])
+                         : script_cache_may_list(&call_server(call)->script_cache, call->argv[1]));
     for (size_t i = 2; i < call->argc && !may_list; i++) {
-        may_list = shelf_is_listing(call->argv[i]);
+        may_list = script_cache_is_listing(call->argv[i]);
     }
     return may_list ? SORT_EXCLUSIVE : SORT_SCRIPT;
 }

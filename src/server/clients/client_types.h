@@ -40,7 +40,7 @@ struct event;
 struct observer_hooks;
 struct server;
 struct slowlog_copy;
-struct store_feed;
+struct backup_stream;
 struct tls;
 struct tls_context;
 struct topology;
@@ -214,7 +214,7 @@ struct client {
     struct client *next_monitor;
 
     /* DYNCLUSTER BACKUP. */
-    struct store_feed *backup; /* owned, and freed by `end_backup`; NULL: none is running */
+    struct backup_stream *backup; /* owned, and freed by `end_backup`; NULL: none is running */
     void (*end_backup)(struct client *client);
 
     /* Input. */

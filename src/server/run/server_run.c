@@ -44,7 +44,7 @@
 #include "server/run/settings.h"
 #include "server/run/user_setup.h"
 #include "server/script_clock.h"
-#include "server/vitals.h"
+#include "server/telemetry.h"
 #include "server/web/web.h"
 #include "server/workers/background_worker.h"
 #include "store/directory/aside.h"
@@ -91,7 +91,7 @@ static void before_sleep(void *arg) {
 
 static void on_commit(void *arg, uint64_t took_us) {
     const struct clients *clients = arg;
-    vitals_spike(clients->server->vitals, SPIKE_COMMIT, took_us);
+    telemetry_spike(clients->server->telemetry, SPIKE_COMMIT, took_us);
 }
 
 static void on_level(void *arg, enum level level) {
@@ -470,7 +470,7 @@ enum rd_err server_new(struct config **config, const char *executable, struct se
         err = heap_new(server->base, &server->heap);
     }
     if (err == RD_OK) {
-        err = vitals_new(server, command_total(command_rows()), &server->vitals);
+        err = telemetry_new(server, command_total(command_rows()), &server->telemetry);
     }
     if (err == RD_OK) {
         err = script_engine_new(script_clock_read_us, &server->scripts);
@@ -503,7 +503,7 @@ enum rd_err server_new(struct config **config, const char *executable, struct se
         return err;
     }
     settings_follow(server);
-    vitals_ready(server->vitals);
+    telemetry_ready(server->telemetry);
     *config = NULL;
     *out = server;
     return RD_OK;
@@ -521,10 +521,10 @@ void server_free(struct server **server) {
     subscriber_counts_clear(&s->job_receivers);
     clients_free(&s->clients); /* first: the calls that end with them use what follows */
     heap_free(&s->heap);
-    vitals_free(&s->vitals);
+    telemetry_free(&s->telemetry);
     script_engine_free(s->scripts);
-    shelf_clear(&s->shelf);
-    shelf_clear(&s->sent_texts);
+    script_cache_clear(&s->script_cache);
+    script_cache_clear(&s->sent_texts);
     script_copies_free(s->script_copies);
     expiry_free(&s->expiry);
     buf_free(&s->doors);

@@ -70,7 +70,7 @@ void survey_free(struct survey *survey) {
 }
 
 bool survey_command(const struct server *server, size_t ordinal, struct latency_counts *out) {
-    const struct histogram *times = server->vitals->commands[ordinal];
+    const struct histogram *times = server->telemetry->commands[ordinal];
     uint64_t counted = 0;
     if (times == NULL) {
         return false;

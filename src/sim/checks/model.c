@@ -66,7 +66,7 @@ static bool has_expired(const struct element *record, uint64_t *expired) {
 }
 
 /* Fills a place that has empty elements. These borrow from `state`. */
-static void load(const struct blob *state, uint64_t *expired, struct rmw_place *place) {
+static void load(const struct blob *state, uint64_t *expired, struct rmw_key *place) {
     struct element key, element;
     size_t at = 0;
     if (!next_record(state, &at, &key)) {
@@ -90,7 +90,7 @@ static void load(const struct blob *state, uint64_t *expired, struct rmw_place *
 }
 
 /* Returns the state of the place: a new blob, or NULL. */
-static struct blob *save(const struct rmw_place *place) {
+static struct blob *save(const struct rmw_key *place) {
     const uint32_t count = elements_count(place->elements);
     if (place->value == NULL && count == 0) {
         return NULL;
@@ -112,17 +112,17 @@ static struct blob *save(const struct rmw_place *place) {
 
 struct blob *model_run(struct commands *commands, const struct op *op, struct model_key *keys,
                        size_t count, uint64_t expired, uint64_t *input_digest) {
-    struct rmw_place *places = mem_zero(count * sizeof *places);
+    struct rmw_key *places = mem_zero(count * sizeof *places);
     struct elements *elements = mem_zero(count * sizeof *elements);
     for (size_t i = 0; i < count; i++) {
         elements_init(&elements[i], KIND_STRING, op->tag);
         elements[i].writer = 1;
         elements[i].alone = true;
-        places[i] = (struct rmw_place){.key = keys[i].name, .elements = &elements[i]};
+        places[i] = (struct rmw_key){.key = keys[i].name, .elements = &elements[i]};
         load(keys[i].state, &expired, &places[i]);
     }
     const struct rmw_input input = {
-        .order = op->order, .now_ms = NOW_MS, .places = places, .place_count = count};
+        .payload = op->order, .now_ms = NOW_MS, .keys = places, .key_count = count};
     *input_digest = commands_input_digest(&input);
     struct blob *reply = commands_run(commands, op, &input);
     for (size_t i = 0; i < count; i++) {

@@ -228,8 +228,8 @@ static uint64_t digest_key(uint64_t digest, const struct blob *value,
 
 uint64_t commands_input_digest(const struct rmw_input *in) {
     uint64_t digest = 0;
-    for (size_t i = 0; i < in->place_count; i++) {
-        digest = digest_key(digest, in->places[i].value, in->places[i].elements);
+    for (size_t i = 0; i < in->key_count; i++) {
+        digest = digest_key(digest, in->keys[i].value, in->keys[i].elements);
     }
     return digest;
 }
@@ -259,7 +259,7 @@ enum rd_err commands_compute(struct commands *commands, const struct history *hi
                              struct rmw_output *out) {
     const struct transaction_tools tools = tools_of(commands);
     struct op *op =
-        history_op(history, bytes_get_u64(in->order->bytes + in->order->len - TAG_BYTES));
+        history_op(history, bytes_get_u64(in->payload->bytes + in->payload->len - TAG_BYTES));
     struct rmw_input untagged = *in;
     struct computation computation = {.node = node,
                                       .at_us = now_us,
@@ -272,7 +272,7 @@ enum rd_err commands_compute(struct commands *commands, const struct history *hi
         out->has_script = out->wants_job = true;
         return RD_EAGAIN;
     }
-    untagged.order = op->order;
+    untagged.payload = op->order;
     const enum rd_err err = transaction_run(&tools, &untagged, out);
     out->busy_us = op->computes_us;
     if (err != RD_OK || op->computation_fails != RD_OK) {

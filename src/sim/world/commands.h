@@ -40,7 +40,7 @@ void commands_prepare(const struct commands *commands, struct op *op);
 /* The same, but as a transaction whatever the command is: for commands_run. */
 void commands_prepare_transaction(const struct commands *commands, struct op *op);
 
-/* Computes such an op on in->places, outside any world. Returns its reply, a new blob. */
+/* Computes such an op on in->keys, outside any world. Returns its reply, a new blob. */
 struct blob *commands_run(struct commands *commands, const struct op *op,
                           const struct rmw_input *in);
 

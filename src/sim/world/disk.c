@@ -82,7 +82,7 @@ void disk_commit(struct disk *disk, uint64_t token, uint64_t now_us) {
              disk->conf->commit_mean_us);
 }
 
-void disk_scan(struct disk *disk, const struct store_scan_order *order, uint64_t now_us) {
+void disk_scan(struct disk *disk, const struct store_scan_args *order, uint64_t now_us) {
     port_scan(disk->store, order);
     schedule(disk, DISK_REST, now_us, disk->conf->get_min_us, disk->conf->get_mean_us);
 }

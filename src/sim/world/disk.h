@@ -84,7 +84,7 @@ void disk_put(struct disk *disk, const struct effect *effect);
 void disk_commit(struct disk *disk, uint64_t token, uint64_t now_us);
 
 /* Carries out an EFF_STORE_SCAN. */
-void disk_scan(struct disk *disk, const struct store_scan_order *order, uint64_t now_us);
+void disk_scan(struct disk *disk, const struct store_scan_args *order, uint64_t now_us);
 
 /* Handles a DISK_FINISHED event of the process that uses the disk. Free with disk_completion_free. */
 struct disk_completion disk_arrive(struct disk *disk, enum disk_lane lane);

@@ -18,7 +18,7 @@
 #include "base/hash.h"
 #include "replication/core/background.h"
 #include "replication/node_testing.h"
-#include "replication/values/cargo.h"
+#include "replication/values/deadline_extension.h"
 #include "replication/values/ring/preflist.h"
 #include "replication/values/ring/region.h"
 #include "sim/world/mem.h"
@@ -542,10 +542,10 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
         struct machine *machine = &world->machines[i];
         machine->told_until_us = most(machine->told_until_us, world->now_us + busy_us);
     }
-    if (arrival->frame->len >= CARGO_LEAST_BYTES) { /* a large frame moves deadlines, too */
+    if (arrival->frame->len >= EXTENSION_LEAST_BYTES) { /* a large frame moves deadlines, too */
         world->slow_until_us =
             most(world->slow_until_us,
-                 world->now_us + arrival->frame->len * UINT64_C(1000000) / CARGO_BYTES_PER_S);
+                 world->now_us + arrival->frame->len * UINT64_C(1000000) / EXTENSION_BYTES_PER_S);
     }
     machine_step(world, i, &event);
     resp_command_free(&reader);

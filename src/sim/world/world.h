@@ -96,7 +96,8 @@ void world_set_job_us(struct world *world, uint64_t job_us);
 /* The machine's parts, for faults and checkers; borrowed. */
 struct disk *world_disk(struct world *world, uint32_t node);
 
-/* Each sync of that disk takes `us` more from now on; with `appendfsync always` each commit does. */
+/* Each sync of that disk takes `us` more from now on; with `appendfsync always` each commit
+ * does. */
 void world_slow_syncs(struct world *world, uint32_t node, uint64_t us);
 struct clock *world_clock(struct world *world, uint32_t node);
 struct network *world_network(struct world *world);

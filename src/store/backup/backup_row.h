@@ -31,7 +31,7 @@ int backup_row_compare(const struct block_row *a, const struct block_row *b);
 
 /* Which of the BACKUP_LEAVES an object at this place belongs to. */
 static inline size_t backup_leaf_of(uint64_t place) {
-    return (size_t)(place / ((UINT64_C(1) << KEY_PLACE_BITS) / STORE_LEAVES_PER_SLOT));
+    return (size_t)(place / ((UINT64_C(1) << KEY_POSITION_BITS) / STORE_LEAVES_PER_SLOT));
 }
 
 /* True if a backup of this set of leaves reads the row. It reads all hints and meta rows, and

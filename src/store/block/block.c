@@ -105,7 +105,7 @@ enum rd_err block_next(struct block_reader *reader, struct block_row *out) {
     }
     uint64_t place = bytes_get_u64(at + 4);
     *out = (struct block_row){
-        .at = {.space = reader->space, .slot = key_place_slot(place), .key_len = at[1]},
+        .at = {.space = reader->space, .slot = key_position_slot(place), .key_len = at[1]},
         .place = place,
         .value_len = (size_t)at[2] << 8 | at[3],
         .live = (at[0] & IS_LIVE) != 0,
@@ -167,7 +167,7 @@ enum rd_err block_find(struct block_reader reader, const struct store_key *at, u
         }
     }
     if (err == RD_ENOTFOUND || (err == RD_OK && out->place > place)) {
-        return others < KEY_PLACE_MOST ? RD_ENOTFOUND : RD_ECROWDED;
+        return others < KEY_POSITION_MOST ? RD_ENOTFOUND : RD_ECROWDED;
     }
     return err;
 }

@@ -60,7 +60,7 @@ bool block_sole_row(struct block_reader start, size_t bytes, struct block_row *o
 /* True if block_next would read all that is left without an error. */
 bool block_is_whole(struct block_reader reader);
 
-/* The row at `at`, whose row_place is `place`. Errors as block_next; RD_ECROWDED: it is not there, and KEY_PLACE_MOST others or more are at its place. */
+/* The row at `at`, whose row_place is `place`. Errors as block_next; RD_ECROWDED: it is not there, and KEY_POSITION_MOST others or more are at its place. */
 enum rd_err block_find(struct block_reader reader, const struct store_key *at, uint64_t place,
                        struct block_row *out);
 

@@ -98,7 +98,7 @@ void engine_note_lost(struct store_blocks *engine) {
 void engine_look(struct store *store, const struct store_key *at, uint64_t hash, uint64_t *digest,
                  bool *live) {
     struct store_blocks *engine = (struct store_blocks *)store;
-    uint64_t place = key_place_of(at->slot, hash);
+    uint64_t place = key_position_of(at->slot, hash);
     const struct mem_row *known = engine_find(engine, at, place);
     struct row_value row = {0};
     if (known != NULL) {

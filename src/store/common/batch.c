@@ -21,8 +21,9 @@
 static uint32_t *place_of(const struct batch *batch, const struct store_key *at, uint64_t hash) {
     size_t mask = 2 * batch->cap - 1;
     uint64_t wanted = hash & ~batch->ignored;
-    for (size_t i = hash_spread(key_place_of(at->slot, wanted), hash_factor(batch->secret)) & mask;;
-         i = (i + 1) & mask) {
+    for (size_t i =
+             hash_spread(key_position_of(at->slot, wanted), hash_factor(batch->secret)) & mask;
+         ; i = (i + 1) & mask) {
         uint32_t place = batch->places[i];
         const struct batch_row *row = place == 0 ? NULL : &batch->rows[place - 1];
         if (row == NULL || ((row->hash & ~batch->ignored) == wanted && row_same(&row->at, at))) {

@@ -27,7 +27,7 @@ struct batch_row {
 
 /* row_place of it. */
 static inline uint64_t batch_place(const struct batch_row *row) {
-    return key_place_of(row->at.slot, row->hash);
+    return key_position_of(row->at.slot, row->hash);
 }
 
 /* A zeroed batch is an empty one. */

@@ -93,7 +93,7 @@ static uint64_t entry_bytes(const struct cache_entry *entry) {
 
 static bool same(const struct cache_entry *entry, const struct store_key *at) {
     struct store_key own = {.space = (enum store_space)entry->space,
-                            .slot = key_place_slot(entry->node.hash),
+                            .slot = key_position_slot(entry->node.hash),
                             .key = entry->bytes,
                             .key_len = entry->key_len,
                             .sub = entry->bytes + entry->key_len,

@@ -29,7 +29,8 @@ int row_compare_hashed(const struct store_key *a, uint64_t hash_a, const struct 
     if (a->space != b->space) {
         return a->space < b->space ? -1 : 1;
     }
-    return row_compare_placed(a, key_place_of(a->slot, hash_a), b, key_place_of(b->slot, hash_b));
+    return row_compare_placed(a, key_position_of(a->slot, hash_a), b,
+                              key_position_of(b->slot, hash_b));
 }
 
 int row_compare(const struct store_key *a, const struct store_key *b) {
@@ -52,5 +53,5 @@ uint64_t row_hash(const struct store_key *at) {
 }
 
 uint64_t row_place(const struct store_key *at) {
-    return key_place_of(at->slot, row_hash(at));
+    return key_position_of(at->slot, row_hash(at));
 }

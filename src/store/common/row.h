@@ -40,11 +40,11 @@ uint64_t row_place(const struct store_key *at);
 
 /* The first place of a range, and the one behind its last. */
 static inline uint64_t store_range_first(const struct store_range *range) {
-    return range->first_place != 0 ? range->first_place : key_place_of(range->first_slot, 0);
+    return range->first_place != 0 ? range->first_place : key_position_of(range->first_slot, 0);
 }
 static inline uint64_t store_range_end(const struct store_range *range) {
     return range->end_place != 0 ? range->end_place
-                                 : key_place_of(range->last_slot, UINT64_MAX) + 1;
+                                 : key_position_of(range->last_slot, UINT64_MAX) + 1;
 }
 
 #endif

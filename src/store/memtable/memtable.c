@@ -275,7 +275,7 @@ const struct mem_row *memtable_find(const struct memtable *mem, const struct sto
 }
 
 bool memtable_is_crowded(const struct memtable *mem, uint64_t place) {
-    return hash_index_has(&mem->index, place, KEY_PLACE_MOST);
+    return hash_index_has(&mem->index, place, KEY_POSITION_MOST);
 }
 
 void memtable_fetch_bucket(const struct memtable *mem, uint64_t place) {
@@ -487,7 +487,7 @@ const struct mem_row *memtable_first(struct memtable *mem, enum store_space spac
 }
 
 const struct mem_row *memtable_from(struct memtable *mem, enum store_space space, uint64_t place) {
-    return mem_tree_from(tree_at(mem, list_of(space, key_place_slot(place))), place);
+    return mem_tree_from(tree_at(mem, list_of(space, key_position_slot(place))), place);
 }
 
 const struct mem_row *memtable_behind(struct memtable *mem, const struct store_key *at) {

@@ -46,7 +46,7 @@ struct mem_put {
 
 /* row_place of it. */
 static inline uint64_t mem_put_place(const struct mem_put *put) {
-    return key_place_of(put->at.slot, put->hash);
+    return key_position_of(put->at.slot, put->hash);
 }
 
 struct mem_chunk;
@@ -135,7 +135,7 @@ bool memtable_fetched(const struct memtable *mem, uint64_t place);
 const struct mem_row *memtable_find(const struct memtable *mem, const struct store_key *at,
                                     uint64_t place);
 
-/* Are there KEY_PLACE_MOST rows or more at this place? */
+/* Are there KEY_POSITION_MOST rows or more at this place? */
 bool memtable_is_crowded(const struct memtable *mem, uint64_t place);
 
 /* The first row of the index's bucket `i`; NULL: it has none. Faster than any other way to come by all rows: those of the buckets to come can be fetched ahead. */

@@ -15,7 +15,7 @@
 #include "store/sqlite_engine/sqlite_shown.h"
 #include "store/sqlite_engine/sqlite_synced.h"
 
-static_assert(DATABASE_SCRIPTS == 16383 && KEY_PLACE_BITS == 49, "the views have these numbers");
+static_assert(DATABASE_SCRIPTS == 16383 && KEY_POSITION_BITS == 49, "the views have these numbers");
 static_assert(KIND_HASH == 1 && KIND_SET == 2 && KIND_ZSET == 3 && KIND_LIST == 4 &&
                   KIND_STREAM == 6 && KIND_JSON == 8 && KIND_BLOOM == 9,
               "and these");
@@ -184,7 +184,7 @@ int rows_bind(sqlite3_stmt *stmt, const struct store_key *at) {
 static struct store_key address_in(sqlite3_stmt *stmt, enum store_space space) {
     struct resp_slice key = sqlite_file_column(stmt, NAME);
     struct resp_slice sub = sqlite_file_column(stmt, SUB);
-    uint16_t slot = key_place_slot((uint64_t)sqlite3_column_int64(stmt, PLACE));
+    uint16_t slot = key_position_slot((uint64_t)sqlite3_column_int64(stmt, PLACE));
     return (struct store_key){space, slot, key.data, key.len, sub.data, sub.len};
 }
 
@@ -238,7 +238,7 @@ enum rd_err rows_get(struct sqlite_rows *rows, const struct store_key *at, struc
         }
     }
     sqlite3_reset(stmt);
-    return err == RD_ENOTFOUND && others >= KEY_PLACE_MOST ? RD_ECROWDED : err;
+    return err == RD_ENOTFOUND && others >= KEY_POSITION_MOST ? RD_ECROWDED : err;
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */

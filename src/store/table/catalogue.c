@@ -130,7 +130,7 @@ bool catalogue_due(sqlite3_stmt *stmt, struct store_due *out) {
     *out = (struct store_due){
         .due_ms = (uint64_t)sqlite3_column_int64(stmt, 0),
         .at = {.space = STORE_OBJECTS,
-               .slot = key_place_slot(place),
+               .slot = key_position_slot(place),
                .key = sqlite3_column_blob(stmt, 2),
                .key_len = (size_t)sqlite3_column_bytes(stmt, 2),
                .sub = sqlite3_column_blob(stmt, 3),

@@ -168,8 +168,8 @@ static enum rd_err enter_block(struct run_scan *scan, unsigned i) {
         scan->failed.cursor = i;
         scan->failed.ref = ref;
         scan->failed.at = cursor->at;
-        scan->failed.first_slot = key_place_slot(ref->first);
-        scan->failed.last_slot = key_place_slot(last_of_block(cursor));
+        scan->failed.first_slot = key_position_slot(ref->first);
+        scan->failed.last_slot = key_position_slot(last_of_block(cursor));
         return err;
     }
     cursor->is_read = true;

@@ -242,10 +242,10 @@ enum rd_err table_get(struct table *table, const struct store_key *at, uint64_t 
 void table_slots_of(const struct block_map *map, struct block_position at, uint16_t *first,
                     uint16_t *last) {
     const struct block_ref *behind = block_map_at(map, block_map_next(map, at));
-    *first = key_place_slot(block_map_at(map, at)->first);
+    *first = key_position_slot(block_map_at(map, at)->first);
     *last = SLOT_COUNT - 1;
     if (behind != NULL) {
-        *last = key_place_slot(behind->first);
+        *last = key_position_slot(behind->first);
     }
 }
 

@@ -1,4 +1,4 @@
-/* A snapshot of the blocks engine: all its rows as of one moment, for a backup (feed.h).
+/* A snapshot of the blocks engine: all its rows as of one moment, for a backup (backup_stream.h).
  *
  * The moment is the freeze of a memtable, since the table that comes of its merge has exactly the
  * commits before it. The snapshot is a copy of that table's block addresses, and later merges do

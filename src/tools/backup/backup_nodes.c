@@ -240,7 +240,7 @@ static enum rd_err note_row(struct node_requests *requests, const struct block_r
 }
 
 /* Once a node has been sent or asked for, all its later versions come unasked
- * (store/backup/feed.h). */
+ * (store/backup/backup_stream.h). */
 static enum rd_err request(struct node_requests *requests, const struct node_link *link) {
     const struct node_entry *known = find(requests->known, link->name);
     if (known != NULL && known->checksum == link->checksum) {

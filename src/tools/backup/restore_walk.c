@@ -79,7 +79,7 @@ static enum rd_err gather(struct walk *walk, struct object *object) {
 
 static struct tree_reader reader_of(const struct walk *walk, struct backup *backup) {
     return (struct tree_reader){
-        .fetch = node_index_fetch, .arg = &backup->nodes, .slot = key_place_slot(walk->place)};
+        .fetch = node_index_fetch, .arg = &backup->nodes, .slot = key_position_slot(walk->place)};
 }
 
 /* The head that the others are joined into, or NULL. A join must be able to read all its nodes. */

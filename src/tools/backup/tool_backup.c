@@ -2,8 +2,8 @@
  *
  * 1. The newest backup there is checked, which gives its Merkle leaves.
  * 2. The node sends the rows of the leaves that differ, and what is written meanwhile
- *    (store/backup/feed.h); and of collections the nodes that are new (backup_nodes.h). They are
- *    sorted in a temporary file.
+ *    (store/backup/backup_stream.h); and of collections the nodes that are new (backup_nodes.h).
+ *    They are sorted in a temporary file.
  * 3. Those that differ from the newest backup are written to the file UNFINISHED.
  * 4. That is synced, read back and checked. Only then does it get its name.
  *

@@ -110,7 +110,7 @@ START_TEST(scans_page_by_page) {
     put(&f, "c", "3");
     disk_commit(&f.disk, 1, f.now_us);
     next(&f);
-    struct store_scan_order order = {
+    struct store_scan_args order = {
         .token = 2, .last_slot = 16383, .max_rows = 2, .max_bytes = 100};
     disk_scan(&f.disk, &order, f.now_us);
     struct disk_completion page = next(&f);
@@ -133,7 +133,7 @@ START_TEST(scans_page_by_page) {
     disk_completion_free(&page);
     blob_unref(order.after_key);
 
-    order = (struct store_scan_order){.token = 3, .due = true, .due_before_ms = 9, .max_rows = 1};
+    order = (struct store_scan_args){.token = 3, .due = true, .due_before_ms = 9, .max_rows = 1};
     disk_scan(&f.disk, &order, f.now_us);
     page = next(&f);
     ck_assert_uint_eq(page.count, 0);

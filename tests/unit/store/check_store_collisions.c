@@ -190,7 +190,7 @@ static void expect_missing(uint16_t slot, uint64_t hash, enum rd_err err) {
 /* Whoever asks for a row that is not there hears whether its place is full, be the others in memory or in the table. Also of place 0. _i: the engine. */
 START_TEST(a_full_place_is_told) {
     rig_open(&rig, (enum rig_engine)_i);
-    for (unsigned n = 0; n < KEY_PLACE_MOST; n++) {
+    for (unsigned n = 0; n < KEY_POSITION_MOST; n++) {
         expect_missing(0, 0, RD_ENOTFOUND);
         put_key(n, true);
         put_key(n, false);

@@ -12,7 +12,7 @@
 #include "replication/values/patch/row_patch.h"
 #include "replication/values/patch/tree_patch.h"
 #include "replication/version/bytes.h"
-#include "store/backup/feed.h"
+#include "store/backup/backup_stream.h"
 #include "store/common/disk.h"
 #include "store/tree_pieces.h"
 #include "tests/lib/run.h"
@@ -317,33 +317,33 @@ END_TEST
 
 /* ---- feeds ----------------------------------------------------------------------------------- */
 
-/* Adds the rows of a feed to `sorter`, and indexes all that it has. While the feed runs the tree
- * gets the members from `growing` on, unless that is 0. Returns the bytes of the rows. */
+/* Adds the rows of a stream to `sorter`, and indexes all that it has. While the stream runs the
+ * tree gets the members from `growing` on, unless that is 0. Returns the bytes of the rows. */
 static size_t back_up(struct row_sorter *sorter, struct node_index *index, unsigned growing) {
     struct node_requests requests = {.known = index};
-    struct feed_portion portion = {0};
-    struct store_feed *feed;
+    struct backup_portion portion = {0};
+    struct backup_stream *stream;
     struct resp_slice leaves;
     struct run_merge rows;
     size_t bytes = 0;
-    MUST(store_feed_open(rig.store, &feed, &leaves) == RD_OK);
+    MUST(backup_stream_open(rig.store, &stream, &leaves) == RD_OK);
     while (!portion.last) {
         if (growing > 0) {
             fill(growing, growing + 3);
             growing += 3;
         }
         if (buf_len(&requests.names) > 0) { /* one at a time, so that the tree changes meanwhile */
-            store_feed_request(
-                feed, (struct resp_slice){buf_data(&requests.names), BACKUP_NODE_NAME_BYTES});
+            backup_stream_request(
+                stream, (struct resp_slice){buf_data(&requests.names), BACKUP_NODE_NAME_BYTES});
             buf_consume(&requests.names, BACKUP_NODE_NAME_BYTES);
         }
-        MUST(store_feed_next(feed, NULL, 0, &portion) == RD_OK);
+        MUST(backup_stream_next(stream, NULL, 0, &portion) == RD_OK);
         MUST(row_sorter_add(sorter, portion.rows) == RD_OK);
         MUST(node_requests_note(&requests, portion.rows) == RD_OK);
         bytes += portion.rows.len;
         usleep((useconds_t)portion.wait_us);
     }
-    store_feed_close(feed);
+    backup_stream_close(stream);
     node_requests_free(&requests);
     node_index_free(index);
     MUST(row_sorter_flush(sorter) == RD_OK);
@@ -356,7 +356,7 @@ static size_t back_up(struct row_sorter *sorter, struct node_index *index, unsig
     return bytes;
 }
 
-START_TEST(a_feed_gives_whole_trees_and_only_new_nodes) {
+START_TEST(a_stream_gives_whole_trees_and_only_new_nodes) {
     FILE *file = tmpfile();
     struct row_sorter sorter = {.fd = fileno(file), .run_bytes = 1 << 20};
     struct node_index index = {0};
@@ -385,7 +385,7 @@ int main(void) {
     tcase_add_loop_test(tc, a_patch_of_any_bytes_is_right, 0, 2);
     tcase_add_test(tc, a_write_changes_few_rows_and_dropped_nodes_are_not_shown);
     tcase_add_test(tc, a_database_without_trees_gets_their_tables);
-    tcase_add_loop_test(tc, a_feed_gives_whole_trees_and_only_new_nodes, 0, 3);
+    tcase_add_loop_test(tc, a_stream_gives_whole_trees_and_only_new_nodes, 0, 3);
     suite_add_tcase(suite, tc);
     TCase *large = tcase_create("large");
     tcase_add_checked_fixture(large, setup, teardown);

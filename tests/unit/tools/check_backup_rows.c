@@ -1,5 +1,5 @@
-/* The way of rows into a backup: out of a store that is being written to (store/backup/feed.h),
- * through the sorter, into runs that are read as one. */
+/* The way of rows into a backup: out of a store that is being written to
+ * (store/backup/backup_stream.h), through the sorter, into runs that are read as one. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 
 #include "base/prng.h"
 #include "replication/version/bytes.h"
-#include "store/backup/feed.h"
+#include "store/backup/backup_stream.h"
 #include "store/blocks_engine/blocks_engine.h"
 #include "store/common/row.h"
 #include "tests/lib/run.h"
@@ -72,19 +72,19 @@ static void expect_leaves(const struct model *model, struct resp_slice leaves) {
     free(counted);
 }
 
-/* Brings `copy` up to date by a feed, with a commit before each portion. Returns how many there
- * were. The feed's moment lies just before one of them, or just after it. */
-static unsigned feed_into(struct model *copy, struct rig *rig, struct model *model,
-                          const uint8_t *leaf_set, struct prng *prng) {
+/* Brings `copy` up to date by a stream, with a commit before each portion. Returns how many there
+ * were. The stream's moment lies just before one of them, or just after it. */
+static unsigned stream_into(struct model *copy, struct rig *rig, struct model *model,
+                            const uint8_t *leaf_set, struct prng *prng) {
     struct model *moments = calloc(2, sizeof *moments);
     struct model *committed = calloc(1, sizeof *committed);
     FILE *file = tmpfile();
     struct row_sorter sorter = {.fd = fileno(file), .run_bytes = 5000};
-    struct store_feed *feed = NULL;
-    struct feed_portion portion = {0};
+    struct backup_stream *stream = NULL;
+    struct backup_portion portion = {0};
     struct resp_slice leaves;
     unsigned commits = 0;
-    ck_assert_int_eq(store_feed_open(rig->store, &feed, &leaves), RD_OK);
+    ck_assert_int_eq(backup_stream_open(rig->store, &stream, &leaves), RD_OK);
     expect_leaves(model, leaves);
     put(rig, model, EARLY_ROW, 1); /* before the scan begins, and erased before it gets there */
     while (!portion.last) {
@@ -97,7 +97,7 @@ static unsigned feed_into(struct model *copy, struct rig *rig, struct model *mod
         if (!has_moment) {
             moments[1] = *committed;
         }
-        MUST(store_feed_next(feed, leaf_set, 2 * ++commits, &portion) == RD_OK);
+        MUST(backup_stream_next(stream, leaf_set, 2 * ++commits, &portion) == RD_OK);
         MUST(row_sorter_add(&sorter, portion.rows) == RD_OK);
         put(rig, model, EARLY_ROW, 0);
         usleep((useconds_t)portion.wait_us / 2);
@@ -107,7 +107,7 @@ static unsigned feed_into(struct model *copy, struct rig *rig, struct model *mod
     const struct model *moment = &moments[memcmp(copy, &moments[0], sizeof *copy) != 0];
     ck_assert_int_eq(memcmp(copy, moment, sizeof *copy), 0);
     expect_leaves(moment, portion.leaves);
-    store_feed_close(feed);
+    backup_stream_close(stream);
     MUST(rig_commit(rig) == RD_OK);
     row_sorter_free(&sorter);
     fclose(file);
@@ -117,7 +117,7 @@ static unsigned feed_into(struct model *copy, struct rig *rig, struct model *mod
 }
 
 /* First all rows; then half of the leaves, while the copy keeps what it has of the others. */
-START_TEST(a_feed_shows_one_moment) {
+START_TEST(a_stream_shows_one_moment) {
     static const enum rig_engine engines[] = {RIG_BLOCKS, RIG_SMALL, RIG_SQLITE};
     struct model *model = calloc(1, sizeof *model);
     struct model *copy = calloc(1, sizeof *copy);
@@ -130,7 +130,7 @@ START_TEST(a_feed_shows_one_moment) {
         put(&rig, model, i, i % 10);
         MUST(i % 2000 != 1999 || rig_commit(&rig) == RD_OK);
     }
-    ck_assert_uint_gt(feed_into(copy, &rig, model, NULL, &prng), 1);
+    ck_assert_uint_gt(stream_into(copy, &rig, model, NULL, &prng), 1);
 
     prng_fill(&prng, leaf_set, sizeof leaf_set);
     memset(leaf_set + 1000, 0, 9000); /* whole slots, too */
@@ -139,7 +139,7 @@ START_TEST(a_feed_shows_one_moment) {
         const struct store_key at = address(i, key);
         copy->values[i] = backup_reads(leaf_set, at.space, row_place(&at)) ? 0 : model->values[i];
     }
-    (void)feed_into(copy, &rig, model, leaf_set, &prng);
+    (void)stream_into(copy, &rig, model, leaf_set, &prng);
     rig_close(&rig);
     free(model);
     free(copy);
@@ -153,16 +153,16 @@ static void rewrite_all(struct rig *rig, struct model *model, uint64_t value) {
     MUST(rig_commit(rig) == RD_OK && rig_merge(rig) == RD_OK);
 }
 
-/* Opens a feed, and asks it until its moment has come. */
-static struct store_feed *open_until_moment(struct rig *rig, struct feed_portion *portion) {
-    struct store_feed *feed = NULL;
+/* Opens a stream, and asks it until its moment has come. */
+static struct backup_stream *open_until_moment(struct rig *rig, struct backup_portion *portion) {
+    struct backup_stream *stream = NULL;
     struct resp_slice leaves;
-    ck_assert_int_eq(store_feed_open(rig->store, &feed, &leaves), RD_OK);
+    ck_assert_int_eq(backup_stream_open(rig->store, &stream, &leaves), RD_OK);
     do {
-        MUST(store_feed_next(feed, NULL, 0, portion) == RD_OK);
+        MUST(backup_stream_next(stream, NULL, 0, portion) == RD_OK);
         usleep((useconds_t)portion->wait_us);
     } while (portion->leaves.len == 0);
-    return feed;
+    return stream;
 }
 
 /* As if nobody had written for a long time. */
@@ -177,37 +177,37 @@ static void tidy_when_idle(struct rig *rig) {
  * their room back. */
 START_TEST(a_snapshot_gives_each_row_once_whatever_is_written) {
     struct model *model = calloc(1, sizeof *model);
-    struct feed_portion portion;
+    struct backup_portion portion;
     struct rig rig;
     size_t rows = 0;
     rig_open(&rig, RIG_BLOCKS);
     rewrite_all(&rig, model, 1);
-    struct store_feed *feed = open_until_moment(&rig, &portion);
+    struct backup_stream *stream = open_until_moment(&rig, &portion);
     for (uint64_t value = 2; !portion.last; value++) {
         struct block_row row;
         if (value < 6) {
             rewrite_all(&rig, model, value);
             tidy_when_idle(&rig);
         }
-        MUST(store_feed_next(feed, NULL, 0, &portion) == RD_OK);
+        MUST(backup_stream_next(stream, NULL, 0, &portion) == RD_OK);
         for (; backup_row_take(&portion.rows, &row) == RD_OK; rows++) {
             MUST(bytes_get_u64(row.value) == 1);
         }
         usleep((useconds_t)portion.wait_us);
     }
     ck_assert_uint_eq(rows, ROWS);
-    store_feed_close(feed);
+    backup_stream_close(stream);
     rig_close(&rig);
     free(model);
 }
 END_TEST
 
-/* _i 0: the feed's own calls are all that the node serves; 1: it serves many others. */
+/* _i 0: the stream's own calls are all that the node serves; 1: it serves many others. */
 START_TEST(the_scan_rests_only_on_a_busy_node) {
     struct model *model = calloc(1, sizeof *model);
     struct rig rig;
-    struct store_feed *feed = NULL;
-    struct feed_portion portion = {0};
+    struct backup_stream *stream = NULL;
+    struct backup_portion portion = {0};
     struct resp_slice leaves;
     unsigned rests = 0;
     rig_open(&rig, RIG_SQLITE);
@@ -215,14 +215,15 @@ START_TEST(the_scan_rests_only_on_a_busy_node) {
         put(&rig, model, i, 1);
     }
     MUST(rig_commit(&rig) == RD_OK);
-    ck_assert_int_eq(store_feed_open(rig.store, &feed, &leaves), RD_OK);
+    ck_assert_int_eq(backup_stream_open(rig.store, &stream, &leaves), RD_OK);
     for (uint64_t calls = 1; !portion.last; calls++) {
-        MUST(store_feed_next(feed, NULL, _i == 0 ? calls : calls * 1000000, &portion) == RD_OK);
+        MUST(backup_stream_next(stream, NULL, _i == 0 ? calls : calls * 1000000, &portion) ==
+             RD_OK);
         rests += portion.wait_us > 0;
         usleep((useconds_t)portion.wait_us);
     }
     ck_assert_int_eq(rests > 0, _i);
-    store_feed_close(feed);
+    backup_stream_close(stream);
     rig_close(&rig);
     free(model);
 }
@@ -231,15 +232,15 @@ END_TEST
 /* _i 0: one large row is written again and again, which takes no room; 1: many are written. */
 START_TEST(changes_that_nobody_fetches_take_bounded_memory) {
     struct rig rig;
-    struct store_feed *feed = NULL;
-    struct store_feed *second = NULL;
-    struct feed_portion portion;
+    struct backup_stream *stream = NULL;
+    struct backup_stream *second = NULL;
+    struct backup_portion portion;
     struct resp_slice leaves;
     struct store_put row = {0};
     rig_open(&rig, RIG_MEM);
-    ck_assert_int_eq(store_feed_open(rig.store, &feed, &leaves), RD_OK);
-    ck_assert_int_eq(store_feed_open(rig.store, &second, &leaves), RD_EEXIST);
-    ck_assert_int_eq(blob_alloc(FEED_BACKLOG_BYTES / 256, &row.value), RD_OK);
+    ck_assert_int_eq(backup_stream_open(rig.store, &stream, &leaves), RD_OK);
+    ck_assert_int_eq(backup_stream_open(rig.store, &second, &leaves), RD_EEXIST);
+    ck_assert_int_eq(blob_alloc(BACKUP_BACKLOG_BYTES / 256, &row.value), RD_OK);
     memset(row.value->bytes, 0, row.value->len);
     for (size_t i = 0; i < 300; i++) {
         uint8_t key[8];
@@ -247,11 +248,11 @@ START_TEST(changes_that_nobody_fetches_take_bounded_memory) {
         MUST(store_put(rig.store, &row) == RD_OK && rig_commit(&rig) == RD_OK);
     }
     if (_i == 1) { /* it has let go of the store and of the rows */
-        ck_assert_int_eq(store_feed_open(rig.store, &second, &leaves), RD_OK);
+        ck_assert_int_eq(backup_stream_open(rig.store, &second, &leaves), RD_OK);
     }
-    ck_assert_int_eq(store_feed_next(feed, NULL, 0, &portion), _i == 0 ? RD_OK : RD_ETOOBIG);
-    store_feed_close(feed);
-    store_feed_close(second);
+    ck_assert_int_eq(backup_stream_next(stream, NULL, 0, &portion), _i == 0 ? RD_OK : RD_ETOOBIG);
+    backup_stream_close(stream);
+    backup_stream_close(second);
     blob_unref(row.value);
     rig_close(&rig);
 }
@@ -330,7 +331,7 @@ int main(void) {
     Suite *suite = suite_create("backup_rows");
     TCase *cases = tcase_create("backup_rows");
     tcase_set_timeout(cases, 120);
-    tcase_add_loop_test(cases, a_feed_shows_one_moment, 0, 3);
+    tcase_add_loop_test(cases, a_stream_shows_one_moment, 0, 3);
     tcase_add_test(cases, a_snapshot_gives_each_row_once_whatever_is_written);
     tcase_add_loop_test(cases, the_scan_rests_only_on_a_busy_node, 0, 2);
     tcase_add_loop_test(cases, changes_that_nobody_fetches_take_bounded_memory, 0, 2);

@@ -132,7 +132,7 @@ void value_json_get(struct value_op *op) {
     json_call_run(op, get);
 }
 
-static void get_of_place(struct value_op *op, const struct rmw_place *place,
+static void get_of_place(struct value_op *op, const struct rmw_key *place,
                          const struct json_path *path) {
     struct json_call call;
     if (!json_call_open(op, place->value, place->elements, &call)) {

@@ -124,7 +124,7 @@ void value_json_merge(struct value_op *op) {
 
 /* Plans the write of JSON.MSET's key number `index`, and with `writes` makes it. */
 static void set_place(struct value_op *op, size_t index, bool writes) {
-    struct rmw_place *place = op->places[index];
+    struct rmw_key *place = op->places[index];
     struct json_call call;
     struct plan plan = {0};
     if (!json_call_open(op, place->value, place->elements, &call)) {

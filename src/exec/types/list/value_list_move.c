@@ -25,7 +25,7 @@ void value_lmove(struct value_op *op) {
     if (value_checked(op)) {
         return;
     }
-    struct rmw_place *from = op->places[0], *to = op->places[1];
+    struct rmw_key *from = op->places[0], *to = op->places[1];
     if (from->value == NULL && !value_collects(from->elements)) {
         resp_write_null(&op->w);
         return;

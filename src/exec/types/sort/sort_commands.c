@@ -341,7 +341,7 @@ static void gather(struct value_op *op, struct sorting *sorting, const struct it
 }
 
 static void store(struct value_op *op, struct resp_slice *values, size_t count) {
-    struct rmw_place *place = op->places[0];
+    struct rmw_key *place = op->places[0];
     struct elements *to = place->elements;
     resp_write_int(&op->w, (int64_t)count);
     if (count == 0 && place->value == NULL && !value_collects(to)) {
@@ -401,7 +401,7 @@ static void sort(struct value_op *op, struct sorting *sorting) {
     if (!parse(op, sorting) || value_checked(op)) {
         return;
     }
-    const struct rmw_place *from = op->places[sorting->stores];
+    const struct rmw_key *from = op->places[sorting->stores];
     const struct elements *elements = from->elements;
     if (from->value != NULL || (value_collects(elements) &&
                                 (elements->kind == KIND_HASH || elements->kind >= KIND_STREAM))) {

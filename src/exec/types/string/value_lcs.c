@@ -60,7 +60,7 @@ static void write_runs(struct resp_writer *w, const struct lcs *lcs,
     resp_write_int(w, lcs->len);
 }
 
-static struct resp_slice string_of(const struct rmw_place *place) {
+static struct resp_slice string_of(const struct rmw_key *place) {
     const struct blob *value = place->value;
     return value != NULL ? (struct resp_slice){value->bytes, value->len} : resp_slice_text("");
 }

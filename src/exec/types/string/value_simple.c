@@ -72,7 +72,7 @@ void value_rename(struct value_op *op) {
     if (value_checked(op)) {
         return;
     }
-    struct rmw_place *from = op->places[0], *to = op->places[1];
+    struct rmw_key *from = op->places[0], *to = op->places[1];
     bool only_new = op->name[strlen("rename")] != '\0';
     if (from->value == NULL && !value_collects(from->elements)) {
         value_error(op, "ERR no such key");
@@ -112,7 +112,7 @@ void value_copy(struct value_op *op) {
     if (value_checked(op)) {
         return;
     }
-    struct rmw_place *from = op->places[0], *to = op->places[1];
+    struct rmw_key *from = op->places[0], *to = op->places[1];
     if (from == to) {
         value_error(op, "ERR source and destination objects are the same");
         return;

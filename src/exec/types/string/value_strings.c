@@ -237,7 +237,7 @@ void value_msetex(struct value_op *op) {
         if (op->err != RD_OK) {
             return;
         }
-        rmw_place_change(op->places[i], &update, op->now_ms);
+        rmw_key_change(op->places[i], &update, op->now_ms);
     }
     resp_write_int(&op->w, sets);
 }

@@ -5,7 +5,8 @@
  *                       level, engine, whether rows were lost, time (ms), tombstone-grace (s)
  *     NODES names       asks for these nodes of collections, and replies as NEXT
  *
- * store/backup/feed.h says what these are. A backup belongs to its connection, and ends with it. */
+ * store/backup/backup_stream.h says what these are. A backup belongs to its connection, and ends
+ * with it. */
 #include "replication/node.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -13,11 +14,11 @@
 #include "server/driver.h"
 #include "server/log.h"
 #include "server/server.h"
-#include "store/backup/feed.h"
+#include "store/backup/backup_stream.h"
 #include "store/directory/open.h"
 
 static void end_backup(struct client *client) {
-    store_feed_close(client->backup);
+    backup_stream_close(client->backup);
     client->backup = NULL;
 }
 
@@ -40,7 +41,7 @@ static enum call_progress start(struct call *call) {
         return call_error(call, "ERR this node is still joining or being rebuilt, so it does not "
                                 "have all its keys yet; try again when it is a full member");
     }
-    enum rd_err err = store_feed_open(server->store, &client->backup, &leaves);
+    enum rd_err err = backup_stream_open(server->store, &client->backup, &leaves);
     if (err == RD_EEXIST) {
         return call_error(call, "ERR another backup of this node is running; try again when it has "
                                 "ended");
@@ -64,7 +65,7 @@ static enum call_progress give_up(struct call *call, enum rd_err err) {
         return call_errorf(call,
                            "ERR the backup fell %zu MB behind the writes; it needs a faster "
                            "network or disk, or a quieter time",
-                           FEED_BACKLOG_BYTES >> 20);
+                           BACKUP_BACKLOG_BYTES >> 20);
     }
     if (err == RD_EAGAIN) {
         log_line(
@@ -79,7 +80,7 @@ static enum call_progress give_up(struct call *call, enum rd_err err) {
         return call_errorf(call,
                            "ERR this backup stood still for %d seconds, and another began; start "
                            "it again when that one has ended",
-                           FEED_SILENCE_S);
+                           BACKUP_SILENCE_S);
     }
     return call_errorf(call,
                        "ERR the node cannot read its data: %s; check its log and its disk, then "
@@ -89,14 +90,14 @@ static enum call_progress give_up(struct call *call, enum rd_err err) {
 
 static enum call_progress next(struct call *call, const uint8_t *leaf_set) {
     struct server *server = call_server(call);
-    struct feed_portion portion;
+    struct backup_portion portion;
     if (call->client->backup == NULL) {
         return call_error(call, "ERR no backup was started on this connection");
     }
     struct driver_stats peers;
     driver_stats(server->driver, &peers);
     uint64_t requests = server->counters.commands_processed + peers.frames_in;
-    enum rd_err err = store_feed_next(call->client->backup, leaf_set, requests, &portion);
+    enum rd_err err = backup_stream_next(call->client->backup, leaf_set, requests, &portion);
     if (err != RD_OK) {
         return give_up(call, err);
     }
@@ -131,7 +132,7 @@ enum call_progress cmd_dyncluster_backup(struct call *call) {
     if (call->argc == 4 && call_arg_is(call, 2, "nodes") &&
         call->argv[3].len % BACKUP_NODE_NAME_BYTES == 0) {
         if (call->client->backup != NULL) {
-            store_feed_request(call->client->backup, call->argv[3]);
+            backup_stream_request(call->client->backup, call->argv[3]);
         }
         return next(call, NULL);
     }

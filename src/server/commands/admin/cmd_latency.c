@@ -1,4 +1,4 @@
-/* LATENCY: what was slow, and how long commands take. Both are noted by vitals.c. */
+/* LATENCY: what was slow, and how long commands take. Both are noted by telemetry.c. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,10 +9,10 @@
 #include "server/commands/common/commands.h"
 #include "server/config/config.h"
 #include "server/server.h"
-#include "server/vitals.h"
+#include "server/telemetry.h"
 
 static struct spikes *spikes_of(struct call *call) {
-    return &call_server(call)->vitals->spikes;
+    return &call_server(call)->telemetry->spikes;
 }
 
 enum call_progress cmd_latency_latest(struct call *call) {
@@ -102,15 +102,15 @@ static bool is_asked(const struct call *call, const char *name) {
 }
 
 enum call_progress cmd_latency_histogram(struct call *call) {
-    const struct vitals *vitals = call_server(call)->vitals;
+    const struct telemetry *telemetry = call_server(call)->telemetry;
     struct resp_writer *w = call_reply(call);
     struct resp_deferred map;
     resp_write_open(w, &map);
-    for (size_t i = 0; i < vitals->command_count; i++) {
+    for (size_t i = 0; i < telemetry->command_count; i++) {
         const char *name = command_by_ordinal(call->clients->commands, i)->name;
-        if (vitals->commands[i] != NULL && is_asked(call, name)) {
+        if (telemetry->commands[i] != NULL && is_asked(call, name)) {
             resp_write_text(w, name);
-            write_histogram(w, vitals->commands[i]);
+            write_histogram(w, telemetry->commands[i]);
         }
     }
     resp_write_close_map(w, &map);

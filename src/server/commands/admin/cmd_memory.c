@@ -5,7 +5,7 @@
 #include "server/clients/client_list.h"
 #include "server/commands/common/commands.h"
 #include "server/server.h"
-#include "server/vitals.h"
+#include "server/telemetry.h"
 
 static double ratio(uint64_t a, uint64_t b) {
     return b == 0 ? 0 : (double)a / (double)b;
@@ -34,7 +34,7 @@ static void put_pair(struct resp_writer *w, const char *ratio_name, const char *
 enum call_progress cmd_memory_stats(struct call *call) {
     struct memory_figures m;
     struct resp_writer *w = call_reply(call);
-    vitals_memory(call_server(call)->vitals, call->clients->memory_bytes, &m);
+    telemetry_memory(call_server(call)->telemetry, call->clients->memory_bytes, &m);
     uint64_t data = m.used > m.startup ? m.used - m.startup : 0;
     resp_write_map(w, 28);
     put_int(w, "peak.allocated", m.peak);
@@ -92,7 +92,7 @@ enum call_progress cmd_memory_doctor(struct call *call) {
     struct memory_figures m;
     struct buf text = {0};
     enum rd_err err = RD_OK;
-    vitals_memory(call_server(call)->vitals, call->clients->memory_bytes, &m);
+    telemetry_memory(call_server(call)->telemetry, call->clients->memory_bytes, &m);
     if (m.peak > m.used + m.used / 2 && m.peak > 64 * MEGABYTE) {
         err = buf_printf(&text,
                          "Peak: %llu MB were in use once, %llu MB are now. The system may not have "

@@ -19,7 +19,7 @@
 #include "server/driver.h"
 #include "server/log.h"
 #include "server/server.h"
-#include "server/vitals.h"
+#include "server/telemetry.h"
 #include "store/store.h"
 
 enum call_progress cmd_info(struct call *call) {
@@ -209,6 +209,6 @@ enum call_progress cmd_config_rewrite(struct call *call) {
 
 enum call_progress cmd_config_resetstat(struct call *call) {
     client_stats_reset(call->clients);
-    vitals_reset(call_server(call)->vitals);
+    telemetry_reset(call_server(call)->telemetry);
     return call_ok(call);
 }

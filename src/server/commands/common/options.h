@@ -39,8 +39,8 @@ bool quorum_parse(struct call *call, size_t index, const char *what, uint32_t *o
  * writes the error. */
 bool patterns_parse(struct call *call, size_t first);
 
-/* Writes the arguments from `first` on to `out` as one string, with spaces between them. False: they
- * do not fit into `size` bytes or have a zero byte, and the error is written. */
+/* Writes the arguments from `first` on to `out` as one string, with spaces between them. False:
+ * they do not fit into `size` bytes or have a zero byte, and the error is written. */
 bool words_join(struct call *call, size_t first, char *out, size_t size);
 
 #endif

@@ -32,10 +32,10 @@ static enum rd_err info_commandstats(struct server *server, struct buf *out) {
 }
 
 static enum rd_err info_latencystats(struct server *server, struct buf *out) {
-    const struct vitals *vitals = server->vitals;
+    const struct telemetry *telemetry = server->telemetry;
     enum rd_err err = RD_OK;
-    for (size_t i = 0; i < vitals->command_count && err == RD_OK; i++) {
-        const struct histogram *times = vitals->commands[i];
+    for (size_t i = 0; i < telemetry->command_count && err == RD_OK; i++) {
+        const struct histogram *times = telemetry->commands[i];
         if (times != NULL) {
             err = buf_printf(out, "latency_percentiles_usec_%s:p50=%.3f,p99=%.3f,p99.9=%.3f\r\n",
                              command_by_ordinal(server->clients->commands, i)->name,

@@ -112,7 +112,7 @@ static void gather_connections(const struct clients *clients, struct info_facts 
 
 static void gather_memory(struct server *server, struct info_facts *facts) {
     const struct memory_figures *m = &facts->memory;
-    vitals_memory(server->vitals, server->clients->memory_bytes, &facts->memory);
+    telemetry_memory(server->telemetry, server->clients->memory_bytes, &facts->memory);
     uint64_t data = m->used > m->startup ? m->used - m->startup : 0;
     facts->heap.allocator = allocator_name();
     facts->heap.cache_bytes = server->memory_plan.cache_bytes;

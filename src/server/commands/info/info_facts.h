@@ -6,7 +6,7 @@
 #include "server/acl/check.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/vitals.h"
+#include "server/telemetry.h"
 #include "store/store.h"
 
 #define INFO_NO_VALUE INT64_MIN /* in a member of type int64_t: the field is left out */

@@ -226,9 +226,9 @@ static enum call_progress sort_here(struct call *call) {
     struct sorting *sorting = call->state;
     const struct command_keys keys = command_keys(call->row, call->argv, call->argc);
     struct elements list;
-    struct rmw_place to = {.elements = &list};
-    struct rmw_place from = {.value = sorting->string, .elements = &sorting->elements};
-    struct rmw_place *places[] = {&to, &from};
+    struct rmw_key to = {.elements = &list};
+    struct rmw_key from = {.value = sorting->string, .elements = &sorting->elements};
+    struct rmw_key *places[] = {&to, &from};
     struct sort_op sort = make_sort(call);
     struct buf reply = {0};
     elements_init(&list, KIND_STRING, 1);

@@ -30,12 +30,13 @@ static enum rd_err shelve(struct server *server, struct resp_slice body,
                           char name[SCRIPT_SHA_HEX + 1], bool *known, struct buf *wrong) {
     script_name(body, name);
     const struct resp_slice slice = {(const uint8_t *)name, SCRIPT_SHA_HEX};
-    *known = shelf_find(&server->shelf, slice) != NULL;
+    *known = script_cache_find(&server->script_cache, slice) != NULL;
     if (*known) {
         return RD_OK;
     }
     enum rd_err err = script_check(server->scripts, body, wrong);
-    return err != RD_OK || buf_len(wrong) > 0 ? err : shelf_put(&server->shelf, name, body);
+    return err != RD_OK || buf_len(wrong) > 0 ? err
+                                              : script_cache_put(&server->script_cache, name, body);
 }
 
 /* The same for a command of its own. False: the error is written. */
@@ -79,7 +80,8 @@ static enum rd_err add_script(struct call *call, struct transaction *transaction
     if (row->route == ROUTE_FCALL) {
         return add_fcall(call, transaction, argv, argc);
     }
-    if (scripted_is_by_name(row) && shelf_find(&call_server(call)->shelf, argv[1]) == NULL) {
+    if (scripted_is_by_name(row) &&
+        script_cache_find(&call_server(call)->script_cache, argv[1]) == NULL) {
         const struct resp_slice words[] = {argv[0], resp_slice_text("")};
         return script_texts_add(call, transaction, words, argv, argc);
     }
@@ -123,7 +125,7 @@ enum call_progress cmd_eval(struct call *call) {
 
 /* The text has been looked for everywhere. */
 static enum call_progress run_found(struct call *call, void *state) {
-    return shelf_find(&call_server(call)->shelf, call->argv[1]) == NULL
+    return script_cache_find(&call_server(call)->script_cache, call->argv[1]) == NULL
                ? call_error(call, NO_SCRIPT)
                : run(call, state);
 }
@@ -137,7 +139,7 @@ static enum call_progress evalsha(struct call *call) {
     if (!script_texts_name(call->argv[1], name)) {
         return call_error(call, NO_SCRIPT);
     }
-    if (shelf_find(&call_server(call)->shelf, call->argv[1]) != NULL) {
+    if (script_cache_find(&call_server(call)->script_cache, call->argv[1]) != NULL) {
         return script_texts_is_due(call, name) ? run_again(call, name) : run(call, NULL);
     }
     enum rd_err err = buf_append(&names, name, SCRIPT_SHA_HEX);
@@ -176,7 +178,7 @@ static enum rd_err add_queued(struct call *call, struct transaction *transaction
                       command_resolve(call->clients->commands, argv, argc, &parent), argv, argc);
 }
 
-/* Puts the scripts of its EVALs on the shelf, and appends the names of those that are not there. */
+/* Puts the scripts of its EVALs in the cache, and appends the names of those that are not there. */
 static enum rd_err find_unknown(struct call *call, const struct transaction *transaction,
                                 struct buf *names) {
     size_t at = 0;
@@ -197,7 +199,7 @@ static enum rd_err find_unknown(struct call *call, const struct transaction *tra
             err = shelve(call_server(call), argv[1], name, &known, &wrong);
             buf_free(&wrong);
         } else if (scripted_is_by_name(row) && script_texts_name(argv[1], name) &&
-                   shelf_find(&call_server(call)->shelf, argv[1]) == NULL) {
+                   script_cache_find(&call_server(call)->script_cache, argv[1]) == NULL) {
             err = buf_append(names, name, SCRIPT_SHA_HEX);
         }
         free(argv);
@@ -297,7 +299,7 @@ static enum call_progress reply_existence(struct call *call, void *state) {
     (void)state;
     resp_write_array(call_reply(call), call->argc - 2);
     for (size_t i = 2; i < call->argc; i++) {
-        bool there = shelf_find(&call_server(call)->shelf, call->argv[i]) != NULL;
+        bool there = script_cache_find(&call_server(call)->script_cache, call->argv[i]) != NULL;
         resp_write_int(call_reply(call), there);
     }
     return CALL_DONE;
@@ -329,7 +331,7 @@ enum call_progress cmd_script_exists(struct call *call) {
 }
 
 static enum call_progress reply_text(struct call *call, void *state) {
-    const struct blob *text = shelf_find(&call_server(call)->shelf, call->argv[2]);
+    const struct blob *text = script_cache_find(&call_server(call)->script_cache, call->argv[2]);
     (void)state;
     if (text == NULL) {
         return call_error(call, "NOSCRIPT No matching script.");

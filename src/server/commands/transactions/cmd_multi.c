@@ -86,7 +86,7 @@ static enum call_progress compute_here(struct call *call, const struct transacti
     struct rmw_output out = {0};
     struct blob *order = NULL;
     enum rd_err err = transaction_pack(transaction, call->proto, &order);
-    in.order = order;
+    in.payload = order;
     if (err == RD_OK) {
         err = transaction_compute(call->clients->commands, config->proto_max_bulk_bytes, &in, &out);
     }

@@ -26,7 +26,7 @@ static void free_sweep(void *arg) {
 }
 
 static enum call_progress forget_here(struct call *call) {
-    shelf_clear(&call_server(call)->shelf);
+    script_cache_clear(&call_server(call)->script_cache);
     return call_ok(call);
 }
 

@@ -368,7 +368,7 @@ static enum call_progress compute_here(struct call *call) {
     struct rmw_output out = {0};
     struct blob *packed = NULL;
     enum rd_err err = pack(call, NULL, &packed);
-    in.order = packed;
+    in.payload = packed;
     if (err == RD_OK) {
         const struct transaction_tools tools =
             server_tools(call_server(call), call->clients->commands);

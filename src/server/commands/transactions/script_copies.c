@@ -15,7 +15,7 @@ static struct lease *lease_of_mark(struct call *call) {
 static enum rd_err take_mark(struct call *call, const struct elements *fields) {
     (void)fields;
     /* Also at the first reading that succeeds: scripts are kept where one has failed. */
-    shelf_clear(&call_server(call)->shelf);
+    script_cache_clear(&call_server(call)->script_cache);
     return RD_OK;
 }
 

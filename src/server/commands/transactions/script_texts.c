@@ -83,7 +83,7 @@ static struct text_key key_of(const void *name) {
 
 static enum call_progress ask_next(struct call *call);
 
-/* Puts what was found on the shelf, if it is what it should be. */
+/* Puts what was found in the cache, if it is what it should be. */
 static void take_text(struct call *call, const void *name, const struct client_reply *reply) {
     const struct sibling *winner = object_winner(&reply->object, call_time_ms(call));
     char right[SCRIPT_SHA_HEX + 1];
@@ -91,10 +91,11 @@ static void take_text(struct call *call, const void *name, const struct client_r
         return;
     }
     const struct resp_slice body = {winner->value->bytes, winner->value->len};
-    struct shelf *shelf = &call_server(call)->shelf;
+    struct script_cache *script_cache = &call_server(call)->script_cache;
     script_name(body, right);
-    if (memcmp(right, name, SCRIPT_SHA_HEX) == 0 && shelf_put(shelf, right, body) == RD_OK) {
-        shelf_storing(shelf, right)->expires_ms = winner->expires_ms;
+    if (memcmp(right, name, SCRIPT_SHA_HEX) == 0 &&
+        script_cache_put(script_cache, right, body) == RD_OK) {
+        script_cache_storing(script_cache, right)->expires_ms = winner->expires_ms;
     }
 }
 
@@ -111,7 +112,7 @@ static enum call_progress ask_next(struct call *call) {
     struct resp_slice name = {NULL, SCRIPT_SHA_HEX};
     for (; buf_len(&texts->names) > 0; buf_consume(&texts->names, SCRIPT_SHA_HEX)) {
         name.data = buf_data(&texts->names);
-        if (shelf_find(&call_server(call)->shelf, name) == NULL) {
+        if (script_cache_find(&call_server(call)->script_cache, name) == NULL) {
             break;
         }
     }
@@ -137,8 +138,8 @@ enum call_progress script_texts_find(struct call *call, struct buf *names, scrip
 /* If it has failed, other nodes may not find the script: their clients send it then. */
 static enum call_progress on_written(struct call *call, uint32_t part, struct client_reply *reply) {
     const struct texts *texts = call->state;
-    struct shelf_storing *storing =
-        shelf_storing(&call_server(call)->shelf, (const char *)buf_data(&texts->names));
+    struct script_cache_storing *storing = script_cache_storing(
+        &call_server(call)->script_cache, (const char *)buf_data(&texts->names));
     (void)part;
     if (storing != NULL && reply->err == RD_OK) {
         storing->expires_ms = call_time_ms(call) + KEPT_MS;
@@ -146,12 +147,13 @@ static enum call_progress on_written(struct call *call, uint32_t part, struct cl
     return go_on(call);
 }
 
-static bool stays_stored(const struct shelf_storing *storing, uint64_t now_ms) {
+static bool stays_stored(const struct script_cache_storing *storing, uint64_t now_ms) {
     return now_ms + KEPT_MS / 2 < storing->expires_ms;
 }
 
 bool script_texts_is_due(const struct call *call, const char name[SCRIPT_SHA_HEX + 1]) {
-    const struct shelf_storing *storing = shelf_storing(&call_server(call)->shelf, name);
+    const struct script_cache_storing *storing =
+        script_cache_storing(&call_server(call)->script_cache, name);
     const uint64_t now_ms = call_time_ms(call);
     return storing != NULL && !stays_stored(storing, now_ms) &&
            now_ms - storing->tried_ms >= RETRY_MS;
@@ -160,11 +162,11 @@ bool script_texts_is_due(const struct call *call, const char name[SCRIPT_SHA_HEX
 enum call_progress script_texts_store(struct call *call, const char name[SCRIPT_SHA_HEX + 1],
                                       script_texts_next *next, void *state,
                                       void (*free_state)(void *state)) {
-    struct shelf *shelf = &call_server(call)->shelf;
+    struct script_cache *script_cache = &call_server(call)->script_cache;
     const struct resp_slice slice = {(const uint8_t *)name, SCRIPT_SHA_HEX};
-    const struct blob *body = shelf_find(shelf, slice);
+    const struct blob *body = script_cache_find(script_cache, slice);
     const uint64_t now_ms = call_time_ms(call);
-    if (body == NULL || stays_stored(shelf_storing(shelf, name), now_ms)) {
+    if (body == NULL || stays_stored(script_cache_storing(script_cache, name), now_ms)) {
         return next(call, state);
     }
     const struct text_key key = key_of(name);
@@ -178,7 +180,7 @@ enum call_progress script_texts_store(struct call *call, const char name[SCRIPT_
         err = buf_append(&((struct texts *)call->state)->names, name, SCRIPT_SHA_HEX);
     }
     if (err == RD_OK) {
-        shelf_storing(shelf, name)->tried_ms = now_ms;
+        script_cache_storing(script_cache, name)->tried_ms = now_ms;
         call->on_reply = on_written;
         err = call_submit(call, 0, &request);
     }
@@ -267,7 +269,7 @@ static enum rd_err add_with_text(struct call *call, struct transaction *transact
     }
     struct resp_slice words[] = {argv[0], resp_slice_text(name)};
     const struct blob *body =
-        was_sent(sent, name) ? NULL : shelf_find(&call_server(call)->shelf, words[1]);
+        was_sent(sent, name) ? NULL : script_cache_find(&call_server(call)->script_cache, words[1]);
     if (body != NULL) {
         words[0] = resp_slice_text(strstr(row->name, "_ro") != NULL ? "eval_ro" : "eval");
         words[1] = (struct resp_slice){body->bytes, body->len};

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "exec/lua/shelf.h"
+#include "exec/lua/script_cache.h"
 #include "server/script_clock.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
@@ -423,28 +423,29 @@ START_TEST(memory_runs_out) {
 END_TEST
 
 START_TEST(texts_by_name) {
-    struct shelf shelf = {0};
+    struct script_cache script_cache = {0};
     char name[SCRIPT_SHA_HEX + 1], upper[] = "E0E1F9FABFC9D4800C877A703B823AC0578FF8DB";
     const struct resp_slice body = {(const uint8_t *)"return 1", 8};
     script_name(body, name);
     ck_assert_str_eq(name, "e0e1f9fabfc9d4800c877a703b823ac0578ff8db");
-    ck_assert_int_eq(shelf_put(&shelf, name, body), RD_OK);
-    ck_assert_ptr_nonnull(
-        shelf_find(&shelf, (struct resp_slice){(const uint8_t *)upper, SCRIPT_SHA_HEX}));
+    ck_assert_int_eq(script_cache_put(&script_cache, name, body), RD_OK);
+    ck_assert_ptr_nonnull(script_cache_find(
+        &script_cache, (struct resp_slice){(const uint8_t *)upper, SCRIPT_SHA_HEX}));
     /* Three that fill it: the one that was not used for longest goes. */
-    size_t len = SHELF_MOST_BYTES / 3;
+    size_t len = SCRIPT_CACHE_MOST_BYTES / 3;
     uint8_t *large = calloc(1, len);
     ck_assert_ptr_nonnull(large);
     for (int i = 0; i < 3; i++) {
         name[0] = (char)('0' + i);
-        ck_assert_int_eq(shelf_put(&shelf, name, (struct resp_slice){large, len}), RD_OK);
+        ck_assert_int_eq(script_cache_put(&script_cache, name, (struct resp_slice){large, len}),
+                         RD_OK);
     }
-    ck_assert_ptr_null(
-        shelf_find(&shelf, (struct resp_slice){(const uint8_t *)upper, SCRIPT_SHA_HEX}));
-    ck_assert_uint_eq(shelf.bytes, 3 * len);
+    ck_assert_ptr_null(script_cache_find(
+        &script_cache, (struct resp_slice){(const uint8_t *)upper, SCRIPT_SHA_HEX}));
+    ck_assert_uint_eq(script_cache.bytes, 3 * len);
     free(large);
-    shelf_clear(&shelf);
-    ck_assert_uint_eq(shelf.bytes, 0);
+    script_cache_clear(&script_cache);
+    ck_assert_uint_eq(script_cache.bytes, 0);
 }
 END_TEST
 

@@ -27,7 +27,7 @@ static enum rd_err queue(struct transaction *transaction, const char *const *lin
     return err;
 }
 
-static void places_free(struct rmw_place *places, size_t count) {
+static void places_free(struct rmw_key *places, size_t count) {
     for (size_t i = 0; i < count; i++) {
         blob_unref(places[i].value);
     }
@@ -36,7 +36,7 @@ static void places_free(struct rmw_place *places, size_t count) {
 
 /* Computes it on its keys, all absent, and leaves what they hold in *places. */
 static enum rd_err compute(const struct transaction *transaction, struct buf *reply,
-                           struct rmw_place **places, size_t *count) {
+                           struct rmw_key **places, size_t *count) {
     struct transaction_keys keys = {0};
     struct blob *order = NULL;
     struct rmw_output out = {0};
@@ -54,7 +54,7 @@ static enum rd_err compute(const struct transaction *transaction, struct buf *re
             (*places)[i].key = keys.items[i];
         }
         const struct rmw_input in = {
-            .order = order, .now_ms = 1000, .places = *places, .place_count = keys.count};
+            .payload = order, .now_ms = 1000, .keys = *places, .key_count = keys.count};
         err = transaction_compute(command_rows(), MAX_BYTES, &in, &out);
     }
     free(keys.items);
@@ -69,7 +69,7 @@ static const char *const lines[] = {"set b 1",      "mset a x c y", "incr b",   
 START_TEST(several_keys) {
     struct transaction transaction = {0};
     struct buf reply;
-    struct rmw_place *places;
+    struct rmw_key *places;
     size_t count;
     const char *wanted = "*7\r\n+OK\r\n+OK\r\n:2\r\n*4\r\n$1\r\ny\r\n$1\r\n2\r\n$1\r\nx\r\n$-1\r\n"
                          ":1\r\n:2\r\n:2\r\n";
@@ -92,7 +92,7 @@ START_TEST(watched_keys) {
     for (uint64_t version = 0; version < 2; version++) {
         struct transaction transaction = {0};
         struct buf reply;
-        struct rmw_place *places;
+        struct rmw_key *places;
         size_t count;
         ck_assert_int_eq(transaction_watch(&transaction, (struct resp_slice){(uint8_t *)"w", 1},
                                            version, MAX_BYTES),
@@ -140,7 +140,7 @@ START_TEST(too_much_is_refused) {
     /* a little that makes much: each command reads the megabyte that the first one writes */
     const char *const work[] = {"setrange k 1000000 x"};
     struct buf reply;
-    struct rmw_place *places;
+    struct rmw_key *places;
     size_t count;
     ck_assert_int_eq(queue(&transaction, work, 1), RD_OK);
     for (size_t i = 0; i < 2000; i++) {
@@ -161,7 +161,7 @@ START_TEST(long_replies_are_refused) {
     for (size_t reads = 134; reads <= 135; reads++) {
         struct transaction transaction = {0};
         struct buf reply;
-        struct rmw_place *places;
+        struct rmw_key *places;
         size_t count;
         ck_assert_int_eq(queue(&transaction, write, 1), RD_OK);
         for (size_t i = 0; i < reads; i++) {
@@ -213,17 +213,17 @@ START_TEST(orders_that_lie) {
         struct blob *wrong;
         struct rmw_output out = {0};
         size_t len = round % 3 == 0 ? prng_below(&prng, order->len) : order->len;
-        struct rmw_place *places = calloc(2, sizeof *places);
+        struct rmw_key *places = calloc(2, sizeof *places);
         ck_assert(places != NULL && blob_new(order->bytes, len, &wrong) == RD_OK);
         places[0].key = (struct resp_slice){(const uint8_t *)"a", 1};
         places[1].key = (struct resp_slice){(const uint8_t *)"b", 1};
         for (size_t i = 0; i < 3 && len > 0 && round % 3 != 0; i++) {
             wrong->bytes[prng_below(&prng, len)] = (uint8_t)prng_below(&prng, 256);
         }
-        const struct rmw_input in = {.order = wrong,
+        const struct rmw_input in = {.payload = wrong,
                                      .now_ms = 1000,
-                                     .places = round % 2 == 0 ? places : NULL,
-                                     .place_count = round % 2 == 0 ? 2 : 0};
+                                     .keys = round % 2 == 0 ? places : NULL,
+                                     .key_count = round % 2 == 0 ? 2 : 0};
         (void)transaction_compute(command_rows(), MAX_BYTES, &in, &out);
         buf_free(&out.reply);
         blob_unref(wrong);
@@ -238,7 +238,7 @@ START_TEST(memory_runs_out) {
     for (unsigned fail = 1;; fail++) {
         struct transaction transaction = {0};
         struct buf reply = {0};
-        struct rmw_place *places = NULL;
+        struct rmw_key *places = NULL;
         size_t count = 0;
         oom_fail_at(fail);
         enum rd_err err = queue(&transaction, lines, 7);

@@ -29,7 +29,7 @@
 /* Keys, an order on them, and what came of it. */
 struct table {
     struct script_engine *engine;
-    struct rmw_place places[MOST_PLACES];
+    struct rmw_key places[MOST_PLACES];
     struct elements elements[MOST_PLACES];
     size_t count;
     struct blob *order; /* the last one: elements borrow from it, as they do during a turn */
@@ -44,7 +44,7 @@ static void open_table(struct table *table) {
 }
 
 static void add_place(struct table *table, const char *key) {
-    struct rmw_place *place = &table->places[table->count];
+    struct rmw_key *place = &table->places[table->count];
     place->key = (struct resp_slice){(const uint8_t *)key, strlen(key)};
     place->elements = &table->elements[table->count++];
     elements_init(place->elements, KIND_STRING, 1);
@@ -92,10 +92,10 @@ static void compute(struct table *table, const char *const *lines, size_t count)
     const struct transaction_tools tools = tools_of(table);
     struct blob *order = pack(lines, count, "{k}a");
     struct rmw_output out = {0};
-    const struct rmw_input in = {.order = order,
+    const struct rmw_input in = {.payload = order,
                                  .now_ms = 1000,
-                                 .places = table->places,
-                                 .place_count = table->count,
+                                 .keys = table->places,
+                                 .key_count = table->count,
                                  .may_want_job = true};
     ck_assert_int_eq(transaction_run(&tools, &in, &out), RD_OK);
     buf_free(&table->reply);
@@ -190,7 +190,7 @@ START_TEST(a_single_command_says_how_long_it_has_searched) {
     add_place(&table, "{k}a");
     compute(&table, fill, 1);
     ck_assert_int_eq(value_pack(search, 3, 2, &order), RD_OK);
-    const struct rmw_input in = {.order = order, .places = table.places, .place_count = 1};
+    const struct rmw_input in = {.payload = order, .keys = table.places, .key_count = 1};
     ck_assert_int_eq(transaction_compute(command_rows(), MAX_BYTES, &in, &out), RD_OK);
     ck_assert_int_eq(out.busy_us > 0, _i);
     buf_free(&out.reply);
@@ -293,7 +293,7 @@ START_TEST(lists_that_lie) {
         ck_assert_int_eq(
             transaction_pack_scripted(&transaction, &(struct transaction_head){0}, 2, &order),
             RD_OK);
-        const struct rmw_input in = {.order = order, .places = table.places, .place_count = 1};
+        const struct rmw_input in = {.payload = order, .keys = table.places, .key_count = 1};
         ck_assert_int_eq(transaction_run(&tools, &in, &out), RD_OK);
         ck_assert_int_eq(transaction_read_answer(resp_slice_of(&out.reply), &table.answer), RD_OK);
         ck_assert_int_eq(table.answer.outcome, TRANSACTION_DONE);
@@ -358,7 +358,7 @@ START_TEST(orders_that_lie) {
         for (size_t i = 0; i < 3 && len > 0 && round % 3 != 0; i++) {
             wrong->bytes[prng_below(&prng, len)] = (uint8_t)prng_below(&prng, 256);
         }
-        const struct rmw_input in = {.order = wrong, .now_ms = 1000};
+        const struct rmw_input in = {.payload = wrong, .now_ms = 1000};
         (void)transaction_run(&tools, &in, &out);
         if (transaction_read_answer((struct resp_slice){wrong->bytes, len}, &answer) == RD_OK) {
             while (transaction_next_message(answer.messages, &at, &message)) {
@@ -383,7 +383,7 @@ START_TEST(an_older_node_is_led_to_a_job) {
     ck_assert_int_eq(transaction_pack_scripted(&(struct transaction){0}, &head, 2, &table.order),
                      RD_OK);
     const struct transaction_tools tools = tools_of(&table);
-    const struct rmw_input in = {.order = table.order, .places = table.places, .place_count = 1};
+    const struct rmw_input in = {.payload = table.order, .keys = table.places, .key_count = 1};
     ck_assert_int_eq(transaction_run(&tools, &in, &out), RD_OK);
     table.reply = out.reply;
     ck_assert_int_eq(transaction_read_answer(resp_slice_of(&out.reply), &table.answer), RD_OK);

@@ -67,7 +67,7 @@ static void write_changes(struct side *side, const struct elements *elements) {
 static void compute(struct side *side, const struct resp_words *words, struct elements *elements) {
     const struct command *parent;
     const struct command *row = command_resolve(&stream_rows, words->items, words->count, &parent);
-    struct rmw_place place = {.elements = elements}, *places = &place;
+    struct rmw_key place = {.elements = elements}, *places = &place;
     struct value_op op = {.argv = words->items,
                           .argc = words->count,
                           .name = row->name,
@@ -669,8 +669,8 @@ static void put_back(struct side *side, const struct object *copy) {
     side->now_ms++;
     open_elements(copy, 1, &from);
     open_elements(&side->object, 2, &to);
-    MUST(value_copy_place(&(struct rmw_place){.elements = &from},
-                          &(struct rmw_place){.elements = &to}) == RD_OK);
+    MUST(value_copy_place(&(struct rmw_key){.elements = &from},
+                          &(struct rmw_key){.elements = &to}) == RD_OK);
     write_changes(side, &to);
     elements_free(&from);
     elements_free(&to);

@@ -31,14 +31,14 @@ struct value_case {
 };
 
 struct outcome {
-    struct rmw_place key;
+    struct rmw_key key;
     struct rmw_output out;
 };
 
 static enum rd_err compute(const struct blob *order, struct outcome *outcome) {
     const struct transaction_tools tools = {.commands = command_rows(), .max_bytes = MAX_BYTES};
     const struct rmw_input in = {
-        .order = order, .now_ms = NOW_MS, .places = &outcome->key, .place_count = 1};
+        .payload = order, .now_ms = NOW_MS, .keys = &outcome->key, .key_count = 1};
     return value_compute(&tools, &in, &outcome->out, NULL);
 }
 
@@ -70,7 +70,7 @@ static void release(struct outcome *outcome) {
 
 static void check(const struct value_case *at) {
     struct outcome outcome;
-    const struct rmw_place *key = &outcome.key;
+    const struct rmw_key *key = &outcome.key;
     const struct buf *reply = &outcome.out.reply;
     ck_assert_msg(run(at->command, at->old, at->expires_ms, &outcome) == RD_OK, "%s", at->command);
     ck_assert_msg(buf_len(reply) == strlen(at->reply) &&

@@ -59,7 +59,7 @@ static void happen(struct story *s, const char *word) {
     } else if (strcmp(word, "vouch") == 0) {
         watch_vouched(&s->failure, &s->watch, s->now);
     } else if (strcmp(word, "carry") == 0) {
-        watch_carries(&s->failure, &s->watch, CARGO_BYTES_PER_S / 2);
+        watch_carries(&s->failure, &s->watch, EXTENSION_BYTES_PER_S / 2);
     } else if (strcmp(word, "answer") == 0) {
         watch_heard(&s->failure, &s->watch);
         watch_answered(&s->failure, &s->watch, s->now);

@@ -425,7 +425,7 @@ START_TEST(one_node_gives_up_on_a_silent_disk) {
     start(1, FENCED);
     const uint64_t tag = ask(rig, "a");
     rig_turn_end(rig);
-    rig_elapse(rig, 2 * (CARGO_MOST_US / 1000 + (uint64_t)rig->conf.request_timeout_ms));
+    rig_elapse(rig, 2 * (EXTENSION_MOST_US / 1000 + (uint64_t)rig->conf.request_timeout_ms));
     ck_assert(rig_replied(rig, tag));
     rig_expect(rig, tag, RD_EUNKNOWN);
 }

@@ -118,7 +118,7 @@ START_TEST(erased_rows_are_passed_in_steps) {
     scrub_scanned(&scrub, token, RD_OK, &place, 1, false);
     scrub_tick(&scrub);
     ck_assert_uint_eq(effects.count, 1);
-    ck_assert(effects.items[0].store_scan.places);
+    ck_assert(effects.items[0].store_scan.positions);
     ck_assert_mem_eq(effects.items[0].store_scan.after_key->bytes, "1x", 2);
     scrub_scanned(&scrub, scan_asked(), RD_OK, rows, LEAVES, true);
     ck_assert_ptr_null(scrub_take_damaged(&scrub));

@@ -1,4 +1,4 @@
-/* replication/replica: a place takes only so many new keys (KEY_PLACE_MOST), but all that other replicas have. */
+/* replication/replica: a place takes only so many new keys (KEY_POSITION_MOST), but all that other replicas have. */
 #include "replication/values/ring/key_order.h"
 #include "tests/lib/crowd.h"
 #include "tests/lib/node_rig_words.h"
@@ -22,24 +22,24 @@ static void teardown(void) {
 /* _i = 1: the node may look at the store's memory. */
 START_TEST(places_take_only_so_many_new_keys) {
     struct node_conf conf = rig_conf();
-    uint64_t tags[KEY_PLACE_MOST + 8];
+    uint64_t tags[KEY_POSITION_MOST + 8];
     char key[CROWD_TWIN_BYTES + 1];
     conf.n = conf.r = conf.w = 1;
     rig_reset(&rig);
     rig_start_born(&rig, &conf, 0, false);
     if (_i == 1)
         rig_show_rows(&rig);
-    for (unsigned n = 0; n < KEY_PLACE_MOST + 8; n++) {
+    for (unsigned n = 0; n < KEY_POSITION_MOST + 8; n++) {
         crowd_twin(n, key);
         tags[n] = rig_set(&rig, key, "v");
     }
     uint64_t other = rig_set(&rig, "other", "v");
     rig_settle(&rig);
     rig_expect(&rig, other, RD_OK);
-    for (unsigned n = 0; n < KEY_PLACE_MOST + 8; n++) {
+    for (unsigned n = 0; n < KEY_POSITION_MOST + 8; n++) {
         crowd_twin(n, key);
-        rig_expect(&rig, tags[n], n < KEY_PLACE_MOST ? RD_OK : RD_ECROWDED);
-        ck_assert((rig_row(&rig, 0, key) != NULL) == (n < KEY_PLACE_MOST));
+        rig_expect(&rig, tags[n], n < KEY_POSITION_MOST ? RD_OK : RD_ECROWDED);
+        ck_assert((rig_row(&rig, 0, key) != NULL) == (n < KEY_POSITION_MOST));
     }
     crowd_twin(0, key); /* what is there can be written */
     tags[0] = rig_set(&rig, key, "w");

@@ -16,19 +16,19 @@ static char key[32]; /* whose only home is the rig's node */
 
 /* "+": adds an element; "-": removes one, if there is any, of the last key. */
 static enum rd_err push_or_pop(void *arg, const struct rmw_input *in, struct rmw_output *out) {
-    struct rmw_place *last = &in->places[in->place_count - 1];
+    struct rmw_key *last = &in->keys[in->key_count - 1];
     struct elements *elements = last->elements;
     const struct rmw_update change = {.change = RMW_ELEMENTS};
     (void)arg, (void)out;
-    if (in->order->bytes[0] == '+') {
+    if (in->payload->bytes[0] == '+') {
         uint8_t number[] = {(uint8_t)(1 + elements_count(elements))};
         elements->kind = KIND_LIST;
         const struct resp_slice name = elements_keep(elements, number, sizeof(number));
         (void)elements_put(elements, name, rig_slice("v"), 0);
-        rmw_place_change(last, &change, in->now_ms);
+        rmw_key_change(last, &change, in->now_ms);
     } else if (elements_count(elements) > 0) {
         (void)elements_remove(elements, elements_at(elements, 0)->name);
-        rmw_place_change(last, &change, in->now_ms);
+        rmw_key_change(last, &change, in->now_ms);
     }
     return elements_error(elements);
 }

@@ -388,7 +388,7 @@ START_TEST(cursors_of_nobody) {
     static const struct held held[] = {{"a", "A1 | A1@9=v"}, {NULL, NULL}};
     hold(held);
     expect_page(scan_from(UINT64_MAX, 10), held, "");
-    expect_page(scan_from((uint64_t)SLOT_COUNT << SCAN_PLACE_BITS, 10), held, "");
+    expect_page(scan_from((uint64_t)SLOT_COUNT << SCAN_CURSOR_HASH_BITS, 10), held, "");
     expect_page(scan_from(12345, 10), held, "a"); /* a place in slot 0 that no key has */
 }
 END_TEST

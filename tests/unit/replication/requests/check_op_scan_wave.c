@@ -117,7 +117,7 @@ static uint64_t scan_slots(uint64_t cursor, uint16_t last) {
 static bool shows(const char *key) {
     uint32_t slots = SLOT_COUNT / rig.conf.partitions;
     uint64_t first = slot_of(key) / slots * slots;
-    uint64_t tag = scan_slots(first << SCAN_PLACE_BITS, (uint16_t)(first + slots - 1));
+    uint64_t tag = scan_slots(first << SCAN_CURSOR_HASH_BITS, (uint16_t)(first + slots - 1));
     while (!rig_replied(&rig, tag)) {
         own_pages();
         answer_all();
@@ -214,7 +214,7 @@ START_TEST(fallbacks_alone_cannot_say_that_there_is_nothing) {
     uint64_t slots = SLOT_COUNT / rig.conf.partitions, first = slot_of(key) / slots * slots;
     cut_homes(key, 3);
     struct client_reply *reply =
-        rig_reply(&rig, scan_slots(first << SCAN_PLACE_BITS, (uint16_t)(first + slots - 1)));
+        rig_reply(&rig, scan_slots(first << SCAN_CURSOR_HASH_BITS, (uint16_t)(first + slots - 1)));
     ck_assert_int_eq(reply->err, RD_ENOQUORUM);
     ck_assert_ptr_nonnull(strstr(reply->text, "0 replicas of partition"));
     client_reply_free(reply);
@@ -226,7 +226,7 @@ START_TEST(strict_quorums_have_no_fallbacks) {
     const char *key = key_at(true);
     uint64_t slots = SLOT_COUNT / rig.conf.partitions, first = slot_of(key) / slots * slots;
     cut_homes(key, 2);
-    rig_expect(&rig, scan_slots(first << SCAN_PLACE_BITS, (uint16_t)(first + slots - 1)),
+    rig_expect(&rig, scan_slots(first << SCAN_CURSOR_HASH_BITS, (uint16_t)(first + slots - 1)),
                RD_ENOQUORUM);
     for (unsigned peer = 1; peer <= PEERS; peer++)
         ck_assert_uint_eq(rig_waiting(&rig, peer, WIRE_SCAN), 0);
@@ -262,7 +262,7 @@ static unsigned list(uint64_t flags, uint64_t place) {
     msg.scan.flags = flags;
     msg.scan.last_slot = SLOT_COUNT - 1;
     msg.scan.max_rows = 100;
-    msg.scan.place = place;
+    msg.scan.cursor_hash = place;
     rig_say(&rig, 1, &msg);
     own_pages();
     struct resp_slice page = rig_take(&rig, 1, WIRE_SCAN_ANSWER).scan_answer.page;
@@ -280,7 +280,8 @@ START_TEST(a_peer_is_given_hints_when_it_asks_for_them) {
     ck_assert_uint_eq(list(WIRE_SCAN_HINTS, 0),
                       2); /* deletions too: others may still have the key */
     ck_assert_uint_eq(list(WIRE_SCAN_HINTS | WIRE_SCAN_TOMBSTONES, 0), 2);
-    ck_assert_uint_eq(list(WIRE_SCAN_HINTS, scan_place(rig_slice(key))), 0); /* a place, no page */
+    ck_assert_uint_eq(list(WIRE_SCAN_HINTS, scan_cursor_hash(rig_slice(key))),
+                      0); /* a place, no page */
 }
 END_TEST
 
@@ -295,7 +296,7 @@ static unsigned asked(unsigned *first, uint64_t *word) {
     unsigned count = 0;
     for (unsigned peer = PEERS; peer >= 1; peer--)
         while (next_order(peer, &order)) {
-            ck_assert_uint_eq(order.scan.place, SOME_PLACE);
+            ck_assert_uint_eq(order.scan.cursor_hash, SOME_PLACE);
             *word = order.scan.round;
             *first = peer;
             count++;

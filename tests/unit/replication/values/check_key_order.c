@@ -14,11 +14,11 @@ static struct resp_slice key(const char *text) {
 
 /* What is on disk, and what other nodes say, lies in this order. */
 START_TEST(places_never_change) {
-    MUST(key_place(0, key("")) == key_place_of(0, 0x2d06800538d394c2u));
-    MUST(key_place(7, key("user:1")) >> KEY_PLACE_BITS == 7);
-    MUST(key_place_of(16383, UINT64_MAX) == INT64_MAX);
-    MUST(key_place_of(1, 0) == (uint64_t)1 << KEY_PLACE_BITS);
-    MUST(key_place_of(0, (1 << 15) - 1) == 0 && key_place_of(0, 1 << 15) == 1);
+    MUST(key_position(0, key("")) == key_position_of(0, 0x2d06800538d394c2u));
+    MUST(key_position(7, key("user:1")) >> KEY_POSITION_BITS == 7);
+    MUST(key_position_of(16383, UINT64_MAX) == INT64_MAX);
+    MUST(key_position_of(1, 0) == (uint64_t)1 << KEY_POSITION_BITS);
+    MUST(key_position_of(0, (1 << 15) - 1) == 0 && key_position_of(0, 1 << 15) == 1);
 }
 END_TEST
 
@@ -40,8 +40,8 @@ START_TEST(slots_come_first_then_places) {
         bool same = slots[0] == slots[1] && keys[0].len == keys[1].len &&
                     memcmp(bytes[0], bytes[1], keys[0].len) == 0;
         MUST((order == 0) == same);
-        uint64_t left = key_place(slots[0], keys[0]);
-        uint64_t right = key_place(slots[1], keys[1]);
+        uint64_t left = key_position(slots[0], keys[0]);
+        uint64_t right = key_position(slots[1], keys[1]);
         MUST(left == right || (left < right) == (order < 0));
     }
 }
@@ -54,7 +54,7 @@ START_TEST(a_crowded_place_is_ordered_by_bytes) {
             crowd_key(slot, 0x123456789abcdef0u, i, keys[i]);
             struct resp_slice own = {keys[i], CROWD_KEY_BYTES};
             struct resp_slice first = {keys[0], CROWD_KEY_BYTES};
-            MUST(key_place(slot, own) == key_place_of(slot, 0x123456789abcdef0u));
+            MUST(key_position(slot, own) == key_position_of(slot, 0x123456789abcdef0u));
             int bytes = memcmp(keys[i], keys[0], CROWD_KEY_BYTES);
             MUST(key_order(slot, own, slot, first) == (bytes > 0) - (bytes < 0));
         }

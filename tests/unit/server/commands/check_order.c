@@ -27,8 +27,8 @@ static void make_known(struct fake *fake, const char *script) {
     char name[SCRIPT_SHA_HEX + 1];
     const struct resp_slice body = {(const uint8_t *)script, strlen(script)};
     script_name(body, name);
-    ck_assert_int_eq(shelf_put(&fake->server.shelf, name, body), RD_OK);
-    shelf_storing(&fake->server.shelf, name)->expires_ms = UINT64_MAX;
+    ck_assert_int_eq(script_cache_put(&fake->server.script_cache, name, body), RD_OK);
+    script_cache_storing(&fake->server.script_cache, name)->expires_ms = UINT64_MAX;
     fake->server.script_copies->flush_mark.renew_us = UINT64_MAX;
 }
 

@@ -1,6 +1,6 @@
-/* Vitals: what a server measures of itself over time, for INFO, LATENCY and MEMORY. */
-#ifndef RD_SERVER_VITALS_H
-#define RD_SERVER_VITALS_H
+/* Telemetry: what a server measures of itself over time, for INFO, LATENCY and MEMORY. */
+#ifndef RD_SERVER_TELEMETRY_H
+#define RD_SERVER_TELEMETRY_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -13,7 +13,7 @@
 struct event;
 struct server;
 
-struct vitals {
+struct telemetry {
     struct server *server;  /* borrowed */
     struct event *tick;     /* owned: each second */
     uint64_t startup_bytes; /* in use when the server was ready */
@@ -40,26 +40,27 @@ struct memory_figures {
     uint64_t lua, scripts, script_count; /* of the overhead: scripts that run; their texts */
 };
 
-/* Makes vitals that measure from now on. `command_count`: how many commands the table has. `server`
- * is borrowed. Error: RD_ENOMEM. Free with vitals_free. */
-enum rd_err vitals_new(struct server *server, size_t command_count, struct vitals **out);
+/* Makes telemetry that measures from now on. `command_count`: how many commands the table has.
+ * `server` is borrowed. Error: RD_ENOMEM. Free with telemetry_free. */
+enum rd_err telemetry_new(struct server *server, size_t command_count, struct telemetry **out);
 
 /* Stops, frees and nulls. */
-void vitals_free(struct vitals **vitals);
+void telemetry_free(struct telemetry **telemetry);
 
 /* The server is ready: what is in use now is what it needs without any data. */
-void vitals_ready(struct vitals *vitals);
+void telemetry_ready(struct telemetry *telemetry);
 
 /* Notes that a command took so long; `fast`: it is one of those that Redis calls so. */
-void vitals_command(struct vitals *vitals, size_t ordinal, bool fast, uint64_t us);
+void telemetry_command(struct telemetry *telemetry, size_t ordinal, bool fast, uint64_t us);
 
 /* Notes something that took so long, if that is a spike. */
-void vitals_spike(struct vitals *vitals, enum spike_kind kind, uint64_t us);
+void telemetry_spike(struct telemetry *telemetry, enum spike_kind kind, uint64_t us);
 
 /* Forgets how long commands took (CONFIG RESETSTAT). */
-void vitals_reset(struct vitals *vitals);
+void telemetry_reset(struct telemetry *telemetry);
 
 /* Measures memory. `client_bytes`: what all connections have of it. */
-void vitals_memory(struct vitals *vitals, uint64_t client_bytes, struct memory_figures *out);
+void telemetry_memory(struct telemetry *telemetry, uint64_t client_bytes,
+                      struct memory_figures *out);
 
 #endif

@@ -1,7 +1,7 @@
 /* The store of the fake server (server_fake.h) has no rows to glance at, to back up or to count as
  * expiring, and only database 0. */
 #include "replication/node.h"
-#include "store/backup/feed.h"
+#include "store/backup/backup_stream.h"
 
 uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
     (void)store, (void)slot;
@@ -17,24 +17,24 @@ void node_count_expiring(struct node *node) {
     (void)node;
 }
 
-enum rd_err store_feed_open(struct store *store, struct store_feed **out,
-                            struct resp_slice *leaves) {
+enum rd_err backup_stream_open(struct store *store, struct backup_stream **out,
+                               struct resp_slice *leaves) {
     (void)store, (void)out, (void)leaves;
     return RD_ENOMEM;
 }
 
-enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, uint64_t requests,
-                            struct feed_portion *out) {
-    (void)feed, (void)leaf_set, (void)requests, (void)out;
+enum rd_err backup_stream_next(struct backup_stream *stream, const uint8_t *leaf_set,
+                               uint64_t requests, struct backup_portion *out) {
+    (void)stream, (void)leaf_set, (void)requests, (void)out;
     return RD_ENOMEM;
 }
 
-void store_feed_request(struct store_feed *feed, struct resp_slice names) {
-    (void)feed, (void)names;
+void backup_stream_request(struct backup_stream *stream, struct resp_slice names) {
+    (void)stream, (void)names;
 }
 
-void store_feed_close(struct store_feed *feed) {
-    (void)feed;
+void backup_stream_close(struct backup_stream *stream) {
+    (void)stream;
 }
 
 /* Every read is a request that the test answers. */

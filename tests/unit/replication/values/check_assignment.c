@@ -1,5 +1,5 @@
-/* replication/values/ring/seating: how regions share the replicas of a partition. */
-#include "replication/values/ring/seating.h"
+/* replication/values/ring/assignment: how regions share the replicas of a partition. */
+#include "replication/values/ring/assignment.h"
 
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
@@ -38,20 +38,20 @@ static struct cluster cluster_of(const struct layout *layout) {
     return cluster;
 }
 
-static enum rd_err seat(const struct cluster *cluster, uint32_t n, struct seating *out) {
-    return seating_make(cluster->members, cluster->names, cluster->count, PARTITIONS,
-                        &(struct seating_rule){.n = n, .has_regions = true}, out);
+static enum rd_err seat(const struct cluster *cluster, uint32_t n, struct assignment *out) {
+    return assignment_make(cluster->members, cluster->names, cluster->count, PARTITIONS,
+                           &(struct assignment_rule){.n = n, .has_regions = true}, out);
 }
 
 START_TEST(regions_share_the_replicas) {
     const struct layout *layout = &layouts[_i];
     const struct cluster cluster = cluster_of(layout);
-    struct seating seating = {0};
-    ck_assert_int_eq(seat(&cluster, layout->n, &seating), RD_OK);
+    struct assignment assignment = {0};
+    ck_assert_int_eq(seat(&cluster, layout->n, &assignment), RD_OK);
     for (unsigned partition = 0; partition < PARTITIONS; partition++) {
         uint16_t homes[PREFLIST_MAX_N];
         unsigned replicas[REGIONS] = {0};
-        const size_t count = seating_homes(&seating, (uint16_t)partition, homes);
+        const size_t count = assignment_homes(&assignment, (uint16_t)partition, homes);
         for (size_t i = 0; i < count; i++) {
             replicas[layout->zones[homes[i]][0] - 'a']++;
             for (size_t k = 0; k < i; k++) {
@@ -60,26 +60,26 @@ START_TEST(regions_share_the_replicas) {
         }
         ck_assert_mem_eq(replicas, layout->replicas, sizeof replicas);
     }
-    seating_free(&seating);
+    assignment_free(&assignment);
 }
 END_TEST
 
 START_TEST(a_member_moves_nothing_in_other_regions) {
     const struct layout layout = {.zones = {"a/1", "a/1", "a/2", "a/2", "b/1", "b/2", "b/1"}};
     struct cluster cluster = cluster_of(&layout);
-    struct seating with = {0};
-    struct seating without = {0};
+    struct assignment with = {0};
+    struct assignment without = {0};
     ck_assert_int_eq(seat(&cluster, 4, &with), RD_OK);
     cluster.count--;
     ck_assert_int_eq(seat(&cluster, 4, &without), RD_OK);
     for (unsigned partition = 0; partition < PARTITIONS; partition++) {
         uint16_t homes[2][PREFLIST_MAX_N];
-        ck_assert_uint_eq(seating_homes(&with, (uint16_t)partition, homes[0]), 4);
-        ck_assert_uint_eq(seating_homes(&without, (uint16_t)partition, homes[1]), 4);
+        ck_assert_uint_eq(assignment_homes(&with, (uint16_t)partition, homes[0]), 4);
+        ck_assert_uint_eq(assignment_homes(&without, (uint16_t)partition, homes[1]), 4);
         ck_assert_mem_eq(homes[0], homes[1], 2 * sizeof homes[0][0]);
     }
-    seating_free(&with);
-    seating_free(&without);
+    assignment_free(&with);
+    assignment_free(&without);
 }
 END_TEST
 
@@ -87,19 +87,19 @@ START_TEST(survives_failing_allocations) {
     const struct cluster cluster = cluster_of(&layouts[2]);
     bool has_failed = true;
     for (unsigned nth = 1; has_failed; nth++) {
-        struct seating seating = {0};
+        struct assignment assignment = {0};
         oom_fail_at(nth);
-        const enum rd_err err = seat(&cluster, layouts[2].n, &seating);
+        const enum rd_err err = seat(&cluster, layouts[2].n, &assignment);
         has_failed = oom_stop() != 0;
         ck_assert_int_eq(err, has_failed ? RD_ENOMEM : RD_OK);
-        ck_assert(has_failed == (seating.ring == NULL));
-        seating_free(&seating);
+        ck_assert(has_failed == (assignment.ring == NULL));
+        assignment_free(&assignment);
     }
 }
 END_TEST
 
 int main(void) {
-    Suite *suite = suite_create("seating");
+    Suite *suite = suite_create("assignment");
     TCase *tcase = tcase_create("regions");
     tcase_add_loop_test(tcase, regions_share_the_replicas, 0, sizeof layouts / sizeof *layouts);
     tcase_add_test(tcase, a_member_moves_nothing_in_other_regions);

@@ -1,15 +1,15 @@
-/* A feed: all rows of a store that is in use, a portion at a time, for a backup.
+/* A backup stream: all rows of a store that is in use, a portion at a time, for a backup.
  *
  * Of the versions of a row that it gives, the last one counts. Together they are the store as it
  * was at one moment between two commits. Until that moment it collects the rows that commits
  * change, unless its scan will come to them.
  *
  * If the engine makes a snapshot (table_snapshot.h), the moment is that of the snapshot, which is
- * then scanned: later writes cost the feed nothing. Otherwise the store itself is scanned, and the
- * moment is the end of the scan.
+ * then scanned: later writes cost the stream nothing. Otherwise the store itself is scanned, and
+ * the moment is the end of the scan.
  *
  * For an incremental backup the scan is limited to a set of leaves: those that differed from the
- * last backup when the feed was opened. Changes in all other leaves are collected.
+ * last backup when the stream was opened. Changes in all other leaves are collected.
  *
  * The nodes of collections are not scanned. The caller asks for those that it lacks, going down
  * from the heads, and gets all that are written meanwhile. Erased ones are not given: it can tell
@@ -19,52 +19,52 @@
  * requests that the node has served since the slice before, and with the bytes that it has read. So
  * it runs at full speed on an idle node, and takes at most 3 % of the loop's time on a busy one,
  * however often portions are asked for. */
-#ifndef RD_STORE_BACKUP_FEED_H
-#define RD_STORE_BACKUP_FEED_H
+#ifndef RD_STORE_BACKUP_BACKUP_STREAM_H
+#define RD_STORE_BACKUP_BACKUP_STREAM_H
 
 #include "store/backup/backup_row.h"
 #include "store/store.h"
 
-/* A feed fails when so many bytes of changed rows wait to be fetched. */
-#define FEED_BACKLOG_BYTES ((size_t)256 << 20)
+/* A stream fails when so many bytes of changed rows wait to be fetched. */
+#define BACKUP_BACKLOG_BYTES ((size_t)256 << 20)
 
-/* A feed that nobody has asked for so long gives way to a new one. */
-#define FEED_SILENCE_S 60
+/* A stream that nobody has asked for so long gives way to a new one. */
+#define BACKUP_SILENCE_S 60
 
-struct store_feed; /* opaque */
+struct backup_stream; /* opaque */
 
-/* Its slices are borrowed until the feed is asked again. */
-struct feed_portion {
+/* Its slices are borrowed until the stream is asked again. */
+struct backup_portion {
     struct resp_slice rows; /* backup_row.h; may be empty */
     uint64_t wait_us;       /* it is no use to ask again sooner */
     unsigned percent;       /* of the scan that is done */
     bool last;
-    /* Of the last portion: the store at the moment that the feed shows. */
+    /* Of the last portion: the store at the moment that the stream shows. */
     struct resp_slice leaves; /* BACKUP_LEAVES_BYTES */
     uint64_t age_us;          /* of that moment */
     unsigned level;
     bool damaged; /* the store has lost rows since it was opened: some may still be missing */
 };
 
-/* Opens a feed, which is to be closed before the store. `*leaves`: those of the store now, borrowed
- * until the feed is asked. Errors: RD_EEXIST (the store has a feed), RD_ENOMEM. */
-enum rd_err store_feed_open(struct store *store, struct store_feed **out,
-                            struct resp_slice *leaves);
+/* Opens a stream, which is to be closed before the store. `*leaves`: those of the store now,
+ * borrowed until the stream is asked. Errors: RD_EEXIST (the store has a stream), RD_ENOMEM. */
+enum rd_err backup_stream_open(struct store *store, struct backup_stream **out,
+                               struct resp_slice *leaves);
 
 /* Gives the next portion. `leaf_set`: what is to be scanned, BACKUP_LEAF_SET_BYTES, or NULL for
  * everything; only that of the first call counts. `requests`: how many the node has served so far,
- * with one for each of these calls. Errors, after which the feed is of no more use:
- * RD_ETOOBIG (FEED_BACKLOG_BYTES), RD_ECLOSED (FEED_SILENCE_S), RD_EAGAIN (the snapshot was lost;
- * the next feed does without one), RD_ENOMEM, those of a scan. */
-enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, uint64_t requests,
-                            struct feed_portion *out);
+ * with one for each of these calls. Errors, after which the stream is of no more use: RD_ETOOBIG
+ * (BACKUP_BACKLOG_BYTES), RD_ECLOSED (BACKUP_SILENCE_S), RD_EAGAIN (the snapshot was lost; the next
+ * stream does without one), RD_ENOMEM, those of a scan. */
+enum rd_err backup_stream_next(struct backup_stream *stream, const uint8_t *leaf_set,
+                               uint64_t requests, struct backup_portion *out);
 
 /* Asks for nodes, by names of BACKUP_NODE_NAME_BYTES, which are copied. Those that exist come in
- * later portions. The scan ends only in a call of store_feed_next that this has not preceded.
+ * later portions. The scan ends only in a call of backup_stream_next that this has not preceded.
  * Errors show there. */
-void store_feed_request(struct store_feed *feed, struct resp_slice names);
+void backup_stream_request(struct backup_stream *stream, struct resp_slice names);
 
 /* Closes and frees. NULL is fine. */
-void store_feed_close(struct store_feed *feed);
+void backup_stream_close(struct backup_stream *stream);
 
 #endif

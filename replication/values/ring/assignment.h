@@ -6,48 +6,50 @@
  * left, each zone has one replica. If there are more zones than N, the regions then get as equal
  * numbers as they can, those with the first names one more.
  */
-#ifndef RD_REPLICATION_VALUES_RING_SEATING_H
-#define RD_REPLICATION_VALUES_RING_SEATING_H
+#ifndef RD_REPLICATION_VALUES_RING_ASSIGNMENT_H
+#define RD_REPLICATION_VALUES_RING_ASSIGNMENT_H
 
 #include "replication/values/ring/preflist.h"
 #include "replication/values/ring/replica_table.h"
 
 /* How many replicas the members get. */
-struct seating_rule {
+struct assignment_rule {
     uint32_t n;
     bool has_regions;
     char first_region[RING_ZONE_BYTES]; /* see region.h */
     struct replica_table table;         /* empty, or its sum is `n` */
 };
 
-struct seating { /* zeroed: there is none */
+struct assignment { /* zeroed: there is none */
     struct ring *ring;
     struct preflist *preflist;
     uint16_t *names; /* owned: index in the ring -> the caller's number */
     uint8_t *firsts; /* owned: by partition, as first_homes_choose gives them */
-    struct seating
+    struct assignment
         *next; /* owned: the next region by name; last those without a replica and preflist */
 };
 
 /* Seats `count` members (any order; copied), of which the caller knows members[i] as names[i].
  * `partitions` and N are those of preflist_new. On error `*out` stays as it was. To be freed with
- * seating_free. Errors: RD_ENOMEM, RD_ECONF. */
-enum rd_err seating_make(const struct ring_member *members, const uint16_t *names, size_t count,
-                         uint32_t partitions, const struct seating_rule *rule, struct seating *out);
+ * assignment_free. Errors: RD_ENOMEM, RD_ECONF. */
+enum rd_err assignment_make(const struct ring_member *members, const uint16_t *names, size_t count,
+                            uint32_t partitions, const struct assignment_rule *rule,
+                            struct assignment *out);
 
 /* Frees all; zeroed again. */
-void seating_free(struct seating *seating);
+void assignment_free(struct assignment *assignment);
 
 /* Writes the homes of `partition`, the most preferred first, to `out` (room for PREFLIST_MAX_N) and
  * returns how many. */
-size_t seating_homes(const struct seating *seating, uint16_t partition, uint16_t *out);
+size_t assignment_homes(const struct assignment *assignment, uint16_t partition, uint16_t *out);
 
 /* The same, but with the home in front of each region that first_homes.h has chosen. */
-size_t seating_balanced_homes(const struct seating *seating, uint16_t partition, uint16_t *out);
+size_t assignment_balanced_homes(const struct assignment *assignment, uint16_t partition,
+                                 uint16_t *out);
 
 /* Writes up to `max` fallbacks of `partition`, the most preferred first, to `out` and returns how
  * many. */
-size_t seating_fallbacks(const struct seating *seating, uint16_t partition, uint16_t *out,
-                         size_t max);
+size_t assignment_fallbacks(const struct assignment *assignment, uint16_t partition, uint16_t *out,
+                            size_t max);
 
 #endif

@@ -1,5 +1,5 @@
-/* A ring, its preference lists, and who is who; see seating.h. */
-#include "replication/values/ring/seating.h"
+/* A ring, its preference lists, and who is who; see assignment.h. */
+#include "replication/values/ring/assignment.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -8,26 +8,26 @@
 #include "replication/values/ring/first_homes.h"
 #include "replication/values/ring/region.h"
 
-static void free_region(struct seating *seating) {
-    preflist_free(&seating->preflist);
-    ring_free(&seating->ring);
-    free(seating->names);
-    free(seating->firsts);
+static void free_region(struct assignment *assignment) {
+    preflist_free(&assignment->preflist);
+    ring_free(&assignment->ring);
+    free(assignment->names);
+    free(assignment->firsts);
 }
 
-void seating_free(struct seating *seating) {
-    for (struct seating *at = seating->next, *next; at != NULL; at = next) {
+void assignment_free(struct assignment *assignment) {
+    for (struct assignment *at = assignment->next, *next; at != NULL; at = next) {
         next = at->next;
         free_region(at);
         free(at);
     }
-    free_region(seating);
-    *seating = (struct seating){0};
+    free_region(assignment);
+    *assignment = (struct assignment){0};
 }
 
 /* The ring has sorted the members: finds each again by its placement id, which no two share. */
-static void name_all(struct seating *made, const struct ring_member *members, const uint16_t *names,
-                     size_t count) {
+static void name_all(struct assignment *made, const struct ring_member *members,
+                     const uint16_t *names, size_t count) {
     size_t sorted_count;
     const struct ring_member *sorted = ring_members(made->ring, &sorted_count);
     assert(sorted_count == count);
@@ -41,7 +41,7 @@ static void name_all(struct seating *made, const struct ring_member *members, co
 
 /* Fills a zeroed `*out`, which is to be freed after an error too. */
 static enum rd_err seat(const struct ring_member *members, const uint16_t *names, size_t count,
-                        uint32_t partitions, uint32_t n, struct seating *out) {
+                        uint32_t partitions, uint32_t n, struct assignment *out) {
     enum rd_err err = ring_new(members, count, &out->ring);
     if (err == RD_OK && (out->names = calloc(count, sizeof(*out->names))) == NULL)
         err = RD_ENOMEM;
@@ -58,11 +58,11 @@ static enum rd_err seat(const struct ring_member *members, const uint16_t *names
     return err;
 }
 
-static enum rd_err conclude(enum rd_err err, struct seating *made, struct seating *out) {
+static enum rd_err conclude(enum rd_err err, struct assignment *made, struct assignment *out) {
     if (err == RD_OK)
         *out = *made;
     else
-        seating_free(made);
+        assignment_free(made);
     return err;
 }
 
@@ -117,7 +117,7 @@ static void share_replicas(struct region *regions, size_t count, uint32_t n) {
 }
 
 static void count_replicas(const struct ring_member *sorted, struct region *regions, size_t count,
-                           const struct seating_rule *rule) {
+                           const struct assignment_rule *rule) {
     uint32_t sum = 0;
     for (size_t i = 0; i < count; i++) {
         const char *zone = sorted[regions[i].first].zone;
@@ -136,10 +136,10 @@ static int compare_regions(const void *a, const void *b) {
     return by_use != 0 ? by_use : (x->first > y->first) - (x->first < y->first);
 }
 
-enum rd_err seating_make(const struct ring_member *members, const uint16_t *names, size_t count,
-                         uint32_t partitions, const struct seating_rule *rule,
-                         struct seating *out) {
-    struct seating made = {0}, *at = &made;
+enum rd_err assignment_make(const struct ring_member *members, const uint16_t *names, size_t count,
+                            uint32_t partitions, const struct assignment_rule *rule,
+                            struct assignment *out) {
+    struct assignment made = {0}, *at = &made;
     if (count == 0 || rule->n == 0 || rule->n > PREFLIST_MAX_N)
         return RD_ECONF;
     if (!rule->has_regions)
@@ -173,15 +173,16 @@ enum rd_err seating_make(const struct ring_member *members, const uint16_t *name
 
 /* ---- lists ----------------------------------------------------------------------------------- */
 
-static void rename_all(const struct seating *seating, uint16_t *list, size_t count) {
+static void rename_all(const struct assignment *assignment, uint16_t *list, size_t count) {
     for (size_t i = 0; i < count; i++)
-        list[i] = seating->names[list[i]];
+        list[i] = assignment->names[list[i]];
 }
 
-static size_t list_homes(const struct seating *seating, uint16_t partition, bool is_balanced,
+static size_t list_homes(const struct assignment *assignment, uint16_t partition, bool is_balanced,
                          uint16_t *out) {
     size_t count = 0;
-    for (const struct seating *at = seating; at != NULL && at->preflist != NULL; at = at->next) {
+    for (const struct assignment *at = assignment; at != NULL && at->preflist != NULL;
+         at = at->next) {
         const size_t n = preflist_n(at->preflist), first = is_balanced ? at->firsts[partition] : 0;
         const uint16_t *homes = preflist_homes(at->preflist, partition);
         out[count++] = at->names[homes[first]];
@@ -192,18 +193,20 @@ static size_t list_homes(const struct seating *seating, uint16_t partition, bool
     return count;
 }
 
-size_t seating_homes(const struct seating *seating, uint16_t partition, uint16_t *out) {
-    return list_homes(seating, partition, false, out);
+size_t assignment_homes(const struct assignment *assignment, uint16_t partition, uint16_t *out) {
+    return list_homes(assignment, partition, false, out);
 }
 
-size_t seating_balanced_homes(const struct seating *seating, uint16_t partition, uint16_t *out) {
-    return list_homes(seating, partition, true, out);
+size_t assignment_balanced_homes(const struct assignment *assignment, uint16_t partition,
+                                 uint16_t *out) {
+    return list_homes(assignment, partition, true, out);
 }
 
-size_t seating_fallbacks(const struct seating *seating, uint16_t partition, uint16_t *out,
-                         size_t max) {
+size_t assignment_fallbacks(const struct assignment *assignment, uint16_t partition, uint16_t *out,
+                            size_t max) {
     size_t count = 0;
-    for (const struct seating *at = seating; at != NULL && at->preflist != NULL; at = at->next) {
+    for (const struct assignment *at = assignment; at != NULL && at->preflist != NULL;
+         at = at->next) {
         const size_t more = preflist_fallbacks(at->preflist, partition, out + count, max - count);
         rename_all(at, out + count, more);
         count += more;

@@ -1,0 +1,63 @@
+/* Extends deadlines while large values are on their way.
+ *
+ * request-timeout is for requests that cost next to nothing. A value of 10 MB has to be moved by
+ * links, disks and processors, and what comes behind it waits. So every large piece that a node
+ * takes in, sends or stores is added here, and passes at EXTENSION_BYTES_PER_S, which any network
+ * and disk that is fit for large values manages. Until all has passed nobody's time is over: a
+ * deadline counts from the moment at which the way is free. Usually the pieces pass much faster,
+ * and nothing is later for it; only who waits in vain does so longer, at most by EXTENSION_MOST_US.
+ *
+ * Where a link is slower than that, or nobody knew that a value is on its way (who reads knows its
+ * size when it is there), the driver says that a large frame moves (EV_MOVES).
+ *
+ * Values only. A node has one for itself and one for each of its peers (failure.h). Small frames
+ * and rows count for nothing, and cost one comparison. */
+#ifndef RD_REPLICATION_VALUES_DEADLINE_EXTENSION_H
+#define RD_REPLICATION_VALUES_DEADLINE_EXTENSION_H
+
+#include <stdint.h>
+
+#define EXTENSION_LEAST_BYTES (64u * 1024)
+#define EXTENSION_BYTES_PER_S (UINT64_C(10) * 1024 * 1024)
+#define EXTENSION_MOST_US (UINT64_C(30) * 1000000)
+
+/* A row is copied within one machine so many times while it would be sent or stored once. */
+#define EXTENSION_COPIES 16
+
+struct deadline_extension {
+    uint64_t until_us; /* monotonic: by then all that was added should have passed; 0: nothing */
+};
+
+/* Adds `bytes` that are on their way from `now_us` on, behind those that are already. */
+static inline void extension_add(struct deadline_extension *extension, uint64_t now_us,
+                                 uint64_t bytes) {
+    if (bytes < EXTENSION_LEAST_BYTES)
+        return;
+    uint64_t from_us = extension->until_us > now_us ? extension->until_us : now_us;
+    uint64_t until_us = from_us + bytes * 1000000 / EXTENSION_BYTES_PER_S;
+    extension->until_us =
+        until_us < now_us + EXTENSION_MOST_US ? until_us : now_us + EXTENSION_MOST_US;
+}
+
+/* Work that is known by its time, not its bytes, takes `for_us` from `now_us` on. Saying so again
+ * does not add up. */
+static inline void extension_allow(struct deadline_extension *extension, uint64_t now_us,
+                                   uint64_t for_us) {
+    uint64_t until_us = now_us + (for_us < EXTENSION_MOST_US ? for_us : EXTENSION_MOST_US);
+    extension->until_us = extension->until_us > until_us ? extension->until_us : until_us;
+}
+
+/* Some of it has just moved, however slowly: whoever waits has patience from now on, as if he had
+ * asked anew. */
+static inline void extension_restart(struct deadline_extension *extension, uint64_t now_us) {
+    extension_allow(extension, now_us, 0);
+}
+
+/* How much longer what was asked at `since_us` may take: from then until all has passed. */
+static inline uint64_t extension_delay_us(const struct deadline_extension *extension,
+                                          uint64_t since_us) {
+    uint64_t delay_us = extension->until_us > since_us ? extension->until_us - since_us : 0;
+    return delay_us < EXTENSION_MOST_US ? delay_us : EXTENSION_MOST_US;
+}
+
+#endif

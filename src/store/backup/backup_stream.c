@@ -1,0 +1,422 @@
+/* The rows of a store that is in use; see backup_stream.h.
+ *
+ * 1. A change is left out only if the scan will come to its row. The scan never goes back, so once
+ *    a change of a row has been collected, all later ones are: the last is the row's final state.
+ * 2. Scans go to the engine directly, and do not wait for a commit that is under way. They do not
+ *    see it, and neither do the leaves; its rows are collected when it ends.
+ * 3. The scan of a snapshot begins after its moment, so it has the last version of each row.
+ * 4. The scan ends only when the caller has asked for nothing more, though it had seen all that was
+ *    read, and all changes up to then. So it has whole trees as of that time, and later commits
+ *    name no nodes but those, and new ones. */
+#include "store/backup/backup_stream.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replication/version/bytes.h"
+#include "store/common/timing.h"
+#include "store/store_engine.h"
+#include "store/table/table_snapshot.h"
+
+#define PAGE_ROWS 256
+#define PAGE_BYTES ((size_t)256 << 10)
+#define SCAN_US 1000          /* no further page is begun: clients wait meanwhile */
+#define REST_PER_REQUEST 4    /* in lengths of the slice before the rest */
+#define BYTES_PER_US 1000     /* sending and storing rows is work too, and counts for the slice */
+#define BUSY_REQUESTS 8       /* more do not lengthen it, so the scan ends under any load */
+#define LONGEST_WAIT_US 10000 /* changes are to be fetched also while the scan rests */
+#define SNAPSHOT_WAIT_US 5000 /* between two looks at one that is not ready */
+#define CHANGES_BYTES ((size_t)4 << 20) /* in a portion */
+#define ROW_OVERHEAD_BYTES 160          /* of a row in a batch, about */
+
+/* What has become of the changes that were collected up to the last read: invariant 4. */
+enum backlog { BACKLOG_COLLECTED, BACKLOG_LEAVING, BACKLOG_GIVEN };
+
+struct backup_stream {
+    struct store *store;             /* NULL once the scan has ended, or the stream has failed */
+    struct table_snapshot *snapshot; /* what is scanned; NULL: the store itself */
+    enum rd_err err;
+    uint64_t asked_us;
+    bool begun; /* `leaf_set` is known */
+    uint8_t leaf_set[BACKUP_LEAF_SET_BYTES];
+
+    /* The scan: it has not been behind this slot of this space. */
+    enum store_space space;
+    unsigned slot;
+    struct page page; /* it goes on behind the last of these rows, if there is one */
+    uint64_t rests_until_us;
+    uint64_t requests; /* as of the last call */
+    uint64_t others;   /* requests but these calls since the last slice; at most BUSY_REQUESTS */
+
+    struct buf wanted; /* names of nodes that are yet to be read */
+    enum backlog backlog;
+
+    struct batch collected;
+    size_t collected_bytes; /* at most: a row that changed twice may count twice */
+    struct batch leaving;   /* collected earlier */
+    size_t left;            /* so many of its rows have been given */
+
+    struct buf rows; /* of the last portion */
+    struct backup_portion end;
+    uint64_t moment_us;
+    uint8_t leaves[BACKUP_LEAVES_BYTES];
+};
+
+static void detach(struct backup_stream *stream) {
+    if (stream->store != NULL) {
+        stream->store->on_commit = NULL;
+        stream->store->on_commit_arg = NULL;
+        stream->store = NULL;
+    }
+    if (stream->snapshot != NULL) {
+        table_snapshot_release(stream->snapshot);
+        stream->snapshot = NULL;
+    }
+    page_free(&stream->page);
+    buf_free(&stream->wanted);
+}
+
+static void fail(struct backup_stream *stream, enum rd_err err) {
+    stream->err = err;
+    detach(stream);
+    batch_free(&stream->collected);
+    batch_free(&stream->leaving);
+    buf_free(&stream->rows);
+}
+
+static struct resp_slice note_leaves(struct backup_stream *stream) {
+    for (size_t i = 0; i < BACKUP_LEAVES; i++) {
+        bytes_put_u64(stream->leaves + 8 * i, stream->store->leaves[i]);
+    }
+    return (struct resp_slice){stream->leaves, sizeof stream->leaves};
+}
+
+static enum rd_err append(struct backup_stream *stream, const struct store_key *at, uint64_t place,
+                          const struct row_value *value) {
+    struct block_row row = {
+        .at = *at, .place = place, .due_ms = value->due_ms, .live = value->live};
+    if (value->value != NULL) {
+        row.value = value->value->bytes;
+        row.value_len = value->value->len;
+    }
+    return backup_row_append(&stream->rows, &row);
+}
+
+/* ---- changes --------------------------------------------------------------------------------- */
+
+static size_t bytes_of(const struct batch_row *row) {
+    size_t value_bytes = row->now.value == NULL ? 0 : row->now.value->len;
+    return ROW_OVERHEAD_BYTES + row->at.key_len + value_bytes;
+}
+
+/* Invariant 1. */
+static bool will_be_scanned(const struct backup_stream *stream, const struct batch_row *row) {
+    bool ahead = row->at.space == stream->space ? row->at.slot > stream->slot
+                                                : row->at.space > stream->space;
+    return ahead && stream->begun &&
+           backup_reads(stream->leaf_set, row->at.space, batch_place(row));
+}
+
+static bool is_given(const struct batch_row *row) {
+    return row->at.space <= STORE_META || (row->at.space == STORE_NODES && row->now.value != NULL);
+}
+
+/* The exact count takes a pass over all rows, so it is made only a good way beyond the limit. */
+static bool is_too_far_behind(struct backup_stream *stream) {
+    if (stream->collected_bytes < BACKUP_BACKLOG_BYTES + BACKUP_BACKLOG_BYTES / 8) {
+        return false;
+    }
+    stream->collected_bytes = 0;
+    for (size_t i = 0; i < stream->collected.count; i++) {
+        stream->collected_bytes += bytes_of(&stream->collected.rows[i]);
+    }
+    return stream->collected_bytes >= BACKUP_BACKLOG_BYTES;
+}
+
+static void collect(void *arg, const struct batch *batch) {
+    struct backup_stream *stream = arg;
+    for (size_t i = 0; i < batch->count; i++) {
+        const struct batch_row *row = &batch->rows[i];
+        if (!is_given(row) || will_be_scanned(stream, row)) {
+            continue;
+        }
+        const struct store_put put = {.at = row->at,
+                                      .value = row->now.value,
+                                      .due_ms = row->now.due_ms,
+                                      .is_live = row->now.live};
+        (void)batch_put(&stream->collected, &put);
+        stream->collected_bytes += bytes_of(row);
+    }
+    if (stream->collected.poisoned) {
+        fail(stream, RD_ENOMEM);
+    } else if (is_too_far_behind(stream)) {
+        fail(stream, RD_ETOOBIG);
+    }
+}
+
+static enum rd_err give_changes(struct backup_stream *stream) {
+    enum rd_err err = RD_OK;
+    if (stream->left == stream->leaving.count) {
+        struct batch given = stream->leaving;
+        batch_clear(&given);
+        stream->leaving = stream->collected;
+        stream->collected = given;
+        stream->collected_bytes = stream->left = 0;
+        stream->backlog = BACKLOG_LEAVING;
+    }
+    while (err == RD_OK && stream->left < stream->leaving.count &&
+           buf_len(&stream->rows) < CHANGES_BYTES) {
+        const struct batch_row *row = &stream->leaving.rows[stream->left++];
+        err = append(stream, &row->at, batch_place(row), &row->now);
+    }
+    if (stream->backlog == BACKLOG_LEAVING && stream->left == stream->leaving.count) {
+        stream->backlog = BACKLOG_GIVEN;
+    }
+    return err;
+}
+
+/* ---- the scan -------------------------------------------------------------------------------- */
+
+static bool wants_slot(const struct backup_stream *stream, unsigned slot) {
+    const uint8_t *bits = stream->leaf_set + (size_t)slot * (STORE_LEAVES_PER_SLOT / 8);
+    return stream->space != STORE_OBJECTS || (bits[0] | bits[1]) != 0;
+}
+
+static struct store_key address_of(const struct backup_stream *stream,
+                                   const struct store_row *row) {
+    return (struct store_key){stream->space, row->slot, row->key,
+                              row->key_len,  row->sub,  row->sub_len};
+}
+
+static enum rd_err give_page(struct backup_stream *stream) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < stream->page.count && err == RD_OK; i++) {
+        const struct store_row *row = &stream->page.rows[i];
+        const struct store_key at = address_of(stream, row);
+        const struct row_value value = {
+            .value = row->value, .due_ms = row->due_ms, .live = row->is_live};
+        uint64_t place = row_place(&at);
+        stream->slot = row->slot;
+        if (row->err == RD_OK && backup_reads(stream->leaf_set, stream->space, place)) {
+            err = append(stream, &at, place, &value);
+        }
+    }
+    return err;
+}
+
+/* Reads a page of the run of wanted slots that the scan stands in. */
+static enum rd_err scan_page(struct backup_stream *stream) {
+    struct store_range range = {.space = stream->space,
+                                .first_slot = (uint16_t)stream->slot,
+                                .last_slot = (uint16_t)stream->slot,
+                                .places = true};
+    struct store_key behind = {0};
+    struct page page = {0};
+    bool goes_on = stream->page.count > 0;
+    while (range.last_slot + 1 < SLOT_COUNT && range.last_slot - range.first_slot < PAGE_ROWS &&
+           wants_slot(stream, range.last_slot + 1U)) {
+        range.last_slot++;
+    }
+    if (goes_on) {
+        behind = address_of(stream, &stream->page.rows[stream->page.count - 1]);
+    }
+    const struct store_key *from = goes_on ? &behind : NULL;
+    enum rd_err err =
+        stream->snapshot != NULL
+            ? table_snapshot_scan(stream->snapshot, &range, from, PAGE_ROWS, PAGE_BYTES, &page)
+            : stream->store->ops->scan(stream->store, &range, from, PAGE_ROWS, PAGE_BYTES, &page);
+    page_free(&stream->page);
+    stream->page = page;
+    if (err == RD_OK) {
+        page_seal(&stream->page);
+        err = give_page(stream);
+    }
+    if (page.end) {
+        page_free(&stream->page);
+        stream->slot = range.last_slot + 1U;
+    }
+    return err;
+}
+
+/* A node that is damaged is left out. The caller notices that. */
+static enum rd_err give_node(struct backup_stream *stream) {
+    const struct store_key at = backup_node_address(buf_data(&stream->wanted));
+    struct row_value row = {0};
+    enum rd_err err = stream->snapshot != NULL
+                          ? table_snapshot_get(stream->snapshot, &at, &row.value)
+                          : store_get_now(stream->store, &at, &row.value);
+    if (err == RD_OK) {
+        err = append(stream, &at, row_place(&at), &row);
+        blob_unref(row.value);
+    }
+    buf_consume(&stream->wanted, BACKUP_NODE_NAME_BYTES);
+    return err == RD_ENOTFOUND || err == RD_ECROWDED || err == RD_ECORRUPT ? RD_OK : err;
+}
+
+/* This is the moment that the stream shows. */
+static void note_moment(void *arg) {
+    struct backup_stream *stream = arg;
+    stream->end = (struct backup_portion){.leaves = note_leaves(stream),
+                                          .level = stream->store->level,
+                                          .damaged = stream->store->doubting};
+    stream->moment_us = timing_now_us();
+    stream->store->on_commit = NULL;
+}
+
+static void end_scan(struct backup_stream *stream) {
+    if (stream->snapshot == NULL) {
+        note_moment(stream);
+    }
+    detach(stream);
+}
+
+static bool has_more_to_read(const struct backup_stream *stream) {
+    return stream->store != NULL && (buf_len(&stream->wanted) > 0 || stream->slot < SLOT_COUNT ||
+                                     stream->space != STORE_META);
+}
+
+static enum rd_err scan_a_while(struct backup_stream *stream) {
+    uint64_t began_us = timing_now_us();
+    uint64_t now_us = began_us;
+    size_t bytes_before = buf_len(&stream->rows);
+    enum rd_err err = RD_OK;
+    while (err == RD_OK && has_more_to_read(stream) && now_us - began_us < SCAN_US) {
+        stream->backlog = BACKLOG_COLLECTED;
+        if (buf_len(&stream->wanted) > 0) {
+            err = give_node(stream);
+            now_us = timing_now_us();
+        } else if (stream->slot == SLOT_COUNT) {
+            stream->space++;
+            stream->slot = 0;
+        } else if (wants_slot(stream, stream->slot)) {
+            err = scan_page(stream);
+            now_us = timing_now_us();
+        } else {
+            stream->slot++;
+        }
+    }
+    uint64_t work_us = now_us - began_us + (buf_len(&stream->rows) - bytes_before) / BYTES_PER_US;
+    stream->rests_until_us = now_us + REST_PER_REQUEST * stream->others * work_us;
+    stream->others = 0;
+    return err;
+}
+
+static enum rd_err scan_or_wait(struct backup_stream *stream) {
+    if (stream->snapshot == NULL || stream->snapshot->state == SNAPSHOT_READY) {
+        return scan_a_while(stream);
+    }
+    store_tidy(stream->store); /* where nobody writes, this brings the snapshot further */
+    stream->rests_until_us = stream->asked_us + SNAPSHOT_WAIT_US;
+    return stream->snapshot->state == SNAPSHOT_LOST ? RD_EAGAIN : RD_OK;
+}
+
+/* ---- life ------------------------------------------------------------------------------------ */
+
+enum rd_err backup_stream_open(struct store *store, struct backup_stream **out,
+                               struct resp_slice *leaves) {
+    struct backup_stream *other = store->on_commit_arg;
+    if (other != NULL && timing_now_us() - other->asked_us < BACKUP_SILENCE_S * UINT64_C(1000000)) {
+        return RD_EEXIST;
+    }
+    if (other != NULL) {
+        fail(other, RD_ECLOSED);
+    }
+    struct backup_stream *stream = calloc(1, sizeof *stream);
+    if (stream == NULL) {
+        return RD_ENOMEM;
+    }
+    stream->store = store;
+    stream->asked_us = timing_now_us();
+    stream->collected.secret = stream->leaving.secret = store->batch.secret;
+    memset(stream->leaf_set, 0xff, sizeof stream->leaf_set);
+    store->on_commit = collect;
+    store->on_commit_arg = stream;
+    *leaves = note_leaves(stream);
+    *out = stream;
+    return RD_OK;
+}
+
+/* Until now all changes were collected. Invariant 1 wants those dropped that the scan comes to. */
+static void begin(struct backup_stream *stream, const uint8_t *leaf_set) {
+    struct batch early = stream->collected;
+    if (leaf_set != NULL) {
+        memcpy(stream->leaf_set, leaf_set, sizeof stream->leaf_set);
+    }
+    stream->begun = true;
+    stream->collected = (struct batch){.secret = early.secret};
+    stream->collected_bytes = 0;
+    collect(stream, &early);
+    batch_free(&early);
+    struct store *store = stream->store;
+    if (store != NULL && store->snapshot != NULL && !store->doubting &&
+        table_snapshot_want(store->snapshot, note_moment, stream)) {
+        stream->snapshot = store->snapshot;
+    }
+}
+
+static uint64_t wait_us(const struct backup_stream *stream) {
+    uint64_t now_us = timing_now_us();
+    if (stream->store == NULL || stream->left < stream->leaving.count ||
+        now_us >= stream->rests_until_us) {
+        return 0;
+    }
+    uint64_t rest_us = stream->rests_until_us - now_us;
+    return rest_us < LONGEST_WAIT_US ? rest_us : LONGEST_WAIT_US;
+}
+
+static void count_requests(struct backup_stream *stream, uint64_t requests) {
+    stream->others += requests > stream->requests ? requests - stream->requests - 1 : 0;
+    stream->others = stream->others < BUSY_REQUESTS ? stream->others : BUSY_REQUESTS;
+    stream->requests = requests;
+}
+
+enum rd_err backup_stream_next(struct backup_stream *stream, const uint8_t *leaf_set,
+                               uint64_t requests, struct backup_portion *out) {
+    count_requests(stream, requests);
+    if (!stream->begun) {
+        begin(stream, leaf_set);
+    }
+    stream->asked_us = timing_now_us();
+    buf_reset(&stream->rows, 2 * CHANGES_BYTES);
+    if (stream->store != NULL && stream->backlog == BACKLOG_GIVEN && !has_more_to_read(stream)) {
+        end_scan(stream);
+    }
+    enum rd_err err = stream->err == RD_OK ? give_changes(stream) : stream->err;
+    if (err == RD_OK && stream->asked_us >= stream->rests_until_us) {
+        err = scan_or_wait(stream);
+    }
+    if (err != RD_OK) {
+        fail(stream, err);
+        return err;
+    }
+    *out = stream->end;
+    out->rows = (struct resp_slice){buf_data(&stream->rows), buf_len(&stream->rows)};
+    out->wait_us = wait_us(stream);
+    out->age_us = timing_now_us() - stream->moment_us;
+    out->percent = stream->space == STORE_OBJECTS ? stream->slot * 100 / SLOT_COUNT : 100;
+    out->last = stream->store == NULL && stream->left == stream->leaving.count &&
+                stream->collected.count == 0;
+    return RD_OK;
+}
+
+/* A node that is about to be given anyway is not read. Else a caller could chase a growing tree for
+ * ever, by asking for children that only lie in the next portion. */
+void backup_stream_request(struct backup_stream *stream, struct resp_slice names) {
+    assert(names.len % BACKUP_NODE_NAME_BYTES == 0);
+    stream->backlog = stream->backlog == BACKLOG_GIVEN ? BACKLOG_LEAVING : stream->backlog;
+    for (size_t i = 0; stream->store != NULL && i < names.len; i += BACKUP_NODE_NAME_BYTES) {
+        const struct store_key at = backup_node_address(names.data + i);
+        if (!batch_has(&stream->leaving, &at) &&
+            buf_append(&stream->wanted, names.data + i, BACKUP_NODE_NAME_BYTES) != RD_OK) {
+            fail(stream, RD_ENOMEM);
+        }
+    }
+}
+
+void backup_stream_close(struct backup_stream *stream) {
+    if (stream != NULL) {
+        fail(stream, RD_ECLOSED);
+        free(stream);
+    }
+}
