@@ -9,8 +9,8 @@ bool compat_is_old_row(struct resp_slice row) {
     return old_row_has_elements(row);
 }
 
-bool compat_is_bundle(uint8_t format) {
-    return format == OLD_FORMAT_BUNDLE;
+bool compat_is_packed(uint8_t format) {
+    return format == OLD_FORMAT_PACKED;
 }
 
 enum rd_err compat_translate_row(struct resp_slice row, struct blob **out) {
@@ -36,7 +36,7 @@ struct resp_slice compat_collection_key(struct resp_slice key) {
 }
 
 bool compat_has_pages(const struct collection *collection) {
-    return collection_has_anchors(collection);
+    return collection_has_markers(collection);
 }
 
 enum rd_err compat_write_conversion(struct collection *copy, const struct conversion_edit *edit,

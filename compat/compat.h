@@ -29,7 +29,7 @@ bool compat_is_old_row(struct resp_slice row);
 
 /* True if a row with this first byte is an old one that has only elements. Its checksum is not
  * computed like today's; the translation verifies it. */
-bool compat_is_bundle(uint8_t format);
+bool compat_is_packed(uint8_t format);
 
 /* Makes `*out`, a new reference, the same row in today's layout. It may be decoded as trusted. */
 enum rd_err compat_translate_row(struct resp_slice row, struct blob **out);

@@ -28,13 +28,13 @@ struct planner {
     struct arena *arena;
     const struct conversion_step *step;
     struct page_id target;
-    struct page_anchors anchors;
+    struct page_markers markers;
     struct visit path[PAGE_MOST_DEPTH + 1];
     size_t depth;                /* of `path` */
     struct conversion_edit head; /* so far: in no order, and a key may be there several times */
     size_t moved_bytes;
     bool has_edits, is_final;
-    bool retires; /* the head has anchors of this kind, which go with the last step */
+    bool retires; /* the head has markers of this kind, which go with the last step */
 };
 
 bool conversion_should_split(const struct collection *collection) {
@@ -52,7 +52,7 @@ static bool has_entries(const struct collection *page) {
 bool conversion_is_needed(struct resp_slice key, const struct collection *collection) {
     return page_is_key(key)
                ? has_entries(collection)
-               : collection_has_anchors(collection) || conversion_should_split(collection);
+               : collection_has_markers(collection) || conversion_should_split(collection);
 }
 
 /* Notes an error of reading the object's nodes. */
@@ -105,23 +105,23 @@ static enum rd_err add_hidden(struct arena *arena, struct conversion_edit *edit,
 
 static enum rd_err add_note(const struct planner *planner, struct conversion_edit *edit,
                             enum hidden_tag tag, struct resp_slice rest) {
-    const struct resp_slice key = hidden_key_new(planner->arena, planner->anchors.kind, tag, rest);
+    const struct resp_slice key = hidden_key_new(planner->arena, planner->markers.kind, tag, rest);
     return add_hidden(planner->arena, edit, (struct btree_entry){.key = key});
 }
 
-static enum rd_err retire_anchors(const struct planner *planner, struct conversion_edit *edit) {
+static enum rd_err retire_markers(const struct planner *planner, struct conversion_edit *edit) {
     enum rd_err err = RD_OK;
-    for (size_t i = 0; i < planner->anchors.count && err == RD_OK; i++) {
-        const struct page_anchor *anchor = &planner->anchors.items[i];
+    for (size_t i = 0; i < planner->markers.count && err == RD_OK; i++) {
+        const struct page_marker *marker = &planner->markers.items[i];
         uint8_t words[3 * sizeof(uint64_t)];
-        (void)put_word(put_word(put_word(words, anchor->writer), anchor->since),
-                       anchor->expires_ms);
+        (void)put_word(put_word(put_word(words, marker->writer), marker->since),
+                       marker->expires_ms);
         err = add_note(planner, edit, HIDDEN_RETIRED, (struct resp_slice){words, sizeof words});
     }
     return err;
 }
 
-/* A root that has nothing but retired anchors was made by a conversion. */
+/* A root that has nothing but retired markers was made by a conversion. */
 static bool has_root_arrived(const struct visit *root) {
     return root->page.links != 0 || root->page.had_links ||
            (!root->object->is_absent && !has_entries(root->object->collection));
@@ -130,7 +130,7 @@ static bool has_root_arrived(const struct visit *root) {
 static enum rd_err leave_behind(const struct planner *planner, const struct visit *visit,
                                 struct conversion_edit *edit) {
     const struct page *page = &visit->page;
-    enum rd_err err = visit->id.depth == 0 ? retire_anchors(planner, edit) : RD_OK;
+    enum rd_err err = visit->id.depth == 0 ? retire_markers(planner, edit) : RD_OK;
     if (err == RD_OK && (visit->id.depth == 0 ? has_root_arrived(visit) : page->links != 0))
         err = add_note(planner, edit, HIDDEN_PARENT, (struct resp_slice){0});
     for (size_t i = 0; i < page->floors.count && err == RD_OK; i++)
@@ -268,7 +268,7 @@ static unsigned children_of(const struct planner *planner, const struct visit *v
 
 static bool awaits_root(const struct planner *planner, const struct visit *root) {
     const struct collection *retired = root->object->collection;
-    return planner->anchors.count > 0 && !has_root_arrived(root) &&
+    return planner->markers.count > 0 && !has_root_arrived(root) &&
            (!has_entries(retired) ||
             hlc_wall_ms(retired->summary.newest_stamp) + ROOT_PATIENCE_MS > planner->step->now_ms);
 }
@@ -281,11 +281,11 @@ static enum rd_err enter(struct planner *planner, struct page_id id) {
     if (object == NULL)
         return RD_ENOTFOUND;
     *visit = (struct visit){.id = id, .object = object};
-    enum rd_err err = id.depth == 0 ? page_anchors_add(planner->arena, object->collection,
-                                                       &object->access, &planner->anchors)
+    enum rd_err err = id.depth == 0 ? page_markers_add(planner->arena, object->collection,
+                                                       &object->access, &planner->markers)
                                     : RD_OK;
     if (err == RD_OK)
-        err = page_read(planner->arena, object->collection, &object->access, &planner->anchors,
+        err = page_read(planner->arena, object->collection, &object->access, &planner->markers,
                         &visit->page);
     if (blame(object, err) != RD_OK)
         return err;
@@ -338,20 +338,20 @@ enum rd_err conversion_plan(struct arena *arena, const struct conversion_step *s
     struct conversion_object *head = step->head;
     struct planner planner = {
         .arena = arena, .step = step, .target = step->target, .is_final = step->is_final};
-    enum kind anchored = KIND_STRING;
+    enum kind marked = KIND_STRING;
     bool has_ended = true;
     if (conversion_should_split(head->collection))
         return give_edit(&planner, head, &planner.head); /* any write does that */
-    enum rd_err err = page_anchored_kind(head->collection, &head->access, &anchored);
+    enum rd_err err = page_marked_kind(head->collection, &head->access, &marked);
     if (planner.target.kind == KIND_STRING)
-        planner.target.kind = (uint8_t)anchored;
-    planner.anchors = (struct page_anchors){.kind = planner.target.kind, .now_ms = step->now_ms};
-    planner.retires = anchored != KIND_STRING && anchored == planner.target.kind;
+        planner.target.kind = (uint8_t)marked;
+    planner.markers = (struct page_markers){.kind = planner.target.kind, .now_ms = step->now_ms};
+    planner.retires = marked != KIND_STRING && marked == planner.target.kind;
     if (err == RD_OK)
-        err = page_anchors_add(arena, head->collection, &head->access, &planner.anchors);
+        err = page_markers_add(arena, head->collection, &head->access, &planner.markers);
     if (blame(head, err) == RD_OK && page_kind_is_paged(planner.target.kind))
         err = walk(&planner, &has_ended);
-    planner.head.unhidden = has_ended && planner.retires ? anchored : KIND_STRING;
+    planner.head.unhidden = has_ended && planner.retires ? marked : KIND_STRING;
     if (err == RD_OK)
         err = head->err != RD_OK ? head->err : join_changes(arena, &planner.head);
     if (err == RD_OK && (planner.head.count > 0 || planner.head.unhidden != KIND_STRING))

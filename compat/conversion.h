@@ -3,7 +3,7 @@
  * A step changes the head and some pages together. It puts the living siblings of these pages into
  * the head, with their stamps and new dots, and removes from the pages what it has seen. Children
  * go before their parents, so the links that are left lead to all that is still to be moved. The
- * step that moves the root removes the anchors from the head: from then on it is an ordinary key.
+ * step that moves the root removes the markers from the head: from then on it is an ordinary key.
  *
  * Each step must see what a majority of the home replicas has. Otherwise two sides could both move
  * an element, and one of them would bring it back after the other has removed it.
@@ -11,11 +11,11 @@
  * Head and pages travel apart, so a replica that is away, or a hint, may still bring any part of an
  * acknowledged write. Only a *final* step knows that none will, and leaves its pages empty. Any
  * other leaves there what a later step needs (hidden.h):
- * - dead siblings, whose anchor may be on its way;
- * - in the root the anchors, whose elements may be;
+ * - dead siblings, whose marker may be on its way;
+ * - in the root the markers, whose elements may be;
  * - a note that a page has had children;
  * - how much of each increment it has moved.
- * A restore brings the root last, so no step is final while anchors have no root, for up to a day.
+ * A restore brings the root last, so no step is final while markers have no root, for up to a day.
  * So no addition is lost. A removal or EXPIRE that arrives late misses what has been moved.
  * tests/models/conversion.py checks these rules with random schedules.
  *
@@ -56,7 +56,7 @@ struct conversion_step {
     struct conversion_object *(*find_page)(void *arg, struct page_id id);
     void *arg;
     /* A page that is to be visited even if no link leads to it. Zeroed: the root of the first kind
-     * of which the head has anchors. */
+     * of which the head has markers. */
     struct page_id target;
     bool is_final;
     uint64_t now_ms; /* what has expired by then is dead */

@@ -12,10 +12,10 @@
 
 enum hidden_tag {
     /* Translated from elements with reserved names: */
-    HIDDEN_ANCHOR = 'a', /* in a head: a writer, its first stamp, and a number of no account */
+    HIDDEN_MARKER = 'a', /* in a head: a writer, its first stamp, and a number of no account */
     HIDDEN_LINK = 's',   /* in a page: the number of a child, as one byte */
     /* Left in a page whose elements have been moved while further ones may still arrive: */
-    HIDDEN_RETIRED = 'r', /* in the root: an anchor's writer, first stamp and expiry */
+    HIDDEN_RETIRED = 'r', /* in the root: a marker's writer, first stamp and expiry */
     HIDDEN_PARENT = 'p',  /* nothing: the page has had links */
     HIDDEN_FLOOR = 'f'    /* an actor as two numbers, and the key of an element. Its value is the
                            * amount that has been moved of that actor's increments */

@@ -7,7 +7,7 @@ compat_libcompat_a_SOURCES = \
 	compat/conversion.c compat/conversion.h \
 	compat/conversion_write.c \
 	compat/hidden.h \
-	compat/old_bundle.c compat/old_bundle.h \
+	compat/old_packed.c compat/old_packed.h \
 	compat/old_counter.c compat/old_counter.h \
 	compat/old_patch.c compat/old_patch.h \
 	compat/old_row.c compat/old_row.h \
@@ -33,7 +33,7 @@ EXTRA_PROGRAMS += tests/fuzz/fuzz_old_row
 tests_fuzz_fuzz_old_row_LDADD = $(UP_TO_VALUES)
 tests_fuzz_fuzz_old_row_LDFLAGS = $(FUZZ_LDFLAGS)
 EXTRA_DIST += \
-	tests/fuzz/corpus/fuzz_old_row/anchors \
+	tests/fuzz/corpus/fuzz_old_row/markers \
 	tests/fuzz/corpus/fuzz_old_row/counters \
 	tests/fuzz/corpus/fuzz_old_row/kinds \
 	tests/fuzz/corpus/fuzz_old_row/layers \

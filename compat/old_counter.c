@@ -6,7 +6,7 @@
 #include "compat/old_counter.h"
 
 #include "base/bounds.h"
-#include "compat/old_bundle.h"
+#include "compat/old_packed.h"
 #include "replication/collection/score.h"
 
 struct part {

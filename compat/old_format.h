@@ -7,7 +7,7 @@
 
 /* The first byte of a row. */
 #define OLD_FORMAT_KINDS 3  /* a list of siblings of any kinds */
-#define OLD_FORMAT_BUNDLE 4 /* the elements of one collection, by name (old_bundle.h) */
+#define OLD_FORMAT_PACKED 4 /* the elements of one collection, by name (old_packed.h) */
 
 #define OLD_CHECKSUM_BYTES 8
 #define OLD_MOST_SIBLINGS (1 << 20)

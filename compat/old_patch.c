@@ -1,4 +1,4 @@
-/* Replaying patches. See old_patch.h, and old_bundle.h for the rows.
+/* Replaying patches. See old_patch.h, and old_packed.h for the rows.
  *
  * A patch is (ormap_bytes.h): its format as a byte; the checksums of the old and the new row; the
  * new head as a string; and steps up to its end. A step is: how many old elements stay; twice the
@@ -6,14 +6,14 @@
  * of the old elements stays. */
 #include "compat/old_patch.h"
 
-#include "compat/old_bundle.h"
+#include "compat/old_packed.h"
 
 #define MAKES_PLAIN_ROW 5
 #define APPENDS_LAYER 6
 
 /* What follows the old row if the patch appends a layer; otherwise all of the new row. */
 struct writer {
-    const struct old_bundle *old;
+    const struct old_packed *old;
     struct old_cursor cursor;
     bool appends;
     struct buf bytes, offsets; /* head and elements; index or pieces */
@@ -60,7 +60,7 @@ static void add_run(struct writer *writer, const struct old_run *run, bool is_ne
 static void pass_old(struct writer *writer, uint64_t count, bool keeps) {
     struct old_run run;
     for (; count > 0 && writer->err == RD_OK; count -= run.count) {
-        if (!old_bundle_next(writer->old, &writer->cursor, count, &run))
+        if (!old_packed_next(writer->old, &writer->cursor, count, &run))
             writer->err = RD_ECORRUPT;
         else if (keeps)
             add_run(writer, &run, false);
@@ -112,21 +112,21 @@ static enum rd_err make_row(const struct writer *writer, const struct blob *old,
 }
 
 enum rd_err old_patch_apply(const struct blob *old, struct resp_slice patch, struct blob **out) {
-    struct old_bundle bundle;
+    struct old_packed packed;
     struct resp_slice format, head;
     uint64_t old_sum = 0, new_sum = 0;
     if (!take_bytes(&patch, 1, &format) || !take_word(&patch, &old_sum) ||
         !take_word(&patch, &new_sum) || !take_string(&patch, &head) || head.len == 0 ||
         (format.data[0] != MAKES_PLAIN_ROW && format.data[0] != APPENDS_LAYER) ||
-        !old_bundle_open((struct resp_slice){old->bytes, old->len}, &bundle) ||
+        !old_packed_open((struct resp_slice){old->bytes, old->len}, &packed) ||
         bytes_get_u64(old->bytes + old->len - OLD_CHECKSUM_BYTES) != old_sum)
         return RD_ECORRUPT;
     struct writer writer = {
-        .old = &bundle, .appends = format.data[0] == APPENDS_LAYER, .head_len = head.len};
+        .old = &packed, .appends = format.data[0] == APPENDS_LAYER, .head_len = head.len};
     append(&writer, &writer.bytes, head.data, head.len);
     while (patch.len > 0 && writer.err == RD_OK)
         take_step(&writer, &patch);
-    pass_old(&writer, bundle.count - writer.cursor.rank, true);
+    pass_old(&writer, packed.count - writer.cursor.rank, true);
     if (writer.appends)
         end_layer(&writer);
     const enum rd_err err = writer.err == RD_OK ? make_row(&writer, old, new_sum, out) : writer.err;

@@ -1,4 +1,4 @@
-/* The changes to a bundle (old_row.h) that a journal of release 0.2.0 has in place of a row. */
+/* The changes to a packed row (old_row.h) that a journal of release 0.2.0 has in place of a row. */
 #ifndef RD_COMPAT_OLD_PATCH_H
 #define RD_COMPAT_OLD_PATCH_H
 

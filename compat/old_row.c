@@ -10,7 +10,7 @@
 #include <endian.h>
 
 #include "base/hash.h"
-#include "compat/old_bundle.h"
+#include "compat/old_packed.h"
 
 #define LEAST_SIBLING_BYTES 14
 #define DIGEST_RUN_BYTES 512
@@ -47,7 +47,7 @@ bool old_row_has_elements(struct resp_slice row) {
     struct old_sibling sibling;
     uint64_t count = 0;
     if (row.len == 0 || row.data[0] != OLD_FORMAT_KINDS)
-        return row.len > 0 && row.data[0] == OLD_FORMAT_BUNDLE;
+        return row.len > 0 && row.data[0] == OLD_FORMAT_PACKED;
     struct resp_slice rest = {row.data + 1, row.len - 1};
     if (!old_skip_vector(&rest) || !take_number(&rest, &count) || !take_number(&rest, &count))
         return false;
@@ -57,9 +57,9 @@ bool old_row_has_elements(struct resp_slice row) {
     return false;
 }
 
-uint32_t old_row_count_bundled(struct resp_slice row) {
-    struct old_bundle bundle;
-    return old_bundle_open(row, &bundle) ? bundle.count : 0;
+uint32_t old_row_count_packed(struct resp_slice row) {
+    struct old_packed packed;
+    return old_packed_open(row, &packed) ? packed.count : 0;
 }
 
 /* ---- rows ------------------------------------------------------------------------------------ */
@@ -112,31 +112,31 @@ static enum rd_err read_kinds(struct resp_slice row, struct old_row *out) {
     return err;
 }
 
-static bool read_elements(const struct old_bundle *bundle, const struct version *version,
+static bool read_elements(const struct old_packed *packed, const struct version *version,
                           struct old_sibling *out) {
     struct old_cursor cursor = {0};
     struct old_run run;
-    for (uint32_t i = 0; i < bundle->count; i++) {
-        if (!old_bundle_next(bundle, &cursor, 1, &run) ||
-            !old_bundle_element(bundle, version, run.bytes, &out[i]))
+    for (uint32_t i = 0; i < packed->count; i++) {
+        if (!old_packed_next(packed, &cursor, 1, &run) ||
+            !old_packed_element(packed, version, run.bytes, &out[i]))
             return false;
     }
     return true;
 }
 
-static enum rd_err read_bundle(struct resp_slice row, struct old_row *out) {
-    struct old_bundle bundle;
-    if (!old_bundle_is_intact(row))
+static enum rd_err read_packed(struct resp_slice row, struct old_row *out) {
+    struct old_packed packed;
+    if (!old_packed_is_intact(row))
         return RD_ECORRUPT;
-    if (!old_bundle_open(row, &bundle))
+    if (!old_packed_open(row, &packed))
         return RD_EPROTO;
-    enum rd_err err = take_beginning(&bundle.head, out);
+    enum rd_err err = take_beginning(&packed.head, out);
     if (err == RD_OK)
-        err = make_room(out, (size_t)bundle.ttl_count + bundle.count);
-    for (uint32_t i = 0; err == RD_OK && i < bundle.ttl_count; i++)
-        err = old_take_ttl(&bundle.ttls, &out->version, &out->siblings[i]) ? RD_OK : RD_EPROTO;
-    if (err == RD_OK && (!are_newest_first(out->siblings, bundle.ttl_count) ||
-                         !read_elements(&bundle, &out->version, out->siblings + bundle.ttl_count)))
+        err = make_room(out, (size_t)packed.ttl_count + packed.count);
+    for (uint32_t i = 0; err == RD_OK && i < packed.ttl_count; i++)
+        err = old_take_ttl(&packed.ttls, &out->version, &out->siblings[i]) ? RD_OK : RD_EPROTO;
+    if (err == RD_OK && (!are_newest_first(out->siblings, packed.ttl_count) ||
+                         !read_elements(&packed, &out->version, out->siblings + packed.ttl_count)))
         err = RD_EPROTO;
     return err;
 }
@@ -148,8 +148,8 @@ enum rd_err old_row_read(struct resp_slice row, struct old_row *out) {
         err = RD_ECORRUPT;
     else if (row.data[0] == OLD_FORMAT_KINDS)
         err = read_kinds(row, &read);
-    else if (row.data[0] == OLD_FORMAT_BUNDLE)
-        err = read_bundle(row, &read);
+    else if (row.data[0] == OLD_FORMAT_PACKED)
+        err = read_packed(row, &read);
     if (err == RD_OK)
         *out = read;
     else

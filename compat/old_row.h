@@ -4,7 +4,7 @@
  * collection has further objects, its pages (page.h). Nothing writes such rows any more, but they
  * may lie in any data directory, hint or backup. So this folder stays, and only reads them:
  *
- *     old_row.h, old_bundle.h   decode a row
+ *     old_row.h, old_packed.h   decode a row
  *     translate.h               makes a row of today's layout of it, with the same dots
  *     old_patch.h               replays a change that an old journal has recorded
  *     page.h, conversion.h      move the elements of pages into the tree of their key
@@ -26,8 +26,8 @@ struct old_row {
 /* True if the row needs old_row_translate. It allocates nothing, and verifies no checksum. */
 bool old_row_has_elements(struct resp_slice row);
 
-/* How many elements a bundle says it has; 0 of any other row. Likewise. */
-uint32_t old_row_count_bundled(struct resp_slice row);
+/* How many elements a packed row says it has; 0 of any other row. Likewise. */
+uint32_t old_row_count_packed(struct resp_slice row);
 
 /* Decodes a row of either format into `*out` (overwritten), which borrows it. */
 enum rd_err old_row_read(struct resp_slice row, struct old_row *out);

@@ -1,4 +1,4 @@
-/* Reading pages and anchors. See page.h. */
+/* Reading pages and markers. See page.h. */
 #include "compat/page.h"
 
 #include "base/bounds.h"
@@ -46,15 +46,15 @@ static enum rd_err list_entries(struct arena *arena, const struct collection *co
 
 static enum rd_err list_hidden(struct arena *arena, const struct collection *collection,
                                const struct tree_access *access, struct page_entries *out) {
-    return collection_has_anchors(collection)
+    return collection_has_markers(collection)
                ? list_entries(arena, collection, access, element_kind_range(KIND_HIDDEN).low, out)
                : RD_OK;
 }
 
-/* ---- anchors --------------------------------------------------------------------------------- */
+/* ---- markers --------------------------------------------------------------------------------- */
 
-enum rd_err page_anchored_kind(const struct collection *head, const struct tree_access *access,
-                               enum kind *out) {
+enum rd_err page_marked_kind(const struct collection *head, const struct tree_access *access,
+                             enum kind *out) {
     struct arena arena = {0};
     struct page_entries hidden = {0};
     const enum rd_err err = list_hidden(&arena, head, access, &hidden);
@@ -78,12 +78,12 @@ static uint64_t last_expiry(const struct collection *holder, struct btree_entry 
     return last_ms;
 }
 
-/* False: the entry is no anchor. */
-static bool read_anchor(const struct collection *holder, struct btree_entry entry,
-                        struct page_anchor *out) {
+/* False: the entry is no marker. */
+static bool read_marker(const struct collection *holder, struct btree_entry entry,
+                        struct page_marker *out) {
     struct resp_slice rest;
     const bool is_retired = hidden_key_has_tag(entry.key, HIDDEN_RETIRED, &rest);
-    if ((!is_retired && !hidden_key_has_tag(entry.key, HIDDEN_ANCHOR, &rest)) ||
+    if ((!is_retired && !hidden_key_has_tag(entry.key, HIDDEN_MARKER, &rest)) ||
         !take_word(&rest, &out->writer) || !take_word(&rest, &out->since) ||
         !take_word(&rest, &out->expires_ms))
         return false;
@@ -92,35 +92,35 @@ static bool read_anchor(const struct collection *holder, struct btree_entry entr
     return true;
 }
 
-enum rd_err page_anchors_add(struct arena *arena, const struct collection *holder,
-                             const struct tree_access *access, struct page_anchors *anchors) {
+enum rd_err page_markers_add(struct arena *arena, const struct collection *holder,
+                             const struct tree_access *access, struct page_markers *markers) {
     struct page_entries hidden = {0};
-    struct page_anchor anchor;
+    struct page_marker marker;
     const enum rd_err err = list_hidden(arena, holder, access, &hidden);
     for (size_t i = 0; err == RD_OK && i < hidden.count; i++) {
-        if (element_key_kind(hidden.items[i].key) != anchors->kind ||
-            !read_anchor(holder, hidden.items[i], &anchor) ||
-            expiry_passed(anchor.expires_ms, anchors->now_ms))
+        if (element_key_kind(hidden.items[i].key) != markers->kind ||
+            !read_marker(holder, hidden.items[i], &marker) ||
+            expiry_passed(marker.expires_ms, markers->now_ms))
             continue;
-        struct page_anchor *items =
-            array_with_room(arena, anchors->items, anchors->count, sizeof anchor);
+        struct page_marker *items =
+            array_with_room(arena, markers->items, markers->count, sizeof marker);
         if (items == NULL)
             return RD_ENOMEM;
-        items[anchors->count++] = anchor;
-        anchors->items = items;
+        items[markers->count++] = marker;
+        markers->items = items;
     }
     return err;
 }
 
-/* True if the sibling is alive; then it is given the expiry of its anchors. */
-static bool inherit_from_anchors(const struct page_anchors *anchors,
+/* True if the sibling is alive; then it is given the expiry of its markers. */
+static bool inherit_from_markers(const struct page_markers *markers,
                                  struct ormap_sibling *sibling) {
     uint64_t last_ms = 1;
     bool is_alive = false;
-    for (size_t i = 0; i < anchors->count && last_ms != 0; i++) {
-        const struct page_anchor *anchor = &anchors->items[i];
-        if (anchor->writer == sibling->dot.actor.incarnation && anchor->since <= sibling->stamp) {
-            last_ms = later_of(last_ms, anchor->expires_ms);
+    for (size_t i = 0; i < markers->count && last_ms != 0; i++) {
+        const struct page_marker *marker = &markers->items[i];
+        if (marker->writer == sibling->dot.actor.incarnation && marker->since <= sibling->stamp) {
+            last_ms = later_of(last_ms, marker->expires_ms);
             is_alive = true;
         }
     }
@@ -133,7 +133,7 @@ static bool inherit_from_anchors(const struct page_anchors *anchors,
 
 struct page_reading {
     struct arena *arena;
-    const struct page_anchors *anchors;
+    const struct page_markers *markers;
     struct btree tree;
     struct page page;
 };
@@ -199,7 +199,7 @@ static enum rd_err read_element(struct page_reading *reading, struct btree_entry
     struct ormap_sibling *dead = living + count;
     enum rd_err err = RD_OK;
     while (err == RD_OK && ormap_sibling_next(&entry.value, &sibling)) {
-        const bool is_alive = inherit_from_anchors(reading->anchors, &sibling);
+        const bool is_alive = inherit_from_markers(reading->markers, &sibling);
         if (is_alive && sibling.increments > 0)
             err = apply_floor(reading, entry.key, &sibling);
         *(is_alive ? &living[living_count++] : &dead[dead_count++]) = sibling;
@@ -213,7 +213,7 @@ static enum rd_err read_element(struct page_reading *reading, struct btree_entry
 
 static enum rd_err read_entry(struct page_reading *reading, struct btree_entry entry) {
     struct resp_slice rest;
-    if (entry.key.data[0] == reading->anchors->kind)
+    if (entry.key.data[0] == reading->markers->kind)
         return read_element(reading, entry);
     if (hidden_key_has_tag(entry.key, HIDDEN_LINK, &rest)) {
         reading->page.links |= (uint16_t)(1U << (rest.len > 0 ? rest.data[0] % PAGE_FAN : 0));
@@ -224,9 +224,9 @@ static enum rd_err read_entry(struct page_reading *reading, struct btree_entry e
 }
 
 enum rd_err page_read(struct arena *arena, const struct collection *page,
-                      const struct tree_access *access, const struct page_anchors *anchors,
+                      const struct tree_access *access, const struct page_markers *markers,
                       struct page *out) {
-    struct page_reading reading = {.arena = arena, .anchors = anchors};
+    struct page_reading reading = {.arena = arena, .markers = markers};
     struct page_entries all = {0};
     struct collection_reader reader;
     enum rd_err err = list_entries(arena, page, access, (struct resp_slice){0}, &all);

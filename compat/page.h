@@ -4,8 +4,8 @@
  * objects (page_key.h), in which a page has a *link* to each of its children. A name has one path
  * through that tree; after a partition it may be in several pages of that path, and in the head.
  *
- * Each write to a page also added an *anchor* to the head: its writer, and its stamp. A sibling in
- * a page is alive only while its writer has an anchor that is not newer, and it expires with the
+ * Each write to a page also added a *generation marker* to the head: its writer, and its stamp. A sibling in
+ * a page is alive only while its writer has a marker that is not newer, and it expires with the
  * last of those. So deleting the head was enough, and dead elements stayed in the pages.
  *
  * Results borrow from the collections, from the nodes of `access`, and from `arena`. Errors: as in
@@ -16,17 +16,17 @@
 #include "compat/page_key.h"
 #include "replication/collection/collection.h"
 
-struct page_anchor {
+struct page_marker {
     uint64_t writer; /* the incarnation in the dots of its elements */
     uint64_t since;  /* their stamps are not below this */
     uint64_t expires_ms;
 };
 
 /* Begins zeroed, but for the first two. */
-struct page_anchors {
+struct page_markers {
     enum kind kind;  /* of the pages */
-    uint64_t now_ms; /* anchors that have expired by then are left out */
-    struct page_anchor *items;
+    uint64_t now_ms; /* markers that have expired by then are left out */
+    struct page_marker *items;
     size_t count;
 };
 
@@ -37,7 +37,7 @@ struct page_entries {
 };
 
 struct page {
-    /* The living siblings, with the expiry of their anchors as that of the key. Increments are
+    /* The living siblings, with the expiry of their markers as that of the key. Increments are
      * reduced by what has been moved of them before. */
     struct page_entries living;
     struct page_entries floors; /* what they would leave behind: keys and values of HIDDEN_FLOOR */
@@ -47,23 +47,23 @@ struct page {
 };
 
 /* True if commands cannot be computed on the collection yet: some elements may lie in pages. */
-static inline bool collection_has_anchors(const struct collection *head) {
+static inline bool collection_has_markers(const struct collection *head) {
     return head != NULL && head->form != COLLECTION_HUSK &&
            (head->summary.kinds & 1U << KIND_HIDDEN) != 0;
 }
 
-/* The first kind of which a head has anchors; KIND_STRING: it has none. */
-enum rd_err page_anchored_kind(const struct collection *head, const struct tree_access *access,
-                               enum kind *out);
+/* The first kind of which a head has markers; KIND_STRING: it has none. */
+enum rd_err page_marked_kind(const struct collection *head, const struct tree_access *access,
+                             enum kind *out);
 
-/* Adds the anchors that `holder` has. That is the head, or the root page, which keeps those of a
+/* Adds the markers that `holder` has. That is the head, or the root page, which keeps those of a
  * conversion for as long as elements may still arrive. */
-enum rd_err page_anchors_add(struct arena *arena, const struct collection *holder,
-                             const struct tree_access *access, struct page_anchors *anchors);
+enum rd_err page_markers_add(struct arena *arena, const struct collection *holder,
+                             const struct tree_access *access, struct page_markers *markers);
 
-/* Reads a page of the kind of `anchors` into `*out` (overwritten). */
+/* Reads a page of the kind of `markers` into `*out` (overwritten). */
 enum rd_err page_read(struct arena *arena, const struct collection *page,
-                      const struct tree_access *access, const struct page_anchors *anchors,
+                      const struct tree_access *access, const struct page_markers *markers,
                       struct page *out);
 
 /* Appends an entry; the caller sees to the order. Error: RD_ENOMEM, also if the key has no data. */

@@ -37,7 +37,7 @@ struct translation {
 static bool is_reserved(const struct old_sibling *sibling) {
     return page_kind_is_paged(sibling->kind) && sibling->name.len > sizeof reserved &&
            memcmp(sibling->name.data, reserved, sizeof reserved) == 0 &&
-           (sibling->name.data[sizeof reserved] == HIDDEN_ANCHOR ||
+           (sibling->name.data[sizeof reserved] == HIDDEN_MARKER ||
             sibling->name.data[sizeof reserved] == HIDDEN_LINK);
 }
 

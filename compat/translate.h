@@ -4,7 +4,7 @@
  * keeps its dot, stamp and expiries, so two rows can be translated first and merged afterwards.
  * - The collection is one leaf, however long. Its clock has the object's vector and EXPIREs.
  * - The part of a counter becomes an increment by its sum, less what had been removed of it.
- * - Anchors and links to pages become hidden entries (hidden.h).
+ * - Markers and links to pages become hidden entries (hidden.h).
  * - Strings stay as they are. If there are any, so do the EXPIREs and floors that they go by.
  *
  * One thing is lost: a row no longer says how much it has removed of a part that it does not have.

@@ -118,7 +118,7 @@ static enum rd_err plan(struct attempt *attempt, struct page_id target) {
     if (splits) /* each replica translates all of it */
         coordinator_carries(batch->owners->co, MEMBER_SELF, step.head->collection->summary.bytes);
     const bool needs_pages =
-        !splits && (target.kind != KIND_STRING || collection_has_anchors(step.head->collection));
+        !splits && (target.kind != KIND_STRING || collection_has_markers(step.head->collection));
     if (needs_pages && command->running.hints == HINTS_UNASKED) {
         batch->must_repeat = command->running.has_pages = true;
         readiness_search(batch->owners, command);
@@ -159,7 +159,7 @@ enum rd_err conversion_step_compute(struct command_batch *batch) {
 
 enum rd_err conversion_step_admit(struct command_batch *batch, const struct key_draft *draft) {
     const struct collection *head = draft->basis.collection;
-    if (!collection_has_anchors(head) || page_is_key(draft->state.key) ||
+    if (!collection_has_markers(head) || page_is_key(draft->state.key) ||
         !collection_is_alive(head, batch->owners->core->now.wall_us / 1000))
         return RD_OK;
     if (batch->term == NULL) {

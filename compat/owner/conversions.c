@@ -15,8 +15,8 @@
 #define PAGE_BYTES 65536
 #define PAGE_US 40 /* of processor time that a page of the scan takes, besides its rows */
 
-/* A bundle with so many elements is to be split, which is known without translating it. */
-#define LONG_BUNDLE_COUNT 4096
+/* A packed with so many elements is to be split, which is known without translating it. */
+#define LONG_PACKED_COUNT 4096
 
 #define RETRY_US 500000
 #define SCAN_PATIENCE_US 30000000
@@ -224,7 +224,7 @@ void conversions_tick(struct owners *owners) {
 /* Error: RD_ENOMEM. A damaged row is left to the command that uses its key. */
 static enum rd_err needs_job(struct resp_slice key, struct blob *row, bool *out) {
     struct object object = {0};
-    *out = old_row_count_bundled(slice_of(row)) >= LONG_BUNDLE_COUNT;
+    *out = old_row_count_packed(slice_of(row)) >= LONG_PACKED_COUNT;
     if (*out || (!old_row_has_elements(slice_of(row)) && !object_row_has_collection(slice_of(row))))
         return RD_OK;
     const enum rd_err err = object_decode_stored(row, &object);
@@ -291,7 +291,7 @@ void conversions_note_adoption(struct owners *owners, struct resp_slice key,
                                const struct object *object) {
     struct conversions *conversions = &owners->conversions;
     if (conversion_is_needed(key, object->collection)) {
-        if (page_is_key(key) || collection_has_anchors(object->collection))
+        if (page_is_key(key) || collection_has_markers(object->collection))
             conversions->adopting_until_us = owners_now_us(owners) + ADOPTION_US;
         conversions->sweep.is_wanted = true;
         set_clean(&conversions->sweep, false);

@@ -6,8 +6,8 @@
 /* clang-format off */
 
 /* A key that has pages has a row in element_rows whose name begins so. */
-#define OLD_SCHEMA_ANCHOR "\xff\xff\0redynamo\0\xfe\x01\xfd\x02"
-#define OLD_SCHEMA_IS_ANCHOR(sort)                                                                 \
+#define OLD_SCHEMA_MARKER "\xff\xff\0redynamo\0\xfe\x01\xfd\x02"
+#define OLD_SCHEMA_IS_MARKER(sort)                                                                 \
     #sort " BETWEEN x'ffff00726564796e616d6f00fe01fd02' AND x'ffff00726564796e616d6f00fe01fd02ff'"
 
 /* The stored key that a page belongs to (page_key.h). */
@@ -22,8 +22,8 @@
     "  FROM keys k CROSS JOIN objects o ON o.id = k.id\n"                                          \
     "  CROSS JOIN objects p ON p.db = 16383 AND " OLD_SCHEMA_PAGE_OF(p.name) " = +o.name\n"        \
     "  CROSS JOIN element_rows e ON e.object = p.id\n"                                             \
-    "  WHERE p.type = k.type AND NOT " OLD_SCHEMA_IS_ANCHOR(e.sort) " AND EXISTS (\n"              \
-    "    SELECT 1 FROM element_rows a WHERE a.object = k.id AND " OLD_SCHEMA_IS_ANCHOR(a.sort) ")"
+    "  WHERE p.type = k.type AND NOT " OLD_SCHEMA_IS_MARKER(e.sort) " AND EXISTS (\n"              \
+    "    SELECT 1 FROM element_rows a WHERE a.object = k.id AND " OLD_SCHEMA_IS_MARKER(a.sort) ")"
 
 /* Counts 0 in a database without the tables of trees. Each connection gives such a one empty
  * temporary tables, so that its statements can be prepared. */

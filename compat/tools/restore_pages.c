@@ -62,10 +62,10 @@ static int compare_entries(const void *left, const void *right) {
 
 /* Adds the living entries of a page, which borrow from its reader. */
 static enum rd_err add_living(struct arena *arena, struct paged_object *object,
-                              const struct page_anchors *anchors, struct page_entries *all) {
+                              const struct page_markers *markers, struct page_entries *all) {
     const struct tree_access access = tree_reader_access(&object->reader);
     struct page page;
-    enum rd_err err = page_read(arena, object->collection, &access, anchors, &page);
+    enum rd_err err = page_read(arena, object->collection, &access, markers, &page);
     for (size_t i = 0; err == RD_OK && i < page.living.count; i++) {
         err = page_entries_add(arena, all, page.living.items[i]);
     }
@@ -77,20 +77,20 @@ static enum rd_err open_head(struct paged_slot *slot, size_t index, uint64_t now
                              struct element_parts *out) {
     struct paged_object *head = &slot->items[index];
     const struct tree_access access = tree_reader_access(&head->reader);
-    struct page_anchors anchors = {.kind = (enum kind)head->collection->summary.newest_kind,
+    struct page_markers markers = {.kind = (enum kind)head->collection->summary.newest_kind,
                                    .now_ms = now_ms};
     struct page_entries all = {0};
     enum rd_err err = element_parts_open(head->collection, &head->reader, now_ms, out);
-    anchors.kind = out->kind != KIND_STRING ? out->kind : anchors.kind;
-    err = err == RD_OK ? page_anchors_add(&out->arena, head->collection, &access, &anchors) : err;
+    markers.kind = out->kind != KIND_STRING ? out->kind : markers.kind;
+    err = err == RD_OK ? page_markers_add(&out->arena, head->collection, &access, &markers) : err;
     for (struct paged_object *page = head + 1; err == RD_OK && page < slot->items + slot->count &&
                                                resp_slice_equal(page->owner, head->owner);
          page++) {
-        err = add_living(&out->arena, page, &anchors, &all);
+        err = add_living(&out->arena, page, &markers, &all);
     }
     if (err == RD_OK && all.count > 0) {
         qsort(all.items, all.count, sizeof *all.items, compare_entries);
-        out->kind = anchors.kind;
+        out->kind = markers.kind;
         out->paged = all.items;
         out->paged_count = all.count;
     }

@@ -18,7 +18,7 @@ struct paged_slot {
     size_t count, cap;
 };
 
-/* Keeps the collection of a head with anchors, or of a page. `reader` holds no node, and is copied.
+/* Keeps the collection of a head with markers, or of a page. `reader` holds no node, and is copied.
  * Error: RD_ENOMEM. */
 enum rd_err paged_slot_add(struct paged_slot *slot, struct resp_slice key,
                            struct collection *collection, const struct tree_reader *reader);

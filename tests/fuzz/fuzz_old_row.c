@@ -3,7 +3,7 @@
  * Checksums are put right, otherwise nothing would get past them. */
 #include "base/bounds.h"
 #include "compat/conversion.h"
-#include "compat/old_bundle.h"
+#include "compat/old_packed.h"
 #include "compat/old_patch.h"
 #include "compat/translate.h"
 #include "replication/values/object.h"

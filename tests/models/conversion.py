@@ -93,7 +93,7 @@ class World:
             store[child].add(actor, Sibling(("value", self.stamp), self.stamp))
             self.wanted.add(self.stamp)
         store["root"].put(actor, Sibling(("link", child), self.stamp))
-        store["head"].add(actor, Sibling(("anchor", (actor, self.stamp)), self.stamp))
+        store["head"].add(actor, Sibling(("marker", (actor, self.stamp)), self.stamp))
         for key in ("head", "root", child):
             self.hints.append((self.rng.randrange(3), key, store[key].join(Copy())))
         if self.rng.random() < 0.1:  # the node loses its disk: only the hints have that write
@@ -133,10 +133,10 @@ class World:
                 self.accept(node, key, copy)
 
     def move(self, view: Store, page: Copy, actor: str, is_final: bool) -> bool:
-        anchors = [it.entry[1] for key, tag in (("head", "anchor"), ("root", "retired"))
+        markers = [it.entry[1] for key, tag in (("head", "marker"), ("root", "retired"))
                    for it in view[key].tagged(tag).values()]
         living = {dot: it for dot, it in (page.tagged("value") | page.tagged("part")).items()
-                  if any((dot[0], since) in anchors for since in range(it.stamp + 1))}
+                  if any((dot[0], since) in markers for since in range(it.stamp + 1))}
         for (writer, _), it in living.items():
             floors = [f.amount for f in page.tagged("floor").values() if f.entry[1] == writer]
             view["head"].add(actor, Sibling(it.entry, it.stamp, it.amount - max(floors, default=0)))
@@ -158,21 +158,21 @@ class World:
         if not any(self.move(view, view[child], actor, is_final) for child in sorted(children)):
             if root.tagged("link") and self.bug != "links_forgotten":
                 root.put(actor, Sibling(("parent", ""), self.stamp))
-            for it in head.tagged("anchor").values():
+            for it in head.tagged("marker").values():
                 if self.bug != "page_written_during_conversion":
                     root.put(actor, Sibling(("retired", it.entry[1]), self.stamp))
             root.drop(root.siblings if is_final else root.tagged("link"))
-            head.drop(head.tagged("anchor"))
+            head.drop(head.tagged("marker"))
         self.commit(nodes, view, actor)
 
     def remove(self) -> None:
         nodes, view, actor = self.read(2)
         head = view["head"]
-        if head.tagged("anchor") and self.bug != "command_does_not_wait":
+        if head.tagged("marker") and self.bug != "command_does_not_wait":
             return
         shown = sorted(it.stamp for it in head.tagged("value").values())
-        anchors = [it.entry[1] for it in head.tagged("anchor").values()]
-        if any((dot[0], it.stamp) in anchors for child in CHILDREN
+        markers = [it.entry[1] for it in head.tagged("marker").values()]
+        if any((dot[0], it.stamp) in markers for child in CHILDREN
                for dot, it in view[child].tagged("value").items()):
             self.fault = "a command has not seen an element"
         if shown:

@@ -1,6 +1,6 @@
 /* Asks whether a hint may still bring a part of a key with pages (compat/conversion.h).
  *
- * An element in a page and its anchor are stored apart, and one of them may be in nothing but a
+ * An element in a page and its marker are stored apart, and one of them may be in nothing but a
  * hint. The other one then looks superfluous to all homes. So before a conversion gives up either,
  * all members that may have been fallbacks list their hints in the key's slot, homes too. If there
  * are none, a later reading of the homes finds all that has been acknowledged. */

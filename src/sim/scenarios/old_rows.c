@@ -80,7 +80,7 @@ static void write_sibling(struct old_key *key, unsigned depth, struct old_siblin
         id.first = hash - hash % page_width(id.depth);
     }
     add(key, id, sibling, sibling.is_part);
-    name[RESERVED_BYTES] = HIDDEN_ANCHOR;
+    name[RESERVED_BYTES] = HIDDEN_MARKER;
     (void)put_word(put_word(name + RESERVED_BYTES + 1, FIRST_INCARNATION + key->writer),
                    key->stamp);
     if (depth > 0)

@@ -26,7 +26,7 @@ struct old_key {
     struct arena arena;
 };
 
-/* Writes an element into the page of its path at `depth`, with links and an anchor. 0: into the
+/* Writes an element into the page of its path at `depth`, with links and a marker. 0: into the
  * head. Earlier values of the name stay, as after a partition. Copies both. */
 void old_key_put(struct old_key *key, unsigned depth, struct resp_slice name,
                  struct resp_slice value);

@@ -24,7 +24,7 @@ struct shared_values {
 
 /* True of a collection or a node. `len` is not 0. */
 static inline bool row_has_elements(enum store_space space, const uint8_t *bytes, size_t len) {
-    return space == STORE_NODES || compat_is_bundle(bytes[0]) ||
+    return space == STORE_NODES || compat_is_packed(bytes[0]) ||
            object_row_has_collection((struct resp_slice){bytes, len});
 }
 

@@ -190,8 +190,8 @@ static enum rd_err write_branch(struct shown_tables *tables, const struct shown 
 
 /* The view `elements` looks for the pages of those keys that have this row. The next
  * write_elements drops it. */
-static enum rd_err mark_anchors(struct shown_tables *tables) {
-    static const uint8_t name[] = OLD_SCHEMA_ANCHOR;
+static enum rd_err flag_markers(struct shown_tables *tables) {
+    static const uint8_t name[] = OLD_SCHEMA_MARKER;
     sqlite3_stmt *put = tables->stmts[SHOWN_PUT_ELEMENT];
     const struct element element = {.name = {name, sizeof name - 1}};
     sqlite3_bind_null(put, 3);
@@ -202,7 +202,7 @@ static enum rd_err mark_anchors(struct shown_tables *tables) {
 enum rd_err shown_write_node(struct shown_tables *tables, const struct shown *shown) {
     enum rd_err err = write_elements(tables, shown);
     if (err == RD_OK && shown->node.count > 0 && compat_has_pages(shown->object.collection)) {
-        err = mark_anchors(tables);
+        err = flag_markers(tables);
     }
     err = err == RD_OK ? write_siblings(tables, shown) : err;
     return err == RD_OK ? write_branch(tables, shown) : err;

@@ -83,7 +83,7 @@
     "  SELECT db, key, type, sort, element, e.value AS value,\n"                                   \
     "  " SCHEMA_TIME("expires_ms") " AS expires\n"                                                 \
     "  FROM keys CROSS JOIN element_rows e ON object = id\n"                                       \
-    "  WHERE " SCHEMA_ALIVE("expires_ms") " AND NOT " OLD_SCHEMA_IS_ANCHOR(sort) "\n"              \
+    "  WHERE " SCHEMA_ALIVE("expires_ms") " AND NOT " OLD_SCHEMA_IS_MARKER(sort) "\n"              \
     "  UNION ALL SELECT db, key, type, sort, element, e.value,\n"                                  \
     "  " SCHEMA_TIME("expires_ms") " FROM " SCHEMA_NODE_ELEMENTS                                   \
     "  WHERE " SCHEMA_ALIVE("expires_ms") " AND type = " SCHEMA_TYPE(sort) "\n"                    \

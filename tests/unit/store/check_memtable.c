@@ -202,7 +202,7 @@ START_TEST(shared_values_stay_where_they_are) {
     row.hash = row_hash(&row.at);
     for (unsigned i = 0; i < 2; i++) {
         ck_assert_int_eq(blob_alloc(BYTES, &values[i]), RD_OK);
-        values[i]->bytes[0] = _i == 0 ? 0 : OLD_FORMAT_BUNDLE;
+        values[i]->bytes[0] = _i == 0 ? 0 : OLD_FORMAT_PACKED;
         ck_assert_int_eq(memtable_reserve(&mem, memtable_room(row.at.key_len, 0, BYTES), BYTES),
                          RD_OK);
         row.whole = values[i];

@@ -301,7 +301,7 @@ static void tell_late_page(struct cluster *c) {
     write_late(OLD_HEAD);
 }
 
-static void tell_late_anchor(struct cluster *c) {
+static void tell_late_marker(struct cluster *c) {
     (void)c;
     write_late(OLD_PAGES);
 }
@@ -404,20 +404,20 @@ static const struct scenario scenarios[] = {
     {"command_waits_for_conversion", "a single node shows all members at once", 0,
      tell_on_one_node},
     {"long_row_is_split", "a long old row becomes a tree without being written", 0, tell_long_row},
-    {"moved_elements_expire", "each one when its anchors would have", 0, tell_expiry},
+    {"moved_elements_expire", "each one when its markers would have", 0, tell_expiry},
     {"old_rows_converge", "equal and different old rows end with equal Merkle leaves", 0,
      tell_old_rows_converge},
     {"old_row_is_reaped", "an expired collection goes without being read", 0,
      tell_old_row_is_reaped},
     {"page_written_during_conversion", "what an absent replica has added is moved when it is back",
      0, tell_page_written_during_conversion},
-    {"page_comes_after_conversion", "an anchor is remembered until its element has come", 0,
+    {"page_comes_after_conversion", "a marker is remembered until its element has come", 0,
      tell_late_page},
     {"anchor_comes_after_conversion", "an element that looks dead is kept until all are there", 0,
-     tell_late_anchor},
+     tell_late_marker},
     {"minority_converts", "a key with pages takes no command without a majority", 0, tell_minority},
     {"killed_during_conversion", "nothing is lost or counted twice", 0, tell_kills},
-    {"pages_restored_after_their_head", "anchors outlast a restart between the two", 0,
+    {"pages_restored_after_their_head", "markers outlast a restart between the two", 0,
      tell_restore},
     {"deleted_before_conversion", "the pages of a deleted key go, and bring nothing back", 0,
      tell_deleted},

@@ -1,9 +1,9 @@
-/* Finding the elements of a bundle. See old_bundle.h.
+/* Finding the elements of a packed row. See old_packed.h.
  *
  * An element is: its name as a string; twice the length of its value, plus 1 for the part of a
  * counter; the value; its dot and stamp; `expires_ms` and `key_expires_ms`. An EXPIRE is: its dot
  * and stamp; `key_expires_ms`; its value as a string. */
-#include "compat/old_bundle.h"
+#include "compat/old_packed.h"
 
 #include "base/bounds.h"
 #include "base/hash.h"
@@ -49,12 +49,12 @@ bool old_take_ttl(struct resp_slice *rest, const struct version *version, struct
 }
 
 /* Fills the fields of `*out` that a head has. */
-static bool take_head(struct resp_slice *rest, struct old_bundle *out) {
+static bool take_head(struct resp_slice *rest, struct old_packed *out) {
     const uint8_t *first = rest->data;
     uint64_t numbers[HEAD_NUMBERS], passed = 0;
     struct resp_slice format, kind;
     struct old_sibling ttl;
-    if (!take_bytes(rest, 1, &format) || format.data[0] != OLD_FORMAT_BUNDLE ||
+    if (!take_bytes(rest, 1, &format) || format.data[0] != OLD_FORMAT_PACKED ||
         !old_skip_vector(rest) || !take_number(rest, &passed) || !take_bytes(rest, 1, &kind))
         return false;
     for (size_t i = 0; i < HEAD_NUMBERS; i++)
@@ -91,7 +91,7 @@ bool old_checksum_holds(struct resp_slice row) {
     return bytes_get_u64(row.data + len) == hash_xxh64(row.data, len, 0);
 }
 
-bool old_bundle_is_intact(struct resp_slice row) {
+bool old_packed_is_intact(struct resp_slice row) {
     for (const uint8_t *end = find_layer_end(row); end != NULL; end = find_layer_end(row)) {
         const size_t beginning = offset_at(end, END_BEGINNING);
         if (beginning <= OLD_CHECKSUM_BYTES || beginning >= row.len - OLD_LAYER_END_BYTES ||
@@ -103,36 +103,36 @@ bool old_bundle_is_intact(struct resp_slice row) {
     return row.len > OLD_CHECKSUM_BYTES && old_checksum_holds(row);
 }
 
-static bool open_base(size_t len, struct old_bundle *bundle) {
-    if (len <= OLD_CHECKSUM_BYTES || len > bundle->row.len)
+static bool open_base(size_t len, struct old_packed *packed) {
+    if (len <= OLD_CHECKSUM_BYTES || len > packed->row.len)
         return false;
-    struct resp_slice rest = {bundle->row.data, len - OLD_CHECKSUM_BYTES};
-    if (!take_head(&rest, bundle) || bundle->count * OLD_OFFSET_BYTES >= rest.len)
+    struct resp_slice rest = {packed->row.data, len - OLD_CHECKSUM_BYTES};
+    if (!take_head(&rest, packed) || packed->count * OLD_OFFSET_BYTES >= rest.len)
         return false;
-    (void)take_bytes(&rest, rest.len - bundle->count * OLD_OFFSET_BYTES, &bundle->base_elements);
-    bundle->base_index = rest;
-    bundle->base_len = (uint32_t)len;
-    bundle->element_bytes = (uint32_t)bundle->base_elements.len;
+    (void)take_bytes(&rest, rest.len - packed->count * OLD_OFFSET_BYTES, &packed->base_elements);
+    packed->base_index = rest;
+    packed->base_len = (uint32_t)len;
+    packed->element_bytes = (uint32_t)packed->base_elements.len;
     return true;
 }
 
-static bool open_layer(const uint8_t *end, struct old_bundle *bundle) {
-    const uint8_t *row = bundle->row.data;
+static bool open_layer(const uint8_t *end, struct old_packed *packed) {
+    const uint8_t *row = packed->row.data;
     const uint64_t beginning = offset_at(end, END_BEGINNING);
     const uint64_t pieces_len = (uint64_t)offset_at(end, END_PIECE_COUNT) * OLD_PIECE_BYTES;
-    const uint32_t base_count = bundle->count;
-    if (pieces_len == 0 || beginning < bundle->base_len ||
+    const uint32_t base_count = packed->count;
+    if (pieces_len == 0 || beginning < packed->base_len ||
         beginning + pieces_len >= (uint64_t)(end - row))
         return false;
-    bundle->pieces = bytes_between(end - pieces_len, end);
-    bundle->element_bytes = offset_at(end, END_ELEMENT_BYTES);
-    struct resp_slice rest = bytes_between(row + beginning, bundle->pieces.data);
-    return take_head(&rest, bundle) && bundle->count <= base_count + pieces_len / OLD_PIECE_BYTES;
+    packed->pieces = bytes_between(end - pieces_len, end);
+    packed->element_bytes = offset_at(end, END_ELEMENT_BYTES);
+    struct resp_slice rest = bytes_between(row + beginning, packed->pieces.data);
+    return take_head(&rest, packed) && packed->count <= base_count + pieces_len / OLD_PIECE_BYTES;
 }
 
-bool old_bundle_open(struct resp_slice row, struct old_bundle *out) {
+bool old_packed_open(struct resp_slice row, struct old_packed *out) {
     const uint8_t *end = find_layer_end(row);
-    *out = (struct old_bundle){.row = row};
+    *out = (struct old_packed){.row = row};
     if (row.len > UINT32_MAX)
         return false;
     return end == NULL ? open_base(row.len, out)
@@ -141,14 +141,14 @@ bool old_bundle_open(struct resp_slice row, struct old_bundle *out) {
 
 /* ---- elements -------------------------------------------------------------------------------- */
 
-static bool find_in_base(const struct old_bundle *bundle, uint64_t first, struct old_run *run) {
-    const struct resp_slice all = bundle->base_elements;
-    const size_t count = bundle->base_index.len / OLD_OFFSET_BYTES;
+static bool find_in_base(const struct old_packed *packed, uint64_t first, struct old_run *run) {
+    const struct resp_slice all = packed->base_elements;
+    const size_t count = packed->base_index.len / OLD_OFFSET_BYTES;
     const uint64_t end = first + run->count;
     if (end > count)
         return false;
-    const size_t low = offset_at(bundle->base_index.data, first);
-    const size_t high = end < count ? offset_at(bundle->base_index.data, end) : all.len;
+    const size_t low = offset_at(packed->base_index.data, first);
+    const size_t high = end < count ? offset_at(packed->base_index.data, end) : all.len;
     if (low >= high || high > all.len)
         return false;
     run->from = (uint32_t)first;
@@ -156,36 +156,36 @@ static bool find_in_base(const struct old_bundle *bundle, uint64_t first, struct
     return true;
 }
 
-bool old_bundle_next(const struct old_bundle *bundle, struct old_cursor *cursor, uint64_t most,
+bool old_packed_next(const struct old_packed *packed, struct old_cursor *cursor, uint64_t most,
                      struct old_run *out) {
-    const size_t piece_count = bundle->pieces.len / OLD_PIECE_BYTES;
+    const size_t piece_count = packed->pieces.len / OLD_PIECE_BYTES;
     const uint32_t rank = cursor->rank;
-    uint32_t first = 0, end = bundle->count;
+    uint32_t first = 0, end = packed->count;
     *out = (struct old_run){0};
     if (cursor->piece < piece_count) {
-        const uint8_t *piece = bundle->pieces.data + cursor->piece * OLD_PIECE_BYTES;
+        const uint8_t *piece = packed->pieces.data + cursor->piece * OLD_PIECE_BYTES;
         first = offset_at(piece, 0);
         out->from = offset_at(piece, 1);
         out->len = offset_at(piece, 2);
         end = cursor->piece + 1 < piece_count ? offset_at(piece, 3) : end;
     }
-    if (rank < first || rank >= end || end > bundle->count)
+    if (rank < first || rank >= end || end > packed->count)
         return false;
     out->count = (uint32_t)least(most, end - rank);
     cursor->rank += out->count;
     cursor->piece += cursor->rank == end;
     if (out->len == 0)
-        return find_in_base(bundle, (uint64_t)out->from + (rank - first), out);
-    if (end - first != 1 || (uint64_t)out->from + out->len > bundle->row.len)
+        return find_in_base(packed, (uint64_t)out->from + (rank - first), out);
+    if (end - first != 1 || (uint64_t)out->from + out->len > packed->row.len)
         return false;
-    out->bytes = (struct resp_slice){bundle->row.data + out->from, out->len};
+    out->bytes = (struct resp_slice){packed->row.data + out->from, out->len};
     return true;
 }
 
-bool old_bundle_element(const struct old_bundle *bundle, const struct version *version,
+bool old_packed_element(const struct old_packed *packed, const struct version *version,
                         struct resp_slice bytes, struct old_sibling *out) {
     uint64_t doubled_len = 0;
-    *out = (struct old_sibling){.kind = bundle->kind};
+    *out = (struct old_sibling){.kind = packed->kind};
     if (!take_string(&bytes, &out->name) || !take_number(&bytes, &doubled_len))
         return false;
     out->is_part = doubled_len % 2 != 0;

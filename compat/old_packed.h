@@ -1,4 +1,4 @@
-/* Where the parts of a row of OLD_FORMAT_BUNDLE lie (old_row.h). Private.
+/* Where the parts of a row of OLD_FORMAT_PACKED lie (old_row.h). Private.
  *
  * A *plain* row is (ormap_bytes.h):
  * - the *head*: the format as a byte; the vector; the deletion stamp; the kind as a byte; seven
@@ -15,8 +15,8 @@
  *   layer begins, and 2^32 - 1;
  * - a checksum of the layer and of the checksum before it.
  * Offsets have 4 bytes, little-endian. No function believes the row. False: it is malformed. */
-#ifndef RD_COMPAT_OLD_BUNDLE_H
-#define RD_COMPAT_OLD_BUNDLE_H
+#ifndef RD_COMPAT_OLD_PACKED_H
+#define RD_COMPAT_OLD_PACKED_H
 
 #include "compat/old_format.h"
 #include "replication/collection/ormap_bytes.h"
@@ -27,7 +27,7 @@
 #define OLD_LAYER_END_BYTES (5 * OLD_OFFSET_BYTES + OLD_CHECKSUM_BYTES)
 
 /* All borrowed from the row. */
-struct old_bundle {
+struct old_packed {
     struct resp_slice row;
     struct resp_slice head, ttls; /* the last head, and its EXPIREs */
     uint8_t kind;
@@ -54,17 +54,17 @@ struct old_cursor {
 bool old_checksum_holds(struct resp_slice row);
 
 /* True if the checksums of the base and of all layers hold. */
-bool old_bundle_is_intact(struct resp_slice row);
+bool old_packed_is_intact(struct resp_slice row);
 
 /* Fills `*out` (overwritten). */
-bool old_bundle_open(struct resp_slice row, struct old_bundle *out);
+bool old_packed_open(struct resp_slice row, struct old_packed *out);
 
 /* Passes the next run of 1 to `most` elements. False also behind the last element. */
-bool old_bundle_next(const struct old_bundle *bundle, struct old_cursor *cursor, uint64_t most,
+bool old_packed_next(const struct old_packed *packed, struct old_cursor *cursor, uint64_t most,
                      struct old_run *out);
 
 /* Decodes the bytes of one element. */
-bool old_bundle_element(const struct old_bundle *bundle, const struct version *version,
+bool old_packed_element(const struct old_packed *packed, const struct version *version,
                         struct resp_slice bytes, struct old_sibling *out);
 
 /* Passes a vector. */
