@@ -4,9 +4,9 @@
  * objects (page_key.h), in which a page has a *link* to each of its children. A name has one path
  * through that tree; after a partition it may be in several pages of that path, and in the head.
  *
- * Each write to a page also added a *generation marker* to the head: its writer, and its stamp. A sibling in
- * a page is alive only while its writer has a marker that is not newer, and it expires with the
- * last of those. So deleting the head was enough, and dead elements stayed in the pages.
+ * Each write to a page also added a *generation marker* to the head: its writer, and its stamp. A
+ * sibling in a page is alive only while its writer has a marker that is not newer, and it expires
+ * with the last of those. So deleting the head was enough, and dead elements stayed in the pages.
  *
  * Results borrow from the collections, from the nodes of `access`, and from `arena`. Errors: as in
  * collection.h. A collection may be NULL: its object has no elements. */

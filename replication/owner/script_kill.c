@@ -1,4 +1,4 @@
-/* Asks all members to end their scripts. See script_kill.h. */
+/* Asks all members to end their scripts. See script_kill.h, and owners.h for the terms. */
 #include "replication/owner/script_kill.h"
 
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* See set_barrier.h. Subrequests refer to the SET by its id, since it may end before them. */
+/* See set_barrier.h, and owners.h for the terms. Subrequests refer to the SET by its id, since it
+ * may end before them. */
 #include "replication/owner/set_barrier.h"
 
 #include "replication/owner/common/duties.h"

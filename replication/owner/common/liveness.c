@@ -1,4 +1,4 @@
-/* Silence and fitness of home replicas. See liveness.h. */
+/* Silence and fitness of home replicas. See liveness.h, and owners.h for the terms. */
 #include "replication/owner/common/liveness.h"
 
 #include "replication/cluster/peers/timings.h"

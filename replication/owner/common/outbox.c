@@ -1,4 +1,4 @@
-/* One frame for each peer. See outbox.h. */
+/* One frame for each peer. See outbox.h, and owners.h for the terms. */
 #include "replication/owner/common/outbox.h"
 
 #include <assert.h>

@@ -1,4 +1,4 @@
-/* Sets of voters, rosters, and their encoding. See roster.h.
+/* Sets of voters, rosters, and their encoding. See roster.h, and owners.h for the terms.
  *
  * A packed roster is its version as a varint. Unless that is 0, the ids of the voters follow behind
  * their length in bytes, and likewise those of the giver and the taker, or none. A packed state is

@@ -1,4 +1,4 @@
-/* Both sides of a survey, and the table of results. See surveys.h. */
+/* Both sides of a survey, and the table of results. See surveys.h, and owners.h for the terms. */
 #include "replication/owner/common/surveys.h"
 
 #include <assert.h>

@@ -1,4 +1,4 @@
-/* Followers that are behind on a large key. See catch_up.h. */
+/* Followers that are behind on a large key. See catch_up.h, and owners.h for the terms. */
 #include "replication/owner/execution/catch_up.h"
 
 #include "replication/core/background.h"

@@ -1,4 +1,4 @@
-/* Adoptions and renewals. See chores.h. */
+/* Adoptions and renewals. See chores.h, and owners.h for the terms. */
 #include "replication/owner/execution/chores.h"
 
 #include "replication/values/adoption.h"

@@ -1,4 +1,4 @@
-/* Writes with a context in a strict database. See context_put.h. */
+/* Writes with a context in a strict database. See context_put.h, and owners.h for the terms. */
 #include "replication/owner/execution/context_put.h"
 
 #include "replication/requests/write/write_begin.h"

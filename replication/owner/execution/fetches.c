@@ -1,4 +1,4 @@
-/* Rows that followers read ahead of an entry. See fetches.h. */
+/* Rows that followers read ahead of an entry. See fetches.h, and owners.h for the terms. */
 #include "replication/owner/execution/fetches.h"
 
 #include <stdlib.h>

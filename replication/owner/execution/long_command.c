@@ -1,4 +1,4 @@
-/* See long_command.h. */
+/* See long_command.h, and owners.h for the terms. */
 #include "replication/owner/execution/long_command.h"
 
 #include <utlist.h>

@@ -1,4 +1,4 @@
-/* Parked commands. See parking.h.
+/* Parked commands. See parking.h, and owners.h for the terms.
  *
  * The state of a parked command moves into a new struct owner_command, in term->parked. That reuses
  * `sending.prev` and `sending.next` as links, and `sending.started_us` for when the sender last

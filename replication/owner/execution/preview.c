@@ -1,4 +1,4 @@
-/* Changes that followers join ahead of their entry. See preview.h.
+/* Changes that followers join ahead of their entry. See preview.h, and owners.h for the terms.
  *
  * The payload of the first part begins with the key. A follower keeps each preview as an entry with
  * one change, and only the last of them can lack parts. */

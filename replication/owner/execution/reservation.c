@@ -1,4 +1,4 @@
-/* Keys that are reserved for moves. See reservation.h. */
+/* Keys that are reserved for moves. See reservation.h, and owners.h for the terms. */
 #include "replication/owner/execution/reservation.h"
 
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* Admission of writes while memory or disk space is short. See room.h. */
+/* Admission of writes while memory or disk space is short. See room.h, and owners.h for the
+ * terms. */
 #include "replication/owner/execution/room.h"
 
 enum rd_err room_find_lack(const struct command_batch *batch, struct resp_slice key) {

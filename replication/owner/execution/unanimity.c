@@ -1,4 +1,4 @@
-/* See unanimity.h. */
+/* See unanimity.h, and owners.h for the terms. */
 #include "replication/owner/execution/unanimity.h"
 
 #include "replication/values/counting.h"

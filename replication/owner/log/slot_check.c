@@ -1,4 +1,4 @@
-/* Comparing all slots of a shared log. See slot_check.h. */
+/* Comparing all slots of a shared log. See slot_check.h, and owners.h for the terms. */
 #include "replication/owner/log/slot_check.h"
 
 #include <stdlib.h>
@@ -11,7 +11,7 @@
 #define PAUSE_PER_SLOT_US 50
 
 /* Of one question. A longer answer would count as a large value, and extend all deadlines. */
-#define MOST_SLOTS (CARGO_LEAST_BYTES / 2 / sizeof(uint64_t))
+#define MOST_SLOTS (EXTENSION_LEAST_BYTES / 2 / sizeof(uint64_t))
 
 struct slot_check {
     uint8_t rank;

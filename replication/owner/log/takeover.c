@@ -1,4 +1,4 @@
-/* Candidates and promises. See takeover.h. */
+/* Candidates and promises. See takeover.h, and owners.h for the terms. */
 #include "replication/owner/log/takeover.h"
 
 #include <assert.h>

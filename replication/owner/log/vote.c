@@ -1,4 +1,4 @@
-/* Votes on their way to the disk and back. See vote.h.
+/* Votes on their way to the disk and back. See vote.h, and owners.h for the terms.
  *
  * Invariant: one batch with votes is being committed or synced at most. What changes meanwhile
  * shares the next one. */

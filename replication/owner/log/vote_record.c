@@ -1,4 +1,4 @@
-/* The encoding of a vote. See vote_record.h. */
+/* The encoding of a vote. See vote_record.h, and owners.h for the terms. */
 #include "replication/owner/log/vote_record.h"
 
 enum { MAY_VOTE = 1, MAY_ELECT = 2, HAS_ROSTER = 4 };

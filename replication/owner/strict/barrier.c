@@ -1,4 +1,4 @@
-/* Reads behind a barrier. See barrier.h. */
+/* Reads behind a barrier. See barrier.h, and owners.h for the terms. */
 #include "replication/owner/strict/barrier.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
-/* Looking after the votes of all strict databases. See strict_logs.h. */
+/* Looking after the votes of all strict databases. See strict_logs.h, and owners.h for the
+ * terms. */
 #include "replication/owner/strict/strict_logs.h"
 
 #include "replication/owner/log/follower.h"

@@ -1,4 +1,4 @@
-/* Getting a vote from the other home replicas. See vote_recovery.h. */
+/* Getting a vote from the other home replicas. See vote_recovery.h, and owners.h for the terms. */
 #include "replication/owner/strict/vote_recovery.h"
 
 #include "base/hash.h"

@@ -1,4 +1,4 @@
-/* Telling and counting who has a vote. See vote_reports.h. */
+/* Telling and counting who has a vote. See vote_reports.h, and owners.h for the terms. */
 #include "replication/owner/strict/vote_reports.h"
 
 #include "replication/owner/strict/election.h"

@@ -1,4 +1,4 @@
-/* Passing a vote on. See vote_transfer.h. */
+/* Passing a vote on. See vote_transfer.h, and owners.h for the terms. */
 #include "replication/owner/strict/vote_transfer.h"
 
 #include "replication/owner/log/follower.h"
