@@ -8,7 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "sim/apps/check_apps.h"
+#include "sim/world/clock.h"
 #include "sim/world/commands.h"
 #include "sim/world/mem.h"
 #include "sim/world/reply.h"
@@ -20,6 +22,7 @@ struct placed {
     const struct app_call *call;
     uint64_t at_us, rank; /* the order: by time, then by rank */
     bool matched;         /* of a read */
+    bool is_time_only;    /* among the writes: time passes until a read, and nothing is run */
 };
 
 struct replay {
@@ -36,12 +39,22 @@ static const struct computation *last_computation(const struct app_call *call) {
     return count > 0 ? &call->op->computations[count - 1] : NULL;
 }
 
+/* The clock of a job stands still from its start. So if a key has expired before the job's thread
+ * came to run, the job belongs in the millisecond in which it began. */
+static uint64_t effective_us(const struct computation *computation) {
+    if (!computation->is_in_job ||
+        computation->expires_ms > (CLOCK_EPOCH_US + computation->at_us) / 1000) {
+        return computation->at_us;
+    }
+    return least(computation->at_us, (computation->node_ms + 1) * 1000 - 1 - CLOCK_EPOCH_US);
+}
+
 static struct placed place(const struct app_call *call) {
     const struct computation *last = last_computation(call);
     if (last == NULL) {
         return (struct placed){.call = call, .at_us = call->op->asked_us};
     }
-    return (struct placed){.call = call, .at_us = last->at_us, .rank = last->number};
+    return (struct placed){.call = call, .at_us = effective_us(last), .rank = last->number};
 }
 
 static int by_place(const void *left, const void *right) {
@@ -66,12 +79,23 @@ static bool is_read_beside_job(const struct app *app, const struct app_call *cal
     const struct computation *read = last_computation(call);
     for (size_t i = 0; read != NULL && call->op->only_reads && i < app->count; i++) {
         const struct computation *job = last_computation(app->calls[i]);
-        if (job != NULL && job->is_in_job && job->number <= read->number &&
+        if (job != NULL && job->is_in_job &&
+            (job->number <= read->number || effective_us(job) < read->at_us) &&
             read->at_us <= app->calls[i]->op->answered_us) {
             return true;
         }
     }
     return false;
+}
+
+/* One that was computed may have found a key expired, without any write since. */
+static void add_read(struct replay *replay, const struct app_call *call) {
+    struct placed read = place(call);
+    add(&replay->reads, &replay->read_count, &replay->read_cap, read);
+    if (call->op->kind != CLIENT_READ) {
+        read.is_time_only = true;
+        add(&replay->writes, &replay->write_count, &replay->write_cap, read);
+    }
 }
 
 static void collect(struct replay *replay, const struct app *app) {
@@ -84,8 +108,7 @@ static void collect(struct replay *replay, const struct app *app) {
         } else if (app->is_strict) {
             continue; /* check_strict compares its reply */
         } else if (call->op->kind == CLIENT_READ || is_read_beside_job(app, call)) {
-            add(&replay->reads, &replay->read_count, &replay->read_cap,
-                (struct placed){.call = call});
+            add_read(replay, call);
         } else {
             add(&replay->writes, &replay->write_count, &replay->write_cap, place(call));
         }
@@ -195,6 +218,14 @@ static void match_reads(struct replay *replay, const struct app *changed, size_t
     }
 }
 
+static void run_write(struct replay *replay, const struct app_call *call) {
+    const struct blob *expected = reply_of_one_node(replay->one, call);
+    if (!is_reply_of(call, expected)) {
+        say_differs(replay->audit, call, expected);
+    }
+    replay->audit->facts->counts[FACT_SERIAL][EXCUSE_NONE]++;
+}
+
 static void run(struct replay *replay) {
     struct audit *audit = replay->audit;
     match_reads(replay, NULL, 0);
@@ -202,9 +233,8 @@ static void run(struct replay *replay) {
         const struct placed *write = &replay->writes[i];
         const uint64_t now_us = world_now_us(replay->one);
         world_elapse(replay->one, write->at_us > now_us ? write->at_us - now_us : 0);
-        const struct blob *expected = reply_of_one_node(replay->one, write->call);
-        if (!is_reply_of(write->call, expected)) {
-            say_differs(audit, write->call, expected);
+        if (!write->is_time_only) {
+            run_write(replay, write->call);
         }
         match_reads(replay, write->call->app, i + 1);
     }
@@ -213,7 +243,7 @@ static void run(struct replay *replay) {
             say_differs(audit, replay->reads[i].call, NULL);
         }
     }
-    audit->facts->counts[FACT_SERIAL][EXCUSE_NONE] += replay->write_count + replay->read_count;
+    audit->facts->counts[FACT_SERIAL][EXCUSE_NONE] += replay->read_count;
 }
 
 void check_serial(struct audit *audit, const struct apps *apps) {

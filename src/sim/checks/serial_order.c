@@ -25,7 +25,7 @@
 /* What a pass tries. Each includes the one before it. */
 enum pass {
     PASS_NOTED_ORDER,  /* the computations in their order, each on the input that it had */
-    PASS_NOTED_INPUTS, /* those in any order: a replaced owner may compute a confirmed read late */
+    PASS_NOTED_INPUTS, /* the same, in any order */
     PASS_ALL
 };
 

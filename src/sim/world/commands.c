@@ -234,6 +234,17 @@ uint64_t commands_input_digest(const struct rmw_input *in) {
     return digest;
 }
 
+static uint64_t first_expiry_ms(const struct rmw_input *in) {
+    uint64_t first_ms = UINT64_MAX;
+    for (size_t i = 0; i < in->place_count; i++) {
+        const uint64_t expires_ms = in->places[i].expires_ms;
+        if (expires_ms != 0 && expires_ms < first_ms) {
+            first_ms = expires_ms;
+        }
+    }
+    return first_ms;
+}
+
 static struct transaction_tools tools_of(const struct commands *commands) {
     return (struct transaction_tools){.commands = &commands->index.table,
                                       .max_bytes = MOST_BYTES,
@@ -264,6 +275,7 @@ enum rd_err commands_compute(struct commands *commands, const struct history *hi
     struct computation computation = {.node = node,
                                       .at_us = now_us,
                                       .node_ms = in->now_ms,
+                                      .expires_ms = first_expiry_ms(in),
                                       .is_unfenced = in->is_unfenced,
                                       .is_in_job = commands->is_in_job,
                                       .input_digest =

@@ -12,6 +12,7 @@ struct computation {
     uint32_t node;
     uint64_t at_us;        /* true time */
     uint64_t node_ms;      /* the node's time */
+    uint64_t expires_ms;   /* the first expiry among its keys before it; UINT64_MAX: none */
     bool is_unfenced;      /* without an owner */
     uint64_t input_digest; /* commands_input_digest */
     struct blob *reply;    /* owned */
