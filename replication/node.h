@@ -205,9 +205,9 @@ void node_note_read(struct node *node, struct instant now, struct resp_slice key
 /* The node's time (node_time.h) when its clocks show `now`, since 1970. All TTLs use it. */
 uint64_t node_clock_ms(const struct node *node, struct instant now);
 
-/* Appends the authenticated context for a client that has read `object`. Error: RD_ENOMEM. */
+/* Appends the authenticated context for a client that has got `read`. Error: RD_ENOMEM. */
 enum rd_err node_seal(const struct node *node, const void *key, size_t key_len,
-                      const struct object *object, struct buf *out);
+                      const struct client_reply *read, struct buf *out);
 
 /* True if a plain SET of this key stays in order with the other commands of its connection, so that
  * later ones need not wait for its reply: in a whole database, and in a cluster of one node. */

@@ -7,6 +7,7 @@
 #include "compat/owner/conversions.h"
 #include "replication/node_private.h"
 #include "replication/rebalance/replica_proposal.h"
+#include "replication/requests/write/write_begin.h"
 
 static_assert(OUTLOOK_REASON_BYTES >= REPLACE_REASON_BYTES &&
                   OUTLOOK_REASON_BYTES >= BIRTH_WHY_BYTES,
@@ -313,13 +314,14 @@ void node_count_expiring(struct node *node) {
 }
 
 enum rd_err node_seal(const struct node *node, const void *key, size_t key_len,
-                      const struct object *object, struct buf *out) {
+                      const struct client_reply *read, struct buf *out) {
     struct context context;
-    enum rd_err err = object_context(object, &context);
+    enum rd_err err = object_context(&read->object, &context);
     if (err != RD_OK)
         return err;
+    context.floors = blob_ref(read->floors);
     /* before the birth only the empty context exists, and the zero key seals it: see node_client.c */
-    err = context_seal(&context, node->birth.certificate.seal_key, key, key_len, out);
+    err = write_seal_context(&node->co, &context, (struct resp_slice){key, key_len}, out);
     context_free(&context);
     return err;
 }

@@ -189,10 +189,26 @@ START_TEST(a_counter_is_a_string) {
 }
 END_TEST
 
+START_TEST(the_context_of_a_counter_replaces_it) {
+    struct cluster *c = cluster_start(3, "");
+    struct client client;
+    client_open(&client, c->nodes[0].port);
+    char context[256];
+    expect(&client, ":5", "INCRBY n 5");
+    ck_assert_int_eq(sscanf(ask(&client, "DYNGET n"), "[\"%255[^\"]", context), 1);
+    expect(&client, "\"*\"", "DYNSET n 100 CONTEXT %s", context);
+    expect(&client, "[*, [\"100\"]]", "DYNGET n");
+    expect(&client, ":101", "INCR n");
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("counters");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, a_counter_is_a_string);
+    tcase_add_test(own, the_context_of_a_counter_replaces_it);
     tcase_add_loop_test(own, two_nodes_that_never_meet_count_together, 0, 2);
     tcase_add_test(own, both_sides_of_a_partition_count);
     return run_tests(suite);

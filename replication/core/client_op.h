@@ -162,9 +162,10 @@ struct client_reply {
     /* READ: merged, newest first, expired siblings still in it; a counter is one string.
      * SYNC: unless empty, it has all writes that W replicas had acknowledged. */
     struct object object;
-    struct blob *key;   /* READ: a reference, for a receiver who must ask again; or NULL */
-    struct buf reply;   /* RMW: of the computation */
-    struct buf context; /* WRITE with_context: the new sealed token (for a READ: node_seal) */
+    struct blob *floors; /* READ: a reference, for the context of a counter; or NULL */
+    struct blob *key;    /* READ: a reference, for a receiver who must ask again; or NULL */
+    struct buf reply;    /* RMW: of the computation */
+    struct buf context;  /* WRITE with_context: the new sealed token (for a READ: node_seal) */
     uint32_t
         stand_ins; /* of the nodes that answered and counted: fallbacks, no homes; RMW: in one of its readings or rounds, at most */
     bool existed;  /* WRITE delete, RMW that only reads: a reader would have seen the key before */

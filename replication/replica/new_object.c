@@ -188,7 +188,7 @@ static enum rd_err write_siblings(struct core *core, const struct change *change
     const struct context *context = change->context != NULL ? change->context : &none;
     if (change->counter != NULL)
         return write_counter(core, change, stamp, object, dot);
-    if (!object_is_plain(object))
+    if (!object_is_plain(object) || counting_is_behind(object, context))
         return replace_counters(core, change, context, stamp, object, dot);
     if (change->value == NULL)
         return remove_seen(change, stamp, object);

@@ -14,6 +14,7 @@
  * cluster's key over purpose label, length of the Redis key (8 bytes, big-endian), Redis key,
  * payload. The label keeps these MACs apart from any other use of the key; the length keeps a key's
  * tail from passing for a payload's head. Nothing is parsed before the MAC has been found right.
+ * A context with floors has another format byte, and ends with them (floors_encode).
  */
 #include "replication/values/context.h"
 
@@ -23,11 +24,13 @@
 
 #include "base/hash.h"
 #include "base/text.h"
+#include "replication/values/floors.h"
 #include "replication/version/bytes.h"
 #include "replication/version/hlc.h"
 #include "replication/version/varint.h"
 
 #define FORMAT 1
+#define FORMAT_FLOORS 2
 #define MAC_BYTES 16
 #define MIN_PAYLOAD_BYTES 4 /* format, stamp, no lone dot, no entries */
 
@@ -45,6 +48,7 @@ void context_check(const struct context *context) {
 
 void context_free(struct context *context) {
     version_free(&context->version);
+    blob_unref(context->floors);
     *context = (struct context){0};
 }
 
@@ -52,6 +56,7 @@ enum rd_err context_copy(const struct context *from, struct context *to) {
     struct context copy = *from;
     enum rd_err err = version_copy(&from->version, &copy.version);
     if (err == RD_OK) {
+        blob_ref(copy.floors);
         *to = copy;
     }
     return err;
@@ -97,13 +102,18 @@ static void write_prefix(uint8_t *at, const void *key, size_t key_len) {
 
 static size_t write_payload(const struct context *context, uint8_t *at) {
     size_t n = 0;
-    at[n++] = FORMAT;
+    at[n++] = context->floors != NULL ? FORMAT_FLOORS : FORMAT;
     n += varint_write(at + n, context->stamp);
     at[n++] = context->has_dot;
     if (context->has_dot) {
         n += dot_write(&context->dot, at + n);
     }
-    return n + version_write(&context->version, at + n);
+    n += version_write(&context->version, at + n);
+    if (context->floors != NULL) {
+        memcpy(at + n, context->floors->bytes, context->floors->len);
+        n += context->floors->len;
+    }
+    return n;
 }
 
 enum rd_err context_seal(const struct context *context, const uint8_t seal_key[CONTEXT_KEY_BYTES],
@@ -111,7 +121,8 @@ enum rd_err context_seal(const struct context *context, const uint8_t seal_key[C
     context_check(context);
     size_t front = PREFIX_BYTES + key_len;
     size_t room = front + 1 + VARINT_MAX_BYTES + 1 + DOT_MAX_BYTES +
-                  version_write_max(&context->version) + HASH_HMAC_BYTES;
+                  version_write_max(&context->version) + HASH_HMAC_BYTES +
+                  (context->floors != NULL ? context->floors->len : 0);
     uint8_t *scratch = malloc(room);
     if (scratch == NULL) {
         return RD_ENOMEM;
@@ -138,8 +149,9 @@ enum rd_err context_seal(const struct context *context, const uint8_t seal_key[C
 static enum rd_err read_payload(const uint8_t *bytes, size_t len, struct context *out) {
     struct context context = {0};
     size_t at = 1;
-    if (bytes[0] != FORMAT || varint_get(bytes, len, &at, &context.stamp) != RD_OK ||
-        context.stamp > HLC_MAX_STAMP || at == len || bytes[at] > 1) {
+    if ((bytes[0] != FORMAT && bytes[0] != FORMAT_FLOORS) ||
+        varint_get(bytes, len, &at, &context.stamp) != RD_OK || context.stamp > HLC_MAX_STAMP ||
+        at == len || bytes[at] > 1) {
         return RD_EBADCONTEXT;
     }
     context.has_dot = bytes[at++];
@@ -151,11 +163,17 @@ static enum rd_err read_payload(const uint8_t *bytes, size_t len, struct context
     if (err != RD_OK) {
         return err == RD_ENOMEM ? RD_ENOMEM : RD_EBADCONTEXT;
     }
-    if (at + taken != len ||
+    at += taken;
+    if (bytes[0] == FORMAT_FLOORS) {
+        err = blob_new(bytes + at, len - at, &context.floors);
+        err = err != RD_OK ? err : floors_check(context.floors);
+        at = len;
+    }
+    if (err != RD_OK || at != len ||
         (context.has_dot &&
          context.dot.counter <= version_get(&context.version, &context.dot.actor) + 1)) {
         context_free(&context);
-        return RD_EBADCONTEXT;
+        return err == RD_ENOMEM ? RD_ENOMEM : RD_EBADCONTEXT;
     }
     *out = context;
     return RD_OK;

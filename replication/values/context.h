@@ -10,6 +10,7 @@
 #ifndef RD_REPLICATION_VALUES_CONTEXT_H
 #define RD_REPLICATION_VALUES_CONTEXT_H
 
+#include "base/blob.h"
 #include "replication/version/version.h"
 
 #define CONTEXT_KEY_BYTES 16
@@ -20,10 +21,11 @@ struct context {
     struct version version; /* owned */
     bool has_dot;
     struct dot dot;
-    uint64_t stamp; /* the newest HLC stamp the client saw; 0 if none */
+    uint64_t stamp;      /* the newest HLC stamp the client saw; 0 if none */
+    struct blob *floors; /* a reference: what it saw of a counter (counting.h, rule 7); or NULL */
 };
 
-/* Frees the vector; the context is empty and usable again. */
+/* Frees what it owns; the context is empty and usable again. */
 void context_free(struct context *context);
 
 /* Makes `*to` (overwritten) a copy of `from`. Error: RD_ENOMEM. */

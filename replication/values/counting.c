@@ -130,9 +130,20 @@ enum rd_err counting_floors_after(const struct object *object, const struct cont
         else
             mark_part(&ledger, &part);
     }
+    if (context != NULL && counting_is_behind(object, context))
+        note(&ledger, floors_add_encoded(context->floors, &ledger.fresh));
     *floors = encode_floors(&ledger);
     ledger_close(&ledger);
     return ledger.err;
+}
+
+enum rd_err counting_floors_seen(const struct object *object, uint64_t wall_ms,
+                                 struct blob **floors) {
+    static const struct actor nobody;
+    *floors = NULL;
+    return counter_is_string(object)
+               ? counting_floors_after(object, NULL, false, &nobody, wall_ms, floors)
+               : RD_OK;
 }
 
 enum rd_err counting_leave_floors(struct object *object, struct blob *floors, const struct dot *dot,

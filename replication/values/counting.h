@@ -16,7 +16,9 @@
  *    newest part does so, lest two regions both do. tests/models/surveys.py checks this.
  * 6. Another replica may have prolonged a counter that has expired here. So from level 6 on a write
  *    keeps the siblings that have expired last, with their EXPIREs. They go when it expires again,
- *    or has a new expiry and all homes are known to have a part that was written since. */
+ *    or has a new expiry and all homes are known to have a part that was written since.
+ * 7. A client's context may cover parts and floors that the writer has not received, and these go
+ *    when they arrive. So the context carries the floors that rule 2 asks for. */
 #ifndef RD_REPLICATION_VALUES_COUNTING_H
 #define RD_REPLICATION_VALUES_COUNTING_H
 
@@ -51,6 +53,16 @@ enum rd_err counting_write(struct object *object, const struct counter_change *c
 enum rd_err counting_floors_after(const struct object *object, const struct context *context,
                                   bool writes, const struct actor *writer, uint64_t wall_ms,
                                   struct blob **floors);
+
+/* Makes the floors for a context that covers all of `object` (rule 7). `*floors`: a new reference;
+ * NULL: none are needed. Errors: RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err counting_floors_seen(const struct object *object, uint64_t wall_ms,
+                                 struct blob **floors);
+
+/* True if `context` has floors, and covers something that `object` has not received (rule 7). */
+static inline bool counting_is_behind(const struct object *object, const struct context *context) {
+    return context->floors != NULL && !version_descends(&object->version, &context->version);
+}
 
 /* Puts a sibling with `floors` (NULL: none; it takes a reference of its own) in the place of those
  * that have floors. Errors: RD_ENOMEM, RD_ETOOBIG. */

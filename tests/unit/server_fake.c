@@ -720,10 +720,10 @@ void node_prefetch(const struct node *node, const struct resp_slice *keys, size_
 }
 
 enum rd_err node_seal(const struct node *node, const void *key, size_t key_len,
-                      const struct object *object, struct buf *out) {
+                      const struct client_reply *read, struct buf *out) {
     (void)node;
     struct context context = {0};
-    enum rd_err err = object_context(object, &context);
+    enum rd_err err = object_context(&read->object, &context);
     err = err != RD_OK ? err : context_seal(&context, seal_key, key, key_len, out);
     context_free(&context);
     return err;

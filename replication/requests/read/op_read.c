@@ -6,6 +6,7 @@
 #include "compat/compat.h"
 #include "replication/requests/read/read_repair.h"
 #include "replication/values/counter.h"
+#include "replication/values/counting.h"
 #include "replication/values/object_elements.h"
 
 #define SHORTEST_HEDGE_US 1000
@@ -287,15 +288,19 @@ static uint32_t stand_ins(const struct op_read *op) {
 
 struct client_reply *op_read_show(struct coordinator *co, struct blob *key, struct object *object) {
     struct client_reply *out = NULL;
-    if (object_is_plain(object) ||
-        counter_fold_string(object, co->core->now.wall_us / 1000) == RD_OK)
+    struct blob *floors = NULL;
+    const uint64_t wall_ms = co->core->now.wall_us / 1000;
+    if (object_is_plain(object) || (counting_floors_seen(object, wall_ms, &floors) == RD_OK &&
+                                    counter_fold_string(object, wall_ms) == RD_OK))
         out = coordinator_reply_new(co, RD_OK);
     if (out == NULL) {
+        blob_unref(floors);
         object_free(object);
         return NULL;
     }
     co->core->stats.sibling_reads += object->count > 1;
     out->object = *object;
+    out->floors = floors;
     out->key = blob_ref(key);
     *object = (struct object){0};
     return out;

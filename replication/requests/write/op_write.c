@@ -8,6 +8,8 @@
 #include "replication/requests/write/disk_space.h"
 #include "replication/requests/write/op_write_targets.h"
 #include "replication/requests/write/over_limit.h"
+#include "replication/requests/write/write_begin.h"
+#include "replication/values/counting.h"
 #include "replication/values/object_elements.h"
 #include "replication/values/ring/key_order.h"
 
@@ -307,10 +309,14 @@ static enum rd_err seal_context(const struct coordinator *co, struct request *re
         err = version_advance(&after.version, &after.dot);
         after.has_dot = false;
     }
+    if (err == RD_OK && !object_is_plain(next) &&
+        version_descends(&after.version, &next->version)) {
+        blob_unref(after.floors);
+        err = counting_floors_seen(next, co->core->now.wall_us / 1000, &after.floors);
+    }
     buf_reset(&op->context, 0);
     if (err == RD_OK)
-        err = context_seal(&after, co->birth->certificate.seal_key, request->key->bytes,
-                           request->key->len, &op->context);
+        err = write_seal_context(co, &after, request_key(request), &op->context);
     context_free(&after);
     return err;
 }

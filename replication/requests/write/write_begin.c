@@ -11,6 +11,14 @@
 #include "replication/requests/write/op_write.h"
 #include "replication/values/ring/slot.h"
 
+enum rd_err write_seal_context(const struct coordinator *co, const struct context *context,
+                               struct resp_slice key, struct buf *out) {
+    struct context sealed = *context;
+    if (sealed.floors != NULL && birth_level_possible(co->birth) < LEVEL_IMPORTS)
+        sealed.floors = NULL;
+    return context_seal(&sealed, co->birth->certificate.seal_key, key.data, key.len, out);
+}
+
 /* One that covers nothing may have been sealed before the cluster was born,
  * with the zero key: it has no power, so it is believed. */
 enum rd_err write_open_context(const struct coordinator *co, struct resp_slice sealed,

@@ -148,7 +148,8 @@ static uint64_t count_elements(const struct object *object) {
 }
 
 /* Decides how long the guarded key stays reserved, and whether rule 3 applies. */
-static enum rd_err plan_guard(struct cross_slot *run, const struct object *object) {
+static enum rd_err plan_guard(struct cross_slot *run, const struct client_reply *read) {
+    const struct object *object = &read->object;
     const struct node *node = run->args.node;
     const struct resp_slice name = run->keys[0].name;
     const struct sibling *winner = object_winner(object, run->now_ms);
@@ -159,19 +160,21 @@ static enum rd_err plan_guard(struct cross_slot *run, const struct object *objec
                        (conf_of(run)->has_regions || (is_string && !node_orders_sets(node, name)));
     const bool is_counter = is_string && winner != NULL && winner->summed;
     return run->attempts == MOST_ATTEMPTS && run->is_bypassed && !is_counter
-               ? node_seal(node, name.data, name.len, object, &run->context)
+               ? node_seal(node, name.data, name.len, read, &run->context)
                : RD_OK;
 }
 
 /* Only a copy to another database needs the elements of a collection. */
-static enum rd_err on_object(struct cross_slot *run, struct cross_key *key, struct object *object) {
+static enum rd_err on_object(struct cross_slot *run, struct cross_key *key,
+                             struct client_reply *read) {
+    struct object *object = &read->object;
     enum rd_err err = hll_join_siblings(object, run->now_ms);
     cross_key_take_object(key, object, run->now_ms);
     run->read_bytes += key->value.bytes != NULL ? key->value.bytes->len : 0;
     if (run->form != CROSS_SLOT_COPIES && run->read_bytes > TRANSACTION_MOST_WORK)
         return RD_ETOOLARGE;
     if (err == RD_OK && run->is_guarded && key->index == 0)
-        err = plan_guard(run, object);
+        err = plan_guard(run, read);
     if (err != RD_OK || !key->value.is_collection || run->form != CROSS_SLOT_COPIES ||
         database_of(run->keys[0].name) == database_of(run->keys[1].name))
         return err;
@@ -184,7 +187,7 @@ static enum rd_err on_read(struct cross_slot *run, struct cross_key *key,
                            struct client_reply *reply) {
     const struct resp_slice said = cross_key_reply(reply);
     if (key->awaited == CROSS_OBJECT)
-        return on_object(run, key, &reply->object);
+        return on_object(run, key, reply);
     if (said.len > 0)
         return cross_key_on_dump(&run->args.port, key, said);
     key->awaited = CROSS_OBJECT;

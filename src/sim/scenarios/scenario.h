@@ -134,6 +134,8 @@ void scenario_additions_keep_the_old_expiry(struct cluster *c);
 void scenario_renewal_overrules_a_persist(struct cluster *c);
 void scenario_a_part_for_each_start(struct cluster *c);
 void scenario_context_of_a_counter(struct cluster *c);
+void scenario_context_ahead_of_a_counter(struct cluster *c);
+void scenario_removal_of_a_busy_counter(struct cluster *c);
 
 /* scenario_streams.c: consumer groups. */
 void scenario_group_delivers_once(struct cluster *c);

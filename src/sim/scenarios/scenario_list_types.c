@@ -147,6 +147,10 @@ static const struct scenario scenarios[] = {
      scenario_a_part_for_each_start},
     {"context_of_a_counter", "DYNSET and DYNDEL leave an increment that they have not seen", 5,
      scenario_context_of_a_counter},
+    {"context_ahead_of_a_counter", "it removes increments that its coordinator has not received", 5,
+     scenario_context_ahead_of_a_counter},
+    {"removal_of_a_busy_counter", "it takes all that it has seen, however many increments follow",
+     5, scenario_removal_of_a_busy_counter},
 };
 
 const struct scenario *scenario_list_types(size_t *count) {

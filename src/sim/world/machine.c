@@ -208,7 +208,7 @@ static void give_reply(struct world *world, uint32_t i, uint64_t tag, struct cli
     machine_note_times(world, op);
     trace_mark(&world->trace, world->now_us, EFF_REPLY, i, tag << 8 | reply->err);
     if (op->wants_token && reply->err == RD_OK) {
-        mem_must(node_seal(world->machines[i].node, op->key->bytes, op->key->len, &reply->object,
+        mem_must(node_seal(world->machines[i].node, op->key->bytes, op->key->len, reply,
                            &reply->context));
     }
     history_answer(&world->history, op, reply, world->now_us);

@@ -77,14 +77,14 @@ static size_t find_element(const struct call *call) {
     return i < call->argc ? i + 1 : 0;
 }
 
-static enum call_progress write_found(struct call *call, const struct object *object,
+static enum call_progress write_found(struct call *call, const struct client_reply *read,
                                       const struct element_sibling *siblings, size_t count) {
     const size_t named = find_element(call);
     const struct resp_slice none = {0};
     struct buf context = {0};
     const struct resp_slice *key = &call->argv[1];
     enum rd_err err =
-        node_seal(driver_node(call_server(call)->driver), key->data, key->len, object, &context);
+        node_seal(driver_node(call_server(call)->driver), key->data, key->len, read, &context);
     if (err != RD_OK) {
         return call_fail(call, err, NULL);
     }

@@ -66,8 +66,9 @@ static bool is_element(const struct sibling_view *view, struct resp_slice name) 
     return view->element.data != NULL && resp_slice_compare(view->element, name) == 0;
 }
 
-static enum call_progress write_siblings(struct call *call, const struct object *object,
+static enum call_progress write_siblings(struct call *call, const struct client_reply *read,
                                          const struct element_sibling *siblings, size_t count) {
+    const struct object *object = &read->object;
     struct buf clock = {0};
     enum rd_err err = describe_version(&object->version, &clock);
     if (err != RD_OK) {

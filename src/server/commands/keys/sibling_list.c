@@ -15,7 +15,7 @@
 /* While the owner is asked. */
 struct asking {
     struct sibling_request request;
-    struct object object; /* owned */
+    struct client_reply read; /* owned */
 };
 
 static int newest_first(const void *a, const void *b) {
@@ -47,10 +47,10 @@ static enum rd_err add_own(const struct object *object, struct buf *all) {
 }
 
 static enum call_progress finish(struct call *call, const struct sibling_request *request,
-                                 struct object *object, struct resp_slice listed) {
+                                 const struct client_reply *read, struct resp_slice listed) {
     struct buf all = {0};
     struct element_sibling sibling;
-    enum rd_err err = add_own(object, &all);
+    enum rd_err err = add_own(&read->object, &all);
     for (size_t at = 0; err == RD_OK && element_siblings_next(listed, &at, &sibling);)
         err = buf_append(&all, &sibling, sizeof sibling);
     struct element_sibling *siblings = (struct element_sibling *)(void *)all.base;
@@ -58,14 +58,14 @@ static enum call_progress finish(struct call *call, const struct sibling_request
     if (count > 1)
         qsort(siblings, count, sizeof sibling, newest_first);
     const enum call_progress progress =
-        err != RD_OK ? call_fail(call, err, NULL) : request->finish(call, object, siblings, count);
+        err != RD_OK ? call_fail(call, err, NULL) : request->finish(call, read, siblings, count);
     buf_free(&all);
     return progress;
 }
 
 static void free_asking(void *state) {
     struct asking *asking = state;
-    object_free(&asking->object);
+    client_reply_release(&asking->read);
     free(asking);
 }
 
@@ -75,7 +75,7 @@ static enum call_progress on_listed(struct call *call, uint32_t part, struct cli
     if (reply->err != RD_OK)
         return reply->err == RD_ETOOLARGE ? call_fail(call, RD_ETOOLARGE, TOO_MANY)
                                           : reading_fail(call, reply);
-    return finish(call, &asking->request, &asking->object, collection_read_string(reply));
+    return finish(call, &asking->request, &asking->read, collection_read_string(reply));
 }
 
 static enum call_progress ask_owner(struct call *call, struct client_reply *reply,
@@ -85,8 +85,8 @@ static enum call_progress ask_owner(struct call *call, struct client_reply *repl
     struct asking *asking = malloc(sizeof *asking);
     if (asking == NULL)
         return call_fail(call, RD_ENOMEM, NULL);
-    *asking = (struct asking){*request, reply->object};
-    reply->object = (struct object){0};
+    *asking = (struct asking){*request, *reply};
+    client_reply_init(reply);
     call->state = asking;
     call->free_state = free_asking;
     call->on_reply = on_listed;
@@ -101,7 +101,7 @@ enum call_progress sibling_list(struct call *call, struct client_reply *reply,
     struct collection_reader reader;
     struct buf listed = {0};
     if (collection == NULL || !request->has_elements)
-        return finish(call, request, &reply->object, (struct resp_slice){0});
+        return finish(call, request, reply, (struct resp_slice){0});
     if (object_has_nodes(&reply->object) || compat_has_pages(collection))
         return ask_owner(call, reply, request);
     collection_read(collection, &TREE_ACCESS_ONE_LEAF, &reader);
@@ -109,7 +109,7 @@ enum call_progress sibling_list(struct call *call, struct client_reply *reply,
         &reader, request->element != 0 ? &call->argv[request->element] : NULL, &listed);
     const enum call_progress progress =
         err != RD_OK ? call_fail(call, err, err == RD_ETOOLARGE ? TOO_MANY : NULL)
-                     : finish(call, request, &reply->object, resp_slice_of(&listed));
+                     : finish(call, request, reply, resp_slice_of(&listed));
     buf_free(&listed);
     return progress;
 }

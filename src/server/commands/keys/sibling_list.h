@@ -6,8 +6,8 @@
 #include "server/commands/keys/sibling_view.h"
 
 /* Writes the reply of such a command. `siblings` are newest first, with what has expired; all is
- * borrowed. `object`: as it was read, which is not later than they were. */
-typedef enum call_progress sibling_list_fn(struct call *call, const struct object *object,
+ * borrowed. `read`: of the key, which was not later than they were read. */
+typedef enum call_progress sibling_list_fn(struct call *call, const struct client_reply *read,
                                            const struct element_sibling *siblings, size_t count);
 
 /* What a command wants of the key call->argv[1]. */
@@ -18,7 +18,7 @@ struct sibling_request {
 };
 
 /* Goes on with the reply to a read of that key, and asks its owner if that is needed. The arguments
- * have been kept. Uses call->state, and may take the object of `reply`. */
+ * have been kept. Uses call->state, and may take all that `reply` has. */
 enum call_progress sibling_list(struct call *call, struct client_reply *reply,
                                 const struct sibling_request *request);
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "replication/values/counting.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/scenario_shown.h"
@@ -270,4 +271,89 @@ void scenario_context_of_a_counter(struct cluster *c) {
     written = cluster_dynset(c, 2, t.key, "7", cluster_get(c, 2, t.key));
     cluster_dynset(c, 2, t.key, "8", written);
     cluster_expect(c, 3, t.key, "8");
+}
+
+/* Cuts `node` and n5 off from the others. */
+static void cut_off_with_n5(struct cluster *c, unsigned node) {
+    for (unsigned other = 1; other < 5; other++) {
+        if (other != node) {
+            cluster_cut(c, other, node);
+            cluster_cut(c, other, 5);
+        }
+    }
+    cluster_elapse_ms(c, 3000);
+}
+
+/* A client reads 20 more than `node` has, and writes `value` there. Meanwhile n1 counts 1. */
+static void write_ahead(const struct tale *t, unsigned node, const char *value) {
+    cut_off_with_n5(t->c, node);
+    add(t, 1, 20);
+    const struct op *read = cluster_get(t->c, 2, t->key);
+    add(t, 1, 1);
+    cluster_dynset(t->c, node, t->key, value, read);
+    expect(t, value != NULL ? "101" : "1");
+}
+
+/* The context of a DYNSET covers the floor that it has left, and goes to nodes that lack it. */
+static void write_ahead_of_a_floor(const struct tale *t) {
+    const struct op *read = cluster_get(t->c, 2, t->key);
+    cluster_isolate(t->c, 4);
+    cut_off_with_n5(t->c, 3);
+    add(t, 1, 1);
+    const struct op *written = cluster_dynset(t->c, 3, t->key, "7", read);
+    struct op *alone = cluster_dynset_later(t->c, 4, t->key, "100", written);
+    alone->w = 1;
+    cluster_expect_outcome(t->c, alone, RD_OK);
+    expect(t, "101");
+}
+
+/* Release 0.5.0 opens only tokens whose first byte is 1. */
+static void expect_old_contexts_below_level_6(void) {
+    struct world_conf conf;
+    uint8_t bytes[4] = {0};
+    size_t len = 0;
+    cluster_conf(&conf, 3);
+    conf.node.keeps_level = true;
+    struct cluster *c = cluster_make(&conf);
+    cluster_form(c);
+    cluster_command(c, 1, "INCR k");
+    mem_must(text_unbase64((const char *)cluster_get(c, 2, "k")->token->bytes, 4, bytes, &len));
+    cluster_expect_true(c, bytes[0] == 1, "the context has no floors");
+    cluster_stop(&c);
+}
+
+void scenario_context_ahead_of_a_counter(struct cluster *c) {
+    struct tale t = {.c = c, .field = ""};
+    shown_begin(c, t.key);
+    for (unsigned node = 3; node <= 4; node++) { /* a home replica, and a fallback */
+        write_ahead(&t, node, "100");
+        write_ahead(&t, node, NULL);
+    }
+    write_ahead_of_a_floor(&t);
+    expect_old_contexts_below_level_6();
+}
+
+/* Clients at all nodes keep the log busy, and followers answer at different times. That must not
+ * put off folding for so long that the removal sees more than ORMAP_KEPT_INCREMENTS. */
+void scenario_removal_of_a_busy_counter(struct cluster *c) {
+    enum { CLIENTS = 30, INCREMENTS = 2000 };
+    struct tale t = {.c = c, .field = "f"};
+    struct op *ops[CLIENTS] = {0};
+    shown_begin(c, t.key);
+    world_network_conf(cluster_world(c))->delay_mean_us = 300;
+    for (unsigned sent = 0; sent < INCREMENTS; (void)world_step(cluster_world(c), UINT64_MAX)) {
+        for (unsigned i = 0; i < CLIENTS; i++) {
+            if (ops[i] == NULL || ops[i]->answered) {
+                ops[i] = shown_send(c, 1 + i % 5, t.key, "HINCRBY $k f 1");
+                sent++;
+            }
+        }
+    }
+    cluster_elapse_ms(c, 100);
+    cut_off_with_n5(c, 3);
+    delete (&t, 3);
+    for (unsigned i = 0; i < 100; i++) {
+        add(&t, 1, 1);
+    }
+    expect(&t, "100");
 }

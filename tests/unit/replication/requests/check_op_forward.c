@@ -363,7 +363,7 @@ START_TEST(a_forwarded_context_is_checked_by_the_home) {
     ck_assert_uint_eq(answer.forward_answer.handled, 0);
     msg.forward.id++;
     struct buf token = {0};
-    struct object none = {0};
+    struct client_reply none = {0};
     ck_assert_int_eq(node_seal(rig.node, "k", 1, &none, &token), RD_OK);
     msg.forward.context = resp_slice_of(&token);
     msg.forward.value = rig_slice("v");

@@ -305,8 +305,14 @@ static const struct {
      "00"
      "01" ACTOR3 "0004",
      true},
+    {"floors",
+     "0200000000" ACTOR3 ACTOR3 "0004"
+     "0002",
+     true},
+    {"a floor without a sum", "0200000000" ACTOR3 ACTOR3 "0004", false},
+    {"missing floors", "02000000", false},
     {"another format",
-     "02"
+     "03"
      "00"
      "00"
      "00",
