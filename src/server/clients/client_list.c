@@ -333,6 +333,10 @@ size_t clients_busy(const struct clients *clients) {
     for (const struct client *client = clients->first; client != NULL; client = client->next) {
         busy += client->in_flight > 0 || buf_len(&client->out) > 0;
     }
+    /* A blocking command may have to put an element back, and pauses between its attempts. */
+    for (const struct call *call = clients->orphans; call != NULL; call = call->next) {
+        busy += call->row != NULL && (call->row->flags & COMMAND_BLOCKING) != 0;
+    }
     return busy;
 }
 

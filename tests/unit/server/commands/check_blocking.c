@@ -389,8 +389,10 @@ START_TEST(an_element_outwaits_a_long_outage) {
     for (int seconds = 0; seconds < 600; seconds++) {
         pass_ms(1000);
     }
+    ck_assert_uint_eq(clients_busy(fake->server.clients), 1); /* a clean stop waits for it */
     fake->fail_with = RD_OK;
     pass_ms(1000);
+    ck_assert_uint_eq(clients_busy(fake->server.clients), 0);
     ck_assert_str_eq(fake_ask(fake, pusher, "LRANGE a 0 -1"), LIST);
 }
 END_TEST
