@@ -71,9 +71,19 @@ void expired_fields_note_scanned(struct expired_fields *fields, const struct sca
     }
 }
 
+/* `husks_ms` is ahead only while the time is held (node_time.h). That is about to go back, so no
+ * expired field can wait. */
+static uint64_t last_due_ms(const struct core *core) {
+    const uint64_t now_ms = core->now.wall_us / 1000;
+    if (core->husks_ms > now_ms) {
+        return now_ms + DELAY_MS;
+    }
+    return core->limit.bytes != 0 ? now_ms : core->husks_ms;
+}
+
 void expired_fields_tick(struct expired_fields *fields) {
     const struct core *core = fields->co->core;
-    const uint64_t until_ms = core->limit.bytes != 0 ? core->now.wall_us / 1000 : core->husks_ms;
+    const uint64_t until_ms = last_due_ms(core);
     for (unsigned i = 0; i < MOST_BEGUN && core->store_err == RD_OK; i++) {
         uint64_t at_ms = 0;
         struct blob *key = key_deadlines_take(&fields->deadlines, until_ms, &at_ms);

@@ -53,6 +53,8 @@ void scenario_clocks_set_back(struct cluster *c) {
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
         char key[32];
         c = begin(3, key);
+        cluster_expect_reply(c, cluster_command(c, 1, "HSET h gone 1 stays 2"), "2");
+        cluster_expect_reply(c, cluster_command(c, 1, "HPEXPIRE h 2000 FIELDS 1 gone"), "1");
         write_expiring(c, 1, key, 1500);
         cluster_expect_everywhere(c, key, "x");
         cluster_elapse_ms(c, 2 * SECOND_MS);
@@ -62,6 +64,7 @@ void scenario_clocks_set_back(struct cluster *c) {
             cluster_expect_everywhere(c, key, "");
             cluster_elapse_ms(c, SECOND_MS);
         }
+        cluster_expect_reply(c, cluster_command(c, 2, "HKEYS h"), "stays");
         write_expiring(c, 2, key, 20 * SECOND_MS); /* and the next TTL is as long as it should be */
         cluster_elapse_ms(c, 15 * SECOND_MS);
         cluster_expect_everywhere(c, key, "x");
