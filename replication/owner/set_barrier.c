@@ -6,17 +6,20 @@
 #include "replication/owner/common/sender.h"
 #include "replication/requests/read/op_read.h"
 #include "replication/requests/write/op_write.h"
+#include "replication/values/actors.h"
 
 static struct requester part_of(const struct request *write, enum part part) {
     return (struct requester){.kind = FROM_PART, .id = part, .tag = request_id(write)};
 }
 
-/* Step 1. As with a read repair, nobody answers. */
+/* Step 1. As with a read repair, nobody answers. A collection cannot be sent without its nodes. */
 static enum rd_err spread(struct coordinator *co, const struct request *write,
                           const struct homes *homes, const struct object *known) {
     struct wire_msg msg = {.kind = WIRE_WRITE};
     struct blob *encoded = NULL;
     struct object copy;
+    if (known->collection != NULL)
+        return RD_OK;
     enum rd_err err = object_encode_blob(known, &encoded);
     if (err != RD_OK)
         return err;
@@ -31,12 +34,20 @@ static enum rd_err spread(struct coordinator *co, const struct request *write,
     return err != RD_OK ? err : replica_merge(co->replica, write->key, &copy, &(struct asker){0});
 }
 
+/* False for a cluster that serves only GET and SET, which must not pay for an owner. A node that
+ * has just started knows no owner, but sees what commands have left in the key. */
+static bool may_have_commands(const struct partition *partition, const struct object *known) {
+    for (uint32_t i = 0; i < known->version.count; i++)
+        if (known->version.entries[i].actor.epoch > ACTORS_LOGGED)
+            return true;
+    return known->deleted_stamp != 0 || (partition != NULL && partition->following.promised != 0);
+}
+
 bool set_barrier_begin(struct owners *owners, const struct request *write,
                        const struct object *known) {
     const uint16_t number = partition_of_name(&owners->keys.map, request_key(write));
-    const struct partition *partition = owners->partitions[number];
     struct homes homes;
-    if (partition == NULL || partition->following.promised == 0 ||
+    if (!may_have_commands(owners->partitions[number], known) ||
         owners->core->conf.conflict_resolution != CONFLICT_SIBLINGS)
         return false;
     homes_find(&owners->liveness, number, &homes);

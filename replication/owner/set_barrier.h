@@ -1,6 +1,6 @@
 /* Keeps a plain SET from bringing back a value that a command has removed.
  *
- * A SET that meets a newer sibling writes its value again, under a new dot (op_write.h). For
+ * A SET that meets a newer value writes its value again, under a new dot (op_write.h). For
  * example, SET a and SET b overlap. The owner has only a, which a GETDEL returns and removes. If
  * SET a then meets b and writes again, a second GETDEL returns a too. So before that second round:
  *
@@ -10,16 +10,20 @@
  *    earlier commands have done.
  * 3. It reads a majority. If the value is gone there, it is not written again.
  *
- * None of this changes what a key holds, so the SET may stop waiting at any time. */
+ * A newer increment or EXPIRE does not hide the value. There the value keeps its dot after these
+ * steps, since all later commands have seen it.
+ *
+ * None of this changes what a key holds, so the SET may stop waiting at any time.
+ * tests/models/second_round.py checks the steps, and shows why simpler rules fail. */
 #ifndef RD_REPLICATION_OWNER_SET_BARRIER_H
 #define RD_REPLICATION_OWNER_SET_BARRIER_H
 
 #include "replication/owner/common/state.h"
 
 /* Begins these steps for a write that knows the siblings in `known`; both are borrowed.
- * op_write_on_barrier follows after this call. False if the barrier is skipped: this node has
- * promised no epoch of the key's log since it started, is no home replica, or reaches no majority;
- * W is below a majority; siblings are not kept; or there is no memory. */
+ * op_write_on_barrier follows after this call. False if the barrier is skipped: this node knows
+ * of no owner and of no command on the key, is no home replica, or reaches no majority; W is below
+ * a majority; siblings are not kept; or there is no memory. */
 bool set_barrier_begin(struct owners *owners, const struct request *write,
                        const struct object *known);
 

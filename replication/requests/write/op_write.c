@@ -212,6 +212,14 @@ static bool is_overtaken(const struct coordinator *co, const struct request *req
     return version_covers(&object->version, dot) && !object_has_dot(object, dot);
 }
 
+/* The newest sibling that is a string, and no part of a counter; or NULL. */
+static const struct sibling *newest_value(const struct object *object) {
+    for (uint32_t i = 0; i < object->count; i++)
+        if (object->siblings[i].kind == KIND_STRING && !object->siblings[i].part)
+            return &object->siblings[i];
+    return NULL;
+}
+
 /* For clear_beside. */
 static enum rd_err clear_elements_beside(struct coordinator *co, const struct request *request,
                                          const struct replica_entry *entry, struct object *next) {
@@ -226,10 +234,14 @@ static enum rd_err clear_elements_beside(struct coordinator *co, const struct re
  * round met beside it still goes; what came behind it, and so may be what replaced it, stays.
  *
  * The newest sibling stays too, if it is newer than the write. It may be all that is left of the
- * writes that have replaced this one, and its own coordinator would take it for replaced. */
+ * writes that have replaced this one, and its own coordinator would take it for replaced. The same
+ * holds for the newest value below an increment or an EXPIRE. */
 static enum rd_err clear_beside(struct coordinator *co, struct request *request,
                                 const struct replica_entry *entry, struct object *next) {
     struct core *core = co->core;
+    const struct sibling *value = newest_value(next);
+    if (value != NULL && value->stamp >= request->write.stamp)
+        version_retreat(&request->write.met.version, &value->dot);
     if (next->count > 0 && next->siblings[0].stamp >= request->write.stamp)
         version_retreat(&request->write.met.version, &next->siblings[0].dot);
     if (next->collection != NULL)
@@ -242,21 +254,34 @@ static enum rd_err clear_beside(struct coordinator *co, struct request *request,
  * under way without hiding a SET. After a barrier none is. */
 #define SAFE_STAMP_LEAD 16
 
-/* True if a later round need only drop the other siblings of `known`. Under a new dot the value
+/* True if no command that is under way can hide `value`, the newest one of `known`. Floors with its
+ * own stamp were written with it. */
+static bool has_safe_lead(const struct op_write *op, const struct object *known,
+                          const struct sibling *value) {
+    uint64_t other = known->collection != NULL ? collection_newest_stamp(known->collection) : 0;
+    if (op->barrier == WRITE_BARRIER_PASSED)
+        return value->stamp >= other;
+    for (uint32_t i = 0; i < known->count; i++) {
+        const struct sibling *at = &known->siblings[i];
+        if (at != value && !(sibling_is_floors(at) && at->stamp == value->stamp))
+            other = most(other, at->stamp);
+    }
+    return other == 0 || (value->stamp > other && value->stamp - other >= SAFE_STAMP_LEAD);
+}
+
+/* True if a later round need only drop all else that `known` has. Under a new dot the value
  * would come back after a client, such as one that sends GETDEL, has taken it under the first. A
  * dot may have been used before if its incarnation has ended, if others know a later one, or at a
  * fallback replica, which forgets what it has delivered. */
 static bool is_newest_value(const struct coordinator *co, const struct request *request,
                             const struct object *known) {
-    const struct sibling *siblings = known->siblings;
+    const struct sibling *value = newest_value(known);
     const struct dot *dot = &request->write.dot;
     return request->args.value != NULL && !request->write.standing_in &&
            dot->actor.incarnation == co->core->actors.incarnation &&
            version_get(&known->version, &dot->actor) == dot->counter &&
-           co->core->conf.conflict_resolution == CONFLICT_SIBLINGS && known->count > 0 &&
-           object_is_plain(known) && dot_compare(&siblings[0].dot, dot) == 0 &&
-           (known->count == 1 || request->write.barrier == WRITE_BARRIER_PASSED ||
-            siblings[0].stamp - siblings[1].stamp >= SAFE_STAMP_LEAD);
+           co->core->conf.conflict_resolution == CONFLICT_SIBLINGS && value != NULL &&
+           dot_compare(&value->dot, dot) == 0 && has_safe_lead(&request->write, known, value);
 }
 
 /* All that is known of the key: this node's copy, and what others have said. */
@@ -296,6 +321,28 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
     enum rd_err err = new_object_make(co->core, &change, next, &op->dot);
     op->stamp = object_newest_stamp(next);
     return err;
+}
+
+/* Drops all but the newest value, which is the write's own. Counters and collections must note what
+ * was removed, so there the value is written again, and gets its dot and stamp back. Its floors
+ * stay below it: replicas take the newest sibling for the value of a SET (object_report). */
+static enum rd_err keep_own_value(struct coordinator *co, struct request *request,
+                                  const struct replica_entry *entry, struct object *next) {
+    if (object_is_plain(next)) {
+        (void)object_keep_newest(next);
+        return RD_OK;
+    }
+    const struct dot dot = request->write.dot;
+    const uint64_t stamp = newest_value(next)->stamp;
+    const enum rd_err err = make_next(co, request, entry, 0, next);
+    if (err != RD_OK)
+        return err;
+    assert(next->count == 1 || (next->count == 2 && sibling_is_floors(&next->siblings[1])));
+    next->siblings[0].dot = request->write.dot = dot;
+    next->siblings[0].stamp = request->write.stamp = stamp;
+    if (next->count == 2)
+        next->siblings[1].stamp = stamp - 1;
+    return RD_OK;
 }
 
 /* Seals what the client has seen with this write, for its next one. */
@@ -456,7 +503,7 @@ static enum rd_err plan(struct coordinator *co, struct request *request,
     if (err == RD_OK && op->round > 1 && is_overtaken(co, request, next))
         err = clear_beside(co, request, entry, next);
     else if (err == RD_OK && op->round > 1 && is_newest_value(co, request, next))
-        (void)object_keep_newest(next);
+        err = keep_own_value(co, request, entry, next);
     else if (err == RD_OK)
         err = make_next(co, request, entry, 0, next);
     if (err == RD_OK && !is_blind(request))
@@ -550,13 +597,14 @@ static bool awaits_barrier(struct coordinator *co, struct request *request,
         op->barrier == WRITE_BARRIER_FAILED ||
         coordinator_waited(co, request->started_us, BARRIER_SHARE))
         return false;
-    if (gather_known(request, replica_held(entry), &known) == RD_OK && object_is_plain(&known) &&
-        object_has_dot(&known, &op->dot) && !is_newest_value(co, request, &known) &&
+    if (gather_known(request, replica_held(entry), &known) == RD_OK &&
+        object_has_dot(&known, &op->dot) && newest_value(&known) != NULL &&
+        !is_newest_value(co, request, &known) &&
         (op->barrier == WRITE_BARRIER_NONE ||
-         dot_compare(&op->newest, &known.siblings[0].dot) != 0) &&
+         dot_compare(&op->newest, &newest_value(&known)->dot) != 0) &&
         co->hooks.begins_barrier(co->hooks.arg, request, &known)) {
         op->barrier = WRITE_BARRIER_AWAITED;
-        op->newest = known.siblings[0].dot;
+        op->newest = newest_value(&known)->dot;
     }
     object_free(&known);
     return op->barrier == WRITE_BARRIER_AWAITED;

@@ -199,18 +199,17 @@ static void tell_sets_without_a_pause(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
-/* B has missed an earlier SET, so its own needs a second round. Before that the owner hands the
+/* B has missed an earlier write, so its SET needs a second round. Before that the owner hands the
  * value out. */
-static void tell_getdel_between_two_rounds(struct cluster *model) {
+static void getdel_between_two_rounds(struct cluster *model, const char *earlier) {
     struct stage s = begin(model);
-    cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE, 1);
-    stage_ask(&s, s.a, "SET {k}v first", "OK");
+    cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE, 100);
+    cluster_keep(s.cluster, s.a, s.b, WIRE_OWNERS, 100);
+    cluster_expect_outcome(s.cluster, stage_send(&s, s.a, "%s", earlier), RD_OK);
     cluster_lose(s.cluster, s.b, s.c, WIRE_WRITE, 1);
     cluster_keep(s.cluster, s.a, s.b, WIRE_WRITE_ANSWER, 1);
-    cluster_keep(s.cluster, s.a, s.b, WIRE_OWNERS, 100);
     struct op *set = stage_send(&s, s.b, "SET {k}v second");
     cluster_elapse_ms(s.cluster, 5);
-    cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE, 100);
     stage_ask(&s, s.a, "GETDEL {k}v", "second");
     cluster_expect_true(s.cluster, !set->answered, "the SET is under way");
     cluster_release(s.cluster);
@@ -219,26 +218,50 @@ static void tell_getdel_between_two_rounds(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+static void tell_getdel_between_two_rounds(struct cluster *model) {
+    getdel_between_two_rounds(model, "SET {k}v first");
+    getdel_between_two_rounds(model, "INCR {k}v");
+    getdel_between_two_rounds(model, "HSET {k}v f 1");
+    getdel_between_two_rounds(model, "RPUSH {k}v a b c d e f g h");
+}
+
 enum { BURSTS = 400, BURST_OPS = 8 };
 
-/* SETs of different numbers and GETDELs, at all home replicas within a few round trips. */
-static void send_burst(struct stage *s, struct prng *prng, struct op **ops) {
+/* SETs of different numbers, GETDELs and `other` commands (NULL: none), at all home replicas within
+ * a few round trips. */
+static void send_burst(struct stage *s, struct prng *prng, const char *other, struct op **ops) {
     const unsigned nodes[] = {s->a, s->b, s->c};
     for (unsigned i = 0; i < BURST_OPS; i++) {
         const unsigned node = nodes[prng_below(prng, 3)];
-        ops[i] = prng_chance(prng, 1, 2) ? stage_send(s, node, "SET {k}v %u", i)
-                                         : stage_send(s, node, "GETDEL {k}v");
+        if (other != NULL && prng_chance(prng, 1, 3)) {
+            ops[i] = stage_send(s, node, "%s", other);
+        } else {
+            ops[i] = prng_chance(prng, 1, 2) ? stage_send(s, node, "SET {k}v %u0", i + 1)
+                                             : stage_send(s, node, "GETDEL {k}v");
+        }
         world_elapse(cluster_world(s->cluster), prng_below(prng, 400));
     }
     for (unsigned i = 0; i < BURST_OPS; i++) {
         cluster_expect_outcome(s->cluster, ops[i], RD_OK);
     }
-    ops[BURST_OPS] = cluster_command(s->cluster, s->d, "GETDEL {k}v");
+    ops[BURST_OPS] = cluster_await(s->cluster, stage_send(s, s->d, "GETDEL {k}v"));
+}
+
+/* The first of two digits names the SET. The second counts increments. */
+static void expect_each_once(struct stage *s, struct op *const *ops) {
+    unsigned taken = 0;
+    for (unsigned i = 0; i <= BURST_OPS; i++) {
+        const uint8_t *reply = ops[i]->result->bytes;
+        if (memcmp(reply, "$2", 2) == 0) {
+            const unsigned bit = 1U << (reply[strlen("$2\r\n")] - '0');
+            cluster_expect_true(s->cluster, (taken & bit) == 0, "no value is taken twice");
+            taken |= bit;
+        }
+    }
 }
 
 /* In the second half B's clock is ahead, so the others' SETs meet newer ones more often. */
-static void tell_getdel_beside_sets(struct cluster *model) {
-    struct stage s = begin(model);
+static void getdel_beside_sets(struct stage s, const char *other) {
     struct prng prng;
     prng_seed(&prng, 1);
     for (unsigned burst = 0; burst < BURSTS; burst++) {
@@ -246,14 +269,74 @@ static void tell_getdel_beside_sets(struct cluster *model) {
         if (burst == BURSTS / 2) {
             cluster_skew_ms(s.cluster, s.b, 20);
         }
-        send_burst(&s, &prng, ops);
-        for (unsigned i = 0; i <= BURST_OPS; i++) {
-            const struct blob *taken = ops[i]->result;
-            for (unsigned k = 0; k < i && memcmp(taken->bytes, "$1", 2) == 0; k++) {
-                cluster_expect_true(s.cluster, !mem_blobs_equal(taken, ops[k]->result),
-                                    "no value is taken twice");
-            }
+        send_burst(&s, &prng, other, ops);
+        expect_each_once(&s, ops);
+    }
+    stage_end(&s, "0 0", NULL);
+}
+
+static void tell_getdel_beside_sets(struct cluster *model) {
+    getdel_beside_sets(begin(model), NULL);
+    getdel_beside_sets(begin(model), "INCR {k}v");
+    getdel_beside_sets(begin(model), "EXPIRE {k}v 1000");
+    getdel_beside_sets(begin(model), "HSET {k}v f 1");
+}
+
+/* First the owner is dead, and then B cannot reach it. */
+static void tell_getdel_beside_sets_and_a_fault(struct cluster *model) {
+    struct stage s = begin(model);
+    cluster_crash(s.cluster, s.a);
+    s.a = s.c;
+    getdel_beside_sets(s, NULL);
+    s = begin(model);
+    cluster_cut(s.cluster, s.a, s.b);
+    getdel_beside_sets(s, NULL);
+}
+
+/* B has followed no owner since its start. Its SET meets a newer one at C, while the owner takes
+ * its value. */
+static void tell_getdel_after_a_restart(struct cluster *model) {
+    struct stage s = begin(model);
+    stage_ask(&s, s.a, "SET {k}v old", "OK");
+    stage_ask(&s, s.a, "GETDEL {k}v", "old");
+    cluster_elapse_ms(s.cluster, 3000);
+    stage_restart(&s, s.b);
+    cluster_lose(s.cluster, s.a, s.b, WIRE_OWNERS, 100);
+    cluster_elapse_ms(s.cluster, 500);
+    cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE, 100);
+    cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE_ANSWER, 1);
+    cluster_keep(s.cluster, s.b, s.c, WIRE_WRITE, 1);
+    cluster_keep(s.cluster, s.a, s.c, WIRE_WRITE, 100);
+    cluster_keep(s.cluster, s.c, CLUSTER_ANY, WIRE_WRITE, 2);
+    struct op *set = stage_send(&s, s.b, "SET {k}v 10");
+    cluster_elapse_ms(s.cluster, 5);
+    cluster_lose_messages(s.cluster, s.a, s.c, MESSAGE_ENTRY);
+    struct op *take = stage_send(&s, s.a, "GETDEL {k}v");
+    cluster_elapse_ms(s.cluster, 20);
+    struct op *newer = stage_send(&s, s.c, "SET {k}v 20");
+    cluster_elapse_ms(s.cluster, 5);
+    cluster_release(s.cluster);
+    cluster_expect_reply(s.cluster, take, "10");
+    cluster_expect_reply(s.cluster, set, "OK");
+    cluster_expect_reply(s.cluster, newer, "OK");
+    stage_ask(&s, s.a, "GETDEL {k}v", "20");
+    stage_end(&s, "0 0", NULL);
+}
+
+/* Nothing deletes the key, so the increments must be left with the value of a SET. */
+static void tell_sets_beside_increments(struct cluster *model) {
+    struct stage s = begin(model);
+    const unsigned nodes[] = {s.a, s.b, s.c};
+    struct prng prng;
+    prng_seed(&prng, 1);
+    for (unsigned burst = 0; burst < BURSTS; burst++) {
+        for (unsigned i = 0; i < BURST_OPS; i++) {
+            const bool sets = i == BURST_OPS / 2 || prng_chance(&prng, 1, 2);
+            stage_send(&s, nodes[prng_below(&prng, 3)], sets ? "SET {k}v 100" : "INCR {k}v");
+            world_elapse(cluster_world(s.cluster), prng_below(&prng, 1200));
         }
+        cluster_elapse_ms(s.cluster, 50);
+        stage_ask(&s, s.d, "GETRANGE {k}v 0 1", "10");
     }
     stage_end(&s, "0 0", NULL);
 }
@@ -283,6 +366,11 @@ static const struct scenario scenarios[] = {
     {"getdel_between_two_rounds", "the second round of a SET does not bring its value back", 0,
      tell_getdel_between_two_rounds},
     {"getdel_beside_overlapping_sets", "no value is returned twice", 0, tell_getdel_beside_sets},
+    {"getdel_beside_sets_and_a_fault", "nor while a home replica or a link is down", 0,
+     tell_getdel_beside_sets_and_a_fault},
+    {"getdel_after_a_restart", "nor by a SET at a node that knows no owner yet", 0,
+     tell_getdel_after_a_restart},
+    {"sets_beside_increments", "second rounds leave a value", 0, tell_sets_beside_increments},
     {"set_barrier_without_an_answer", "the SET goes on, and replaces the earlier one", 0,
      tell_barrier_without_answer},
 };

@@ -1,0 +1,131 @@
+#!/usr/bin/env python3
+"""Which dot the second round of a plain SET may use (replication/requests/write/op_write.h).
+
+Three replicas, W=2, right clocks, no faults. GETDEL and GETSET run one at a time: each reads a
+majority, and later writes one. No value may be returned twice, and only GETDEL may empty the key.
+The rules by which a coordinator decides alone fail, so there is a barrier (owner/set_barrier.h).
+
+usage: second_round.py [SCHEDULES]
+"""
+import random
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+Dot = tuple[int, int]  # the SET, and its round
+FLAWED = {
+    "new dot": "returned twice",
+    "first dot": "lost",
+    "reserved dot": "lost",  # a new dot, which these commands cover beforehand
+}
+
+
+@dataclass(frozen=True)
+class Copy:
+    seen: frozenset[Dot] = frozenset()
+    live: frozenset[Dot] = frozenset()
+
+    def __or__(self, other: "Copy") -> "Copy":
+        gone = (self.seen - self.live) | (other.seen - other.live)
+        return Copy(self.seen | other.seen, (self.live | other.live) - gone)
+
+
+class World:
+    def __init__(self, seed: int, rule: str) -> None:
+        self.rng, self.rule = random.Random(seed), rule
+        self.copies = [Copy()] * 3
+        self.stamps: dict[Dot, float] = {}
+        self.taken: list[int] = []
+        self.must_exist = False
+        self.removal: Copy | None = None  # of the command that is under way
+
+    def newest(self, copy: Copy) -> Dot:
+        return max(copy.live, key=self.stamps.__getitem__)
+
+    def overwrite(self, copy: Copy, dot: Dot) -> Copy:
+        self.stamps[dot] = len(self.stamps)
+        return Copy(copy.seen | {dot}, frozenset({dot}))
+
+    def second_round(self, known: Copy, met: Copy, dot: Dot) -> Copy:
+        if dot not in known.live:
+            stays = {it for it in known.live
+                     if it == self.newest(known) and self.stamps[it] > self.stamps[dot]}
+            return Copy(known.seen, known.live - (met.seen - stays))
+        if self.rule == "first dot" or self.newest(known) == dot:
+            return Copy(known.seen, frozenset({dot}))
+        return self.overwrite(known, (dot[0], 2))
+
+    def barrier(self, own: int, others: list[int], dot: Dot) -> Iterator[bool]:
+        copies, spread = self.copies, dot
+        while dot in copies[own].live and self.newest(copies[own]) not in (dot, spread):
+            spread = self.newest(copies[own])
+            copies[self.rng.choice(others)] |= copies[own]
+            yield True
+            self.finish_take()
+            copies[own] |= copies[self.rng.choice(others)]
+            yield True
+
+    def write(self, number: int) -> Iterator[bool]:
+        copies, dot = self.copies, (number, 1)
+        own, *others = self.rng.sample(range(3), 3)
+        self.must_exist = True
+        sent = copies[own] = self.overwrite(copies[own], dot)
+        yield True
+        met = copies[others[0]] = copies[others[0]] | sent
+        if met == sent or dot not in met.live:
+            return
+        yield True
+        copies[own] |= met
+        if self.rule == "barrier":
+            yield from self.barrier(own, others, dot)
+        sent = copies[own] = self.second_round(copies[own], met, dot)
+        yield True
+        copies[self.rng.choice(others)] |= sent
+
+    def finish_take(self) -> None:
+        if self.removal is not None:
+            for replica in self.rng.sample(range(3), 2):
+                self.copies[replica] |= self.removal
+            self.removal, self.must_exist = None, bool(self.removal.live)
+
+    def take(self) -> None:
+        one, other = self.rng.sample(range(3), 2)
+        known = self.copies[one] | self.copies[other]
+        if known.live:
+            self.taken.append(self.newest(known)[0])
+            reserved = {(self.taken[-1], 2)} if self.rule == "reserved dot" else set()
+            result = (-len(self.taken), 1)  # of a GETSET, which is stamped early
+            self.stamps[result] = self.stamps[self.newest(known)] + 0.01
+            live = frozenset({result} if self.rng.random() < 0.5 else ())
+            self.removal = Copy(known.seen | reserved | live, live)
+
+    def simulate(self) -> str:
+        writes = [self.write(number) for number in range(4)]
+        while writes:
+            if self.rng.random() < 0.2:
+                (self.finish_take if self.removal else self.take)()
+            elif not next(write := self.rng.choice(writes), False):
+                writes.remove(write)
+        self.finish_take()
+        if self.must_exist and not (self.copies[0] | self.copies[1] | self.copies[2]).live:
+            return "lost"
+        self.take()
+        return "returned twice" if len(set(self.taken)) < len(self.taken) else ""
+
+
+def first_failure(rule: str, schedules: int) -> str:
+    for seed in range(schedules):
+        if fault := World(seed, rule).simulate():
+            print(f"{rule}: a value is {fault} in schedule {seed}")
+            return fault
+    print(f"{rule}: {schedules} schedules pass")
+    return ""
+
+
+def main(schedules: int) -> int:
+    found = {rule: first_failure(rule, 5000) for rule in FLAWED}
+    return 0 if not first_failure("barrier", schedules) and found == FLAWED else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(int(sys.argv[1]) if sys.argv[1:] else 2000))
