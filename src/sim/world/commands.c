@@ -236,8 +236,8 @@ uint64_t commands_input_digest(const struct rmw_input *in) {
 
 static uint64_t first_expiry_ms(const struct rmw_input *in) {
     uint64_t first_ms = UINT64_MAX;
-    for (size_t i = 0; i < in->place_count; i++) {
-        const uint64_t expires_ms = in->places[i].expires_ms;
+    for (size_t i = 0; i < in->key_count; i++) {
+        const uint64_t expires_ms = in->keys[i].expires_ms;
         if (expires_ms != 0 && expires_ms < first_ms) {
             first_ms = expires_ms;
         }
