@@ -148,22 +148,10 @@ static enum rd_err list_put(struct lister *lister, const struct element_edit *ed
     return append(lister, change, edit->rank, edit->removed);
 }
 
-static enum rd_err list_removed_names(struct lister *lister, uint32_t rank, uint32_t count) {
-    const struct ordered_element *all = lister->state->by_name.base.array;
-    enum rd_err err = RD_OK;
-    for (uint32_t i = rank; i < rank + count && err == RD_OK; i++)
-        err = append(lister,
-                     (struct ormap_change){.kind = ORMAP_REMOVE, .name = key_of(lister, &all[i])},
-                     i, 1);
-    return err;
-}
-
 /* Reads only the first and the last of them. */
 static enum rd_err list_removal(struct lister *lister, uint32_t rank, uint32_t count) {
     struct element_base *base = &lister->state->by_name.base;
     struct btree_entry first, last;
-    if (base->array != NULL)
-        return list_removed_names(lister, rank, count);
     const enum rd_err first_err = element_base_entry(base, rank, &first);
     const enum rd_err err = element_base_entry(base, rank + count - 1, &last);
     if (first_err != RD_OK || err != RD_OK)
@@ -205,8 +193,7 @@ enum rd_err elements_list_changes(const struct elements *elements, struct arena 
     }
     const struct overlay *overlay = &lister.state->by_name;
     const struct edit_sums sums = edit_list_sums(&overlay->edits);
-    const size_t most = (size_t)sums.edits + (overlay->base.array != NULL ? sums.removed : 0);
-    lister.changes = arena_alloc(arena, most * sizeof *lister.changes);
+    lister.changes = arena_alloc(arena, sums.edits * sizeof *lister.changes);
     lister.edits = arena_alloc(arena, sums.edits * sizeof(struct element_edit *));
     if (lister.changes == NULL || lister.edits == NULL)
         return RD_ENOMEM;

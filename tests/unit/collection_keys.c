@@ -69,6 +69,31 @@ static void empty(struct kept_key *key) {
     key->string = false;
 }
 
+/* Writes what was put into a collection, and opens that: so none of it counts as changed. */
+static enum rd_err reopen(const struct collection_keys *keys, struct elements *elements) {
+    static const struct tree_access access = {.shape = {UINT32_MAX, UINT32_MAX}};
+    struct ormap_write write = {.dot = {{1, 1}, 1}, .stamp = 1, .clears = true};
+    struct ormap_change *changes = NULL;
+    struct collection *blank = NULL;
+    struct object object = {0};
+    struct arena arena = {0};
+    enum rd_err err = elements_error(elements);
+    err = err != RD_OK ? err : elements_list_changes(elements, &arena, &changes, &write.count);
+    err = err != RD_OK ? err : collection_new_blank((struct resp_slice){0}, &blank);
+    write.changes = changes;
+    if (err == RD_OK) {
+        err = collection_write(blank, elements->kind, &write, &access, &object.collection);
+    }
+    if (err == RD_OK) {
+        elements_free(elements);
+        err = elements_open(&object, &access, keys->now_ms, keys->writes, elements);
+    }
+    object_free(&object);
+    collection_unref(blank);
+    arena_free(&arena);
+    return err;
+}
+
 /* Shows a command what is alive, in any order. */
 static enum rd_err fill(struct collection_keys *keys, struct kept_key *key,
                         struct elements *elements) {
@@ -89,8 +114,7 @@ static enum rd_err fill(struct collection_keys *keys, struct kept_key *key,
         const struct kept_element *at = &key->elements[i];
         elements_put(elements, resp_slice_of(&at->name), resp_slice_of(&at->value), at->expires_ms);
     }
-    elements_settle(elements);
-    return elements_error(elements);
+    return key->count > 0 ? reopen(keys, elements) : elements_error(elements);
 }
 
 static void put(struct kept_key *key, struct resp_slice name, const struct ormap_change *change) {
@@ -106,6 +130,19 @@ static void put(struct kept_key *key, struct resp_slice name, const struct ormap
     }
     copy(&key->elements[i].value, change->value);
     key->elements[i].expires_ms = change->expires_ms;
+}
+
+static void drop_range(struct collection_keys *keys, struct kept_key *key, struct arena *arena,
+                       const struct ormap_change *change) {
+    for (uint32_t i = key->count; i > 0; i--) {
+        const struct resp_slice name =
+            element_key_new(arena, key->kind, resp_slice_of(&key->elements[i - 1].name));
+        MUST(name.data != NULL);
+        if (resp_slice_compare(name, change->name) >= 0 && btree_is_below(name, change->high)) {
+            drop(key, i - 1);
+            keys->removed++;
+        }
+    }
 }
 
 /* Takes over what has changed, and looks whether nothing else has. */
@@ -125,6 +162,8 @@ static void store(struct collection_keys *keys, struct kept_key *key,
             MUST(at < key->count);
             drop(key, at);
             keys->removed++;
+        } else if (changes[i].kind == ORMAP_REMOVE_RANGE) {
+            drop_range(keys, key, &arena, &changes[i]);
         } else {
             put(key, name, &changes[i]);
         }

@@ -187,8 +187,7 @@ static bool has_many_increments(const struct elements *elements, const struct ov
     struct btree_entry entry;
     struct ormap_sibling sibling;
     uint32_t own = 0, foreign = 0;
-    if (!slot->is_in_base || base->array != NULL ||
-        element_base_entry(base, slot->rank, &entry) != RD_OK)
+    if (!slot->is_in_base || element_base_entry(base, slot->rank, &entry) != RD_OK)
         return false;
     while (ormap_sibling_next(&entry.value, &sibling))
         if (sibling.increments > 0)
@@ -276,24 +275,4 @@ const struct element *elements_last_put(const struct elements *elements) {
     const struct element_edit *edit =
         count > 0 ? overlay_slot_at(&elements->state->by_name, count - 1).edit : NULL;
     return edit != NULL ? &edit->put.element : NULL;
-}
-
-void elements_settle(struct elements *elements) {
-    struct elements_state *state = elements_state(elements);
-    const uint32_t count = elements_count(elements);
-    elements->replaced = false;
-    if (state == NULL)
-        return;
-    assert(state->collection == NULL);
-    struct ordered_element *all = arena_alloc(&elements->bytes, count * sizeof *all);
-    if (!elements_check(elements, all != NULL ? RD_OK : RD_ENOMEM))
-        return;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct overlay_slot slot = overlay_slot_at(&state->by_name, i);
-        (void)overlay_read(&state->by_name, &slot, &all[i]); /* there is no tree to fail */
-        all[i].element.increment = NULL;
-    }
-    empty_overlay(&state->by_name);
-    state->by_name.base.array = all;
-    state->by_name.base.count = count;
 }

@@ -170,7 +170,4 @@ static inline bool elements_have_changed(const struct elements *elements) {
     return elements != NULL && (elements_change_count(elements) > 0 || elements->replaced);
 }
 
-/* Forgets what has changed, as after it was stored. Not for elements that were opened. */
-void elements_settle(struct elements *elements);
-
 #endif

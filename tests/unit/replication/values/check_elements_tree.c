@@ -308,10 +308,6 @@ START_TEST(elements_in_memory_agree_with_the_oracle) {
     for (uint64_t round = 0; round < 16; round++) {
         run_commands(&oracle, &elements, round + 16 * (uint64_t)_i);
         check_all(&oracle, &elements);
-        if (round % 3 == 0) {
-            elements_settle(&elements);
-            ck_assert(!elements_have_changed(&elements));
-        }
     }
     ck_assert_int_eq(elements_error(&elements), RD_OK);
     elements_free(&elements);
