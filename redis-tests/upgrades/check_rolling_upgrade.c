@@ -261,6 +261,11 @@ START_TEST(each_release_reads_the_documents_of_the_other) {
         ask_node(&c->nodes[i], "+none", "TYPE document");
         ask_node(&c->nodes[i], ":-2", "TTL document");
     }
+    struct client client;
+    client_open(&client, one->port);
+    expect_soon(&client, "[]", "KEYS document");
+    expect_soon(&client, ":0", "DBSIZE");
+    client_close(&client);
     cluster_free(&c);
 }
 END_TEST

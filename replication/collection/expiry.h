@@ -24,6 +24,11 @@
 
 #include "replication/version/hlc.h"
 
+/* Commands are stamped early, so that a concurrent SET is newer (replica/new_object.c). Elements
+ * always have this *lag*, so their stamps tell when they were written, whatever the writer's
+ * timeouts were. A string with another lag notes it. It is the default of request-timeout. */
+#define EXPIRY_LAG_MS 500
+
 /* Zeroed: there is none. */
 struct expiry_span {
     uint64_t since_ms; /* when it was set, or the first of those that it has replaced in time */
@@ -49,8 +54,7 @@ static inline struct expiry_span expiry_span_of(uint64_t since_ms, uint64_t unti
     return (struct expiry_span){since_ms, expiry_passed(until_ms, own_ms) ? own_ms : until_ms};
 }
 
-/* The time of the last stamp before a deadline. Commands are stamped `lag_ms` early, so that a
- * concurrent SET is newer (replica/new_object.c). */
+/* The time of the last stamp before a deadline, of commands with that lag. */
 static inline uint64_t expiry_until_ms(uint64_t expires_ms, uint64_t lag_ms) {
     return expires_ms > lag_ms ? expires_ms - lag_ms : expires_ms != 0;
 }

@@ -105,6 +105,7 @@ struct ormap_write {
     /* Only with `clears` (ormap_freed.h): */
     bool keeps_freed;    /* the key was found empty, or has become so: that is no DEL */
     bool notes_deletion; /* the contexts get a `freed`, as from level 6 on */
+    const struct ormap_expired *expired; /* unless NULL, it frees these elements of a husk */
 
     /* Only for increments: */
     enum kind kind; /* of the elements */
@@ -122,12 +123,12 @@ struct ormap_write {
 enum rd_err ormap_write(struct arena *arena, const struct ormap *map,
                         const struct ormap_write *write, struct ormap_update *out);
 
-/* Makes the update of a write that drops the siblings and EXPIREs that have expired at `now_ms`.
- * Those of a span are freed, and the others removed. It changes nothing if there are none. Subtrees
+/* Makes the update of a write that drops the siblings and EXPIREs that have expired: fields are
+ * removed, and the others freed. It changes nothing if there are none. Subtrees
  * in which nothing has expired, or everything, are not read. A command does this first, so that
- * counts and ranks are of what is alive. `deleted`: as in ormap_freed_expire. */
+ * counts and ranks are of what is alive. `expired` names no siblings yet. */
 enum rd_err ormap_purge(struct arena *arena, const struct ormap *map, const struct dot *dot,
-                        uint64_t now_ms, struct resp_slice deleted, struct ormap_update *out);
+                        const struct ormap_expired *expired, struct ormap_update *out);
 
 /* True if an EXPIRE of the clock has passed at `now_ms`. */
 bool ormap_has_passed_expiry(const struct ormap_slices *clock, uint64_t now_ms);

@@ -1,8 +1,8 @@
 /* Elements that were freed, and not removed. See ormap_freed.h.
  *
  * Encoding (ormap_bytes.h): `deleted` as a string. If anything is freed there follow `cutoff_ms`
- * and `earlier_ms` as numbers, the passed EXPIREs as a string, and of each step its time as a
- * number and its vector as a string.
+ * and 2 * `earlier_ms` + `has_survivors` as numbers, the passed EXPIREs as a string, and of each
+ * step its time as a number and its vector as a string.
  *
  * A key that is created at level 6 has one byte at least. That tells a join that it may write
  * more. */
@@ -35,9 +35,13 @@ static bool decode_freed(const struct ormap_context *context, struct ormap_freed
     struct resp_slice *rest = &out->steps;
     if (rest->len > 0 && !take_string(rest, &out->deleted))
         return false;
-    return rest->len == 0 ||
-           (take_number(rest, &out->cutoff_ms) && take_number(rest, &out->earlier_ms) &&
-            take_string(rest, &out->passed));
+    uint64_t earlier = 0;
+    if (rest->len > 0 && (!take_number(rest, &out->cutoff_ms) || !take_number(rest, &earlier) ||
+                          !take_string(rest, &out->passed)))
+        return false;
+    out->earlier_ms = earlier / 2;
+    out->has_survivors = earlier % 2 != 0;
+    return true;
 }
 
 static enum rd_err encode_freed(struct arena *arena, const struct ormap_freed *freed,
@@ -49,7 +53,8 @@ static enum rd_err encode_freed(struct arena *arena, const struct ormap_freed *f
         return RD_ENOMEM;
     uint8_t *at = put_string(first, freed->deleted);
     if (rest_len > 0) {
-        at = put_number(put_number(at, freed->cutoff_ms), freed->earlier_ms);
+        at = put_number(at, freed->cutoff_ms);
+        at = put_number(at, 2 * freed->earlier_ms + freed->has_survivors);
         at = put_bytes(put_string(at, freed->passed), freed->steps);
     }
     *out = bytes_between(first, at);
@@ -68,6 +73,35 @@ static uint64_t find_cutoff_ms(struct resp_slice passed) {
     while (ormap_expiry_next(&passed, &expiry))
         cutoff_ms = most(cutoff_ms, expiry.span.until_ms);
     return cutoff_ms;
+}
+
+static bool has_expiry(struct resp_slice list, const struct dot *dot) {
+    struct ormap_expiry expiry;
+    while (ormap_expiry_next(&list, &expiry))
+        if (dot_compare(&expiry.dot, dot) == 0)
+            return true;
+    return false;
+}
+
+/* The time of the last stamp of the EXPIREs of rule 5 in `passed`, but for those in `kept`. */
+static uint64_t find_spanless_ms(struct resp_slice passed, struct resp_slice kept) {
+    struct ormap_expiry expiry;
+    uint64_t last_ms = 0;
+    while (passed.len > 0 && ormap_expiry_next(&passed, &expiry))
+        if (expiry.span.since_ms == 0 && !has_expiry(kept, &expiry.dot))
+            last_ms = most(last_ms, hlc_wall_ms(expiry.stamp));
+    return last_ms;
+}
+
+static uint64_t find_passed_ms(struct resp_slice passed, uint64_t cutoff_ms) {
+    return most(cutoff_ms, find_spanless_ms(passed, (struct resp_slice){0}));
+}
+
+struct ormap_freed ormap_freed_read_side(const struct ormap_context *context,
+                                         struct resp_slice passed) {
+    struct ormap_freed freed = ormap_freed_read(context);
+    freed.withdrawn_ms = find_spanless_ms(freed.passed, passed);
+    return freed;
 }
 
 static bool is_vector_within(struct resp_slice bytes, struct resp_slice vector) {
@@ -94,17 +128,24 @@ bool ormap_freed_is_valid(const struct ormap_context *context) {
 
 /* ---- what is known --------------------------------------------------------------------------- */
 
+uint64_t ormap_freed_passed_ms(const struct ormap_context *context) {
+    const struct ormap_freed freed = ormap_freed_read(context);
+    return find_passed_ms(freed.passed, freed.cutoff_ms);
+}
+
 uint64_t ormap_freed_until_ms(const struct ormap_context *context) {
     struct ormap_freed freed = ormap_freed_read(context);
     struct freed_step step = {.until_ms = freed.cutoff_ms};
     while (take_freed_step(&freed.steps, &step))
         continue;
-    return step.until_ms;
+    return find_passed_ms(freed.passed, step.until_ms);
 }
 
 struct resp_slice ormap_freed_known(const struct ormap_freed *freed, uint64_t ms) {
     struct freed_step step;
     if (freed->cutoff_ms != 0 && ms <= freed->cutoff_ms)
+        return freed->deleted;
+    if (freed->withdrawn_ms != 0 && ms <= freed->withdrawn_ms)
         return freed->deleted;
     if (freed->earlier_ms != 0 && ms <= freed->earlier_ms)
         return freed->vector;
@@ -114,12 +155,31 @@ struct resp_slice ormap_freed_known(const struct ormap_freed *freed, uint64_t ms
     return freed->vector;
 }
 
+static bool has_expired_without_span(struct resp_slice passed, const struct dot *dot,
+                                     uint64_t inherited_ms) {
+    struct ormap_expiry expiry;
+    while (ormap_expiry_next(&passed, &expiry))
+        if (expiry.span.since_ms == 0 && (vector_has(expiry.saw, dot) ||
+                                          (inherited_ms != 0 && inherited_ms <= expiry.expires_ms)))
+            return true;
+    return false;
+}
+
+bool ormap_freed_knows(const struct ormap_freed *freed, const struct dot *dot, uint64_t stamp,
+                       uint64_t inherited_ms) {
+    if (freed->withdrawn_ms == 0 || has_expired_without_span(freed->passed, dot, inherited_ms))
+        return vector_has(ormap_freed_known(freed, hlc_wall_ms(stamp)), dot);
+    struct ormap_freed before = *freed;
+    before.withdrawn_ms = 0;
+    return vector_has(ormap_freed_known(&before, hlc_wall_ms(stamp)), dot);
+}
+
 enum rd_err ormap_freed_least_known(struct arena *arena, const struct ormap_context *context,
                                     struct resp_slice *out) {
     struct ormap_freed freed = ormap_freed_read(context);
     struct freed_step step;
     enum rd_err err = RD_OK;
-    *out = freed.cutoff_ms != 0 ? freed.deleted : freed.vector;
+    *out = freed.passed.len > 0 ? freed.deleted : freed.vector;
     while (err == RD_OK && take_freed_step(&freed.steps, &step))
         err = vector_meet(arena, *out, step.known, out);
     return err;
@@ -132,6 +192,7 @@ static uint64_t next_bound_ms(const struct ormap_freed sides[2], uint64_t ms) {
     for (const struct ormap_freed *side = sides; side < sides + 2; side++) {
         next_ms = lifetime_earlier(next_ms, side->cutoff_ms > ms ? side->cutoff_ms : 0);
         next_ms = lifetime_earlier(next_ms, side->earlier_ms > ms ? side->earlier_ms : 0);
+        next_ms = lifetime_earlier(next_ms, side->withdrawn_ms > ms ? side->withdrawn_ms : 0);
         for (struct resp_slice rest = side->steps; take_freed_step(&rest, &step);)
             next_ms = lifetime_earlier(next_ms, step.until_ms > ms ? step.until_ms : 0);
     }
@@ -184,11 +245,7 @@ static bool is_seen_by_other(const struct expiry_test *test, const struct ormap_
 }
 
 static bool is_among_others(const struct expiry_test *test, const struct ormap_expiry *expiry) {
-    struct ormap_expiry other;
-    for (struct resp_slice rest = test->others; ormap_expiry_next(&rest, &other);)
-        if (dot_compare(&other.dot, &expiry->dot) == 0)
-            return true;
-    return false;
+    return has_expiry(test->others, &expiry->dot);
 }
 
 /* One that has seen it and left it there has found it passed, whatever its own clock said. */
@@ -200,6 +257,10 @@ static bool is_prolonged_by_other(const struct expiry_test *test,
             expiry_prolongs(other.span.since_ms, other.expires_ms, expiry->expires_ms))
             return true;
     return false;
+}
+
+static bool is_withdrawn(const struct expiry_test *test, const struct ormap_expiry *expiry) {
+    return expiry->span.since_ms == 0 && is_prolonged_by_other(test, expiry);
 }
 
 /* ---- joins ----------------------------------------------------------------------------------- */
@@ -218,7 +279,10 @@ static enum rd_err join_passed(struct arena *arena, struct ormap_context a, stru
     enum rd_err err = move_expiries(arena, test, &out->expiries, passed);
     for (size_t len = 0; err == RD_OK && len != passed->len;) {
         len = passed->len;
-        test = (struct expiry_test){.holds = is_prolonged_by_other, .others = out->expiries};
+        test = (struct expiry_test){.holds = is_withdrawn, .others = out->expiries};
+        if (move_expiries(arena, test, passed, &(struct resp_slice){0}) != RD_OK)
+            return RD_ENOMEM;
+        test.holds = is_prolonged_by_other;
         err = move_expiries(arena, test, passed, &out->expiries);
     }
     return err;
@@ -231,14 +295,15 @@ bool ormap_freed_lacks(const struct ormap_context *mine, const struct ormap_cont
     const uint64_t until_ms = ormap_freed_until_ms(mine);
     if (until_ms == 0)
         return false;
-    const struct ormap_freed sides[] = {ormap_freed_read(mine), ormap_freed_read(theirs)};
     struct arena_room room;
     struct arena arena = arena_in(&room);
     struct ormap_context joined;
     struct resp_slice passed = {0};
     bool lacks = join_passed(&arena, *mine, *theirs, &joined, &passed) != RD_OK;
-    for (uint64_t ms = find_cutoff_ms(passed); !lacks && ms < until_ms;) {
-        ms = next_bound_ms(sides, ms);
+    const struct ormap_freed sides[] = {ormap_freed_read_side(mine, passed),
+                                        ormap_freed_read_side(theirs, passed)};
+    uint64_t ms = find_cutoff_ms(passed);
+    while (!lacks && ms < until_ms && (ms = next_bound_ms(sides, ms)) != 0) {
         lacks = !vector_covers_meet(ormap_freed_known(&sides[0], ms),
                                     ormap_freed_known(&sides[1], ms), mark);
     }
@@ -262,15 +327,33 @@ static enum rd_err join_steps(struct arena *arena, const struct ormap_freed side
     return RD_OK;
 }
 
+/* Rule 6, for a side that meets the vector `other`, after which `passed` stay. */
+static bool gets_survivors(const struct ormap_freed *side, struct resp_slice other,
+                           struct resp_slice passed) {
+    struct ormap_expiry expiry;
+    while (passed.len > 0 && ormap_expiry_next(&passed, &expiry))
+        if (expiry.span.since_ms == 0 && !vector_has(other, &expiry.dot) &&
+            !vector_covers(side->vector, other))
+            return true;
+    return side->has_survivors;
+}
+
 enum rd_err ormap_freed_join(struct arena *arena, const struct ormap_context *a,
                              const struct ormap_context *b, struct ormap_context *out) {
     if (resp_slice_equal(a->freed, b->freed))
         return ormap_context_join(arena, a, b, out);
-    const struct ormap_freed sides[] = {ormap_freed_read(a), ormap_freed_read(b)};
-    struct ormap_freed freed = {.earlier_ms = most(sides[0].earlier_ms, sides[1].earlier_ms)};
+    struct ormap_freed freed = {0};
     struct ormap_context joined;
     if (join_passed(arena, *a, *b, &joined, &freed.passed) != RD_OK)
         return RD_ENOMEM;
+    struct ormap_freed sides[] = {ormap_freed_read_side(a, freed.passed),
+                                  ormap_freed_read_side(b, freed.passed)};
+    for (unsigned i = 0; i < 2; i++) {
+        freed.earlier_ms = most(freed.earlier_ms, sides[i].earlier_ms);
+        freed.has_survivors |= gets_survivors(&sides[i], sides[1 - i].vector, freed.passed);
+        if (sides[i].has_survivors)
+            sides[i].withdrawn_ms = 0;
+    }
     freed.vector = joined.vector;
     freed.cutoff_ms = find_cutoff_ms(freed.passed);
     if (vector_join(arena, sides[0].deleted, sides[1].deleted, &freed.deleted) != RD_OK ||
@@ -296,6 +379,12 @@ static enum rd_err free_steps(struct arena *arena, struct ormap_freed *freed, ui
     return err;
 }
 
+static enum rd_err add_deleted(struct arena *arena, struct ormap_freed *freed,
+                               struct resp_slice deleted) {
+    const enum rd_err err = vector_meet(arena, deleted, freed->vector, &deleted);
+    return err == RD_OK ? vector_join(arena, freed->deleted, deleted, &freed->deleted) : err;
+}
+
 enum rd_err ormap_freed_expire(struct arena *arena, struct ormap_context *context, uint64_t now_ms,
                                struct resp_slice deleted, uint64_t newest_ms) {
     struct ormap_freed freed = ormap_freed_read(context);
@@ -308,14 +397,55 @@ enum rd_err ormap_freed_expire(struct arena *arena, struct ormap_context *contex
     const struct expiry_test is_replaced = {.holds = is_seen_by_other, .others = fresh};
     if (move_expiries(arena, is_replaced, &freed.passed, &replaced) != RD_OK ||
         unite(arena, freed.passed, fresh, &freed.passed) != RD_OK ||
-        vector_meet(arena, deleted, freed.vector, &deleted) != RD_OK ||
-        vector_join(arena, freed.deleted, deleted, &freed.deleted) != RD_OK)
+        add_deleted(arena, &freed, deleted) != RD_OK)
         return RD_ENOMEM;
-    freed.earlier_ms = most(freed.earlier_ms, find_cutoff_ms(replaced));
+    freed.earlier_ms = most(freed.earlier_ms, find_passed_ms(replaced, find_cutoff_ms(replaced)));
     freed.cutoff_ms = find_cutoff_ms(freed.passed);
     if (free_steps(arena, &freed, newest_ms) != RD_OK)
         return RD_ENOMEM;
     return encode_freed(arena, &freed, &context->freed);
+}
+
+void ormap_expired_add(struct ormap_expired *expired, const struct ormap_context *context,
+                       uint64_t stamp, uint64_t ms) {
+    struct ormap_expiry expiry;
+    if (!expired->frees_spanless || !expiry_passed(ms, expired->now_ms))
+        return;
+    for (struct resp_slice rest = context->expiries; ormap_expiry_next(&rest, &expiry);)
+        if (expiry_covers(expiry.span, stamp, 0))
+            return;
+    expired->newest_stamp = most(expired->newest_stamp, stamp);
+    expired->last_ms = most(expired->last_ms, ms);
+}
+
+/* Rule 5. An EXPIRE that stays and prolongs it would withdraw it in the first join. */
+static enum rd_err add_spanless(struct arena *arena, struct ormap_context *context,
+                                const struct dot *dot, const struct ormap_expired *expired) {
+    struct ormap_expiry added = {
+        .dot = *dot, .stamp = expired->newest_stamp, .expires_ms = expired->last_ms};
+    struct ormap_freed freed = ormap_freed_read(context);
+    struct ormap_expiry old;
+    struct resp_slice encoded;
+    if (ormap_expiries_prolong(context->expiries, added.expires_ms) != added.expires_ms)
+        return RD_OK;
+    for (struct resp_slice rest = context->expiries; ormap_expiry_next(&rest, &old);)
+        if (old.span.since_ms == 0 && expiry_passed(old.expires_ms, expired->now_ms) &&
+            vector_join(arena, added.saw, old.saw, &added.saw) != RD_OK)
+            return RD_ENOMEM;
+    freed.has_survivors |= expired->has_survivors;
+    if (ormap_expiry_encode(arena, &added, &encoded) != RD_OK ||
+        unite(arena, freed.passed, encoded, &freed.passed) != RD_OK ||
+        add_deleted(arena, &freed, expired->deleted) != RD_OK)
+        return RD_ENOMEM;
+    return encode_freed(arena, &freed, &context->freed);
+}
+
+enum rd_err ormap_freed_purge(struct arena *arena, struct ormap_context *context,
+                              const struct dot *dot, const struct ormap_expired *expired) {
+    if (ormap_freed_expire(arena, context, expired->now_ms, expired->deleted, 0) != RD_OK ||
+        (expired->last_ms != 0 && add_spanless(arena, context, dot, expired) != RD_OK))
+        return RD_ENOMEM;
+    return ormap_expiries_alive(arena, context->expiries, expired->now_ms, &context->expiries);
 }
 
 enum rd_err ormap_freed_after_deletion(struct arena *arena, struct resp_slice vector,

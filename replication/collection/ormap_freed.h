@@ -11,7 +11,15 @@
  * 4. An EXPIRE that passes replaces the passed ones that it has seen. Their siblings return only in
  *    the join that makes the cutoff fall: later ones could come from a stale copy, and have no
  *    EXPIRE left to go by.
- * No join reads a clock. tests/models/expiry.py checks these rules.
+ * 5. Siblings may expire without a span: by an EXPIRE of level 5, or by a deadline that they have
+ *    inherited from a deleted key. A write that frees them adds a passed EXPIRE without a span,
+ *    which has their last deadline, their newest stamp, and what those of level 5 saw. It drops
+ *    nothing that arrives, and they count as removed while it stays. A join in which it is
+ *    prolonged *withdraws* it: there its side knows them as in rule 2, and so a step is left.
+ * 6. A step must know each sibling of its time that the copy has, or no removal of it would spread.
+ *    So where *survivors* may stand among those of rule 5, having outlasted them or arrived since,
+ *    no step is left: they return only in that join, as in rule 4.
+ * No join reads a clock. tests/models/expiry.py checks rules 1 to 4, check_ormap_freed all.
  *
  * Times are those of stamps, in ms. Results are parts of the arguments, or lie in `arena`. The only
  * error is RD_ENOMEM. */
@@ -28,10 +36,29 @@ struct ormap_freed {
     struct resp_slice steps;   /* encoded, the earliest first; all are behind the cutoff */
     uint64_t cutoff_ms;        /* 0: there is none */
     uint64_t earlier_ms;       /* the cutoff of the EXPIREs that rule 4 has replaced; or 0 */
+    bool has_survivors;        /* rule 6 applies */
+    uint64_t withdrawn_ms;     /* of one side of a join: the last stamp of rule 5; or 0 */
+};
+
+/* What a write finds expired. */
+struct ormap_expired {
+    uint64_t now_ms;           /* wall time */
+    struct resp_slice deleted; /* as in ormap_freed_expire */
+    bool frees_spanless;       /* rule 5 applies; otherwise its siblings are removed */
+    uint64_t newest_stamp;     /* of those siblings, */
+    uint64_t last_ms;          /* and their last deadline; 0: there are none */
+    bool has_survivors;        /* not all of the copy has expired */
 };
 
 /* Of a valid context. */
 struct ormap_freed ormap_freed_read(const struct ormap_context *context);
+
+/* The same for one side of a join, whose result has the EXPIREs `passed`. */
+struct ormap_freed ormap_freed_read_side(const struct ormap_context *context,
+                                         struct resp_slice passed);
+
+/* The time up to which its passed EXPIREs have freed siblings, by rule 1 or 5; or 0. */
+uint64_t ormap_freed_passed_ms(const struct ormap_context *context);
 
 /* True if all of a context is well-formed, `freed` too. It may come from anywhere. */
 bool ormap_freed_is_valid(const struct ormap_context *context);
@@ -46,6 +73,10 @@ static inline bool ormap_freed_drops(uint64_t cutoff_ms, uint64_t stamp) {
 
 /* Rule 2: the vector by which it knows the siblings of that time. */
 struct resp_slice ormap_freed_known(const struct ormap_freed *freed, uint64_t ms);
+
+/* The same of one sibling. Rule 5 undoes no removal of one that had outlasted the freed ones. */
+bool ormap_freed_knows(const struct ormap_freed *freed, const struct dot *dot, uint64_t stamp,
+                       uint64_t inherited_ms);
 
 /* The vector by which it knows siblings of any time. */
 enum rd_err ormap_freed_least_known(struct arena *arena, const struct ormap_context *context,
@@ -72,6 +103,15 @@ enum rd_err ormap_freed_join(struct arena *arena, const struct ormap_context *a,
  * the cutoff. */
 enum rd_err ormap_freed_expire(struct arena *arena, struct ormap_context *context, uint64_t now_ms,
                                struct resp_slice deleted, uint64_t newest_ms);
+
+/* Notes siblings up to `stamp` whose key has expired at `ms`, unless a span reaches to them. */
+void ormap_expired_add(struct ormap_expired *expired, const struct ormap_context *context,
+                       uint64_t stamp, uint64_t ms);
+
+/* Rules 1, 4 and 5, for the write with `dot`, which the vector has. EXPIREs of level 5 that have
+ * passed go. */
+enum rd_err ormap_freed_purge(struct arena *arena, struct ormap_context *context,
+                              const struct dot *dot, const struct ormap_expired *expired);
 
 /* Makes the `freed` of a context whose key was deleted when it had `vector`. */
 enum rd_err ormap_freed_after_deletion(struct arena *arena, struct resp_slice vector,

@@ -38,10 +38,11 @@ static enum rd_err join_elements(struct arena *arena, const struct ormap_slice *
     struct btree_entry *joined = arena_alloc(arena, (a->count + b->count) * sizeof *joined);
     if (joined == NULL)
         return RD_ENOMEM;
-    struct ormap_sides sides = {.a = ormap_freed_read(&a->context),
-                                .cutoff_ms = ormap_freed_read(&out->context).cutoff_ms};
+    const struct ormap_freed both = ormap_freed_read(&out->context);
+    struct ormap_sides sides = {.a = ormap_freed_read_side(&a->context, both.passed),
+                                .cutoff_ms = both.cutoff_ms};
     if (b->is_full) /* an outline removes nothing */
-        sides.b = ormap_freed_read(&b->context);
+        sides.b = ormap_freed_read_side(&b->context, both.passed);
     out->elements = joined;
     out->count = 0;
     for (size_t i = 0, k = 0; i < a->count || k < b->count;) {
@@ -189,8 +190,8 @@ enum rd_err ormap_slices_merge(struct arena *arena, const struct ormap_slices *a
         const struct ormap_slice *base = is_left ? &at.left : &at.right;
         const struct ormap_slice *other = is_left ? &at.right : &at.left;
         struct ormap_slice joined;
-        const bool free_alike = ormap_freed_read(&base->context).cutoff_ms ==
-                                ormap_freed_read(&other->context).cutoff_ms;
+        const bool free_alike =
+            ormap_freed_passed_ms(&base->context) == ormap_freed_passed_ms(&other->context);
         err = free_alike && can_join(base, other) ? ormap_slice_join(arena, base, other, &joined)
                                                   : RD_EAGAIN;
         if (err == RD_OK)

@@ -1,6 +1,6 @@
 /* The keys whose expiry has to be written again, since it does not hold for all of their elements
  * (lifetime_early_ms). Kept in memory only, and bounded. A key that is forgotten is found again
- * when it is next stored. */
+ * when it is next stored. The scrub adds documents without a root (repair/tree_scrub.h). */
 #ifndef RD_REPLICATION_CORE_RENEWALS_H
 #define RD_REPLICATION_CORE_RENEWALS_H
 

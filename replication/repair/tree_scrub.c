@@ -35,12 +35,22 @@ void tree_scrub_go_on(struct tree_scrub *scrub) {
             replica_load(scrub->replica, scrub->keys[scrub->first], &asker) == RD_OK;
 }
 
+/* Reads the first leaf, and only of a document that release 0.5.0 has stored. */
+static bool is_document_without_root(const struct collection_reader *reader) {
+    struct collection_shown shown;
+    return reader->collection->may_lack_root && collection_show(reader, &shown) == RD_OK &&
+           shown.count == 0;
+}
+
 /* Goes on to the next tree if one ends within the piece. */
 static enum rd_err read_piece(struct tree_scrub *scrub, struct replica_entry *entry) {
     const struct tree_access access = replica_tree_access(scrub->replica, entry);
     struct collection_reader reader;
     enum rd_err err = RD_OK;
     collection_read(replica_held(entry)->collection, &access, &reader);
+    const struct blob *key = scrub->keys[scrub->first];
+    if (scrub->position.bytes == 0 && is_document_without_root(&reader))
+        renewals_add(&scrub->replica->core->renewals, (struct resp_slice){key->bytes, key->len});
     do
         err = collection_verify(&reader, PIECE_BYTES, &scrub->position);
     while (err == RD_OK && scrub->position.tree < COLLECTION_TREES &&

@@ -1,5 +1,6 @@
 /* Reads all nodes of the collections that the scrub (scrub.h) has met, a piece at a time. The
- * replica notices a damaged one, and has it repaired, as when a command meets it. */
+ * replica notices a damaged one, and has it repaired, as when a command meets it. A document
+ * whose row does not tell that its root is gone is handed to its owner, which deletes it. */
 #ifndef RD_REPLICATION_REPAIR_TREE_SCRUB_H
 #define RD_REPLICATION_REPAIR_TREE_SCRUB_H
 

@@ -10,6 +10,7 @@ struct conversion_edit;
 struct collection_change {
     enum kind kind;
     struct ormap_write write; /* but for dot and stamp */
+    bool frees_expired;       /* collection_free_expired comes first */
     struct tree_access access;
     const struct conversion_edit *conversion; /* in place of `write`, and strings stay; or NULL */
 };

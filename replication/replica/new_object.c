@@ -49,11 +49,10 @@ uint64_t new_object_writer(const struct core *core, const struct replica_entry *
  * the SET is to be the newer, or the next read-modify-write might go on from the wrong one. A value
  * that a SET left half-written longer ago still loses to it. A SET that an owner computes
  * (`is_blind`) is that plain SET, so it is not made earlier by a request's time. Elements are
- * equally early on slow links: an expiry tells by their stamps when they were written. */
+ * always equally early: an expiry tells by their stamps when they were written. */
 static uint64_t new_stamp(struct core *core, const struct change *change, uint64_t newest) {
-    const uint64_t request_us = change->collection != NULL
-                                    ? (uint64_t)core->conf.request_timeout_ms * 1000
-                                    : core_request_us(core);
+    const uint64_t request_us =
+        change->collection != NULL ? EXPIRY_LAG_MS * UINT64_C(1000) : core_request_us(core);
     uint64_t early_us = (change->is_blind ? 0 : request_us) + change->age_us;
     if (!change->computed && newest < HLC_MAX_STAMP - PLAIN_LEAD)
         hlc_seen(&core->hlc, newest + PLAIN_LEAD);
@@ -240,12 +239,16 @@ static enum rd_err write_beside_collection(struct core *core, const struct chang
         return new_collection_convert(object, change->collection, stamp, dot);
     }
     const bool had_elements = object->collection != NULL;
+    const bool counts_anew =
+        change->counter != NULL && object_hides_older_type(object, core->now.wall_us / 1000);
     struct collection *copy = NULL;
     struct change strings = *change;
     strings.actor = &actor;
     enum rd_err err = object_collection(object, &copy);
     collection_unref(object->collection);
     object->collection = NULL;
+    if (err == RD_OK && counts_anew)
+        err = write_siblings(core, &(const struct change){.actor = &actor}, stamp, object, dot);
     if (err == RD_OK && (change->collection == NULL || object->count > 0))
         err = write_siblings(core, &strings, stamp, object, dot);
     struct dot last = {actor, version_get(&object->version, &actor)};
@@ -271,6 +274,12 @@ static enum rd_err write_beside_collection(struct core *core, const struct chang
     return err;
 }
 
+static void note_lag(struct object *object, const struct dot *dot, uint64_t wall_ms) {
+    for (struct sibling *at = object->siblings; at < object->siblings + object->count; at++)
+        if (dot_compare(&at->dot, dot) == 0)
+            sibling_note_lag(at, wall_ms);
+}
+
 enum rd_err new_object_make(struct core *core, const struct change *change, struct object *object,
                             struct dot *dot) {
     uint64_t newest = object_newest_stamp(object);
@@ -289,6 +298,8 @@ enum rd_err new_object_make(struct core *core, const struct change *change, stru
                           : write_siblings(core, change, stamp, object, dot);
     if (change->value == NULL)
         return err;
+    if (err == RD_OK && change->notes_lag)
+        note_lag(object, dot, core->now.wall_us / 1000);
     if (err == RD_OK && core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS)
         object_keep_newest(object);
     if (err != RD_OK || change->again)

@@ -32,8 +32,9 @@ struct change {
     uint64_t behind_stamp;            /* which wants its stamp behind this one, */
     uint64_t age_us;                  /* and has read the key so long ago */
     bool is_blind;                    /* but nothing that it has read has gone into the value */
-    bool logged; /* it waits in an owner's log before it gets into the own copy */
-    bool again;  /* a later round of the same write: no limit turns it away any more */
+    bool notes_lag; /* the value says how early it is stamped (collection/expiry.h) */
+    bool logged;    /* it waits in an owner's log before it gets into the own copy */
+    bool again;     /* a later round of the same write: no limit turns it away any more */
 };
 
 /* Makes the new object out of `object`, which is all that is known of the key; where the change

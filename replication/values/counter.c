@@ -121,7 +121,7 @@ static struct sibling *show(struct fold *fold, const struct counter_term *term,
         return NULL;
     *sibling = *term->sibling;
     sibling->part = false;
-    sibling->key_expires_ms = sibling->lag_ms = 0;
+    sibling->key_expires_ms = 0;
     sibling->expires_ms = lifetime_ms(&fold->lifetimes, term->sibling);
     if (value.data == sibling->value->bytes && value.len == sibling->value->len)
         blob_ref(sibling->value);
@@ -247,7 +247,6 @@ enum rd_err counter_fold_simple(const struct object *object, uint64_t wall_ms,
     const struct resp_slice value = counter_value(&counter, room);
     *out = object->siblings[0];
     out->part = false;
-    out->lag_ms = 0;
     out->summed = true;
     if (object->count > counter.parts)
         out->expires_ms = lifetime_of_key(object, wall_ms);
@@ -267,5 +266,10 @@ enum rd_err counter_fold_string(struct object *object, uint64_t wall_ms) {
     if (!counter_is_string(object))
         return RD_OK;
     const struct sibling *winner = object_winner(object, wall_ms);
+    if (winner == NULL && object->collection != NULL &&
+        collection_is_alive(object->collection, wall_ms)) { /* what hides it is left out */
+        collection_unref(object->collection);
+        object->collection = NULL;
+    }
     return winner != NULL && winner->kind != KIND_STRING ? RD_OK : fold_all(object, wall_ms);
 }

@@ -279,7 +279,7 @@ static enum rd_err make_part(const struct part *part, const struct counter_chang
     *out = (struct sibling){
         .dot = *dot, .stamp = stamp, .expires_ms = change->expires_ms, .part = true};
     if (change->lag_ms != 0)
-        out->lag_ms = (uint32_t)least(wall_ms - least(hlc_wall_ms(stamp), wall_ms) + 1, UINT32_MAX);
+        sibling_note_lag(out, wall_ms);
     const enum rd_err err = blob_alloc(part->shown.len + PART_MAX_BYTES, &out->value);
     if (err == RD_OK)
         blob_shorten(out->value, part_write(part, out->value->bytes));
@@ -461,6 +461,19 @@ static uint64_t find_since_ms(const struct plan *plan) {
     return since_ms;
 }
 
+/* By a clock that is ahead, a string that an EXPIRE sees may be written after its deadline. */
+static enum rd_err list_late_strings(const struct object *object, uint64_t deadline_ms,
+                                     struct version *out) {
+    enum rd_err err = RD_OK;
+    for (uint32_t i = 0; err == RD_OK && i < object->count; i++) {
+        const struct sibling *at = &object->siblings[i];
+        if (at->kind == KIND_STRING && !at->part && at->lag_ms != 0 &&
+            expiry_passed(deadline_ms, sibling_written_ms(at)))
+            err = version_advance(out, &at->dot);
+    }
+    return err;
+}
+
 static enum rd_err make_expire(struct plan *plan, const struct dot *dot) {
     struct sibling *ttl = &plan->added[ADDS_EXPIRE];
     const struct lifetimes *old = &plan->ledger.lifetimes;
@@ -472,10 +485,12 @@ static enum rd_err make_expire(struct plan *plan, const struct dot *dot) {
                             .key_expires_ms = plan->change->expires_ms,
                             .lag_ms = plan->change->lag_ms,
                             .kind = KIND_TTL};
-    if (ttl->lag_ms != 0)
+    if (ttl->lag_ms != 0) {
         ttl->expires_ms = find_since_ms(plan);
-    else if ((err = version_copy(&plan->ledger.object->version, &seen)) == RD_OK)
+        err = list_late_strings(plan->ledger.object, ttl->key_expires_ms, &seen);
+    } else if ((err = version_copy(&plan->ledger.object->version, &seen)) == RD_OK) {
         err = version_advance(&seen, dot);
+    }
     if (err == RD_OK)
         err = floors_encode(&seen, &plan->expiring, &ttl->value);
     version_free(&seen);

@@ -3,7 +3,8 @@
  *
  * An expiry is a sibling of KIND_TTL. `key_expires_ms` is its deadline (0: PERSIST), and
  * `expires_ms` the beginning of its span. One without a span has, in its value, the vector that its
- * writer saw. Four things are particular to strings:
+ * writer saw; one with a span only the dots of strings that seem to be written after its deadline.
+ * Four things are particular to strings:
  * - SET ... EX stores its deadline in the value. That is an expiry too, of the value and of the
  *   parts that are added to it from level 6 on (counter.h). An older and shorter EXPIRE does not
  *   cover the value.
@@ -42,7 +43,7 @@ static inline bool lifetime_has_span(const struct sibling *sibling) {
 /* Looks them up. */
 struct lifetimes lifetimes_of(const struct object *object);
 
-/* True if the writer of that EXPIRE, which has no span, had seen the dot. */
+/* True if the writer of that EXPIRE has noted that it saw the dot. */
 bool lifetime_covers(const struct sibling *ttl, const struct dot *dot);
 
 /* When `sibling` expires, in wall ms; 0: never. Of an expiry: its deadline, as prolonged. */

@@ -95,6 +95,27 @@ static const struct sibling *winner_of_mixed(const struct object *object, uint64
     return NULL;
 }
 
+/* True if a string, of which none is alive, has expired after the element with that stamp. */
+static bool string_expired_after(const struct object *object, uint64_t stamp) {
+    const struct lifetimes lifetimes = lifetimes_of(object);
+    for (const struct sibling *at = object->siblings; at < object->siblings + object->count; at++)
+        if (at->kind == KIND_STRING)
+            return at->stamp >= stamp &&
+                   !expiry_passed(lifetime_ms(&lifetimes, at), hlc_wall_ms(stamp) + EXPIRY_LAG_MS);
+    return false;
+}
+
+bool object_hides_older_type(const struct object *object, uint64_t wall_ms) {
+    const struct collection *collection = object->collection;
+    if (object->count == 0 || collection == NULL || !ormap_slices_use_spans(&collection->clock))
+        return false;
+    const struct sibling *string = winner_of_mixed(object, wall_ms);
+    if (collection_is_alive(collection, wall_ms))
+        return string == NULL && string_expired_after(object, collection->summary.newest_stamp);
+    return string != NULL &&
+           collection_expired_after(collection, string->stamp, sibling_written_ms(string));
+}
+
 static const struct sibling *winner_beside_collection(const struct object *object,
                                                       uint64_t wall_ms) {
     static const struct sibling of_kind[] = {
@@ -103,6 +124,8 @@ static const struct sibling *winner_beside_collection(const struct object *objec
         [KIND_STREAM].kind = KIND_STREAM, [KIND_JSON].kind = KIND_JSON,
         [KIND_BLOOM].kind = KIND_BLOOM};
     const struct collection *collection = object->collection;
+    if (object->count > 0 && object_hides_older_type(object, wall_ms))
+        return NULL;
     const struct sibling *string = object->count > 0 ? winner_of_mixed(object, wall_ms) : NULL;
     if (!collection_is_alive(collection, wall_ms) ||
         !kind_is_collection(collection->summary.newest_kind) ||

@@ -67,13 +67,23 @@ static bool has_husks(const struct object *object) {
     return any;
 }
 
+/* Of strings with a lag only a single value is read in place. */
+static bool has_lag_among_others(const struct object *object) {
+    bool any = false;
+    for (uint32_t i = 0; i < object->count; i++) {
+        any |= object->siblings[i].lag_ms != 0;
+    }
+    return any && (object->count > 1 || has_husks(object));
+}
+
 /* Nor does who decodes no siblings; but where there are husks, or elements, it has to be the whole object. */
 static void must_have_past(const struct object *object, const uint8_t *bytes, size_t len) {
     struct object past;
     uint32_t siblings;
     uint64_t stamp;
     enum rd_err err = object_decode_past(bytes, len, &past, &siblings, &stamp);
-    bool whole = object != NULL && (has_husks(object) || !object_is_plain(object));
+    bool whole = object != NULL &&
+                 (has_husks(object) || !object_is_plain(object) || has_lag_among_others(object));
     assert(object == NULL || whole ||
            (err == RD_OK && siblings == object->count &&
             version_equal(&past.version, &object->version)));
@@ -104,7 +114,7 @@ static void must_glance(const struct object *object, const uint8_t *bytes, size_
         return;
     }
     const bool is_plain = object_is_plain(object); /* else it may be a renewed string */
-    if (!is_plain && err == RD_EPROTO) {
+    if ((!is_plain || has_lag_among_others(object)) && err == RD_EPROTO) {
         return;
     }
     const struct sibling *winner = object_winner(object, len);

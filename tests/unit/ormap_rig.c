@@ -458,8 +458,9 @@ struct resp_slice replica_purge(struct replica *replica, uint64_t now_ms) {
     struct collection *base = replica_copy(replica), *next = NULL;
     struct ormap_write write = {0};
     replica_prepare(replica, &replica->object, &write);
-    REPLICA_COMPUTE(replica,
-                    collection_purge(base, &write.dot, now_ms, replica_access(replica), &next));
+    const bool frees_all = ormap_slices_use_spans(&base->clock);
+    REPLICA_COMPUTE(replica, (frees_all ? collection_free_expired : collection_purge)(
+                                 base, &write.dot, now_ms, replica_access(replica), &next));
     if (next == base) {
         collection_unref(next);
         return (struct resp_slice){0};

@@ -42,10 +42,22 @@ static void remove_expired_fields(const struct core *core, struct key_draft *dra
     }
 }
 
+/* SCAN and DBSIZE go by the row of such a document, and take it for a key. */
+static bool is_document_without_root(const struct key_draft *draft, uint64_t now_ms) {
+    const struct collection *stored = draft->basis.collection;
+    return stored != NULL && stored->may_lack_root && stored->summary.kinds == 1U << KIND_JSON &&
+           draft->basis.count == 0 && !collection_has_expired_part(stored, now_ms) &&
+           !draft_lacks_nodes(draft) && !draft_exists(draft);
+}
+
 /* A renewal is computed as an EXPIRE from the earliest time of an element to that of the key. */
 enum rd_err chores_renew(const struct coordinator *co, struct key_draft *draft, bool is_owner) {
     const uint64_t now_ms = co->core->now.wall_us / 1000;
     struct rmw_key *state = &draft->state;
+    if (is_document_without_root(draft, now_ms)) {
+        rmw_key_change(state, &(struct rmw_update){.change = RMW_DELETE}, now_ms);
+        return RD_OK;
+    }
     if (expiry_passed(object_first_field_expiry_ms(&draft->basis), now_ms)) {
         if (!is_owner) /* an unreachable replica may have extended their TTLs */
             return RD_ENOQUORUM;

@@ -239,9 +239,7 @@ static void expect_all(struct cluster *c, const struct pair *pairs, size_t count
 }
 
 /* The second region writes `gap_ms` after the first. */
-static void tell(struct cluster *model, const struct pair *pairs, size_t count, uint64_t gap_ms) {
-    const struct world_conf conf = regions_conf(model, 3, 3, 0);
-    struct cluster *c = regions_begin(&conf, 6);
+static void tell_in(struct cluster *c, const struct pair *pairs, size_t count, uint64_t gap_ms) {
     for (size_t i = 0; i < count; i++)
         run_side(c, 1, i, pairs[i].start);
     cluster_elapse_ms(c, 1000);
@@ -258,6 +256,11 @@ static void tell(struct cluster *model, const struct pair *pairs, size_t count, 
     (void)cluster_repair(c);
     cluster_expect_true(c, cluster_repair(c) == 0, "the replicas are equal");
     cluster_stop(&c);
+}
+
+static void tell(struct cluster *model, const struct pair *pairs, size_t count, uint64_t gap_ms) {
+    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+    tell_in(regions_begin(&conf, 6), pairs, count, gap_ms);
 }
 
 void scenario_logout_beside_a_renewal(struct cluster *model) {
@@ -332,6 +335,88 @@ void scenario_write_after_the_deadline(struct cluster *model) {
         {"SADD $k a", expire, "PEXPIRE $k " LATER, "EXISTS $k", "0", "0"},
     };
     tell(model, pairs, sizeof pairs / sizeof *pairs, 5500);
+}
+
+static void restart(struct cluster *c, unsigned node) {
+    cluster_crash(c, node);
+    cluster_restart(c, node);
+    cluster_await_up(c, node);
+    cluster_elapse_ms(c, 4000);
+}
+
+/* The second region gives its requests 4 s: for its distance, or by its request-timeout. */
+void scenario_deadline_beside_long_requests(struct cluster *model) {
+    static const char before[] = "PEXPIRE $k 1000", after[] = "PEXPIRE $k 3000";
+    static const char read[] = "EXISTS $k\nPTTL $k";
+    static const struct pair pairs[] = {
+        {"SET $k a", before, "APPEND $k b", read, "1 -1", "1 -1"},
+        {"SET $k a", after, "APPEND $k b", read, "0 -2", "0 -2"},
+        {"SADD $k a", before, "SADD $k b", "SMEMBERS $k", "b", "b"},
+        {"SADD $k a", after, "SADD $k b", read, "0 -2", "0 -2"},
+        {NULL, "INCR $k\nPEXPIRE $k 1000", "SET $k b NX", read, "1 -1", "1 -1"},
+    };
+    for (unsigned is_far = 2; is_far-- > 0;) {
+        struct world_conf conf = regions_conf(model, 3, 3, 0);
+        conf.network.far_us = is_far ? 200000 : conf.network.far_us;
+        struct cluster *c = regions_begin(&conf, 6);
+        for (unsigned node = 4; !is_far && node <= 6; node++) {
+            world_node_conf(cluster_world(c), node - 1)->request_timeout_ms = 4000;
+            restart(c, node);
+        }
+        tell_in(c, pairs, sizeof pairs / sizeof *pairs, 2000);
+    }
+}
+
+/* The second region's type is the newer one, and expires. */
+void scenario_older_type_stays_hidden(struct cluster *model) {
+    static const char string[] = "SET $k b PX " SOON, set[] = "SADD $k b\nPEXPIRE $k " SOON;
+    static const struct pair pairs[] = {
+        {"SET $k a\nPEXPIRE $k 1", "SADD $k a", string, "TYPE $k", "string", "none"},
+        {NULL, FILL, "INCR $k\nPEXPIRE $k " SOON, "TYPE $k", "string", "none"},
+        {NULL, FILL, string, "EXISTS $k\nTYPE $k", "1 string", "0 none"},
+        {NULL, "SET $k a", set, "TYPE $k", "set", "none"},
+        {NULL, "INCR $k", set, "EXISTS $k\nTYPE $k", "1 set", "0 none"},
+        {NULL, FILL, set, "TYPE $k", "set", "none"},
+        {NULL, "SADD $k a", "HSETEX $k PX " SOON " FIELDS 1 f 1", "TYPE $k", "hash", "none"},
+        /* Written after the deadline. */
+        {NULL, "SET $k a PX 1000", "SADD $k b", "TYPE $k", "set", "set"},
+        {NULL, "SADD $k a\nPEXPIRE $k 1000", "INCR $k", "GET $k", "1", "1"},
+    };
+    tell(model, pairs, sizeof pairs / sizeof *pairs, 3000);
+}
+
+/* The writes of n1 and n2, one after they have met, and a read with its reply. */
+struct two_types {
+    const char *first, *second, *last, *read, *reply;
+};
+
+/* n2 writes `gap_ms` after n1, and they meet `apart_ms` later. */
+static void meet_other_type(struct cluster *model, const struct two_types *pair, uint64_t gap_ms,
+                            uint64_t apart_ms) {
+    struct tree_stage s = begin_expiring(model);
+    tree_run(&s, 1, "DEL $k");
+    tree_isolate_all(&s);
+    tree_run(&s, 1, pair->first);
+    cluster_elapse_ms(s.c, gap_ms);
+    tree_run(&s, 2, pair->second);
+    cluster_elapse_ms(s.c, apart_ms);
+    tree_heal(&s);
+    shown_run(s.c, 3, s.key, "%s", pair->last);
+    shown_ask(s.c, 3, s.key, pair->read, pair->reply);
+    cluster_stop(&s.c);
+}
+
+void scenario_write_over_a_hidden_type(struct cluster *model) {
+    static const char add[] = "HSET $k x 1", count[] = "HLEN $k\n";
+    static const struct two_types counter = {"INCRBY $k 5", "SADD $k a\nPEXPIRE $k 100", "INCR $k",
+                                             "GET $k\n", "1"};
+    static const struct two_types hash = {FILL, "SET $k a PX 100", add, count, "1"};
+    static const struct two_types late = {"SET $k a PX 20", FILL, add, count, "13"};
+    for (uint64_t apart_ms = 200; apart_ms < UNTIL_HUSKS_MS; apart_ms += LIFE_MS) {
+        meet_other_type(model, &counter, 1000, apart_ms);
+        meet_other_type(model, &hash, 1000, apart_ms);
+    }
+    meet_other_type(model, &late, 50, 0); /* after the deadline, yet with the older stamp */
 }
 
 void scenario_renewal_sends_no_value(struct cluster *model) {
@@ -468,4 +553,69 @@ void scenario_write_to_a_freed_key(struct cluster *model) {
 
 void scenario_repair_brings_back_what_was_freed(struct cluster *model) {
     write_when_expired(model, true, false);
+}
+
+/* ---- the same where no span covers the elements (rule 5 there) ------------------------------- */
+
+#define OLD_LIFE_MS (3 * (uint64_t)LIFE_MS)
+
+static void end_upgrade(struct cluster *c) {
+    for (unsigned node = 1; node <= 3; node++) {
+        world_node_conf(cluster_world(c), node - 1)->keeps_level = false;
+        restart(c, node);
+    }
+}
+
+/* All replicas have FILL. Its expiry is from level 5, or else inherited from a deleted key. */
+static struct tree_stage begin_without_a_span(struct cluster *model, bool is_old, bool frees) {
+    struct world_conf conf = tree_conf(model, 3);
+    conf.node.keeps_level = is_old;
+    conf.node.hinted_handoff = true;
+    conf.node.tombstone_grace_ms = frees ? GRACE_MS : conf.node.tombstone_grace_ms;
+    struct tree_stage s = tree_begin_with(&conf, is_old ? FILL : "HSET $k deleted 1");
+    shown_expire_in(s.c, 1, s.key, OLD_LIFE_MS);
+    cluster_elapse_ms(s.c, 100);
+    if (is_old) {
+        end_upgrade(s.c);
+    } else {
+        tree_isolate(&s, 3);
+        tree_run(&s, 3, "DEL $k");
+        tree_run(&s, 1, FILL);
+        tree_heal(&s);
+    }
+    return s;
+}
+
+/* x and z are older than FILL, and outlast it. The removal of x stays when FILL returns. */
+static void free_a_part(struct cluster *model) {
+    struct tree_stage s = tree_begin(model, "HSET $k deleted 1");
+    shown_expire_in(s.c, 1, s.key, OLD_LIFE_MS);
+    cluster_elapse_ms(s.c, 100);
+    tree_isolate(&s, 3);
+    tree_run(&s, 3, "DEL $k");
+    tree_run(&s, 3, "HSET $k x 1 z 1");
+    tree_run(&s, 1, FILL);
+    tree_heal(&s);
+    tree_isolate(&s, 3);
+    tree_run(&s, 3, "EXPIRE $k 3600");
+    cluster_elapse_ms(s.c, OLD_LIFE_MS);
+    shown_ask(s.c, 1, s.key, "HDEL $k x\nHLEN $k", "1 1");
+    tree_end(&s, TREE_SHOWN("0") " z=1");
+}
+
+void scenario_write_frees_without_a_span(struct cluster *model) {
+    free_a_part(model);
+    for (unsigned variant = 0; variant < 8; variant++) {
+        const bool prolongs = variant < 4;
+        struct tree_stage s = begin_without_a_span(model, variant & 1, variant & 2);
+        tree_isolate(&s, 3);
+        tree_run(&s, 3, prolongs ? "PERSIST $k" : "DEL $k");
+        tree_run(&s, 3, "HSET $k z 1");
+        tree_run(&s, 1, "HSET $k x 1\nHDEL $k l");
+        cluster_elapse_ms(s.c, OLD_LIFE_MS + 5 * (uint64_t)GRACE_MS);
+        shown_ask(s.c, 1, s.key, "HSET $k y 1\nHLEN $k", "1 1");
+        regions_heal(s.c);
+        tree_end(&s,
+                 prolongs ? "a=0 b=0 c=0 d=0 e=0 f=0 g=0 h=0 i=0 j=0 k=0 x=1 y=1 z=1" : "y=1 z=1");
+    }
 }

@@ -54,6 +54,7 @@ static enum rd_err make_change(struct site *site, struct change change) {
     enum rd_err err = object_copy(&site->object, &next);
     if (err != RD_OK)
         return err;
+    change.behind_stamp = site->now_ms << 16; /* no lag: these times are shorter than that */
     err = new_object_make(&core, &change, &next, &dot);
     object_free(err == RD_OK ? &site->object : &next);
     if (err == RD_OK)

@@ -132,7 +132,11 @@ static const char *heal_and_judge(struct schedule *it) {
         return "an element is lost";
     if (it->variant == ONLY_EXPIRES && it->has_expired && (letters_at(all) & it->early) != 0)
         return "an element outlives its key";
-    return (letters_at(all) & it->must_go) != 0 ? "a deleted element is back" : NULL;
+    if ((letters_at(all) & it->must_go) != 0)
+        return "a deleted element is back";
+    (void)replica_remove(all, "a");
+    replica_repair(all, &all[1]);
+    return (letters_at(&all[1]) & 1) != 0 ? "an element cannot be removed" : NULL;
 }
 
 START_TEST(freeing_removes_nothing_and_revives_nothing) {
@@ -149,11 +153,61 @@ START_TEST(freeing_removes_nothing_and_revives_nothing) {
 }
 END_TEST
 
+static void add_early(struct schedule *it, struct replica *replica, uint64_t inherited_ms) {
+    const char name[] = {(char)('a' + it->letters++), 0};
+    const struct ormap_change change = {.name = rig_key(it->rig, KIND_LIST, name),
+                                        .value = resp_slice_text("0")};
+    const struct ormap_write write = {.changes = &change,
+                                      .count = 1,
+                                      .clears = letters_at(replica) == 0,
+                                      .notes_deletion = true,
+                                      .key_expires_ms = inherited_ms};
+    replica->clock_stamp = (uint64_t)it->letters << 16;
+    note_frame(it, replica_write(replica, KIND_LIST, write));
+}
+
+/* All replicas get some letters that expire by an EXPIRE without a span, or by what they have
+ * inherited. Only the first replica hears of a PERSIST. The second may have an older letter that
+ * does not expire. */
+static void begin_without_a_span(struct schedule *it, bool inherits) {
+    struct replica *all = it->rig->replicas;
+    if (prng_below(&it->prng, 2) == 0)
+        add_early(it, &all[1], 0);
+    while (it->letters < 6)
+        add_early(it, all, inherits ? FIRST_DEADLINE_MS : 0);
+    if (!inherits)
+        note_frame(it, replica_expire(all, FIRST_DEADLINE_MS));
+    for (unsigned i = 1; i < RIG_REPLICAS; i++)
+        replica_repair(all, &all[i]);
+    const struct ormap_write persist = {.sets_expiry = true, .span.since_ms = it->letters};
+    if (it->variant != ONLY_EXPIRES)
+        note_frame(it, replica_write(all, KIND_LIST, persist));
+    it->has_expired = true;
+    it->early = letters_at(all);
+    it->must_stay = it->variant == ONE_PERSIST ? it->early : 0;
+}
+
+START_TEST(so_it_is_without_a_span) {
+    for (unsigned seed = 0; seed < (test_long() ? 3000U : 50U); seed++) {
+        struct schedule it = {.rig = rig_new(seed % 3 == 0 ? RIG_USUAL : RIG_TINY),
+                              .variant = (enum variant)_i};
+        prng_seed(&it.prng, seed);
+        begin_without_a_span(&it, seed % 2 == 0);
+        for (it.now_ms = FIRST_DEADLINE_MS + 1; it.now_ms <= STEPS; it.now_ms++)
+            take_step(&it);
+        const char *fault = heal_and_judge(&it);
+        rig_free(it.rig);
+        ck_assert_msg(fault == NULL, "seed %u: %s", seed, fault);
+    }
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("ormap_freed");
     TCase *tcase = tcase_create("freed");
     tcase_set_timeout(tcase, 120);
     tcase_add_loop_test(tcase, freeing_removes_nothing_and_revives_nothing, 0, VARIANTS);
+    tcase_add_loop_test(tcase, so_it_is_without_a_span, 0, VARIANTS);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

@@ -112,6 +112,26 @@ START_TEST(a_glance_sees_the_winner) {
 }
 END_TEST
 
+START_TEST(a_string_with_a_lag_keeps_the_short_paths) {
+    struct object object = object_of("A1 | A1@5"), read, past;
+    struct object_glance glance;
+    uint32_t count = 0;
+    uint64_t stamp = 0;
+    object.siblings[0].lag_ms = 4000;
+    struct buf buf = encode(&object);
+    MUST(object_decode(buf_data(&buf), buf_len(&buf), &read) == RD_OK);
+    MUST(object_is_plain(&read) && read.siblings[0].lag_ms == 4000);
+    MUST(object_glance(buf_data(&buf), buf_len(&buf), 1, &glance) == RD_OK && glance.found);
+    MUST(glance.value.len == object.siblings[0].value->len);
+    MUST(object_decode_past(buf_data(&buf), buf_len(&buf), &past, &count, &stamp) == RD_OK);
+    MUST(count == 1 && stamp == object.siblings[0].stamp);
+    buf_free(&buf);
+    object_free(&past);
+    object_free(&read);
+    object_free(&object);
+}
+END_TEST
+
 START_TEST(carries_values_of_any_bytes_and_length) {
     struct prng prng;
     prng_seed(&prng, (uint64_t)_i);
@@ -647,6 +667,7 @@ int main(void) {
     TCase *tcase = tcase_create("object_codec");
     tcase_add_loop_test(tcase, comes_back_the_same, 0, COUNT(examples));
     tcase_add_loop_test(tcase, a_past_is_the_object_without_siblings, 0, COUNT(examples));
+    tcase_add_test(tcase, a_string_with_a_lag_keeps_the_short_paths);
     tcase_add_loop_test(tcase, a_glance_sees_the_winner, 0, COUNT(examples));
     tcase_add_loop_test(tcase, carries_values_of_any_bytes_and_length, 0, 7);
     tcase_add_loop_test(tcase, shares_large_values, 0, 3);
