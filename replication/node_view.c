@@ -7,7 +7,7 @@
 #include "compat/owner/conversions.h"
 #include "replication/node_private.h"
 #include "replication/rebalance/replica_proposal.h"
-#include "replication/requests/write/write_begin.h"
+#include "replication/requests/write/write_context.h"
 
 static_assert(OUTLOOK_REASON_BYTES >= REPLACE_REASON_BYTES &&
                   OUTLOOK_REASON_BYTES >= BIRTH_WHY_BYTES,

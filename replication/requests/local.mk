@@ -32,6 +32,7 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/write/over_limit.h \
 	replication/requests/common/together.c replication/requests/common/together.h \
 	replication/requests/write/write_begin.c replication/requests/write/write_begin.h \
+	replication/requests/write/write_context.c replication/requests/write/write_context.h \
 	replication/requests/write/write_queue.c replication/requests/write/write_queue.h
 
 QUICK_TESTS += tests/unit/replication/requests/check_forwarded

@@ -1,7 +1,7 @@
 /* Writes with a context in a strict database. See context_put.h, and owners.h for the terms. */
 #include "replication/owner/execution/context_put.h"
 
-#include "replication/requests/write/write_begin.h"
+#include "replication/requests/write/write_context.h"
 
 static bool covers_all(const struct context *context, const struct object *object) {
     for (uint32_t i = 0; i < object->count; i++)

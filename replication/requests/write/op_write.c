@@ -8,7 +8,7 @@
 #include "replication/requests/write/disk_space.h"
 #include "replication/requests/write/op_write_targets.h"
 #include "replication/requests/write/over_limit.h"
-#include "replication/requests/write/write_begin.h"
+#include "replication/requests/write/write_context.h"
 #include "replication/values/counting.h"
 #include "replication/values/object_elements.h"
 #include "replication/values/ring/key_order.h"
@@ -212,10 +212,15 @@ static bool is_overtaken(const struct coordinator *co, const struct request *req
     return version_covers(&object->version, dot) && !object_has_dot(object, dot);
 }
 
-/* The newest sibling that is a string, and no part of a counter; or NULL. */
+/* True of a string that is no part of a counter. */
+static bool is_value(const struct sibling *sibling) {
+    return sibling->kind == KIND_STRING && !sibling->part;
+}
+
+/* NULL: there is none. */
 static const struct sibling *newest_value(const struct object *object) {
     for (uint32_t i = 0; i < object->count; i++)
-        if (object->siblings[i].kind == KIND_STRING && !object->siblings[i].part)
+        if (is_value(&object->siblings[i]))
             return &object->siblings[i];
     return NULL;
 }
@@ -233,17 +238,14 @@ static enum rd_err clear_elements_beside(struct coordinator *co, const struct re
 /* The second round of a plain write whose value has been replaced meanwhile: it must not come back. What its first
  * round met beside it still goes; what came behind it, and so may be what replaced it, stays.
  *
- * The newest sibling stays too, if it is newer than the write. It may be all that is left of the
- * writes that have replaced this one, and its own coordinator would take it for replaced. The same
- * holds for the newest value below an increment or an EXPIRE. */
+ * Of what is newer than the write, the values and the newest sibling stay too. Each may be all that
+ * is left of the writes that have replaced this one. */
 static enum rd_err clear_beside(struct coordinator *co, struct request *request,
                                 const struct replica_entry *entry, struct object *next) {
     struct core *core = co->core;
-    const struct sibling *value = newest_value(next);
-    if (value != NULL && value->stamp >= request->write.stamp)
-        version_retreat(&request->write.met.version, &value->dot);
-    if (next->count > 0 && next->siblings[0].stamp >= request->write.stamp)
-        version_retreat(&request->write.met.version, &next->siblings[0].dot);
+    for (uint32_t i = 0; i < next->count && next->siblings[i].stamp >= request->write.stamp; i++)
+        if (i == 0 || is_value(&next->siblings[i]))
+            version_retreat(&request->write.met.version, &next->siblings[i].dot);
     if (next->collection != NULL)
         return clear_elements_beside(co, request, entry, next);
     hlc_seen(&core->hlc, object_newest_stamp(next));

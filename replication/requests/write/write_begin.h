@@ -36,13 +36,4 @@ void write_begin_forwarded(struct coordinator *co, const struct requester *from,
 /* The cluster has been born: begins the writes that waited for that. */
 void write_begin_parked(struct coordinator *co);
 
-/* Appends the token of `context`: without its floors while a member could not open that.
- * Error: RD_ENOMEM. */
-enum rd_err write_seal_context(const struct coordinator *co, const struct context *context,
-                               struct resp_slice key, struct buf *out);
-
-/* Opens the sealed context of `key` into `*out` (overwritten). Errors: as context_open. */
-enum rd_err write_open_context(const struct coordinator *co, struct resp_slice sealed,
-                               const struct blob *key, struct context *out);
-
 #endif

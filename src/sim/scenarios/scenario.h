@@ -462,6 +462,7 @@ void scenario_pause_gives_a_lock_twice(struct cluster *none);
 void scenario_narrow_write_overtakes_a_set(struct cluster *c);
 void scenario_append_ties_with_a_set(struct cluster *c);
 void scenario_sets_clear_each_other(struct cluster *c);
+void scenario_sets_clear_each_other_below_a_sibling(struct cluster *c);
 
 /* scenario_birth.c: how clusters form, and who does not belong. */
 void scenario_bootstrap_race(struct cluster *c);

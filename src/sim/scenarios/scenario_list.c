@@ -595,6 +595,8 @@ static const struct scenario scenarios[] = {
      scenario_append_ties_with_a_set},
     {"sets_clear_each_other", "of plain SETs that meet, one is always left", 3,
      scenario_sets_clear_each_other},
+    {"sets_clear_each_other_below_a_sibling", "a replaced SET spares the SET that has replaced it",
+     3, scenario_sets_clear_each_other_below_a_sibling},
     {"bootstrap_race", "five fresh nodes in any order form one cluster and lose nothing", 0,
      scenario_bootstrap_race},
     {"birth_answer_lost", "a promise that is lost on its way holds up no birth", 3,

@@ -78,6 +78,35 @@ void scenario_sets_clear_each_other(struct cluster *c) {
     }
 }
 
+/* ---- sets_clear_each_other_below_a_sibling --------------------------------------------------- */
+
+/* Two SETs meet. The newer one keeps its dot and clears the older, whose node learns only then what
+ * it has met. By that time a DYNSET without a context has put a third value on top. */
+void scenario_sets_clear_each_other_below_a_sibling(struct cluster *c) {
+    char key[32];
+    cluster_key_at(c, n123, 3, key);
+    cluster_set(c, 1, key, "v");
+    cluster_elapse_ms(c, 100);
+    cluster_lose(c, 1, 3, WIRE_WRITE, 1);
+    cluster_keep(c, 1, 2, WIRE_WRITE, 1);
+    struct op *older = cluster_set_later(c, 1, key, "older");
+    cluster_elapse_ms(c, 5);
+    cluster_lose(c, 2, 3, WIRE_WRITE, 1);
+    cluster_keep(c, 2, 1, WIRE_WRITE, 1);
+    struct op *newer = cluster_set_later(c, 2, key, "newer");
+    cluster_elapse_ms(c, 5);
+    cluster_release(c);
+    cluster_keep(c, 2, 1, WIRE_WRITE_ANSWER, 1);
+    cluster_expect_outcome(c, newer, RD_OK);
+    cluster_dynset(c, 3, key, "third", NULL);
+    cluster_elapse_ms(c, 5);
+    cluster_expect_true(c, !older->answered, "the older SET still waits");
+    cluster_release(c);
+    cluster_expect_outcome(c, older, RD_OK);
+    cluster_elapse_ms(c, 100);
+    cluster_expect_stored(c, 1, key, "{third newer}");
+}
+
 /* ---- append_ties_with_a_set ------------------------------------------------------------------ */
 
 /* The third node's clock has left a stamp from the future on the key. An APPEND at the first and a
