@@ -41,6 +41,11 @@ static struct slot_check *begin(const struct owners *owners, const struct term *
     return check;
 }
 
+/* A question is about so many slots from the end of the list. */
+static size_t count_asked(const struct slot_check *check) {
+    return least(check->count, MOST_SLOTS);
+}
+
 bool slot_check_advance(struct owners *owners, const struct partition *partition, uint8_t rank) {
     struct term *term = partition->term;
     struct slot_check *check = term->slot_check;
@@ -50,7 +55,7 @@ bool slot_check_advance(struct owners *owners, const struct partition *partition
     }
     if (check == NULL || check->count == 0 || owners_now_us(owners) < check->ask_us)
         return check != NULL && check->count == 0;
-    const size_t asked = least(check->count, MOST_SLOTS); /* the last ones */
+    const size_t asked = count_asked(check);
     check->serial = ++owners->serial;
     check->ask_us = owners_now_us(owners) + OWNERS_TICK_US + asked * PAUSE_PER_SLOT_US +
                     2 * liveness_distance_us(&owners->liveness, term->homes.members[rank]);
@@ -65,9 +70,9 @@ bool slot_check_on_hash(const struct owners *owners, const struct term *term, ui
                         const struct owner_message *message) {
     struct slot_check *check = term->slot_check;
     if (check == NULL || check->rank != rank || check->serial != message->compare.serial ||
-        message->payload.len != 8 * least(check->count, MOST_SLOTS))
+        message->payload.len != 8 * count_asked(check))
         return false;
-    const size_t first = check->count - least(check->count, MOST_SLOTS);
+    const size_t first = check->count - count_asked(check);
     size_t kept = first;
     for (size_t i = first; i < check->count; i++) {
         const uint16_t slot = (uint16_t)(check->slots[i][0] | check->slots[i][1] << 8);
