@@ -8,6 +8,7 @@
 #include "replication/node_private.h"
 #include "replication/rebalance/replica_proposal.h"
 #include "replication/requests/write/write_context.h"
+#include "replication/values/counting.h"
 
 static_assert(OUTLOOK_REASON_BYTES >= REPLACE_REASON_BYTES &&
                   OUTLOOK_REASON_BYTES >= BIRTH_WHY_BYTES,
@@ -319,9 +320,10 @@ enum rd_err node_seal(const struct node *node, const void *key, size_t key_len,
     enum rd_err err = object_context(&read->object, &context);
     if (err != RD_OK)
         return err;
-    context.floors = blob_ref(read->floors);
+    err = counting_floors_seen(&read->parts, node->core.now.wall_us / 1000, &context.floors);
     /* before the birth only the empty context exists, and the zero key seals it: see node_client.c */
-    err = write_seal_context(&node->co, &context, (struct resp_slice){key, key_len}, out);
+    if (err == RD_OK)
+        err = write_seal_context(&node->co, &context, (struct resp_slice){key, key_len}, out);
     context_free(&context);
     return err;
 }

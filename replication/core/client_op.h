@@ -162,7 +162,7 @@ struct client_reply {
     /* READ: merged, newest first, expired siblings still in it; a counter is one string.
      * SYNC: unless empty, it has all writes that W replicas had acknowledged. */
     struct object object;
-    struct blob *floors; /* READ: a reference, for the context of a counter; or NULL */
+    struct object parts; /* READ: that counter as it is stored; else empty */
     struct blob *key;    /* READ: a reference, for a receiver who must ask again; or NULL */
     struct buf reply;    /* RMW: of the computation */
     struct buf context;  /* WRITE with_context: the new sealed token (for a READ: node_seal) */

@@ -13,7 +13,7 @@
 
 void client_reply_release(struct client_reply *reply) {
     object_free(&reply->object);
-    blob_unref(reply->floors);
+    object_free(&reply->parts);
     blob_unref(reply->key);
     buf_free(&reply->context);
     buf_free(&reply->keys);

@@ -6,7 +6,6 @@
 #include "compat/compat.h"
 #include "replication/requests/read/read_repair.h"
 #include "replication/values/counter.h"
-#include "replication/values/counting.h"
 #include "replication/values/object_elements.h"
 
 #define SHORTEST_HEDGE_US 1000
@@ -288,19 +287,19 @@ static uint32_t stand_ins(const struct op_read *op) {
 
 struct client_reply *op_read_show(struct coordinator *co, struct blob *key, struct object *object) {
     struct client_reply *out = NULL;
-    struct blob *floors = NULL;
+    struct object parts = {0};
     const uint64_t wall_ms = co->core->now.wall_us / 1000;
-    if (object_is_plain(object) || (counting_floors_seen(object, wall_ms, &floors) == RD_OK &&
-                                    counter_fold_string(object, wall_ms) == RD_OK))
+    if (!counter_is_string(object) ||
+        (object_copy(object, &parts) == RD_OK && counter_fold_string(object, wall_ms) == RD_OK))
         out = coordinator_reply_new(co, RD_OK);
     if (out == NULL) {
-        blob_unref(floors);
+        object_free(&parts);
         object_free(object);
         return NULL;
     }
     co->core->stats.sibling_reads += object->count > 1;
     out->object = *object;
-    out->floors = floors;
+    out->parts = parts;
     out->key = blob_ref(key);
     *object = (struct object){0};
     return out;
