@@ -23,7 +23,7 @@ static const char *advise_on_one_replica(const struct quorum_layout *layout) {
         return "If clients write there, it needs three nodes, and three replicas from DYNCLUSTER "
                "REPLICAS";
     }
-    return layout->n > 1 ? "Add nodes" : "DYNCLUSTER REPLICAS gives it more";
+    return layout->n > 1 ? "Add nodes" : "With three nodes, send DYNCLUSTER REPLICAS 3";
 }
 
 bool quorum_warnings_find(const struct quorum_layout *layout, enum quorum_warning kind,
