@@ -92,7 +92,8 @@
     X(REPEATED_ADD_TRUSTS_A_TIMER, "SADD writes nothing if all nodes have long been healthy")      \
     X(REPEAT_IN_A_NEW_MAP, "a node changes its map of logs at once, and repeats what was open")    \
     X(FLUSH_LEAVES_NO_FLOORS, "FLUSHDB does not note how much of a counter it has deleted")        \
-    X(FLUSH_IGNORES_FOLDS, "FLUSHDB does not delete a key again whose tombstone was overtaken")
+    X(FLUSH_IGNORES_FOLDS, "FLUSHDB does not delete a key again whose tombstone was overtaken")    \
+    X(NO_SET_BARRIER, "a SET writes its value again without asking whether it was taken")
 
 #define PLANTED_ENUM(name, text) PLANTED_##name,
 enum planted_bug { PLANTED_BUGS(PLANTED_ENUM) PLANTED_COUNT };

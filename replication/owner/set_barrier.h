@@ -13,7 +13,8 @@
  * A newer increment or EXPIRE does not hide the value. There the value keeps its dot after these
  * steps, since all later commands have seen it.
  *
- * None of this changes what a key holds, so the SET may stop waiting at any time.
+ * If a step fails, the SET gets -UNKNOWN. Writing again might repeat the value, and replying OK
+ * might leave it hidden by one that was acknowledged earlier.
  * tests/models/second_round.py checks the steps, and shows why simpler rules fail. */
 #ifndef RD_REPLICATION_OWNER_SET_BARRIER_H
 #define RD_REPLICATION_OWNER_SET_BARRIER_H
@@ -21,9 +22,8 @@
 #include "replication/owner/common/state.h"
 
 /* Begins these steps for a write that knows the siblings in `known`; both are borrowed.
- * op_write_on_barrier follows after this call. False if the barrier is skipped: this node knows
- * of no owner and of no command on the key, is no home replica, or reaches no majority; W is below
- * a majority; siblings are not kept; or there is no memory. */
+ * op_write_on_barrier follows after this call. False if the barrier is skipped: this node reaches
+ * no majority, siblings are not kept, or there is no memory. */
 bool set_barrier_begin(struct owners *owners, const struct request *write,
                        const struct object *known);
 

@@ -48,8 +48,7 @@ class World:
 
     def second_round(self, known: Copy, met: Copy, dot: Dot) -> Copy:
         if dot not in known.live:
-            stays = {it for it in known.live
-                     if it == self.newest(known) and self.stamps[it] > self.stamps[dot]}
+            stays = {it for it in known.live if self.stamps[it] > self.stamps[dot]}
             return Copy(known.seen, known.live - (met.seen - stays))
         if self.rule == "first dot" or self.newest(known) == dot:
             return Copy(known.seen, frozenset({dot}))

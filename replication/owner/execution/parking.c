@@ -58,11 +58,16 @@ static bool has_queued_predecessor(const struct partition *partition,
     return command->after > most(session->last, session->floor);
 }
 
+/* A TASK_REFRESH does not use its key. */
+static bool awaits_its_keys(const struct owner_command *command) {
+    return command->task != TASK_REFRESH &&
+           (parking_is_behind(command) || long_command_holds_up(command) || lacks_rows(command));
+}
+
 const struct owner_command *parking_find_passer(const struct partition *partition,
                                                 const struct owner_command *command) {
     const struct owner_command *at = command->running.next;
-    while (at != NULL && (has_queued_predecessor(partition, at) || parking_is_behind(at) ||
-                          long_command_holds_up(at) || lacks_rows(at)))
+    while (at != NULL && (has_queued_predecessor(partition, at) || awaits_its_keys(at)))
         at = at->running.next;
     return at;
 }

@@ -153,12 +153,7 @@ struct write_targets {
 enum write_state { WRITE_LOADING, WRITE_CATCHING_UP, WRITE_WRITING, WRITE_RELOADING };
 
 /* Of a plain SET between two rounds (owner/set_barrier.h). */
-enum write_barrier {
-    WRITE_BARRIER_NONE,
-    WRITE_BARRIER_AWAITED,
-    WRITE_BARRIER_PASSED,
-    WRITE_BARRIER_FAILED
-};
+enum write_barrier { WRITE_BARRIER_NONE, WRITE_BARRIER_AWAITED, WRITE_BARRIER_PASSED };
 
 /* What one replica said. */
 struct write_answer {

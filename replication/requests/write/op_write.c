@@ -13,8 +13,6 @@
 #include "replication/values/object_elements.h"
 #include "replication/values/ring/key_order.h"
 
-#define BARRIER_SHARE 4 /* of request-timeout: a SET never fails for lack of an owner */
-
 void op_write_release(struct request *request) {
     object_free(&request->write.seen);
     context_free(&request->write.met);
@@ -595,9 +593,7 @@ static bool awaits_barrier(struct coordinator *co, struct request *request,
                            const struct replica_entry *entry) {
     struct op_write *op = &request->write;
     struct object known = {0};
-    if (op->round == 0 || request->args.value == NULL || op->standing_in ||
-        op->barrier == WRITE_BARRIER_FAILED ||
-        coordinator_waited(co, request->started_us, BARRIER_SHARE))
+    if (op->round == 0 || request->args.value == NULL || op->standing_in)
         return false;
     if (gather_known(request, replica_held(entry), &known) == RD_OK &&
         object_has_dot(&known, &op->dot) && newest_value(&known) != NULL &&
@@ -612,13 +608,23 @@ static bool awaits_barrier(struct coordinator *co, struct request *request,
     return op->barrier == WRITE_BARRIER_AWAITED;
 }
 
+static void fail_at_barrier(struct coordinator *co, struct request *request) {
+    co->core->stats.quorum_failures_write++;
+    coordinator_fail(co, request, RD_EUNKNOWN,
+                     "the write met another one of its key, and the owner or a majority of the "
+                     "replicas did not answer: it is stored, but the other one may hide it");
+}
+
 void op_write_on_barrier(struct coordinator *co, struct request *request,
                          const struct object *found) {
     struct op_write *op = &request->write;
     if (op->barrier != WRITE_BARRIER_AWAITED)
         return;
-    const bool has_passed = found != NULL && object_merge(&op->seen, found, NULL) == RD_OK;
-    op->barrier = has_passed ? WRITE_BARRIER_PASSED : WRITE_BARRIER_FAILED;
+    if (found == NULL || object_merge(&op->seen, found, NULL) != RD_OK) {
+        fail_at_barrier(co, request);
+        return;
+    }
+    op->barrier = WRITE_BARRIER_PASSED;
     load(co, request, WRITE_RELOADING);
 }
 
@@ -752,6 +758,8 @@ void op_write_send_made(struct coordinator *co, struct request *request, uint32_
 static bool may_be_older(const struct request *request, const struct write_target *target) {
     const struct op_write *op = &request->write;
     ptrdiff_t at = target - op->to.all;
+    if (request->args.w == 1 && !op->standing_in)
+        return false; /* its own copy is its quorum, and it must not come to wait for a barrier */
     return op->round == 1 || (at < op->to.home_count && (op->heard >> at & 1) == 0 &&
                               (uint32_t)__builtin_popcount(op->heard) < request->args.w);
 }
@@ -829,9 +837,6 @@ void op_write_review(struct coordinator *co, struct request *request) {
     enum write_state state = request->write.state;
     if (state == WRITE_CATCHING_UP && coordinator_waited(co, request->started_us, 2)) {
         stop_catching(co, request);
-    } else if (state == WRITE_RELOADING &&
-               coordinator_waited(co, request->started_us, BARRIER_SHARE)) {
-        op_write_on_barrier(co, request, NULL);
     } else if (state == WRITE_WRITING) {
         write_targets_review(co, request);
         go_on(co, request);
@@ -864,6 +869,10 @@ void op_write_expired(struct coordinator *co, struct request *request) {
     write_targets_finish(co, request, true);
     if (request->replied) {
         coordinator_close(co, request);
+        return;
+    }
+    if (op->barrier == WRITE_BARRIER_AWAITED) {
+        fail_at_barrier(co, request);
         return;
     }
     if (op->round > 0) {

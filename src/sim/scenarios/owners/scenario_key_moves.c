@@ -16,6 +16,13 @@ static struct stage begin(struct cluster *model) {
     return stage_begin(&conf);
 }
 
+/* Eight elements are too many for a row here. */
+static struct stage begin_with_trees(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.tree_node_entries = 4;
+    return stage_begin(&conf);
+}
+
 static struct moving *begin_move(struct stage *s, unsigned node, const char *command) {
     const struct op request = {.node = node - 1, .command = mem_blob(command, strlen(command))};
     struct moving *moving = moving_begin(cluster_world(s->cluster), &request);
@@ -248,9 +255,9 @@ static void send_burst(struct stage *s, struct prng *prng, const char *other, st
 }
 
 /* The first of two digits names the SET. The second counts increments. */
-static void expect_each_once(struct stage *s, struct op *const *ops) {
+static void expect_each_once(struct stage *s, struct op *const *ops, unsigned count) {
     unsigned taken = 0;
-    for (unsigned i = 0; i <= BURST_OPS; i++) {
+    for (unsigned i = 0; i < count; i++) {
         const uint8_t *reply = ops[i]->result->bytes;
         if (memcmp(reply, "$2", 2) == 0) {
             const unsigned bit = 1U << (reply[strlen("$2\r\n")] - '0');
@@ -270,7 +277,7 @@ static void getdel_beside_sets(struct stage s, const char *other) {
             cluster_skew_ms(s.cluster, s.b, 20);
         }
         send_burst(&s, &prng, other, ops);
-        expect_each_once(&s, ops);
+        expect_each_once(&s, ops, BURST_OPS + 1);
     }
     stage_end(&s, "0 0", NULL);
 }
@@ -280,6 +287,18 @@ static void tell_getdel_beside_sets(struct cluster *model) {
     getdel_beside_sets(begin(model), "INCR {k}v");
     getdel_beside_sets(begin(model), "EXPIRE {k}v 1000");
     getdel_beside_sets(begin(model), "HSET {k}v f 1");
+    getdel_beside_sets(begin_with_trees(model), "RPUSH {k}v a b c d e f g h");
+}
+
+static void tell_getdel_beside_sets_of_other_quorums(struct cluster *model) {
+    static const struct { uint32_t n, w; } quorums[] = {{3, 1}, {5, 2}, {5, 3}};
+    for (size_t i = 0; i < sizeof quorums / sizeof *quorums; i++) {
+        struct world_conf conf = stage_conf(model, false);
+        conf.node.n = quorums[i].n;
+        conf.node.w = quorums[i].w;
+        conf.node.r = quorums[i].n / 2 + 1;
+        getdel_beside_sets(stage_begin(&conf), NULL);
+    }
 }
 
 /* First the owner is dead, and then B cannot reach it. */
@@ -293,16 +312,9 @@ static void tell_getdel_beside_sets_and_a_fault(struct cluster *model) {
     getdel_beside_sets(s, NULL);
 }
 
-/* B has followed no owner since its start. Its SET meets a newer one at C, while the owner takes
- * its value. */
-static void tell_getdel_after_a_restart(struct cluster *model) {
-    struct stage s = begin(model);
-    stage_ask(&s, s.a, "SET {k}v old", "OK");
-    stage_ask(&s, s.a, "GETDEL {k}v", "old");
-    cluster_elapse_ms(s.cluster, 3000);
-    stage_restart(&s, s.b);
-    cluster_lose(s.cluster, s.a, s.b, WIRE_OWNERS, 100);
-    cluster_elapse_ms(s.cluster, 500);
+/* B's SET meets a newer one at C, while the owner takes its value. Then C's SET and all messages of
+ * owners are held up for `delay_ms`. */
+static void getdel_before_a_new_dot(struct stage s, unsigned delay_ms) {
     cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE, 100);
     cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE_ANSWER, 1);
     cluster_keep(s.cluster, s.b, s.c, WIRE_WRITE, 1);
@@ -310,17 +322,71 @@ static void tell_getdel_after_a_restart(struct cluster *model) {
     cluster_keep(s.cluster, s.c, CLUSTER_ANY, WIRE_WRITE, 2);
     struct op *set = stage_send(&s, s.b, "SET {k}v 10");
     cluster_elapse_ms(s.cluster, 5);
-    cluster_lose_messages(s.cluster, s.a, s.c, MESSAGE_ENTRY);
+    cluster_lose_messages(s.cluster, s.a, CLUSTER_ANY, MESSAGE_ENTRY);
     struct op *take = stage_send(&s, s.a, "GETDEL {k}v");
     cluster_elapse_ms(s.cluster, 20);
     struct op *newer = stage_send(&s, s.c, "SET {k}v 20");
     cluster_elapse_ms(s.cluster, 5);
+    cluster_release(s.cluster);
+    cluster_keep(s.cluster, CLUSTER_ANY, CLUSTER_ANY, WIRE_OWNERS, UINT32_MAX);
+    cluster_keep(s.cluster, CLUSTER_ANY, s.c, WIRE_WRITE_ANSWER, UINT32_MAX);
+    cluster_elapse_ms(s.cluster, delay_ms);
     cluster_release(s.cluster);
     cluster_expect_reply(s.cluster, take, "10");
     cluster_expect_reply(s.cluster, set, "OK");
     cluster_expect_reply(s.cluster, newer, "OK");
     stage_ask(&s, s.a, "GETDEL {k}v", "20");
     stage_end(&s, "0 0", NULL);
+}
+
+/* B has followed no owner since its start, and no command has written the key. */
+static void tell_getdel_after_a_restart(struct cluster *model) {
+    struct stage s = begin(model);
+    cluster_elapse_ms(s.cluster, 3000);
+    stage_restart(&s, s.b);
+    cluster_lose(s.cluster, s.a, s.b, WIRE_OWNERS, 100);
+    cluster_elapse_ms(s.cluster, 500);
+    getdel_before_a_new_dot(s, 0);
+}
+
+static void tell_getdel_at_a_slow_owner(struct cluster *model) {
+    getdel_before_a_new_dot(begin(model), 150);
+}
+
+/* Two SETs overlap with the command that makes a collection. Only C has the newer one. The GETDEL
+ * comes when the older one has heard from the owner, and is about to be written again. */
+static void getdel_beside_a_collection(struct stage s, const char *command) {
+    cluster_keep_messages(s.cluster, s.a, CLUSTER_ANY, MESSAGE_ENTRY);
+    struct op *add = stage_send(&s, s.a, "%s", command);
+    cluster_elapse_ms(s.cluster, 3);
+    cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE_ANSWER, 1);
+    cluster_keep(s.cluster, s.b, s.c, WIRE_WRITE, 1);
+    cluster_lose(s.cluster, s.c, CLUSTER_ANY, WIRE_WRITE, 2);
+    struct op *set = stage_send(&s, s.b, "SET {k}v 10");
+    cluster_elapse_ms(s.cluster, 3);
+    stage_send(&s, s.c, "SET {k}v 20");
+    cluster_elapse_ms(s.cluster, 3);
+    cluster_release(s.cluster);
+    cluster_keep(s.cluster, s.c, s.b, WIRE_WRITE_ANSWER, 1);
+    cluster_expect_outcome(s.cluster, add, RD_OK);
+    cluster_elapse_ms(s.cluster, 3);
+    cluster_release(s.cluster);
+    cluster_keep(s.cluster, CLUSTER_ANY, s.b, WIRE_READ_ANSWER, 2);
+    cluster_elapse_ms(s.cluster, 10);
+    cluster_lose_messages(s.cluster, s.a, CLUSTER_ANY, MESSAGE_ENTRY);
+    struct op *take = stage_send(&s, s.b, "GETDEL {k}v");
+    cluster_elapse_ms(s.cluster, 5);
+    cluster_release(s.cluster);
+    cluster_expect_reply(s.cluster, set, "OK");
+    cluster_expect_outcome(s.cluster, take, RD_OK);
+    struct op *const takes[] = {take, cluster_command(s.cluster, s.a, "GETDEL {k}v")};
+    expect_each_once(&s, takes, 2);
+    stage_end(&s, "0 0", NULL);
+}
+
+static void tell_getdel_beside_a_collection(struct cluster *model) {
+    getdel_beside_a_collection(begin(model), "HSET {k}v f 1");
+    getdel_beside_a_collection(begin_with_trees(model), "RPUSH {k}v a b c d e f g h");
 }
 
 /* Nothing deletes the key, so the increments must be left with the value of a SET. */
@@ -341,16 +407,41 @@ static void tell_sets_beside_increments(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
-/* B's SET meets an earlier one with a newer stamp, and its barrier gets no answer. */
+/* B's SET meets an earlier one with a newer stamp, which B has missed. */
+static struct op *set_behind_a_newer_stamp(struct stage *s) {
+    cluster_skew_ms(s->cluster, s->a, 100);
+    cluster_lose(s->cluster, s->a, s->b, WIRE_WRITE, 1);
+    stage_ask(s, s->a, "SET {k}x first", "OK");
+    return stage_send(s, s->b, "SET {k}x second");
+}
+
 static void tell_barrier_without_answer(struct cluster *model) {
     struct stage s = begin(model);
-    cluster_skew_ms(s.cluster, s.a, 100);
-    cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE, 1);
-    stage_ask(&s, s.a, "SET {k}x first", "OK");
     cluster_keep(s.cluster, s.b, CLUSTER_ANY, WIRE_OWNERS, UINT32_MAX);
+    cluster_expect_outcome(s.cluster, set_behind_a_newer_stamp(&s), RD_EUNKNOWN);
     stage_ask(&s, s.b, "SET {k}x second", "OK");
-    cluster_expect_true(s.cluster, cluster_release(s.cluster) > 0, "it has asked for the owner");
     stage_end(&s, "second 0", NULL);
+}
+
+static void tell_barrier_beside_a_silent_follower(struct cluster *model) {
+    struct stage s = begin(model);
+    struct op *set = set_behind_a_newer_stamp(&s);
+    stage_silence(&s, s.c);
+    cluster_elapse_ms(s.cluster, 50);
+    cluster_expect_true(s.cluster, set->answered, "it has not waited for C");
+    cluster_expect_reply(s.cluster, set, "OK");
+    stage_end(&s, "second 0", NULL);
+}
+
+static void tell_barrier_outlasts_the_owner(struct cluster *model) {
+    for (unsigned after_us = 0; after_us < 4000; after_us += 500) {
+        struct stage s = begin(model);
+        struct op *set = set_behind_a_newer_stamp(&s);
+        world_elapse(cluster_world(s.cluster), after_us);
+        stage_silence(&s, s.a);
+        cluster_expect_reply(s.cluster, set, "OK");
+        stage_end(&s, "second 0", NULL);
+    }
 }
 
 static const struct scenario scenarios[] = {
@@ -370,9 +461,18 @@ static const struct scenario scenarios[] = {
      tell_getdel_beside_sets_and_a_fault},
     {"getdel_after_a_restart", "nor by a SET at a node that knows no owner yet", 0,
      tell_getdel_after_a_restart},
+    {"getdel_beside_sets_of_other_quorums", "nor with a small W, or five replicas", 0,
+     tell_getdel_beside_sets_of_other_quorums},
+    {"getdel_at_a_slow_owner", "nor if the SET has to wait long", 0, tell_getdel_at_a_slow_owner},
+    {"getdel_beside_a_collection", "nor if the SETs meet elements", 0,
+     tell_getdel_beside_a_collection},
     {"sets_beside_increments", "second rounds leave a value", 0, tell_sets_beside_increments},
-    {"set_barrier_without_an_answer", "the SET goes on, and replaces the earlier one", 0,
+    {"set_barrier_without_an_answer", "the SET gets -UNKNOWN, and its repetition needs no owner", 0,
      tell_barrier_without_answer},
+    {"set_barrier_needs_only_a_majority", "a silent follower does not hold it up", 0,
+     tell_barrier_beside_a_silent_follower},
+    {"set_barrier_outlasts_the_owner", "the next owner answers it in time", 0,
+     tell_barrier_outlasts_the_owner},
 };
 
 const struct scenario *scenario_list_key_moves(size_t *count) {

@@ -99,6 +99,22 @@ static void tell_order_on_shared_keys(struct cluster *model) {
     }
 }
 
+/* In a sharded database B's SET meets a newer stamp, so it asks the owner (set_barrier.h). There a
+ * job has the key. */
+static void tell_set_beside_a_job(struct cluster *model) {
+    struct stage s = begin_in(stage_conf(model, false));
+    struct op *op = send_on(&s, s.d, 1, LONG_COMMAND "\nGETDEL {k}x");
+    cluster_skew_ms(s.cluster, s.c, 100);
+    cluster_lose(s.cluster, s.c, s.b, WIRE_WRITE, 1);
+    stage_ask(&s, s.c, "SET {k}x first", "OK");
+    struct op *set = send_on(&s, s.b, 2, "SET {k}x second");
+    cluster_elapse_ms(s.cluster, RUN_MS / 4);
+    cluster_expect_true(s.cluster, set->answered && !op->answered, "the SET has not waited");
+    cluster_expect_reply(s.cluster, set, "OK");
+    cluster_expect_reply(s.cluster, op, LONG_REPLY " second");
+    stage_end(&s, "(nil) 0", NULL);
+}
+
 /* The owner dies at any moment, while others keep it busy. */
 static void tell_takeover(struct cluster *model) {
     for (unsigned run = 0; run < 12; run++) {
@@ -303,6 +319,7 @@ static void tell_many_keys(struct cluster *model) {
 }
 
 static const struct scenario scenarios[] = {
+    {"set_barrier_passes_a_job", "a plain SET waits for no long command", 0, tell_set_beside_a_job},
     {"many_keys_are_a_job", "and other keys are served meanwhile", 0, tell_many_keys},
     {"long_computation_is_a_job", "also on small keys: searches, paths, LCS", 0,
      tell_long_computation},
