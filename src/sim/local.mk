@@ -20,6 +20,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/apps/app_filter.c \
 	src/sim/apps/app_lock.c \
 	src/sim/apps/app_log.c \
+	src/sim/apps/app_mailbox.c \
 	src/sim/apps/app_news.c \
 	src/sim/apps/app_queue.c \
 	src/sim/apps/app_registers.c \
@@ -71,6 +72,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/workload/faults_strict.c \
 	src/sim/workload/losses.c src/sim/workload/losses.h \
 	src/sim/workload/plan.c src/sim/workload/plan.h \
+	src/sim/workload/plan_moving.c \
 	src/sim/workload/plan_regions.c \
 	src/sim/workload/plan_removing.c \
 	src/sim/workload/plan_resizing.c src/sim/workload/resizing.c src/sim/workload/resizing.h \
@@ -287,6 +289,7 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/replica/replica_waiter.c replication/replica/replica_store.c \
 	replication/owner/execution/batch.c replication/owner/executor.c replication/owner/log/follower.c \
 	replication/owner/common/oplog.c replication/owner/execution/readiness.c replication/owner/route.c \
+	replication/owner/set_barrier.c \
 	replication/owner/common/sender.c replication/owner/log/takeover.c replication/owner/log/term.c \
 	replication/owner/strict/barrier.c replication/owner/execution/draft.c replication/owner/common/entry.c \
 	replication/owner/common/liveness.c replication/owner/strict/strict_logs.c replication/owner/log/vote.c \

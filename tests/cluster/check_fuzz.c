@@ -88,7 +88,8 @@ START_TEST(holds_while_keys_move) {
     struct fuzz_result result;
     fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_MOVING}, &result);
     ck_assert_msg(result.passed, "seed %d --moving: %s", _i, result.violation);
-    ck_assert_uint_gt(result.facts.counts[FACT_HANDED_OUT][EXCUSE_NONE], 20);
+    const enum fact fact = _i % 3 == 0 ? FACT_TAKEN : FACT_HANDED_OUT;
+    ck_assert_uint_gt(result.facts.counts[fact][EXCUSE_NONE], 20);
 }
 END_TEST
 

@@ -152,6 +152,7 @@ static const struct finder finders[] = {
     BY_SEEDS(REPEATED_ADD_TRUSTS_A_TIMER, REMOVING, 30, "lost:"),
     BY_SEEDS(FLUSH_LEAVES_NO_FLOORS, REMOVING, 1, "back:"),
     BY_SEEDS(FLUSH_IGNORES_FOLDS, REMOVING, 241, "back:"),
+    BY_SEEDS(NO_SET_BARRIER, MOVING, 3, "handed out twice:"),
     BY_SCENARIO(LATE_WRITE, "machine_is_suspended",
                 "the write that was acknowledged during the pause stays"),
 };

@@ -31,6 +31,7 @@
     X(READ, "reads that must show earlier writes")                                                 \
     X(EXPIRY, "elements that their expiry keeps or takes")                                         \
     X(HANDED_OUT, "jobs and entries that only one client gets")                                    \
+    X(TAKEN, "values that only one GETDEL or GETSET returns")                                      \
     X(LOCK, "locks with one holder")                                                               \
     X(TOTAL, "totals of accounts")                                                                 \
     X(NOT_HIDDEN, "SETs that no older APPEND hides")                                               \

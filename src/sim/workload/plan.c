@@ -454,25 +454,6 @@ static void expire_much(struct plan *plan) {
     }
 }
 
-/* Nothing but keys that move, under the faults of the seed. Most plans have the usual quorums, with
- * which the most is promised. FLUSHDB is left out, since they use database 0 too. */
-static void move_much(struct plan *plan) {
-    struct node_conf *node = &plan->world.node;
-    plan->ops /= 4;
-    plan->think_us *= 4;
-    plan->request_weights[REQUEST_FLUSH] = 0;
-    memset(plan->app_weights, 0, sizeof plan->app_weights);
-    plan->app_weights[APP_RELAY] = 1;
-    plan->app_calls /= 2;
-    plan->fault_weights[FAULT_KILL_INSIDE] += 20;
-    plan->fault_weights[FAULT_PAUSE_INSIDE] += 20;
-    if (plan->seed % 4 != 0) {
-        plan->world.nodes = (uint32_t)most(plan->world.nodes, 3);
-        node->n = 3;
-        node->r = node->w = 2;
-    }
-}
-
 static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     struct prng prng;
     prng_seed(&prng, seed);
@@ -517,7 +498,7 @@ static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
         expire_much(plan);
     }
     if (mode == PLAN_MOVING) {
-        move_much(plan);
+        plan_moving_draw(plan);
     }
     if (mode == PLAN_COUNTING) {
         count_much(plan);

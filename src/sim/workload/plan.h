@@ -49,7 +49,8 @@
     X(ARCHIVE, archive, "ranges that are trimmed, and keys that are replaced")                     \
     X(VISITS, visits, "trimmed stream, and a HyperLogLog")                                         \
     X(ONLINE, online, "set of users who come and go")                                              \
-    X(RELAY, relay, "counter and queue that move between two databases")
+    X(RELAY, relay, "counter and queue that move between two databases")                           \
+    X(MAILBOX, mailbox, "key that SET fills and GETDEL empties")
 #define APP_FIRST_OF_COLLECTIONS APP_QUEUE
 
 /* What goes wrong. X(name, text) */
@@ -197,6 +198,9 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode);
 
 /* Appends the plan as readable lines. */
 void plan_text(const struct plan *plan, struct buf *out);
+
+/* Makes one of PLAN_MOVING of a plan that is drawn as usual (plan_moving.c). */
+void plan_moving_draw(struct plan *plan);
 
 /* Makes one of PLAN_REMOVING of a plan that is drawn as usual (plan_removing.c). */
 void plan_removing_draw(struct plan *plan);
