@@ -72,29 +72,30 @@ bool set_barrier_begin(struct owners *owners, const struct request *write,
     return true;
 }
 
-/* Step 3. False: it could not be begun. */
-static bool read_majority(struct owners *owners, const struct request *write) {
+/* Step 3. */
+static void read_majority(struct owners *owners, const struct request *write) {
     const struct requester from = part_of(write, PART_SET_READ);
     struct request *read;
     struct homes homes;
     if (coordinator_open_at(owners->co, REQUEST_READ, &from, write->key, write->hash_slot, &read) !=
         RD_OK)
-        return false;
+        return;
     homes_find(&owners->liveness, write->partition, &homes);
     read->silent = liveness_silent_ranks(&owners->liveness, &homes);
+    read->read.homes_only = true;
     op_read_start(owners->co, read, homes.majority, false);
-    return true;
 }
 
 void set_barrier_on_part(struct owners *owners, const struct requester *from,
                          const struct client_reply *reply) {
     struct request *write = coordinator_find(owners->co, from->tag);
-    const bool is_good = reply != NULL && reply->err == RD_OK && reply->stand_ins == 0;
     if (write == NULL || write->write.barrier != WRITE_BARRIER_AWAITED)
         return;
-    if (is_good && from->id == PART_SET_READ)
+    if (reply == NULL || reply->err != RD_OK)
+        return; /* its deadline ends the SET: one request must not end another (requests.c) */
+    if (from->id == PART_SET_BARRIER)
+        read_majority(owners, write);
+    else
         op_write_on_barrier(owners->co, write,
                             object_is_empty(&reply->parts) ? &reply->object : &reply->parts);
-    else if (!is_good || !read_majority(owners, write))
-        op_write_on_barrier(owners->co, write, NULL);
 }

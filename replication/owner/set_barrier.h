@@ -22,8 +22,8 @@
 #include "replication/owner/common/state.h"
 
 /* Begins these steps for a write that knows the siblings in `known`; both are borrowed.
- * op_write_on_barrier follows after this call. False if the barrier is skipped: this node reaches
- * no majority, siblings are not kept, or there is no memory. */
+ * op_write_on_barrier follows after this call, unless a step fails. False if the barrier is
+ * skipped: this node reaches no majority, siblings are not kept, or there is no memory. */
 bool set_barrier_begin(struct owners *owners, const struct request *write,
                        const struct object *known);
 

@@ -109,7 +109,7 @@ struct op_read {
     bool own_first; /* the own copy is being read, the others are asked behind it */
     bool brief, by_digest;
     bool for_command, is_turn; /* see op_read_for_command */
-    bool is_strict;            /* only home replicas with a vote count */
+    bool homes_only;           /* only home replicas that are not being filled count */
     bool ask_all;              /* this read checks all homes */
     uint8_t absorbing;         /* so many answers are being merged into the own copy */
     uint64_t own_digest;       /* of the own copy; 0: none, or not read yet */

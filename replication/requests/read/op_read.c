@@ -140,7 +140,7 @@ static bool ask_home(struct coordinator *co, struct request *request, uint8_t fi
 /* How many homes are missing from R: so many fallbacks count, where fallbacks may. */
 static uint32_t missing(const struct coordinator *co, const struct op_read *op) {
     uint32_t live = 0;
-    if (!co->core->conf.sloppy_quorum || op->is_strict)
+    if (!co->core->conf.sloppy_quorum || op->homes_only)
         return 0;
     for (uint8_t i = 0; i < op->healthy; i++)
         live += op->homes[i].answered ? op->homes[i].good : !op->homes[i].silent;
@@ -228,7 +228,7 @@ static void fail(struct coordinator *co, struct request *request) {
 void op_read_start(struct coordinator *co, struct request *request, uint32_t r, bool monotonic) {
     struct op_read *op = &request->read;
     op->monotonic = monotonic;
-    op->is_strict = strictness_has_key(&co->core->strictness, request_key(request));
+    op->homes_only |= strictness_has_key(&co->core->strictness, request_key(request));
     rank_homes(co, request, op);
     op->wanted = (uint8_t)(r < op->home_count ? r : op->home_count);
     if (r < 2 && !peers_view_is_fresh(co->peers))

@@ -43,8 +43,8 @@ bool op_read_is_long(struct resp_slice row);
 /* The digest of such a row of this node; 0 unless readers see a collection in it at `wall_ms`. */
 uint64_t op_read_living_digest(struct resp_slice row, uint64_t wall_ms);
 
-/* Starts the read for a request just opened. `ask_all` may be set, and `brief` or, if it is
- * monotonic, `by_digest`. May end it at once. */
+/* Starts the read for a request just opened. `ask_all` and `homes_only` may be set, and `brief` or,
+ * if it is monotonic, `by_digest`. May end it at once. */
 void op_read_start(struct coordinator *co, struct request *request, uint32_t r, bool monotonic);
 
 /* The same for a command. request->silent may be set. `is_turn`: as `turn` of a READ. */

@@ -608,22 +608,11 @@ static bool awaits_barrier(struct coordinator *co, struct request *request,
     return op->barrier == WRITE_BARRIER_AWAITED;
 }
 
-static void fail_at_barrier(struct coordinator *co, struct request *request) {
-    co->core->stats.quorum_failures_write++;
-    coordinator_fail(co, request, RD_EUNKNOWN,
-                     "the write met another one of its key, and the owner or a majority of the "
-                     "replicas did not answer: it is stored, but the other one may hide it");
-}
-
 void op_write_on_barrier(struct coordinator *co, struct request *request,
                          const struct object *found) {
     struct op_write *op = &request->write;
-    if (op->barrier != WRITE_BARRIER_AWAITED)
+    if (op->barrier != WRITE_BARRIER_AWAITED || object_merge(&op->seen, found, NULL) != RD_OK)
         return;
-    if (found == NULL || object_merge(&op->seen, found, NULL) != RD_OK) {
-        fail_at_barrier(co, request);
-        return;
-    }
     op->barrier = WRITE_BARRIER_PASSED;
     load(co, request, WRITE_RELOADING);
 }
@@ -753,13 +742,22 @@ void op_write_send_made(struct coordinator *co, struct request *request, uint32_
     go_on(co, request);
 }
 
+/* True if W is 1, and this node counts as a home replica. */
+static bool is_own_quorum(const struct request *request) {
+    const struct write_targets *to = &request->write.to;
+    for (uint8_t i = 0; request->args.w == 1 && i < to->home_count; i++)
+        if (to->all[i].member == MEMBER_SELF)
+            return !to->all[i].filling;
+    return false;
+}
+
 /* True if what `target` keeps beside the write may have been acknowledged before the write began: W homes that were heard
  * know of all that was. Where the first round rests on a fallback, homes that are heard later may be the first to know. */
 static bool may_be_older(const struct request *request, const struct write_target *target) {
     const struct op_write *op = &request->write;
     ptrdiff_t at = target - op->to.all;
-    if (request->args.w == 1 && !op->standing_in)
-        return false; /* its own copy is its quorum, and it must not come to wait for a barrier */
+    if (is_own_quorum(request))
+        return false; /* or it might have to wait for a barrier */
     return op->round == 1 || (at < op->to.home_count && (op->heard >> at & 1) == 0 &&
                               (uint32_t)__builtin_popcount(op->heard) < request->args.w);
 }
@@ -872,7 +870,10 @@ void op_write_expired(struct coordinator *co, struct request *request) {
         return;
     }
     if (op->barrier == WRITE_BARRIER_AWAITED) {
-        fail_at_barrier(co, request);
+        co->core->stats.quorum_failures_write++;
+        coordinator_fail(co, request, RD_EUNKNOWN,
+                         "the write met another one of its key, and the owner or a majority of the "
+                         "replicas did not answer: it is stored, but the other one may hide it");
         return;
     }
     if (op->round > 0) {

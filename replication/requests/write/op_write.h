@@ -34,8 +34,7 @@
 /* Starts the write for a request just opened, with request->args filled. May end it at once. */
 void op_write_start(struct coordinator *co, struct request *request);
 
-/* Its barrier has ended. `found`: what a majority has held since, borrowed; NULL: it has failed,
- * and the request ends. */
+/* Its barrier has passed. `found`: what a majority has held since, borrowed. */
 void op_write_on_barrier(struct coordinator *co, struct request *request,
                          const struct object *found);
 

@@ -444,6 +444,38 @@ static void tell_barrier_outlasts_the_owner(struct cluster *model) {
     }
 }
 
+/* B has lost its disk, and gets no rows. So even with W=1 its copy does not tell what to replace. */
+static void tell_set_at_a_filling_replica(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.w = 1;
+    struct stage s = stage_begin(&conf);
+    cluster_crash(s.cluster, s.b);
+    cluster_wipe(s.cluster, s.b);
+    cluster_lose(s.cluster, CLUSTER_ANY, CLUSTER_ANY, WIRE_NODES, UINT32_MAX);
+    cluster_restart(s.cluster, s.b);
+    cluster_elapse_ms(s.cluster, 10000);
+    cluster_skew_ms(s.cluster, s.a, 100);
+    cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE, 1);
+    stage_ask(&s, s.a, "SET {k}x first", "OK");
+    cluster_elapse_ms(s.cluster, 5);
+    stage_ask(&s, s.b, "SET {k}x second", "OK");
+    cluster_expect_true(s.cluster, stage_stats(&s, s.b).second_rounds == 1, "B has coordinated it");
+    stage_end(&s, "second 0", NULL);
+}
+
+/* C is dead, and A answers the read of the barrier only when a fallback replica could have. */
+static void tell_barrier_reads_home_replicas(struct cluster *model) {
+    struct stage s = begin(model);
+    struct op *set = set_behind_a_newer_stamp(&s);
+    cluster_crash(s.cluster, s.c);
+    cluster_keep(s.cluster, s.a, s.b, WIRE_READ_ANSWER, 1);
+    cluster_elapse_ms(s.cluster, 400);
+    cluster_expect_true(s.cluster, !set->answered, "it waits for A");
+    cluster_release(s.cluster);
+    cluster_expect_reply(s.cluster, set, "OK");
+    stage_end(&s, "second 0", NULL);
+}
+
 static const struct scenario scenarios[] = {
     {"change_in_the_middle_of_a_move", "it waits, and the old value is in one key", 0,
      tell_change_in_the_middle},
@@ -471,6 +503,10 @@ static const struct scenario scenarios[] = {
      tell_barrier_without_answer},
     {"set_barrier_needs_only_a_majority", "a silent follower does not hold it up", 0,
      tell_barrier_beside_a_silent_follower},
+    {"set_barrier_reads_home_replicas", "a fallback replica does not count", 0,
+     tell_barrier_reads_home_replicas},
+    {"set_at_a_filling_replica", "with W=1 it replaces what another replica has", 0,
+     tell_set_at_a_filling_replica},
     {"set_barrier_outlasts_the_owner", "the next owner answers it in time", 0,
      tell_barrier_outlasts_the_owner},
 };
