@@ -444,7 +444,7 @@ static void tell_barrier_outlasts_the_owner(struct cluster *model) {
     }
 }
 
-/* B has lost its disk, and gets no rows. So even with W=1 its copy does not tell what to replace. */
+/* B has lost its disk, and gets no rows. So even with W=1 it must ask what there is to replace. */
 static void tell_set_at_a_filling_replica(struct cluster *model) {
     struct world_conf conf = stage_conf(model, false);
     conf.node.w = 1;
