@@ -111,5 +111,6 @@ tests_fuzz_fuzz_psync_LDADD = $(UP_TO_RESP)
 tests_fuzz_fuzz_psync_LDFLAGS = $(FUZZ_LDFLAGS)
 EXTRA_DIST += tests/fuzz/corpus/fuzz_aof/file tests/fuzz/corpus/fuzz_aof/manifest \
 	tests/fuzz/corpus/fuzz_aof/msetex tests/fuzz/corpus/fuzz_aof/xadd \
+	tests/fuzz/corpus/fuzz_aof/xidmprecord \
 	tests/fuzz/corpus/fuzz_psync/continued tests/fuzz/corpus/fuzz_psync/marked \
 	tests/fuzz/corpus/fuzz_psync/sized

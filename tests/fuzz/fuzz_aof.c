@@ -16,7 +16,8 @@ static void parse(const struct resp_slice *argv, size_t argc) {
     assert(command != NULL);
     for (; command != NULL; command = command->next) {
         bool has_keys = command->kind == SOURCE_WRITE || command->kind == SOURCE_RESTORE;
-        assert(command->argc > 0 && command->argc <= argc + 1 && command->expires_ms <= INT64_MAX);
+        /* XIDMPRECORD grows most: it becomes EVAL, a script and the number of keys. */
+        assert(command->argc > 0 && command->argc <= argc + 2 && command->expires_ms <= INT64_MAX);
         assert(!has_keys || command->key_count > 0);
         for (size_t k = 0; has_keys && k < command->key_count; k++) {
             size_t i = 1;
