@@ -873,7 +873,8 @@ void op_write_expired(struct coordinator *co, struct request *request) {
         co->core->stats.quorum_failures_write++;
         coordinator_fail(co, request, RD_EUNKNOWN,
                          "the write met another one of its key, and the owner or a majority of the "
-                         "replicas did not answer: it is stored, but the other one may hide it");
+                         "replicas did not answer: it is stored, but the other one may hide it; "
+                         "send it again");
         return;
     }
     if (op->round > 0) {
