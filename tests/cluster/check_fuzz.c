@@ -142,7 +142,7 @@ int main(void) {
     if (!test_is_slow()) {
         tcase_add_test(tcase, differs_from_seed_to_seed);
         tcase_add_loop_test(tcase, holds_while_keys_expire, 1, 4);
-        tcase_add_loop_test(tcase, holds_while_keys_move, 1, 4);
+        tcase_add_loop_test(tcase, holds_while_keys_move, 1, 5);
         tcase_add_test(tcase, holds_while_replica_counts_change);
         tcase_add_loop_test(tcase, holds_while_regions_go, 0, 2);
         tcase_add_loop_test(tcase, holds_with_regions, 6, 7);

@@ -420,6 +420,7 @@ static void tell_barrier_without_answer(struct cluster *model) {
     cluster_keep(s.cluster, s.b, CLUSTER_ANY, WIRE_OWNERS, UINT32_MAX);
     cluster_expect_outcome(s.cluster, set_behind_a_newer_stamp(&s), RD_EUNKNOWN);
     stage_ask(&s, s.b, "SET {k}x second", "OK");
+    cluster_expect_true(s.cluster, cluster_release(s.cluster) > 0, "it has asked for the owner");
     stage_end(&s, "second 0", NULL);
 }
 
