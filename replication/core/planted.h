@@ -93,7 +93,9 @@
     X(REPEAT_IN_A_NEW_MAP, "a node changes its map of logs at once, and repeats what was open")    \
     X(FLUSH_LEAVES_NO_FLOORS, "FLUSHDB does not note how much of a counter it has deleted")        \
     X(FLUSH_IGNORES_FOLDS, "FLUSHDB does not delete a key again whose tombstone was overtaken")    \
-    X(NO_SET_BARRIER, "a SET writes its value again without asking whether it was taken")
+    X(NO_SET_BARRIER, "a SET writes its value again without asking whether it was taken")          \
+    X(HIDDEN_SET_IS_LOST, "a SET whose value a command has removed unseen does not write it "      \
+                          "again")
 
 #define PLANTED_ENUM(name, text) PLANTED_##name,
 enum planted_bug { PLANTED_BUGS(PLANTED_ENUM) PLANTED_COUNT };

@@ -4,11 +4,12 @@
 
 #include "replication/owner/common/duties.h"
 #include "replication/owner/common/sender.h"
+#include "replication/owner/execution/hidden_values.h"
 #include "replication/requests/read/op_read.h"
 #include "replication/requests/write/op_write.h"
 #include "replication/values/object_elements.h"
 
-static struct requester part_of(const struct request *write, enum part part) {
+static struct requester part_of(const struct request *write, enum part_kind part) {
     return (struct requester){.kind = FROM_PART, .id = part, .tag = request_id(write)};
 }
 
@@ -50,25 +51,50 @@ static enum rd_err spread(struct coordinator *co, const struct request *write,
     return err;
 }
 
+/* Steps 2 and 4. `question` is taken over, and may be NULL. */
+static void ask_owner(struct owners *owners, const struct request *write, enum part_kind part,
+                      struct blob *question) {
+    struct owner_command *command = duties_new_command(owners, write->key, TASK_REFRESH);
+    if (command == NULL) {
+        blob_unref(question);
+        return;
+    }
+    command->payload = question;
+    command->r = command->w = 1;
+    command->sending.from = part_of(write, part);
+    command->sending.is_counted = true;
+    command->sending.needs_owner = true;
+    sender_submit(owners, command);
+}
+
+/* An owner of an older release cannot answer step 4, without which the others could lose a SET. */
+static bool has_older_release(const struct owners *owners, const struct homes *homes) {
+    for (uint8_t rank = 0; rank < homes->count; rank++) {
+        const uint16_t member = homes->members[rank];
+        const uint64_t protocol =
+            member != MEMBER_SELF ? peers_protocol(owners->co->peers, member) : 0;
+        if (protocol != 0 && protocol < HIDDEN_VALUES_PROTOCOL)
+            return true;
+    }
+    return false;
+}
+
 bool set_barrier_begin(struct owners *owners, const struct request *write,
                        const struct object *known) {
     const uint16_t number = partition_of_name(&owners->keys.map, request_key(write));
+    const bool is_gone = !object_has_dot(known, &write->write.dot);
+    struct blob *question;
     struct homes homes;
     homes_find(&owners->liveness, number, &homes);
     if (owners->core->conf.conflict_resolution != CONFLICT_SIBLINGS ||
         RD_PLANTED(owners->core, NO_SET_BARRIER) ||
-        !liveness_has_majority(&owners->liveness, &homes) ||
-        spread(owners->co, write, &homes, known) != RD_OK)
+        (is_gone && RD_PLANTED(owners->core, HIDDEN_SET_IS_LOST)) ||
+        !liveness_has_majority(&owners->liveness, &homes) || has_older_release(owners, &homes))
         return false;
-    struct owner_command *command =
-        duties_new_command(owners, write->key, TASK_REFRESH); /* step 2 */
-    if (command == NULL)
-        return false;
-    command->r = command->w = 1;
-    command->sending.from = part_of(write, PART_SET_BARRIER);
-    command->sending.is_counted = true;
-    command->sending.needs_owner = true;
-    sender_submit(owners, command);
+    if (!is_gone && spread(owners->co, write, &homes, known) == RD_OK)
+        ask_owner(owners, write, PART_SET_BARRIER, NULL);
+    if (is_gone && hidden_values_ask(request_key(write), &write->write.dot, &question) == RD_OK)
+        ask_owner(owners, write, PART_SET_HIDDEN, question);
     return true;
 }
 
@@ -95,6 +121,10 @@ void set_barrier_on_part(struct owners *owners, const struct requester *from,
         return; /* its deadline ends the SET: one request must not end another (requests.c) */
     if (from->id == PART_SET_BARRIER)
         read_majority(owners, write);
+    else if (from->id == PART_SET_HIDDEN)
+        op_write_on_removal(
+            owners->co, write,
+            hidden_values_read_answer(reply, owners_now_us(owners) - write->started_us));
     else
         op_write_on_barrier(owners->co, write,
                             object_is_empty(&reply->parts) ? &reply->object : &reply->parts);

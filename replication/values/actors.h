@@ -41,6 +41,11 @@ struct dot actors_next_logged(struct actors *actors, struct prng *prng, const st
 const struct version_entry *actors_find(const struct version *version, uint64_t incarnation,
                                         bool is_logged);
 
+/* True of an actor of logged changes, which only commands make. */
+static inline bool actors_is_logged(const struct actor *actor) {
+    return actor->epoch > ACTORS_LOGGED;
+}
+
 /* The first dot of a fresh epoch: of an actor that nobody knows yet. */
 struct dot actors_fresh(struct actors *actors, struct prng *prng);
 

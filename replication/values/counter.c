@@ -214,6 +214,15 @@ static enum rd_err fold_all(struct object *object, uint64_t wall_ms) {
     return fold.err;
 }
 
+bool counter_hides(const struct object *object, const struct sibling *base) {
+    struct amount number;
+    for (const struct sibling *at = object->siblings; at < base && base->value != NULL; at++)
+        if (at->part && at->kind == KIND_STRING)
+            return !amount_parse((struct resp_slice){base->value->bytes, base->value->len}, false,
+                                 &number);
+    return false;
+}
+
 bool counter_is_string(const struct object *object) {
     for (uint32_t i = 0; i < object->count; i++)
         if (object->siblings[i].kind == KIND_TTL || object->siblings[i].part)

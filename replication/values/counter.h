@@ -82,6 +82,9 @@ struct resp_slice counter_value(const struct counter *counter, uint8_t room[AMOU
 /* True if there is a part, an EXPIRE or floors among the siblings. */
 bool counter_is_string(const struct object *object);
 
+/* True if `base`, a sibling of the object, is no number, and a part is newer. */
+bool counter_hides(const struct object *object, const struct sibling *base);
+
 /* Makes of a reader's own copy of such an object one with ordinary strings: the counter's value
  * first (`summed`), with the key's expiry. The vector stays, so a context of it covers all parts.
  * It is never to be stored or sent. Any other object stays as it is, also one that shows a

@@ -22,6 +22,7 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "replication/values/actors.h"
 #include "replication/version/hlc.h"
 
 /* Merges of up to this many siblings work on the stack. */
@@ -501,6 +502,16 @@ uint32_t object_uncovered(const struct object *merged, const struct object *sent
     return uncovered;
 }
 
+bool object_may_be_computed(const struct object *object, uint64_t stamp) {
+    for (uint32_t i = 0; i < object->count && object->siblings[i].stamp > stamp; i++) {
+        if (actors_is_logged(&object->siblings[i].dot.actor)) {
+            return true;
+        }
+    }
+    return object->deleted_stamp > stamp ||
+           (object->collection != NULL && collection_newest_stamp(object->collection) > stamp);
+}
+
 /* The SET had been replaced when it came: notes what is older than it. */
 static enum rd_err note_older(const struct object *merged, const struct object *sent,
                               uint32_t *count, struct version *met) {
@@ -511,6 +522,9 @@ static enum rd_err note_older(const struct object *merged, const struct object *
             err = version_advance(met, &sibling->dot);
             ++*count;
         }
+    }
+    if (*count == 0 && object_may_be_computed(merged, sent->siblings[0].stamp)) {
+        *count = 1;
     }
     return err;
 }

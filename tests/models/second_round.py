@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Which dot the second round of a plain SET may use (replication/requests/write/op_write.h).
 
-Three replicas, W=2, right clocks, no faults. GETDEL and GETSET run one at a time: each reads a
+Three replicas, W=2, no faults. GETDEL and GETSET run one at a time: each reads a
 majority, and later writes one. No value may be returned twice, and only GETDEL may empty the key.
+In every other schedule two SETs follow each other, the first with a clock that is ahead. The value
+of the second must then be returned.
 The rules by which a coordinator decides alone fail, so there is a barrier (owner/set_barrier.h).
 
 usage: second_round.py [SCHEDULES]
@@ -17,6 +19,7 @@ FLAWED = {
     "new dot": "returned twice",
     "first dot": "lost",
     "reserved dot": "lost",  # a new dot, which these commands cover beforehand
+    "barrier without step 4": "lost",
 }
 
 
@@ -36,6 +39,8 @@ class World:
         self.copies = [Copy()] * 3
         self.stamps: dict[Dot, float] = {}
         self.taken: list[int] = []
+        self.is_skewed = seed % 2 == 1
+        self.hidden: set[Dot] = set()  # removed by commands that did not see them
         self.must_exist = False
         self.removal: Copy | None = None  # of the command that is under way
 
@@ -43,11 +48,15 @@ class World:
         return max(copy.live, key=self.stamps.__getitem__)
 
     def overwrite(self, copy: Copy, dot: Dot) -> Copy:
-        self.stamps[dot] = len(self.stamps)
+        clock = len(self.stamps) + 100 * (self.is_skewed and dot[0] == 0)
+        self.stamps[dot] = max([clock, *(self.stamps.get(it, 0) + 0.5 for it in copy.seen)])
         return Copy(copy.seen | {dot}, frozenset({dot}))
 
     def second_round(self, known: Copy, met: Copy, dot: Dot) -> Copy:
         if dot not in known.live:
+            if self.rule == "barrier" and dot in self.hidden:
+                self.finish_take()
+                return self.overwrite(known, (dot[0], 2))
             stays = {it for it in known.live if self.stamps[it] > self.stamps[dot]}
             return Copy(known.seen, known.live - (met.seen - stays))
         if self.rule == "first dot" or self.newest(known) == dot:
@@ -71,13 +80,16 @@ class World:
         sent = copies[own] = self.overwrite(copies[own], dot)
         yield True
         met = copies[others[0]] = copies[others[0]] | sent
-        if met == sent or dot not in met.live:
+        if met == sent or (dot not in met.live and self.rule != "barrier"):
             return
         yield True
         copies[own] |= met
-        if self.rule == "barrier":
+        if dot not in met.live:
+            met = Copy()
+        if self.rule.startswith("barrier"):
             yield from self.barrier(own, others, dot)
-        sent = copies[own] = self.second_round(copies[own], met, dot)
+        sent = self.second_round(copies[own], met, dot)
+        copies[own] |= sent
         yield True
         copies[self.rng.choice(others)] |= sent
 
@@ -92,6 +104,7 @@ class World:
         known = self.copies[one] | self.copies[other]
         if known.live:
             self.taken.append(self.newest(known)[0])
+            self.hidden |= known.live - {self.newest(known)}
             reserved = {(self.taken[-1], 2)} if self.rule == "reserved dot" else set()
             result = (-len(self.taken), 1)  # of a GETSET, which is stamped early
             self.stamps[result] = self.stamps[self.newest(known)] + 0.01
@@ -99,7 +112,9 @@ class World:
             self.removal = Copy(known.seen | reserved | live, live)
 
     def simulate(self) -> str:
-        writes = [self.write(number) for number in range(4)]
+        writes = [self.write(number) for number in range(2 if self.is_skewed else 4)]
+        if self.is_skewed:
+            list(writes.pop(0))
         while writes:
             if self.rng.random() < 0.2:
                 (self.finish_take if self.removal else self.take)()
@@ -109,6 +124,8 @@ class World:
         if self.must_exist and not (self.copies[0] | self.copies[1] | self.copies[2]).live:
             return "lost"
         self.take()
+        if self.is_skewed and self.rule.startswith("barrier") and 1 not in self.taken:
+            return "lost"
         return "returned twice" if len(set(self.taken)) < len(self.taken) else ""
 
 

@@ -155,6 +155,9 @@ enum write_state { WRITE_LOADING, WRITE_CATCHING_UP, WRITE_WRITING, WRITE_RELOAD
 /* Of a plain SET between two rounds (owner/set_barrier.h). */
 enum write_barrier { WRITE_BARRIER_NONE, WRITE_BARRIER_AWAITED, WRITE_BARRIER_PASSED };
 
+/* What the owner has said of such a SET's value that is gone. */
+enum write_removal { WRITE_REMOVAL_UNKNOWN, WRITE_REMOVED_SEEN, WRITE_REMOVED_UNSEEN };
+
 /* What one replica said. */
 struct write_answer {
     uint16_t member;
@@ -181,6 +184,7 @@ struct op_write {
     uint64_t together;   /* likewise */
     bool sent;           /* something left this node: the outcome may be unknown */
     bool existed;
+    enum write_removal removal; /* of the value with `dot` */
     enum write_barrier barrier;
     struct dot newest;    /* of the siblings, when that began */
     struct dot dot;       /* issued in the last round, unless the write is a deletion */

@@ -9,6 +9,7 @@
 #include "replication/requests/write/op_write_targets.h"
 #include "replication/requests/write/over_limit.h"
 #include "replication/requests/write/write_context.h"
+#include "replication/values/counter.h"
 #include "replication/values/counting.h"
 #include "replication/values/object_elements.h"
 #include "replication/values/ring/key_order.h"
@@ -201,7 +202,7 @@ static void remember(struct coordinator *co, const struct request *request,
         core_renew_names(core, held, &request->write.seen);
 }
 
-/* True if `object` knows the value that was written to be replaced: by a writer who saw it. */
+/* True if `object` knows the value that was written to be replaced: by a writer who had it. */
 static bool is_overtaken(const struct coordinator *co, const struct request *request,
                          const struct object *object) {
     const struct dot *dot = &request->write.dot;
@@ -210,15 +211,10 @@ static bool is_overtaken(const struct coordinator *co, const struct request *req
     return version_covers(&object->version, dot) && !object_has_dot(object, dot);
 }
 
-/* True of a string that is no part of a counter. */
-static bool is_value(const struct sibling *sibling) {
-    return sibling->kind == KIND_STRING && !sibling->part;
-}
-
 /* NULL: there is none. */
 static const struct sibling *newest_value(const struct object *object) {
     for (uint32_t i = 0; i < object->count; i++)
-        if (is_value(&object->siblings[i]))
+        if (sibling_is_value(&object->siblings[i]))
             return &object->siblings[i];
     return NULL;
 }
@@ -242,7 +238,7 @@ static enum rd_err clear_beside(struct coordinator *co, struct request *request,
                                 const struct replica_entry *entry, struct object *next) {
     struct core *core = co->core;
     for (uint32_t i = 0; i < next->count && next->siblings[i].stamp >= request->write.stamp; i++)
-        if (i == 0 || is_value(&next->siblings[i]))
+        if (i == 0 || sibling_is_value(&next->siblings[i]))
             version_retreat(&request->write.met.version, &next->siblings[i].dot);
     if (next->collection != NULL)
         return clear_elements_beside(co, request, entry, next);
@@ -260,7 +256,7 @@ static bool has_safe_lead(const struct op_write *op, const struct object *known,
                           const struct sibling *value) {
     uint64_t other = known->collection != NULL ? collection_newest_stamp(known->collection) : 0;
     if (op->barrier == WRITE_BARRIER_PASSED)
-        return value->stamp >= other;
+        return value->stamp >= other && !counter_hides(known, value);
     for (uint32_t i = 0; i < known->count; i++) {
         const struct sibling *at = &known->siblings[i];
         if (at != value && !(sibling_is_floors(at) && at->stamp == value->stamp))
@@ -320,6 +316,7 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
         op->existed = true;
     enum rd_err err = new_object_make(co->core, &change, next, &op->dot);
     op->stamp = object_newest_stamp(next);
+    op->removal = WRITE_REMOVAL_UNKNOWN;
     return err;
 }
 
@@ -500,7 +497,8 @@ static enum rd_err plan(struct coordinator *co, struct request *request,
 #endif
     remember(co, request, entry);
     enum rd_err err = gather_known(request, held, next);
-    if (err == RD_OK && op->round > 1 && is_overtaken(co, request, next))
+    if (err == RD_OK && op->round > 1 && is_overtaken(co, request, next) &&
+        op->removal != WRITE_REMOVED_UNSEEN)
         err = clear_beside(co, request, entry, next);
     else if (err == RD_OK && op->round > 1 && is_newest_value(co, request, next))
         err = keep_own_value(co, request, entry, next);
@@ -587,34 +585,63 @@ void op_write_start(struct coordinator *co, struct request *request) {
         load(co, request, WRITE_LOADING); /* op_write_loaded goes on */
 }
 
-/* True if the value of a plain SET is about to take a new dot, and waits to learn whether a command
- * has taken it under its first. */
+/* False if all replicas that have answered had nothing newer than the value. Then no write that was
+ * acknowledged before it can hide it. */
+static bool may_have_been_hidden(const struct op_write *op) {
+    return !object_is_empty(&op->over) || object_newest_stamp(&op->seen) > op->stamp ||
+           (op->seen.count > 0 && dot_compare(&op->seen.siblings[0].dot, &op->dot) != 0);
+}
+
+/* True if the next round depends on whether a command has taken the value of a plain SET: it is
+ * about to take a new dot, or it is gone. */
+static bool needs_barrier(const struct coordinator *co, const struct request *request,
+                          const struct object *known) {
+    const struct op_write *op = &request->write;
+    const struct sibling *newest = newest_value(known);
+    if (!object_has_dot(known, &op->dot))
+        return op->removal == WRITE_REMOVAL_UNKNOWN && may_have_been_hidden(op) &&
+               object_may_be_computed(known, op->stamp);
+    return newest != NULL && !is_newest_value(co, request, known) &&
+           (op->barrier == WRITE_BARRIER_NONE || dot_compare(&op->newest, &newest->dot) != 0);
+}
+
+/* Begins the barrier if one is needed. True: the write waits, without memory until its deadline. */
 static bool awaits_barrier(struct coordinator *co, struct request *request,
                            const struct replica_entry *entry) {
     struct op_write *op = &request->write;
     struct object known = {0};
     if (op->round == 0 || request->args.value == NULL || op->standing_in)
         return false;
-    if (gather_known(request, replica_held(entry), &known) == RD_OK &&
-        object_has_dot(&known, &op->dot) && newest_value(&known) != NULL &&
-        !is_newest_value(co, request, &known) &&
-        (op->barrier == WRITE_BARRIER_NONE ||
-         dot_compare(&op->newest, &newest_value(&known)->dot) != 0) &&
-        co->hooks.begins_barrier(co->hooks.arg, request, &known)) {
+    if (gather_known(request, replica_held(entry), &known) != RD_OK ||
+        (needs_barrier(co, request, &known) &&
+         co->hooks.begins_barrier(co->hooks.arg, request, &known))) {
+        const struct sibling *newest = newest_value(&known);
         op->barrier = WRITE_BARRIER_AWAITED;
-        op->newest = newest_value(&known)->dot;
+        op->heard |= write_targets_good_homes(request);
+        op->newest = newest != NULL ? newest->dot : (struct dot){0};
     }
     object_free(&known);
     return op->barrier == WRITE_BARRIER_AWAITED;
 }
 
+/* Another request calls this, so it must not end the write. Without memory its deadline does. */
+static void pass_barrier(struct coordinator *co, struct request *request) {
+    const struct asker asker = request_asker(request, request->write.round);
+    if (replica_load(co->replica, request->key, &asker) == RD_OK)
+        request->write.barrier = WRITE_BARRIER_PASSED;
+}
+
 void op_write_on_barrier(struct coordinator *co, struct request *request,
                          const struct object *found) {
-    struct op_write *op = &request->write;
-    if (op->barrier != WRITE_BARRIER_AWAITED || object_merge(&op->seen, found, NULL) != RD_OK)
-        return;
-    op->barrier = WRITE_BARRIER_PASSED;
-    load(co, request, WRITE_RELOADING);
+    if (object_merge(&request->write.seen, found, NULL) == RD_OK)
+        pass_barrier(co, request);
+}
+
+void op_write_on_removal(struct coordinator *co, struct request *request,
+                         enum write_removal removal) {
+    request->write.removal = removal;
+    if (removal != WRITE_REMOVAL_UNKNOWN)
+        pass_barrier(co, request);
 }
 
 void op_write_loaded(struct coordinator *co, struct request *request, enum rd_err err,
@@ -688,7 +715,8 @@ static void fail_unknown(struct coordinator *co, struct request *request) {
 
 /* True if no replica that has acknowledged the round kept anything that it did not cover. */
 static bool is_covered(const struct request *request) {
-    return object_is_empty(&request->write.seen) && request->write.met.version.count == 0;
+    const struct op_write *op = &request->write;
+    return object_is_empty(&op->seen) && object_is_empty(&op->over) && op->met.version.count == 0;
 }
 
 /* Looks whether the round is over. */
@@ -758,8 +786,10 @@ static bool may_be_older(const struct request *request, const struct write_targe
     ptrdiff_t at = target - op->to.all;
     if (is_own_quorum(request))
         return false; /* or it might have to wait for a barrier */
-    return op->round == 1 || (at < op->to.home_count && (op->heard >> at & 1) == 0 &&
-                              (uint32_t)__builtin_popcount(op->heard) < request->args.w);
+    if (op->round == 1 && op->barrier == WRITE_BARRIER_NONE)
+        return true;
+    return at < op->to.home_count && (op->heard >> at & 1) == 0 &&
+           (uint32_t)__builtin_popcount(op->heard) < request->args.w;
 }
 
 /* Takes in what a replica kept beside the round: the object as it is now, and what it knew of when it merged the write. */
@@ -872,9 +902,8 @@ void op_write_expired(struct coordinator *co, struct request *request) {
     if (op->barrier == WRITE_BARRIER_AWAITED) {
         co->core->stats.quorum_failures_write++;
         coordinator_fail(co, request, RD_EUNKNOWN,
-                         "the write met another one of its key, and the owner or a majority of the "
-                         "replicas did not answer: it is stored, but the other one may hide it; "
-                         "send it again");
+                         "the write met another one of its key, and the owner changed, or it or a "
+                         "majority did not answer: the other write may hide it; send it again");
         return;
     }
     if (op->round > 0) {

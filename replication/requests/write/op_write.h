@@ -38,6 +38,11 @@ void op_write_start(struct coordinator *co, struct request *request);
 void op_write_on_barrier(struct coordinator *co, struct request *request,
                          const struct object *found);
 
+/* The owner has said whether a command has removed the write's value without seeing it. If it
+ * does not know, the write ends at its deadline. */
+void op_write_on_removal(struct coordinator *co, struct request *request,
+                         enum write_removal removal);
+
 /* ---- objects that commands have made (owner/execution/fan_out.h) ---------------------------------------- */
 
 /* Such a write has one round. All pointers are borrowed. */

@@ -1,19 +1,24 @@
 /* A key that plain SETs fill, while other clients take its value with GETDEL or GETSET. No value is
- * taken twice. A value is the id of the call that wrote it. */
+ * taken twice, and one that no other write can have replaced is taken once. A value is the id of
+ * the call that wrote it. */
 #include <inttypes.h>
 
 #include "sim/apps/audit.h"
 #include "sim/world/reply.h"
 
-enum verb { SET, TAKE };
+enum verb { SET, TAKE, SWAP };
 
+/* In half of the instances no two values are written at once, so that a lost one shows. */
 static void begin(struct step *step) {
-    const uint64_t drawn = prng_below(step->prng, 10);
-    struct app_call *call = step_call(step, drawn < 5 ? SET : TAKE);
+    const struct app *app = step->app;
+    const bool is_serial = app->count > 0 && app->calls[0]->id % 2 == 0;
+    const uint64_t drawn = prng_below(step->prng, is_serial ? 7 : 10);
+    const bool sets = drawn < 5 && !(is_serial && app->open_plain > 0);
+    struct app_call *call = step_call(step, sets ? SET : drawn < 9 ? TAKE : SWAP);
     call->is_plain_write = call->verb == SET;
     if (call->verb == SET) {
         step_say(step, "SET @box %" PRIu64, call->id);
-    } else if (drawn < 9) {
+    } else if (call->verb == TAKE) {
         step_say(step, "GETDEL @box");
     } else {
         step_say(step, "GETSET @box %" PRIu64, call->id);
@@ -31,7 +36,7 @@ static void go_on(struct step *step, const struct app_call *last, const struct r
 
 /* 0: the call has taken none, or its client does not know. */
 static int64_t value_taken(const struct app_call *call) {
-    if (call->verb != TAKE || !call_has_reply(call)) {
+    if (call->verb == SET || !call_has_reply(call)) {
         return 0;
     }
     struct resp_words words = {0};
@@ -55,10 +60,47 @@ static void check_take(struct audit *audit, size_t index) {
     }
 }
 
+static bool is_before(const struct app_call *earlier, const struct app_call *later) {
+    return call_has_reply(earlier) && later->op != NULL &&
+           earlier->op->answered_us < later->op->asked_us;
+}
+
+/* True if the value of `set` must have been taken when `take` ends: all other calls that come
+ * between them are GETDELs with a known reply. */
+static bool must_be_taken(const struct audit *audit, const struct app_call *set,
+                          const struct app_call *take) {
+    if (take->verb != TAKE || !is_before(set, take)) {
+        return false;
+    }
+    for (size_t i = 0; i < audit->app->count; i++) {
+        const struct app_call *call = audit->app->calls[i];
+        if (call != set && !is_before(call, set) && !is_before(take, call) &&
+            (call->verb != TAKE || !call_has_reply(call) ||
+             audit_may_be_concurrent(audit, call) != EXCUSE_NONE)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void check_set(struct audit *audit, const struct app_call *set, enum excuse excuse) {
+    bool is_due = false, is_taken = false;
+    for (size_t i = 0; i < audit->app->count; i++) {
+        is_due = is_due || must_be_taken(audit, set, audit->app->calls[i]);
+        is_taken |= value_taken(audit->app->calls[i]) == (int64_t)set->id;
+    }
+    if (is_due && facts_must_hold(audit->facts, FACT_TAKEN, excuse) && !is_taken) {
+        audit_violated(audit, set, "lost: nobody has taken or replaced %" PRIu64, set->id);
+    }
+}
+
 static void check(struct audit *audit) {
     const enum excuse of_all = audit_may_be_replaced(audit, 0);
     for (size_t i = 0; i < audit->app->count; i++) {
         const struct app_call *call = audit->app->calls[i];
+        if (call->verb == SET) {
+            check_set(audit, call, of_all);
+        }
         if (value_taken(call) != 0 &&
             facts_must_hold(audit->facts, FACT_TAKEN,
                             excuse_or(of_all, audit_may_be_concurrent(audit, call)))) {

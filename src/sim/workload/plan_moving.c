@@ -24,7 +24,7 @@ static void move_much(struct plan *plan) {
 }
 
 /* Clients take the values of plain SETs. Links often stall for some round trips, so that a whole
- * command fits between the two rounds of a SET. */
+ * command fits between the two rounds of a SET. Clocks differ by more than that. */
 static void take_much(struct plan *plan) {
     struct network_conf *network = &plan->world.network;
     const uint64_t delay_us = network->delay_min_us + network->delay_mean_us;
@@ -37,6 +37,7 @@ static void take_much(struct plan *plan) {
     plan->world.resident = true;
     plan->world.node.partitioner = PARTITIONER_MD5;
     plan->world.node.conflict_resolution = CONFLICT_SIBLINGS;
+    plan->skew_us = (int64_t)most((uint64_t)plan->skew_us, 50 * delay_us);
     network->tail_ppm = 200000;
     network->tail_us = 20 * delay_us;
 }

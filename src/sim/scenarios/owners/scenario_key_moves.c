@@ -424,6 +424,78 @@ static void tell_barrier_without_answer(struct cluster *model) {
     stage_end(&s, "second 0", NULL);
 }
 
+/* Whether the command comes before the second SET or after it, that value must get to a client. */
+static void expect_second_once(struct stage *s, struct op *set, const char *command) {
+    const struct op *first = cluster_command(s->cluster, s->a, "%s", command);
+    cluster_expect_reply(s->cluster, set, "OK");
+    const struct op *const ops[] = {first, cluster_command(s->cluster, s->a, "GETSET {k}x 0")};
+    unsigned count = 0;
+    for (unsigned i = 0; i < 2; i++) {
+        count += memmem(ops[i]->result->bytes, ops[i]->result->len, "second", 6) != NULL;
+    }
+    cluster_expect_true(s->cluster, count == 1, "the second value is returned once");
+}
+
+static void tell_command_beside_a_hidden_set(struct cluster *model) {
+    static const char *const commands[] = {"APPEND {k}x +", "EXPIRE {k}x 1000", "GETDEL {k}x",
+                                           "GETSET {k}x third"};
+    struct stage s = begin(model);
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
+        for (unsigned after_us = 0; after_us < 12000; after_us += 500) {
+            struct op *set = set_behind_a_newer_stamp(&s);
+            world_elapse(cluster_world(s.cluster), after_us);
+            expect_second_once(&s, set, commands[i]);
+            cluster_elapse_ms(s.cluster, 200);
+        }
+    }
+    stage_end(&s, "0 0", NULL);
+}
+
+/* B has missed the counter, which has no base. */
+static void tell_counter_hides_a_set(struct cluster *model) {
+    struct stage s = begin(model);
+    cluster_skew_ms(s.cluster, s.a, 100);
+    for (unsigned after_us = 0; after_us < 12000; after_us += 500) {
+        cluster_keep(s.cluster, s.a, s.b, WIRE_OWNERS, UINT32_MAX);
+        stage_ask(&s, s.a, "DEL {k}x", "1");
+        stage_ask(&s, s.a, "INCR {k}x", "1");
+        struct op *set = stage_send(&s, s.b, "SET {k}x second");
+        cluster_elapse_ms(s.cluster, 1);
+        cluster_release(s.cluster);
+        world_elapse(cluster_world(s.cluster), after_us);
+        expect_second_once(&s, set, "GETDEL {k}x");
+        cluster_elapse_ms(s.cluster, 200);
+    }
+    stage_end(&s, "0 0", NULL);
+}
+
+/* The only answer to the SET will be that of C, which has had the command's result first. */
+static struct op *overtake_a_hidden_set(struct stage *s) {
+    cluster_lose(s->cluster, s->a, s->b, WIRE_WRITE_ANSWER, 1);
+    cluster_keep(s->cluster, s->b, s->c, WIRE_WRITE, 1);
+    struct op *set = set_behind_a_newer_stamp(s);
+    cluster_elapse_ms(s->cluster, 3);
+    stage_ask(s, s->a, "APPEND {k}x +", "6");
+    return set;
+}
+
+static void tell_hidden_set_outlasts_the_owner(struct cluster *model) {
+    struct stage s = begin(model);
+    struct op *set = overtake_a_hidden_set(&s);
+    cluster_crash(s.cluster, s.a);
+    cluster_release(s.cluster);
+    cluster_expect_outcome(s.cluster, set, RD_EUNKNOWN);
+    stage_end(&s, "first+ 0", NULL);
+}
+
+static void tell_hidden_set_is_overtaken(struct cluster *model) {
+    struct stage s = begin(model);
+    struct op *set = overtake_a_hidden_set(&s);
+    cluster_release(s.cluster);
+    cluster_expect_reply(s.cluster, set, "OK");
+    stage_end(&s, "second 0", NULL);
+}
+
 static void tell_barrier_beside_a_silent_follower(struct cluster *model) {
     struct stage s = begin(model);
     struct op *set = set_behind_a_newer_stamp(&s);
@@ -500,6 +572,13 @@ static const struct scenario scenarios[] = {
     {"getdel_beside_a_collection", "nor if the SETs meet elements", 0,
      tell_getdel_beside_a_collection},
     {"sets_beside_increments", "second rounds leave a value", 0, tell_sets_beside_increments},
+    {"command_beside_a_hidden_set", "the SET is not lost behind a clock that is ahead", 0,
+     tell_command_beside_a_hidden_set},
+    {"hidden_set_is_overtaken", "nor if it never meets the value that has hidden it", 0,
+     tell_hidden_set_is_overtaken},
+    {"counter_hides_a_set", "nor behind an increment", 0, tell_counter_hides_a_set},
+    {"hidden_set_outlasts_the_owner", "the next owner cannot tell, so the SET gets no OK", 0,
+     tell_hidden_set_outlasts_the_owner},
     {"set_barrier_without_an_answer", "the SET gets -UNKNOWN, and its repetition needs no owner", 0,
      tell_barrier_without_answer},
     {"set_barrier_needs_only_a_majority", "a silent follower does not hold it up", 0,
