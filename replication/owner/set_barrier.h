@@ -10,8 +10,8 @@
  *    earlier commands have done.
  * 3. It reads a majority. If the value is still there, it is written again.
  * 4. If the value is gone, then or before step 1, it asks the owner whether a command has removed
- *    it while it was hidden (hidden_values.h). Only then is it written again. For example, SET b was
- *    acknowledged before SET a began, by a node whose clock is ahead. An APPEND that meets both
+ *    it while it was hidden (hidden_values.h). Only then is it written again. For example, SET b
+ *    was acknowledged before SET a began, by a node whose clock is ahead. An APPEND that meets both
  *    goes on from b, and a would be lost.
  *
  * A newer EXPIRE hides no value, nor an increment a number. There the value keeps its dot after

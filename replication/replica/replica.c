@@ -234,6 +234,21 @@ static bool wants_report(const struct waiter *waiter) {
            (asker->kind == ASKER_PEER && question_origin(asker->id) == QUESTION_REQUEST);
 }
 
+/* Says what `held` has beside a merged write. That includes what a command has put in the place of
+ * an open SET, which may have to write again (step 4 of owner/set_barrier.h). Error: RD_ENOMEM. */
+static enum rd_err report(const struct core *core, const struct object *held,
+                          struct waiter *waiter) {
+    const bool keeps_siblings = core->conf.conflict_resolution == CONFLICT_SIBLINGS;
+    const struct sibling *value = waiter->sent.count > 0 ? waiter->sent.siblings : NULL;
+    const enum rd_err err =
+        object_report(held, &waiter->sent, keeps_siblings, &waiter->uncovered, &waiter->met);
+    if (keeps_siblings && waiter->uncovered == 0 && value != NULL &&
+        !actors_is_logged(&value->dot.actor) && !replica_is_delivery(&waiter->asker))
+        waiter->uncovered =
+            !object_has_dot(held, &value->dot) && object_may_be_computed(held, value->stamp);
+    return err;
+}
+
 /* `*is_new`: the collection is another version, even if it has the same digest. Error besides those
  * of object_merge: as of replica_join. */
 static enum rd_err join_sent(struct replica *replica, struct replica_entry *entry,
@@ -279,9 +294,7 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
         return err;
     bool owed = entry->hint != NULL && replica_hint_join(replica, entry, waiter);
     if (wants_report(waiter))
-        err = object_report(&entry->held, &waiter->sent,
-                            core->conf.conflict_resolution == CONFLICT_SIBLINGS, &waiter->uncovered,
-                            &waiter->met);
+        err = report(core, &entry->held, waiter);
     replica_settle(replica, &entry->held);
     if (core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS &&
         !counter_is_string(&entry->held) && /* parts stay beside the winner */

@@ -523,9 +523,6 @@ static enum rd_err note_older(const struct object *merged, const struct object *
             ++*count;
         }
     }
-    if (*count == 0 && object_may_be_computed(merged, sent->siblings[0].stamp)) {
-        *count = 1;
-    }
     return err;
 }
 
