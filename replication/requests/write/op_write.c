@@ -28,11 +28,14 @@ static bool is_blind(const struct request *request) {
     return !request->args.with_context && !request->write.is_made;
 }
 
+static enum rd_err ask_for_own_copy(struct coordinator *co, const struct request *request) {
+    const struct asker asker = request_asker(request, request->write.round);
+    return replica_load(request->write.standing_in ? co->hints : co->replica, request->key, &asker);
+}
+
 static void load(struct coordinator *co, struct request *request, enum write_state state) {
-    struct asker asker = request_asker(request, request->write.round);
-    struct replica *own = request->write.standing_in ? co->hints : co->replica;
     request->write.state = state;
-    if (replica_load(own, request->key, &asker) != RD_OK)
+    if (ask_for_own_copy(co, request) != RD_OK)
         coordinator_fail(
             co, request, request->write.sent ? RD_EUNKNOWN : RD_ENOMEM, "out of memory%s",
             request->write.sent ? "; the write may have happened" : "; nothing was written");
@@ -267,14 +270,12 @@ static bool has_safe_lead(const struct op_write *op, const struct object *known,
 
 /* True if a later round need only drop all else that `known` has. Under a new dot the value
  * would come back after a client, such as one that sends GETDEL, has taken it under the first. A
- * dot may have been used before if its incarnation has ended, if others know a later one, or at a
- * fallback replica, which forgets what it has delivered. */
+ * dot may have been used before if its incarnation has ended, or if others know a later one. */
 static bool is_newest_value(const struct coordinator *co, const struct request *request,
                             const struct object *known) {
     const struct sibling *value = newest_value(known);
     const struct dot *dot = &request->write.dot;
-    return request->args.value != NULL && !request->write.standing_in &&
-           dot->actor.incarnation == co->core->actors.incarnation &&
+    return request->args.value != NULL && dot->actor.incarnation == co->core->actors.incarnation &&
            version_get(&known->version, &dot->actor) == dot->counter &&
            co->core->conf.conflict_resolution == CONFLICT_SIBLINGS && value != NULL &&
            dot_compare(&value->dot, dot) == 0 && has_safe_lead(&request->write, known, value);
@@ -455,7 +456,8 @@ enum rd_err op_write_store(struct coordinator *co, struct request *request,
         return replica_replace(co->replica, entry, next,
                                object_has_nodes(next) ? NULL : own_row(co, request), &asker);
     write_targets_own(co, request, &owed);
-    bool adds = request->args.value != NULL || op->is_made;
+    /* By a later round the actor may have gone on, in a hint that is delivered and forgotten. */
+    bool adds = (request->args.value != NULL || op->is_made) && op->round == 1;
     if (adds && op->dot.counter > 0 && version_get(&next->version, &op->dot.actor) > 0) {
         owed.has_own = true;
         owed.own = op->dot.actor;
@@ -610,7 +612,7 @@ static bool awaits_barrier(struct coordinator *co, struct request *request,
                            const struct replica_entry *entry) {
     struct op_write *op = &request->write;
     struct object known = {0};
-    if (op->round == 0 || request->args.value == NULL || op->standing_in)
+    if (op->round == 0 || request->args.value == NULL)
         return false;
     if (gather_known(request, replica_held(entry), &known) != RD_OK ||
         (needs_barrier(co, request, &known) &&
@@ -626,8 +628,7 @@ static bool awaits_barrier(struct coordinator *co, struct request *request,
 
 /* Another request calls this, so it must not end the write. Without memory its deadline does. */
 static void pass_barrier(struct coordinator *co, struct request *request) {
-    const struct asker asker = request_asker(request, request->write.round);
-    if (replica_load(co->replica, request->key, &asker) == RD_OK)
+    if (ask_for_own_copy(co, request) == RD_OK)
         request->write.barrier = WRITE_BARRIER_PASSED;
 }
 

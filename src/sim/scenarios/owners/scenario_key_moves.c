@@ -232,6 +232,32 @@ static void tell_getdel_between_two_rounds(struct cluster *model) {
     getdel_between_two_rounds(model, "RPUSH {k}v a b c d e f g h");
 }
 
+/* No home replica answers D's probes, so it coordinates the SET itself, and knows nothing of the
+ * first value. With `skew_ms` that one has the newer stamp. */
+static void getdel_beside_a_fallback(struct cluster *model, int skew_ms, const char *taken,
+                                     const char *left) {
+    struct stage s = begin(model);
+    cluster_skew_ms(s.cluster, s.a, skew_ms);
+    cluster_lose(s.cluster, CLUSTER_ANY, s.d, WIRE_PROBE_ANSWER, UINT32_MAX);
+    cluster_elapse_ms(s.cluster, 3000);
+    stage_ask(&s, s.a, "SET {k}v first", "OK");
+    cluster_keep(s.cluster, CLUSTER_ANY, s.d, WIRE_WRITE_ANSWER, UINT32_MAX);
+    struct op *set = stage_send(&s, s.d, "SET {k}v second");
+    cluster_elapse_ms(s.cluster, 300);
+    stage_ask(&s, s.a, "GETDEL {k}v", taken);
+    cluster_expect_true(s.cluster, !set->answered, "the SET is under way");
+    cluster_release(s.cluster);
+    cluster_expect_reply(s.cluster, set, "OK");
+    cluster_expect_true(s.cluster, stage_stats(&s, s.d).second_rounds > 0, "D has coordinated it");
+    stage_ask(&s, s.a, "GETDEL {k}v", left);
+    stage_end(&s, "0 0", NULL);
+}
+
+static void tell_getdel_beside_a_fallback(struct cluster *model) {
+    getdel_beside_a_fallback(model, 0, "second", "(nil)");
+    getdel_beside_a_fallback(model, 400, "first", "second");
+}
+
 enum { BURSTS = 400, BURST_OPS = 8 };
 
 /* SETs of different numbers, GETDELs and `other` commands (NULL: none), at all home replicas within
@@ -561,6 +587,8 @@ static const struct scenario scenarios[] = {
      tell_sets_without_a_pause},
     {"getdel_between_two_rounds", "the second round of a SET does not bring its value back", 0,
      tell_getdel_between_two_rounds},
+    {"getdel_beside_a_fallback", "nor if a fallback replica coordinates the SET", 0,
+     tell_getdel_beside_a_fallback},
     {"getdel_beside_overlapping_sets", "no value is returned twice", 0, tell_getdel_beside_sets},
     {"getdel_beside_sets_and_a_fault", "nor while a home replica or a link is down", 0,
      tell_getdel_beside_sets_and_a_fault},
