@@ -1,5 +1,5 @@
-/* See hidden_values.h. A question is a hash of the key and the dot. An answer has `existed` if there
- * is such a note, and as its reply the microseconds for which no note is missing. */
+/* See hidden_values.h. A question is a hash of the key and the dot. An answer has `existed` if
+ * there is such a note, and as its reply the microseconds for which no note is missing. */
 #include "replication/owner/execution/hidden_values.h"
 
 #include <string.h>

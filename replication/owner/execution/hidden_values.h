@@ -4,7 +4,7 @@
  * hidden one may still be open, and must then write it again (step 4 of set_barrier.h). The new
  * object does not show which value the command saw, so the owner notes that.
  *
- * It has no notes of earlier terms, and drops old ones. So its answer also says how far back they
+ * It has no notes of other owners, and drops old ones. So its answer also says how far back they
  * reach. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_HIDDEN_VALUES_H
 #define RD_REPLICATION_OWNER_EXECUTION_HIDDEN_VALUES_H
@@ -16,6 +16,12 @@
 /* Notes the hidden values that `entry` removes. Its drafts must be open, and it must be appended
  * next. All times are monotonic. */
 void hidden_values_note(struct hidden_values *hidden, const struct entry *entry, uint64_t now_us);
+
+/* Frees all notes. Commands may have removed values up to `until_us`. */
+static inline void hidden_values_forget(struct hidden_values *hidden, uint64_t until_us) {
+    buf_free(&hidden->notes);
+    hidden->since_us = most(hidden->since_us, until_us);
+}
 
 /* The payload of a TASK_REFRESH that asks about the value with `dot`. The caller owns `*out`.
  * Error: RD_ENOMEM. */

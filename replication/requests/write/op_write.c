@@ -614,6 +614,8 @@ static bool awaits_barrier(struct coordinator *co, struct request *request,
     struct object known = {0};
     if (op->round == 0 || request->args.value == NULL)
         return false;
+    if (op->standing_in && request->args.w == 1)
+        return false; /* any one node takes such a write */
     if (gather_known(request, replica_held(entry), &known) != RD_OK ||
         (needs_barrier(co, request, &known) &&
          co->hooks.begins_barrier(co->hooks.arg, request, &known))) {

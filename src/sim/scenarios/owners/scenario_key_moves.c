@@ -514,6 +514,23 @@ static void tell_hidden_set_outlasts_the_owner(struct cluster *model) {
     stage_end(&s, "first+ 0", NULL);
 }
 
+/* When C is back, the same owner begins a new term. Only then does B hear of the first value. */
+static void tell_hidden_set_outlasts_the_term(struct cluster *model) {
+    struct stage s = begin(model);
+    cluster_keep(s.cluster, CLUSTER_ANY, s.b, WIRE_WRITE_ANSWER, UINT32_MAX);
+    struct op *set = set_behind_a_newer_stamp(&s);
+    cluster_elapse_ms(s.cluster, 3);
+    stage_ask(&s, s.a, "APPEND {k}x +", "6");
+    stage_restart(&s, s.c);
+    for (unsigned i = 0; i < 6; i++) {
+        cluster_elapse_ms(s.cluster, 50);
+        stage_ask(&s, s.a, "INCRBY {k}y 0", "0");
+    }
+    cluster_release(s.cluster);
+    cluster_expect_reply(s.cluster, set, "OK");
+    stage_end(&s, "second 0", NULL);
+}
+
 static void tell_hidden_set_is_overtaken(struct cluster *model) {
     struct stage s = begin(model);
     struct op *set = overtake_a_hidden_set(&s);
@@ -605,6 +622,8 @@ static const struct scenario scenarios[] = {
     {"hidden_set_is_overtaken", "nor if it never meets the value that has hidden it", 0,
      tell_hidden_set_is_overtaken},
     {"counter_hides_a_set", "nor behind an increment", 0, tell_counter_hides_a_set},
+    {"hidden_set_outlasts_the_term", "nor when a follower restarts", 0,
+     tell_hidden_set_outlasts_the_term},
     {"hidden_set_outlasts_the_owner", "the next owner cannot tell, so the SET gets no OK", 0,
      tell_hidden_set_outlasts_the_owner},
     {"set_barrier_without_an_answer", "the SET gets -UNKNOWN, and its repetition needs no owner", 0,
