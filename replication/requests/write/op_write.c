@@ -719,7 +719,8 @@ static void fail_unknown(struct coordinator *co, struct request *request) {
 /* True if no replica that has acknowledged the round kept anything that it did not cover. */
 static bool is_covered(const struct request *request) {
     const struct op_write *op = &request->write;
-    return object_is_empty(&op->seen) && object_is_empty(&op->over) && op->met.version.count == 0;
+    return object_is_empty(&op->seen) && op->met.version.count == 0 &&
+           !object_may_be_computed(&op->over, op->stamp);
 }
 
 /* Looks whether the round is over. */

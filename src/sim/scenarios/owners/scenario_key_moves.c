@@ -516,13 +516,15 @@ static void tell_hidden_set_outlasts_the_owner(struct cluster *model) {
 
 /* When C is back, the same owner begins a new term. Only then does B hear of the first value. */
 static void tell_hidden_set_outlasts_the_term(struct cluster *model) {
-    struct stage s = begin(model);
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.request_timeout_ms = 5000;
+    struct stage s = stage_begin(&conf);
     cluster_keep(s.cluster, CLUSTER_ANY, s.b, WIRE_WRITE_ANSWER, UINT32_MAX);
     struct op *set = set_behind_a_newer_stamp(&s);
     cluster_elapse_ms(s.cluster, 3);
     stage_ask(&s, s.a, "APPEND {k}x +", "6");
     stage_restart(&s, s.c);
-    for (unsigned i = 0; i < 6; i++) {
+    for (unsigned i = 0; i < 50; i++) {
         cluster_elapse_ms(s.cluster, 50);
         stage_ask(&s, s.a, "INCRBY {k}y 0", "0");
     }
