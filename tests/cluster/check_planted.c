@@ -130,7 +130,7 @@ static const struct finder finders[] = {
     BY_SEEDS(HUSK_BECOMES_A_REMOVAL, EXPIRING, 13, "was prolonged, and is gone"),
     BY_SCENARIO(READ_PURGES_ALONE, "read_purges_what_is_prolonged", "l=0 x=1\""),
     BY_SCENARIO(PART_PASSES_FOR_A_DOCUMENT, "write_to_a_part_of_a_document", "gets an error"),
-    BY_SEEDS(PART_PASSES_FOR_A_DOCUMENT, REGIONS, 97, "ignored:"),
+    BY_SEEDS(PART_PASSES_FOR_A_DOCUMENT, REGIONS, 153, "ignored:"),
     BY_SCENARIO(DELETED_TREE_LEAVES_NODES, "row_number_used_again", "leaked:"),
     BY_SCENARIO(FAR_WRITE_ON_ONE_COPY, "far_write_on_one_copy", "expected '0', got '1'"),
     BY_SCENARIO(BLOCKED_CLIENT_SLEEPS, "blocked_client_sleeps", "the client's node is told"),
