@@ -518,28 +518,38 @@ START_TEST(an_element_runs_through_a_chain_of_moves) {
 }
 END_TEST
 
-/* One of these nodes is the owner. */
-START_TEST(a_chain_of_one_nodes_clients_ends_before_the_next_command) {
+/* Sends an element through a chain of moves. True if the command after the push finds it there. */
+static bool chain_ends_at_once(int node) {
     enum { MOVERS = 20 };
     struct raw movers[MOVERS];
     struct client other;
     char line[64];
-    client_open(&other, cluster->nodes[_i].port);
+    client_open(&other, cluster->nodes[node].port);
     expect(&other, "+OK", "SELECT 1");
     for (int i = 0; i < MOVERS; i++) {
-        raw_open(&movers[i], cluster->nodes[_i].port);
+        raw_open(&movers[i], cluster->nodes[node].port);
         snprintf(line, sizeof line, "SELECT 1\r\nBLMOVE c%d c%d LEFT RIGHT 0\r\n", i, i + 1);
         ck_assert(raw_send(&movers[i], line, strlen(line)));
     }
-    await_blocked(_i, MOVERS);
+    await_blocked(node, MOVERS);
     expect(&other, ":1", "RPUSH c0 x");
-    expect(&other, ":1", "LLEN c%d", MOVERS);
+    const bool has_arrived = strcmp(ask(&other, "LLEN c%d", MOVERS), ":1") == 0;
     for (int i = 0; i < MOVERS; i++) {
         raw_expect(&movers[i], "+OK");
         raw_expect(&movers[i], "\"x\"");
         raw_close(&movers[i]);
     }
+    expect(&other, "\"x\"", "LPOP c%d", MOVERS);
     client_close(&other);
+    return has_arrived;
+}
+
+/* One of these nodes is the owner. A cluster that has just been founded may change it once, and
+ * the new one does not know who waits. */
+START_TEST(a_chain_of_one_nodes_clients_ends_before_the_next_command) {
+    if (!chain_ends_at_once(_i)) {
+        ck_assert(chain_ends_at_once(_i));
+    }
 }
 END_TEST
 
