@@ -1,6 +1,6 @@
 /* Keeps a plain SET from bringing back a value that a command has taken.
  *
- * A SET that meets a newer value writes its value again, under a new dot (op_write.h). For
+ * A SET that meets a newer value writes its value again, under a new dot (second_round.h). For
  * example, SET a and SET b overlap. The owner has only a, which a GETDEL returns and removes. If
  * SET a then meets b and writes again, a second GETDEL returns a too. So before that second round:
  *

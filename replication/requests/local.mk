@@ -29,6 +29,7 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/write/op_forward.c replication/requests/write/op_forward.h \
 	replication/requests/write/op_write.c replication/requests/write/op_write.h \
 	replication/requests/write/op_write_targets.c replication/requests/write/op_write_targets.h \
+	replication/requests/write/second_round.c replication/requests/write/second_round.h \
 	replication/requests/write/over_limit.h \
 	replication/requests/common/together.c replication/requests/common/together.h \
 	replication/requests/write/write_begin.c replication/requests/write/write_begin.h \

@@ -21,10 +21,8 @@ bool term_at(const struct object *object, const struct lifetimes *lifetimes, uin
 /* True if the newest string that is no part has expired: older ones do not take its place. */
 static bool string_is_over(const struct object *object, const struct lifetimes *lifetimes,
                            uint64_t wall_ms) {
-    for (uint32_t i = 0; i < object->count; i++)
-        if (object->siblings[i].kind == KIND_STRING && !object->siblings[i].part)
-            return lifetime_is_over(lifetimes, &object->siblings[i], wall_ms);
-    return false;
+    const struct sibling *value = object_newest_value(object);
+    return value != NULL && lifetime_is_over(lifetimes, value, wall_ms);
 }
 
 enum rd_err terms_of(const struct object *object, uint64_t wall_ms, struct counter_term **out,

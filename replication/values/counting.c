@@ -467,7 +467,7 @@ static enum rd_err list_late_strings(const struct object *object, uint64_t deadl
     enum rd_err err = RD_OK;
     for (uint32_t i = 0; err == RD_OK && i < object->count; i++) {
         const struct sibling *at = &object->siblings[i];
-        if (at->kind == KIND_STRING && !at->part && at->lag_ms != 0 &&
+        if (sibling_is_value(at) && at->lag_ms != 0 &&
             expiry_passed(deadline_ms, sibling_written_ms(at)))
             err = version_advance(out, &at->dot);
     }

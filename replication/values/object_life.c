@@ -11,7 +11,7 @@ uint32_t object_keep_newest(struct object *object) {
     object->count = 0;
     for (uint32_t i = 0; i < before; i++) {
         const struct sibling sibling = object->siblings[i];
-        const bool is_value = sibling.kind == KIND_STRING && !sibling.part;
+        const bool is_value = sibling_is_value(&sibling);
         if (is_value && has_value)
             blob_unref(sibling.value);
         else
@@ -86,7 +86,7 @@ static const struct sibling *winner_of_mixed(const struct object *object, uint64
     bool met_string = false;
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
-        bool is_string = sibling->kind == KIND_STRING && !sibling->part;
+        bool is_string = sibling_is_value(sibling);
         bool beaten = is_string && met_string;
         met_string |= is_string;
         if (sibling->kind != KIND_TTL && !beaten && !lifetime_is_over(&lifetimes, sibling, wall_ms))

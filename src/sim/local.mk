@@ -151,6 +151,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/owners/scenario_parking.c \
 	src/sim/scenarios/owners/scenario_scripts.c \
 	src/sim/scenarios/owners/scenario_key_moves.c \
+	src/sim/scenarios/owners/scenario_set_barrier.c \
 	src/sim/scenarios/owners/scenario_multi.c \
 	src/sim/scenarios/owners/scenario_pauses.c \
 	src/sim/scenarios/owners/scenario_sharing.c \

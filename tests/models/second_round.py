@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Which dot the second round of a plain SET may use (replication/requests/write/op_write.h).
+"""Which dot the second round of a plain SET may use (replication/requests/write/second_round.h).
 
 Three replicas, W=2, no faults. GETDEL and GETSET run one at a time: each reads a
 majority, and later writes one. No value may be returned twice, and only GETDEL may empty the key.

@@ -8,6 +8,7 @@
 #include "replication/owner/execution/draft.h"
 #include "replication/values/counter.h"
 #include "replication/values/hll.h"
+#include "replication/version/bytes.h"
 
 #define MOST_NOTES 4096 /* each takes a conflict of writes, and is needed for a few round trips */
 
@@ -19,8 +20,7 @@ struct hidden_note {
 static struct hidden_note make_note(struct resp_slice key, const struct dot *dot, uint64_t now_us) {
     const uint64_t hash = hash_xxh64(key.data, key.len, dot_name(dot));
     struct hidden_note note = {.made_us = now_us};
-    for (unsigned i = 0; i < sizeof note.hash; i++)
-        note.hash[i] = (uint8_t)(hash >> 8 * i);
+    bytes_put_le64(note.hash, hash);
     return note;
 }
 
@@ -49,16 +49,13 @@ static bool was_seen(const struct key_draft *draft, const struct sibling *newest
 static void note_change(struct hidden_values *hidden, const struct key_change *change,
                         uint64_t now_us) {
     const struct key_draft *draft = change->key->draft;
-    const struct sibling *newest = NULL;
+    const struct sibling *newest = object_newest_value(&draft->basis);
     if (draft->has_put || draft->has_del)
         return; /* these would have done the same if they had seen the value */
     for (uint32_t i = 0; i < draft->basis.count; i++) {
         const struct sibling *at = &draft->basis.siblings[i];
-        if (!sibling_is_value(at))
-            continue;
-        newest = newest != NULL ? newest : at;
-        if (!actors_is_logged(&at->dot.actor) && !object_has_dot(&change->object, &at->dot) &&
-            !was_seen(draft, newest, at))
+        if (sibling_is_value(at) && !actors_is_logged(&at->dot.actor) &&
+            !object_has_dot(&change->object, &at->dot) && !was_seen(draft, newest, at))
             add_note(hidden, make_note(draft->state.key, &at->dot, now_us));
     }
 }

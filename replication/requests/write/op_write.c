@@ -8,8 +8,8 @@
 #include "replication/requests/write/disk_space.h"
 #include "replication/requests/write/op_write_targets.h"
 #include "replication/requests/write/over_limit.h"
+#include "replication/requests/write/second_round.h"
 #include "replication/requests/write/write_context.h"
-#include "replication/values/counter.h"
 #include "replication/values/counting.h"
 #include "replication/values/object_elements.h"
 #include "replication/values/ring/key_order.h"
@@ -205,82 +205,6 @@ static void remember(struct coordinator *co, const struct request *request,
         core_renew_names(core, held, &request->write.seen);
 }
 
-/* True if `object` knows the value that was written to be replaced: by a writer who had it. */
-static bool is_overtaken(const struct coordinator *co, const struct request *request,
-                         const struct object *object) {
-    const struct dot *dot = &request->write.dot;
-    if (request->args.value == NULL || co->core->conf.conflict_resolution != CONFLICT_SIBLINGS)
-        return false;
-    return version_covers(&object->version, dot) && !object_has_dot(object, dot);
-}
-
-/* NULL: there is none. */
-static const struct sibling *newest_value(const struct object *object) {
-    for (uint32_t i = 0; i < object->count; i++)
-        if (sibling_is_value(&object->siblings[i]))
-            return &object->siblings[i];
-    return NULL;
-}
-
-/* For clear_beside. */
-static enum rd_err clear_elements_beside(struct coordinator *co, const struct request *request,
-                                         const struct replica_entry *entry, struct object *next) {
-    const struct change change = {.context = &request->write.met,
-                                  .hint = request->write.standing_in ? entry : NULL,
-                                  .again = true};
-    struct dot dot;
-    return new_object_make(co->core, &change, next, &dot);
-}
-
-/* The second round of a plain write whose value has been replaced meanwhile: it must not come back. What its first
- * round met beside it still goes; what came behind it, and so may be what replaced it, stays.
- *
- * Of what is newer than the write, the values and the newest sibling stay too. Each may be all that
- * is left of the writes that have replaced this one. */
-static enum rd_err clear_beside(struct coordinator *co, struct request *request,
-                                const struct replica_entry *entry, struct object *next) {
-    struct core *core = co->core;
-    for (uint32_t i = 0; i < next->count && next->siblings[i].stamp >= request->write.stamp; i++)
-        if (i == 0 || sibling_is_value(&next->siblings[i]))
-            version_retreat(&request->write.met.version, &next->siblings[i].dot);
-    if (next->collection != NULL)
-        return clear_elements_beside(co, request, entry, next);
-    hlc_seen(&core->hlc, object_newest_stamp(next));
-    return object_remove(next, &request->write.met, hlc_next(&core->hlc, core->now.wall_us), NULL);
-}
-
-/* Stamps only count up behind a clock that is ahead. So many commands on an older value may be
- * under way without hiding a SET. After a barrier none is. */
-#define SAFE_STAMP_LEAD 16
-
-/* True if no command that is under way can hide `value`, the newest one of `known`. Floors with its
- * own stamp were written with it. */
-static bool has_safe_lead(const struct op_write *op, const struct object *known,
-                          const struct sibling *value) {
-    uint64_t other = known->collection != NULL ? collection_newest_stamp(known->collection) : 0;
-    if (op->barrier == WRITE_BARRIER_PASSED)
-        return value->stamp >= other && !counter_hides(known, value);
-    for (uint32_t i = 0; i < known->count; i++) {
-        const struct sibling *at = &known->siblings[i];
-        if (at != value && !(sibling_is_floors(at) && at->stamp == value->stamp))
-            other = most(other, at->stamp);
-    }
-    return other == 0 || (value->stamp > other && value->stamp - other >= SAFE_STAMP_LEAD);
-}
-
-/* True if a later round need only drop all else that `known` has. Under a new dot the value
- * would come back after a client, such as one that sends GETDEL, has taken it under the first. A
- * dot may have been used before if its incarnation has ended, or if others know a later one. */
-static bool is_newest_value(const struct coordinator *co, const struct request *request,
-                            const struct object *known) {
-    const struct sibling *value = newest_value(known);
-    const struct dot *dot = &request->write.dot;
-    return request->args.value != NULL && dot->actor.incarnation == co->core->actors.incarnation &&
-           version_get(&known->version, &dot->actor) == dot->counter &&
-           co->core->conf.conflict_resolution == CONFLICT_SIBLINGS && value != NULL &&
-           dot_compare(&value->dot, dot) == 0 && has_safe_lead(&request->write, known, value);
-}
-
 /* All that is known of the key: this node's copy, and what others have said. */
 static enum rd_err gather_known(const struct request *request, const struct object *held,
                                 struct object *known) {
@@ -331,7 +255,7 @@ static enum rd_err keep_own_value(struct coordinator *co, struct request *reques
         return RD_OK;
     }
     const struct dot dot = request->write.dot;
-    const uint64_t stamp = newest_value(next)->stamp;
+    const uint64_t stamp = object_newest_value(next)->stamp;
     const enum rd_err err = make_next(co, request, entry, 0, next);
     if (err != RD_OK)
         return err;
@@ -499,10 +423,9 @@ static enum rd_err plan(struct coordinator *co, struct request *request,
 #endif
     remember(co, request, entry);
     enum rd_err err = gather_known(request, held, next);
-    if (err == RD_OK && op->round > 1 && is_overtaken(co, request, next) &&
-        op->removal != WRITE_REMOVED_UNSEEN)
-        err = clear_beside(co, request, entry, next);
-    else if (err == RD_OK && op->round > 1 && is_newest_value(co, request, next))
+    if (err == RD_OK && op->round > 1 && second_round_only_clears(co, request, next))
+        err = second_round_clear(co, request, entry, next);
+    else if (err == RD_OK && op->round > 1 && second_round_keeps_dot(co, request, next))
         err = keep_own_value(co, request, entry, next);
     else if (err == RD_OK)
         err = make_next(co, request, entry, 0, next);
@@ -587,26 +510,6 @@ void op_write_start(struct coordinator *co, struct request *request) {
         load(co, request, WRITE_LOADING); /* op_write_loaded goes on */
 }
 
-/* False if all replicas that have answered had nothing newer than the value. Then no write that was
- * acknowledged before it can hide it. */
-static bool may_have_been_hidden(const struct op_write *op) {
-    return !object_is_empty(&op->over) || object_newest_stamp(&op->seen) > op->stamp ||
-           (op->seen.count > 0 && dot_compare(&op->seen.siblings[0].dot, &op->dot) != 0);
-}
-
-/* True if the next round depends on whether a command has taken the value of a plain SET: it is
- * about to take a new dot, or it is gone. */
-static bool needs_barrier(const struct coordinator *co, const struct request *request,
-                          const struct object *known) {
-    const struct op_write *op = &request->write;
-    const struct sibling *newest = newest_value(known);
-    if (!object_has_dot(known, &op->dot))
-        return op->removal == WRITE_REMOVAL_UNKNOWN && may_have_been_hidden(op) &&
-               object_may_be_computed(known, op->stamp);
-    return newest != NULL && !is_newest_value(co, request, known) &&
-           (op->barrier == WRITE_BARRIER_NONE || dot_compare(&op->newest, &newest->dot) != 0);
-}
-
 /* Begins the barrier if one is needed. True: the write waits, without memory until its deadline. */
 static bool awaits_barrier(struct coordinator *co, struct request *request,
                            const struct replica_entry *entry) {
@@ -617,9 +520,9 @@ static bool awaits_barrier(struct coordinator *co, struct request *request,
     if (op->standing_in && request->args.w == 1)
         return false; /* any one node takes such a write */
     if (gather_known(request, replica_held(entry), &known) != RD_OK ||
-        (needs_barrier(co, request, &known) &&
+        (second_round_needs_barrier(co, request, &known) &&
          co->hooks.begins_barrier(co->hooks.arg, request, &known))) {
-        const struct sibling *newest = newest_value(&known);
+        const struct sibling *newest = object_newest_value(&known);
         op->barrier = WRITE_BARRIER_AWAITED;
         op->heard |= write_targets_good_homes(request);
         op->newest = newest != NULL ? newest->dot : (struct dot){0};
@@ -716,13 +619,6 @@ static void fail_unknown(struct coordinator *co, struct request *request) {
                      quorum_counted(&op->quorum), op->to.home_count, request->args.w);
 }
 
-/* True if no replica that has acknowledged the round kept anything that it did not cover. */
-static bool is_covered(const struct request *request) {
-    const struct op_write *op = &request->write;
-    return object_is_empty(&op->seen) && op->met.version.count == 0 &&
-           !object_may_be_computed(&op->over, op->stamp);
-}
-
 /* Looks whether the round is over. */
 static void go_on(struct coordinator *co, struct request *request) {
     struct op_write *op = &request->write;
@@ -736,7 +632,8 @@ static void go_on(struct coordinator *co, struct request *request) {
     if (verdict == QUORUM_LOST) {
         fail_unknown(co, request);
     } else if (op->stored) {
-        if (!is_blind(request) || is_covered(request) || RD_PLANTED(co->core, NO_SECOND_ROUND)) {
+        if (!is_blind(request) || !second_round_is_needed(op) ||
+            RD_PLANTED(co->core, NO_SECOND_ROUND)) {
             reply(co, request);
             return;
         }
@@ -774,41 +671,6 @@ void op_write_send_made(struct coordinator *co, struct request *request, uint32_
     go_on(co, request);
 }
 
-/* True if W is 1, and this node counts as a home replica. */
-static bool is_own_quorum(const struct request *request) {
-    const struct write_targets *to = &request->write.to;
-    for (uint8_t i = 0; request->args.w == 1 && i < to->home_count; i++)
-        if (to->all[i].member == MEMBER_SELF)
-            return !to->all[i].filling;
-    return false;
-}
-
-/* True if what `target` keeps beside the write may have been acknowledged before the write began: W homes that were heard
- * know of all that was. Where the first round rests on a fallback, homes that are heard later may be the first to know. */
-static bool may_be_older(const struct request *request, const struct write_target *target) {
-    const struct op_write *op = &request->write;
-    ptrdiff_t at = target - op->to.all;
-    if (is_own_quorum(request))
-        return false; /* or it might have to wait for a barrier */
-    if (op->round == 1 && op->barrier == WRITE_BARRIER_NONE)
-        return true;
-    return at < op->to.home_count && (op->heard >> at & 1) == 0 &&
-           (uint32_t)__builtin_popcount(op->heard) < request->args.w;
-}
-
-/* Takes in what a replica kept beside the round: the object as it is now, and what it knew of when it merged the write. */
-static enum rd_err note_uncovered(const struct coordinator *co, struct request *request,
-                                  const struct write_answer *answer) {
-    struct op_write *op = &request->write;
-    bool over = is_overtaken(co, request, answer->object);
-    enum rd_err err = object_merge(over ? &op->over : &op->seen, answer->object, NULL);
-    if (err == RD_OK && answer->met != NULL)
-        err = version_join(&op->met.version, answer->met);
-    else if (err == RD_OK && !over)
-        err = version_join(&op->met.version, &answer->object->version);
-    return err;
-}
-
 void op_write_answer(struct coordinator *co, struct request *request,
                      const struct write_answer *answer) {
     struct op_write *op = &request->write;
@@ -833,9 +695,9 @@ void op_write_answer(struct coordinator *co, struct request *request,
         return;
     }
     op->stored = op->stored || (answer->member == MEMBER_SELF && err == RD_OK);
-    if (err == RD_OK && is_blind(request) && may_be_older(request, target) && !request->replied &&
-        answer->uncovered > 0 && answer->object != NULL)
-        err = note_uncovered(co, request, answer);
+    if (err == RD_OK && is_blind(request) && !request->replied && answer->uncovered > 0 &&
+        answer->object != NULL)
+        err = second_round_note(co, request, target, answer);
     write_targets_answered(co, request, target, err);
     go_on(co, request);
 }

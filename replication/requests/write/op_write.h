@@ -14,11 +14,7 @@
  * The coordinator's copy is changed first in memory (keys in flight) and goes to its own disk and
  * to all other homes at the same time; the reply waits for its own disk and W distinct nodes in
  * all. A plain SET takes the local copy for its context; what replicas hold beyond it is
- * covered by the second round, so it replaces everything acknowledged before it. The value takes a new
- * dot for that only if it is not the newest of them, and only after a barrier
- * (owner/set_barrier.h). As long as fewer than
- * W homes have been heard, a fallback stood in for one: what another home is found to hold in the next
- * round may be older than the write, and is covered by one more.
+ * covered by the second round (second_round.h), so it replaces everything acknowledged before it.
  *
  * For a home that is not healthy a fallback stands in, keeps the object as a hint for it, and
  * counts only where fewer than W homes are healthy (op_write_targets.h). A fallback that

@@ -18,7 +18,7 @@ static bool has_strings(const struct object *object) {
 static bool keeps_value(const struct object *old, const struct object *now) {
     for (uint32_t i = 0; i < now->count; i++) {
         const struct sibling *at = &now->siblings[i];
-        if (at->kind == KIND_STRING && !at->part && version_covers(&old->version, &at->dot))
+        if (sibling_is_value(at) && version_covers(&old->version, &at->dot))
             return true;
     }
     return false;
