@@ -95,7 +95,7 @@ enum write_removal hidden_values_read_answer(const struct client_reply *reply, u
     if (reply->existed)
         return WRITE_REMOVED_UNSEEN;
     if (unpacker.bytes.len == 0)
-        return WRITE_REMOVED_SEEN; /* there is no owner, so commands are in no order */
+        return WRITE_REMOVED_SEEN; /* there are no logs, so commands are in no order */
     const uint64_t reach_us = unpack_number(&unpacker, UINT64_MAX);
     return !unpacker.has_failed && reach_us > age_us ? WRITE_REMOVED_SEEN : WRITE_REMOVAL_UNKNOWN;
 }

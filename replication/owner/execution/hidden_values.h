@@ -5,7 +5,7 @@
  * object does not show which value the command saw, so the owner notes that.
  *
  * It has no notes of other owners, and drops old ones. So its answer also says how far back they
- * reach. */
+ * reach: to the last entry of another owner, or to its takeover if it may have missed one. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_HIDDEN_VALUES_H
 #define RD_REPLICATION_OWNER_EXECUTION_HIDDEN_VALUES_H
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/owner/execution/hidden_values.h"
 #include "replication/owner/log/follower.h"
 #include "replication/owner/log/term.h"
 #include "replication/owner/log/vote.h"
@@ -134,6 +135,15 @@ static enum rd_err prepare_first_entry(struct owners *owners, struct partition *
                          &unfit);
 }
 
+/* Until when commands may have run that a new owner has no entries of. If it knows of no epoch at
+ * all, a replica that had one has restarted or been replaced since. */
+static uint64_t missed_until_us(const struct owners *owners, const struct partition *partition,
+                                const struct log_summary *best) {
+    const bool is_first = best->head.id == 0 && partition->following.promised == 0 &&
+                          owners->sharing.least_epoch == 0;
+    return is_first ? owners->peers_changed_us : owners_now_us(owners);
+}
+
 /* Replaces this node's log by the first entry of its epoch. `is_own`: the `best` log is this
  * node's. `goes_on`: that log is continued, with its id and sessions. */
 static enum rd_err adopt(struct owners *owners, struct partition *partition,
@@ -143,6 +153,8 @@ static enum rd_err adopt(struct owners *owners, struct partition *partition,
     const bool keeps_dots = is_own && goes_on && log->own_dots > log->applied;
     const bool keeps_id = goes_on && best->head.epoch != partition->drained_epoch;
     struct entry *entry = candidacy->first;
+    if (!is_own || !goes_on)
+        hidden_values_forget(&partition->hidden, missed_until_us(owners, partition, best));
     candidacy->first = NULL;
     entry->index = best->last + 1;
     entry->resets = (struct log_head){keeps_id ? best->head.id : prng_u64(&owners->core->prng) | 1,

@@ -325,6 +325,62 @@ static void tell_hidden_set_outlasts_the_owner(struct cluster *model) {
     stage_end(&s, "first+ 0", NULL);
 }
 
+static void tell_hidden_set_at_a_lagging_successor(struct cluster *model) {
+    struct stage s = begin(model);
+    cluster_lose(s.cluster, s.a, s.b, WIRE_OWNERS, UINT32_MAX);
+    struct op *set = overtake_a_hidden_set(&s);
+    cluster_crash(s.cluster, s.a);
+    cluster_release(s.cluster);
+    cluster_expect_outcome(s.cluster, set, RD_EUNKNOWN);
+    stage_end(&s, "first+ 0", NULL);
+}
+
+/* While the SET waits for B's disk, `lose_log` leaves A and C without the command's log. */
+static void hidden_set_outlasts(struct cluster *model, void (*lose_log)(struct stage *)) {
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.request_timeout_ms = 20000;
+    struct stage s = stage_begin(&conf);
+    struct disk *disk = world_disk(cluster_world(s.cluster), s.b - 1);
+    disk->slow_commit_us = 15000000;
+    struct op *set = set_behind_a_newer_stamp(&s);
+    cluster_elapse_ms(s.cluster, 5);
+    disk->slow_commit_us = 0;
+    stage_ask(&s, s.a, "APPEND {k}x +", "6");
+    lose_log(&s);
+    stage_ask(&s, s.a, "INCRBY {k}y 0", "0");
+    cluster_release(s.cluster);
+    (void)cluster_command(s.cluster, s.b, "INCRBY {k}y 0"); /* B learns of the new log */
+    cluster_expect_true(s.cluster, !set->answered, "the SET is still open");
+    cluster_expect_outcome(s.cluster, set, RD_EUNKNOWN);
+    stage_end(&s, "first+ 0", NULL);
+}
+
+static void restart_both(struct stage *s) {
+    cluster_lose(s->cluster, s->b, CLUSTER_ANY, WIRE_OWNERS, UINT32_MAX);
+    stage_restart(s, s->c);
+    stage_restart(s, s->a);
+    cluster_elapse_ms(s->cluster, 1000);
+}
+
+/* So many databases leave no slot to the shared logs. */
+static void change_map(struct stage *s) {
+    const uint64_t before = stage_stats(s, s->a).map_changes;
+    world_node_conf(cluster_world(s->cluster), s->d - 1)->databases = DATABASE_MOST;
+    stage_restart(s, s->d);
+    cluster_await_up(s->cluster, s->d);
+    (void)cluster_command(s->cluster, s->d, "INCRBY {k}y 0");
+    cluster_elapse_ms(s->cluster, 100);
+    cluster_expect_true(s->cluster, stage_stats(s, s->a).map_changes > before, "the map is new");
+}
+
+static void tell_hidden_set_outlasts_the_log(struct cluster *model) {
+    hidden_set_outlasts(model, restart_both);
+}
+
+static void tell_hidden_set_outlasts_the_map(struct cluster *model) {
+    hidden_set_outlasts(model, change_map);
+}
+
 /* When C is back, the same owner begins a new term. Only then does B hear of the first value. */
 static void tell_hidden_set_outlasts_the_term(struct cluster *model) {
     struct world_conf conf = stage_conf(model, false);
@@ -430,6 +486,12 @@ static const struct scenario scenarios[] = {
      tell_hidden_set_outlasts_the_term},
     {"hidden_set_outlasts_the_owner", "the next owner cannot tell, so the SET gets no OK", 0,
      tell_hidden_set_outlasts_the_owner},
+    {"hidden_set_at_a_lagging_successor", "nor if that owner has missed the command", 0,
+     tell_hidden_set_at_a_lagging_successor},
+    {"hidden_set_outlasts_the_log", "nor if all that had the command have restarted", 0,
+     tell_hidden_set_outlasts_the_log},
+    {"hidden_set_outlasts_the_map", "nor if the key has got another log", 0,
+     tell_hidden_set_outlasts_the_map},
     {"set_barrier_without_an_answer", "the SET gets -UNKNOWN, and its repetition needs no owner", 0,
      tell_barrier_without_answer},
     {"set_barrier_needs_only_a_majority", "a silent follower does not hold it up", 0,
