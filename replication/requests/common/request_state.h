@@ -183,6 +183,7 @@ struct op_write {
     bool is_made;        /* a command has made its object: see struct made_write */
     uint64_t together;   /* likewise */
     bool sent;           /* something left this node: the outcome may be unknown */
+    bool has_forgotten;  /* this round found own dots of the key that the own copy lacks */
     bool existed;
     enum write_removal removal; /* of the value with `dot` */
     enum write_barrier barrier;

@@ -190,7 +190,7 @@ void op_write_caught_up(struct coordinator *co, struct request *request, uint16_
 
 /* Own dots that come back from outside and are not held mean that this node has forgotten
  * something. */
-static void remember(struct coordinator *co, const struct request *request,
+static void remember(struct coordinator *co, struct request *request,
                      const struct replica_entry *entry) {
     struct core *core = co->core;
     const struct object *held = replica_held(entry);
@@ -199,9 +199,11 @@ static void remember(struct coordinator *co, const struct request *request,
                 version_get(&held->version, &context->dot.actor) < context->dot.counter;
     if (request->write.standing_in)
         return; /* it forgets what it has delivered: fallback_dot knows */
-    if (lone || replica_has_forgotten(core, entry, &context->version) ||
+    request->write.has_forgotten =
+        lone || replica_has_forgotten(core, entry, &context->version) ||
         replica_has_forgotten(core, entry, &request->write.seen.version) ||
-        replica_has_forgotten(core, entry, &request->write.over.version))
+        replica_has_forgotten(core, entry, &request->write.over.version);
+    if (request->write.has_forgotten)
         core_renew_names(core, held, &request->write.seen);
 }
 

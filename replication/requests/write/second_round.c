@@ -101,15 +101,17 @@ static bool has_safe_lead(const struct op_write *op, const struct object *known,
     return other == 0 || (value->stamp > other && value->stamp - other >= SAFE_STAMP_LEAD);
 }
 
-/* A dot may have been used before if its incarnation has ended, or if others know a later one. */
+/* A node that has lost a row may have used the dot before. Others then know more of its dots, or
+ * this one with another stamp. A new incarnation proves nothing: any key may have caused it. */
 bool second_round_keeps_dot(const struct coordinator *co, const struct request *request,
                             const struct object *known) {
     const struct sibling *value = object_newest_value(known);
     const struct dot *dot = &request->write.dot;
-    return request->args.value != NULL && dot->actor.incarnation == co->core->actors.incarnation &&
+    return request->args.value != NULL && !request->write.has_forgotten &&
            version_get(&known->version, &dot->actor) == dot->counter &&
            co->core->conf.conflict_resolution == CONFLICT_SIBLINGS && value != NULL &&
-           dot_compare(&value->dot, dot) == 0 && has_safe_lead(&request->write, known, value);
+           dot_compare(&value->dot, dot) == 0 && value->stamp == request->write.stamp &&
+           has_safe_lead(&request->write, known, value);
 }
 
 /* False if all replicas that have answered had nothing newer than the value. Then no write that was

@@ -43,6 +43,27 @@ static void tell_getdel_between_two_rounds(struct cluster *model) {
     getdel_between_two_rounds(model, "RPUSH {k}v a b c d e f g h");
 }
 
+/* Between the two rounds B finds another key damaged, and so begins a new incarnation. */
+static void tell_getdel_beside_a_new_incarnation(struct cluster *model) {
+    for (unsigned after_us = 0; after_us < 10000; after_us += 500) {
+        struct stage s = begin(model);
+        cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE, 1);
+        stage_ask(&s, s.a, "SET {k}v first", "OK");
+        cluster_keep(s.cluster, CLUSTER_ANY, s.b, WIRE_WRITE_ANSWER, 2);
+        struct op *set = stage_send(&s, s.b, "SET {k}v second");
+        cluster_elapse_ms(s.cluster, 5);
+        cluster_damage(s.cluster, s.b, "{k}y");
+        stage_ask(&s, s.b, "GET {k}y", "0");
+        cluster_expect_true(s.cluster, stage_stats(&s, s.b).fresh_incarnations > 0, "it is new");
+        cluster_release(s.cluster);
+        world_elapse(cluster_world(s.cluster), after_us);
+        stage_ask(&s, s.a, "GETDEL {k}v", "second");
+        cluster_expect_reply(s.cluster, set, "OK");
+        stage_ask(&s, s.a, "GETDEL {k}v", "(nil)");
+        stage_end(&s, "0 0", NULL);
+    }
+}
+
 /* No home replica answers D's probes, so it coordinates the SET itself, and knows nothing of the
  * first value. With `skew_ms` that one has the newer stamp. */
 static void getdel_beside_a_fallback(struct cluster *model, int skew_ms, const char *taken,
@@ -466,6 +487,8 @@ static const struct scenario scenarios[] = {
      tell_getdel_between_two_rounds},
     {"getdel_beside_a_fallback", "nor if a fallback replica coordinates the SET", 0,
      tell_getdel_beside_a_fallback},
+    {"getdel_beside_a_new_incarnation", "nor if its node begins a new incarnation", 0,
+     tell_getdel_beside_a_new_incarnation},
     {"getdel_beside_overlapping_sets", "no value is returned twice", 0, tell_getdel_beside_sets},
     {"getdel_beside_sets_and_a_fault", "nor while a home replica or a link is down", 0,
      tell_getdel_beside_sets_and_a_fault},
