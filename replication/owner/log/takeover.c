@@ -135,15 +135,6 @@ static enum rd_err prepare_first_entry(struct owners *owners, struct partition *
                          &unfit);
 }
 
-/* Until when commands may have run that a new owner has no entries of. If it knows of no epoch at
- * all, a replica that had one has restarted or been replaced since. */
-static uint64_t missed_until_us(const struct owners *owners, const struct partition *partition,
-                                const struct log_summary *best) {
-    const bool is_first = best->head.id == 0 && partition->following.promised == 0 &&
-                          owners->sharing.least_epoch == 0;
-    return is_first ? owners->peers_changed_us : owners_now_us(owners);
-}
-
 /* Replaces this node's log by the first entry of its epoch. `is_own`: the `best` log is this
  * node's. `goes_on`: that log is continued, with its id and sessions. */
 static enum rd_err adopt(struct owners *owners, struct partition *partition,
@@ -153,8 +144,10 @@ static enum rd_err adopt(struct owners *owners, struct partition *partition,
     const bool keeps_dots = is_own && goes_on && log->own_dots > log->applied;
     const bool keeps_id = goes_on && best->head.epoch != partition->drained_epoch;
     struct entry *entry = candidacy->first;
-    if (!is_own || !goes_on)
-        hidden_values_forget(&partition->hidden, missed_until_us(owners, partition, best));
+    if (best->head.id == 0) /* no command has run, or all that had it have dropped their logs */
+        hidden_values_forget(&partition->hidden, owners->logs_lost_us);
+    else if (!is_own || !goes_on)
+        hidden_values_forget(&partition->hidden, owners_now_us(owners));
     candidacy->first = NULL;
     entry->index = best->last + 1;
     entry->resets = (struct log_head){keeps_id ? best->head.id : prng_u64(&owners->core->prng) | 1,

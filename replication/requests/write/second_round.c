@@ -79,6 +79,10 @@ enum rd_err second_round_clear(struct coordinator *co, struct request *request,
     if (next->collection != NULL)
         return clear_elements_beside(co, request, entry, next);
     hlc_seen(&core->hlc, object_newest_stamp(next));
+    /* This is no deletion if a value stays. With its stamp, other SETs would suspect a command. */
+    if (object_is_plain(next) && next->count > 0 &&
+        !context_covers(&request->write.met, &next->siblings[0].dot))
+        return object_remove(next, &request->write.met, 0, NULL);
     return object_remove(next, &request->write.met, hlc_next(&core->hlc, core->now.wall_us), NULL);
 }
 

@@ -394,6 +394,26 @@ static void change_map(struct stage *s) {
     cluster_expect_true(s->cluster, stage_stats(s, s->a).map_changes > before, "the map is new");
 }
 
+/* No command has touched these keys, and after a change of the map their logs have no owner. */
+static void tell_sets_before_any_owner(struct cluster *model) {
+    enum { SETS = 30 };
+    struct stage s = begin(model);
+    struct op *sets[SETS];
+    struct prng prng;
+    prng_seed(&prng, 1);
+    change_map(&s);
+    cluster_elapse_ms(s.cluster, 1000);
+    for (unsigned key = 0; key < 30; key++) {
+        for (size_t i = 0; i < SETS; i++) {
+            sets[i] = stage_send(&s, 1 + (unsigned)prng_below(&prng, 5), "SET s%u %zu", key, i);
+            world_elapse(cluster_world(s.cluster), prng_below(&prng, 600));
+        }
+        for (size_t i = 0; i < SETS; i++)
+            cluster_expect_reply(s.cluster, sets[i], "OK");
+    }
+    stage_end(&s, "0 0", NULL);
+}
+
 static void tell_hidden_set_outlasts_the_log(struct cluster *model) {
     hidden_set_outlasts(model, restart_both);
 }
@@ -515,6 +535,8 @@ static const struct scenario scenarios[] = {
      tell_hidden_set_outlasts_the_log},
     {"hidden_set_outlasts_the_map", "nor if the key has got another log", 0,
      tell_hidden_set_outlasts_the_map},
+    {"sets_before_any_owner", "SETs that meet only each other all get OK", 0,
+     tell_sets_before_any_owner},
     {"set_barrier_without_an_answer", "the SET gets -UNKNOWN, and its repetition needs no owner", 0,
      tell_barrier_without_answer},
     {"set_barrier_needs_only_a_majority", "a silent follower does not hold it up", 0,
