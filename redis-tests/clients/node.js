@@ -149,7 +149,8 @@ async function documentsAndFilters(client) {
 async function nodeRedis({ createClient, createCluster, RESP_TYPES }) {
   const quiet = () => {};
   const urls = ports.map((port) => ({ url: 'redis://127.0.0.1:' + port }));
-  const cluster = createCluster({ rootNodes: urls });
+  // Copies, since the library turns off reconnection in the options of a random root node.
+  const cluster = createCluster({ rootNodes: urls.map((options) => ({ ...options })) });
   cluster.on('error', quiet);
   await cluster.connect();
   const before = await forwarded((port) => nodeRedisInfo(createClient, port));
