@@ -192,6 +192,7 @@ void node_free(struct node **node) {
     assert(at->magic == NODE_MAGIC && !at->stepping);
     tree_jobs_stop(&at->tree_jobs);
     replica_end_joins(&at->replica);
+    replica_end_joins(&at->hints.copies);
     owners_free(at->owners);
     strict_switch_free(&at->strict_switch);
     eviction_free(&at->eviction);

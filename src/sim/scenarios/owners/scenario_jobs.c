@@ -399,7 +399,28 @@ static void tell_commit_fails_after_join(struct cluster *model) {
     tree_end(&s, TREE_SHOWN("1") " x=2");
 }
 
+/* n4 keeps the hint for n3. A build with sanitizers would report the job as a leak. */
+static void tell_crash_in_the_join_of_a_hint(struct cluster *model) {
+    struct world_conf conf = conf_for(model, RUN_MS);
+    conf.node.sloppy_quorum = conf.node.hinted_handoff = true;
+    struct tree_stage s = tree_begin_with(&conf, FILL);
+    cluster_crash(s.c, 3);
+    cluster_elapse_ms(s.c, 6000);
+    shown_ask(s.c, 1, s.key, "HSET $k " TREE_PAIRS("1"), "0");
+    cluster_elapse_ms(s.c, 1000);
+    struct op *op = shown_send(s.c, 1, s.key, "HSET $k x %0*d", LONG_VALUE, 1);
+    await_a_run(&s, 4);
+    cluster_crash(s.c, 4);
+    cluster_expect_reply(s.c, op, "1");
+    shown_ask(s.c, 1, s.key, "HDEL $k x", "1");
+    cluster_restart(s.c, 3);
+    cluster_restart(s.c, 4);
+    tree_end(&s, TREE_SHOWN("1"));
+}
+
 static const struct scenario scenarios[] = {
+    {"crash_in_the_join_of_a_hint", "the write stays, and the job is freed", 0,
+     tell_crash_in_the_join_of_a_hint},
     {"others_are_served_during_a_job", "only commands on its keys wait for a long command", 0,
      tell_others_are_served},
     {"plain_write_spoils_a_job", "a long command is computed again after a DYNDEL", 0,
