@@ -240,7 +240,7 @@ static bool tell(const struct scenario *scenario) {
     pid_t child = fork();
     if (child == 0) {
         scenario_tell(scenario, NULL);
-        _exit(0);
+        exit(0); /* not _exit, which skips the check for leaks */
     }
     int status = 1;
     bool held = child > 0 && waitpid(child, &status, 0) == child && WIFEXITED(status) &&
