@@ -19,17 +19,15 @@ bool term_at(const struct object *object, const struct lifetimes *lifetimes, uin
 }
 
 /* True if the newest string that is no part has expired: older ones do not take its place. */
-static bool string_is_over(const struct object *object, const struct lifetimes *lifetimes,
-                           uint64_t wall_ms) {
-    const struct sibling *value = object_newest_value(object);
-    return value != NULL && lifetime_is_over(lifetimes, value, wall_ms);
+static bool string_is_over(const struct lifetimes *lifetimes, uint64_t wall_ms) {
+    return lifetimes->base != NULL && lifetime_is_over(lifetimes, lifetimes->base, wall_ms);
 }
 
 enum rd_err terms_of(const struct object *object, uint64_t wall_ms, struct counter_term **out,
                      uint32_t *count) {
     const struct lifetimes lifetimes = lifetimes_of(object);
     struct counter_term *terms = malloc(((size_t)object->count + 1) * sizeof *terms);
-    bool over = string_is_over(object, &lifetimes, wall_ms);
+    bool over = string_is_over(&lifetimes, wall_ms);
     uint32_t n = 0;
     if (terms == NULL)
         return RD_ENOMEM;

@@ -257,7 +257,7 @@ static enum rd_err keep_own_value(struct coordinator *co, struct request *reques
         return RD_OK;
     }
     const struct dot dot = request->write.dot;
-    const uint64_t stamp = object_newest_value(next)->stamp;
+    const uint64_t stamp = request->write.stamp;
     const enum rd_err err = make_next(co, request, entry, 0, next);
     if (err != RD_OK)
         return err;
