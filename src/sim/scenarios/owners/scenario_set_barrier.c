@@ -356,17 +356,26 @@ static void tell_hidden_set_at_a_lagging_successor(struct cluster *model) {
     stage_end(&s, "first+ 0", NULL);
 }
 
-/* While the SET waits for B's disk, `lose_log` leaves A and C without the command's log. */
-static void hidden_set_outlasts(struct cluster *model, void (*lose_log)(struct stage *)) {
+static struct stage begin_with_long_timeout(struct cluster *model) {
     struct world_conf conf = stage_conf(model, false);
     conf.node.request_timeout_ms = 20000;
-    struct stage s = stage_begin(&conf);
-    struct disk *disk = world_disk(cluster_world(s.cluster), s.b - 1);
+    return stage_begin(&conf);
+}
+
+/* A command removes the hidden value while its SET waits for B's disk. Returns that SET. */
+static struct op *append_beside_a_slow_set(struct stage *s) {
+    struct disk *disk = world_disk(cluster_world(s->cluster), s->b - 1);
     disk->slow_commit_us = 15000000;
-    struct op *set = set_behind_a_newer_stamp(&s);
-    cluster_elapse_ms(s.cluster, 5);
+    struct op *set = set_behind_a_newer_stamp(s);
+    cluster_elapse_ms(s->cluster, 5);
     disk->slow_commit_us = 0;
-    stage_ask(&s, s.a, "APPEND {k}x +", "6");
+    stage_ask(s, s->a, "APPEND {k}x +", "6");
+    return set;
+}
+
+/* Meanwhile `lose_log` leaves A and C without the command's log. */
+static void hidden_set_outlasts(struct stage s, void (*lose_log)(struct stage *)) {
+    struct op *set = append_beside_a_slow_set(&s);
     lose_log(&s);
     stage_ask(&s, s.a, "INCRBY {k}y 0", "0");
     cluster_release(s.cluster);
@@ -383,11 +392,11 @@ static void restart_both(struct stage *s) {
     cluster_elapse_ms(s->cluster, 1000);
 }
 
-/* So many databases leave no slot to the shared logs. */
+/* Starts D, which is off, with so many databases that they leave no slot to the shared logs. */
 static void change_map(struct stage *s) {
     const uint64_t before = stage_stats(s, s->a).map_changes;
     world_node_conf(cluster_world(s->cluster), s->d - 1)->databases = DATABASE_MOST;
-    stage_restart(s, s->d);
+    cluster_restart(s->cluster, s->d);
     cluster_await_up(s->cluster, s->d);
     (void)cluster_command(s->cluster, s->d, "INCRBY {k}y 0");
     cluster_elapse_ms(s->cluster, 100);
@@ -401,6 +410,7 @@ static void tell_sets_before_any_owner(struct cluster *model) {
     struct op *sets[SETS];
     struct prng prng;
     prng_seed(&prng, 1);
+    cluster_crash(s.cluster, s.d);
     change_map(&s);
     cluster_elapse_ms(s.cluster, 1000);
     for (unsigned key = 0; key < 30; key++) {
@@ -415,11 +425,28 @@ static void tell_sets_before_any_owner(struct cluster *model) {
 }
 
 static void tell_hidden_set_outlasts_the_log(struct cluster *model) {
-    hidden_set_outlasts(model, restart_both);
+    hidden_set_outlasts(begin_with_long_timeout(model), restart_both);
+}
+
+/* B has had no log since its start. Only its lost links tell it that there may have been one. */
+static void tell_hidden_set_at_a_successor_without_a_log(struct cluster *model) {
+    struct stage s = begin_with_long_timeout(model);
+    stage_restart(&s, s.b);
+    cluster_lose(s.cluster, s.a, s.b, WIRE_OWNERS, UINT32_MAX);
+    cluster_elapse_ms(s.cluster, 1000);
+    struct op *set = append_beside_a_slow_set(&s);
+    cluster_crash(s.cluster, s.a);
+    stage_restart(&s, s.c);
+    cluster_release(s.cluster);
+    cluster_expect_outcome(s.cluster, set, RD_EUNKNOWN);
+    stage_end(&s, "first+ 0", NULL);
 }
 
 static void tell_hidden_set_outlasts_the_map(struct cluster *model) {
-    hidden_set_outlasts(model, change_map);
+    struct stage s = begin_with_long_timeout(model);
+    cluster_crash(s.cluster, s.d); /* so that no link is lost during the SET */
+    cluster_elapse_ms(s.cluster, 100);
+    hidden_set_outlasts(s, change_map);
 }
 
 /* When C is back, the same owner begins a new term. Only then does B hear of the first value. */
@@ -439,6 +466,45 @@ static void tell_hidden_set_outlasts_the_term(struct cluster *model) {
     cluster_release(s.cluster);
     cluster_expect_reply(s.cluster, set, "OK");
     stage_end(&s, "second 0", NULL);
+}
+
+/* B misses the command, and catches up by a reset that leaves it out. Then B becomes the owner. */
+static void tell_hidden_set_outlasts_a_reset(struct cluster *model) {
+    struct stage s = begin_with_long_timeout(model);
+    cluster_keep(s.cluster, CLUSTER_ANY, s.b, WIRE_WRITE_ANSWER, UINT32_MAX);
+    struct op *set = set_behind_a_newer_stamp(&s);
+    cluster_elapse_ms(s.cluster, 3);
+    cluster_cut(s.cluster, s.a, s.b);
+    stage_ask(&s, s.a, "APPEND {k}x +", "6");
+    cluster_elapse_ms(s.cluster, 5000);
+    cluster_heal(s.cluster, s.a, s.b);
+    for (unsigned i = 0; i < 50; i++) {
+        stage_ask(&s, s.a, "GET {k}y\n", "0");
+        cluster_elapse_ms(s.cluster, 100);
+    }
+    cluster_crash(s.cluster, s.a);
+    cluster_release(s.cluster);
+    cluster_expect_outcome(s.cluster, set, RD_EUNKNOWN);
+    stage_end(&s, "first+ 0", NULL);
+}
+
+/* Before B hears of the first value, commands remove more hidden ones than the owner can note. */
+static void tell_hidden_set_outlasts_the_note(struct cluster *model) {
+    enum { COMMANDS = 300, SIBLINGS = 16 };
+    struct stage s = begin_with_long_timeout(model);
+    cluster_keep(s.cluster, CLUSTER_ANY, s.b, WIRE_WRITE_ANSWER, UINT32_MAX);
+    struct op *set = set_behind_a_newer_stamp(&s);
+    cluster_elapse_ms(s.cluster, 3);
+    stage_ask(&s, s.a, "APPEND {k}x +", "6");
+    for (unsigned command = 0; command < COMMANDS; command++) {
+        for (unsigned i = 0; i < SIBLINGS; i++)
+            cluster_dynset(s.cluster, s.a, "{k}v", "sibling", NULL);
+        stage_ask(&s, s.a, "GETDEL {k}v", "sibling");
+    }
+    cluster_expect_true(s.cluster, !set->answered, "the SET is still open");
+    cluster_release(s.cluster);
+    cluster_expect_outcome(s.cluster, set, RD_EUNKNOWN);
+    stage_end(&s, "first+ 0", NULL);
 }
 
 static void tell_hidden_set_is_overtaken(struct cluster *model) {
@@ -489,6 +555,22 @@ static void tell_set_at_a_filling_replica(struct cluster *model) {
     stage_end(&s, "second 0", NULL);
 }
 
+/* D coordinates the SET, and hears of a newer value before its own disk has answered. */
+static void tell_fallback_needs_no_owner(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.w = 1;
+    struct stage s = stage_begin(&conf);
+    cluster_skew_ms(s.cluster, s.a, 400);
+    cluster_lose(s.cluster, CLUSTER_ANY, s.d, WIRE_PROBE_ANSWER, UINT32_MAX);
+    cluster_elapse_ms(s.cluster, 3000);
+    stage_ask(&s, s.a, "SET {k}x first", "OK");
+    cluster_lose(s.cluster, s.d, CLUSTER_ANY, WIRE_OWNERS, UINT32_MAX);
+    world_disk(cluster_world(s.cluster), s.d - 1)->slow_commit_us = 20000;
+    stage_ask(&s, s.d, "SET {k}x second", "OK");
+    cluster_expect_true(s.cluster, stage_stats(&s, s.d).second_rounds > 0, "D has coordinated it");
+    stage_end(&s, "second 0", NULL);
+}
+
 /* C is dead, and A answers the read of the barrier only when a fallback replica could have. */
 static void tell_barrier_reads_home_replicas(struct cluster *model) {
     struct stage s = begin(model);
@@ -531,10 +613,16 @@ static const struct scenario scenarios[] = {
      tell_hidden_set_outlasts_the_owner},
     {"hidden_set_at_a_lagging_successor", "nor if that owner has missed the command", 0,
      tell_hidden_set_at_a_lagging_successor},
+    {"hidden_set_outlasts_a_reset", "nor if it has since caught up without that entry", 0,
+     tell_hidden_set_outlasts_a_reset},
     {"hidden_set_outlasts_the_log", "nor if all that had the command have restarted", 0,
      tell_hidden_set_outlasts_the_log},
+    {"hidden_set_at_a_successor_without_a_log", "nor if the next owner has never had their log", 0,
+     tell_hidden_set_at_a_successor_without_a_log},
     {"hidden_set_outlasts_the_map", "nor if the key has got another log", 0,
      tell_hidden_set_outlasts_the_map},
+    {"hidden_set_outlasts_the_note", "nor if the owner has dropped its note for newer ones", 0,
+     tell_hidden_set_outlasts_the_note},
     {"sets_before_any_owner", "SETs that meet only each other all get OK", 0,
      tell_sets_before_any_owner},
     {"set_barrier_without_an_answer", "the SET gets -UNKNOWN, and its repetition needs no owner", 0,
@@ -545,6 +633,8 @@ static const struct scenario scenarios[] = {
      tell_barrier_reads_home_replicas},
     {"set_at_a_filling_replica", "with W=1 it replaces what another replica has", 0,
      tell_set_at_a_filling_replica},
+    {"set_at_a_fallback_needs_no_owner", "with W=1 it writes again without a barrier", 0,
+     tell_fallback_needs_no_owner},
     {"set_barrier_outlasts_the_owner", "the next owner answers it in time", 0,
      tell_barrier_outlasts_the_owner},
 };
