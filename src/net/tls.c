@@ -137,7 +137,8 @@ static enum rd_err load_key(SSL_CTX *ssl, const struct pair *pair, char reason[T
     SSL_CTX_set_default_passwd_cb_userdata(ssl, &locked);
     int loaded = SSL_CTX_use_PrivateKey_file(ssl, pair->key, SSL_FILETYPE_PEM);
     SSL_CTX_set_default_passwd_cb_userdata(ssl, NULL);
-    if (loaded == 1) {
+    /* Loading compares a key only with a certificate of the same algorithm. */
+    if (loaded == 1 && SSL_CTX_check_private_key(ssl) == 1) {
         return RD_OK;
     }
     snprintf(other, sizeof other, "the key is not that of %s", pair->cert_directive);
@@ -185,6 +186,12 @@ static void note_end_of(const X509 *cert, int64_t *ends_s) {
     }
 }
 
+static void note_end_of_chain(const STACK_OF(X509) * chain, int64_t *ends_s) {
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        note_end_of(sk_X509_value(chain, i), ends_s);
+    }
+}
+
 /* Why other nodes would refuse it. */
 static enum rd_err complain_of(const struct pair *pair, int verdict,
                                char reason[TLS_REASON_BYTES]) {
@@ -226,14 +233,41 @@ static enum rd_err judge(SSL_CTX *ssl, const struct pair *pair, bool for_peers, 
     int verdict = X509_verify_cert(trial) == 1 ? X509_V_OK : X509_STORE_CTX_get_error(trial);
     const STACK_OF(X509) *all = verdict == X509_V_OK ? X509_STORE_CTX_get0_chain(trial) : chain;
     note_end_of(cert, ends_s);
-    for (int i = 0; i < sk_X509_num(all); i++) {
-        note_end_of(sk_X509_value(all, i), ends_s);
-    }
+    note_end_of_chain(all, ends_s);
     X509_STORE_CTX_free(trial);
     return verdict == X509_V_OK || !for_peers ? RD_OK : complain_of(pair, verdict, reason);
 }
 
 /* ---- contexts ------------------------------------------------------------------------------------- */
+
+/* A ticket does not hold the client's authorities, so it is told when the first certificate of
+ * the chain expires. A resumed session has no chain, and passes on what its ticket said. */
+static int stamp_ticket(SSL *ssl, void *arg) {
+    (void)arg;
+    if (SSL_session_reused(ssl) == 1) {
+        return 1;
+    }
+    int64_t ends_s = INT64_MAX;
+    note_end_of_chain(SSL_get0_verified_chain(ssl), &ends_s);
+    return SSL_SESSION_set1_ticket_appdata(SSL_get0_session(ssl), &ends_s, sizeof ends_s);
+}
+
+static bool has_chain_expired(SSL_SESSION *session) {
+    void *stamp = NULL;
+    size_t len = 0;
+    int64_t ends_s;
+    if (SSL_SESSION_get0_ticket_appdata(session, &stamp, &len) != 1 || len != sizeof ends_s) {
+        return true;
+    }
+    memcpy(&ends_s, stamp, len);
+    if (ends_s == INT64_MAX) {
+        return false; /* the client has shown no certificate */
+    }
+    ASN1_TIME *end = ASN1_TIME_set(NULL, (time_t)ends_s);
+    const bool has_expired = end == NULL || X509_cmp_current_time(end) <= 0;
+    ASN1_TIME_free(end);
+    return has_expired;
+}
 
 /* A resumed session gets a new ticket, so without this a certificate would never expire. */
 static SSL_TICKET_RETURN judge_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *key_name,
@@ -242,8 +276,7 @@ static SSL_TICKET_RETURN judge_ticket(SSL *ssl, SSL_SESSION *session, const unsi
     if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) {
         return SSL_TICKET_RETURN_IGNORE_RENEW;
     }
-    const X509 *cert = SSL_SESSION_get0_peer(session);
-    if (cert != NULL && X509_cmp_current_time(X509_get0_notAfter(cert)) <= 0) {
+    if (has_chain_expired(session)) {
         return SSL_TICKET_RETURN_IGNORE_RENEW;
     }
     return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
@@ -263,7 +296,7 @@ static enum rd_err make(const struct pair *pair, const struct tls_files *files, 
     SSL_CTX_set_session_cache_mode(fresh, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(fresh, 0); /* but see allow_tickets */
     SSL_CTX_set_timeout(fresh, TICKET_SECONDS);
-    SSL_CTX_set_session_ticket_cb(fresh, NULL, judge_ticket, NULL);
+    SSL_CTX_set_session_ticket_cb(fresh, stamp_ticket, judge_ticket, NULL);
     enum rd_err err = load_pair(fresh, pair, files->ca, reason);
     if (err == RD_OK) {
         err = judge(fresh, pair, files->for_peers, ends_s, reason);

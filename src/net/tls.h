@@ -9,7 +9,7 @@
  *  - a read may end the handshake or bring what wants an answer (tls_can_write says so): then write, be it nothing.
  *
  * Nothing is renegotiated or compressed. Only TLS_RESUMABLE resumes sessions, by tickets that end
- * after five minutes, with the client's certificate, or at the next tls_context_load.
+ * after five minutes, with any certificate of the client's chain, or at the next tls_context_load.
  */
 #ifndef RD_NET_TLS_H
 #define RD_NET_TLS_H

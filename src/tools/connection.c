@@ -150,7 +150,8 @@ static bool load_files(SSL_CTX *context, const struct connection_options *option
                                      : SSL_CTX_load_verify_locations(context, options->ca, NULL);
     return loaded == 1 && (options->cert == NULL ||
                            (SSL_CTX_use_certificate_chain_file(context, options->cert) == 1 &&
-                            SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1));
+                            SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 &&
+                            SSL_CTX_check_private_key(context) == 1));
 }
 
 static bool begin_tls(struct connection *connection, const struct connection_options *options) {

@@ -454,6 +454,8 @@ time_t read_time(time_t *out) {
     return now_s;
 }
 
+static const char *client_cert = "client.crt", *client_key = "client.key";
+
 /* Connects with the client's certificate and `*session`, if any, and replaces that. True: it was
  * resumed. */
 static bool resumes(struct tls_context *context, int version, enum tls_side side,
@@ -464,8 +466,8 @@ static bool resumes(struct tls_context *context, int version, enum tls_side side
     ck_assert_int_eq(tls_new(context, rig.ends[1].fd, side, auth, &rig.ends[1].tls), RD_OK);
     SSL_CTX *own = SSL_CTX_new(TLS_client_method());
     ck_assert(SSL_CTX_set_max_proto_version(own, version) == 1 &&
-              SSL_CTX_use_certificate_file(own, path("client.crt"), SSL_FILETYPE_PEM) == 1 &&
-              SSL_CTX_use_PrivateKey_file(own, path("client.key"), SSL_FILETYPE_PEM) == 1);
+              SSL_CTX_use_certificate_chain_file(own, path(client_cert)) == 1 &&
+              SSL_CTX_use_PrivateKey_file(own, path(client_key), SSL_FILETYPE_PEM) == 1);
     SSL *ssl = SSL_new(own);
     ck_assert(SSL_set_fd(ssl, rig.ends[0].fd) == 1 && SSL_set_session(ssl, *session) == 1);
     SSL_set_connect_state(ssl);
@@ -502,14 +504,17 @@ START_TEST(sessions_resume_only_where_they_began) {
 }
 END_TEST
 
-/* All certificates end at about the same time. */
+/* The client's certificate, or else its intermediate authority, ends about when the node's does. */
 START_TEST(a_ticket_ends_with_its_certificate) {
-    const int version = _i == 0 ? TLS1_2_VERSION : TLS1_3_VERSION;
+    const int version = _i % 2 == 0 ? TLS1_2_VERSION : TLS1_3_VERSION;
+    client_cert = _i < 2 ? "client.crt" : "indirect.crt";
+    client_key = _i < 2 ? "client.key" : "indirect.key";
     struct tls_context *context = context_of("node");
     SSL_SESSION *session = NULL;
     fixed_time_s = tls_context_ends_s(context) - 100;
     ck_assert(!resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session));
     ck_assert(resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session));
+    ck_assert(resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session)); /* renewed */
     fixed_time_s += 250;
     ck_assert(!resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session));
     fixed_time_s = 0;
@@ -555,6 +560,8 @@ static const struct {
      "tls-ca-cert-file '%s/node.key': there is no certificate in it (PEM)"},
     {"node.crt", "client.key", "ca.crt",
      "tls-key-file '%s/client.key': the key is not that of tls-cert-file"},
+    {"node.crt", "edwards.key", "ca.crt",
+     "tls-key-file '%s/edwards.key': the key is not that of tls-cert-file"},
     {"node.crt", "locked.key", "ca.crt",
      "tls-key-file '%s/locked.key': a key with a passphrase cannot be used"},
     {".", "node.key", "ca.crt", "tls-cert-file '%s/.': there is no certificate in it (PEM)"},
@@ -666,6 +673,19 @@ START_TEST(new_files) {
 }
 END_TEST
 
+/* Python verifies strictly from 3.13 on. */
+START_TEST(certificates_of_the_manual_pass_strict_verification) {
+    char script[1024];
+    snprintf(script, sizeof script,
+             "mkdir %s/manual && grep '^ *openssl ' \"${TOP_SRCDIR:-.}/doc/operate/tls.md\" | "
+             "(cd %s/manual && sh -e 2>log && for purpose in sslserver sslclient; do "
+             "openssl verify -x509_strict -purpose $purpose -CAfile ca.crt node1.crt >log || exit; "
+             "done)",
+             folder, folder);
+    ck_assert_int_eq(system(script), 0);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("net/tls");
     TCase *tests = tcase_create("tls");
@@ -680,12 +700,13 @@ int main(void) {
     tcase_add_loop_test(tests, versions, 0, 4);
     tcase_add_test(tests, renegotiation);
     tcase_add_loop_test(tests, sessions_resume_only_where_they_began, 0, 2);
-    tcase_add_loop_test(tests, a_ticket_ends_with_its_certificate, 0, 2);
+    tcase_add_loop_test(tests, a_ticket_ends_with_its_certificate, 0, 4);
     tcase_add_test(tests, questions_without_end);
     tcase_add_loop_test(tests, bad_files, 0, COUNT(files));
     tcase_add_loop_test(tests, certificates_that_no_node_would_accept, 0, COUNT(for_peers));
     tcase_add_test(tests, half_a_pair);
     tcase_add_test(tests, new_files);
+    tcase_add_test(tests, certificates_of_the_manual_pass_strict_verification);
     suite_add_tcase(suite, tests);
     return test_run(suite);
 }
