@@ -158,14 +158,16 @@ static int base_xpcall(lua_State *lua) {
     return lua_gettop(lua);
 }
 
-/* Compiles text, never bytecode, which could do anything. */
-static int load_text(lua_State *lua, const char *text, size_t len, const char *name) {
+bool script_compile(lua_State *lua, const char *text, size_t len, const char *name) {
     if (len > 0 && text[0] == BYTECODE) {
-        lua_pushnil(lua);
         lua_pushliteral(lua, "scripts are text: compiled ones are not loaded");
-        return 2;
+        return false;
     }
-    if (luaL_loadbuffer(lua, text, len, name) != 0) {
+    return luaL_loadbuffer(lua, text, len, name) == 0;
+}
+
+static int load_text(lua_State *lua, const char *text, size_t len, const char *name) {
+    if (!script_compile(lua, text, len, name)) {
         lua_pushnil(lua);
         lua_insert(lua, -2);
         return 2;

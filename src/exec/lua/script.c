@@ -22,7 +22,22 @@ static void drop_state(struct script_engine *engine) {
     engine->compiled = 0;
 }
 
-/* Run by lua_cpcall. */
+/* Lua allocates for a coroutine that is not running, such as room for its arguments. No protected
+ * call of that coroutine can catch a refusal then, and Lua ends the process if this returns. */
+static int on_panic(lua_State *lua) {
+    longjmp(script_engine_of(lua)->panic, 1);
+}
+
+/* Runs `function` as lua_cpcall does. False: it has failed, and the state may be gone. */
+static bool enter_lua(struct script_engine *engine, lua_CFunction function, void *arg) {
+    if (setjmp(engine->panic) != 0) {
+        drop_state(engine); /* its calls were not unwound */
+        return false;
+    }
+    return lua_cpcall(engine->lua, function, arg) == 0;
+}
+
+/* Run by enter_lua. */
 static int set_up(lua_State *lua) {
     struct script_engine *engine = script_engine_of(lua);
     /* Each step of the collector is a whole cycle, begun when the state has doubled. Small steps
@@ -45,14 +60,15 @@ static enum rd_err need_state(struct script_engine *engine) {
     if (engine->lua == NULL) {
         return RD_ENOMEM;
     }
-    if (lua_cpcall(engine->lua, set_up, NULL) != 0) {
+    lua_atpanic(engine->lua, on_panic);
+    if (!enter_lua(engine, set_up, NULL)) {
         drop_state(engine);
         return RD_ENOMEM;
     }
     return RD_OK;
 }
 
-/* Run by lua_cpcall: a collection allocates, and so may fail. */
+/* Run by enter_lua: a collection allocates, and so may fail. */
 static int collect_garbage(lua_State *lua) {
     return lua_gc(lua, LUA_GCCOLLECT, 0);
 }
@@ -60,12 +76,15 @@ static int collect_garbage(lua_State *lua) {
 /* Behind a run: the next one finds a clean state, with little garbage. */
 static void clean_up(struct script_engine *engine) {
     lua_State *lua = engine->lua;
+    if (lua == NULL) {
+        return;
+    }
     lua_sethook(lua, NULL, 0, 0);
     lua_settop(lua, 0);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, engine->globals);
     lua_replace(lua, LUA_GLOBALSINDEX);
     if (engine->bytes > SCRIPT_KEPT_MEMORY &&
-        (lua_cpcall(lua, collect_garbage, NULL) != 0 || engine->bytes > SCRIPT_KEPT_MEMORY)) {
+        (!enter_lua(engine, collect_garbage, NULL) || engine->bytes > SCRIPT_KEPT_MEMORY)) {
         drop_state(engine); /* compiled scripts, or what they have left somewhere */
     }
 }
@@ -106,8 +125,8 @@ static bool push_compiled(lua_State *lua, struct resp_slice body, bool is_librar
         return false;
     }
     size_t skipped = is_library ? library.bytes : script.bytes;
-    if (luaL_loadbuffer(lua, (const char *)body.data + skipped, body.len - skipped,
-                        is_library ? "@user_function" : "@user_script") != 0) {
+    if (!script_compile(lua, (const char *)body.data + skipped, body.len - skipped,
+                        is_library ? "@user_function" : "@user_script")) {
         lua_pushfstring(lua, "ERR Error compiling %s: %s",
                         is_library ? "function" : "script (new function)", lua_tostring(lua, -1));
         return false;
@@ -267,7 +286,7 @@ static void run_library(lua_State *lua, struct script_run *run) {
     }
 }
 
-/* Run by lua_cpcall. */
+/* Run by enter_lua. */
 static int run_script(lua_State *lua) {
     struct script_run *run = script_running(lua);
     const struct script_order *order = run->order;
@@ -333,7 +352,7 @@ static enum rd_err carry_out(struct script_engine *engine, const struct script_o
                              .reply = reply,
                              .found = found};
     engine->run = &run;
-    bool done = lua_cpcall(engine->lua, run_script, NULL) == 0;
+    bool done = enter_lua(engine, run_script, NULL);
     engine->run = NULL;
     clean_up(engine);
     if (!done && run.stop == STOP_NOT) {
@@ -362,7 +381,7 @@ enum rd_err library_load(struct script_engine *engine, const struct script_order
     return carry_out(engine, order, host, found, error, &end);
 }
 
-/* Run by lua_cpcall: leaves an error in the buffer that is given. */
+/* Run by enter_lua: leaves an error in the buffer that is given. */
 static int compile(lua_State *lua) {
     struct script_run *run = lua_touserdata(lua, 1);
     if (!push_function(lua, run->order, false) &&
@@ -379,7 +398,7 @@ enum rd_err script_check(struct script_engine *engine, struct resp_slice body, s
     if (err != RD_OK) {
         return err;
     }
-    bool done = lua_cpcall(engine->lua, compile, &run) == 0;
+    bool done = enter_lua(engine, compile, &run);
     clean_up(engine);
     return done ? RD_OK : RD_ENOMEM;
 }

@@ -3,6 +3,7 @@
 #define RD_EXEC_LUA_SCRIPT_PRIVATE_H
 
 #include <lua.h>
+#include <setjmp.h>
 
 #include "exec/lua/script.h"
 
@@ -57,6 +58,7 @@ struct script_engine {
     uint64_t bytes;                     /* that Lua has */
     uint32_t compiled;                  /* scripts that are kept as functions */
     uint64_t secret;                    /* of the hashes by which they are found */
+    jmp_buf panic;                      /* where an error leads that Lua cannot catch */
 };
 
 /* What a state keeps between scripts at most. */
@@ -107,6 +109,10 @@ void script_push_scratch(lua_State *lua, const struct script_run *run);
 
 /* Opens the libraries in a fresh state. Raises errors. */
 void script_open_libraries(lua_State *lua);
+
+/* The only way to Lua's loader. It refuses bytecode, which Lua 5.1 cannot check, and which could do
+ * anything. Pushes the function, or else the error text and returns false. Raises errors. */
+bool script_compile(lua_State *lua, const char *text, size_t len, const char *name);
 
 /* Pushes the table of globals for one run. Raises errors. */
 void script_push_globals(lua_State *lua, const struct script_order *order);

@@ -422,6 +422,104 @@ START_TEST(memory_runs_out) {
 }
 END_TEST
 
+/* Lua allocates for a coroutine that is not running, and so cannot catch an error. */
+static const char *const coroutine_bodies[] = {
+    "return coroutine.wrap(function(...) return select('#', ...) end)(unpack({}, 1, 700)) / 100",
+    "local co = coroutine.create(function() coroutine.yield(unpack({}, 1, 99)) return 7 end) "
+    "coroutine.resume(co) return (select(2, coroutine.resume(co, unpack({}, 1, 900))))",
+    "local outer outer = coroutine.create(function() return coroutine.wrap(function() "
+    "pcall(coroutine.resume, outer, unpack({}, 1, 500)) return 7 end)(unpack({}, 1, 99)) end) "
+    "local _, n = coroutine.resume(outer) coroutine.resume(outer, unpack({}, 1, 2000)) return n",
+    "local function dive() pcall(dive) if ARGV.co then coroutine.resume(ARGV.co) end ARGV.co = nil "
+    "end ARGV.co = coroutine.create(function() end) dive() return 7",
+    "return coroutine.wrap(function() xpcall(error, function(e) return {e} end) "
+    "local t = cjson.decode('[3, 1, 2]') table.sort(t) redis.pcall('none') "
+    "return loadstring((('return x'):gsub('x', t[3] + 3)))() + redis.call('incr') end)()",
+};
+
+START_TEST(each_allocation_of_a_script_fails) {
+    const char *body = coroutine_bodies[_i / 2];
+    bool failed = true;
+    for (unsigned fail = 1; failed; fail++) {
+        struct script_engine *engine;
+        struct buf reply = {0};
+        enum script_end end;
+        ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
+        expect(engine, "return 1", ":1\r\n");
+        (_i % 2 == 0 ? oom_fail_at : oom_fail_from)(fail);
+        const enum rd_err err = run_for(engine, body, ENOUGH_CPU_US, &reply, &end);
+        failed = oom_stop() != 0;
+        ck_assert(err == RD_OK ? buf_len(&reply) == 4 && buf_data(&reply)[1] == '7'
+                               : failed && err == RD_ENOMEM && buf_len(&reply) == 0);
+        expect(engine, body, ":7\r\n");
+        buf_free(&reply);
+        script_engine_free(engine);
+    }
+}
+END_TEST
+
+/* Each reading takes a microsecond. */
+static uint64_t read_counting_clock(enum script_clock clock) {
+    static uint64_t now_us;
+    (void)clock;
+    return ++now_us;
+}
+
+START_TEST(time_runs_out_anywhere_in_coroutines) {
+    struct script_engine *engine;
+    ck_assert_int_eq(script_engine_new(read_counting_clock, &engine), RD_OK);
+    for (uint64_t most_us = 1; most_us < 60; most_us++) {
+        expect_within(engine,
+                      "while true do coroutine.wrap(function() end)(unpack({}, 1, 999)) end",
+                      most_us, STOPPED "took more");
+    }
+    expect(engine, "return redis.call('incr')", ":1\r\n");
+    script_engine_free(engine);
+}
+END_TEST
+
+static int append_chunk(lua_State *lua, const void *bytes, size_t len, void *to) {
+    (void)lua;
+    return buf_append(to, bytes, len) != RD_OK;
+}
+
+static void expect_compile_error(struct buf *reply) {
+    ck_assert_int_eq(buf_append(reply, "", 1), RD_OK);
+    ck_assert_ptr_nonnull(strstr((const char *)buf_data(reply), "ERR Error compiling"));
+    buf_free(reply);
+}
+
+START_TEST(bytecode_is_refused) {
+    static const char *const headers[] = {"", "#!lua\n", "#!lua name=library\n"};
+    const bool is_library = _i == 2;
+    const struct script_host host = {NULL, call, knows, ignore_log, knows};
+    struct script_engine *engine;
+    struct buf body = {0}, reply = {0};
+    enum script_end end;
+    lua_State *lua = luaL_newstate();
+    ck_assert_int_eq(buf_printf(&body, "%s", headers[_i]), RD_OK);
+    ck_assert(luaL_loadstring(lua, "return 7") == 0 && lua_dump(lua, append_chunk, &body) == 0);
+    lua_close(lua);
+    const struct script_order order = {.body = {buf_data(&body), buf_len(&body)},
+                                       .function = {(const uint8_t *)"f", is_library ? 1 : 0},
+                                       .proto = 2,
+                                       .most_cpu = ENOUGH_CPU_US};
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
+    ck_assert_int_eq(script_run(engine, &order, &host, &reply, &end), RD_OK);
+    expect_compile_error(&reply);
+    if (!is_library) {
+        ck_assert_int_eq(script_check(engine, order.body, &reply), RD_OK);
+        expect_compile_error(&reply);
+    }
+    expect(engine,
+           "local chunk = string.dump(function() end) "
+           "return (loadstring(chunk) or load(chunk:gmatch('.'))) and 1 or 0",
+           ":0\r\n");
+    buf_free(&body);
+    script_engine_free(engine);
+}
+END_TEST
+
 START_TEST(texts_by_name) {
     struct script_cache script_cache = {0};
     char name[SCRIPT_SHA_HEX + 1], upper[] = "E0E1F9FABFC9D4800C877A703B823AC0578FF8DB";
@@ -538,6 +636,9 @@ int main(void) {
     tcase_add_test(tcase, patterns_are_luas);
     tcase_add_test(tcase, bytes_that_lie);
     tcase_add_test(tcase, memory_runs_out);
+    tcase_add_loop_test(tcase, each_allocation_of_a_script_fails, 0, 2 * COUNT(coroutine_bodies));
+    tcase_add_test(tcase, time_runs_out_anywhere_in_coroutines);
+    tcase_add_loop_test(tcase, bytecode_is_refused, 0, 3);
     tcase_add_test(tcase, texts_by_name);
     tcase_add_loop_test(tcase, long_chains_compile_quickly, 0, 4);
     tcase_add_test(tcase, jumps_find_their_targets);
