@@ -246,7 +246,7 @@ START_TEST(backups_from_before_and_after_restore) {
 }
 END_TEST
 
-/* Without the last release's server this one founds the cluster. */
+/* With the last release's server, that founds the cluster, and still runs on the first node. */
 START_TEST(room_of_the_last_release_is_given_up) {
     struct cluster *c = cluster_make(3, "");
     struct client client;
@@ -260,10 +260,7 @@ START_TEST(room_of_the_last_release_is_given_up) {
     }
     cluster_wait(c);
     tell_node(&c->nodes[0], "SET k v", "+OK");
-    for (size_t i = 0; i < c->count && node_last_server() != NULL; i++) {
-        if (i > 0) {
-            tell_node(&c->nodes[0], "DYNCLUSTER REPLICAS eu 3", "-*needs release 0.6.0*");
-        }
+    for (size_t i = 1; i < c->count && node_last_server() != NULL; i++) {
         node_install(&c->nodes[i], NULL);
         cluster_wait(c);
     }

@@ -151,7 +151,7 @@ START_TEST(an_upgrade_fails_no_command) {
     struct incrementer clients[NODES] = {0};
     start_clients(clients, c);
     for (size_t i = 0; i < NODES; i++) {
-        ck_assert(!shares_logs(c, ORDERS_OF_HOMES));
+        WAIT_FOR(shares_logs(c, ORDERS_OF_HOMES));
         replace_process(c, clients, i, node_stop, NULL);
     }
     WAIT_FOR(shares_logs(c, ORDERS_OF_HOMES));
@@ -174,7 +174,7 @@ START_TEST(kills_in_a_mixed_cluster_fail_no_command) {
     WAIT_FOR(shares_logs(c, ORDERS_OF_HOMES));
     await_rounds(clients);
     replace_process(c, clients, 1, node_kill, node_last_server());
-    WAIT_FOR(!shares_logs(c, ORDERS_OF_HOMES));
+    WAIT_FOR(shares_logs(c, ORDERS_OF_HOMES));
     replace_process(c, clients, 2, node_kill, NULL);
     stop_clients(clients);
     cluster_free(&c);

@@ -1,5 +1,5 @@
 /* An owner whose syncs are slow (lib/slow_sync.c) is replaced and named, and gets its partition
- * back. The case with the last release needs its server in $RD_LAST_SERVER. */
+ * back. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,39 +108,9 @@ START_TEST(a_slow_owner_is_replaced) {
 }
 END_TEST
 
-/* That node would give the partition back again and again. */
-START_TEST(it_stays_beside_the_last_release) {
-    struct cluster *cluster =
-        cluster_start_as(node_last_server(), NODES, SETTINGS "appendfsync always\n");
-    struct run run = {0};
-    open_client(&run, &cluster->nodes[0]);
-    client_close(&run.client);
-    cluster_stop(cluster);
-    for (size_t i = 0; i < NODES; i++) {
-        cluster->nodes[i].program = NULL;
-    }
-    run = begin(cluster);
-    node_install(run.third, node_last_server());
-    cluster_wait(cluster);
-    set_slow(run.owner, true);
-    WAIT_FOR(increment(&run, "slow_disk") == 1);
-    for (int i = 0; i < 5; i++) {
-        ck_assert_int_gt(increment(&run, "partitions_led"), 0);
-    }
-    ck_assert_int_eq(node_info(run.third, "frames_refused"), 0);
-    node_install(run.third, NULL);
-    WAIT_FOR(increment(&run, "partitions_led") == 0);
-    set_slow(run.owner, false);
-    end(&run);
-}
-END_TEST
-
 int main(void) {
     Suite *suite = suite_create("slow_node");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(own, a_slow_owner_is_replaced, 0, 3);
-    if (node_last_server() != NULL) {
-        tcase_add_test(own, it_stays_beside_the_last_release);
-    }
     return run_tests(suite);
 }

@@ -215,10 +215,6 @@ START_TEST(same_replies_to_random_commands) {
         if (i % TURN == 0) {
             change_places(i / TURN, &ours, &theirs);
         }
-        if (i == count / 2 / window * window) { /* from here on INCR makes counters */
-            raw_command(&ours, "DYNCLUSTER UPGRADED");
-            ck_assert_str_eq(raw_reply(&ours), "+OK");
-        }
         wrong += compare_window(&prng, window, random_command, &ours, &theirs);
         if (wrong > 0) {
             printf("seed %llu, after %llu commands\n", (unsigned long long)seed,

@@ -1,5 +1,5 @@
 /* Upgrades from the release in $RD_OLD_SERVER (scripts/release): with a stop, by mistake without
- * one, and from 0.4.0 by way of the release in $RD_LAST_SERVER. */
+ * one, and from 0.5.0 by way of the release in $RD_LAST_SERVER. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,9 +15,9 @@
 #define WRITES 100
 #define ALONE "replication-factor 1\nread-quorum 1\nwrite-quorum 1\nrequest-timeout 20000\n"
 
-#define TOO_OLD "your release is too old: upgrade all nodes to release 0.5.0 first"
+#define TOO_OLD "your release is too old: upgrade all nodes to release 0.6.0 first"
 
-enum { FIRST_RELEASE = 1, FIRST_WITH_STRICT = 4, OLDEST_PEER = 5 };
+enum { FIRST_RELEASE = 1, FIRST_WITH_STRICT = 4, FIRST_WITH_DOCUMENTS = 5, OLDEST_PEER = 6 };
 
 static struct cluster *start_old(void) {
     return cluster_start_as(node_old_server(), NODES, "cluster-secret hush\npartitions 16\n");
@@ -105,7 +105,7 @@ START_TEST(all_nodes_are_upgraded_at_once) {
     cluster_upgrade(c);
     write_each_kind(&c->nodes[2], 2);
     for (int i = 0; i < NODES; i++) {
-        ck_assert_int_ge(node_info(&c->nodes[i], "cluster_level"), 5);
+        ck_assert_int_ge(node_info(&c->nodes[i], "cluster_level"), 6);
         expect_each_kind(&c->nodes[i], 3);
     }
     ask_node(&c->nodes[0], "+OK", "DYNCLUSTER UPGRADED");
@@ -135,7 +135,7 @@ START_TEST(a_node_that_is_upgraded_alone_is_refused) {
     struct node *early = &c->nodes[2];
     write_each_kind(&c->nodes[0], 0);
     node_install(early, NULL);
-    WAIT_FOR(node_log_lines(early, "Members last ran a release before 0.5.0") == 1);
+    WAIT_FOR(node_log_lines(early, "Members last ran a release before 0.6.0") == 1);
     for (int i = 0; i < NODES; i++) {
         WAIT_FOR(node_log_lines(&c->nodes[i], TOO_OLD) > 0);
     }
@@ -235,6 +235,49 @@ START_TEST(a_strict_database_keeps_its_votes) {
 }
 END_TEST
 
+/* ---- documents ------------------------------------------------------------------------------- */
+
+#define MEMBERS 200 /* of a document of several leaves */
+
+/* In release 0.5.0 writes inside a document outlast a concurrent DEL. */
+START_TEST(a_document_without_a_root_is_absent) {
+    struct cluster *c =
+        cluster_start_as(node_old_server(), 2, "partitions 16\nread-quorum 1\nwrite-quorum 1\n");
+    struct node *one = &c->nodes[0];
+    struct node *other = &c->nodes[1];
+    struct client client;
+    ask_node(one, "+OK", "JSON.SET document $ {}");
+    client_open(&client, other->port);
+    WAIT_FOR(replicas_agree(&client, "document"));
+    client_close(&client);
+    node_stop(other);
+    ask_node(one, ":1", "DEL document");
+    node_stop(one);
+    node_start(other);
+    client_open(&client, other->port);
+    for (int i = 0; i < MEMBERS; i++) {
+        expect_soon(&client, "+OK", "JSON.SET document $.member%d %d", i, i);
+    }
+    client_close(&client);
+    node_start(one);
+    cluster_wait(c);
+    WAIT_FOR(node_info(one, "hints_pending") + node_info(other, "hints_pending") == 0);
+    ask_node(other, ":1", "EXISTS document");
+    cluster_upgrade(c);
+    for (size_t i = 0; i < c->count; i++) {
+        ask_node(&c->nodes[i], ":0", "EXISTS document");
+        ask_node(&c->nodes[i], ":0", "EXISTS document document");
+        ask_node(&c->nodes[i], "+none", "TYPE document");
+        ask_node(&c->nodes[i], ":-2", "TTL document");
+    }
+    client_open(&client, one->port);
+    expect_soon(&client, "[]", "KEYS document");
+    expect_soon(&client, ":0", "DBSIZE");
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
 /* ---- by way of the last release -------------------------------------------------------------- */
 
 START_TEST(two_rounds_need_no_stop) {
@@ -266,7 +309,7 @@ START_TEST(the_second_round_begins_too_early) {
     node_install(&c->nodes[0], node_last_server());
     cluster_wait(c);
     node_install(&c->nodes[1], NULL);
-    WAIT_FOR(node_info(&c->nodes[0], "cluster_level") == 5);
+    WAIT_FOR(node_info(&c->nodes[0], "cluster_level") == 6);
     WAIT_FOR(node_info(&c->nodes[2], "members_up") == 1);
     WAIT_FOR(node_log_lines(&c->nodes[2], "your release is too old") > 0);
     write_each_kind(&c->nodes[0], 1);
@@ -348,7 +391,8 @@ int main(void) {
     tcase_set_timeout(data, 600);
     tcase_add_test(data, all_nodes_are_upgraded_at_once);
     tcase_add_test(data, a_large_table_is_taken_over);
-    if (release == OLDEST_PEER) {
+    if (release == FIRST_WITH_DOCUMENTS) {
+        tcase_add_test(data, a_document_without_a_root_is_absent);
         tcase_add_test(data, an_upgraded_cluster_keeps_its_quorums);
     }
     if (release == FIRST_RELEASE) {

@@ -14,16 +14,14 @@ enum {
     NODES = 3,
     SLOTS = 6, /* so that each node is the owner of some */
     WRITES = 100,
-    FRESH_LEVEL = 3, /* of a cluster that the last release has founded */
-    LAST_LEVEL = 5   /* the highest that it knows */
+    FRESH_LEVEL = 5, /* of a cluster that the last release has founded */
+    LAST_LEVEL = 6   /* the highest that it knows */
 };
 
 /* Each round adds one to each key. */
 struct rounds {
     struct cluster *cluster;
     int done;
-    int done_at_last_level; /* those with commands that need it */
-    bool has_last_level;
 };
 
 /* Nobody has turned anybody away, or said what the other could not read. */
@@ -95,7 +93,7 @@ static void change_each_type(struct client *client, struct client *other, int sl
     expect(other, ":0", "EXISTS {%d}gone", slot);
 }
 
-/* The same with what needs LAST_LEVEL. */
+/* The same with documents, filters and the commands of Redis 8. */
 static void change_newer_types(struct client *client, struct client *other, int slot, int done) {
     char next[16];
     (void)snprintf(next, sizeof next, ":%d", done + 1);
@@ -113,8 +111,7 @@ static void change_newer_types(struct client *client, struct client *other, int 
 static void change_slot(const struct rounds *rounds, struct client *client, struct client *other,
                         int slot) {
     change_each_type(client, other, slot, rounds->done);
-    if (rounds->has_last_level)
-        change_newer_types(client, other, slot, rounds->done_at_last_level);
+    change_newer_types(client, other, slot, rounds->done);
 }
 
 /* Through two nodes, in a spread and in a whole database. */
@@ -133,7 +130,6 @@ static void run_round(struct rounds *rounds, const struct node *node, const stru
     client_close(&client);
     client_close(&other);
     rounds->done++;
-    rounds->done_at_last_level += rounds->has_last_level;
 }
 
 static void run_round_at_each(struct rounds *rounds) {
@@ -155,17 +151,17 @@ static void install(struct rounds *rounds, size_t i, const char *program) {
     c->nodes[i].program = program;
     node_start(&c->nodes[i]);
     cluster_wait(c);
-    rounds->has_last_level = true;
     run_round_at_each(rounds);
 }
 
 /* _i: 1 if the cluster has risen to LAST_LEVEL before. The first node goes back once. */
 START_TEST(nodes_change_their_release_one_by_one) {
     struct cluster *c = cluster_start_as(node_last_server(), NODES, SETTINGS);
-    struct rounds rounds = {.cluster = c, .has_last_level = _i == 1};
+    struct rounds rounds = {.cluster = c};
     struct load load;
     ask_node(&c->nodes[0], "+OK", "SET founded yes");
-    run_round_at_each(&rounds);
+    if (_i == 1)
+        run_round_at_each(&rounds); /* its EXPIRE raises the level */
     await_level(c, _i == 1 ? LAST_LEVEL : FRESH_LEVEL);
     load_start(&load, c, 1);
     install(&rounds, 0, NULL);
@@ -199,73 +195,68 @@ START_TEST(a_node_of_the_other_release_joins) {
     node_start(&c->nodes[0]);
     node_start(&c->nodes[1]);
     cluster_wait(c);
-    if (_i == 0) {
-        run_round(&rounds, &c->nodes[0], &c->nodes[1]);
-    } else { /* an EXPIRE would raise the level, and the last release could not join */
-        ask_node(&c->nodes[0], ":1", "INCR founded");
-    }
+    ask_node(&c->nodes[0], ":1", "INCR founded");
     node_start(&c->nodes[2]);
     WAIT_FOR(node_info(&c->nodes[2], "partitions_owned") == 16);
     await_level(c, LAST_LEVEL);
-    rounds.has_last_level = true;
     run_round(&rounds, &c->nodes[2], &c->nodes[0]);
     run_round(&rounds, &c->nodes[1], &c->nodes[2]);
     cluster_free(&c);
 }
 END_TEST
 
-/* ---- documents ------------------------------------------------------------------------------- */
+/* ---- expiries -------------------------------------------------------------------------------- */
 
-#define MEMBERS 200 /* of a document of several leaves */
+#define DEADLINE "4102444800"
 
-static void add_members(const struct node *node, int first) {
+/* None of this raises the level of the last release. */
+static void write_at_fresh_level(const struct node *node) {
     struct client client;
     client_open(&client, node->port);
-    for (int i = first; i < first + MEMBERS; i++)
-        expect_soon(&client, "+OK", "JSON.SET document $.member%d %d", i, i);
+    for (int i = 0; i < NODES * SLOTS; i++) {
+        expect(&client, "+OK", "SET limit%d 1 EXAT " DEADLINE, i);
+        expect(&client, "+OK", "SET expired%d 7 PXAT 1", i);
+        expect(&client, ":1", "INCR count%d", i);
+        expect(&client, ":2", "HSET hash%d a 1 b 2", i);
+    }
     client_close(&client);
 }
 
-static void install_on_both(struct cluster *c, const char *program) {
-    for (size_t i = 0; i < c->count; i++) {
-        node_install(&c->nodes[i], program);
+static void change_expiries(struct client *client, struct client *other, int i) {
+    expect(client, ":2", "INCR limit%d", i);
+    expect(other, ":" DEADLINE, "EXPIRETIME limit%d", i);
+    expect(other, ":1", "PERSIST limit%d", i);
+    expect(client, ":-1", "TTL limit%d", i);
+    expect(client, ":1", "INCR expired%d", i);
+    expect(other, ":-1", "TTL expired%d", i);
+    expect(client, ":1", "PEXPIRE count%d 1", i);
+    expect_soon(other, "nil", "GET count%d", i);
+    expect(client, ":1", "EXPIREAT hash%d " DEADLINE, i);
+    expect(other, "[:1]", "HPEXPIRE hash%d 1 FIELDS 1 a", i);
+    expect_soon(client, "[\"b\"]", "HKEYS hash%d", i);
+    expect(other, ":" DEADLINE, "EXPIRETIME hash%d", i);
+}
+
+/* Here it is the first upgraded node that raises the level, and no command. */
+START_TEST(keys_of_the_fresh_level_expire_as_before) {
+    struct cluster *c = cluster_start_as(node_last_server(), NODES, SETTINGS);
+    write_at_fresh_level(&c->nodes[0]);
+    await_level(c, FRESH_LEVEL);
+    for (int i = 0; i < NODES; i++) {
+        struct client client;
+        struct client other;
+        node_install(&c->nodes[i], NULL);
         cluster_wait(c);
+        await_level(c, LAST_LEVEL);
+        client_open(&client, c->nodes[i].port);
+        client_open(&other, c->nodes[(i + 1) % NODES].port);
+        for (int slot = 0; slot < SLOTS; slot++)
+            change_expiries(&client, &other, (i * SLOTS) + slot);
+        client_close(&client);
+        client_close(&other);
+        for (size_t k = 0; k < NODES; k++)
+            expect_understanding(&c->nodes[k]);
     }
-}
-
-/* Only the summaries of this release describe the root. So the last one changes a tree that has
- * them, and leaves one without a root that has none. */
-START_TEST(each_release_reads_the_documents_of_the_other) {
-    struct cluster *c =
-        cluster_start_as(node_last_server(), 2, SETTINGS "read-quorum 1\nwrite-quorum 1\n");
-    struct node *one = &c->nodes[0];
-    struct node *other = &c->nodes[1];
-    install_on_both(c, NULL);
-    ask_node(one, "+OK", "JSON.SET document $ {}");
-    add_members(one, 0);
-    install_on_both(c, node_last_server());
-    ask_node(other, ":200", "JSON.OBJLEN document");
-    node_stop(other);
-    ask_node(one, ":1", "DEL document");
-    node_stop(one);
-    node_start(other);
-    add_members(other, MEMBERS);
-    node_start(one);
-    cluster_wait(c);
-    WAIT_FOR(node_info(one, "hints_pending") + node_info(other, "hints_pending") == 0);
-    ask_node(other, ":1", "EXISTS document");
-    install_on_both(c, NULL);
-    for (size_t i = 0; i < c->count; i++) {
-        ask_node(&c->nodes[i], ":0", "EXISTS document");
-        ask_node(&c->nodes[i], ":0", "EXISTS document document");
-        ask_node(&c->nodes[i], "+none", "TYPE document");
-        ask_node(&c->nodes[i], ":-2", "TTL document");
-    }
-    struct client client;
-    client_open(&client, one->port);
-    expect_soon(&client, "[]", "KEYS document");
-    expect_soon(&client, ":0", "DBSIZE");
-    client_close(&client);
     cluster_free(&c);
 }
 END_TEST
@@ -331,7 +322,7 @@ int main(void) {
     tcase_set_timeout(own, 600);
     tcase_add_loop_test(own, nodes_change_their_release_one_by_one, 0, 2);
     tcase_add_loop_test(own, a_node_of_the_other_release_joins, 0, 2);
-    tcase_add_test(own, each_release_reads_the_documents_of_the_other);
+    tcase_add_test(own, keys_of_the_fresh_level_expire_as_before);
     tcase_add_test(own, regions_change_their_release_one_by_one);
     return run_tests(suite);
 }

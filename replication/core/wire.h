@@ -114,11 +114,11 @@ enum wire_kind {
     /* what another region has of a counter (owner/common/surveys.h) */
     WIRE_SURVEY,
     WIRE_SURVEY_ANSWER,
-    /* the last message that the sender has published (messages.h); from protocol 20 on */
+    /* the last message that the sender has published (messages.h) */
     WIRE_PUBLISHED,
-    /* the replica counts are changing (rebalance/replica_change.h); from protocol 20 on */
+    /* the replica counts are changing (rebalance/replica_change.h) */
     WIRE_REPLICAS,
-    /* whose disk or network is slow (timings.h); from protocol 20 on */
+    /* whose disk or network is slow (timings.h) */
     WIRE_TIMING,
     WIRE_TIMING_ANSWER,
     WIRE_KINDS

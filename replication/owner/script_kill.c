@@ -33,7 +33,7 @@ static void ask_members(struct owners *owners, struct script_kill *request) {
     const struct peers *peers = owners->co->peers;
     const struct owner_message message = {.kind = MESSAGE_KILL, .kill.serial = request->serial};
     for (uint16_t member = MEMBER_SELF + 1; member < peers->peer_count; member++) {
-        if (!peers_healthy(peers, member) || peers_protocol(peers, member) < SHARING_PROTOCOL)
+        if (!peers_healthy(peers, member))
             continue;
         request->is_awaited[member] = true;
         request->awaited_count++;

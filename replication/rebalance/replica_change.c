@@ -209,9 +209,6 @@ static void serve_client(struct replica_change *change) {
 static enum rd_err begin_change(const struct coordinator *co, const struct replica_record *record,
                                 char why[BIRTH_WHY_BYTES]) {
     enum rd_err err = replica_proposal_check_members(co, why);
-    if (err == RD_OK && !birth_use_level(co->birth, LEVEL_IMPORTS, why)) {
-        return RD_EOLDNODES;
-    }
     if (err == RD_OK) {
         err = birth_set_record(co->birth, record);
         (void)snprintf(why, BIRTH_WHY_BYTES, "%s", rd_err_text(err));

@@ -119,7 +119,6 @@ static void take_new_record(struct birth *birth) {
                                         [REPLICAS_DONE] = "is done"};
     const struct replica_record *record = &birth->certificate.layout.record;
     char text[REPLICA_TABLE_TEXT_BYTES];
-    (void)birth_take_level(birth, NULL, LEVEL_IMPORTS);
     birth_follow_record(birth);
     birth->seats++;
     birth_store(birth);

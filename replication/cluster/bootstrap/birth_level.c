@@ -18,7 +18,7 @@
 static enum level level_of(const struct birth *birth, uint16_t member) {
     const struct link *link = peers_link(birth->peers, peers_link_to(birth->peers, member));
     if (member == MEMBER_SELF)
-        return birth->core->conf.keeps_level ? LEVEL_LOWEST : LEVEL_HIGHEST;
+        return LEVEL_HIGHEST;
     return link != NULL ? level_of_protocol(link->theirs.newest)
                         : member_level(&birth->members->items[member]);
 }

@@ -79,8 +79,7 @@ static void tell_last(struct messages *messages, uint16_t member) {
     struct blob *frame = NULL;
     msg.published.number = messages->sent;
     msg.published.age_us = messages->core->now.mono_us - messages->sent_us;
-    if (link != NULL && link->protocol >= MESSAGES_PUBLISHED_PROTOCOL &&
-        wire_encode(&msg, &frame) == RD_OK)
+    if (link != NULL && wire_encode(&msg, &frame) == RD_OK)
         peers_send_over(messages->peers, link, frame);
     blob_unref(frame);
 }
@@ -109,8 +108,7 @@ static void tell(struct messages *messages, uint16_t member) {
     msg.listen.sentinel_tls_port = messages->sentinel.tls_port;
     if (hearer == NULL || !peers_say(messages->peers, member, &msg))
         return;
-    hearer->owes_last =
-        messages->told && peers_protocol(messages->peers, member) >= MESSAGES_PUBLISHED_PROTOCOL;
+    hearer->owes_last = messages->told;
     bool answers = messages->told || messages->told_tracks;
     hearer->owes = answers && messages_awaits(messages->peers, messages->placement, member)
                        ? messages->listen

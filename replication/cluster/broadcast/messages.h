@@ -44,7 +44,6 @@
 #define MESSAGES_PATIENCE_US 1000000
 #define MESSAGES_LINGER_US 60000000
 #define MESSAGES_HEALING_US 3000000
-#define MESSAGES_PUBLISHED_PROTOCOL 20
 
 /* What is known of a member, by its index. */
 struct hearer {

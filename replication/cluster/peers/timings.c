@@ -89,7 +89,7 @@ static void choose_peers(struct timings *timings) {
         for (uint32_t i = 0; i < peers->peer_count && count < TIMINGS_PEERS; i++) {
             const uint16_t member =
                 (uint16_t)(((peers->core->process % peers->peer_count) + i) % peers->peer_count);
-            if (peers_protocol(peers, member) < TIMINGS_PROTOCOL ||
+            if (!peers_reachable(peers, member) ||
                 peers->peers[member].watch.is_remote != is_remote) {
                 continue;
             }
@@ -116,7 +116,7 @@ static void tell_all(struct timings *timings) {
     const struct wire_msg msg = {.kind = WIRE_TIMING, .timing.slow = timings->peers->slow_parts};
     timings->told_us = now_us(timings);
     for (uint16_t member = MEMBER_SELF + 1; member < timings->peers->peer_count; member++) {
-        if (peers_protocol(timings->peers, member) >= TIMINGS_PROTOCOL) {
+        if (peers_reachable(timings->peers, member)) {
             (void)peers_say(timings->peers, member, &msg);
         }
     }

@@ -17,8 +17,7 @@
 #include "replication/cluster/peers/outlier.h"
 #include "replication/cluster/peers/peers.h"
 
-#define TIMINGS_PROTOCOL 20 /* older peers neither measure, nor hear who is slow */
-#define TIMINGS_PEERS 4     /* that a node compares itself with */
+#define TIMINGS_PEERS 4 /* that a node compares itself with */
 
 /* Shorter times are never slow. */
 #define TIMINGS_DISK_FLOOR_US 20000

@@ -208,13 +208,8 @@ bool liveness_counts(const struct liveness *liveness, const struct homes *homes,
            (homes->count == 1 || !liveness_is_leaving(liveness, member));
 }
 
-bool liveness_is_slow(const struct liveness *liveness, const struct homes *homes, uint16_t member) {
-    const struct peers *peers = liveness->co->peers;
-    bool is_slow = peers_slow_parts(peers, member) != 0;
-    for (uint8_t rank = 0; is_slow && rank < homes->count; rank++)
-        is_slow = !peers_reachable(peers, homes->members[rank]) ||
-                  peers_protocol(peers, homes->members[rank]) >= TIMINGS_PROTOCOL;
-    return is_slow;
+bool liveness_is_slow(const struct liveness *liveness, uint16_t member) {
+    return peers_slow_parts(liveness->co->peers, member) != 0;
 }
 
 void liveness_note_open(const struct liveness *liveness, uint64_t since_us) {

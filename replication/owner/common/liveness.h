@@ -99,9 +99,8 @@ bool liveness_is_leaving(const struct liveness *liveness, uint16_t member);
 /* True if it can be counted on: it is fit and not lost, and it stays or is the only one. */
 bool liveness_counts(const struct liveness *liveness, const struct homes *homes, uint16_t member);
 
-/* True if it should leave the ownership to others, since its disk or network is slow (timings.h).
- * Never while a home replica has an older release, which would give the partition back. */
-bool liveness_is_slow(const struct liveness *liveness, const struct homes *homes, uint16_t member);
+/* True if it should leave the ownership to others: its disk or network is slow (timings.h). */
+bool liveness_is_slow(const struct liveness *liveness, uint16_t member);
 
 /* A command is still open that has reached this node, its owner, at `since_us`. */
 void liveness_note_open(const struct liveness *liveness, uint64_t since_us);

@@ -29,8 +29,6 @@ struct packer *outbox_open(struct owner_outbox *outbox, uint16_t member,
     outbox->packer = (struct packer){.out = &outbox->frames[member]};
     outbox->message_at = buf_len(outbox->packer.out);
     outbox->payload_at = message_begin(&outbox->packer, message);
-    outbox->packer.has_failed |= message->map_id != 0 && member != MEMBER_SELF &&
-                                 peers_protocol(outbox->co->peers, member) < SHARING_PROTOCOL;
     return &outbox->packer;
 }
 

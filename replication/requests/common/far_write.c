@@ -5,7 +5,6 @@
 #include "replication/requests/common/far_write.h"
 
 #include "replication/requests/common/together.h"
-#include "replication/values/patch/object_patch.h"
 
 static uint32_t bit(size_t rank) {
     return UINT32_C(1) << rank;
@@ -84,21 +83,6 @@ static uint32_t find_healthy(const struct coordinator *co, const struct op_far_w
     return ranks;
 }
 
-/* Those of `ranks` that can read `delta`. */
-static uint32_t find_readers(const struct coordinator *co, const struct op_far_write *op,
-                             uint32_t ranks, const struct blob *delta) {
-    if (delta == NULL) {
-        return 0;
-    }
-    const bool is_of_string = object_patch_is_delta((struct resp_slice){delta->bytes, delta->len});
-    for (size_t i = 0; is_of_string && i < op->count; i++) {
-        if (peers_protocol(co->peers, op->members[i]) < STRING_PATCH_PROTOCOL) {
-            ranks &= ~bit(i);
-        }
-    }
-    return ranks;
-}
-
 bool far_write_send(struct coordinator *co, const struct far_write *write) {
     const struct node_conf *conf = &co->core->conf;
     const struct resp_slice key = {write->key->bytes, write->key->len};
@@ -122,7 +106,7 @@ bool far_write_send(struct coordinator *co, const struct far_write *write) {
     request->far = op;
     (void)blob_ref(op.row);
     coordinator_linger(co, request);
-    const uint32_t readers = request->far.has_delta = find_readers(co, &op, healthy, write->delta);
+    const uint32_t readers = request->far.has_delta = write->delta != NULL ? healthy : 0;
     request->far.awaited = send_to(co, request, write->delta, readers, write->together);
     request->far.awaited |= send_to(co, request, write->row, healthy & ~readers, write->together);
     request->far.missed &= ~request->far.awaited;

@@ -7,7 +7,6 @@
 #include <assert.h>
 
 #include "replication/requests/common/together.h"
-#include "replication/values/patch/object_patch.h"
 
 static uint32_t bit(uint8_t home) {
     return UINT32_C(1) << home;
@@ -255,17 +254,6 @@ void write_targets_have(struct request *request, uint32_t stored) {
     }
 }
 
-static bool all_read_deltas(const struct coordinator *co, const struct request *request) {
-    const struct write_targets *to = &request->write.to;
-    for (uint8_t i = 0; request->write.delta != NULL && i < to->home_count; i++) {
-        const uint16_t member = to->all[i].member;
-        const uint64_t protocol = member != MEMBER_SELF ? peers_protocol(co->peers, member) : 0;
-        if (protocol != 0 && protocol < STRING_PATCH_PROTOCOL)
-            return false;
-    }
-    return true;
-}
-
 void write_targets_send(struct coordinator *co, struct request *request) {
     struct write_targets *to = &request->write.to;
     static const struct hint_owed nothing;
@@ -279,7 +267,7 @@ void write_targets_send(struct coordinator *co, struct request *request) {
         bool self = home->member == MEMBER_SELF;
         if (!home->asked) { /* else it has the object */
             if (!self && made && frame == NULL)
-                made = make_frame(request, &nothing, all_read_deltas(co, request), &frame) == RD_OK;
+                made = make_frame(request, &nothing, true, &frame) == RD_OK;
             home->asked = self || (made && send(co, request, home->member, frame));
             home->asked_us = co->core->now.mono_us;
         }

@@ -3,10 +3,7 @@
 
 enum rd_err write_seal_context(const struct coordinator *co, const struct context *context,
                                struct resp_slice key, struct buf *out) {
-    struct context sealed = *context;
-    if (sealed.floors != NULL && birth_level_possible(co->birth) < LEVEL_IMPORTS)
-        sealed.floors = NULL;
-    return context_seal(&sealed, co->birth->certificate.seal_key, key.data, key.len, out);
+    return context_seal(context, co->birth->certificate.seal_key, key.data, key.len, out);
 }
 
 /* One that covers nothing may have been sealed before the cluster was born,

@@ -5,8 +5,7 @@
 
 #include "replication/requests/common/coordinator.h"
 
-/* Appends the token of `context`: without its floors while a member could not open that.
- * Error: RD_ENOMEM. */
+/* Appends the token of `context`. Error: RD_ENOMEM. */
 enum rd_err write_seal_context(const struct coordinator *co, const struct context *context,
                                struct resp_slice key, struct buf *out);
 

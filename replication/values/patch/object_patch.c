@@ -3,7 +3,6 @@
  * A collection lies in its row. That of a string is encoded again, which copies no large value. */
 #include "replication/values/patch/object_patch.h"
 
-#include "replication/values/delta.h"
 #include "replication/values/patch/row_patch.h"
 #include "replication/values/patch/tree_patch.h"
 #include "replication/version/patch_steps.h"
@@ -92,14 +91,14 @@ struct blob *object_patch_to_delta(const struct blob *patch) {
 }
 
 bool object_patch_is_delta(struct resp_slice bytes) {
-    return bytes.len > 0 && (bytes.data[0] == DELTA_FORMAT || delta_is(bytes));
+    return bytes.len > 0 && bytes.data[0] == DELTA_FORMAT;
 }
 
 enum rd_err object_patch_apply_delta(const struct object *old, struct resp_slice delta,
                                      struct object *out) {
     struct blob *row = NULL;
-    if (delta.len == 0 || delta.data[0] != DELTA_FORMAT)
-        return delta_patch(old, delta, out);
+    if (!object_patch_is_delta(delta))
+        return RD_EPROTO;
     const enum rd_err err =
         has_strings(old) ? object_patch_apply(old, bytes_from(delta, 1), &row, out) : RD_EAGAIN;
     blob_unref(row);

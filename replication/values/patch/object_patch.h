@@ -6,9 +6,6 @@
 
 #include "replication/values/object.h"
 
-/* Peers of earlier protocols know only patches of collections, and only in entries. */
-#define STRING_PATCH_PROTOCOL 20
-
 /* Finds the patch from the row of `old` to `row`, which is that of `now`. It compares them, so it
  * does not matter which command has made the change. Returns a new reference. NULL: it saves less
  * than half, the row is too short for one, or memory has run out. */
@@ -26,10 +23,11 @@ enum rd_err object_patch_apply(const struct object *old, struct resp_slice patch
  * Returns a new reference. NULL: so is `patch`, or memory has run out. */
 struct blob *object_patch_to_delta(const struct blob *patch);
 
-/* True if these bytes are such a delta, or one of release 0.5.0 (delta.h). */
+/* True if these bytes are such a delta. */
 bool object_patch_is_delta(struct resp_slice bytes);
 
-/* Makes `*out` (overwritten) of `old` and either. Errors: as of delta_patch. */
+/* Makes `*out` (overwritten) of `old` and `delta`. Errors: RD_EPROTO (it is no delta), and those
+ * of object_patch_apply. */
 enum rd_err object_patch_apply_delta(const struct object *old, struct resp_slice delta,
                                      struct object *out);
 

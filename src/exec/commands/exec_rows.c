@@ -103,7 +103,7 @@ static const struct command rows[] = {
      .syntax = "key newkey", .value = value_rename, .joint = VALUE_PLACES,
      EVENTS(EVENT("new", NEW, IF_POSITIVE, .key = 1), EVENT("rename_from", GENERIC, IF_GONE),
             EVENT("rename_to", GENERIC, IF_POSITIVE, .key = 1))},
-    {"restore", ROUTE(CHANGE), -4, KEYS(1, 1, 1, "OW update"), .flags = WRITE | OOM | EXTENDED,
+    {"restore", ROUTE(CHANGE), -4, KEYS(1, 1, 1, "OW update"), .flags = WRITE | OOM,
      .acl = COMMAND_ACL_KEYSPACE | COMMAND_ACL_DANGEROUS, .group = "generic", .since = "2.6.0",
      .complexity = "O(N) where N is the length of the payload",
      .summary = "Makes a key of what DUMP replied, here or in Redis.",

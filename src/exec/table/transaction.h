@@ -119,10 +119,8 @@ enum rd_err transaction_pack(const struct transaction *transaction, int proto, s
 
 /* What the owner is to do with such an order. The numbers stand in orders. */
 enum transaction_task {
-    TRANSACTION_COMPUTE = 0,  /* run its commands */
-    TRANSACTION_SNAPSHOT = 4, /* from release 0.5.0, which takes TRANSACTION_LATE for an answer, */
-    TRANSACTION_APPLY = 8,    /* and TRANSACTION_OVERTAKEN for this one */
-    TRANSACTION_JOB = 12      /* run them in a background job, after TRANSACTION_LATE */
+    TRANSACTION_COMPUTE = 0, /* run its commands */
+    TRANSACTION_JOB = 12     /* run them in a background job, after TRANSACTION_LATE */
 };
 
 /* What an order with scripts is computed with besides. */

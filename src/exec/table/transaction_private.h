@@ -17,7 +17,7 @@
 #define TRANSACTION_BY_NAME (UINT64_C(1) << 33) /* these three as in struct transaction_head */
 #define TRANSACTION_GIVES_TEXTS (UINT64_C(1) << 34)
 #define TRANSACTION_KEYLESS (UINT64_C(1) << 35)
-#define TRANSACTION_LIMIT_SHIFT 40 /* `limit_ms` has the bits from here on; 0.5.0 ignores them */
+#define TRANSACTION_LIMIT_SHIFT 40 /* `limit_ms` has the bits from here on */
 
 #define TRANSACTION_KEPT_BYTES 4096
 

@@ -377,7 +377,7 @@ static enum rd_err run_task(struct run *run, struct rmw_output *out) {
         return run_all(run);
     }
     out->wants_job = is_for_job;
-    scripted->stop = scripted->task == TRANSACTION_SNAPSHOT ? SCRIPTED_LATE : SCRIPTED_OVERTAKEN;
+    scripted->stop = SCRIPTED_OVERTAKEN;
     return buf_append(run->reply, "+", 1); /* no reply is empty */
 }
 

@@ -2,8 +2,7 @@
  *
  * An answer ends with its outcome, a byte. Before that stands, of TRANSACTION_DONE, the reply, the
  * messages and, in 8 bytes, how long these are; of TRANSACTION_ASKS the keys, and the time; of
- * TRANSACTION_ASKS_NODE the questions, and the time; of TRANSACTION_LATE the error, and 1, upon
- * which release 0.5.0 asks for a job too.
+ * TRANSACTION_ASKS_NODE the questions, and the time; of TRANSACTION_LATE the error, and 0.
  *
  * A message of three parts is to be published, one of two is a denial, one of one the call
  * trace, and the second of four parts is a key that has changed. */
@@ -636,7 +635,7 @@ enum rd_err scripted_answer(struct run *run, struct buf *reply) {
     if (scripted->stop != SCRIPTED_GOES_ON) {
         buf_consume(reply, scripted->stopped_at); /* what came before it in a transaction */
         const bool is_late = scripted->stop == SCRIPTED_LATE;
-        return put_end(reply, is_late, is_late ? TRANSACTION_LATE : TRANSACTION_STOPPED);
+        return put_end(reply, 0, is_late ? TRANSACTION_LATE : TRANSACTION_STOPPED);
     }
     return end_with_messages(scripted, reply);
 }

@@ -56,9 +56,6 @@ tests_unit_exec_types_check_rdb_module_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_exec_types_check_rdb_module_LDFLAGS = $(OOM_LDFLAGS)
 EXTRA_DIST += tests/lib/module_payloads.h
 
-check_PROGRAMS += redis-tests/upgrades/check_imported_layers
-redis_tests_upgrades_check_imported_layers_LDADD = $(REDIS_TEST_LIBS)
-
 EXTRA_PROGRAMS += tests/fuzz/fuzz_document
 tests_fuzz_fuzz_document_LDADD = $(UP_TO_TYPES)
 tests_fuzz_fuzz_document_LDFLAGS = $(FUZZ_LDFLAGS)

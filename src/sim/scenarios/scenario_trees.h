@@ -111,7 +111,7 @@ void scenario_renewal_sends_no_value(struct cluster *model);
 void scenario_write_to_a_prolonged_key(struct cluster *model);
 void scenario_write_to_a_freed_key(struct cluster *model);
 void scenario_repair_brings_back_what_was_freed(struct cluster *model);
-void scenario_expiry_of_the_last_release(struct cluster *model);
+void scenario_expiry_without_a_span(struct cluster *model);
 
 /* scenario_tree_damage.c */
 void scenario_damaged_leaf_is_repaired(struct cluster *model);

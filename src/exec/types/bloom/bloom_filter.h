@@ -11,7 +11,7 @@
  *
  * An *imported* layer has the bits that RedisBloom has set, which lie all over it. It gets no new
  * ones. New items go into its *twin*, a layer of our own with the same settings and number. The two
- * share one capacity, so that the filter keeps its error rate. Imported layers need LEVEL_IMPORTS.
+ * share one capacity, so that the filter keeps its error rate.
  *
  * How concurrent writes merge:
  * 1. Readers OR the siblings of a chunk (ormap_sibling.h), and ask every layer. They find the

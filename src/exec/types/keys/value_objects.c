@@ -183,7 +183,6 @@ void value_restore(struct value_op *op) {
     uint64_t expires_ms;
     struct blob *next = NULL;
     bool collects = rdb_collects(op->argv[3]);
-    op->level = rdb_module_level(op->argv[3]);
     if (!parse_options(op, &options) || value_checked(op)) {
         return;
     }

@@ -28,35 +28,30 @@ enum { HASHES_HAVE_64_BITS = 4, DOES_NOT_SCALE = 8 };
 struct type {
     uint64_t id;
     enum kind kind;
-    enum level level;
 };
 
 static struct type take_type(struct rdb_reader *r) {
-    static const struct type types[] = {{ID_OF_JSON, KIND_JSON, LEVEL_VOTERS},
-                                        {ID_OF_CBOR, KIND_JSON, LEVEL_IMPORTS},
-                                        {ID_OF_BLOOM, KIND_BLOOM, LEVEL_VOTERS},
-                                        {ID_OF_BLOOM_WITH_IMPORTS, KIND_BLOOM, LEVEL_IMPORTS},
-                                        {ID_OF_REDISBLOOM, KIND_BLOOM, LEVEL_IMPORTS}};
+    static const struct type types[] = {{ID_OF_JSON, KIND_JSON},
+                                        {ID_OF_CBOR, KIND_JSON},
+                                        {ID_OF_BLOOM, KIND_BLOOM},
+                                        {ID_OF_BLOOM_WITH_IMPORTS, KIND_BLOOM},
+                                        {ID_OF_REDISBLOOM, KIND_BLOOM}};
     uint64_t id = 0;
     (void)rdb_read_count(r, &id);
     for (size_t i = 0; i < sizeof types / sizeof *types; i++)
         if (types[i].id == id)
             return types[i];
-    return (struct type){id, KIND_STRING, LEVEL_FIRST};
+    return (struct type){id, KIND_STRING};
 }
 
 static struct type type_of(struct resp_slice payload) {
     if (payload.len == 0 || payload.data[0] != RDB_MODULE)
-        return (struct type){0, KIND_STRING, LEVEL_FIRST};
+        return (struct type){0, KIND_STRING};
     return take_type(&(struct rdb_reader){payload.data + 1, payload.len - 1});
 }
 
 enum kind rdb_module_kind(struct resp_slice payload) {
     return type_of(payload).kind;
-}
-
-enum level rdb_module_level(struct resp_slice payload) {
-    return type_of(payload).level;
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */

@@ -7,14 +7,10 @@
 #define RD_EXEC_TYPES_RDB_RDB_MODULE_H
 
 #include "exec/types/rdb/rdb_string.h"
-#include "replication/core/level.h"
 #include "replication/values/elements/elements.h"
 
 /* What a payload says that it holds: KIND_JSON, KIND_BLOOM, or for all else KIND_STRING. */
 enum kind rdb_module_kind(struct resp_slice payload);
-
-/* What the cluster needs to restore a payload; LEVEL_FIRST if it holds neither. */
-enum level rdb_module_level(struct resp_slice payload);
 
 /* Appends the payload of a document or filter. Errors: RD_ENOMEM, RD_ETOOLARGE, and those of the
  * elements. */

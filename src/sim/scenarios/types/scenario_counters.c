@@ -307,21 +307,6 @@ static void write_ahead_of_a_floor(const struct tale *t) {
     expect(t, "101");
 }
 
-/* Release 0.5.0 opens only tokens whose first byte is 1. */
-static void expect_old_contexts_below_level_6(void) {
-    struct world_conf conf;
-    uint8_t bytes[4] = {0};
-    size_t len = 0;
-    cluster_conf(&conf, 3);
-    conf.node.keeps_level = true;
-    struct cluster *c = cluster_make(&conf);
-    cluster_form(c);
-    cluster_command(c, 1, "INCR k");
-    mem_must(text_unbase64((const char *)cluster_get(c, 2, "k")->token->bytes, 4, bytes, &len));
-    cluster_expect_true(c, bytes[0] == 1, "the context has no floors");
-    cluster_stop(&c);
-}
-
 void scenario_context_ahead_of_a_counter(struct cluster *c) {
     struct tale t = {.c = c, .field = ""};
     shown_begin(c, t.key);
@@ -330,7 +315,6 @@ void scenario_context_ahead_of_a_counter(struct cluster *c) {
         write_ahead(&t, node, NULL);
     }
     write_ahead_of_a_floor(&t);
-    expect_old_contexts_below_level_6();
 }
 
 /* Clients at all nodes keep the log busy, and followers answer at different times. That must not

@@ -69,9 +69,9 @@ static void prolong_and_heal(struct cluster *c, unsigned last) {
     cluster_stop(&c);
 }
 
-static struct cluster *begin_with_hints(struct cluster *model, bool keeps_level) {
+static struct cluster *begin_with_hints(struct cluster *model, bool omits_spans) {
     struct world_conf conf = tree_conf(model, 3);
-    conf.node.keeps_level = keeps_level;
+    conf.node.omits_spans = omits_spans;
     conf.node.hinted_handoff = true;
     conf.node.tree_node_entries = 0;
     conf.node.tree_cache_bytes = 0;
@@ -168,7 +168,7 @@ void scenario_husk_keeps_a_deletion(struct cluster *model) {
 /* n2 writes beside a later EXPIRE that has no span, and so does not cover that write. */
 static void renew_without_a_span(struct cluster *model, const char *write) {
     struct world_conf conf = tree_conf(model, 3);
-    conf.node.keeps_level = true;
+    conf.node.omits_spans = true;
     struct tree_stage s = tree_begin_with(&conf, write);
     shown_expire_in(s.c, 1, s.key, 3 * (uint64_t)LIFE_MS);
     cluster_elapse_ms(s.c, 100);
@@ -177,14 +177,11 @@ static void renew_without_a_span(struct cluster *model, const char *write) {
     tree_run(&s, 2, write);
     tree_heal(&s);
     cluster_elapse_ms(s.c, 3 * (uint64_t)LIFE_MS);
-    cluster_expect_true(
-        s.c, node_last_status(world_node(cluster_world(s.c), 0)).level_possible == LEVEL_LOWEST,
-        "the level has stayed");
     shown_ask(s.c, 3, s.key, write, "3");
     cluster_stop(&s.c);
 }
 
-void scenario_expiry_of_the_last_release(struct cluster *model) {
+void scenario_expiry_without_a_span(struct cluster *model) {
     renew_without_a_span(model, "INCR $k");
     renew_without_a_span(model, "HINCRBY $k f 1");
     miss_a_prolongation(begin_with_hints(model, true));
@@ -561,7 +558,7 @@ void scenario_repair_brings_back_what_was_freed(struct cluster *model) {
 
 static void end_upgrade(struct cluster *c) {
     for (unsigned node = 1; node <= 3; node++) {
-        world_node_conf(cluster_world(c), node - 1)->keeps_level = false;
+        world_node_conf(cluster_world(c), node - 1)->omits_spans = false;
         restart(c, node);
     }
 }
@@ -569,7 +566,7 @@ static void end_upgrade(struct cluster *c) {
 /* All replicas have FILL. Its expiry is from level 5, or else inherited from a deleted key. */
 static struct tree_stage begin_without_a_span(struct cluster *model, bool is_old, bool frees) {
     struct world_conf conf = tree_conf(model, 3);
-    conf.node.keeps_level = is_old;
+    conf.node.omits_spans = is_old;
     conf.node.hinted_handoff = true;
     conf.node.tombstone_grace_ms = frees ? GRACE_MS : conf.node.tombstone_grace_ms;
     struct tree_stage s = tree_begin_with(&conf, is_old ? FILL : "HSET $k deleted 1");

@@ -372,28 +372,6 @@ START_TEST(orders_that_lie) {
 }
 END_TEST
 
-/* Release 0.5.0 reads the 1 as `needs_job`, and begins again when it is overtaken. */
-START_TEST(an_older_node_is_led_to_a_job) {
-    const struct transaction_head head = {.task =
-                                              _i == 0 ? TRANSACTION_SNAPSHOT : TRANSACTION_APPLY};
-    struct table table;
-    struct rmw_output out = {0};
-    open_table(&table);
-    add_place(&table, "{k}a");
-    ck_assert_int_eq(transaction_pack_scripted(&(struct transaction){0}, &head, 2, &table.order),
-                     RD_OK);
-    const struct transaction_tools tools = tools_of(&table);
-    const struct rmw_input in = {.payload = table.order, .keys = table.places, .key_count = 1};
-    ck_assert_int_eq(transaction_run(&tools, &in, &out), RD_OK);
-    table.reply = out.reply;
-    ck_assert_int_eq(transaction_read_answer(resp_slice_of(&out.reply), &table.answer), RD_OK);
-    ck_assert_int_eq(table.answer.outcome, _i == 0 ? TRANSACTION_LATE : TRANSACTION_OVERTAKEN);
-    ck_assert_uint_eq(bytes_get_u64(table.answer.reply.data + table.answer.reply.len), _i == 0);
-    ck_assert(out.is_void && out.is_partial);
-    close_table(&table);
-}
-END_TEST
-
 int main(void) {
     Suite *suite = suite_create("transaction_script");
     TCase *tcase = tcase_create("transaction_script");
@@ -408,7 +386,6 @@ int main(void) {
     tcase_add_loop_test(tcase, lists_that_lie, 0, 2);
     tcase_add_test(tcase, traces_that_lie);
     tcase_add_test(tcase, orders_that_lie);
-    tcase_add_loop_test(tcase, an_older_node_is_led_to_a_job, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

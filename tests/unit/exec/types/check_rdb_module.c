@@ -106,7 +106,6 @@ START_TEST(cbor_has_the_text_that_redisjson_shows) {
         make_document(cbor);
         expect_restored_despite_lack_of_memory();
     }
-    ck_assert_int_eq(rdb_module_level(resp_slice_of(&payload)), LEVEL_IMPORTS);
 }
 END_TEST
 
@@ -270,7 +269,6 @@ START_TEST(an_imported_filter_answers_as_before_and_grows) {
     char room[32];
     unsigned next = fill_model(&model, 2500);
     make_filter(&model, 0);
-    ck_assert_int_eq(rdb_module_level(resp_slice_of(&payload)), LEVEL_IMPORTS);
     expect_restored_despite_lack_of_memory();
     bloom_filter_open(&elements, &filter);
     for (unsigned i = 0; i < 20000; i++)
@@ -286,7 +284,6 @@ START_TEST(an_imported_filter_answers_as_before_and_grows) {
 
     buf_truncate(&payload, 0);
     ck_assert_int_eq(rdb_dump_elements(&elements, &payload), RD_OK);
-    ck_assert_int_eq(rdb_module_level(resp_slice_of(&payload)), LEVEL_IMPORTS);
     ck_assert_int_eq(restore(), RD_OK);
     bloom_filter_open(&elements, &filter);
     ck_assert_uint_eq(count_found(&filter, 0, next), next);
@@ -295,7 +292,6 @@ START_TEST(an_imported_filter_answers_as_before_and_grows) {
     payload.base[9]--; /* the version that 0.5.0 reads */
     buf_truncate(&payload, buf_len(&payload) - 10);
     ck_assert_int_eq(rdb_close(&payload, 0), RD_OK);
-    ck_assert_int_eq(rdb_module_level(resp_slice_of(&payload)), LEVEL_VOTERS);
     ck_assert_int_eq(restore(), RD_EPROTO);
 }
 END_TEST

@@ -4,7 +4,7 @@
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"
 
-#define RAISED "Members last ran a release before 0.5.0"
+#define RAISED "Members last ran a release before 0.6.0"
 
 static struct rig rig;
 
@@ -66,9 +66,9 @@ START_TEST(a_stored_level_is_raised_once) {
 }
 END_TEST
 
-/* Release 0.5.0 has this level until it hears of ours. */
+/* Release 0.6.0 has this level until it hears of ours. */
 START_TEST(a_peer_at_a_lower_level_stays) {
-    ck_assert(!rig_closed(&rig, hear_level(LEVEL_TREES)));
+    ck_assert(!rig_closed(&rig, hear_level(LEVEL_VOTERS)));
     ck_assert_int_eq(birth_level(&rig.node->birth), LEVEL_LOWEST);
 }
 END_TEST
@@ -93,8 +93,9 @@ START_TEST(a_command_is_not_sent_to_members_that_may_not_know_it) {
         .op = CLIENT_RMW, .key = "k", .key_len = 1, .level = LEVEL_HIGHEST};
     ck_assert_int_eq(blob_new("x", 1, &request.value), RD_OK);
     rig.node->core.rmw = compute_nothing;
+    rig.node->birth.certificate.level = LEVEL_HIGHEST - 1;
     rig_expect(&rig, rig_ask(&rig, request), RD_EOLDNODES);
-    ck_assert_int_eq(birth_level(&rig.node->birth), LEVEL_LOWEST);
+    ck_assert_int_eq(birth_level(&rig.node->birth), LEVEL_HIGHEST - 1);
     blob_unref(request.value);
 }
 END_TEST

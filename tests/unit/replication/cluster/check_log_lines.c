@@ -28,7 +28,9 @@ START_TEST(a_new_level_is_news_only_after_an_upgrade) {
         .op = CLIENT_WRITE, .with_context = true, .key = "k", .key_len = 1, .level = LEVEL_HIGHEST};
     start(0);
     struct birth *birth = &rig.node->birth;
-    member_set_level(&birth->certificate.members.items[0], _i == 0 ? LEVEL_LOWEST : LEVEL_HIGHEST);
+    birth->certificate.level = LEVEL_HIGHEST - 1;
+    member_set_level(&birth->certificate.members.items[0],
+                     _i == 0 ? LEVEL_HIGHEST - 1 : LEVEL_HIGHEST);
     ck_assert_int_eq(blob_new("x", 1, &write.value), RD_OK);
     const uint64_t tag = rig_ask(&rig, write);
     rig_settle(&rig);

@@ -213,15 +213,6 @@ START_TEST(what_nobody_listened_to_is_not_missed) {
 }
 END_TEST
 
-START_TEST(a_peer_of_the_last_release_is_not_told_the_number) {
-    peers_link(&rig.node->peers, rig.peers[1])->protocol = NODE_PROTOCOL_OLDEST;
-    say_listen(1, 1, 1);
-    say_listen(2, 1, 1);
-    ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_PUBLISHED), 0);
-    ck_assert_uint_eq(rig_waiting(&rig, 2, WIRE_PUBLISHED), 1);
-}
-END_TEST
-
 #define NODES 3
 
 static size_t publish_some(struct rig_cluster *cluster, struct prng *prng, uint64_t one_in) {
@@ -293,7 +284,6 @@ int main(void) {
     tcase_add_loop_test(tcase, nonsense_ends_the_link, 0, 3);
     tcase_add_test(tcase, a_number_that_is_left_out_is_reported);
     tcase_add_test(tcase, what_nobody_listened_to_is_not_missed);
-    tcase_add_test(tcase, a_peer_of_the_last_release_is_not_told_the_number);
     tcase_add_loop_test(tcase, a_cut_is_reported_once_and_only_if_something_is_missed, 0, 12);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

@@ -550,29 +550,8 @@ static struct blob *make_delta(const struct object *old, const struct object *no
     return delta;
 }
 
-/* As release 0.5.0 would send it, with a run for each byte that differs. */
-static struct blob *make_old_delta(const struct object *old, const struct object *now) {
-    const struct blob *from = old->siblings[0].value, *to = now->siblings[0].value;
-    struct object emptied = with_value("A1 B1 | B1@6=x/1700000000000", NULL, 0);
-    struct blob *row = NULL, *delta = NULL;
-    MUST(object_encode_blob(&emptied, &row) == RD_OK && blob_alloc(LONG_BYTES, &delta) == RD_OK);
-    uint8_t *at = put_dot(put_number(delta->bytes, 16), &old->siblings[0].dot);
-    at = put_number(put_string(at, (struct resp_slice){row->bytes, row->len}), to->len);
-    at = put_word(at, hash_xxh64(to->bytes, to->len, 0));
-    for (size_t i = 0, done = 0; i < to->len; i++) {
-        if (to->bytes[i] != (i < from->len ? from->bytes[i] : 0)) {
-            at = put_string(put_number(at, i - done), (struct resp_slice){to->bytes + i, 1});
-            done = i + 1;
-        }
-    }
-    blob_shorten(delta, (size_t)(at - delta->bytes));
-    blob_unref(row);
-    object_free(&emptied);
-    return delta;
-}
-
 /* A long string that grows by zeros or is cut short, and gets three runs of up to 100 new bytes. */
-static struct change random_change(struct prng *prng, bool is_old) {
+static struct change random_change(struct prng *prng) {
     uint8_t bytes[2 * LONG_BYTES] = {0};
     struct change change;
     size_t len = ROW_PATCH_LEAST_STRING_BYTES + 100 + prng_below(prng, LONG_BYTES);
@@ -583,8 +562,8 @@ static struct change random_change(struct prng *prng, bool is_old) {
         prng_fill(prng, bytes + prng_below(prng, len), prng_below(prng, 100));
     }
     change.now = with_value("A1 B1 | B1@6=x/1700000000000", bytes, len);
-    change.delta = (is_old ? make_old_delta : make_delta)(&change.old, &change.now);
-    MUST(change.delta != NULL && change.delta->len < (is_old ? 1000 : 700));
+    change.delta = make_delta(&change.old, &change.now);
+    MUST(change.delta != NULL && change.delta->len < 700);
     return change;
 }
 
@@ -613,7 +592,7 @@ START_TEST(a_delta_gives_the_new_string_or_nothing) {
     const struct object none = {0};
     prng_seed(&prng, 1);
     for (int i = 0; i < 500; i++) {
-        struct change change = random_change(&prng, _i == 1);
+        struct change change = random_change(&prng);
         size_t len = change.delta->len;
         MUST(patch(&change, &change.old, len) == RD_OK);
         MUST(patch(&change, &change.now, len) == RD_EAGAIN);
@@ -647,7 +626,7 @@ END_TEST
 START_TEST(deltas_do_without_memory) {
     struct prng prng;
     prng_seed(&prng, 2);
-    struct change change = random_change(&prng, _i == 1);
+    struct change change = random_change(&prng);
     for (unsigned n = 1, failed = 1; failed; n++) {
         oom_fail_at(n);
         struct blob *delta = make_delta(&change.old, &change.now);
@@ -680,9 +659,9 @@ int main(void) {
     tcase_add_test(tcase, digests_all_but_the_values);
     tcase_add_test(tcase, digests_long_objects_to_the_end);
     tcase_add_loop_test(tcase, decodes_nothing_when_memory_runs_out, 0, COUNT(examples));
-    tcase_add_loop_test(tcase, a_delta_gives_the_new_string_or_nothing, 0, 2);
+    tcase_add_test(tcase, a_delta_gives_the_new_string_or_nothing);
     tcase_add_loop_test(tcase, a_delta_has_to_save_half, 0, 3);
-    tcase_add_loop_test(tcase, deltas_do_without_memory, 0, 2);
+    tcase_add_test(tcase, deltas_do_without_memory);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
