@@ -239,6 +239,12 @@ tests_unit_store_check_store_room_SOURCES = tests/unit/store/check_store_room.c 
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_store_check_store_room_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
+QUICK_TESTS += tests/unit/store/check_checkpointer
+tests_unit_store_check_checkpointer_SOURCES = tests/unit/store/check_checkpointer.c \
+	tests/lib/store_rig.c tests/lib/store_rig.h
+tests_unit_store_check_checkpointer_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_store_check_checkpointer_LDFLAGS = -Wl,--wrap=sqlite3_wal_checkpoint_v2
+
 QUICK_TESTS += tests/unit/store/check_wal_sync
 tests_unit_store_check_wal_sync_SOURCES = tests/unit/store/check_wal_sync.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h

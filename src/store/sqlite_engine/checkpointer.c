@@ -2,6 +2,9 @@
  *
  * 1. `mutex` guards all fields from `pages` on; it is never held while SQLite works.
  * 2. `fd` is readable only while a commit that was refused has not asked again.
+ * 3. Copying begins beside commits only if the log has pages that were not copied yet. Otherwise a
+ *    commit could start the log over just then, and SQLite before 3.51.3 would take the new log's
+ *    pages for copied, and lose them (its "WAL-reset bug").
  */
 #include "store/sqlite_engine/checkpointer.h"
 
@@ -32,6 +35,9 @@ struct checkpointer {
     bool holding;      /* no other may begin */
     bool refused;      /* one wanted to */
     bool is_complete;  /* the last attempt has copied the whole log */
+    bool began_idle;   /* the open transaction began while no checkpoint was under way */
+    bool has_uncopied; /* such a one has added pages since the last checkpoint */
+    int logged;        /* pages that the last attempt found in the log */
     bool stop;
 };
 
@@ -46,14 +52,26 @@ static bool copy_log(struct checkpointer *self, int wanted) {
         wal_sync_fail(self->sync);
     }
     pthread_mutex_lock(&self->mutex);
+    self->logged = logged;
     self->is_complete = rc == SQLITE_OK && copied == logged;
     return rc == SQLITE_OK && copied >= wanted;
 }
 
+/* Copies as much as invariant 3 allows while commits go on. True: hold them back for the rest. */
+static bool copy_beside_commits(struct checkpointer *self) {
+    if (!self->has_uncopied) {
+        return true;
+    }
+    self->has_uncopied = false;
+    if (!copy_log(self, self->asked_at) ||
+        (self->pages > self->logged && !copy_log(self, self->pages))) {
+        return false;
+    }
+    return self->pages >= self->asked_at; /* a log that is shorter has started over */
+}
+
 static void checkpoint(struct checkpointer *self) {
-    /* The log has started over as soon as it is shorter than it was. */
-    if (copy_log(self, self->asked_at) && copy_log(self, self->pages) &&
-        self->pages >= self->asked_at) {
+    if (copy_beside_commits(self)) {
         self->holding = true;
         while (self->writing) {
             pthread_cond_wait(&self->changed, &self->mutex);
@@ -176,6 +194,7 @@ bool checkpointer_enter(struct checkpointer *checkpointer, bool wait) {
         (void)eventfd_read(self->fd, &count);
     }
     self->writing = entered;
+    self->began_idle = self->asked_at == 0;
     self->refused = !entered;
     pthread_mutex_unlock(&self->mutex);
     return entered;
@@ -192,6 +211,7 @@ void checkpointer_leave(struct checkpointer *checkpointer, int pages, bool now) 
     struct checkpointer *self = checkpointer;
     pthread_mutex_lock(&self->mutex);
     self->next = pages < self->pages ? self->limit : self->next;
+    self->has_uncopied |= self->began_idle && pages > 0 && pages != self->pages;
     self->pages = pages;
     self->writing = false;
     bool begins = self->asked_at == 0 && (now || is_due(self));

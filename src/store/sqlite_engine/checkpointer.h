@@ -1,8 +1,8 @@
 /* A thread that copies SQLite's write-ahead log into the database, so that the loop never does.
  *
- * SQLite starts the log over only when all of it has been copied. So the thread copies twice while
- * commits go on, and holds commits back for what came in the meantime. It never waits for readers:
- * while one of them has an old snapshot the log grows, and nobody is held back. */
+ * SQLite starts the log over only when all of it has been copied. So the thread copies once or
+ * twice while commits go on, and holds commits back for what came in the meantime. It never waits
+ * for readers: while one of them has an old snapshot the log grows, and nobody is held back. */
 #ifndef RD_STORE_SQLITE_ENGINE_CHECKPOINTER_H
 #define RD_STORE_SQLITE_ENGINE_CHECKPOINTER_H
 

@@ -108,7 +108,8 @@ enum rd_err catalogue_put_merged(struct catalogue *catalogue, uint64_t seq);
 /* Sets what catalogue_number answers; 0: forgets it. Errors as sqlite_file_error. */
 enum rd_err catalogue_put_number(struct catalogue *catalogue, const char *name, uint64_t number);
 
-/* Copies the write-ahead log back. `*complete`: all of it is in the database and on disk. Readers in the way are no error. */
+/* Copies the write-ahead log back. `*complete`: all of it is in the database and on disk. Readers in the way are no error.
+ * Only for the one connection that writes: beside a commit, SQLite before 3.51.3 can lose data. */
 enum rd_err catalogue_checkpoint(struct catalogue *catalogue, int mode, bool *complete);
 
 /* Outside of a transaction: shrinks the database if most of it is free pages, and the rest is small.
