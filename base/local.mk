@@ -8,6 +8,7 @@ base_libbase_a_SOURCES = \
 	base/buf.c base/buf.h \
 	base/digits.h \
 	base/err.c base/err.h \
+	base/extended.h \
 	base/crc16.c base/hash.c base/hash.h \
 	base/hash_table.c base/hash_table.h \
 	base/md5.c \
@@ -24,6 +25,7 @@ QUICK_TESTS += \
 	tests/unit/base/check_blob \
 	tests/unit/base/check_buf \
 	tests/unit/base/check_err \
+	tests/unit/base/check_extended \
 	tests/unit/base/check_hash \
 	tests/unit/base/check_pages \
 	tests/unit/base/check_pool \
@@ -39,6 +41,7 @@ tests_unit_base_check_blob_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
 tests_unit_base_check_blob_LDFLAGS = $(OOM_LDFLAGS)
 tests_unit_base_check_buf_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
 tests_unit_base_check_buf_LDFLAGS = $(OOM_LDFLAGS)
+tests_unit_base_check_extended_LDADD = $(TEST_LIBS) $(UP_TO_BASE) -lm
 tests_unit_base_check_err_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
 tests_unit_base_check_hash_LDADD = $(TEST_LIBS) $(UP_TO_BASE)
 tests_unit_base_check_hash_LDFLAGS = -Wl,--wrap=EVP_md5

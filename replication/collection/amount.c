@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/extended.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "replication/collection/score.h"
@@ -19,7 +20,7 @@
 #define HAS_REAL 2
 
 /* 2^64 steps of this size still fit into a double. */
-#define LARGEST_REAL 1e288L
+#define LARGEST_REAL extended_round(1e288L)
 
 __extension__ typedef unsigned __int128 wide;
 
@@ -28,7 +29,7 @@ static wide whole_of(const struct amount *amount) {
 }
 
 static long double real_of(const struct amount *amount) {
-    return (long double)amount->real + amount->rest;
+    return extended_add(amount->real, amount->rest);
 }
 
 static struct amount make(wide whole, long double real) {
@@ -74,11 +75,13 @@ void amount_add(struct amount *amount, const struct amount *other) {
         *amount = (struct amount){(uint64_t)sum, (uint64_t)(sum >> 64), 0, 0};
         return;
     }
-    *amount = make(whole_of(amount) + whole_of(other), real_of(amount) + real_of(other));
+    *amount =
+        make(whole_of(amount) + whole_of(other), extended_add(real_of(amount), real_of(other)));
 }
 
 void amount_subtract(struct amount *amount, const struct amount *other) {
-    *amount = make(whole_of(amount) - whole_of(other), real_of(amount) - real_of(other));
+    *amount =
+        make(whole_of(amount) - whole_of(other), extended_add(real_of(amount), -real_of(other)));
 }
 
 uint64_t amount_hash(const struct amount *amount) {
@@ -98,8 +101,9 @@ bool amount_parse_float(struct resp_slice text, long double *out) {
     if (copy[0] == ' ' || (copy[0] >= '\t' && copy[0] <= '\r'))
         return false;
     errno = 0;
-    *out = strtold(copy, &end);
-    bool lost = errno == ERANGE && (isinf(*out) || *out == 0);
+    const long double parsed = strtold(copy, &end);
+    *out = extended_round(parsed);
+    bool lost = (errno == ERANGE || *out != parsed) && (isinf(*out) || *out == 0);
     return (size_t)(end - copy) == text.len && !lost && errno != EINVAL && !isnan(*out);
 }
 
@@ -149,7 +153,8 @@ size_t amount_print(const struct amount *amount, bool score, uint8_t out[AMOUNT_
     wide size = negative ? -whole_of(amount) : whole_of(amount);
     if (!score && amount->real == 0)
         return print_whole(negative, size, out);
-    long double all = real_of(amount) + (negative ? -(long double)size : (long double)size);
+    const long double whole = extended_add((uint64_t)(size >> 64) * 0x1p64L, (uint64_t)size);
+    long double all = extended_add(real_of(amount), negative ? -whole : whole);
     if (!isfinite((double)all))
         all = 0; /* only a damaged sum comes to that */
     if (!score)

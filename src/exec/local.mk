@@ -36,6 +36,9 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/transaction_script.c src/exec/table/transaction_script.h \
 	src/exec/table/value_compute.c src/exec/table/value_compute.h
 
+# On Arm the compiler would fuse multiplications and additions, and distances and weighted scores would differ from those of x86.
+src/exec/types/%.o: AM_CFLAGS += -ffp-contract=off
+
 # Lua.
 noinst_LIBRARIES += src/exec/lua/liblua.a
 src_exec_lua_liblua_a_SOURCES = \

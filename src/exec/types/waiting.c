@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "base/extended.h"
 #include "exec/types/collections.h"
 #include "exec/types/places.h"
 #include "replication/values/ring/database.h"
@@ -12,7 +13,7 @@ const char *value_timeout(struct resp_slice text, uint64_t now_ms, int64_t *out_
     if (!amount_parse_float(text, &seconds)) {
         return "ERR timeout is not a float or out of range";
     }
-    long double ms = ceill(seconds * 1000);
+    long double ms = ceill(extended_round(seconds * 1000));
     if (ms >= (long double)INT64_MAX - (long double)now_ms) {
         return "ERR timeout is out of range";
     }

@@ -5,6 +5,7 @@
 #include <math.h>
 
 #include "base/digits.h"
+#include "base/extended.h"
 #include "base/text.h"
 #include "exec/types/bitmap/bitmap_commands.h"
 #include "exec/types/collections.h"
@@ -180,7 +181,7 @@ static void value_hincrbyfloat(struct value_op *op) {
         value_error(op, "ERR hash value is not a float");
         return;
     }
-    number += step;
+    number = extended_add(number, step);
     if (isnan(number) || isinf(number)) {
         value_error(op, "ERR increment would produce NaN or Infinity");
         return;

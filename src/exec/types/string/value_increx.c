@@ -1,9 +1,9 @@
 /* INCREX: an increment with bounds, which also sets when the key expires. */
-#include <float.h>
 #include <math.h>
 #include <stdio.h>
 
 #include "base/digits.h"
+#include "base/extended.h"
 #include "base/text.h"
 #include "exec/types/values.h"
 
@@ -151,14 +151,14 @@ static bool read_real(struct value_op *op, long double *out) {
 }
 
 static void add_real(struct value_op *op, struct options *options) {
-    long double low = -LDBL_MAX;
-    long double high = LDBL_MAX;
+    long double low = -EXTENDED_MAX;
+    long double high = EXTENDED_MAX;
     long double old = 0;
     if (!parse_real(op, options->low, "LBOUND", &low) ||
         !parse_real(op, options->high, "UBOUND", &high) || !check_rest(op, options, low > high) ||
         !read_real(op, &old))
         return;
-    long double sum = old + options->real_step;
+    long double sum = extended_add(old, options->real_step);
     if (isinf(sum) || sum < low || sum > high) {
         if (options->saturate == 0) {
             reply_real(op, old, 0);
@@ -166,13 +166,14 @@ static void add_real(struct value_op *op, struct options *options) {
         }
         sum = fminl(fmaxl(sum, low), high);
     }
-    if (isinf(sum - old)) {
+    const long double applied = extended_add(sum, -old);
+    if (isinf(applied)) {
         value_error(op, "ERR applied increment would be Infinity");
         return;
     }
     char text[AMOUNT_TEXT_BYTES];
-    reply_real(op, sum, sum - old);
-    store(op, options, text, amount_print_float(sum, text), increment_real(sum - old, sum));
+    reply_real(op, sum, applied);
+    store(op, options, text, amount_print_float(sum, text), increment_real(applied, sum));
 }
 
 static void parse_step(struct value_op *op, struct options *options) {

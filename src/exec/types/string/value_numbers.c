@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "base/digits.h"
+#include "base/extended.h"
 #include "base/text.h"
 #include "exec/types/values.h"
 
@@ -56,7 +57,7 @@ void value_incrbyfloat(struct value_op *op) {
         value_error(op, "ERR value is not a valid float");
         return;
     }
-    number += step;
+    number = extended_add(number, step);
     if (isnan(number) || isinf(number)) {
         value_error(op, "ERR increment would produce NaN or Infinity");
         return;
