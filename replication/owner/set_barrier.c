@@ -4,10 +4,13 @@
 
 #include "replication/owner/common/duties.h"
 #include "replication/owner/common/sender.h"
-#include "replication/owner/execution/hidden_values.h"
+#include "replication/owner/execution/seen_values.h"
 #include "replication/requests/read/op_read.h"
 #include "replication/requests/write/op_write.h"
 #include "replication/values/object_elements.h"
+
+/* A SET bears the owner's silence for this fraction of the time after which a takeover begins. */
+#define SILENCE_SHARE 4
 
 static struct requester part_of(const struct request *write, enum part_kind part) {
     return (struct requester){.kind = FROM_PART, .id = part, .tag = request_id(write)};
@@ -51,13 +54,16 @@ static enum rd_err spread(struct coordinator *co, const struct request *write,
     return err;
 }
 
-/* Steps 2 and 4. `question` is taken over, and may be NULL. */
-static void ask_owner(struct owners *owners, const struct request *write, enum part_kind part,
-                      struct blob *question) {
+/* Step 2. Error: RD_ENOMEM. */
+static enum rd_err ask_owner(struct owners *owners, const struct request *write,
+                             enum part_kind part) {
+    struct blob *question;
+    if (seen_values_ask(request_key(write), &write->write.dot, &question) != RD_OK)
+        return RD_ENOMEM;
     struct owner_command *command = duties_new_command(owners, write->key, TASK_REFRESH);
     if (command == NULL) {
         blob_unref(question);
-        return;
+        return RD_ENOMEM;
     }
     command->payload = question;
     command->r = command->w = 1;
@@ -65,37 +71,56 @@ static void ask_owner(struct owners *owners, const struct request *write, enum p
     command->sending.is_counted = true;
     command->sending.needs_owner = true;
     sender_submit(owners, command);
+    return RD_OK;
 }
 
-/* An owner of an older release cannot answer step 4, without which the others could lose a SET. */
-static bool has_older_release(const struct owners *owners, const struct homes *homes) {
-    for (uint8_t rank = 0; rank < homes->count; rank++) {
-        const uint16_t member = homes->members[rank];
-        const uint64_t protocol =
-            member != MEMBER_SELF ? peers_protocol(owners->co->peers, member) : 0;
-        if (protocol != 0 && protocol < HIDDEN_VALUES_PROTOCOL)
-            return true;
-    }
-    return false;
+static void review_later(struct owners *owners, struct request *write) {
+    coordinator_hedge_at(owners->co, write, owners_now_us(owners) + OWNERS_TICK_US);
 }
 
-bool set_barrier_begin(struct owners *owners, const struct request *write,
-                       const struct object *known) {
-    const uint16_t number = partition_of_name(&owners->keys.map, request_key(write));
+bool set_barrier_begin(struct owners *owners, struct request *write, const struct object *known) {
     const bool is_gone = !object_has_dot(known, &write->write.dot);
-    struct blob *question;
     struct homes homes;
-    homes_find(&owners->liveness, number, &homes);
     if (owners->core->conf.conflict_resolution != CONFLICT_SIBLINGS ||
-        RD_PLANTED(owners->core, NO_SET_BARRIER) ||
-        (is_gone && RD_PLANTED(owners->core, HIDDEN_SET_IS_LOST)) ||
-        !liveness_has_majority(&owners->liveness, &homes) || has_older_release(owners, &homes))
+        (is_gone && RD_PLANTED(owners->core, HIDDEN_SET_IS_LOST)))
         return false;
-    if (!is_gone && spread(owners->co, write, &homes, known) == RD_OK)
-        ask_owner(owners, write, PART_SET_BARRIER, NULL);
-    if (is_gone && hidden_values_ask(request_key(write), &write->write.dot, &question) == RD_OK)
-        ask_owner(owners, write, PART_SET_HIDDEN, question);
+    if (is_gone)
+        write->write.removal = WRITE_REMOVED_UNSEEN; /* unless the owner says otherwise */
+    homes_find(&owners->liveness, partition_of_name(&owners->keys.map, request_key(write)), &homes);
+    if (write->write.barrier == WRITE_BARRIER_ABANDONED ||
+        RD_PLANTED(owners->core, NO_SET_BARRIER) ||
+        !liveness_has_majority(&owners->liveness, &homes) ||
+        spread(owners->co, write, &homes, known) != RD_OK ||
+        ask_owner(owners, write, is_gone ? PART_SET_GONE : PART_SET_BARRIER) != RD_OK)
+        return false;
+    review_later(owners, write);
     return true;
+}
+
+/* The key's owner, its relay, or the replica that has been asked for it; else MEMBER_SELF. */
+static uint16_t awaited_member(const struct owners *owners, const struct request *write) {
+    const struct partition *partition =
+        owners->partitions[partition_of_name(&owners->keys.map, request_key(write))];
+    if (partition == NULL)
+        return MEMBER_SELF;
+    if (partition->route.is_valid)
+        return partition->route.via;
+    return partition->route.asked_us != 0 ? partition->route.asked : MEMBER_SELF;
+}
+
+/* An owner that is only busy answers probes. It gets as much time as the last round can spare. */
+void set_barrier_review(struct owners *owners, struct request *write) {
+    if (write->write.barrier != WRITE_BARRIER_AWAITED)
+        return;
+    const uint16_t member = awaited_member(owners, write);
+    const uint64_t most_silence_us = owners->co->peers->failure.patience_us / SILENCE_SHARE;
+    const uint64_t most_us = owners_timeout_us(owners) / 2 + 2 * owners->core->farthest_us;
+    if (liveness_silence_us(&owners->liveness, member) >= most_silence_us ||
+        owners_now_us(owners) - write->started_us >= most_us)
+        op_write_end_barrier(owners->co, write, WRITE_BARRIER_ABANDONED);
+    else
+        liveness_probe(&owners->liveness, member);
+    review_later(owners, write);
 }
 
 /* Step 3. */
@@ -117,15 +142,19 @@ void set_barrier_on_part(struct owners *owners, const struct requester *from,
     struct request *write = coordinator_find(owners->co, from->tag);
     if (write == NULL || write->write.barrier != WRITE_BARRIER_AWAITED)
         return;
-    if (reply == NULL || reply->err != RD_OK)
-        return; /* its deadline ends the SET: one request must not end another (requests.c) */
-    if (from->id == PART_SET_BARRIER)
-        read_majority(owners, write);
-    else if (from->id == PART_SET_HIDDEN)
-        op_write_on_removal(
-            owners->co, write,
-            hidden_values_read_answer(reply, owners_now_us(owners) - write->started_us));
-    else
-        op_write_on_barrier(owners->co, write,
-                            object_is_empty(&reply->parts) ? &reply->object : &reply->parts);
+    if (reply == NULL || reply->err != RD_OK) {
+        op_write_end_barrier(owners->co, write, WRITE_BARRIER_ABANDONED);
+    } else if (from->id == PART_SET_READ) {
+        const struct object *found =
+            object_is_empty(&reply->parts) ? &reply->object : &reply->parts;
+        if (object_merge(&write->write.seen, found, NULL) == RD_OK)
+            op_write_end_barrier(owners->co, write, WRITE_BARRIER_PASSED);
+    } else {
+        if (seen_values_is_seen(reply))
+            write->write.removal = WRITE_REMOVED_SEEN;
+        if (from->id == PART_SET_GONE)
+            op_write_end_barrier(owners->co, write, WRITE_BARRIER_PASSED);
+        else
+            read_majority(owners, write);
+    }
 }

@@ -50,6 +50,10 @@ static void write_caught_up(struct coordinator *co, struct request *request,
     op_write_caught_up(co, request, answer->member, good, answer->object);
 }
 
+static void write_hedge(struct coordinator *co, struct request *request) {
+    co->hooks.review_barrier(co->hooks.arg, request);
+}
+
 static void forward_moved(struct coordinator *co, struct request *request) {
     if (request->forward.checking)
         op_forward_review(co, request);
@@ -76,6 +80,7 @@ static const struct request_row rows[] = {
                        .lost = op_write_lost,
                        .gone = op_write_gone,
                        .review = op_write_review,
+                       .hedge = write_hedge,
                        .expired = op_write_expired,
                        .make_way = op_write_make_way,
                        .release = op_write_release,

@@ -156,7 +156,7 @@ static const struct finder finders[] = {
     BY_SCENARIO(HIDDEN_SET_IS_LOST, "command_beside_a_hidden_set", "is returned once"),
     BY_SCENARIO(HIDDEN_SET_IS_LOST, "counter_hides_a_set", "is returned once"),
     BY_SCENARIO(HIDDEN_SET_IS_LOST, "hidden_set_is_overtaken", "got 'first+ 0'"),
-    BY_SCENARIO(HIDDEN_SET_IS_LOST, "hidden_set_outlasts_the_owner", NOT_UNKNOWN),
+    BY_SCENARIO(HIDDEN_SET_IS_LOST, "hidden_set_outlasts_the_owner", "got 'first+ 0'"),
     BY_SEEDS(HIDDEN_SET_IS_LOST, MOVING, 36, "lost:"),
     BY_SCENARIO(LATE_WRITE, "machine_is_suspended",
                 "the write that was acknowledged during the pause stays"),

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """Which dot the second round of a plain SET may use (replication/requests/write/second_round.h).
 
-Three replicas, W=2, no faults. GETDEL and GETSET run one at a time: each reads a
+Three replicas, W=2. GETDEL and GETSET run one at a time: each reads a
 majority, and later writes one. No value may be returned twice, and only GETDEL may empty the key.
 In every other schedule two SETs follow each other, the first with a clock that is ahead. The value
 of the second must then be returned.
 The rules by which a coordinator decides alone fail, so there is a barrier (owner/set_barrier.h).
+With faults a SET abandons its barrier at any step, and the owner loses its notes. A value may then
+be returned twice if its SET had a rival, but none may be lost.
 
 usage: second_round.py [SCHEDULES]
 """
@@ -20,7 +22,9 @@ FLAWED = {
     "first dot": "lost",
     "reserved dot": "lost",  # a new dot, which these commands cover beforehand
     "barrier without step 4": "lost",
+    "barrier with faults, and no second write": "lost",
 }
+SOUND = ("barrier", "barrier with faults")
 
 
 @dataclass(frozen=True)
@@ -40,7 +44,9 @@ class World:
         self.stamps: dict[Dot, float] = {}
         self.taken: list[int] = []
         self.is_skewed = seed % 2 == 1
-        self.hidden: set[Dot] = set()  # removed by commands that did not see them
+        self.notes: set[Dot] = set()  # values that commands have seen
+        self.may_repeat: set[int] = set()  # SETs that have met both a rival and a fault
+        self.has_step_4 = rule == "barrier" or "faults" in rule
         self.must_exist = False
         self.removal: Copy | None = None  # of the command that is under way
 
@@ -52,10 +58,26 @@ class World:
         self.stamps[dot] = max([clock, *(self.stamps.get(it, 0) + 0.5 for it in copy.seen)])
         return Copy(copy.seen | {dot}, frozenset({dot}))
 
-    def second_round(self, known: Copy, met: Copy, dot: Dot) -> Copy:
+    def has_fault(self, dot: Dot) -> bool:
+        if "faults" not in self.rule or self.rng.random() < 0.7:
+            return False
+        self.may_repeat.add(dot[0])
+        return True
+
+    def is_unseen(self, known: Copy, sent: Copy, dot: Dot) -> bool:
+        """Step 4, for a value that is gone."""
+        if known.seen - sent.seen <= known.live:
+            return False  # it had no rival
+        if self.has_fault(dot):
+            return self.rule in SOUND
+        for replica in self.rng.sample(range(3), 2):
+            self.copies[replica] |= known
+        self.finish_take()
+        return dot not in self.notes
+
+    def second_round(self, known: Copy, sent: Copy, met: Copy, dot: Dot) -> Copy:
         if dot not in known.live:
-            if self.rule == "barrier" and dot in self.hidden:
-                self.finish_take()
+            if self.has_step_4 and self.is_unseen(known, sent, dot):
                 return self.overwrite(known, (dot[0], 2))
             stays = {it for it in known.live if self.stamps[it] > self.stamps[dot]}
             return Copy(known.seen, known.live - (met.seen - stays))
@@ -69,6 +91,8 @@ class World:
             spread = self.newest(copies[own])
             copies[self.rng.choice(others)] |= copies[own]
             yield True
+            if self.has_fault(dot):
+                return
             self.finish_take()
             copies[own] |= copies[self.rng.choice(others)]
             yield True
@@ -80,7 +104,7 @@ class World:
         sent = copies[own] = self.overwrite(copies[own], dot)
         yield True
         met = copies[others[0]] = copies[others[0]] | sent
-        if met == sent or (dot not in met.live and self.rule != "barrier"):
+        if met == sent or (dot not in met.live and not self.has_step_4):
             return
         yield True
         copies[own] |= met
@@ -88,7 +112,7 @@ class World:
             met = Copy()
         if self.rule.startswith("barrier"):
             yield from self.barrier(own, others, dot)
-        sent = self.second_round(copies[own], met, dot)
+        sent = self.second_round(copies[own], sent, met, dot)
         copies[own] |= sent
         yield True
         copies[self.rng.choice(others)] |= sent
@@ -104,7 +128,7 @@ class World:
         known = self.copies[one] | self.copies[other]
         if known.live:
             self.taken.append(self.newest(known)[0])
-            self.hidden |= known.live - {self.newest(known)}
+            self.notes.add(self.newest(known))
             reserved = {(self.taken[-1], 2)} if self.rule == "reserved dot" else set()
             result = (-len(self.taken), 1)  # of a GETSET, which is stamped early
             self.stamps[result] = self.stamps[self.newest(known)] + 0.01
@@ -126,7 +150,8 @@ class World:
         self.take()
         if self.is_skewed and self.rule.startswith("barrier") and 1 not in self.taken:
             return "lost"
-        return "returned twice" if len(set(self.taken)) < len(self.taken) else ""
+        exact = [it for it in self.taken if it not in self.may_repeat]
+        return "returned twice" if len(set(exact)) < len(exact) else ""
 
 
 def first_failure(rule: str, schedules: int) -> str:
@@ -140,7 +165,7 @@ def first_failure(rule: str, schedules: int) -> str:
 
 def main(schedules: int) -> int:
     found = {rule: first_failure(rule, 5000) for rule in FLAWED}
-    return 0 if not first_failure("barrier", schedules) and found == FLAWED else 1
+    return 0 if not any(first_failure(rule, schedules) for rule in SOUND) and found == FLAWED else 1
 
 
 if __name__ == "__main__":

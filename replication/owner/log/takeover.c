@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/owner/execution/hidden_values.h"
 #include "replication/owner/log/follower.h"
 #include "replication/owner/log/term.h"
 #include "replication/owner/log/vote.h"
@@ -144,10 +143,6 @@ static enum rd_err adopt(struct owners *owners, struct partition *partition,
     const bool keeps_dots = is_own && goes_on && log->own_dots > log->applied;
     const bool keeps_id = goes_on && best->head.epoch != partition->drained_epoch;
     struct entry *entry = candidacy->first;
-    if (best->head.id == 0) /* no command has run, or all that had it have dropped their logs */
-        hidden_values_forget(&partition->hidden, owners->logs_lost_us);
-    else if (!is_own || !goes_on)
-        hidden_values_forget(&partition->hidden, owners_now_us(owners));
     candidacy->first = NULL;
     entry->index = best->last + 1;
     entry->resets = (struct log_head){keeps_id ? best->head.id : prng_u64(&owners->core->prng) | 1,

@@ -60,8 +60,9 @@ struct coordinator_hooks {
     bool (*is_busy)(void *arg, uint16_t partition);
     /* Counts the keys of all commands and logs as touched (watched.h). */
     void (*touch)(void *arg);
-    /* As set_barrier_begin. */
-    bool (*begins_barrier)(void *arg, const struct request *request, const struct object *known);
+    /* As set_barrier_begin and set_barrier_review. */
+    bool (*begins_barrier)(void *arg, struct request *request, const struct object *known);
+    void (*review_barrier)(void *arg, struct request *request);
 };
 
 #define REQUEST_NOT_FOUNDED                                                                        \

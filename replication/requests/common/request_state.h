@@ -153,9 +153,14 @@ struct write_targets {
 enum write_state { WRITE_LOADING, WRITE_CATCHING_UP, WRITE_WRITING, WRITE_RELOADING };
 
 /* Of a plain SET between two rounds (owner/set_barrier.h). */
-enum write_barrier { WRITE_BARRIER_NONE, WRITE_BARRIER_AWAITED, WRITE_BARRIER_PASSED };
+enum write_barrier {
+    WRITE_BARRIER_NONE,
+    WRITE_BARRIER_AWAITED,
+    WRITE_BARRIER_PASSED,
+    WRITE_BARRIER_ABANDONED
+};
 
-/* What the owner has said of such a SET's value that is gone. */
+/* Whether a command has seen such a SET's value. Without the owner's word it counts as unseen. */
 enum write_removal { WRITE_REMOVAL_UNKNOWN, WRITE_REMOVED_SEEN, WRITE_REMOVED_UNSEEN };
 
 /* What one replica said. */

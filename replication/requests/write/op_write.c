@@ -533,23 +533,9 @@ static bool awaits_barrier(struct coordinator *co, struct request *request,
     return op->barrier == WRITE_BARRIER_AWAITED;
 }
 
-/* Another request calls this, so it must not end the write. Without memory its deadline does. */
-static void pass_barrier(struct coordinator *co, struct request *request) {
+void op_write_end_barrier(struct coordinator *co, struct request *request, enum write_barrier end) {
     if (ask_for_own_copy(co, request) == RD_OK)
-        request->write.barrier = WRITE_BARRIER_PASSED;
-}
-
-void op_write_on_barrier(struct coordinator *co, struct request *request,
-                         const struct object *found) {
-    if (object_merge(&request->write.seen, found, NULL) == RD_OK)
-        pass_barrier(co, request);
-}
-
-void op_write_on_removal(struct coordinator *co, struct request *request,
-                         enum write_removal removal) {
-    request->write.removal = removal;
-    if (removal != WRITE_REMOVAL_UNKNOWN)
-        pass_barrier(co, request);
+        request->write.barrier = end;
 }
 
 void op_write_loaded(struct coordinator *co, struct request *request, enum rd_err err,
@@ -765,13 +751,6 @@ void op_write_expired(struct coordinator *co, struct request *request) {
     write_targets_finish(co, request, true);
     if (request->replied) {
         coordinator_close(co, request);
-        return;
-    }
-    if (op->barrier == WRITE_BARRIER_AWAITED) {
-        co->core->stats.quorum_failures_write++;
-        coordinator_fail(co, request, RD_EUNKNOWN,
-                         "the write met another one of its key, and the owner changed, or it or a "
-                         "majority did not answer: the other write may hide it; send it again");
         return;
     }
     if (op->round > 0) {

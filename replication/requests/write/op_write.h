@@ -30,14 +30,9 @@
 /* Starts the write for a request just opened, with request->args filled. May end it at once. */
 void op_write_start(struct coordinator *co, struct request *request);
 
-/* Its barrier has passed. `found`: what a majority has held since, borrowed. */
-void op_write_on_barrier(struct coordinator *co, struct request *request,
-                         const struct object *found);
-
-/* The owner has said whether a command has removed the write's value without seeing it. If it
- * does not know, the write ends at its deadline. */
-void op_write_on_removal(struct coordinator *co, struct request *request,
-                         enum write_removal removal);
+/* Its barrier has PASSED or is ABANDONED, and the next round follows. Another request may call this:
+ * it does not end the write. Without memory the barrier stays AWAITED. */
+void op_write_end_barrier(struct coordinator *co, struct request *request, enum write_barrier end);
 
 /* ---- objects that commands have made (owner/execution/fan_out.h) ---------------------------------------- */
 

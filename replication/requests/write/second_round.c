@@ -125,13 +125,35 @@ static bool may_have_been_hidden(const struct op_write *op) {
            (op->seen.count > 0 && dot_compare(&op->seen.siblings[0].dot, &op->dot) != 0);
 }
 
+/* True if the value has had no rival: all that others have written since the first round is still
+ * there. A command removes a hidden value only together with the one that hides it. */
+static bool had_no_rival(const struct op_write *op, const struct object *known) {
+    struct object sent;
+    uint64_t written = 0, kept = 0;
+    if (op->round > 1 || !object_is_plain(known) ||
+        object_decode_blob(op->encoded, true, &sent) != RD_OK)
+        return false;
+    for (uint32_t i = 0; i < known->version.count; i++) {
+        const struct version_entry *at = &known->version.entries[i];
+        if (actor_compare(&at->actor, &op->dot.actor) != 0)
+            written += at->counter - least(at->counter, version_get(&sent.version, &at->actor));
+    }
+    for (uint32_t i = 0; i < known->count; i++) {
+        const struct dot *dot = &known->siblings[i].dot;
+        kept +=
+            actor_compare(&dot->actor, &op->dot.actor) != 0 && !version_covers(&sent.version, dot);
+    }
+    object_free(&sent);
+    return written == kept;
+}
+
 bool second_round_needs_barrier(const struct coordinator *co, const struct request *request,
                                 const struct object *known) {
     const struct op_write *op = &request->write;
     const struct sibling *newest = object_newest_value(known);
     if (!object_has_dot(known, &op->dot))
         return op->removal == WRITE_REMOVAL_UNKNOWN && may_have_been_hidden(op) &&
-               object_may_be_computed(known, op->stamp);
+               object_may_be_computed(known, op->stamp) && !had_no_rival(op, known);
     return newest != NULL && !second_round_keeps_dot(co, request, known) &&
            (op->barrier == WRITE_BARRIER_NONE || dot_compare(&op->newest, &newest->dot) != 0);
 }

@@ -10,8 +10,8 @@
  * 3. If it is the newest value, it keeps its dot. Under a new one it would come back after a GETDEL
  *    has taken it under the first. There are two conditions: its stamp leads by so much that no
  *    running command can hide it, and the coordinator cannot have used that dot before.
- * 4. Otherwise it is written again under a new dot. So is one that a command has removed without
- *    seeing it. Only the owner knows what commands have done (owner/set_barrier.h).
+ * 4. Otherwise it is written again under a new dot. So is one that a command may have removed
+ *    without seeing it. Only the owner knows what commands have seen (owner/set_barrier.h).
  *
  * `known` is the coordinator's copy, merged with the reports. All pointers are borrowed. */
 #ifndef RD_REPLICATION_REQUESTS_WRITE_SECOND_ROUND_H

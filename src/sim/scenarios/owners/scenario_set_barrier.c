@@ -1,8 +1,10 @@
 /* Scenarios: a plain SET needs a second round while commands work on its key
- * (replication/owner/set_barrier.h). Its value must be neither lost nor returned twice. */
+ * (replication/owner/set_barrier.h). The SET always gets OK, and its value is never lost. While the
+ * owner answers, it is not returned twice either. */
 #include <string.h>
 
 #include "sim/scenarios/scenario.h"
+#include "sim/scenarios/scenario_shown.h"
 #include "sim/scenarios/stage.h"
 
 static struct stage begin(struct cluster *model) {
@@ -276,8 +278,7 @@ static struct op *set_behind_a_newer_stamp(struct stage *s) {
 static void tell_barrier_without_answer(struct cluster *model) {
     struct stage s = begin(model);
     cluster_keep(s.cluster, s.b, CLUSTER_ANY, WIRE_OWNERS, UINT32_MAX);
-    cluster_expect_outcome(s.cluster, set_behind_a_newer_stamp(&s), RD_EUNKNOWN);
-    stage_ask(&s, s.b, "SET {k}x second", "OK");
+    cluster_expect_reply(s.cluster, set_behind_a_newer_stamp(&s), "OK");
     cluster_expect_true(s.cluster, cluster_release(s.cluster) > 0, "it has asked for the owner");
     stage_end(&s, "second 0", NULL);
 }
@@ -342,18 +343,8 @@ static void tell_hidden_set_outlasts_the_owner(struct cluster *model) {
     struct op *set = overtake_a_hidden_set(&s);
     cluster_crash(s.cluster, s.a);
     cluster_release(s.cluster);
-    cluster_expect_outcome(s.cluster, set, RD_EUNKNOWN);
-    stage_end(&s, "first+ 0", NULL);
-}
-
-static void tell_hidden_set_at_a_lagging_successor(struct cluster *model) {
-    struct stage s = begin(model);
-    cluster_lose(s.cluster, s.a, s.b, WIRE_OWNERS, UINT32_MAX);
-    struct op *set = overtake_a_hidden_set(&s);
-    cluster_crash(s.cluster, s.a);
-    cluster_release(s.cluster);
-    cluster_expect_outcome(s.cluster, set, RD_EUNKNOWN);
-    stage_end(&s, "first+ 0", NULL);
+    cluster_expect_reply(s.cluster, set, "OK");
+    stage_end(&s, "second 0", NULL);
 }
 
 static struct stage begin_with_long_timeout(struct cluster *model) {
@@ -381,8 +372,8 @@ static void hidden_set_outlasts(struct stage s, void (*lose_log)(struct stage *)
     cluster_release(s.cluster);
     (void)cluster_command(s.cluster, s.b, "INCRBY {k}y 0"); /* B learns of the new log */
     cluster_expect_true(s.cluster, !set->answered, "the SET is still open");
-    cluster_expect_outcome(s.cluster, set, RD_EUNKNOWN);
-    stage_end(&s, "first+ 0", NULL);
+    cluster_expect_reply(s.cluster, set, "OK");
+    stage_end(&s, "second 0", NULL);
 }
 
 static void restart_both(struct stage *s) {
@@ -428,83 +419,11 @@ static void tell_hidden_set_outlasts_the_log(struct cluster *model) {
     hidden_set_outlasts(begin_with_long_timeout(model), restart_both);
 }
 
-/* B has had no log since its start. Only its lost links tell it that there may have been one. */
-static void tell_hidden_set_at_a_successor_without_a_log(struct cluster *model) {
-    struct stage s = begin_with_long_timeout(model);
-    stage_restart(&s, s.b);
-    cluster_lose(s.cluster, s.a, s.b, WIRE_OWNERS, UINT32_MAX);
-    cluster_elapse_ms(s.cluster, 1000);
-    struct op *set = append_beside_a_slow_set(&s);
-    cluster_crash(s.cluster, s.a);
-    stage_restart(&s, s.c);
-    cluster_release(s.cluster);
-    cluster_expect_outcome(s.cluster, set, RD_EUNKNOWN);
-    stage_end(&s, "first+ 0", NULL);
-}
-
 static void tell_hidden_set_outlasts_the_map(struct cluster *model) {
     struct stage s = begin_with_long_timeout(model);
     cluster_crash(s.cluster, s.d); /* so that no link is lost during the SET */
     cluster_elapse_ms(s.cluster, 100);
     hidden_set_outlasts(s, change_map);
-}
-
-/* When C is back, the same owner begins a new term. Only then does B hear of the first value. */
-static void tell_hidden_set_outlasts_the_term(struct cluster *model) {
-    struct world_conf conf = stage_conf(model, false);
-    conf.node.request_timeout_ms = 5000;
-    struct stage s = stage_begin(&conf);
-    cluster_keep(s.cluster, CLUSTER_ANY, s.b, WIRE_WRITE_ANSWER, UINT32_MAX);
-    struct op *set = set_behind_a_newer_stamp(&s);
-    cluster_elapse_ms(s.cluster, 3);
-    stage_ask(&s, s.a, "APPEND {k}x +", "6");
-    stage_restart(&s, s.c);
-    for (unsigned i = 0; i < 50; i++) {
-        cluster_elapse_ms(s.cluster, 50);
-        stage_ask(&s, s.a, "INCRBY {k}y 0", "0");
-    }
-    cluster_release(s.cluster);
-    cluster_expect_reply(s.cluster, set, "OK");
-    stage_end(&s, "second 0", NULL);
-}
-
-/* B misses the command, and catches up by a reset that leaves it out. Then B becomes the owner. */
-static void tell_hidden_set_outlasts_a_reset(struct cluster *model) {
-    struct stage s = begin_with_long_timeout(model);
-    cluster_keep(s.cluster, CLUSTER_ANY, s.b, WIRE_WRITE_ANSWER, UINT32_MAX);
-    struct op *set = set_behind_a_newer_stamp(&s);
-    cluster_elapse_ms(s.cluster, 3);
-    cluster_cut(s.cluster, s.a, s.b);
-    stage_ask(&s, s.a, "APPEND {k}x +", "6");
-    cluster_elapse_ms(s.cluster, 5000);
-    cluster_heal(s.cluster, s.a, s.b);
-    for (unsigned i = 0; i < 50; i++) {
-        stage_ask(&s, s.a, "GET {k}y\n", "0");
-        cluster_elapse_ms(s.cluster, 100);
-    }
-    cluster_crash(s.cluster, s.a);
-    cluster_release(s.cluster);
-    cluster_expect_outcome(s.cluster, set, RD_EUNKNOWN);
-    stage_end(&s, "first+ 0", NULL);
-}
-
-/* Before B hears of the first value, commands remove more hidden ones than the owner can note. */
-static void tell_hidden_set_outlasts_the_note(struct cluster *model) {
-    enum { COMMANDS = 300, SIBLINGS = 16 };
-    struct stage s = begin_with_long_timeout(model);
-    cluster_keep(s.cluster, CLUSTER_ANY, s.b, WIRE_WRITE_ANSWER, UINT32_MAX);
-    struct op *set = set_behind_a_newer_stamp(&s);
-    cluster_elapse_ms(s.cluster, 3);
-    stage_ask(&s, s.a, "APPEND {k}x +", "6");
-    for (unsigned command = 0; command < COMMANDS; command++) {
-        for (unsigned i = 0; i < SIBLINGS; i++)
-            cluster_dynset(s.cluster, s.a, "{k}v", "sibling", NULL);
-        stage_ask(&s, s.a, "GETDEL {k}v", "sibling");
-    }
-    cluster_expect_true(s.cluster, !set->answered, "the SET is still open");
-    cluster_release(s.cluster);
-    cluster_expect_outcome(s.cluster, set, RD_EUNKNOWN);
-    stage_end(&s, "first+ 0", NULL);
 }
 
 static void tell_hidden_set_is_overtaken(struct cluster *model) {
@@ -525,15 +444,59 @@ static void tell_barrier_beside_a_silent_follower(struct cluster *model) {
     stage_end(&s, "second 0", NULL);
 }
 
-static void tell_barrier_outlasts_the_owner(struct cluster *model) {
-    for (unsigned after_us = 0; after_us < 4000; after_us += 500) {
+static void tell_barrier_at_a_paused_owner(struct cluster *model) {
+    for (unsigned after_us = 0; after_us < 8000; after_us += 1000) {
         struct stage s = begin(model);
         struct op *set = set_behind_a_newer_stamp(&s);
         world_elapse(cluster_world(s.cluster), after_us);
         stage_silence(&s, s.a);
+        const uint64_t before = shown_stats(s.cluster).owner_takeovers;
         cluster_expect_reply(s.cluster, set, "OK");
+        cluster_expect_true(s.cluster, shown_stats(s.cluster).owner_takeovers == before,
+                            "it has not waited for a takeover");
         stage_end(&s, "second 0", NULL);
     }
+}
+
+/* B and C take SETs and DELs of one key while the owner stops. */
+static void tell_sets_while_the_owner_stops(struct cluster *model) {
+    enum { OPS = 120 };
+    struct prng prng;
+    prng_seed(&prng, 1);
+    for (unsigned run = 0; run < 4; run++) {
+        struct stage s = begin(model);
+        struct op *ops[OPS];
+        for (unsigned i = 0; i < OPS; i++) {
+            if (i == OPS / 3)
+                world_stop(cluster_world(s.cluster), s.a - 1);
+            const unsigned node = prng_chance(&prng, 1, 2) ? s.b : s.c;
+            ops[i] = stage_send(&s, node, prng_chance(&prng, 2, 3) ? "SET {k}v 1" : "DEL {k}v");
+            world_elapse(cluster_world(s.cluster), prng_below(&prng, 1500));
+        }
+        for (unsigned i = 0; i < OPS; i++)
+            cluster_expect_outcome(s.cluster, ops[i], RD_OK);
+        cluster_stop(&s.cluster);
+    }
+}
+
+/* The only answer to the SET is that of C, where a command has replaced the value by then. The
+ * owner is dead, but no other write can have hidden the value. */
+static void lone_set_outlasts_the_owner(struct stage s, const char *command, const char *left) {
+    cluster_lose(s.cluster, s.a, s.b, WIRE_WRITE_ANSWER, 1);
+    cluster_keep(s.cluster, s.b, s.c, WIRE_WRITE, 1);
+    struct op *set = stage_send(&s, s.b, "SET {k}x only");
+    cluster_elapse_ms(s.cluster, 3);
+    stage_ask(&s, s.a, command, "only");
+    cluster_elapse_ms(s.cluster, 3);
+    cluster_crash(s.cluster, s.a);
+    cluster_release(s.cluster);
+    cluster_expect_reply(s.cluster, set, "OK");
+    stage_end(&s, left, NULL);
+}
+
+static void tell_lone_set_outlasts_the_owner(struct cluster *model) {
+    lone_set_outlasts_the_owner(begin(model), "GETDEL {k}x", "(nil) 0");
+    lone_set_outlasts_the_owner(begin(model), "GETSET {k}x next", "next 0");
 }
 
 /* B has lost its disk, and gets no rows. So even with W=1 it must ask what there is to replace. */
@@ -571,16 +534,14 @@ static void tell_fallback_needs_no_owner(struct cluster *model) {
     stage_end(&s, "second 0", NULL);
 }
 
-/* C is dead, and A answers the read of the barrier only when a fallback replica could have. */
-static void tell_barrier_reads_home_replicas(struct cluster *model) {
+/* C is dead, and A's answer to the read of the barrier does not arrive. */
+static void tell_barrier_without_a_read(struct cluster *model) {
     struct stage s = begin(model);
     struct op *set = set_behind_a_newer_stamp(&s);
     cluster_crash(s.cluster, s.c);
     cluster_keep(s.cluster, s.a, s.b, WIRE_READ_ANSWER, 1);
-    cluster_elapse_ms(s.cluster, 400);
-    cluster_expect_true(s.cluster, !set->answered, "it waits for A");
-    cluster_release(s.cluster);
     cluster_expect_reply(s.cluster, set, "OK");
+    cluster_expect_true(s.cluster, cluster_release(s.cluster) > 0, "it has tried to read");
     stage_end(&s, "second 0", NULL);
 }
 
@@ -607,36 +568,29 @@ static const struct scenario scenarios[] = {
     {"hidden_set_is_overtaken", "nor if it never meets the value that has hidden it", 0,
      tell_hidden_set_is_overtaken},
     {"counter_hides_a_set", "nor behind an increment", 0, tell_counter_hides_a_set},
-    {"hidden_set_outlasts_the_term", "nor when a follower restarts", 0,
-     tell_hidden_set_outlasts_the_term},
-    {"hidden_set_outlasts_the_owner", "the next owner cannot tell, so the SET gets no OK", 0,
+    {"hidden_set_outlasts_the_owner", "nor if the owner dies", 0,
      tell_hidden_set_outlasts_the_owner},
-    {"hidden_set_at_a_lagging_successor", "nor if that owner has missed the command", 0,
-     tell_hidden_set_at_a_lagging_successor},
-    {"hidden_set_outlasts_a_reset", "nor if it has since caught up without that entry", 0,
-     tell_hidden_set_outlasts_a_reset},
     {"hidden_set_outlasts_the_log", "nor if all that had the command have restarted", 0,
      tell_hidden_set_outlasts_the_log},
-    {"hidden_set_at_a_successor_without_a_log", "nor if the next owner has never had their log", 0,
-     tell_hidden_set_at_a_successor_without_a_log},
     {"hidden_set_outlasts_the_map", "nor if the key has got another log", 0,
      tell_hidden_set_outlasts_the_map},
-    {"hidden_set_outlasts_the_note", "nor if the owner has dropped its note for newer ones", 0,
-     tell_hidden_set_outlasts_the_note},
     {"sets_before_any_owner", "SETs that meet only each other all get OK", 0,
      tell_sets_before_any_owner},
-    {"set_barrier_without_an_answer", "the SET gets -UNKNOWN, and its repetition needs no owner", 0,
+    {"set_barrier_without_an_answer", "the SET writes again, and gets OK", 0,
      tell_barrier_without_answer},
     {"set_barrier_needs_only_a_majority", "a silent follower does not hold it up", 0,
      tell_barrier_beside_a_silent_follower},
-    {"set_barrier_reads_home_replicas", "a fallback replica does not count", 0,
-     tell_barrier_reads_home_replicas},
+    {"set_barrier_without_a_read", "a lost answer does not fail the SET", 0,
+     tell_barrier_without_a_read},
     {"set_at_a_filling_replica", "with W=1 it replaces what another replica has", 0,
      tell_set_at_a_filling_replica},
     {"set_at_a_fallback_needs_no_owner", "with W=1 it writes again without a barrier", 0,
      tell_fallback_needs_no_owner},
-    {"set_barrier_outlasts_the_owner", "the next owner answers it in time", 0,
-     tell_barrier_outlasts_the_owner},
+    {"set_barrier_at_a_paused_owner", "the SET waits for no takeover", 0,
+     tell_barrier_at_a_paused_owner},
+    {"sets_while_the_owner_stops", "no SET or DEL fails", 0, tell_sets_while_the_owner_stops},
+    {"lone_set_outlasts_the_owner", "a SET that races no other write takes effect once", 0,
+     tell_lone_set_outlasts_the_owner},
 };
 
 const struct scenario *scenario_list_set_barrier(size_t *count) {

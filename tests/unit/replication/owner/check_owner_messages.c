@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "replication/owner/common/sessions.h"
-#include "replication/owner/execution/hidden_values.h"
+#include "replication/owner/execution/seen_values.h"
 #include "tests/lib/rig_cluster.h"
 #include "tests/lib/run.h"
 #include "tests/unit/object_text.h"
@@ -213,19 +213,20 @@ START_TEST(sessions_and_their_replies_are_bounded) {
 }
 END_TEST
 
-/* Each byte says that another follows, so the number is cut off or too long. */
-START_TEST(a_malformed_answer_on_hidden_values_vouches_for_nothing) {
-    struct prng prng;
-    prng_seed(&prng, 1);
-    for (unsigned run = 0; run < 1000; run++) {
-        struct client_reply reply = {0};
-        for (unsigned i = 0; i <= run % 16; i++) {
-            const uint8_t byte = (uint8_t)prng_u64(&prng) | 0x80;
-            ck_assert_int_eq(buf_append(&reply.reply, &byte, 1), RD_OK);
-        }
-        ck_assert_int_eq(hidden_values_read_answer(&reply, 0), WRITE_REMOVAL_UNKNOWN);
-        buf_free(&reply.reply);
+START_TEST(an_owner_without_a_note_confirms_no_value) {
+    static const struct owners owners;
+    static const uint8_t zeros[16];
+    for (size_t len = 1; len <= sizeof zeros; len++) {
+        struct owner_command command = {0};
+        ck_assert_int_eq(blob_new(zeros, len, &command.payload), RD_OK);
+        seen_values_answer(&owners, 1, &command);
+        ck_assert(!seen_values_is_seen(&(struct client_reply){.existed = command.result.existed}));
+        blob_unref(command.payload);
     }
+    struct client_reply of_last_release = {0};
+    ck_assert_int_eq(buf_append(&of_last_release.reply, zeros, 1), RD_OK);
+    ck_assert(!seen_values_is_seen(&of_last_release));
+    buf_free(&of_last_release.reply);
 }
 END_TEST
 
@@ -430,7 +431,7 @@ int main(void) {
     tcase_add_test(tcase, an_update_has_one_item_for_the_unsent_results_of_a_sender);
     tcase_add_loop_test(tcase, a_malformed_update_is_refused, 0, COUNT(bad_updates));
     tcase_add_test(tcase, sessions_and_their_replies_are_bounded);
-    tcase_add_test(tcase, a_malformed_answer_on_hidden_values_vouches_for_nothing);
+    tcase_add_test(tcase, an_owner_without_a_note_confirms_no_value);
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("live nodes");
     tcase_add_checked_fixture(tcase, setup, teardown);
