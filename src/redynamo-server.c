@@ -23,6 +23,7 @@
 #include "server/config/trial.h"
 #include "server/log.h"
 #include "server/old_disk.h"
+#include "server/run/rename_setup.h"
 #include "server/run/server_run.h"
 #include "server/run/user_setup.h"
 #include "store/directory/open.h"
@@ -235,7 +236,7 @@ static int check_config(struct config *config) {
         return EXIT_FAILURE;
     }
     bool no_login = false;
-    if (trial_start(config, reason) != RD_OK ||
+    if (trial_start(config, reason) != RD_OK || rename_setup_check(config, reason) != RD_OK ||
         user_setup_check(config, &no_login, reason) != RD_OK ||
         doors_describe(config, no_login, &config->warnings) != RD_OK) {
         print_line(stderr, "redynamo-server: ", reason, strlen(reason));

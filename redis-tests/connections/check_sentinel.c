@@ -458,6 +458,34 @@ START_TEST(the_other_nodes_are_replicas) {
 }
 END_TEST
 
+/* StackExchange.Redis keeps such a connection to each replica, and only pings over it. */
+START_TEST(idle_connections_that_were_told_another_role_are_closed) {
+    static const char *const questions[] = {"ROLE", "INFO replication", "HELLO 2"};
+    struct raw told[3];
+    struct raw untold;
+    start_with(true, "");
+    const size_t first = home_replica(1, 0), second = home_replica(1, 1);
+    expect_master(second, first);
+    for (size_t i = 0; i < 3; i++) {
+        open_and_send(&told[i], second, questions[i], i < 2 ? "*slave*" : "*replica*");
+        raw_command(&told[i], "PING");
+        raw_expect(&told[i], "+PONG");
+    }
+    open_and_send(&untold, second, "INFO memory", "*");
+    node_kill(&cluster->nodes[first]);
+    for (size_t i = 0; i < 3; i++) {
+        raw_expect(&told[i], "closed");
+        raw_close(&told[i]);
+    }
+    raw_command(&untold, "ROLE");
+    raw_expect(&untold, "[\"master\", *");
+    node_start(&cluster->nodes[first]);
+    raw_expect(&untold, "closed");
+    raw_close(&untold);
+    cluster_free(&cluster);
+}
+END_TEST
+
 /* ---- libraries ---- */
 
 static const struct {
@@ -523,6 +551,7 @@ int main(void) {
     tcase_add_loop_test(group, dotnet_finds_a_server_without_that_port_too, 0, 2);
     tcase_add_test(group, the_port_only_answers_as_a_sentinel);
     tcase_add_test(group, the_other_nodes_are_replicas);
+    tcase_add_test(group, idle_connections_that_were_told_another_role_are_closed);
     tcase_add_loop_test(group, a_library_survives_its_node, 0,
                         2 * (sizeof libraries / sizeof libraries[0]));
     return run_tests(suite);

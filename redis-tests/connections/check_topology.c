@@ -103,21 +103,26 @@ START_TEST(shards_say_what_slots_say) {
     client_open(&c, cluster->nodes[1].port);
     struct map *map = map_from_slots(&c);
     redisReply *shards = get(&c, "CLUSTER SHARDS");
+    bool has_shard[NODES] = {false};
+    ck_assert_uint_eq(shards->elements, NODES);
     for (size_t i = 0; i < shards->elements; i++) {
         const redisReply *slots = shards->element[i]->element[1];
         const redisReply *nodes = shards->element[i]->element[3];
-        ck_assert_uint_eq(nodes->elements, REPLICAS);
+        const int master = node_on_port((int)nodes->element[0]->element[3]->integer);
+        ck_assert(!has_shard[master]); /* rueidis keeps only one shard for each */
+        has_shard[master] = true;
         for (size_t r = 0; r < slots->elements; r += 2) {
             for (long long s = slots->element[r]->integer; s <= slots->element[r + 1]->integer;
                  s++) {
                 ck_assert(!seen[s]);
                 seen[s] = true;
-                for (size_t n = 0; n < REPLICAS; n++) {
+                for (size_t n = 0; n < nodes->elements; n++) {
                     const redisReply *node = nodes->element[n];
                     ck_assert_str_eq(node->element[0]->str, "id");
                     ck_assert_str_eq(node->element[2]->str, "port");
-                    ck_assert_int_eq(node_on_port((int)node->element[3]->integer),
-                                     map->nodes[s][n]);
+                    const int named = node_on_port((int)node->element[3]->integer);
+                    ck_assert(n == 0 ? named == map->nodes[s][0]
+                                     : named == map->nodes[s][1] || named == map->nodes[s][2]);
                     ck_assert_str_eq(node->element[8]->str, "role");
                     ck_assert_str_eq(node->element[9]->str, n == 0 ? "master" : "replica");
                     ck_assert_str_eq(node->element[12]->str, "health");

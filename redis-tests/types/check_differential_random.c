@@ -19,6 +19,7 @@
 #define TIME_MS 60000
 
 static struct cluster *cluster;
+static int standalone_ports[3];
 static int redis_port;
 static pid_t redis_pid;
 
@@ -31,7 +32,15 @@ static bool listens(int port) {
 
 static void start(void) {
     char dir[PROC_PATH], number[16], log[PROC_PATH];
-    cluster = cluster_start(3, "");
+    cluster = cluster_make(3, "");
+    for (size_t i = 0; i < 3; i++) {
+        char directive[32];
+        standalone_ports[i] = proc_port();
+        snprintf(directive, sizeof directive, "standalone-port %d\n", standalone_ports[i]);
+        node_configure(&cluster->nodes[i], cluster, directive);
+        node_launch(&cluster->nodes[i]);
+    }
+    cluster_wait(cluster);
     redis_port = proc_port();
     proc_temp_dir(dir);
     snprintf(number, sizeof number, "%d", redis_port);
@@ -184,13 +193,13 @@ static size_t compare_window(struct prng *prng, size_t window,
 }
 
 /* Another node each time, both servers in the other protocol, and another database. */
-static void change_places(uint64_t turn, struct raw *ours, struct raw *theirs) {
+static void change_places(uint64_t turn, bool standalone, struct raw *ours, struct raw *theirs) {
     static const char *const hello[] = {"HELLO 2", "HELLO 3"};
     static const char *const select[] = {"SELECT 0", "SELECT 1", "SELECT 2"};
     if (turn > 0) {
         raw_close(ours);
     }
-    raw_open(ours, cluster->nodes[turn % 3].port);
+    raw_open(ours, standalone ? standalone_ports[turn % 3] : cluster->nodes[turn % 3].port);
     raw_command(ours, hello[turn % 2]);
     raw_command(theirs, hello[turn % 2]);
     raw_expect(ours, turn % 2 == 0 ? "[\"server\", *" : "{\"server\": *");
@@ -199,13 +208,21 @@ static void change_places(uint64_t turn, struct raw *ours, struct raw *theirs) {
     raw_command(theirs, select[turn / 2 % 3]);
     raw_expect(ours, "+OK");
     raw_expect(theirs, "+OK");
+    if (standalone && turn == 0) {
+        raw_command(ours, "FLUSHALL");
+        raw_command(theirs, "FLUSHALL");
+        raw_expect(ours, "+OK");
+        raw_expect(theirs, "+OK");
+    }
 }
 
+/* _i: 1 at standalone-port. */
 START_TEST(same_replies_to_random_commands) {
     struct raw ours, theirs;
     struct prng prng;
     uint64_t seed = setting("REDYNAMO_SEED", 1);
-    uint64_t count = setting("REDYNAMO_COMMANDS", (uint64_t)test_share(COMMANDS));
+    uint64_t count =
+        setting("REDYNAMO_COMMANDS", (uint64_t)test_share(_i == 0 ? COMMANDS : COMMANDS / 2));
     size_t wrong = 0;
     prng_seed(&prng, seed);
     raw_open(&theirs, redis_port);
@@ -213,7 +230,7 @@ START_TEST(same_replies_to_random_commands) {
     ck_assert_uint_le(window, WINDOW);
     for (uint64_t i = 0; i < count && wrong == 0; i += window) {
         if (i % TURN == 0) {
-            change_places(i / TURN, &ours, &theirs);
+            change_places(i / TURN, _i == 1, &ours, &theirs);
         }
         wrong += compare_window(&prng, window, random_command, &ours, &theirs);
         if (wrong > 0) {
@@ -270,7 +287,7 @@ START_TEST(large_sorted_sets_have_the_same_order) {
     prng_seed(&prng, setting("REDYNAMO_SEED", 1));
     raw_open(&theirs, redis_port);
     for (uint64_t turn = 0; turn < 2 && wrong == 0; turn++) {
-        change_places(turn, &ours, &theirs);
+        change_places(turn, false, &ours, &theirs);
         for (int i = 0; i < 60 && wrong == 0; i++) {
             wrong += compare_window(&prng, WINDOW, draw_for_sorted_set, &ours, &theirs);
         }
@@ -385,9 +402,11 @@ END_TEST
 int main(void) {
     Suite *suite = suite_create("differential_random");
     TCase *shared = run_group(suite, start, stop);
-    tcase_add_test(shared, same_replies_to_random_commands);
+    tcase_add_loop_test(shared, same_replies_to_random_commands, 0, 1);
     tcase_add_test(shared, large_sorted_sets_have_the_same_order);
     tcase_add_test(shared, payloads_go_both_ways);
     tcase_add_test(shared, collections_go_both_ways);
+    /* Last, since it leaves Redis with other keys than the sharded database. */
+    tcase_add_loop_test(shared, same_replies_to_random_commands, 1, 2);
     return run_tests(suite);
 }

@@ -399,6 +399,7 @@ struct wire_msg {
             uint64_t listens; /* 1: the sender wants messages from now on */
             uint64_t tracks;  /* 1: and the names of keys that change */
             uint64_t sentinel, sentinel_port, sentinel_tls_port; /* struct sentinel_presence */
+            uint64_t standalone_port, standalone_tls_port;       /* likewise; since protocol 21 */
         } listen;
         struct {
             uint64_t number;

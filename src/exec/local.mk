@@ -28,6 +28,8 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/key_names.c src/exec/table/key_names.h \
 	src/exec/table/pubsub_facts.c src/exec/table/pubsub_facts.h \
 	src/exec/table/sentinel_channels.c src/exec/table/sentinel_channels.h \
+	src/exec/table/database_map.c src/exec/table/database_map.h \
+	src/exec/table/renames.c src/exec/table/renames.h \
 	src/exec/table/questions.c src/exec/table/questions.h \
 	src/exec/table/requests.c src/exec/table/requests.h \
 	src/exec/table/transaction.c src/exec/table/transaction.h \

@@ -1,4 +1,4 @@
-/* A listener: one TCP port on any number of local addresses.
+/* A listener: one TCP port on any number of local addresses, or a Unix socket.
  *
  * Raw events and accept4 instead of libevent's evconnlistener, because that one spins when the process has run out of
  * file descriptors; this one pauses for a while. */
@@ -13,6 +13,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "net/socket.h"
@@ -30,6 +32,7 @@ struct listener {
     struct door *doors; /* owned */
     size_t count;
     uint16_t port;
+    struct sockaddr_un file; /* the Unix socket that it has made; zeroed: none */
     unsigned batch;
     struct event *resume; /* armed during a pause */
     listener_on_accept *on_accept;
@@ -230,6 +233,46 @@ static enum rd_err listen_on(struct event_base *base, struct listener *listener,
     return fd >= 0 ? add_door(base, listener, fd) : err;
 }
 
+/* Removes the socket that a killed process has left. One that is in use stays, as any other file. */
+static void remove_stale_socket(const struct sockaddr_un *file) {
+    struct stat status;
+    if (lstat(file->sun_path, &status) != 0 || !S_ISSOCK(status.st_mode)) {
+        return;
+    }
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0) {
+        return;
+    }
+    if (connect(fd, (const struct sockaddr *)file, sizeof *file) != 0 && errno == ECONNREFUSED) {
+        (void)unlink(file->sun_path);
+    }
+    close(fd);
+}
+
+/* It listens only when it has its permissions, so that nobody connects before that. */
+static enum rd_err listen_on_path(struct event_base *base, struct listener *listener,
+                                  const struct listener_conf *conf, char reason[256]) {
+    struct sockaddr_un file = {.sun_family = AF_UNIX};
+    struct net_address address = {.len = sizeof file};
+    assert(conf->bind_count == 0 && strlen(conf->path) < sizeof file.sun_path);
+    memcpy(file.sun_path, conf->path, strlen(conf->path));
+    memcpy(&address.storage, &file, sizeof file);
+    remove_stale_socket(&file);
+    const int fd = open_door(&address, 0);
+    if (fd >= 0) {
+        listener->file = file;
+        if ((conf->mode == 0 || chmod(conf->path, conf->mode) == 0) &&
+            listen(fd, conf->backlog) == 0) {
+            return add_door(base, listener, fd);
+        }
+    }
+    snprintf(reason, 256, "cannot make the Unix socket '%s': %s", file.sun_path, strerror(errno));
+    if (fd >= 0) {
+        close(fd);
+    }
+    return RD_EIO;
+}
+
 static enum rd_err find_places(const struct listener_conf *conf, struct place **out,
                                char reason[256]) {
     struct place *places = calloc(conf->bind_count + 1, sizeof *places);
@@ -284,6 +327,9 @@ enum rd_err listener_new(struct event_base *base, const struct listener_conf *co
             err = listen_on(base, listener, &places[i], conf->backlog, reason);
         }
     }
+    if (err == RD_OK && conf->path != NULL) {
+        err = listen_on_path(base, listener, conf, reason);
+    }
     free(places);
     if (err != RD_OK) {
         if (err == RD_ENOMEM) {
@@ -312,6 +358,9 @@ int listener_socket(const struct listener *listener, size_t index) {
 void listener_free(struct listener **listener) {
     if (*listener == NULL) {
         return;
+    }
+    if ((*listener)->file.sun_family == AF_UNIX) {
+        (void)unlink((*listener)->file.sun_path);
     }
     for (size_t i = 0; i < (*listener)->count; i++) {
         event_free((*listener)->doors[i].readable);

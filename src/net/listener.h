@@ -1,4 +1,4 @@
-/* A listener: one TCP port on any number of local addresses.
+/* A listener: one TCP port on any number of local addresses, or a Unix socket.
  *
  * Addresses are written as in redis.conf's `bind`: literals, or names that the system knows; "*" is all of IPv4 and "::*"
  * all of IPv6; behind a '-' an address may be missing on this machine, in which case it is skipped. One that is named twice, or is
@@ -26,6 +26,9 @@ struct listener_conf {
     const char *const *bind; /* borrowed during the call, like all here */
     size_t bind_count;
     uint16_t port; /* 0: one that the system chooses, the same on all addresses */
+    const char
+        *path;     /* of a Unix socket, in place of `bind`; NULL: none. listener_free removes it */
+    unsigned mode; /* its permissions; 0: as the umask leaves them */
     int backlog;
     listener_on_accept *on_accept; /* NULL: the caller accepts, from listener_socket */
     listener_on_error *on_error;

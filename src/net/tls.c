@@ -20,6 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -282,6 +283,66 @@ static SSL_TICKET_RETURN judge_ticket(SSL *ssl, SSL_SESSION *session, const unsi
     return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
 }
 
+/* The version that a word of tls-protocols names; 0: none. */
+static int find_version(const char *word, size_t len) {
+    static const struct {
+        const char *name;
+        int number;
+    } versions[] = {{"TLSv1", TLS1_VERSION},
+                    {"TLSv1.1", TLS1_1_VERSION},
+                    {"TLSv1.2", TLS1_2_VERSION},
+                    {"TLSv1.3", TLS1_3_VERSION}};
+    for (size_t i = 0; i < sizeof versions / sizeof versions[0]; i++) {
+        if (strlen(versions[i].name) == len && strncasecmp(versions[i].name, word, len) == 0) {
+            return versions[i].number;
+        }
+    }
+    return 0;
+}
+
+/* False if a word is no version, or if all are older than 1.2. */
+static bool set_versions(SSL_CTX *ssl, const char *words) {
+    bool has_12 = false, has_13 = false;
+    for (words += strspn(words, " "); *words != '\0'; words += strspn(words, " ")) {
+        const size_t len = strcspn(words, " ");
+        const int version = find_version(words, len);
+        if (version == 0) {
+            return false;
+        }
+        has_12 |= version == TLS1_2_VERSION;
+        has_13 |= version == TLS1_3_VERSION;
+        words += len;
+    }
+    SSL_CTX_set_min_proto_version(ssl, has_12 ? TLS1_2_VERSION : TLS1_3_VERSION);
+    SSL_CTX_set_max_proto_version(ssl, has_13 ? TLS1_3_VERSION : TLS1_2_VERSION);
+    return has_12 || has_13;
+}
+
+static bool is_set(const char *text) {
+    return text != NULL && text[0] != '\0';
+}
+
+static enum rd_err set_algorithms(SSL_CTX *ssl, const struct tls_files *files,
+                                  char reason[TLS_REASON_BYTES]) {
+    const char *wrong = NULL;
+    if (is_set(files->protocols) && !set_versions(ssl, files->protocols)) {
+        wrong = "tls-protocols must name TLSv1.2, TLSv1.3, or both with a space between them";
+    } else if (is_set(files->ciphers) && SSL_CTX_set_cipher_list(ssl, files->ciphers) != 1) {
+        wrong = "tls-ciphers names no cipher of TLS 1.2 that OpenSSL has";
+    } else if (is_set(files->ciphersuites) &&
+               SSL_CTX_set_ciphersuites(ssl, files->ciphersuites) != 1) {
+        wrong = "tls-ciphersuites names no cipher suite of TLS 1.3 that OpenSSL has";
+    }
+    if (wrong != NULL) {
+        snprintf(reason, TLS_REASON_BYTES, "%s", wrong);
+        return RD_ECONF;
+    }
+    if (files->prefers_own_ciphers) {
+        SSL_CTX_set_options(ssl, SSL_OP_CIPHER_SERVER_PREFERENCE);
+    }
+    return RD_OK;
+}
+
 static enum rd_err make(const struct pair *pair, const struct tls_files *files, SSL_CTX **out,
                         int64_t *ends_s, char reason[TLS_REASON_BYTES]) {
     ERR_clear_error();
@@ -297,7 +358,8 @@ static enum rd_err make(const struct pair *pair, const struct tls_files *files, 
     SSL_CTX_set_num_tickets(fresh, 0); /* but see allow_tickets */
     SSL_CTX_set_timeout(fresh, TICKET_SECONDS);
     SSL_CTX_set_session_ticket_cb(fresh, stamp_ticket, judge_ticket, NULL);
-    enum rd_err err = load_pair(fresh, pair, files->ca, reason);
+    enum rd_err err = set_algorithms(fresh, files, reason);
+    err = err != RD_OK ? err : load_pair(fresh, pair, files->ca, reason);
     if (err == RD_OK) {
         err = judge(fresh, pair, files->for_peers, ends_s, reason);
     }

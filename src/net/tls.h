@@ -34,6 +34,10 @@ struct tls_files {
     const char *cert, *key, *ca;
     const char *client_cert, *client_key; /* for the side that dials; NULL or "": cert and key */
     bool for_peers; /* nodes show them to each other, so that `ca` must vouch for them */
+
+    /* What sessions may use, as in the directives tls-*; NULL or "": the default. */
+    const char *protocols, *ciphers, *ciphersuites;
+    bool prefers_own_ciphers;
 };
 
 /* Whether the other side must show a certificate that the authority has signed. OPTIONAL: if it shows one. */

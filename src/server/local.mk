@@ -15,6 +15,7 @@ noinst_LIBRARIES += src/server/run/librun.a
 src_server_run_librun_a_SOURCES = \
 	compat/server/old_keys.c compat/server/old_keys.h \
 	src/server/run/user_setup.c src/server/run/user_setup.h \
+	src/server/run/rename_setup.c src/server/run/rename_setup.h \
 	src/server/run/server_run.c src/server/run/server_run.h \
 	src/server/run/settings.c src/server/run/settings.h
 
@@ -305,6 +306,12 @@ tests_unit_server_check_histogram_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += redis-tests/server/check_monitoring
 redis_tests_server_check_monitoring_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/server/check_standalone
+redis_tests_server_check_standalone_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/server/check_redis_directives
+redis_tests_server_check_redis_directives_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/server/commands/check_command_table
 tests_unit_server_commands_check_command_table_SOURCES = tests/unit/server/commands/check_command_table.c $(SERVER_FAKE)

@@ -65,6 +65,7 @@ struct server {
     struct script_cache script_cache;       /* the texts of those that EVALSHA may name */
     struct script_cache sent_texts;         /* and of those that it has been sent as an owner */
     struct script_copies *script_copies;    /* owned: the libraries of functions */
+    struct buf renames;                     /* of commands: exec/table/renames.h */
     struct server_counters counters;
     struct memory_plan memory_plan; /* as it was last applied */
     char run_id[SERVER_RUN_ID_HEX + 1];
@@ -80,9 +81,9 @@ struct server {
     /* The rest belongs to run/server_run.c. */
     struct command_index commands;
     uint64_t told_us; /* monotonic: when the log heard last how far the store is */
-    /* For clients, each without and with TLS: port, cluster-client-port, sentinel-port. NULL
-     * where that is 0. */
-    struct listener *listeners[6];
+    /* For clients, each without and with TLS: port, cluster-client-port, sentinel-port,
+ * standalone-port. The last one is unixsocket. NULL where that is not set. */
+    struct listener *listeners[9];
     struct web *web; /* owned; NULL without metrics-port */
     struct event *sigterm, *sigint, *stop_deadline, *tick;
     uint64_t

@@ -17,7 +17,6 @@ struct topology {
     size_t member_count;
     struct topology_range *ranges; /* owned */
     size_t range_count;
-    uint32_t shard_count;
     struct buf kept[TOPOLOGY_REPLIES][2];
 };
 
@@ -112,36 +111,9 @@ static int compare_nodes(const struct topology_range *a, const struct topology_r
     return memcmp(a->nodes, b->nodes, a->node_count * sizeof(a->nodes[0]));
 }
 
-static int compare_at(const void *a, const void *b) {
-    const struct topology_range *const *left = a, *const *right = b;
-    int order = compare_nodes(*left, *right);
-    return order != 0 ? order : (int)(*left)->first_slot - (int)(*right)->first_slot;
-}
-
-/* Gives ranges of the same nodes the same number. Error: RD_ENOMEM. */
-static enum rd_err number_shards(struct topology_range *ranges, size_t count, uint32_t *shards) {
-    struct topology_range **sorted = malloc(count * sizeof(*sorted));
-    if (sorted == NULL) {
-        return RD_ENOMEM;
-    }
-    for (size_t i = 0; i < count; i++) {
-        sorted[i] = &ranges[i];
-    }
-    qsort(sorted, count, sizeof(*sorted), compare_at);
-    uint32_t number = 0;
-    for (size_t i = 0; i < count; i++) {
-        number += i > 0 && compare_nodes(sorted[i - 1], sorted[i]) != 0;
-        sorted[i]->shard = number;
-    }
-    *shards = number + 1;
-    free(sorted);
-    return RD_OK;
-}
-
 /* One range for each partition, neighbours with the same nodes merged. Error: RD_ENOMEM. */
 static enum rd_err compute_ranges(const struct node *node, const struct member_view *members,
-                                  struct topology_range **out, size_t *out_count,
-                                  uint32_t *shards) {
+                                  struct topology_range **out, size_t *out_count) {
     uint32_t partitions = node_live(node)->conf->partitions;
     struct topology_range *ranges = calloc(partitions, sizeof(*ranges));
     if (ranges == NULL) {
@@ -158,11 +130,6 @@ static enum rd_err compute_ranges(const struct node *node, const struct member_v
         } else {
             count++;
         }
-    }
-    enum rd_err err = number_shards(ranges, count, shards);
-    if (err != RD_OK) {
-        free(ranges);
-        return err;
     }
     *out = ranges;
     *out_count = count;
@@ -183,8 +150,7 @@ enum rd_err topology_update(struct topology *topology, const struct node *node,
     if (!topology->known || fingerprint != topology->fingerprint) {
         struct topology_range *ranges = NULL;
         size_t range_count = 0;
-        uint32_t shards = 0;
-        enum rd_err err = compute_ranges(node, members, &ranges, &range_count, &shards);
+        enum rd_err err = compute_ranges(node, members, &ranges, &range_count);
         if (err != RD_OK) {
             free(members);
             return err;
@@ -192,7 +158,6 @@ enum rd_err topology_update(struct topology *topology, const struct node *node,
         free(topology->ranges);
         topology->ranges = ranges;
         topology->range_count = range_count;
-        topology->shard_count = shards;
         topology->fingerprint = fingerprint;
         topology->known = true;
         for (size_t i = 0; i < TOPOLOGY_REPLIES; i++) {
@@ -267,10 +232,6 @@ bool topology_own_slots(const struct topology *topology, uint16_t from, uint32_t
         }
     }
     return true;
-}
-
-uint32_t topology_shards(const struct topology *topology) {
-    return topology->shard_count;
 }
 
 struct buf *topology_kept(struct topology *topology, enum topology_reply which, int proto) {

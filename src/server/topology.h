@@ -21,7 +21,6 @@ struct topology_range {
     uint16_t first_slot, last_slot;
     uint16_t node_count;
     uint16_t nodes[PREFLIST_MAX_N]; /* indices of topology_member */
-    uint32_t shard; /* ranges of the same nodes in the same order share a number, 0.. */
 };
 
 enum topology_reply {
@@ -59,9 +58,6 @@ bool topology_own_slots(const struct topology *topology, uint16_t from, uint32_t
 
 /* True if this node is master of the slot. */
 bool topology_owns(const struct topology *topology, uint16_t slot);
-
-/* How many shards there are. */
-uint32_t topology_shards(const struct topology *topology);
 
 /* A place to keep an encoded reply in `proto` (2 or 3); empty after every change. Borrowed. */
 struct buf *topology_kept(struct topology *topology, enum topology_reply which, int proto);

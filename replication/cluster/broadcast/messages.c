@@ -106,6 +106,8 @@ static void tell(struct messages *messages, uint16_t member) {
     msg.listen.sentinel = messages->sentinel.is_active;
     msg.listen.sentinel_port = messages->sentinel.port;
     msg.listen.sentinel_tls_port = messages->sentinel.tls_port;
+    msg.listen.standalone_port = messages->sentinel.standalone_port;
+    msg.listen.standalone_tls_port = messages->sentinel.standalone_tls_port;
     if (hearer == NULL || !peers_say(messages->peers, member, &msg))
         return;
     hearer->owes_last = messages->told;
@@ -200,7 +202,8 @@ struct sentinel_presence messages_sentinel_of(const struct messages *messages, u
 static void remind(struct messages *messages, uint16_t member) {
     if (messages->told_tracks)
         doubt(messages, member);
-    if (messages->told || messages->told_tracks || messages->sentinel.is_active)
+    if (messages->told || messages->told_tracks || messages->sentinel.is_active ||
+        messages->sentinel.standalone_port != 0 || messages->sentinel.standalone_tls_port != 0)
         tell(messages, member);
 }
 
@@ -313,15 +316,18 @@ static enum rd_err on_listen(struct messages *messages, const struct link *link,
     struct wire_msg answer = {.kind = WIRE_HEARD};
     struct hearer *hearer = sender_of(messages, link);
     if (msg->listen.listens > 1 || msg->listen.tracks > 1 || msg->listen.sentinel > 1 ||
-        msg->listen.sentinel_port > UINT16_MAX || msg->listen.sentinel_tls_port > UINT16_MAX)
+        msg->listen.sentinel_port > UINT16_MAX || msg->listen.sentinel_tls_port > UINT16_MAX ||
+        msg->listen.standalone_port > UINT16_MAX || msg->listen.standalone_tls_port > UINT16_MAX)
         return RD_EPROTO;
     if (hearer == NULL || msg->listen.number < hearer->listen) /* overtaken on the other link */
         return RD_OK;
     hearer->listen = msg->listen.number;
-    hearer->sentinel =
-        (struct sentinel_presence){.is_active = msg->listen.sentinel == 1,
-                                   .port = (uint16_t)msg->listen.sentinel_port,
-                                   .tls_port = (uint16_t)msg->listen.sentinel_tls_port};
+    hearer->sentinel = (struct sentinel_presence){
+        .is_active = msg->listen.sentinel == 1,
+        .port = (uint16_t)msg->listen.sentinel_port,
+        .tls_port = (uint16_t)msg->listen.sentinel_tls_port,
+        .standalone_port = (uint16_t)msg->listen.standalone_port,
+        .standalone_tls_port = (uint16_t)msg->listen.standalone_tls_port};
     note_wishes(messages, hearer, msg->listen.listens == 1, msg->listen.tracks == 1);
     answer.heard.number = msg->listen.number;
     if (hearer->listens || hearer->tracks)

@@ -28,6 +28,11 @@
  * not about this one. */
 #define DATABASE_SCRIPTS (DATABASE_MOST - 1)
 
+/* What standalone-port shows as database 0. Clients can select it whatever `databases` says. Its
+ * slot is next to that of database 1, so that Sentinel clients of all ports get the same master. */
+#define DATABASE_STANDALONE 8193
+#define DATABASE_STANDALONE_TEXT "8193"
+
 /* Writes the head of the keys of `number`, which is above 0 and below DATABASE_MOST (asserted). */
 void database_head(uint32_t number, uint8_t out[DATABASE_HEAD_BYTES]);
 

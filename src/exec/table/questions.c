@@ -17,15 +17,19 @@ static bool find(const struct buf *list, size_t step, struct resp_slice question
     return false;
 }
 
+bool questions_find(const struct buf *told, struct resp_slice question, struct resp_slice *facts) {
+    size_t at = 0;
+    return find(told, 2, question, &at) && client_reply_take_key(told, &at, facts) == RD_OK;
+}
+
 /* Appends the facts of the question to `facts`, or notes that they are missing. */
 static enum rd_err look_up(const struct buf *told, struct buf *questions,
                            struct resp_slice question, struct buf *facts) {
     struct resp_slice found;
     size_t at = 0;
-    if (find(told, 2, question, &at) && client_reply_take_key(told, &at, &found) == RD_OK) {
+    if (questions_find(told, question, &found)) {
         return buf_append(facts, found.data, found.len);
     }
-    at = 0;
     if (find(questions, 1, question, &at)) {
         return RD_OK;
     }

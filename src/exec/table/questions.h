@@ -19,6 +19,9 @@
 enum rd_err questions_ask(const struct buf *told, struct buf *open, const struct resp_slice *argv,
                           size_t argc, struct buf *facts);
 
+/* Finds the facts of a question, which borrow from `told`; false: it has none. */
+bool questions_find(const struct buf *told, struct resp_slice question, struct resp_slice *facts);
+
 /* Adds a question with its facts to `told`. Errors: RD_ENOMEM; RD_ETOOLARGE: that has more than
  * `most_bytes` now. */
 enum rd_err questions_tell(struct buf *told, struct resp_slice question, struct resp_slice facts,

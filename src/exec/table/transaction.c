@@ -10,6 +10,9 @@
 
 #include "base/hash.h"
 #include "exec/table/command_table.h"
+#include "exec/table/database_map.h"
+#include "exec/table/questions.h"
+#include "exec/table/renames.h"
 #include "exec/table/transaction_private.h"
 #include "exec/types/sort/sort.h"
 #include "exec/types/sort/sort_commands.h"
@@ -207,6 +210,7 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
                                 (head->is_by_name ? TRANSACTION_BY_NAME : 0) |
                                 (head->gives_texts ? TRANSACTION_GIVES_TEXTS : 0) |
                                 (head->is_keyless ? TRANSACTION_KEYLESS : 0) |
+                                (head->is_mapped ? TRANSACTION_MAPPED : 0) |
                                 (uint64_t)head->limit_ms << TRANSACTION_LIMIT_SHIFT);
     if (head->key != NULL) {
         parts[3] = *head->key;
@@ -216,6 +220,9 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
         err = buf_append(&client, head->rights.data, head->rights.len);
     }
     err = err != RD_OK ? err : buf_append(&chance, seed, sizeof seed);
+    if (err == RD_OK && head->renames.len > 0) {
+        err = questions_tell(&chance, resp_slice_text(RENAMES_QUESTION), head->renames, UINT64_MAX);
+    }
     if (err == RD_OK) {
         err = buf_append(&chance, buf_data(&transaction->told), buf_len(&transaction->told));
     }
@@ -313,7 +320,8 @@ static void make_unique(struct transaction_keys *keys, enum partitioner partitio
     const struct resp_slice *items = keys->items;
     const uint16_t slot = kept > 1 ? slot_of_key(partitioner, items[0].data, items[0].len) : 0;
     for (size_t i = 1; i < kept && keys->one_slot; i++) {
-        keys->one_slot = slot_of_key(partitioner, items[i].data, items[i].len) == slot;
+        keys->one_slot = slot_of_key(partitioner, items[i].data, items[i].len) == slot &&
+                         !database_map_keeps_apart(items[0], items[i]);
     }
 }
 

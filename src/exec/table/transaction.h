@@ -137,6 +137,9 @@ struct transaction_head {
     bool is_by_name;  /* its EVALSHAs name texts of transaction_tools.texts */
     bool gives_texts; /* those of its EVALs are to be kept there */
     bool is_keyless;  /* its one key only stands for the database: its scripts have named none */
+
+    bool is_mapped;            /* its client is: database_map.h */
+    struct resp_slice renames; /* of its client's node: renames.h */
 };
 
 /* Makes the order of a transaction that has scripts. Errors: RD_ENOMEM, RD_ETOOBIG. */

@@ -14,10 +14,11 @@
 
 /* Added to the database in an order's head. */
 #define TRANSACTION_TRACED (UINT64_C(1) << 32)
-#define TRANSACTION_BY_NAME (UINT64_C(1) << 33) /* these three as in struct transaction_head */
+#define TRANSACTION_BY_NAME (UINT64_C(1) << 33) /* these four as in struct transaction_head */
 #define TRANSACTION_GIVES_TEXTS (UINT64_C(1) << 34)
 #define TRANSACTION_KEYLESS (UINT64_C(1) << 35)
-#define TRANSACTION_LIMIT_SHIFT 40 /* `limit_ms` has the bits from here on */
+#define TRANSACTION_MAPPED (UINT64_C(1) << 36) /* since protocol 21 */
+#define TRANSACTION_LIMIT_SHIFT 40             /* `limit_ms` has the bits from here on */
 
 #define TRANSACTION_KEPT_BYTES 4096
 
@@ -45,7 +46,8 @@ struct scripted {
     struct buf told, questions; /* those with facts, and those without (questions.h) */
     struct buf texts;           /* of the EVALs so far: see SCRIPTED_MOST_TEXTS */
     struct call_trace trace;    /* stays empty unless `traced` */
-    bool traced, is_by_name, gives_texts, is_keyless; /* as in struct transaction_head */
+    bool traced, is_by_name, gives_texts, is_keyless, is_mapped; /* as in struct transaction_head */
+    struct buf renames;                                          /* likewise */
     enum scripted_stop stop;
     size_t stopped_at;   /* LARGE, LATE: where in the reply the error begins */
     bool guesses_follow; /* its first guess came after an open question, and so may be needless */

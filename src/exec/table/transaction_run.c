@@ -6,7 +6,10 @@
 #include "base/bounds.h"
 #include "base/digits.h"
 #include "exec/table/command_table.h"
+#include "exec/table/database_map.h"
 #include "exec/table/key_events.h"
+#include "exec/table/questions.h"
+#include "exec/table/renames.h"
 #include "exec/table/transaction_script.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/sort/sort_commands.h"
@@ -220,7 +223,8 @@ static enum rd_err run_unwatched(struct run *run, const struct resp_slice *argv,
         return RD_EREFUSED;
     }
     if (run->scripted != NULL && (row->flags & COMMAND_SELECTS) != 0) {
-        (void)value_parse_database(argv[1], DATABASE_SCRIPTS, &run->scripted->database);
+        (void)value_parse_database(database_map_text_in(run->scripted->is_mapped, argv[1]),
+                                   DATABASE_SCRIPTS, &run->scripted->database);
     }
     enum rd_err err = apply(run, row, argv, argc, place);
     return err != RD_OK ? err : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
@@ -407,6 +411,7 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in) {
         run->scripted->seed = bytes_get_u64(parts[1].data);
         run->scripted->database = (uint32_t)flags;
         run->scripted->traced = (flags & TRANSACTION_TRACED) != 0;
+        run->scripted->is_mapped = (flags & TRANSACTION_MAPPED) != 0;
         run->scripted->is_by_name = (flags & TRANSACTION_BY_NAME) != 0;
         run->scripted->gives_texts = (flags & TRANSACTION_GIVES_TEXTS) != 0;
         run->scripted->is_keyless = (flags & TRANSACTION_KEYLESS) != 0 && run->count == 1;
@@ -416,6 +421,11 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in) {
         err = open_user(run, (struct resp_slice){parts[2].data + 8, parts[2].len - 8});
         err = err != RD_OK ? err
                            : buf_append(&run->scripted->told, parts[1].data + 8, parts[1].len - 8);
+    }
+    struct resp_slice renames;
+    if (err == RD_OK &&
+        questions_find(&run->scripted->told, resp_slice_text(RENAMES_QUESTION), &renames)) {
+        err = buf_append(&run->scripted->renames, renames.data, renames.len);
     }
     free(parts);
     return right ? err : RD_EREFUSED;

@@ -17,9 +17,11 @@
 #include "exec/lua/script.h"
 #include "exec/lua/script_cache.h"
 #include "exec/table/command_table.h"
+#include "exec/table/database_map.h"
 #include "exec/table/key_listing.h"
 #include "exec/table/key_names.h"
 #include "exec/table/pubsub_facts.h"
+#include "exec/table/renames.h"
 #include "exec/table/sentinel_channels.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/sort/sort.h"
@@ -59,7 +61,8 @@ static struct rmw_key *first_place(const struct run *run) {
 
 static bool are_of_one_slot(const struct run *run, struct resp_slice a, struct resp_slice b) {
     const enum partitioner partitioner = run->tools->partitioner;
-    return slot_of_key(partitioner, a.data, a.len) == slot_of_key(partitioner, b.data, b.len);
+    return slot_of_key(partitioner, a.data, a.len) == slot_of_key(partitioner, b.data, b.len) &&
+           !database_map_keeps_apart(a, b);
 }
 
 /* A script without keys may select another database, whose keys this node cannot find. Nor can a
@@ -259,6 +262,9 @@ static enum rd_err call_on_keys(struct run *run, const struct command *row,
     struct resp_slice *kept = NULL;
     struct command_keys keys = command_keys(row, argv, argc);
     enum rd_err err = key_names_make(&names, run->scripted->database, &keys, &argv, argc);
+    if (run->scripted->is_mapped && argv == names.argv) {
+        database_map_copy(row, names.argv, argc);
+    }
     if (err == RD_OK) {
         err = need_places(run, &keys, argv, reply);
     }
@@ -283,10 +289,9 @@ static bool lacks_room(struct run *run, const struct command *row) {
     return false;
 }
 
-/* redis.call, for script.h. */
-static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, int proto,
-                        struct buf *reply) {
-    struct run *run = arg;
+/* Checks and carries out a call whose command has its name in the table. */
+static enum rd_err call_resolved(struct run *run, const struct resp_slice *argv, size_t argc,
+                                 int proto, struct buf *reply) {
     struct scripted *scripted = run->scripted;
     const struct command *parent;
     const struct command *row = command_resolve(run->tools->commands, argv, argc, &parent);
@@ -308,6 +313,7 @@ static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, i
         (why_not = value_parse_database(argv[1], run->tools->databases, &database)) != NULL) {
         return buf_printf(reply, "-%s\r\n", why_not);
     }
+    database = database_map_in(scripted->is_mapped, database);
     enum rd_err err =
         scripted->traced ? call_trace_add(&scripted->trace, database, argv, argc) : RD_OK;
     if (err != RD_OK) {
@@ -322,19 +328,33 @@ static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, i
     return call_on_keys(run, row, argv, argc, proto, reply);
 }
 
-static bool knows(void *arg, const struct resp_slice *argv, size_t argc) {
-    const struct run *run = arg;
+/* redis.call, for script.h. */
+static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, int proto,
+                        struct buf *reply) {
+    struct run *run = arg;
+    struct resp_slice *copy = NULL;
+    enum rd_err err = renames_apply(&run->scripted->renames, &argv, argc, &copy);
+    err = err != RD_OK ? err : call_resolved(run, argv, argc, proto, reply);
+    free(copy);
+    return err;
+}
+
+static const struct command *find_row(const struct run *run, const struct resp_slice *argv,
+                                      size_t argc) {
     const struct command *parent;
-    const struct command *row = command_resolve(run->tools->commands, argv, argc, &parent);
+    const struct resp_slice names[] = {renames_resolve(&run->scripted->renames, argv[0]),
+                                       argv[argc > 1]};
+    return command_resolve(run->tools->commands, names, argc > 1 ? 2 : 1, &parent);
+}
+
+static bool knows(void *arg, const struct resp_slice *argv, size_t argc) {
+    const struct command *row = find_row(arg, argv, argc);
     return row != NULL && command_arity_ok(row, argc);
 }
 
 static bool allows(void *arg, const struct resp_slice *argv, size_t argc) {
-    const struct run *run = arg;
-    const struct command *parent;
     struct transaction_denial denied;
-    return denial(run, command_resolve(run->tools->commands, argv, argc, &parent), argv, argc,
-                  &denied) == NULL;
+    return denial(arg, find_row(arg, argv, argc), argv, argc, &denied) == NULL;
 }
 
 static void write_log(void *arg, int level, struct resp_slice text) {
@@ -731,6 +751,7 @@ void scripted_free(struct scripted *scripted) {
     buf_free(&scripted->messages);
     buf_free(&scripted->trace.calls);
     buf_free(&scripted->told);
+    buf_free(&scripted->renames);
     buf_free(&scripted->texts);
     buf_free(&scripted->questions);
     *scripted = (struct scripted){0};

@@ -64,8 +64,8 @@ struct msetex {
 /* Parses all its arguments. On failure writes the error and returns false. */
 bool value_parse_msetex(struct value_op *op, struct msetex *out);
 
-/* Parses the number of a database, of which there are `count`. Returns NULL, or the error that a
- * client is told: static text. */
+/* Parses the number of a database, of which there are `count` and DATABASE_STANDALONE. Returns NULL,
+ * or the error that a client is told: static text. */
 const char *value_parse_database(struct resp_slice text, uint32_t count, uint32_t *out);
 
 #endif

@@ -36,7 +36,8 @@ static void note(const struct call *call, const struct acl_verdict *verdict, con
                  struct resp_slice user) {
     struct buf line = {0};
     if (call->client != NULL) {
-        (void)client_describe(call->client, &line); /* without memory the entry lacks it */
+        (void)client_describe(call->client, call->is_mapped,
+                              &line); /* without memory the entry lacks it */
     }
     const struct acl_denial denial = {.verdict = *verdict,
                                       .context = context,

@@ -68,6 +68,7 @@ struct call *call_new(struct client *client, const struct resp_slice *argv, size
     client->skip_next = false;
     call->monotonic = client->monotonic;
     call->database = client->database;
+    call->is_mapped = client->is_mapped;
     call->r = client->r;
     call->w = client->w;
     call->begun_us = clients->now_us;
@@ -351,6 +352,7 @@ static void end_reply(struct call *call) {
     if (len > 0 && reply[0] == '-') {
         call->failed = true;
         client_stats_count_error(call->clients, (const char *)reply + 1, len - 1);
+        client_stats_log_cross_slot(call, (struct resp_slice){reply, len});
     }
 }
 

@@ -9,12 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/hash.h"
 #include "base/prefetch.h"
 #include "base/touch.h"
 #include "exec/table/command_table.h"
+#include "exec/table/database_map.h"
 #include "net/tls.h"
 #include "net/volley.h"
 #include "server/allocator.h"
@@ -123,11 +125,13 @@ void clients_free(struct clients **clients_at) {
 /* ---- connections come ------------------------------------------------------------------------------- */
 
 /* Returns the port; 0: there is none. */
-static uint16_t local_address(int fd, char *out, size_t size) {
+static uint16_t note_local_address(struct client *client) {
+    char *out = client->local_address;
+    const size_t size = sizeof client->local_address;
     struct sockaddr_storage local = {0};
     socklen_t len = sizeof(local);
     char ip[INET6_ADDRSTRLEN] = "?";
-    const bool is_known = getsockname(fd, (struct sockaddr *)&local, &len) == 0;
+    const bool is_known = getsockname(client->fd, (struct sockaddr *)&local, &len) == 0;
     uint16_t port = 0;
     if (is_known && local.ss_family == AF_INET) {
         const struct sockaddr_in *in4 = (const struct sockaddr_in *)&local;
@@ -139,10 +143,23 @@ static uint16_t local_address(int fd, char *out, size_t size) {
         port = ntohs(in6->sin6_port);
         inet_ntop(AF_INET6, &in6->sin6_addr, ip, sizeof(ip));
         snprintf(out, size, "[%s]:%u", ip, (unsigned)port);
+    } else if (is_known && local.ss_family == AF_UNIX && len > sizeof local.ss_family) {
+        client->at_unix_socket = true;
+        snprintf(out, size, "%.*s:0", CLIENT_PATH_BYTES, ((struct sockaddr_un *)&local)->sun_path);
     } else {
         snprintf(out, size, "?:0");
     }
     return port;
+}
+
+static void note_port(struct client *client, const struct config *config) {
+    const uint16_t port = note_local_address(client);
+    client->at_sentinel_port =
+        port != 0 && (port == config->sentinel_port || port == config->sentinel_tls_port);
+    client->at_standalone_port =
+        port != 0 && (port == config->standalone_port || port == config->standalone_tls_port);
+    client->is_mapped = client->at_standalone_port && config->partitioner != PARTITIONER_DATABASE;
+    client->database = database_map_in(client->is_mapped, 0);
 }
 
 /* The line that a connection is refused with; NULL: it is welcome. */
@@ -185,9 +202,7 @@ void clients_accept(struct clients *clients, int fd, const char *address, struct
         log_line(server->log, LOG_WARNING, "Out of memory for a connection from %s.", address);
         return;
     }
-    const uint16_t port = local_address(fd, client->local_address, sizeof(client->local_address));
-    client->at_sentinel_port = port != 0 && (port == server->config->sentinel_port ||
-                                             port == server->config->sentinel_tls_port);
+    note_port(client, server->config);
     server->counters.connections_received++;
     client->previous = clients->last;
     if (clients->last == NULL) {

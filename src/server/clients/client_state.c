@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/database_map.h"
 #include "exec/types/command.h"
 #include "server/clients/common/tracker.h"
 #include "server/clients/listening.h"
@@ -45,7 +46,7 @@ void client_reset(struct client *client) {
     client_assign(client, client->clients->access->accounts.standard,
                   clients_need_no_login(client->clients));
     client->monotonic = false;
-    client->database = 0;
+    client->database = database_map_in(client->is_mapped, 0);
     transaction_free(&client->transaction);
     client->r = client->w = 0;
     client->reply_mode = CLIENT_REPLY_ON;
@@ -228,6 +229,7 @@ void client_flags(const struct client *client, char out[CLIENT_FLAGS_BYTES]) {
         {'t', tracker != NULL},
         {'R', tracker != NULL && tracker->options.redirect != 0 && tracker->target == NULL},
         {'B', tracker != NULL && tracker->options.bcast},
+        {'U', client->at_unix_socket},
         {'e', client->no_evict},
         {'T', client->no_touch}};
     size_t len = 0;
@@ -242,7 +244,7 @@ void client_flags(const struct client *client, char out[CLIENT_FLAGS_BYTES]) {
     out[len] = '\0';
 }
 
-enum rd_err client_describe(const struct client *client, struct buf *out) {
+enum rd_err client_describe(const struct client *client, bool is_mapped, struct buf *out) {
     char flags[CLIENT_FLAGS_BYTES];
     client_flags(client, flags);
     uint64_t now = clock_now().mono_us;
@@ -259,12 +261,13 @@ enum rd_err client_describe(const struct client *client, struct buf *out) {
         (unsigned long long)client->id, client->address, client->local_address, client->fd,
         client->name == NULL ? "" : client->name,
         (unsigned long long)((now - client->born_us) / 1000000),
-        (unsigned long long)((now - client->active_us) / 1000000), flags, client->database,
-        client->listener.counts[CHANNEL_PLAIN], client->listener.counts[CHANNEL_PATTERN],
-        client->listener.counts[CHANNEL_SHARD], transaction->open ? (int)transaction->count : -1,
-        (unsigned)transaction->watched, buf_len(&client->in), client->in.cap - buf_len(&client->in),
-        argument_bytes, multi_bytes, buf_len(&client->out), client->out.cap,
-        (size_t)client_memory_bytes(client), client->reading ? "r" : "", client->writing ? "w" : "",
+        (unsigned long long)((now - client->active_us) / 1000000), flags,
+        database_map_out(is_mapped, client->database), client->listener.counts[CHANNEL_PLAIN],
+        client->listener.counts[CHANNEL_PATTERN], client->listener.counts[CHANNEL_SHARD],
+        transaction->open ? (int)transaction->count : -1, (unsigned)transaction->watched,
+        buf_len(&client->in), client->in.cap - buf_len(&client->in), argument_bytes, multi_bytes,
+        buf_len(&client->out), client->out.cap, (size_t)client_memory_bytes(client),
+        client->reading ? "r" : "", client->writing ? "w" : "",
         client->last_command == NULL ? "NULL" : client->last_command->name,
         (int)client->account->name.len, (const char *)client->account->name.data,
         client->tracker == NULL ? -1 : (long long)client->tracker->options.redirect, client->proto,

@@ -53,8 +53,9 @@ void client_forget_memory(struct client *client);
  * few who ask for much and read nothing cost themselves, not the node. */
 void clients_evict(struct clients *clients);
 
-/* Appends the connection's line of CLIENT LIST, without an end of line. Error: RD_ENOMEM. */
-enum rd_err client_describe(const struct client *client, struct buf *out);
+/* Appends the connection's line of CLIENT LIST, without an end of line. `is_mapped`: its reader
+ * is (database_map.h). Error: RD_ENOMEM. */
+enum rd_err client_describe(const struct client *client, bool is_mapped, struct buf *out);
 
 #define CLIENT_FLAGS_BYTES 16
 

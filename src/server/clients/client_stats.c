@@ -5,6 +5,7 @@
 
 #include "exec/table/command_table.h"
 #include "server/clients/client_types.h"
+#include "server/log.h"
 #include "server/server.h"
 
 /* Takes the first word of an error. A script can make that any text, and it becomes part of a name
@@ -36,6 +37,22 @@ void client_stats_count_error(struct clients *clients, const char *text, size_t 
         memcpy(stats->code, code, sizeof(code));
         stats->count = 1;
     }
+}
+
+void client_stats_log_cross_slot(const struct call *call, struct resp_slice error) {
+    struct clients *clients = call->clients;
+    if (clients->has_logged_cross_slot || call->database != 0 || call->client == NULL ||
+        clients->server->config->partitioner == PARTITIONER_DATABASE ||
+        !(resp_slice_begins(error, "-CROSSSLOT ") ||
+          resp_slice_begins(error, "-ERR Script attempted to access a non local key"))) {
+        return;
+    }
+    clients->has_logged_cross_slot = true;
+    log_line(clients->server->log, LOG_WARNING,
+             "Refused a command of %s because its keys are in different slots (CROSSSLOT). If that "
+             "program is written for one Redis server, connect it to standalone-port, which has a "
+             "database 0 of its own. Otherwise give the keys one hash tag. This is logged once",
+             call->client->address);
 }
 
 void client_stats_reset(struct clients *clients) {

@@ -86,8 +86,9 @@ struct call {
     uint8_t proto;
     bool muted; /* CLIENT REPLY: the reply is thrown away */
     bool monotonic;
-    bool brief;    /* its reads are (client_op.h) */
-    uint8_t level; /* enum level: what its commands need of their owner (COMMAND_EXTENDED) */
+    bool brief;     /* its reads are (client_op.h) */
+    uint8_t level;  /* enum level: what its commands need of their owner (COMMAND_EXTENDED) */
+    bool is_mapped; /* see exec/table/database_map.h */
     uint32_t database;
     uint32_t r, w;                     /* 0: the node's own */
     uint64_t connection;               /* of its requests (client_op.h): the number of its lane */
@@ -144,6 +145,8 @@ struct call {
 #define CLIENT_FIRST_EXPECTED_BYTES (256u << 10) /* of a reply, before one has come */
 #define CLIENT_STRANGER_UNSENT_BYTES (16u << 10) /* of one that has not said the password yet */
 #define CLIENT_ADDRESS_BYTES 64
+#define CLIENT_PATH_BYTES                                                                          \
+    (CLIENT_ADDRESS_BYTES - 3)      /* of a Unix socket, before ":0" in an address */
 #define CLIENT_HANDSHAKE_SECONDS 10 /* for TLS: who has no certificate must not keep others out */
 #define CLIENT_TEXT_BYTES 1024      /* of a name, or of what the client's library says of itself */
 #define CLIENT_TEXT_TOO_LONG "Client names, library names and versions have at most 1024 bytes."
@@ -174,6 +177,9 @@ struct handshake_place {
 
 enum client_reply_mode { CLIENT_REPLY_ON, CLIENT_REPLY_OFF };
 
+/* What ROLE, INFO or HELLO has last told a connection of this node. */
+enum client_told { CLIENT_TOLD_NOTHING, CLIENT_TOLD_MASTER, CLIENT_TOLD_REPLICA };
+
 struct client {
     struct client *previous, *next; /* all connections, oldest first */
     struct clients *clients;
@@ -185,6 +191,9 @@ struct client {
     char address[CLIENT_ADDRESS_BYTES];       /* "ip:port" of the peer */
     char local_address[CLIENT_ADDRESS_BYTES]; /* of our side */
     bool at_sentinel_port;                    /* it is served only as by a Sentinel */
+    bool at_standalone_port, at_unix_socket;
+    bool is_mapped; /* see exec/table/database_map.h */
+    enum client_told told_role;
 
     /* What commands see and change. */
     int proto;
@@ -320,9 +329,13 @@ struct pause {
 /* What a node is to Sentinel clients. Without a port for them it is never a replica. */
 enum sentinel_role { SENTINEL_MASTER, SENTINEL_REPLICA, SENTINEL_CUT_OFF };
 
+/* The kind of port that a Sentinel client is sent to. Each has a master of its own. */
+struct sentinel_view {
+    bool standalone, tls;
+};
+
 /* See sentinel_failover.h. */
 struct sentinel_failover {
-    bool is_wanted;             /* some node has had Sentinel clients */
     enum sentinel_role role;    /* at the last tick */
     enum sentinel_role settled; /* the last one that has lasted */
     uint64_t since_us;          /* monotonic: when `role` began, or clients were last closed */
@@ -330,13 +343,16 @@ struct sentinel_failover {
 
 /* See sentinel.h. Zeroed: no client has asked, and no master is known. */
 struct sentinel {
-    struct node_address masters[2]; /* as last seen, without TLS and with it; port 0: none yet */
+    struct node_address masters[2]
+                               [2]; /* as last seen, by `standalone` and `tls`; port 0: none yet */
     bool in_use;                    /* a client has asked for the master */
     char asked[SENTINEL_ASKED_NAMES][SENTINEL_NAME_BYTES]; /* a ring of master names */
     size_t asked_count;                                    /* ever put into it */
     size_t guesses;    /* at the master, since this node was cut off */
     bool is_announced; /* the other nodes have been told that this one is a Sentinel */
-    struct sentinel_failover failover;
+    bool has_announced_ports;
+    bool wants_failover;                   /* some node has had Sentinel clients */
+    struct sentinel_failover failovers[2]; /* by `standalone` */
 };
 
 /* What `INFO commandstats` shows of one command. */
@@ -419,6 +435,7 @@ struct clients {
 
     uint64_t http_logged_us; /* when the last HTTP request was complained of */
     uint64_t tls_logged_us;  /* the same for TLS sessions that have failed */
+    bool has_logged_cross_slot;
 
     struct topology *topology;           /* owned: what CLUSTER says, cached */
     struct event *tick;                  /* owned */

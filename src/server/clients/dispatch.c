@@ -11,6 +11,8 @@
 #include <strings.h>
 
 #include "exec/table/command_table.h"
+#include "exec/table/database_map.h"
+#include "exec/table/renames.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/values.h"
 #include "replication/node.h"
@@ -142,7 +144,7 @@ static bool refuse(struct call *call, const struct command *parent) {
  * by EXEC, at a node that may offer more databases: one that this node does not have becomes -1. */
 static struct resp_slice queued_database(const struct call *call, struct transaction *transaction) {
     static const struct resp_slice no_such = {(const uint8_t *)"-1", 2};
-    const struct resp_slice number = call->argv[1];
+    const struct resp_slice number = database_map_text_in(call->is_mapped, call->argv[1]);
     uint32_t count = config_databases(call->clients->server->config), any;
     bool here = value_parse_database(number, count, &transaction->database) == NULL;
     return !here && value_parse_database(number, DATABASE_SCRIPTS, &any) == NULL ? no_such : number;
@@ -202,6 +204,8 @@ static bool name_keys(struct call *call, const struct command_keys *keys) {
     enum rd_err err = key_names_make(&call->names, database, keys, &call->argv, call->argc);
     if (err != RD_OK) {
         call_fail(call, err, NULL);
+    } else if (call->is_mapped && call->argv == call->names.argv) {
+        database_map_copy(call->row, call->names.argv, call->argc);
     }
     return err == RD_OK;
 }
@@ -229,13 +233,15 @@ static bool is_http_request(struct client *client, const struct resp_slice *name
     return true;
 }
 
-void dispatch(struct client *client, const struct resp_slice *argv, size_t argc) {
+/* `argv` names the command as the table does, `given` as the client has. */
+static void dispatch_resolved(struct client *client, const struct resp_slice *argv, size_t argc,
+                              const struct resp_slice *given) {
     const struct command *parent;
     const struct command *row = command_resolve(client->clients->commands, argv, argc, &parent);
-    if (parent == NULL && is_http_request(client, &argv[0])) {
+    if (parent == NULL && is_http_request(client, &given[0])) {
         return;
     }
-    struct call *call = call_new(client, argv, argc);
+    struct call *call = call_new(client, parent != NULL ? argv : given, argc);
     if (call == NULL) {
         client->doomed = true;
         return;
@@ -281,6 +287,20 @@ void dispatch(struct client *client, const struct resp_slice *argv, size_t argc)
         client->barrier = client->barrier == call ? NULL : client->barrier;
         call_fail(call, RD_ENOMEM, NULL);
         call_refused(call);
+    }
+}
+
+void dispatch(struct client *client, const struct resp_slice *argv, size_t argc) {
+    const struct buf *renames = &client->clients->server->renames;
+    const struct resp_slice *resolved = argv;
+    struct resp_slice *copy = NULL;
+    if (buf_len(renames) == 0) {
+        dispatch_resolved(client, argv, argc, argv);
+    } else if (renames_apply(renames, &resolved, argc, &copy) == RD_OK) {
+        dispatch_resolved(client, resolved, argc, argv);
+        free(copy);
+    } else {
+        client->doomed = true;
     }
 }
 

@@ -56,10 +56,15 @@ struct config {
     struct config_words bind;
     int64_t port;
     int64_t tls_port;                                      /* 0: none */
+    int64_t standalone_port, standalone_tls_port;          /* 0: none */
+    char *unixsocket;                                      /* "": none */
+    int64_t unixsocket_mode;                               /* 0: as the umask leaves it */
     char *tls_cert_file, *tls_key_file, *tls_ca_cert_file; /* "": none */
     char *tls_client_cert_file, *tls_client_key_file;      /* "": those of tls_cert_file */
     int tls_auth_clients;                                  /* enum tls_auth */
     bool tls_session_caching;
+    char *tls_protocols, *tls_ciphers, *tls_ciphersuites; /* "": the default */
+    bool tls_prefer_server_ciphers;
     int64_t max_new_connections, max_new_tls_connections; /* in one iteration of the loop */
     int64_t tcp_backlog;
     int64_t timeout_s;       /* idle clients; 0: never */
@@ -73,6 +78,7 @@ struct config {
     struct config_user *users; /* the `user` directives (config_users.h): a list, owned */
     int acl_all_channels;      /* acl-pubsub-default: 1: allchannels */
     int64_t acllog_max_len;
+    struct buf renames; /* of each `rename-command` its place and two names, each ended by a zero */
     uint64_t proto_max_bulk_bytes;
     uint64_t client_query_buffer_bytes;
     int64_t max_clients_bytes; /* maxmemory-clients; 0: no limit; -5: 5 % of the machine's memory */
@@ -188,7 +194,15 @@ static inline uint32_t config_databases(const struct config *config) {
     return config->databases < DATABASE_SCRIPTS ? (uint32_t)config->databases : DATABASE_SCRIPTS;
 }
 
-/* True if clients are shown a Redis Cluster; false: a standalone server. */
+/* The next database that clients can choose; DATABASE_MOST: there is none. */
+static inline uint32_t config_database_after(const struct config *config, uint32_t database) {
+    if (database + 1 < config_databases(config)) {
+        return database + 1;
+    }
+    return database < DATABASE_STANDALONE ? DATABASE_STANDALONE : DATABASE_MOST;
+}
+
+/* True if clients of `port` are shown a Redis Cluster; false: a standalone server. */
 static inline bool config_shows_cluster(const struct config *config) {
     return config->cluster_enabled && config->partitioner == PARTITIONER_CRC16;
 }

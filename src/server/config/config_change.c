@@ -81,6 +81,7 @@ static size_t value_size(enum config_type type) {
     case CONFIG_BOOL:
         return sizeof(bool);
     case CONFIG_INT:
+    case CONFIG_OCTAL:
     case CONFIG_EVENTS:
         return sizeof(int64_t);
     case CONFIG_BYTES:

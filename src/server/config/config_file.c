@@ -119,6 +119,28 @@ static enum rd_err add_user(struct config *config, const struct config_source *s
     return err;
 }
 
+/* The names are checked when the commands are known. */
+static enum rd_err add_rename(struct config *config, const struct config_source *source,
+                              const struct resp_slice *words, size_t count,
+                              char reason[CONFIG_REASON_BYTES]) {
+    char place[CONFIG_REASON_BYTES];
+    if (count != 3) {
+        return fail(reason, source, "'rename-command': wrong number of arguments");
+    }
+    for (size_t i = 1; i < count; i++) {
+        if (words[i].len > 0 && memchr(words[i].data, '\0', words[i].len) != NULL) {
+            return fail(reason, source, "'rename-command': argument must not contain a zero byte");
+        }
+    }
+    place_of(source, place);
+    enum rd_err err = buf_append(&config->renames, place, strlen(place) + 1);
+    for (size_t i = 1; i < count && err == RD_OK; i++) {
+        err = buf_append(&config->renames, words[i].data, words[i].len);
+        err = err != RD_OK ? err : buf_append(&config->renames, "", 1);
+    }
+    return err;
+}
+
 /* RedisBloom takes names and values behind its path. Those of cuckoo filters mean nothing here. */
 static enum rd_err set_bloom_arguments(struct config *config, const struct config_source *source,
                                        const struct resp_slice *words, size_t count,
@@ -182,6 +204,9 @@ enum rd_err config_apply(struct config *config, const struct config_source *sour
     }
     if (words[0].len == 4 && strncasecmp(name, "user", 4) == 0) {
         return add_user(config, source, words, count, reason);
+    }
+    if (config_word_is(words[0], "rename-command")) {
+        return add_rename(config, source, words, count, reason);
     }
     if (count > 1 && config_word_is(words[0], "loadmodule")) {
         const enum rd_err err = load_module(config, source, words + 1, count - 1, reason);

@@ -59,6 +59,7 @@ void config_free(struct config **config) {
     config_users_free(*config);
     free((*config)->file);
     free((*config)->started_in);
+    buf_free(&(*config)->renames);
     buf_free(&(*config)->warnings);
     buf_free(&(*config)->mistakes);
     buf_free(&(*config)->places);
@@ -116,13 +117,39 @@ static const char *check_sentinel_ports(const struct config *config) {
     return NULL;
 }
 
+static const char *check_standalone_ports(const struct config *config) {
+    const int64_t others[] = {config->port,
+                              config->tls_port,
+                              config->cluster_port,
+                              config->metrics_port,
+                              config->cluster_client_port,
+                              config->cluster_client_tls_port,
+                              config->sentinel_port,
+                              config->sentinel_tls_port};
+    const int64_t plain = config->standalone_port, tls = config->standalone_tls_port;
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        if (plain != 0 && plain == others[i]) {
+            return "'standalone-port' must differ from 'port' and the other ports";
+        }
+        if (tls != 0 && (tls == others[i] || tls == plain)) {
+            return "'standalone-tls-port' must differ from the other ports";
+        }
+    }
+    return NULL;
+}
+
 static const char *check_strict_databases(const struct config *config) {
     const struct database_set *strict = &config->strict_databases;
-    if (database_set_next(strict, config_databases(config)) < DATABASE_MOST) {
+    uint32_t beyond = database_set_next(strict, config_databases(config));
+    if (beyond == DATABASE_STANDALONE) {
+        beyond = database_set_next(strict, beyond + 1);
+    }
+    if (beyond < DATABASE_MOST) {
         return "the numbers in 'strict-databases' must be below 'databases'";
     }
     if (database_set_has(strict, 0) && config->partitioner != PARTITIONER_DATABASE) {
-        return "database 0 can be in 'strict-databases' only with 'partitioner' database";
+        return "database 0 can be in 'strict-databases' only with 'partitioner' database. That of "
+               "standalone-port has the number " DATABASE_STANDALONE_TEXT;
     }
     return NULL;
 }
@@ -156,6 +183,7 @@ static const char *check_all(const struct config *config) {
     }
     const char *wrong = check_client_ports(config);
     wrong = wrong != NULL ? wrong : check_sentinel_ports(config);
+    wrong = wrong != NULL ? wrong : check_standalone_ports(config);
     wrong = wrong != NULL ? wrong : check_strict_databases(config);
     if (wrong != NULL) {
         return wrong;
@@ -222,6 +250,18 @@ static enum rd_err keep_cluster_enabled(struct config *config) {
                       place);
 }
 
+static enum rd_err warn_of_shared_database(struct config *config) {
+    if ((config->standalone_port == 0 && config->standalone_tls_port == 0) ||
+        config->partitioner == PARTITIONER_DATABASE ||
+        config_databases(config) <= DATABASE_STANDALONE) {
+        return RD_OK;
+    }
+    return buf_printf(&config->warnings,
+                      "'databases' includes %d, which is database 0 of 'standalone-port': use it "
+                      "for nothing else\n",
+                      DATABASE_STANDALONE);
+}
+
 enum rd_err config_derive(struct config *config) {
     char place[CONFIG_REASON_BYTES];
     if (config->max_object_bytes > config->proto_max_bulk_bytes &&
@@ -243,7 +283,7 @@ enum rd_err config_derive(struct config *config) {
 }
 
 enum rd_err config_finish(struct config *config, char reason[CONFIG_REASON_BYTES]) {
-    if (config_derive(config) != RD_OK) {
+    if (config_derive(config) != RD_OK || warn_of_shared_database(config) != RD_OK) {
         return RD_ENOMEM;
     }
     const char *wrong = check_all(config);

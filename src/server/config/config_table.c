@@ -72,6 +72,15 @@ static const struct config_directive directives[] = {
     {"tls-port", CONFIG_INT, CONFIG_AT_START, AT(tls_port), "0", 0, 65535, NULL, NULL,
      "The port for clients that speak TLS (1.2 or newer); 0: none. It serves beside port,\n"
      "or alone with port 0."},
+    {"standalone-port", CONFIG_INT, CONFIG_AT_START, AT(standalone_port), "0", 0, 65535, NULL, NULL,
+     "The port for programs that are written for one Redis server; 0: none. Its database 0 needs\n"
+     "no hash tags, and has other keys than database 0 of port, where its number is 8193."},
+    {"standalone-tls-port", CONFIG_INT, CONFIG_AT_START, AT(standalone_tls_port), "0", 0, 65535,
+     NULL, NULL, "The same for clients that speak TLS; 0: none."},
+    {"unixsocket", CONFIG_TEXT, CONFIG_AT_START, AT(unixsocket), "", 0, 107, NULL, NULL,
+     "The path of a Unix socket that serves the same keys as port; empty: none."},
+    {"unixsocketperm", CONFIG_OCTAL, CONFIG_AT_START, AT(unixsocket_mode), "0", 0, 0777, NULL, NULL,
+     "Its permissions, such as 770; 0: those that the umask leaves."},
     {"tls-cert-file", CONFIG_TEXT, CONFIG_MUTABLE, AT(tls_cert_file), "", 0, 4095, NULL, NULL,
      "The certificate that this node shows, and those that lead to its authority (PEM)."},
     {"tls-key-file", CONFIG_TEXT, CONFIG_MUTABLE, AT(tls_key_file), "", 0, 4095, NULL, NULL,
@@ -88,6 +97,15 @@ static const struct config_directive directives[] = {
      tls_auths, NULL,
      "Whether clients must show a certificate: yes, no, or optional (if they show one, it\n"
      "must be good)."},
+    {"tls-protocols", CONFIG_TEXT, CONFIG_MUTABLE, AT(tls_protocols), "", 0, 4095, NULL, NULL,
+     "The versions of TLS for clients and peers; empty: \"TLSv1.2 TLSv1.3\". Older ones may be\n"
+     "named too, but are never used."},
+    {"tls-ciphers", CONFIG_TEXT, CONFIG_MUTABLE, AT(tls_ciphers), "", 0, 4095, NULL, NULL,
+     "The ciphers of TLS 1.2, as in openssl-ciphers(1); empty: OpenSSL's default."},
+    {"tls-ciphersuites", CONFIG_TEXT, CONFIG_MUTABLE, AT(tls_ciphersuites), "", 0, 4095, NULL, NULL,
+     "The same for TLS 1.3."},
+    {"tls-prefer-server-ciphers", CONFIG_BOOL, CONFIG_MUTABLE, AT(tls_prefer_server_ciphers), "no",
+     0, 0, NULL, NULL, "yes: the order of these lists chooses the cipher; no: the client's order."},
     {"tls-session-caching", CONFIG_BOOL, CONFIG_MUTABLE, AT(tls_session_caching), "yes", 0, 0, NULL,
      NULL, "yes: a client may resume its TLS session at the same node within five minutes."},
     {"max-new-connections-per-cycle", CONFIG_INT, CONFIG_MUTABLE, AT(max_new_connections), "10", 1,
@@ -440,7 +458,6 @@ static const struct config_stranger strangers[] = {
     {.name = "lua-time-limit", .kind = STRANGER_IGNORED, .alias = "busy-reply-threshold"},
 
     /* Whoever wrote these relies on what they do. */
-    ONLY("unixsocket", "", "there are no Unix sockets; clients would not find the server"),
     ONLY("rdma-port", "0", "there is no RDMA; clients would not find the server"),
     ONLY("cluster-announce-client-ipv*", "", "clients and peers both use 'cluster-announce-ip'"),
     REFUSED("replicaof", USE_SEED),
@@ -451,13 +468,11 @@ static const struct config_stranger strangers[] = {
     ONLY("primaryuser", "", USE_SECRET),
     ONLY("min-replicas-to-write", "0", "use 'write-quorum'"),
     ONLY("min-slaves-to-write", "0", "use 'write-quorum'"),
-    REFUSED("rename-command", "commands cannot be renamed or disabled"),
     REFUSED("loadmodule", "no module can be loaded; JSON and Bloom filters are built in"),
     ONLY("bind-source-addr", "", "connections to peers leave from the address the system chooses"),
     ONLY("tls-replication", "no", "there are no masters; peers use 'tls-cluster'"),
     ONLY("tls-auth-clients-user", "off", NOT_YET),
     ONLY("tls-auto-reload-interval", "0", NOT_YET),
-    ONLY("tls-prefer-server-ciphers", "no", NOT_YET),
     IGNORED("tls-session-*"),
     ONLY("tls-*", "", NOT_YET),
 
@@ -553,7 +568,6 @@ static const struct config_stranger strangers[] = {
     IGNORED("syslog-*"),
     IGNORED("ts-*"),
     IGNORED("unixsocketgroup"),
-    IGNORED("unixsocketperm"),
     IGNORED("vset-*"),
     IGNORED("zset-max-*"),
 };

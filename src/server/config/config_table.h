@@ -10,6 +10,7 @@
 enum config_type {
     CONFIG_BOOL,         /* bool */
     CONFIG_INT,          /* int64_t, min..max */
+    CONFIG_OCTAL,        /* int64_t, 0..max */
     CONFIG_BYTES,        /* uint64_t, min..max, memory units; min < 0: or int64_t, "5%" as -5 */
     CONFIG_FRACTION,     /* double, above 0 and below 1 */
     CONFIG_TEXT,         /* char *, min..max bytes */

@@ -84,6 +84,24 @@ static enum rd_err set_int(struct config *config, const struct config_directive 
     return RD_OK;
 }
 
+static enum rd_err set_octal(struct config *config, const struct config_directive *d,
+                             const struct resp_slice *words, size_t count,
+                             char reason[CONFIG_REASON_BYTES]) {
+    int64_t value = 0;
+    size_t at = 0;
+    (void)count;
+    while (at < words->len && words->data[at] >= '0' && words->data[at] <= '7' && value <= d->max) {
+        value = 8 * value + (words->data[at++] - '0');
+    }
+    if (at == 0 || at < words->len || value > d->max) {
+        snprintf(reason, CONFIG_REASON_BYTES, "argument must be an octal number up to %" PRIo64,
+                 (uint64_t)d->max);
+        return RD_ECONF;
+    }
+    *(int64_t *)place(config, d) = value;
+    return RD_OK;
+}
+
 /* Reads "5%" as -5, where the directive takes a share. */
 static bool parse_share(const struct config_directive *d, const struct resp_slice *word,
                         int64_t *out) {
@@ -348,7 +366,7 @@ enum rd_err config_value_set(struct config *config, const struct config_directiv
         [CONFIG_CHOICE] = set_choice,     [CONFIG_ADDRESSES] = set_addresses,
         [CONFIG_SEEDS] = set_seeds,       [CONFIG_OUTPUT_LIMITS] = set_output_limits,
         [CONFIG_EVENTS] = set_events,     [CONFIG_DATABASES] = set_databases,
-        [CONFIG_FRACTION] = set_fraction,
+        [CONFIG_FRACTION] = set_fraction, [CONFIG_OCTAL] = set_octal,
     };
     if (takes_many(d->type) ? count == 0 : count != 1) {
         return refuse(reason, "wrong number of arguments");
@@ -433,6 +451,8 @@ enum rd_err config_value_show(const struct config *config, const struct config_d
         return buf_printf(out, "%s", *(const bool *)value ? "yes" : "no");
     case CONFIG_INT:
         return buf_printf(out, "%" PRId64, *(const int64_t *)value);
+    case CONFIG_OCTAL:
+        return buf_printf(out, "%" PRIo64, *(const uint64_t *)value);
     case CONFIG_BYTES:
         return *(const int64_t *)value < 0
                    ? buf_printf(out, "%" PRId64 "%%", -*(const int64_t *)value)

@@ -35,20 +35,19 @@ enum rd_err doors_describe(const struct config *config, bool no_login, struct bu
         return RD_OK;
     }
     bool strangers = !config->protected_mode && no_login;
+    const struct {
+        int64_t plain, tls;
+    } ports[] = {{config->port, config->tls_port},
+                 {config->cluster_client_port, config->cluster_client_tls_port},
+                 {config->standalone_port, config->standalone_tls_port}};
     enum rd_err err = RD_OK;
-    if (strangers && config->port != 0) {
-        err = describe_clients(config->port, "", CHANGE, out);
-    }
-    if (err == RD_OK && strangers && config->tls_port != 0 &&
-        config->tls_auth_clients != TLS_AUTH_YES) {
-        err = describe_clients(config->tls_port, " (TLS)", CHANGE, out);
-    }
-    if (err == RD_OK && strangers && config->cluster_client_port != 0) {
-        err = describe_clients(config->cluster_client_port, "", CHANGE, out);
-    }
-    if (err == RD_OK && strangers && config->cluster_client_tls_port != 0 &&
-        config->tls_auth_clients != TLS_AUTH_YES) {
-        err = describe_clients(config->cluster_client_tls_port, " (TLS)", CHANGE, out);
+    for (size_t i = 0; strangers && i < sizeof ports / sizeof ports[0] && err == RD_OK; i++) {
+        if (ports[i].plain != 0) {
+            err = describe_clients(ports[i].plain, "", CHANGE, out);
+        }
+        if (err == RD_OK && ports[i].tls != 0 && config->tls_auth_clients != TLS_AUTH_YES) {
+            err = describe_clients(ports[i].tls, " (TLS)", CHANGE, out);
+        }
     }
     if (err == RD_OK && strangers && config->metrics_port != 0) {
         err = describe_clients(config->metrics_port, " (HTTP)", "read", out);

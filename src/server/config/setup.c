@@ -164,8 +164,12 @@ enum rd_err setup_tls(const struct config *config, struct tls_context **tls,
         .client_cert = path_of(config, config->tls_client_cert_file, paths[3]),
         .client_key = path_of(config, config->tls_client_key_file, paths[4]),
         .for_peers = config->tls_cluster,
+        .protocols = config->tls_protocols,
+        .ciphers = config->tls_ciphers,
+        .ciphersuites = config->tls_ciphersuites,
+        .prefers_own_ciphers = config->tls_prefer_server_ciphers,
     };
-    if (config->tls_port == 0 && !config->tls_cluster) {
+    if (config->tls_port == 0 && config->standalone_tls_port == 0 && !config->tls_cluster) {
         return RD_OK;
     }
     const char *missing = missing_file(config);

@@ -209,6 +209,8 @@ static enum rd_err try_ports(struct config *config, char reason[CONFIG_REASON_BY
     } ports[] = {
         {"port", config->port},
         {"tls-port", config->tls_port},
+        {"standalone-port", config->standalone_port},
+        {"standalone-tls-port", config->standalone_tls_port},
         {"cluster-port", config->cluster_port},
         {"cluster-client-port", config->cluster_client_port},
         {"cluster-client-tls-port", config->cluster_client_tls_port},
@@ -221,6 +223,17 @@ static enum rd_err try_ports(struct config *config, char reason[CONFIG_REASON_BY
         err = try_port(config, ports[i].name, ports[i].number, reason);
     }
     return err;
+}
+
+static enum rd_err try_unixsocket(const char *path, char reason[CONFIG_REASON_BYTES]) {
+    struct stat status;
+    if (path[0] == '\0') {
+        return RD_OK;
+    }
+    const int why =
+        lstat(path, &status) == 0 && !S_ISSOCK(status.st_mode) ? EEXIST : try_file(path);
+    return why == 0 ? RD_OK
+                    : refuse(reason, "cannot make the Unix socket '%s': %s", path, strerror(why));
 }
 
 enum rd_err trial_start(struct config *config, char reason[CONFIG_REASON_BYTES]) {
@@ -239,6 +252,9 @@ enum rd_err trial_start(struct config *config, char reason[CONFIG_REASON_BYTES])
     }
     if (err == RD_OK) {
         err = try_ports(config, reason);
+    }
+    if (err == RD_OK) {
+        err = try_unixsocket(config->unixsocket, reason);
     }
     return err != RD_OK ? err : try_pidfile(config);
 }

@@ -41,6 +41,7 @@
 #include "server/expiry.h"
 #include "server/heap.h"
 #include "server/log.h"
+#include "server/run/rename_setup.h"
 #include "server/run/settings.h"
 #include "server/run/user_setup.h"
 #include "server/script_clock.h"
@@ -75,6 +76,15 @@ static void on_client(void *arg, int fd, const struct net_address *peer) {
 static void on_tls_client(void *arg, int fd, const struct net_address *peer) {
     struct server *server = arg;
     accept_client(server, fd, peer, server->tls);
+}
+
+/* Such a peer has no address. Redis shows the path, with port 0. */
+static void on_unix_client(void *arg, int fd, const struct net_address *peer) {
+    struct server *server = arg;
+    char text[CLIENT_ADDRESS_BYTES];
+    (void)peer;
+    snprintf(text, sizeof text, "%.*s:0", CLIENT_PATH_BYTES, server->config->unixsocket);
+    clients_accept(server->clients, fd, text, NULL);
 }
 
 static void on_client_error(void *arg, int err_number) {
@@ -163,6 +173,7 @@ static void let_clients_in(struct server *server) {
 }
 
 void server_run(struct server *server) {
+    sentinel_tick(server); /* its ports are to be known before the first client asks */
     wait_for_members(server);
     bool idle = driver_turn(server->driver);
     while (!server->stopped) {
@@ -403,18 +414,33 @@ static enum rd_err make_listener(struct server *server, int64_t port, listener_o
     return err;
 }
 
+static enum rd_err make_unix_listener(struct server *server, char reason[CONFIG_REASON_BYTES]) {
+    const struct listener_conf listener = {.path = server->config->unixsocket,
+                                           .mode = (unsigned)server->config->unixsocket_mode,
+                                           .backlog = (int)server->config->tcp_backlog,
+                                           .on_accept = on_unix_client,
+                                           .on_error = on_client_error,
+                                           .arg = server};
+    return listener_new(server->base, &listener, &server->listeners[LISTENERS - 1], reason);
+}
+
 static enum rd_err make_listeners(struct server *server, char reason[CONFIG_REASON_BYTES]) {
     const struct config *config = server->config;
-    const int64_t ports[LISTENERS] = {config->port,
-                                      config->tls_port,
-                                      config->cluster_client_port,
-                                      config->cluster_client_tls_port,
-                                      config->sentinel_port,
-                                      config->sentinel_tls_port};
+    const int64_t ports[LISTENERS - 1] = {config->port,
+                                          config->tls_port,
+                                          config->cluster_client_port,
+                                          config->cluster_client_tls_port,
+                                          config->sentinel_port,
+                                          config->sentinel_tls_port,
+                                          config->standalone_port,
+                                          config->standalone_tls_port};
     enum rd_err err = RD_OK;
-    for (size_t i = 0; i < LISTENERS && err == RD_OK; i++) {
+    for (size_t i = 0; i < LISTENERS - 1 && err == RD_OK; i++) {
         err = make_listener(server, ports[i], i % 2 == 0 ? on_client : on_tls_client,
                             &server->listeners[i], reason);
+    }
+    if (err == RD_OK && config->unixsocket[0] != '\0') {
+        err = make_unix_listener(server, reason);
     }
     if (err == RD_OK && config->metrics_port != 0) {
         err = web_new(server, &server->web, reason);
@@ -463,6 +489,7 @@ enum rd_err server_new(struct config **config, const char *executable, struct se
         fit_clients(server, *config);
         err = make_loop(server);
     }
+    err = err != RD_OK ? err : rename_setup(*config, &server->renames, reason);
     if (err == RD_OK) {
         err = clients_new(server, &server->commands.table, &server->clients);
     }
@@ -528,6 +555,7 @@ void server_free(struct server **server) {
     script_copies_free(s->script_copies);
     expiry_free(&s->expiry);
     buf_free(&s->doors);
+    buf_free(&s->renames);
     s->told_us = clock_now().mono_us; /* only a close that takes long reports its progress */
     driver_free(&s->driver);
     if (s->stopping && !s->outdated) {

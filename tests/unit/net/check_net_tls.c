@@ -607,8 +607,12 @@ START_TEST(certificates_that_no_node_would_accept) {
     snprintf(names[1], sizeof names[1], "%s.key", for_peers[_i].cert);
     snprintf(names[2], sizeof names[2], "%s%s", client, client[0] != '\0' ? ".crt" : "");
     snprintf(names[3], sizeof names[3], "%s%s", client, client[0] != '\0' ? ".key" : "");
-    struct tls_files files = {path(names[0]), path(names[1]), path(for_peers[_i].ca),
-                              path(names[2]), path(names[3]), true};
+    struct tls_files files = {.cert = path(names[0]),
+                              .key = path(names[1]),
+                              .ca = path(for_peers[_i].ca),
+                              .client_cert = path(names[2]),
+                              .client_key = path(names[3]),
+                              .for_peers = true};
     enum rd_err err = tls_context_new(&files, &context, reason);
     ck_assert_msg(err == (for_peers[_i].why == NULL ? RD_OK : RD_ECONF), "%s", reason);
     ck_assert_msg(for_peers[_i].why == NULL || strstr(reason, for_peers[_i].why) != NULL, "%s",
@@ -630,8 +634,12 @@ END_TEST
 START_TEST(half_a_pair) {
     struct tls_context *context = NULL;
     char reason[TLS_REASON_BYTES];
-    struct tls_files files = {
-        path("node.crt"), path("node.key"), path("ca.crt"), path("client.crt"), "", true};
+    struct tls_files files = {.cert = path("node.crt"),
+                              .key = path("node.key"),
+                              .ca = path("ca.crt"),
+                              .client_cert = path("client.crt"),
+                              .client_key = "",
+                              .for_peers = true};
     ck_assert_int_eq(tls_context_new(&files, &context, reason), RD_ECONF);
     ck_assert_str_eq(reason, "tls-client-cert-file and tls-client-key-file belong together: one is "
                              "missing");

@@ -36,7 +36,6 @@ START_TEST(neighbours_with_the_same_nodes_are_merged) {
     size_t count = 0;
     const struct topology_range *ranges = ranges_of(fake, topology, &count);
     ck_assert_uint_eq(count, 4);
-    ck_assert_uint_eq(topology_shards(topology), 3);
     for (size_t i = 0; i < count; i++) {
         ck_assert_uint_eq(ranges[i].first_slot, i * 4096);
         ck_assert_uint_eq(ranges[i].last_slot, i * 4096 + 4095);
@@ -44,7 +43,6 @@ START_TEST(neighbours_with_the_same_nodes_are_merged) {
         ck_assert_uint_eq(ranges[i].nodes[0], i % 3);
         ck_assert_uint_eq(ranges[i].nodes[1], (i + 1) % 3);
     }
-    ck_assert_uint_eq(ranges[0].shard, ranges[3].shard);
     topology_free(&topology);
     fake_free(fake);
 }
@@ -165,7 +163,7 @@ START_TEST(dyncluster_and_preflist) {
            "$4\r\nzone\r\n$0\r\n\r\n$6\r\nvnodes\r\n:256\r\n$5\r\nstate\r\n$2\r\nup\r\n$"
            "6\r\nstatus\r\n$6\r\nmember\r\n"
            "$10\r\npartitions\r\n:16\r\n$13\r\nhints-pending\r\n:0\r\n$13\r\nlast-heard-ms\r\n:"
-           "0\r\n$5\r\nlevel\r\n:5\r\n");
+           "0\r\n$5\r\nlevel\r\n:6\r\n");
     ck_assert_str_eq(fake_ask(fake, fd, "DYNCLUSTER RING PARTITION 4"),
                      "*1\r\n*8\r\n$9\r\npartition\r\n:4\r\n$10\r\nfirst-slot\r\n:4096\r\n$"
                      "9\r\nlast-slot\r\n:5119\r\n$5\r\nnodes\r\n*3\r\n"

@@ -166,7 +166,7 @@ const char *value_parse_database(struct resp_slice text, uint32_t count, uint32_
     if (number < INT32_MIN || number > INT32_MAX) {
         return "ERR value is out of range, value must between -2147483648 and 2147483647";
     }
-    if (number < 0 || number >= count) {
+    if (number < 0 || (number >= count && number != DATABASE_STANDALONE)) {
         return "ERR DB index is out of range";
     }
     *out = (uint32_t)number;

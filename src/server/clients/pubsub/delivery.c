@@ -2,8 +2,10 @@
 #include "server/clients/pubsub/delivery.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <utlist.h>
 
+#include "replication/values/ring/database.h"
 #include "resp/writer.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
@@ -127,8 +129,70 @@ static void send_unless_sentinel(void *owner, const struct message *message,
     }
 }
 
+#define EVENT_PREFIX_BYTES (sizeof "__keyspace@" - 1)
+#define OF_ZERO "0__:"
+#define OF_STANDALONE DATABASE_STANDALONE_TEXT "__:"
+
+/* True if the message is on a channel of keyspace events. `database`: OF_ZERO or OF_STANDALONE. */
+static bool is_event(const struct message *message, const char *database) {
+    const struct resp_slice name = message->channel;
+    return !message->sharded &&
+           (resp_slice_begins(name, "__keyspace@") || resp_slice_begins(name, "__keyevent@")) &&
+           resp_slice_begins(
+               (struct resp_slice){name.data + EVENT_PREFIX_BYTES, name.len - EVENT_PREFIX_BYTES},
+               database);
+}
+
+/* Appends the channel of such an event with the other one of these two databases. */
+static enum rd_err swap_database(const struct message *event, struct buf *out) {
+    const bool is_zero = is_event(event, OF_ZERO);
+    const struct resp_slice name = event->channel;
+    const size_t rest = EVENT_PREFIX_BYTES + strlen(is_zero ? OF_ZERO : OF_STANDALONE);
+    const enum rd_err err = buf_printf(out, "%.*s%s", (int)EVENT_PREFIX_BYTES,
+                                       (const char *)name.data, is_zero ? OF_STANDALONE : OF_ZERO);
+    return err != RD_OK ? err : buf_append(out, name.data + rest, name.len - rest);
+}
+
+static void send_if_mapped(void *owner, const struct message *message,
+                           const struct resp_slice *pattern) {
+    if (((const struct client *)owner)->is_mapped) {
+        send(owner, message, pattern);
+    }
+}
+
+static void send_unless_mapped(void *owner, const struct message *message,
+                               const struct resp_slice *pattern) {
+    if (!((const struct client *)owner)->is_mapped) {
+        send_unless_sentinel(owner, message, pattern);
+    }
+}
+
+/* Without memory an event is lost, here as in keyspace.c. */
 void delivery_on_message(void *clients, const struct message *message) {
-    channels_give(&((struct clients *)clients)->listening.channels, message, send_unless_sentinel);
+    const struct channels *channels = &((struct clients *)clients)->listening.channels;
+    if (!is_event(message, OF_STANDALONE)) {
+        channels_give(channels, message,
+                      is_event(message, OF_ZERO) ? send_unless_mapped : send_unless_sentinel);
+        return;
+    }
+    struct buf channel = {0};
+    channels_give(channels, message, send_unless_mapped);
+    if (swap_database(message, &channel) == RD_OK) {
+        const struct message shown = {.channel = resp_slice_of(&channel), .text = message->text};
+        channels_give(channels, &shown, send_if_mapped);
+    }
+    buf_free(&channel);
+}
+
+void delivery_publish(const struct call *call, const struct message *message) {
+    struct buf channel = {0};
+    if (!call->is_mapped || !is_event(message, OF_ZERO)) {
+        driver_publish(call_server(call)->driver, message);
+    } else if (swap_database(message, &channel) == RD_OK) {
+        const struct message real = {.channel = resp_slice_of(&channel), .text = message->text};
+        driver_publish(call_server(call)->driver, &real);
+    }
+    buf_free(&channel);
 }
 
 /* Those at the Sentinel port get no messages of other nodes. Nor does one that only takes the
@@ -155,20 +219,22 @@ void delivery_on_missed(struct clients *clients) {
     }
 }
 
-static void send_if_tls(void *owner, const struct message *message,
-                        const struct resp_slice *pattern) {
-    if (((const struct client *)owner)->tls != NULL) {
+struct local_message {
+    struct message message; /* first: channels_give passes only this on */
+    struct sentinel_view view;
+};
+
+static void send_if_of_view(void *owner, const struct message *message,
+                            const struct resp_slice *pattern) {
+    const struct client *client = owner;
+    const struct sentinel_view view = ((const struct local_message *)message)->view;
+    if ((client->tls != NULL) == view.tls && client->at_standalone_port == view.standalone) {
         send(owner, message, pattern);
     }
 }
 
-static void send_if_plain(void *owner, const struct message *message,
-                          const struct resp_slice *pattern) {
-    if (((const struct client *)owner)->tls == NULL) {
-        send(owner, message, pattern);
-    }
-}
-
-void delivery_publish_locally(struct clients *clients, const struct message *message, bool tls) {
-    channels_give(&clients->listening.channels, message, tls ? send_if_tls : send_if_plain);
+void delivery_publish_locally(struct clients *clients, const struct message *message,
+                              const struct sentinel_view *view) {
+    const struct local_message local = {*message, *view};
+    channels_give(&clients->listening.channels, &local.message, send_if_of_view);
 }

@@ -14,6 +14,7 @@
 
 struct call;
 struct clients;
+struct sentinel_view;
 
 /* Runs `begin`, which writes the reply, as soon as messages of all nodes come here, maybe at once.
  * By then the connection may have gone. Returns what the command's function is to return. */
@@ -31,8 +32,13 @@ void delivery_on_message(void *clients, const struct message *message);
  * them. That is how the clients of Redis learn of a gap. */
 void delivery_on_missed(struct clients *clients);
 
-/* Gives a message to subscribers at this node only: to those with TLS, or to those without. */
-void delivery_publish_locally(struct clients *clients, const struct message *message, bool tls);
+/* Publishes the message of a call at all nodes. In the channels of keyspace events the database is
+ * translated for mapped clients (exec/table/database_map.h), here and on delivery. */
+void delivery_publish(const struct call *call, const struct message *message);
+
+/* Gives a message only to the subscribers at this node that have come by this kind of port. */
+void delivery_publish_locally(struct clients *clients, const struct message *message,
+                              const struct sentinel_view *view);
 
 /* How many clients of this node have subscribed to the channel. */
 uint64_t delivery_count_subscribers(const struct clients *clients, bool sharded,

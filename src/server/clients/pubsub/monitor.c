@@ -7,6 +7,7 @@
 #include <utlist.h>
 
 #include "exec/table/call_trace.h"
+#include "exec/table/database_map.h"
 #include "exec/types/values.h"
 #include "replication/values/ring/database.h"
 #include "server/clients/call.h"
@@ -71,34 +72,64 @@ static bool is_secret(const struct command *row, const struct resp_slice *argv, 
     return index > 0 && strcmp(row->name, "auth") == 0;
 }
 
-/* `row` is NULL for a call of a script, which cannot authenticate. */
-static void show_line(const struct clients *clients, const char *source, const struct command *row,
-                      const struct resp_slice *argv, size_t argc, uint32_t database) {
-    uint64_t now_us = clock_now().wall_us;
-    struct buf line = {0};
-    enum rd_err err =
-        buf_printf(&line, "+%llu.%06u [%u %s]", (unsigned long long)(now_us / 1000000),
-                   (unsigned)(now_us % 1000000), (unsigned)database, source);
-    for (size_t i = 0; i < argc && err == RD_OK; i++) {
-        err =
-            add_quoted(&line, row != NULL && is_secret(row, argv, i) ? resp_slice_text("(redacted)")
-                                                                     : database_shown(argv[i]));
+/* A command that has run. */
+struct monitored {
+    const char *source;
+    const struct command
+        *row; /* NULL for a call of a script, whose arguments are as it gave them */
+    const struct resp_slice *argv;
+    size_t argc;
+    uint32_t database;
+};
+
+static struct resp_slice shown_argument(const struct monitored *command, size_t index,
+                                        bool is_mapped) {
+    if (command->row != NULL && is_secret(command->row, command->argv, index)) {
+        return resp_slice_text("(redacted)");
     }
-    err = err != RD_OK ? err : buf_append(&line, "\r\n", 2);
+    if (command->row != NULL && database_map_is_number(command->row, command->argv, index)) {
+        return database_map_text_out(is_mapped, command->argv[index]);
+    }
+    return database_shown(command->argv[index]);
+}
+
+static enum rd_err write_line(const struct monitored *command, bool is_mapped, struct buf *line) {
+    const uint64_t now_us = clock_now().wall_us;
+    enum rd_err err =
+        buf_printf(line, "+%llu.%06u [%u %s]", (unsigned long long)(now_us / 1000000),
+                   (unsigned)(now_us % 1000000),
+                   (unsigned)database_map_out(is_mapped, command->database), command->source);
+    for (size_t i = 0; i < command->argc && err == RD_OK; i++) {
+        err = add_quoted(line, shown_argument(command, i, is_mapped));
+    }
+    return err != RD_OK ? err : buf_append(line, "\r\n", 2);
+}
+
+static void show_line(const struct clients *clients, const struct monitored *command) {
+    struct buf lines[2] = {0}; /* by is_mapped */
+    enum rd_err err = RD_OK;
     for (struct client *at = clients->monitors; at != NULL; at = at->next_monitor) {
+        struct buf *line = &lines[at->is_mapped];
+        if (at->is_mapped && command->database == 0) {
+            continue;
+        }
+        if (err == RD_OK && buf_len(line) == 0) {
+            err = write_line(command, at->is_mapped, line);
+        }
         /* Without memory it is closed: it could not know that it has missed something. */
         at->doomed = at->doomed || err != RD_OK ||
-                     buf_append(&at->out, buf_data(&line), buf_len(&line)) != RD_OK;
+                     buf_append(&at->out, buf_data(line), buf_len(line)) != RD_OK;
         client_check_output(at);
         client_touch(at);
     }
-    buf_free(&line);
+    buf_free(&lines[0]);
+    buf_free(&lines[1]);
 }
 
 static void show(const struct call *call, const struct command *row, const struct resp_slice *argv,
                  size_t argc, uint32_t database) {
     const char *source = call->client == NULL ? "?:0" : call->client->address;
-    show_line(call->clients, source, row, argv, argc, database);
+    show_line(call->clients, &(struct monitored){source, row, argv, argc, database});
 }
 
 /* Returns the database in which the transaction ends. */
@@ -136,7 +167,8 @@ void monitor_show(const struct call *call) {
 void monitor_show_script(const struct clients *clients, struct resp_slice trace) {
     struct traced_call traced;
     for (size_t at = 0; call_trace_next(trace, &at, &traced);) {
-        show_line(clients, "lua", NULL, traced.argv, traced.argc, traced.database);
+        show_line(clients,
+                  &(struct monitored){"lua", NULL, traced.argv, traced.argc, traced.database});
         free(traced.argv);
     }
 }

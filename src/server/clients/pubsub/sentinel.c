@@ -15,8 +15,11 @@
 
 #define SWITCH_CHANNEL "+switch-master"
 
-uint16_t sentinel_port(const struct member_view *member, bool tls) {
-    if (tls) {
+uint16_t sentinel_port(const struct member_view *member, struct sentinel_view view) {
+    if (view.standalone) {
+        return view.tls ? member->sentinel.standalone_tls_port : member->sentinel.standalone_port;
+    }
+    if (view.tls) {
         return member->tls_port;
     }
     return member->address.port != member->tls_port ? member->address.port : 0;
@@ -29,8 +32,8 @@ struct node_address sentinel_address(const struct member_view *member,
     struct node_address address = member->address;
     const char *local = client != NULL ? client->local_address : "";
     const char *colon = strrchr(local, ':');
-    address.port = sentinel_port(member, sentinel_uses_tls(client));
-    if (address.host[0] == '\0' && member->self && colon != NULL) {
+    address.port = sentinel_port(member, sentinel_view_of(client));
+    if (address.host[0] == '\0' && member->self && colon != NULL && !client->at_unix_socket) {
         const int bracket = local[0] == '[';
         (void)snprintf(address.host, sizeof address.host, "%.*s",
                        (int)(colon - local) - 2 * bracket, local + bracket);
@@ -52,11 +55,14 @@ struct candidates {
     size_t count, homes;
 };
 
-static struct candidates find_candidates(const struct server *server) {
+static struct candidates find_candidates(const struct server *server, struct sentinel_view view) {
     const struct node *node = driver_node(server->driver);
-    struct candidates found = {.database = server->config->partitioner != PARTITIONER_DATABASE};
-    const uint16_t slot =
-        found.database == 0 ? slot_of_tag(PARTITIONER_DATABASE, "", 0) : database_slot(1);
+    struct candidates found = {0};
+    if (server->config->partitioner != PARTITIONER_DATABASE) {
+        found.database = view.standalone ? DATABASE_STANDALONE : 1;
+    }
+    const uint16_t slot = found.database == 0 ? slot_of_tag(PARTITIONER_DATABASE, "", 0)
+                                              : database_slot(found.database);
     found.count = node_preflist(node, slot_partition(slot, node_live(node)->conf->partitions),
                                 found.members, PREFLIST_MAX_N, &found.homes);
     return found;
@@ -92,9 +98,10 @@ static bool is_cut_off(const struct node *node, const struct node_status *status
            (2 * own.members_up <= own.members && !reaches_homes(node, candidates));
 }
 
-bool sentinel_find_master(const struct server *server, bool tls, struct member_view *out) {
+bool sentinel_find_master(const struct server *server, struct sentinel_view view,
+                          struct member_view *out) {
     const struct node *node = driver_node(server->driver);
-    const struct candidates candidates = find_candidates(server);
+    const struct candidates candidates = find_candidates(server, view);
     const struct instant now = clock_now();
     struct node_status status;
     node_status(node, now, &status);
@@ -104,7 +111,7 @@ bool sentinel_find_master(const struct server *server, bool tls, struct member_v
     for (size_t i = 0; i < candidates.count; i++) {
         node_member(node, candidates.members[i], now, out);
         if (out->state == MEMBER_UP && out->status == MEMBER_MEMBER && !out->is_far &&
-            sentinel_port(out, tls) != 0 && (status.stats.open || !out->self)) {
+            sentinel_port(out, view) != 0 && (status.stats.open || !out->self)) {
             return true;
         }
     }
@@ -112,15 +119,16 @@ bool sentinel_find_master(const struct server *server, bool tls, struct member_v
     return status.stats.open;
 }
 
-bool sentinel_guess_master(struct server *server, bool tls, struct member_view *out) {
+bool sentinel_guess_master(struct server *server, struct sentinel_view view,
+                           struct member_view *out) {
     const struct node *node = driver_node(server->driver);
-    struct candidates candidates = find_candidates(server);
+    struct candidates candidates = find_candidates(server, view);
     const struct instant now = clock_now();
     size_t count = 0;
     for (size_t i = 0; i < candidates.count; i++) {
         node_member(node, candidates.members[i], now, out);
         if (!out->self && out->state != MEMBER_UP && out->status == MEMBER_MEMBER && !out->is_far &&
-            sentinel_port(out, tls) != 0 && out->address.host[0] != '\0') {
+            sentinel_port(out, view) != 0 && out->address.host[0] != '\0') {
             candidates.members[count++] = candidates.members[i];
         }
     }
@@ -131,11 +139,11 @@ bool sentinel_guess_master(struct server *server, bool tls, struct member_view *
     return count > 0;
 }
 
-enum sentinel_role sentinel_role(const struct server *server, bool tls) {
+enum sentinel_role sentinel_role(const struct server *server, struct sentinel_view view) {
     struct member_view master;
     struct node_status status;
     node_status(driver_node(server->driver), clock_now(), &status);
-    if (!status.stats.open || !sentinel_find_master(server, tls, &master)) {
+    if (!status.stats.open || !sentinel_find_master(server, view, &master)) {
         return SENTINEL_CUT_OFF;
     }
     return master.self || !sentinel_has_own_port(server) ? SENTINEL_MASTER : SENTINEL_REPLICA;
@@ -148,13 +156,13 @@ bool sentinel_shows_replica(const struct server *server, const struct client *cl
     if (!sentinel_has_own_port(server) || *node_live(driver_node(server->driver))->is_removed) {
         return false;
     }
-    const bool tls = sentinel_uses_tls(client);
-    const enum sentinel_role role = sentinel_role(server, tls);
+    const struct sentinel_view view = sentinel_view_of(client);
+    const enum sentinel_role role = sentinel_role(server, view);
     struct member_view master;
     out->is_linked = role == SENTINEL_REPLICA;
-    out->master = sentinel_find_master(server, tls, &master)
+    out->master = sentinel_find_master(server, view, &master)
                       ? sentinel_address(&master, client)
-                      : server->clients->sentinel.masters[tls];
+                      : server->clients->sentinel.masters[view.standalone][view.tls];
     return role != SENTINEL_MASTER;
 }
 
@@ -165,21 +173,21 @@ bool sentinel_find_replica(const struct server *server, const struct client *cli
     node_member(driver_node(server->driver), index, clock_now(), out);
     return out->state == MEMBER_UP && out->status == MEMBER_MEMBER && !out->is_far &&
            (out->sentinel.port != 0 || out->sentinel.tls_port != 0) &&
-           sentinel_port(out, sentinel_uses_tls(client)) != 0 &&
+           sentinel_port(out, sentinel_view_of(client)) != 0 &&
            memcmp(out->id.bytes, master->id.bytes, sizeof out->id.bytes) != 0;
 }
 
 uint16_t sentinel_find_other(const struct server *server, const struct client *client, size_t index,
                              struct member_view *out) {
-    const bool tls = sentinel_uses_tls(client);
+    const struct sentinel_view view = sentinel_view_of(client);
     node_member(driver_node(server->driver), index, clock_now(), out);
     if (out->self || out->is_far || out->status == MEMBER_REMOVED) {
         return 0;
     }
     if (client != NULL && client->at_sentinel_port) {
-        return tls ? out->sentinel.tls_port : out->sentinel.port;
+        return view.tls ? out->sentinel.tls_port : out->sentinel.port;
     }
-    return sentinel_port(out, tls);
+    return sentinel_port(out, view);
 }
 
 struct sentinel_counts sentinel_count(const struct server *server, const struct client *client,
@@ -225,31 +233,32 @@ void sentinel_note_name(struct sentinel *sentinel, struct resp_slice name) {
 
 /* ---- +switch-master ---- */
 
-static void publish(struct server *server, bool tls, struct resp_slice name,
+static void publish(struct server *server, struct sentinel_view view, struct resp_slice name,
                     const struct node_address *to) {
-    const struct node_address *from = &server->clients->sentinel.masters[tls];
+    const struct node_address *from = &server->clients->sentinel.masters[view.standalone][view.tls];
     struct buf text = {0};
     if (buf_printf(&text, "%.*s %s %u %s %u", (int)name.len, (const char *)name.data, from->host,
                    (unsigned)from->port, to->host, (unsigned)to->port) == RD_OK) {
         const struct message message = {.channel = resp_slice_text(SWITCH_CHANNEL),
                                         .text = resp_slice_of(&text)};
-        delivery_publish_locally(server->clients, &message, tls);
+        delivery_publish_locally(server->clients, &message, &view);
     }
     buf_free(&text);
 }
 
 /* Clients ignore the message unless it has their name for the master. */
-static void publish_for_all_names(struct server *server, bool tls, const struct node_address *to) {
+static void publish_for_all_names(struct server *server, struct sentinel_view view,
+                                  const struct node_address *to) {
     const struct sentinel *sentinel = &server->clients->sentinel;
     struct resp_slice name;
     for (const char *rest = server->config->sentinel_master_names;
          sentinel_next_name(&rest, &name);) {
         if (!was_asked(sentinel, name)) {
-            publish(server, tls, name, to);
+            publish(server, view, name, to);
         }
     }
     for (size_t i = 0; i < SENTINEL_ASKED_NAMES && i < sentinel->asked_count; i++) {
-        publish(server, tls, resp_slice_text(sentinel->asked[i]), to);
+        publish(server, view, resp_slice_text(sentinel->asked[i]), to);
     }
 }
 
@@ -259,40 +268,51 @@ static bool has_audience(const struct server *server) {
            delivery_count_subscribers(server->clients, false, resp_slice_text(SWITCH_CHANNEL)) > 0;
 }
 
-static void follow_master(struct server *server, bool tls) {
+static void follow_master(struct server *server, struct sentinel_view view) {
     struct member_view master;
-    if (!sentinel_find_master(server, tls, &master) || master.address.host[0] == '\0') {
+    if (!sentinel_find_master(server, view, &master) || master.address.host[0] == '\0') {
         return;
     }
     server->clients->sentinel.guesses = 0;
-    struct node_address *last = &server->clients->sentinel.masters[tls];
+    struct node_address *last = &server->clients->sentinel.masters[view.standalone][view.tls];
     struct node_address now = master.address;
-    now.port = sentinel_port(&master, tls);
+    now.port = sentinel_port(&master, view);
     const bool changed = last->port != now.port || strcmp(last->host, now.host) != 0;
     if (changed && last->port != 0 && has_audience(server)) {
-        publish_for_all_names(server, tls, &now);
+        publish_for_all_names(server, view, &now);
     }
     *last = now;
 }
 
+/* A standalone port is announced at once, since a client may ask for it at any other node. */
 static void announce(struct server *server) {
-    const struct sentinel_presence presence = {.is_active = true,
-                                               .port = (uint16_t)server->config->sentinel_port,
-                                               .tls_port =
-                                                   (uint16_t)server->config->sentinel_tls_port};
-    server->clients->sentinel.is_announced = true;
-    driver_notice(server->driver, &(struct notice){.kind = NOTICE_SENTINEL, .sentinel = &presence});
+    const struct config *config = server->config;
+    struct sentinel *sentinel = &server->clients->sentinel;
+    const struct sentinel_presence presence = {
+        .is_active = sentinel_has_own_port(server) || has_audience(server),
+        .port = (uint16_t)config->sentinel_port,
+        .tls_port = (uint16_t)config->sentinel_tls_port,
+        .standalone_port = (uint16_t)config->standalone_port,
+        .standalone_tls_port = (uint16_t)config->standalone_tls_port};
+    const bool has_ports = presence.standalone_port != 0 || presence.standalone_tls_port != 0;
+    if (presence.is_active || (has_ports && !sentinel->has_announced_ports)) {
+        sentinel->is_announced = presence.is_active;
+        sentinel->has_announced_ports = true;
+        driver_notice(server->driver,
+                      &(struct notice){.kind = NOTICE_SENTINEL, .sentinel = &presence});
+    }
 }
 
 void sentinel_tick(struct server *server) {
-    if (!server->clients->sentinel.is_announced &&
-        (sentinel_has_own_port(server) || has_audience(server))) {
+    const struct config *config = server->config;
+    const int64_t ports[] = {config->port, config->tls_port, config->standalone_port,
+                             config->standalone_tls_port};
+    if (!server->clients->sentinel.is_announced) {
         announce(server);
     }
-    if (server->config->port != 0) {
-        follow_master(server, false);
-    }
-    if (server->config->tls_port != 0) {
-        follow_master(server, true);
+    for (size_t i = 0; i < sizeof ports / sizeof ports[0]; i++) {
+        if (ports[i] != 0) {
+            follow_master(server, (struct sentinel_view){.standalone = i >= 2, .tls = i % 2 == 1});
+        }
     }
 }

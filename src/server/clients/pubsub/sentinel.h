@@ -8,13 +8,14 @@
 
 #include "server/clients/client_types.h"
 
-/* True if `client`, which may be NULL, speaks TLS. */
-static inline bool sentinel_uses_tls(const struct client *client) {
-    return client != NULL && client->tls != NULL;
+/* The kind of port that `client`, which may be NULL, is sent to. */
+static inline struct sentinel_view sentinel_view_of(const struct client *client) {
+    return (struct sentinel_view){.standalone = client != NULL && client->at_standalone_port,
+                                  .tls = client != NULL && client->tls != NULL};
 }
 
-/* The member's port for clients with or without TLS; 0: it has none. */
-uint16_t sentinel_port(const struct member_view *member, bool tls);
+/* The member's port for such clients; 0: it has none. */
+uint16_t sentinel_port(const struct member_view *member, struct sentinel_view view);
 
 /* The address at which `client`, which may be NULL, reaches the member. */
 struct node_address sentinel_address(const struct member_view *member, const struct client *client);
@@ -22,17 +23,19 @@ struct node_address sentinel_address(const struct member_view *member, const str
 /* True if this node has sentinel-port or sentinel-tls-port. */
 bool sentinel_has_own_port(const struct server *server);
 
-/* Finds the master for clients with or without TLS. False: this node reaches too few members to
+/* Finds the master for such clients. False: this node reaches too few members to
  * know. */
-bool sentinel_find_master(const struct server *server, bool tls, struct member_view *out);
+bool sentinel_find_master(const struct server *server, struct sentinel_view view,
+                          struct member_view *out);
 
 /* For a node that cannot find the master: one of the members that it does not reach, which may
  * serve without it. The first guess is the likeliest, and each call makes the next one. False:
  * there is no such member. */
-bool sentinel_guess_master(struct server *server, bool tls, struct member_view *out);
+bool sentinel_guess_master(struct server *server, struct sentinel_view view,
+                           struct member_view *out);
 
-/* What this node is now to clients with or without TLS. */
-enum sentinel_role sentinel_role(const struct server *server, bool tls);
+/* What this node is now to such clients. */
+enum sentinel_role sentinel_role(const struct server *server, struct sentinel_view view);
 
 /* How a node shows itself in ROLE, INFO and HELLO while it is not the master. */
 struct sentinel_replica {

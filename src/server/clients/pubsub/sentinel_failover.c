@@ -30,11 +30,15 @@ static bool is_sentinel_channel(void *arg, enum channel_kind kind, struct resp_s
     return kind == CHANNEL_PLAIN && sentinel_channels_have(name);
 }
 
-/* Not so an operator, a monitoring agent, a backup, or a client that only asks the Sentinel. One
- * that has chosen its own quorums may be meant to work during a partition. */
+/* One that has chosen its own quorums may be meant to work during a partition. */
+static bool has_own_quorums(const struct client *client) {
+    return client->r != 0 || client->w != 0;
+}
+
+/* Not so an operator, a monitoring agent, or a client that only asks the Sentinel. */
 static bool is_application(const struct client *client) {
     const struct command *last = client->last_command;
-    if (client->at_sentinel_port || client->backup != NULL || client->r != 0 || client->w != 0) {
+    if (client->at_sentinel_port || has_own_quorums(client)) {
         return false;
     }
     if (listening_is(client)) {
@@ -46,10 +50,29 @@ static bool is_application(const struct client *client) {
                              (last->acl & COMMAND_ACL_TRANSACTION) != 0));
 }
 
-static size_t close_applications(struct clients *clients, uint64_t born_before_us) {
+/* Each kind of port may have another master. Only a doubtful connection is worth asking for its own. */
+static bool is_misinformed(const struct server *server, const struct client *client,
+                           enum sentinel_role role) {
+    const bool was_replica = client->told_role == CLIENT_TOLD_REPLICA;
+    struct sentinel_replica replica;
+    return client->told_role != CLIENT_TOLD_NOTHING && was_replica == (role == SENTINEL_MASTER) &&
+           !(role == SENTINEL_CUT_OFF && has_own_quorums(client)) &&
+           was_replica != sentinel_shows_replica(server, client, &replica);
+}
+
+static size_t close_connections(struct server *server, bool standalone) {
+    const struct sentinel_failover *failover = &server->clients->sentinel.failovers[standalone];
     size_t count = 0;
-    for (struct client *client = clients->first; client != NULL; client = client->next) {
-        if (!client->last_words && client->born_us < born_before_us && is_application(client)) {
+    for (struct client *client = server->clients->first; client != NULL; client = client->next) {
+        if (client->last_words || client->backup != NULL ||
+            client->at_standalone_port != standalone) {
+            continue;
+        }
+        const bool is_outdated =
+            failover->role == SENTINEL_CUT_OFF ||
+            (failover->role != failover->settled && client->born_us < failover->since_us);
+        if ((is_outdated && is_application(client)) ||
+            is_misinformed(server, client, failover->role)) {
             clients_dismiss(client);
             count++;
         }
@@ -57,44 +80,52 @@ static size_t close_applications(struct clients *clients, uint64_t born_before_u
     return count;
 }
 
-static void settle(struct server *server, uint64_t now_us) {
+static void settle(struct server *server, bool standalone, uint64_t now_us) {
     static const char *const names[] = {[SENTINEL_MASTER] = "the master",
                                         [SENTINEL_REPLICA] = "a replica",
                                         [SENTINEL_CUT_OFF] = "unable to serve"};
-    struct sentinel_failover *failover = &server->clients->sentinel.failover;
-    const bool is_cut_off = failover->role == SENTINEL_CUT_OFF;
+    struct sentinel_failover *failover = &server->clients->sentinel.failovers[standalone];
     const bool is_new = failover->role != failover->settled;
-    if (is_cut_off || (is_new && sentinel_has_own_port(server))) {
-        const size_t closed =
-            close_applications(server->clients, is_cut_off ? UINT64_MAX : failover->since_us);
+    if (failover->role == SENTINEL_CUT_OFF || sentinel_has_own_port(server)) {
+        const size_t closed = close_connections(server, standalone);
         if (is_new || closed > 0) {
             log_line(server->log, is_new ? LOG_NOTICE : LOG_VERBOSE,
-                     "To Sentinel clients this node is now %s. Closed %zu connections, so that "
+                     "To Sentinel clients%s this node is now %s. Closed %zu connections, so that "
                      "they ask for the master again",
-                     names[failover->role], closed);
+                     standalone ? " of standalone-port" : "", names[failover->role], closed);
         }
     }
     failover->settled = failover->role;
     failover->since_us = now_us;
 }
 
-void sentinel_failover_tick(struct server *server) {
-    struct sentinel_failover *failover = &server->clients->sentinel.failover;
-    if (!failover->is_wanted && has_sentinel(driver_node(server->driver))) {
-        failover->is_wanted = true;
-        log_line(server->log, LOG_NOTICE,
-                 "The cluster has Sentinel clients. If this node is cut off from the others, it "
-                 "will close its applications' connections");
-    }
-    if (!failover->is_wanted) {
-        return;
-    }
-    const enum sentinel_role role = sentinel_role(server, server->config->port == 0);
+static void follow_role(struct server *server, struct sentinel_view view) {
+    struct sentinel_failover *failover = &server->clients->sentinel.failovers[view.standalone];
+    const enum sentinel_role role = sentinel_role(server, view);
     const uint64_t now_us = clock_now().mono_us;
     if (role != failover->role) {
         failover->role = role;
         failover->since_us = now_us;
     } else if (now_us - failover->since_us >= SETTLE_US) {
-        settle(server, now_us);
+        settle(server, view.standalone, now_us);
+    }
+}
+
+void sentinel_failover_tick(struct server *server) {
+    const struct config *config = server->config;
+    struct sentinel *sentinel = &server->clients->sentinel;
+    if (!sentinel->wants_failover && has_sentinel(driver_node(server->driver))) {
+        sentinel->wants_failover = true;
+        log_line(server->log, LOG_NOTICE,
+                 "The cluster has Sentinel clients. If this node is cut off from the others, it "
+                 "will close its applications' connections");
+    }
+    if (!sentinel->wants_failover) {
+        return;
+    }
+    follow_role(server, (struct sentinel_view){.tls = config->port == 0});
+    if (config->standalone_port != 0 || config->standalone_tls_port != 0) {
+        follow_role(server, (struct sentinel_view){.standalone = true,
+                                                   .tls = config->standalone_port == 0});
     }
 }

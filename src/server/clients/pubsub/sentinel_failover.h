@@ -2,7 +2,10 @@
  *
  * A node closes its applications' connections when its role has changed, as Redis Sentinel has a
  * server do, and again and again while it is cut off. It cannot tell which of them came by a
- * Sentinel, so it closes none until some node of the cluster has had Sentinel clients. */
+ * Sentinel, so it closes none until some node of the cluster has had Sentinel clients.
+ *
+ * It also closes each connection that it has told a role which no longer holds: StackExchange.Redis
+ * keeps an idle one to each replica, and would not write to the new master for a minute. */
 #ifndef RD_SERVER_CLIENTS_PUBSUB_SENTINEL_FAILOVER_H
 #define RD_SERVER_CLIENTS_PUBSUB_SENTINEL_FAILOVER_H
 

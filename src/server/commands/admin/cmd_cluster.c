@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/text.h"
 #include "replication/node.h"
@@ -26,7 +27,7 @@
 /* Brings the topology up to date; on failure writes the error and returns NULL. */
 static struct topology *look(struct call *call) {
     struct server *server = call_server(call);
-    if (!config_shows_cluster(server->config)) {
+    if (!config_shows_cluster(server->config) || call->is_mapped) {
         call_error(call, "ERR This instance has cluster support disabled");
         return NULL;
     }
@@ -141,54 +142,88 @@ static void encode_shard_node(const struct member_view *member, bool first, stru
     resp_write_text(w, member->state == MEMBER_UP ? "online" : "fail");
 }
 
-static int by_shard(const void *a, const void *b) {
-    const struct topology_range *const *left = a, *const *right = b;
-    if ((*left)->shard != (*right)->shard) {
-        return (*left)->shard < (*right)->shard ? -1 : 1;
-    }
-    return (int)(*left)->first_slot - (int)(*right)->first_slot;
+static bool is_master_of(const struct topology_range *range, size_t member) {
+    return range->node_count > 0 && range->nodes[0] == member;
 }
 
-/* Writes the shard whose ranges are sorted[0..count). */
-static void encode_shard(const struct topology *topology,
-                         const struct topology_range *const *sorted, size_t count,
-                         struct resp_writer *w) {
-    size_t member_count = 0;
-    const struct member_view *members = topology_members(topology, &member_count);
-    resp_write_map(w, 2);
-    resp_write_text(w, "slots");
-    resp_write_array(w, 2 * count);
-    for (size_t i = 0; i < count; i++) {
-        resp_write_int(w, sorted[i]->first_slot);
-        resp_write_int(w, sorted[i]->last_slot);
-    }
-    resp_write_text(w, "nodes");
-    resp_write_array(w, sorted[0]->node_count);
-    for (size_t i = 0; i < sorted[0]->node_count; i++) {
-        encode_shard_node(&members[sorted[0]->nodes[i]], i == 0, w);
-    }
-}
-
-static enum rd_err encode_shards(const struct topology *topology, struct resp_writer *w) {
+/* The next run of slots that a member is master of, from range *at on. False: there is none. */
+static bool next_run(const struct topology *topology, size_t member, size_t *at, uint16_t *first,
+                     uint16_t *last) {
     size_t count = 0;
     const struct topology_range *ranges = topology_ranges(topology, &count);
-    const struct topology_range **sorted = malloc(count * sizeof(*sorted));
-    if (sorted == NULL) {
-        return RD_ENOMEM;
+    while (*at < count && !is_master_of(&ranges[*at], member)) {
+        ++*at;
     }
-    for (size_t i = 0; i < count; i++) {
-        sorted[i] = &ranges[i];
+    if (*at == count) {
+        return false;
     }
-    qsort(sorted, count, sizeof(*sorted), by_shard);
-    resp_write_array(w, topology_shards(topology));
-    size_t next = 0;
-    for (size_t first = 0; first < count; first = next) {
-        for (next = first + 1; next < count && sorted[next]->shard == sorted[first]->shard;) {
-            next++;
+    *first = ranges[*at].first_slot;
+    do {
+        *last = ranges[(*at)++].last_slot;
+    } while (*at < count && is_master_of(&ranges[*at], member));
+    return true;
+}
+
+/* Writes the members that hold all slots of a master, itself first. Returns how many they are; 0 if
+ * it has no slots. */
+static size_t find_shard_nodes(const struct topology *topology, size_t master,
+                               uint16_t out[PREFLIST_MAX_N]) {
+    size_t range_count = 0, count = 0;
+    const struct topology_range *ranges = topology_ranges(topology, &range_count);
+    for (const struct topology_range *range = ranges; range < ranges + range_count; range++) {
+        if (!is_master_of(range, master)) {
+            continue;
         }
-        encode_shard(topology, sorted + first, next - first, w);
+        if (count == 0) {
+            count = range->node_count;
+            memcpy(out, range->nodes, count * sizeof *out);
+        }
+        size_t kept = 0;
+        for (size_t i = 0; i < count; i++) {
+            if (preflist_contains(range->nodes, range->node_count, out[i])) {
+                out[kept++] = out[i];
+            }
+        }
+        count = kept;
     }
-    free(sorted);
+    return count;
+}
+
+static void encode_shard(const struct topology *topology, size_t master, struct resp_writer *w) {
+    size_t member_count = 0;
+    const struct member_view *members = topology_members(topology, &member_count);
+    uint16_t nodes[PREFLIST_MAX_N], first, last;
+    const size_t count = find_shard_nodes(topology, master, nodes);
+    struct resp_deferred slots;
+    if (count == 0 && !topology_shows(topology, master)) {
+        return;
+    }
+    resp_write_map(w, 2);
+    resp_write_text(w, "slots");
+    resp_write_open(w, &slots);
+    for (size_t at = 0; next_run(topology, master, &at, &first, &last);) {
+        resp_write_int(w, first);
+        resp_write_int(w, last);
+    }
+    resp_write_close_array(w, &slots);
+    resp_write_text(w, "nodes");
+    resp_write_array(w, count > 0 ? count : 1);
+    encode_shard_node(&members[master], true, w);
+    for (size_t i = 1; i < count; i++) {
+        encode_shard_node(&members[nodes[i]], false, w);
+    }
+}
+
+/* One shard for each master: clients keep shards by their master's address. */
+static enum rd_err encode_shards(const struct topology *topology, struct resp_writer *w) {
+    size_t count = 0;
+    struct resp_deferred shards;
+    (void)topology_members(topology, &count);
+    resp_write_open(w, &shards);
+    for (size_t i = 0; i < count; i++) {
+        encode_shard(topology, i, w);
+    }
+    resp_write_close_array(w, &shards);
     return RD_OK;
 }
 
@@ -208,21 +243,11 @@ static const char *node_flags(const struct member_view *member) {
 }
 
 static enum rd_err add_slots(const struct topology *topology, size_t member, struct buf *out) {
-    size_t count = 0;
-    const struct topology_range *ranges = topology_ranges(topology, &count);
+    uint16_t first, last;
     enum rd_err err = RD_OK;
-    for (size_t i = 0; i < count && err == RD_OK;) {
-        uint16_t first = ranges[i].first_slot;
-        bool mine = ranges[i].node_count > 0 && ranges[i].nodes[0] == member;
-        uint16_t last = ranges[i].last_slot;
-        for (i++; mine && i < count && ranges[i].node_count > 0 && ranges[i].nodes[0] == member;
-             i++) {
-            last = ranges[i].last_slot;
-        }
-        if (mine) {
-            err = first == last ? buf_printf(out, " %u", first)
-                                : buf_printf(out, " %u-%u", first, last);
-        }
+    for (size_t at = 0; err == RD_OK && next_run(topology, member, &at, &first, &last);) {
+        err =
+            first == last ? buf_printf(out, " %u", first) : buf_printf(out, " %u-%u", first, last);
     }
     return err;
 }
@@ -342,7 +367,9 @@ enum call_progress cmd_cluster_myid(struct call *call) {
 
 enum call_progress cmd_cluster_keyslot(struct call *call) {
     const struct resp_slice *key = &call->argv[2];
-    const enum partitioner partitioner = (enum partitioner)call_server(call)->config->partitioner;
+    const enum partitioner partitioner =
+        call->is_mapped ? PARTITIONER_DATABASE
+                        : (enum partitioner)call_server(call)->config->partitioner;
     resp_write_int(call_reply(call), slot_of_tag(partitioner, key->data, key->len));
     return CALL_DONE;
 }
@@ -364,6 +391,9 @@ enum call_progress cmd_cluster_countkeysinslot(struct call *call) {
     }
     if (slot < 0 || slot >= SLOT_COUNT) {
         return call_error(call, "ERR Invalid slot");
+    }
+    if (call->is_mapped && call->database == DATABASE_STANDALONE) { /* KEYSLOT has said 0 */
+        slot = slot == 0 ? database_slot(DATABASE_STANDALONE) : 0;
     }
     const struct topology *masters = master_view(call);
     uint64_t keys = masters != NULL

@@ -3,26 +3,46 @@
 
 #include "base/text.h"
 #include "exec/table/command_table.h"
+#include "exec/table/renames.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
 #include "server/commands/common/command_docs.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"
+#include "server/server.h"
+
+/* False for NULL, and if rename-command has taken the row's name away. */
+static bool is_listed(const struct call *call, const struct command *row) {
+    if (row == NULL) {
+        return false;
+    }
+    const struct resp_slice name = {(const uint8_t *)row->name, strcspn(row->name, "|")};
+    return renames_resolve(&call_server(call)->renames, name).len > 0;
+}
+
+static size_t count_listed(const struct call *call) {
+    const struct command_table *table = call->clients->commands;
+    size_t count = 0;
+    for (size_t i = 0; i < command_count(table); i++) {
+        count += is_listed(call, command_by_ordinal(table, i));
+    }
+    return count;
+}
 
 enum call_progress cmd_command(struct call *call) {
     const struct command_table *table = call->clients->commands;
     struct resp_writer *w = call_reply(call);
-    size_t count = command_count(table);
-    resp_write_array(w, count);
-    for (size_t i = 0; i < count; i++) {
-        command_write_info(command_by_ordinal(table, i), w);
+    resp_write_array(w, count_listed(call));
+    for (size_t i = 0; i < command_count(table); i++) {
+        if (is_listed(call, command_by_ordinal(table, i))) {
+            command_write_info(command_by_ordinal(table, i), w);
+        }
     }
     return CALL_DONE;
 }
 
 enum call_progress cmd_command_count(struct call *call) {
-    const struct command_table *table = call->clients->commands;
-    resp_write_int(call_reply(call), (int64_t)command_count(table));
+    resp_write_int(call_reply(call), (int64_t)count_listed(call));
     return CALL_DONE;
 }
 
@@ -48,7 +68,7 @@ enum call_progress cmd_command_info(struct call *call) {
     for (size_t i = 2; i < call->argc; i++) {
         const struct command *row =
             command_find_full(call->clients->commands, call->argv[i].data, call->argv[i].len);
-        if (row == NULL) {
+        if (!is_listed(call, row)) {
             resp_write_null(w);
         } else {
             command_write_info(row, w);
@@ -67,13 +87,15 @@ enum call_progress cmd_command_docs(struct call *call) {
     if (call->argc == 2) {
         const struct command_table *table = call->clients->commands;
         for (size_t i = 0; i < command_count(table); i++) {
-            command_write_docs(command_by_ordinal(table, i), w);
+            if (is_listed(call, command_by_ordinal(table, i))) {
+                command_write_docs(command_by_ordinal(table, i), w);
+            }
         }
     }
     for (size_t i = 2; i < call->argc; i++) {
         const struct command *row =
             command_find_full(call->clients->commands, call->argv[i].data, call->argv[i].len);
-        if (row != NULL) {
+        if (is_listed(call, row)) {
             command_write_docs(row, w);
         }
     }
@@ -129,7 +151,7 @@ enum call_progress cmd_command_list(struct call *call) {
     size_t count = filter.kind == FILTER_NONE ? command_count(table) : command_total(table);
     for (size_t i = 0; i < count; i++) {
         const struct command *row = command_by_ordinal(table, i);
-        if (passes(&filter, row)) {
+        if (is_listed(call, row) && passes(&filter, row)) {
             resp_write_text(w, row->name);
         }
     }

@@ -235,7 +235,8 @@ enum call_progress cmd_dyncluster_strict(struct call *call) {
         return CALL_DONE;
     }
     if (request.database == 0 && server->config->partitioner != PARTITIONER_DATABASE) {
-        return call_error(call, "ERR database 0 can be strict only with 'partitioner database'");
+        return call_error(call, "ERR database 0 can be strict only with 'partitioner database'. "
+                                "That of standalone-port has the number " DATABASE_STANDALONE_TEXT);
     }
     if (database_set_has(node_live(driver_node(server->driver))->strict_databases,
                          request.database)) {

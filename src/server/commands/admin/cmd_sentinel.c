@@ -69,9 +69,9 @@ static void write_master(struct call *call, struct resp_slice name,
  * guesses, because Lettuce asks no other Sentinel as long as the first one answers. */
 static bool find_named_master(struct call *call, struct member_view *out) {
     struct server *server = call_server(call);
-    const bool tls = sentinel_uses_tls(call->client);
+    const struct sentinel_view view = sentinel_view_of(call->client);
     sentinel_note_name(&call->clients->sentinel, call->argv[2]);
-    if (!sentinel_find_master(server, tls, out) && !sentinel_guess_master(server, tls, out)) {
+    if (!sentinel_find_master(server, view, out) && !sentinel_guess_master(server, view, out)) {
         call_error(call, NO_MASTER);
         return false;
     }
@@ -131,7 +131,7 @@ enum call_progress cmd_sentinel_masters(struct call *call) {
         return call_error(call, "ERR a user who may not run INFO gets the list of masters only at "
                                 "the node's sentinel-port");
     }
-    const bool found = sentinel_find_master(server, sentinel_uses_tls(call->client), &master);
+    const bool found = sentinel_find_master(server, sentinel_view_of(call->client), &master);
     call->clients->sentinel.in_use = true;
     resp_write_open(call_reply(call), &list);
     while (found && sentinel_next_name(&rest, &name)) {
@@ -166,7 +166,7 @@ enum call_progress cmd_sentinel_replicas(struct call *call) {
     struct member_view master;
     struct member_view replica;
     struct resp_deferred list;
-    const bool found = sentinel_find_master(server, sentinel_uses_tls(call->client), &master);
+    const bool found = sentinel_find_master(server, sentinel_view_of(call->client), &master);
     resp_write_open(call_reply(call), &list);
     for (size_t i = 0; found && i < count_members(call); i++) {
         if (sentinel_find_replica(server, call->client, &master, i, &replica)) {
@@ -220,8 +220,7 @@ enum call_progress cmd_role(struct call *call) {
     struct sentinel_replica replica;
     if (call->client != NULL && call->client->at_sentinel_port) {
         write_sentinel_role(call);
-    } else if (master_view(call) == NULL &&
-               sentinel_shows_replica(call_server(call), call->client, &replica)) {
+    } else if (master_view_tell_role(call, &replica)) {
         resp_write_array(w, 5);
         resp_write_text(w, "slave");
         resp_write_text(w, replica.master.host);

@@ -30,11 +30,18 @@ enum call_progress cmd_info(struct call *call) {
     uint64_t keys = masters != NULL ? master_view_count(call, masters, 0, SLOT_COUNT - 1)
                                     : store.live_keys - store.above_keys;
     struct sentinel_replica replica;
-    struct info_request request = {.names = call->argv + 1, .count = call->argc - 1, .keys = keys};
+    struct info_request request = {.names = call->argv + 1,
+                                   .count = call->argc - 1,
+                                   .keys = keys,
+                                   .is_mapped = call->is_mapped};
+    if (call->client != NULL && call->client->at_standalone_port) {
+        const struct config *config = call_server(call)->config;
+        request.port =
+            call->client->tls != NULL ? config->standalone_tls_port : config->standalone_port;
+    }
     if (call->client != NULL && call->client->at_sentinel_port) {
         request.sentinel_client = call->client;
-    } else if (masters == NULL &&
-               sentinel_shows_replica(call_server(call), call->client, &replica)) {
+    } else if (info_tells_role(&request) && master_view_tell_role(call, &replica)) {
         request.replica = &replica;
     }
     enum rd_err err = info_write(call_server(call), &request, &text);

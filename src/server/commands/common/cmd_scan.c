@@ -444,7 +444,7 @@ enum call_progress cmd_randomkey(struct call *call) {
 #define LANE_TRIES 4 /* of one page */
 
 /* One more lane is for whole databases: that of FLUSHDB, or for FLUSHALL one strict one after the
- * other, since the other lanes pass over these. */
+ * other, since the other lanes pass over these. At standalone-port it does all the work. */
 #define WHOLE_LANE LANES
 
 struct flush_lane {
@@ -559,9 +559,13 @@ static void flush_enter(struct flush_lane *lane, uint32_t database) {
     }
 }
 
-/* The first strict database from `from` on that FLUSHALL is about; DATABASE_MOST: there is none. */
-static uint32_t flush_next_strict(const struct call *call, const struct flush *flush,
-                                  uint32_t from) {
+/* The first database from `from` on that FLUSHALL gives to the lane for whole ones; DATABASE_MOST:
+ * there is none. */
+static uint32_t flush_next_whole(const struct call *call, const struct flush *flush,
+                                 uint32_t from) {
+    if (flush->all && call->is_mapped) {
+        return config_database_after(call_server(call)->config, from > 0 ? from - 1 : 0);
+    }
     const struct database_set *strict =
         node_live(driver_node(call_server(call)->driver))->strict_databases;
     uint32_t at = flush->all ? database_set_next(strict, from) : DATABASE_MOST;
@@ -589,7 +593,7 @@ static enum call_progress on_flushed(struct call *call, uint32_t part, struct cl
         lane->failures = 0;
         lane->done = lane->cursor == 0;
         if (lane->done && part == WHOLE_LANE) {
-            flush_enter(lane, flush_next_strict(call, flush, lane->database + 1));
+            flush_enter(lane, flush_next_whole(call, flush, lane->database + 1));
         }
     } else if (++lane->failures == LANE_TRIES) {
         flush_fail(flush, reply->err, reply->text);
@@ -605,10 +609,9 @@ static void flush_plan(const struct call *call, struct flush *flush) {
     const bool one = !flush->all && call_is_of_whole_database(call);
     for (uint32_t i = 0; i < LANES; i++) {
         flush->lanes[i].cursor = (uint64_t)i * LANE_SLOTS << CLIENT_CURSOR_SLOT_SHIFT;
-        flush->lanes[i].done = one;
+        flush->lanes[i].done = one || call->is_mapped;
     }
-    flush_enter(&flush->lanes[WHOLE_LANE],
-                one ? call->database : flush_next_strict(call, flush, 0));
+    flush_enter(&flush->lanes[WHOLE_LANE], one ? call->database : flush_next_whole(call, flush, 0));
 }
 
 static enum call_progress flush_start(struct call *call, bool all) {

@@ -8,6 +8,7 @@
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/clients/pubsub/sentinel.h"
 #include "server/clock.h"
 #include "server/config/config.h"
 #include "server/driver.h"
@@ -57,4 +58,15 @@ uint32_t master_view_slack(const struct call *call) {
     struct store_stats stats = {0};
     store_stats(driver_store(call_server(call)->driver), &stats);
     return (uint32_t)(SLACK_KEYS * (uint64_t)SLOT_COUNT / (stats.live_keys + 1));
+}
+
+bool master_view_tell_role(const struct call *call, struct sentinel_replica *out) {
+    if (master_view(call) != NULL) {
+        return false;
+    }
+    const bool is_replica = sentinel_shows_replica(call_server(call), call->client, out);
+    if (call->client != NULL) {
+        call->client->told_role = is_replica ? CLIENT_TOLD_REPLICA : CLIENT_TOLD_MASTER;
+    }
+    return is_replica;
 }

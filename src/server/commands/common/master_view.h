@@ -26,4 +26,10 @@ uint64_t master_view_count(const struct call *call, const struct topology *topol
 /* How many slots of others may lie within a run that is read at once: few keys, as it seems. */
 uint32_t master_view_slack(const struct call *call);
 
+struct sentinel_replica;
+
+/* For a reply that tells this node's role: true if that is a replica, as `out` describes. Notes
+ * what the connection is told, unless the node is always a master at its port. */
+bool master_view_tell_role(const struct call *call, struct sentinel_replica *out);
+
 #endif

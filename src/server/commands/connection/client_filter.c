@@ -7,6 +7,7 @@
 
 #include "base/bounds.h"
 #include "base/text.h"
+#include "exec/table/database_map.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -124,10 +125,12 @@ static bool parse_database(struct call *call, struct name name, struct client_op
     const char *negation = name.is_negated ? NEGATION : "";
     if (!is_number(out->text, &out->number))
         call_errorf(call, "ERR %sDB is not an integer or out of range", negation);
-    else if (out->number < 0 || out->number >= count)
+    else if (out->number < 0 || (out->number >= count && out->number != DATABASE_STANDALONE))
         call_errorf(call, "ERR %sDB number should be between 0 and %u", negation, count - 1);
-    else
+    else {
+        out->number = database_map_in(call->is_mapped, (uint32_t)out->number);
         return true;
+    }
     return false;
 }
 

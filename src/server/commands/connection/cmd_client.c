@@ -115,14 +115,14 @@ static enum call_progress send_lines(struct call *call, enum rd_err err, struct 
     return CALL_DONE;
 }
 
-static enum rd_err add_line(const struct client *client, struct buf *out) {
-    enum rd_err err = client_describe(client, out);
+static enum rd_err add_line(const struct call *call, const struct client *client, struct buf *out) {
+    enum rd_err err = client_describe(client, call->is_mapped, out);
     return err != RD_OK ? err : buf_append(out, "\n", 1);
 }
 
 enum call_progress cmd_client_info(struct call *call) {
     struct buf lines = {0};
-    enum rd_err err = add_line(call->client, &lines);
+    enum rd_err err = add_line(call, call->client, &lines);
     return send_lines(call, err, &lines);
 }
 
@@ -140,7 +140,7 @@ static enum call_progress list_ids(struct call *call, size_t first) {
         }
         for (const struct client *client = call->clients->first; client != NULL && err == RD_OK;
              client = client->next) {
-            err = client->id == (uint64_t)id ? add_line(client, &lines) : RD_OK;
+            err = client->id == (uint64_t)id ? add_line(call, client, &lines) : RD_OK;
         }
         if (buf_len(&lines) > MOST_LISTED_BYTES) {
             buf_free(&lines);
@@ -169,7 +169,7 @@ enum call_progress cmd_client_list(struct call *call) {
         enum rd_err err = RD_OK;
         for (const struct client *client = call->clients->first; client != NULL && err == RD_OK;
              client = client->next) {
-            err = client_filter_passes(&filter, client) ? add_line(client, &lines) : RD_OK;
+            err = client_filter_passes(&filter, client) ? add_line(call, client, &lines) : RD_OK;
         }
         (void)send_lines(call, err, &lines);
     }

@@ -118,7 +118,7 @@ static bool parse_hello(struct call *call, struct hello *out) {
 
 static enum call_progress say_hello(struct call *call) {
     struct resp_writer *w = call_reply(call);
-    bool cluster = config_shows_cluster(call_server(call)->config);
+    bool cluster = config_shows_cluster(call_server(call)->config) && !call->is_mapped;
     const bool sentinel = call->client->at_sentinel_port;
     struct sentinel_replica replica;
     resp_write_map(w, sentinel ? 6 : 7);
@@ -134,8 +134,7 @@ static enum call_progress say_hello(struct call *call) {
     if (sentinel) {
         resp_write_text(w, "sentinel");
     } else {
-        const bool is_replica = sentinel_shows_replica(call_server(call), call->client, &replica) &&
-                                master_view(call) == NULL;
+        const bool is_replica = master_view_tell_role(call, &replica);
         resp_write_text(w, cluster ? "cluster" : "standalone");
         resp_write_text(w, "role");
         resp_write_text(w, is_replica ? "replica" : info_role(call_server(call)));
@@ -185,7 +184,7 @@ enum call_progress cmd_hello(struct call *call) {
 /* ---- cluster-aware clients say these ----------------------------------------------------------------- */
 
 static enum call_progress accept_in_cluster(struct call *call) {
-    if (!config_shows_cluster(call_server(call)->config)) {
+    if (!config_shows_cluster(call_server(call)->config) || call->is_mapped) {
         return call_error(call, "ERR This instance has cluster support disabled");
     }
     return call_ok(call);

@@ -137,7 +137,7 @@ static enum call_progress publish(struct call *call, bool sharded) {
         return call_error(call, SENTINEL_CHANNEL_REFUSAL);
     }
     const uint64_t receivers = receivers_count(call_server(call), &message);
-    driver_publish(call_server(call)->driver, &message);
+    delivery_publish(call, &message);
     resp_write_int(call_reply(call), (int64_t)receivers);
     return CALL_DONE;
 }

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "exec/table/command_table.h"
+#include "exec/table/database_map.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/sentinel.h"
 #include "server/commands/common/modules.h"
@@ -55,14 +56,22 @@ static enum rd_err info_errorstats(struct server *server, struct buf *out) {
     return err;
 }
 
+static enum rd_err put_database(const struct info_database *db, uint32_t number, struct buf *out) {
+    return buf_printf(out, "db%u:keys=%llu,expires=%llu,avg_ttl=%llu\r\n", number, ULL(db->keys),
+                      ULL(db->expiring), ULL(db->ttl_ms));
+}
+
 static enum rd_err info_databases(struct server *server, const struct info_facts *facts,
-                                  uint64_t keys, struct buf *out) {
+                                  const struct info_request *request, struct buf *out) {
+    const uint32_t zero = database_map_in(request->is_mapped, 0);
     struct info_database db;
     enum rd_err err = RD_OK;
-    for (uint32_t i = 0; err == RD_OK && info_next_database(server, facts, keys, i, &db);
+    if (info_next_database(server, facts, request->keys, zero, &db) && db.number == zero) {
+        err = put_database(&db, 0, out);
+    }
+    for (uint32_t i = 1; err == RD_OK && info_next_database(server, facts, 0, i, &db);
          i = db.number + 1) {
-        err = buf_printf(out, "db%u:keys=%llu,expires=%llu,avg_ttl=%llu\r\n", db.number,
-                         ULL(db.keys), ULL(db.expiring), ULL(db.ttl_ms));
+        err = db.number == zero ? RD_OK : put_database(&db, db.number, out);
     }
     return err;
 }
@@ -104,7 +113,8 @@ static enum rd_err info_regions(struct server *server, struct buf *out) {
 }
 
 static enum rd_err put_list(struct server *server, enum info_list list,
-                            const struct info_facts *facts, uint64_t keys, struct buf *out) {
+                            const struct info_facts *facts, const struct info_request *request,
+                            struct buf *out) {
     switch (list) {
     case INFO_COMMANDS:
         return info_commandstats(server, out);
@@ -113,7 +123,7 @@ static enum rd_err put_list(struct server *server, enum info_list list,
     case INFO_PERCENTILES:
         return info_latencystats(server, out);
     case INFO_DATABASES:
-        return info_databases(server, facts, keys, out);
+        return info_databases(server, facts, request, out);
     case INFO_REGIONS:
         return info_regions(server, out);
     case INFO_MODULES:
@@ -125,12 +135,13 @@ static enum rd_err put_list(struct server *server, enum info_list list,
 }
 
 static enum rd_err put_section(struct server *server, const struct info_section *section,
-                               const struct info_facts *facts, uint64_t keys, struct buf *out) {
+                               const struct info_facts *facts, const struct info_request *request,
+                               struct buf *out) {
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < section->count && err == RD_OK; i++) {
         const struct info_field *field = &section->fields[i];
         if (field->kind == INFO_LIST) {
-            err = put_list(server, field->list, facts, keys, out);
+            err = put_list(server, field->list, facts, request, out);
         } else if (info_has_value(field, facts)) {
             err = buf_printf(out, "%s:", field->name);
             err = err != RD_OK ? err : info_put_value(field, facts, out);
@@ -159,6 +170,10 @@ static bool is_named(const struct info_section *section, const struct info_reque
     return false;
 }
 
+bool info_tells_role(const struct info_request *request) {
+    return is_named(&(struct info_section){.name = "Replication", .by_default = true}, request);
+}
+
 /* A Sentinel has no data, and no role in replication. */
 static bool is_wanted(const struct info_section *section, const struct info_request *request) {
     return is_named(section, request) &&
@@ -172,7 +187,7 @@ static enum rd_err put_sentinel_section(const struct server *server, const struc
     struct resp_slice name;
     size_t count = 0;
     const char *names = server->config->sentinel_master_names;
-    const bool found = sentinel_find_master(server, sentinel_uses_tls(client), &master);
+    const bool found = sentinel_find_master(server, sentinel_view_of(client), &master);
     for (const char *rest = names; found && sentinel_next_name(&rest, &name);) {
         count++;
     }
@@ -188,7 +203,15 @@ static enum rd_err put_sentinel_section(const struct server *server, const struc
     return err;
 }
 
-static void show_role(const struct info_request *request, struct info_facts *facts) {
+static void adapt_to_client(const struct info_request *request, struct info_facts *facts) {
+    if (request->is_mapped) {
+        facts->process.mode = "standalone";
+        facts->process.cluster_enabled = false;
+        facts->keys.database_0 = "standalone";
+    }
+    if (request->port != 0) {
+        facts->process.port = request->port;
+    }
     if (request->sentinel_client != NULL) {
         facts->process.mode = "sentinel";
     }
@@ -210,14 +233,13 @@ enum rd_err info_write(struct server *server, const struct info_request *request
         needs |= is_wanted(&sections[i], request) ? sections[i].needs : 0;
     }
     info_gather(server, needs, &facts);
-    show_role(request, &facts);
+    adapt_to_client(request, &facts);
     enum rd_err err = RD_OK;
     const char *gap = "";
     for (size_t i = 0; i < section_count && err == RD_OK; i++) {
         if (is_wanted(&sections[i], request)) {
             err = buf_printf(out, "%s# %s\r\n", gap, sections[i].name);
-            err =
-                err != RD_OK ? err : put_section(server, &sections[i], &facts, request->keys, out);
+            err = err != RD_OK ? err : put_section(server, &sections[i], &facts, request, out);
             gap = "\r\n";
         }
     }

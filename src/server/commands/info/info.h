@@ -18,7 +18,12 @@ struct info_request {
     uint64_t keys;                          /* how many the keyspace section is to show */
     const struct sentinel_replica *replica; /* how the node shows itself; NULL: as a master */
     const struct client *sentinel_client;   /* that asks at sentinel-port; NULL: at another */
+    bool is_mapped;                         /* see exec/table/database_map.h */
+    int64_t port;                           /* for tcp_port; 0: the ordinary one */
 };
+
+/* True if the section with the node's role is asked for. */
+bool info_tells_role(const struct info_request *request);
 
 /* Appends the sections in their fixed order. Error: RD_ENOMEM. */
 enum rd_err info_write(struct server *server, const struct info_request *request, struct buf *out);

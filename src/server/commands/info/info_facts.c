@@ -253,6 +253,17 @@ static void gather_limit(const struct server *server, struct info_facts *facts) 
     facts->limit.policy = config_choice_name("maxmemory-policy", (int)limit->policy);
 }
 
+static void gather_keys(const struct server *server, struct info_facts *facts) {
+    const bool is_sharded = server->config->partitioner != PARTITIONER_DATABASE;
+    const uint64_t scripts =
+        store_above_in_slot(driver_store(server->driver), database_slot(DATABASE_SCRIPTS));
+    const uint64_t in_zero = facts->store.live_keys - facts->store.above_keys;
+    facts->keys.database_0 = is_sharded ? "sharded" : "whole";
+    facts->keys.sharded = is_sharded ? in_zero : 0;
+    facts->keys.whole = facts->store.above_keys - least(scripts, facts->store.above_keys) +
+                        (is_sharded ? 0 : in_zero);
+}
+
 void info_gather(struct server *server, unsigned needs, struct info_facts *out) {
     *out = (struct info_facts){.counters = server->counters};
     out->process.run_id = server->run_id;
@@ -260,6 +271,7 @@ void info_gather(struct server *server, unsigned needs, struct info_facts *out) 
     driver_stats(server->driver, &out->driver);
     gather_load(server->clients, out);
     gather_disk(server, out);
+    gather_keys(server, out);
     gather_limit(server, out);
     gather_cluster(server, out);
     if ((needs & INFO_NEEDS_SYSTEM) != 0) {

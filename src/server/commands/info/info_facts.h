@@ -86,6 +86,10 @@ struct info_facts {
         uint32_t partitions_failing, strict_failing;
         bool is_disk_slow, is_network_slow;
     } cluster;
+    struct {
+        const char *database_0;
+        uint64_t sharded, whole;
+    } keys;
     struct replicas_view replicas;
     struct info_databases strict, voteless;
 };

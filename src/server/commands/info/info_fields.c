@@ -42,7 +42,8 @@ static const struct info_field server_fields[] = {
     FIXED("redis_git_sha1", "00000000", INSIDE_REDIS),
     FIXED("redis_git_dirty", "0", INSIDE_REDIS),
     SHOWN("redis_mode", process.mode, PLAIN,
-          "`cluster`, as cluster-aware clients expect; `standalone` with `cluster-enabled no`, "
+          "`cluster`, as cluster-aware clients expect; `standalone` at `standalone-port`, with "
+          "`cluster-enabled no`, "
           "or with `partitioner md5` or `database`. `sentinel` at `sentinel-port`."),
     LABEL("redynamo_version", process.version, "This release.", .metric = "version"),
     SHOWN("redynamo_commit", process.commit, PLAIN,
@@ -442,6 +443,13 @@ static const struct info_field dynamo_fields[] = {
     GAUGE("partitions", cluster.partitions, PLAIN, "Partitions of the ring."),
     GAUGE("partitions_owned", node.partitions_owned, PLAIN,
           "Partitions of which this node is a home replica."),
+    SHOWN("database_0", keys.database_0, PLAIN,
+          "What database 0 is at this port: `sharded`; `whole` with `partitioner database`; or "
+          "`standalone`, which is database 8193 of the other ports."),
+    GAUGE("sharded_keys", keys.sharded, PLAIN,
+          "Keys of the sharded database 0 that this node has a replica of."),
+    GAUGE("whole_database_keys", keys.whole, PLAIN,
+          "The same for whole databases, each of which stays on N nodes."),
     SHOWN("strict_databases", strict.numbers, PLAIN,
           "The numbers of the [strict databases](../concepts/locks.md), with commas."),
     GAUGE("strict_database_count", strict.count, PLAIN, "How many they are.",

@@ -1,6 +1,7 @@
 /* SELECT and SWAPDB. */
 #include "server/commands/keys/cmd_select.h"
 
+#include "exec/table/database_map.h"
 #include "exec/types/values.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -11,7 +12,8 @@
 
 bool database_of_arg(struct call *call, size_t index, uint32_t *out) {
     uint32_t count = config_databases(call_server(call)->config);
-    const char *error = value_parse_database(call->argv[index], count, out);
+    const char *error =
+        value_parse_database(database_map_text_in(call->is_mapped, call->argv[index]), count, out);
     if (error != NULL) {
         call_error(call, error);
     }

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
+#include "exec/table/database_map.h"
 #include "exec/table/pubsub_facts.h"
 #include "exec/table/questions.h"
 #include "exec/table/transaction_run.h"
@@ -26,6 +27,7 @@
 #include "server/clients/call_order.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/clients/pubsub/delivery.h"
 #include "server/clients/pubsub/monitor.h"
 #include "server/commands/common/cmd_scan.h"
 #include "server/commands/common/exec_reply.h"
@@ -136,7 +138,7 @@ static enum call_progress conclude(struct call *call, const struct transaction_a
     size_t at = 0;
     if (answer->messages.len > 0) {
         while (transaction_next_message(answer->messages, &at, &message)) {
-            driver_publish(call_server(call)->driver, &message);
+            delivery_publish(call, &message);
         }
         note_denials(call, answer->messages);
         note_changed_keys(call, answer->messages);
@@ -355,6 +357,8 @@ static enum rd_err pack(const struct call *call, const struct resp_slice *key, s
         .is_by_name = transaction->has_names,
         .gives_texts = order->gives_texts,
         .is_keyless = order->is_keyless,
+        .is_mapped = call->is_mapped,
+        .renames = resp_slice_of(&call_server(call)->renames),
     };
     err = err != RD_OK ? err : transaction_pack_scripted(transaction, &head, call->proto, out);
     buf_free(&rights);
@@ -395,7 +399,8 @@ static enum rd_err place(struct call *call, struct resp_slice key, struct client
     const struct node *node = driver_node(call_server(call)->driver);
     request->resumes =
         slot_of_key(node_live(node)->conf->partitioner, key.data, key.len) ==
-        slot_of_key(node_live(node)->conf->partitioner, paused_at.data, paused_at.len);
+            slot_of_key(node_live(node)->conf->partitioner, paused_at.data, paused_at.len) &&
+        !database_map_keeps_apart(key, paused_at);
     call->connection = request->resumes ? order->connection : 0;
     return RD_OK;
 }

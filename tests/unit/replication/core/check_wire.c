@@ -60,7 +60,7 @@ static const struct {
     [WIRE_REAP_REPLACE] = {"REAP-REPLACE", "nb"},
     [WIRE_REAP_ANSWER] = {"REAP-ANSWER", "nnnnnnbb"},
     [WIRE_REAP_FENCE] = {"REAP-FENCE", "nn"},
-    [WIRE_LISTEN] = {"LISTEN", "nnnnnn"},
+    [WIRE_LISTEN] = {"LISTEN", "nnnnnnnn"},
     [WIRE_HEARD] = {"HEARD", "n"},
     [WIRE_PUBLISHED] = {"PUBLISHED", "nn"},
     [WIRE_MESSAGE] = {"MESSAGE", "nnbb"},
