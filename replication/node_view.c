@@ -171,14 +171,15 @@ void node_transfer_pace(const struct node *node, struct instant now, struct tran
         out->eta_s = (int64_t)((left + out->keys_per_s - 1) / out->keys_per_s);
 }
 
-static enum rd_err plan_replicas(const struct node *node, struct resp_slice text,
-                                 struct outlook *out, char why[OUTLOOK_REASON_BYTES]) {
+static enum rd_err plan_replicas(const struct node *node, struct outlook_change change,
+                                 struct resp_slice text, struct outlook *out,
+                                 char why[OUTLOOK_REASON_BYTES]) {
     struct replica_record record;
     const enum rd_err err = replica_proposal_make(&node->co, text, &record, why);
     if (err != RD_OK)
         return err;
     const struct assignment_rule rule = placement_rule_of(&record, &record.new_table);
-    const struct outlook_change change = {.kind = OUTLOOK_REPLICAS, .rule = &rule};
+    change.rule = &rule;
     return outlook_make(&node->core, &node->placement, &node->members, &change, out);
 }
 
@@ -193,7 +194,7 @@ enum rd_err node_plan(const struct node *node, struct outlook_change *change,
         return RD_EREFUSED;
     }
     if (change->kind == OUTLOOK_REPLICAS)
-        return plan_replicas(node, gone, out, why);
+        return plan_replicas(node, *change, gone, out, why);
     if (change->kind != OUTLOOK_JOIN) {
         if (!claim_read_id(gone, hex)) {
             snprintf(why, OUTLOOK_REASON_BYTES, CLAIM_NO_ID);

@@ -139,6 +139,17 @@ static uint16_t giver_of(const struct draft *draft, uint16_t holder, const uint1
     return OUTLOOK_NOBODY;
 }
 
+/* What this node has of the sharded database in a partition. */
+static uint64_t sharded_keys(const struct core *core, uint16_t partition) {
+    const struct store_view *view = &core->view;
+    if (core->conf.partitioner == PARTITIONER_DATABASE)
+        return 0;
+    const uint16_t first = slot_first(partition, core->conf.partitions);
+    const uint16_t last = (uint16_t)(first + SLOT_COUNT / core->conf.partitions - 1);
+    return core_live_keys(core, partition) -
+           (view->above_count == NULL ? 0 : view->above_count(view->arg, first, last));
+}
+
 static void compare(struct draft *draft, uint16_t partition) {
     struct outlook *outlook = draft->outlook;
     uint16_t before[PREFLIST_MAX_N], after[PREFLIST_MAX_N];
@@ -147,8 +158,10 @@ static void compare(struct draft *draft, uint16_t partition) {
         before[i] = draft->numbers[before[i]];
     size_t after_count = homes_after(draft, partition, before, count, after);
     uint64_t keys = placement_is_home(draft->placement, partition)
-                        ? core_live_keys(draft->core, partition)
+                        ? sharded_keys(draft->core, partition)
                         : draft->usual_keys;
+    if (draft->change->whole_keys != NULL)
+        keys += draft->change->whole_keys[partition];
     for (size_t i = 0; i < count; i++)
         outlook->nodes[before[i]].before++;
     for (size_t i = 0; i < after_count; i++) {
@@ -173,7 +186,7 @@ static void find_usual_keys(struct draft *draft) {
     uint64_t keys = 0;
     for (uint32_t p = 0; p < draft->placement->partitions; p++)
         if (placement_is_home(draft->placement, (uint16_t)p))
-            keys += core_live_keys(draft->core, (uint16_t)p);
+            keys += sharded_keys(draft->core, (uint16_t)p);
     if (draft->placement->owned > 0)
         draft->usual_keys = keys / draft->placement->owned;
 }

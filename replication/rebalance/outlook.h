@@ -36,6 +36,10 @@ struct outlook_change {
     uint32_t joining, vnodes;
     uint32_t group; /* that they join, if the cluster has replica groups; 0: new ones of N each */
     char zone[RING_ZONE_BYTES];
+
+    /* By partition, borrowed: the keys of whole databases, which cannot be estimated from other
+ * partitions. NULL: there are none. */
+    const uint64_t *whole_keys;
 };
 
 struct outlook_node {

@@ -29,6 +29,8 @@ const char *cluster_report_figure_name(enum report_figure figure) {
         [FIGURE_SLOW_DISK] = "slow_disk",
         [FIGURE_SLOW_NETWORK] = "slow_network",
         [FIGURE_HINTS_PENDING] = "hints_pending",
+        [FIGURE_SHARDED_KEYS] = "sharded_keys",
+        [FIGURE_WHOLE_KEYS] = "whole_database_keys",
         [FIGURE_TRANSFERS_IN] = "transfers_in",
         [FIGURE_TRANSFERS_OUT] = "transfers_out",
         [FIGURE_TRANSFER_KEYS] = "transfer_keys",

@@ -28,6 +28,8 @@ enum report_figure {
     FIGURE_SLOW_DISK,
     FIGURE_SLOW_NETWORK,
     FIGURE_HINTS_PENDING,
+    FIGURE_SHARDED_KEYS,
+    FIGURE_WHOLE_KEYS,
     FIGURE_TRANSFERS_IN, /* from here on: sums over DYNCLUSTER TRANSFERS */
     FIGURE_TRANSFERS_OUT,
     FIGURE_TRANSFER_KEYS, /* of the partitions still to move, as far as they have been counted */

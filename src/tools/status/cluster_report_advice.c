@@ -9,8 +9,9 @@
 #include "replication/values/quorum_warnings.h"
 #include "tools/status/cluster_report.h"
 
-#define LOW_RESERVES 3  /* with less free space than so many reserves the node's log warns, too */
-#define BEHIND_MS 10000 /* from so much on a region needs attention */
+#define LOW_RESERVES 3   /* with less free space than so many reserves the node's log warns, too */
+#define UNEVEN_KEYS 1000 /* with fewer on each node it does not matter where they are */
+#define BEHIND_MS 10000  /* from so much on a region needs attention */
 
 /* The sentences about one member. */
 struct advice {
@@ -200,6 +201,32 @@ static enum rd_err warn_of_layout(struct cluster_report *report,
     return err;
 }
 
+/* SHARE is about partitions, and says little where whole databases have most of the keys. */
+static enum rd_err warn_of_whole_databases(struct cluster_report *report) {
+    int64_t fewest = INT64_MAX, most_keys = 0, sharded = 0;
+    for (size_t i = 0; i < report->count; i++) {
+        const struct report_member *member = &report->members[i];
+        const int64_t whole = member->figures[FIGURE_WHOLE_KEYS];
+        if (whole < 0 || strcmp(member->status, "member") != 0 ||
+            member->partitions == member->figures[FIGURE_PARTITIONS]) {
+            continue;
+        }
+        fewest = whole < fewest ? whole : fewest;
+        if (whole > most_keys) {
+            most_keys = whole;
+            sharded = member->figures[FIGURE_SHARDED_KEYS];
+        }
+    }
+    if (most_keys < UNEVEN_KEYS || most_keys <= sharded || fewest >= most_keys / 2) {
+        return RD_OK;
+    }
+    return buf_printf(&report->warnings,
+                      "The nodes hold between %" PRId64 " and %" PRId64
+                      " keys of whole databases. Each such database stays on N nodes, so more "
+                      "nodes give it no more room (doc/operate/sizing.md).%c",
+                      fewest, most_keys, 0);
+}
+
 enum rd_err cluster_report_advise(struct cluster_report *report) {
     struct advice advice = {.member = &report->members[0], .problems = &report->problems};
     if (strcmp(advice.member->status, "removed") == 0) {
@@ -228,5 +255,6 @@ enum rd_err cluster_report_advise(struct cluster_report *report) {
             advice.err = advice.err != RD_OK ? advice.err : warn_of_layout(report, advice.member);
         }
     }
+    advice.err = advice.err != RD_OK ? advice.err : warn_of_whole_databases(report);
     return advice.err;
 }

@@ -8,7 +8,7 @@
 
 #define ANSWER_S 5 /* a node that is silent for so long is reported */
 #define CELL_BYTES 48
-#define ROW "%-*s  %-8.8s  %-7s  %-7s  %5s  %9s  %9s  %7s  %s\n"
+#define ROW "%-*s  %-8.8s  %-7s  %-7s  %5s  %10s  %9s  %9s  %7s  %s\n"
 #define REGION_ROW "%-*s  %8s  %8s  %10s  %9s\n"
 
 /* The sentence behind `previous`, or with NULL the first; NULL: there is no more. */
@@ -49,9 +49,11 @@ static void print_row(const struct report_member *member, int width, int64_t par
     const int64_t *figures = member->figures;
     const int64_t free_bytes = figures[FIGURE_DISK_FREE_BYTES];
     const int64_t total_bytes = figures[FIGURE_DISK_TOTAL_BYTES];
-    char cells[4][CELL_BYTES];
+    const int64_t sharded = figures[FIGURE_SHARDED_KEYS], whole = figures[FIGURE_WHOLE_KEYS];
+    char cells[5][CELL_BYTES];
     printf(ROW, width, member->address, member->id, member->state, member->status,
            percent_cell(member->partitions, partitions, cells[0]),
+           count_cell(sharded < 0 || whole < 0 ? -1 : sharded + whole, cells[4]),
            percent_cell(total_bytes - free_bytes, total_bytes, cells[1]),
            bytes_cell(free_bytes, cells[2]), count_cell(figures[FIGURE_HINTS_PENDING], cells[3]),
            member->zone[0] != 0 ? member->zone : "-");
@@ -102,8 +104,8 @@ static void print_screen(const struct cluster_report *report) {
         const int len = (int)strlen(report->members[i].address);
         width = len > width ? len : width;
     }
-    printf(ROW, width, "ADDRESS", "ID", "STATE", "STATUS", "SHARE", "DISK USED", "DISK FREE",
-           "HINTS", "ZONE");
+    printf(ROW, width, "ADDRESS", "ID", "STATE", "STATUS", "SHARE", "KEYS", "DISK USED",
+           "DISK FREE", "HINTS", "ZONE");
     for (size_t i = 0; i < report->count; i++) {
         print_row(&report->members[i], width, report->members[0].figures[FIGURE_PARTITIONS]);
     }

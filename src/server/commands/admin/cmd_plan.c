@@ -1,7 +1,9 @@
 /* DYNCLUSTER PLAN: what a change of members would move; see replication/rebalance/outlook.h. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "replication/core/strictness.h"
 #include "replication/node.h"
 #include "server/clients/call.h"
 #include "server/commands/common/commands.h"
@@ -193,20 +195,30 @@ static void write_plan(struct call *call, const struct outlook *outlook) {
     }
 }
 
-enum call_progress cmd_dyncluster_plan(struct call *call) {
-    const struct node *node = driver_node(call_server(call)->driver);
+#define COUNTS_AT_ONCE 16
+
+/* A plan while it waits for the sizes of the whole databases: this node may hold none of them. */
+struct planning {
     struct outlook_change change;
+    char table[REPLICA_TABLE_TEXT_BYTES];
+    uint32_t next_database; /* to be counted; DATABASE_MOST: none is left */
+    unsigned open;          /* counts that are on their way */
+    enum rd_err err;        /* why one could not be sent */
+    uint64_t whole_keys[];  /* by partition */
+};
+
+static enum call_progress conclude(struct call *call, struct planning *planning) {
+    const struct node *node = driver_node(call_server(call)->driver);
+    const struct resp_slice subject = planning->change.kind == OUTLOOK_REPLICAS
+                                          ? resp_slice_text(planning->table)
+                                          : call->argv[3];
     struct outlook outlook;
     char why[OUTLOOK_REASON_BYTES];
-    char table[REPLICA_TABLE_TEXT_BYTES];
-    if (!read_change(call, &change) ||
-        (change.kind == OUTLOOK_REPLICAS && !words_join(call, 3, table, sizeof table))) {
-        return CALL_DONE;
-    }
-    const struct resp_slice subject =
-        change.kind == OUTLOOK_REPLICAS ? resp_slice_text(table) : call->argv[3];
-    enum rd_err err = node_plan(node, &change, subject, &outlook, why);
-    if (err == RD_OK) {
+    planning->change.whole_keys = planning->whole_keys;
+    enum rd_err err = node_plan(node, &planning->change, subject, &outlook, why);
+    if (err == RD_OK && planning->err != RD_OK) {
+        call_fail(call, planning->err, "this node cannot count the keys now: ask another one");
+    } else if (err == RD_OK) {
         write_plan(call, &outlook);
     } else if (err == RD_ECONF) {
         call_errorf(call, "ERR a cluster has 1 to %d members", RING_MAX_MEMBERS);
@@ -215,4 +227,50 @@ enum call_progress cmd_dyncluster_plan(struct call *call) {
     }
     outlook_free(&outlook);
     return CALL_DONE;
+}
+
+static enum call_progress count_more(struct call *call, struct planning *planning) {
+    while (planning->err == RD_OK && planning->open < COUNTS_AT_ONCE &&
+           planning->next_database < DATABASE_MOST) {
+        struct client_request request = {.op = CLIENT_COUNT, .database = planning->next_database};
+        planning->next_database =
+            config_database_after(call_server(call)->config, request.database);
+        planning->err = call_submit(call, request.database, &request);
+        planning->open += planning->err == RD_OK;
+    }
+    return planning->open > 0 ? CALL_WAITS : conclude(call, planning);
+}
+
+static enum call_progress on_counted(struct call *call, uint32_t database,
+                                     struct client_reply *reply) {
+    const struct server *server = call_server(call);
+    struct planning *planning = call->state;
+    const uint16_t slot = strictness_slot(database);
+    /* A plan is needed most while nodes are down, when a strict database may refuse to count. */
+    planning->whole_keys[slot_partition(slot, (uint32_t)server->config->partitions)] +=
+        reply->err == RD_OK ? reply->number
+                            : store_above_in_slot(driver_store(server->driver), slot);
+    planning->open--;
+    return count_more(call, planning);
+}
+
+enum call_progress cmd_dyncluster_plan(struct call *call) {
+    const struct config *config = call_server(call)->config;
+    struct planning *planning =
+        calloc(1, sizeof *planning + (size_t)config->partitions * sizeof planning->whole_keys[0]);
+    call->state = planning;
+    call->free_state = free;
+    call->on_reply = on_counted;
+    if (planning == NULL || call_keep_args(call) != RD_OK) {
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
+    if (!read_change(call, &planning->change) ||
+        (planning->change.kind == OUTLOOK_REPLICAS &&
+         !words_join(call, 3, planning->table, sizeof planning->table))) {
+        return CALL_DONE;
+    }
+    if (config->partitioner != PARTITIONER_DATABASE) {
+        planning->next_database = config_database_after(config, 0);
+    }
+    return count_more(call, planning);
 }
