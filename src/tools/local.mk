@@ -58,7 +58,7 @@ tests_unit_tools_check_backup_rows_SOURCES = tests/unit/tools/check_backup_rows.
 tests_unit_tools_check_backup_rows_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
 QUICK_TESTS += tests/unit/tools/check_sender
-tests_unit_tools_check_sender_SOURCES = tests/unit/tools/check_sender.c \
+tests_unit_tools_check_sender_SOURCES = tests/unit/tools/check_sender.c src/tools/info_text.c \
 	src/tools/connection.c src/tools/transfer/sender.c src/tools/transfer/transfer.c
 tests_unit_tools_check_sender_LDADD = $(TEST_LIBS) src/net/libnet.a $(src_redynamo_tools_LDADD)
 

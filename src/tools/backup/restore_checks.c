@@ -125,6 +125,10 @@ static enum rd_err check_empty(struct connection *connection, char *reason) {
         reply = ask(connection, "DBSIZE", NULL, reason);
         has_keys = reply != NULL && reply->integer > 0;
     }
+    if (reply != NULL && !has_keys && select_database(connection, DATABASE_STANDALONE)) {
+        reply = ask(connection, "DBSIZE", NULL, reason);
+        has_keys = reply != NULL && reply->integer > 0;
+    }
     const bool is_known = reply != NULL;
     (void)select_database(connection, 0);
     if (has_keys) {

@@ -188,7 +188,8 @@ static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struc
     const bool is_seen =
         object_winner(object, timing_wall_ms()) != NULL && database_of(key) != DATABASE_SCRIPTS;
     const int kind = is_seen ? RESTORES_KEY : RESTORES_OTHER;
-    if (database_of(key) >= job->databases && database_of(key) != DATABASE_SCRIPTS) {
+    if (database_of(key) >= job->databases && database_of(key) != DATABASE_SCRIPTS &&
+        database_of(key) != DATABASE_STANDALONE) {
         if (is_seen) {
             leave_out(job, key, "the cluster has fewer databases; raise its setting databases");
         }
@@ -344,6 +345,13 @@ static enum rd_err prepare(struct job *job, char *reason) {
     char number[TRANSFER_NUMBER_BYTES];
     if (!sender_open(&job->sender, &restore->to)) {
         return disk_say(RD_ECLOSED, reason, "%s", job->sender.transfer.error);
+    }
+    if (transfer_ask_zero(job->sender.connection) == TRANSFER_ZERO_STANDALONE) {
+        return disk_say(
+            RD_ECONF, reason,
+            "%s is a standalone-port, which does not show all databases. Restore to the node's "
+            "port, where this database 0 has the number " DATABASE_STANDALONE_TEXT,
+            restore->to.address);
     }
     if (restore->name == NULL) {
         job->databases = restore_count_databases(job->sender.connection);

@@ -212,8 +212,7 @@ static const struct reply *scan_cluster(struct comparison *comparison) {
 
 bool comparison_add_keys(struct comparison *comparison, struct key_values *values) {
     struct key_source *source = comparison->source;
-    while (comparison->db < TRANSFER_MOST_DATABASES &&
-           transfer_select(&source->transfer, source->connection, comparison->db)) {
+    while (transfer_select_from(&source->transfer, source->connection, &comparison->db)) {
         comparison->next_scan = comparison->scan;
         const struct reply *names =
             comparison->scans_cluster

@@ -5,6 +5,7 @@
 #include "exec/types/rdb/rdb_module.h"
 #include "exec/types/rdb/rdb_string.h"
 #include "exec/types/rdb/rdb_types.h"
+#include "replication/values/ring/database.h"
 #include "tools/transfer/rdb_file.h"
 #include "tools/transfer/sender_pieces.h"
 
@@ -49,6 +50,23 @@ void importer_select(struct importer *importer, uint64_t db) {
     if (reply != NULL && reply->type == REPLY_ERROR) {
         snprintf(importer->no_db, sizeof importer->no_db, "its database cannot be selected: %s",
                  (const char *)reply->text.data);
+    } else if (db == DATABASE_STANDALONE && importer->sender.zero == TRANSFER_ZERO_STANDALONE) {
+        snprintf(
+            importer->no_db, sizeof importer->no_db,
+            "standalone-port would merge its database with database 0; import to the node's port");
+    }
+}
+
+void importer_warn_of_sharding(struct importer *importer) {
+    struct sender *sender = &importer->sender;
+    if (importer->db == 0 && sender->zero == TRANSFER_ZERO_SHARDED &&
+        !sender->transfer.has_sharded_source && !importer->has_warned) {
+        importer->has_warned = true;
+        transfer_say(&sender->transfer,
+                     "Warning: database 0 of %s is sharded, so transactions and scripts need hash "
+                     "tags there. If the application is written for one Redis server, import to "
+                     "standalone-port instead.",
+                     sender->address);
     }
 }
 
@@ -105,6 +123,7 @@ void importer_take_key(struct transfer *transfer, const struct transfer_key *key
     struct importer *importer = (struct importer *)transfer;
     char reason[SENDER_REASON_BYTES] = "";
     importer_select(importer, key->db);
+    importer_warn_of_sharding(importer);
     if (importer->no_db[0] != 0) {
         snprintf(reason, sizeof reason, "%s", importer->no_db);
     } else if (importer_lacks_type(key->payload, reason)) {

@@ -10,6 +10,7 @@ struct importer {
     uint64_t db;                     /* that was selected last */
     char no_db[SENDER_REASON_BYTES]; /* why that has failed, or empty */
     bool in_pieces;                  /* such a key is being sent */
+    bool has_warned;                 /* importer_warn_of_sharding has */
     bool skips_unsupported;          /* set by its user: --skip-unsupported has been given */
 };
 
@@ -18,6 +19,10 @@ void importer_init(struct importer *importer, bool replace);
 
 /* Sends what is waiting and selects a database, unless it is selected. `no_db` has the result. */
 void importer_select(struct importer *importer, uint64_t db);
+
+/* Before the selected database is written to: warns once if it is sharded, and the source is not
+ * known to be. */
+void importer_warn_of_sharding(struct importer *importer);
 
 /* True, with the reason, if Redynamo does not have the type of a payload, which may be empty. */
 bool importer_lacks_type(struct resp_slice payload, char reason[SENDER_REASON_BYTES]);

@@ -46,6 +46,9 @@ bool replay_claim(struct replay *replay, uint64_t db) {
                       db, address);
     }
     replay->owns[db] = transfer_goes_on(transfer);
+    if (replay->owns[db]) {
+        importer_warn_of_sharding(&replay->importer);
+    }
     return replay->owns[db];
 }
 

@@ -70,6 +70,9 @@ bool target_check(struct sender *sender, const struct connection_options *from) 
                       sender->address);
     }
     connection_close(&connection);
+    if (transfer_goes_on(transfer)) {
+        sender->zero = transfer_ask_zero(sender->connection);
+    }
     return transfer_goes_on(transfer);
 }
 

@@ -28,9 +28,10 @@ struct sender {
     void (*note_unknown)(struct sender *sender, const struct sender_command *command);
     struct connection *connection; /* owned; may be used for other commands after sender_flush */
     const char *address;
-    uint64_t bulk_bytes; /* the server closes a connection that sends a longer word */
-    uint64_t unknowns;   /* so many tries have got -UNKNOWN */
-    bool has_given_up;   /* the transfer has stopped because the errors did not pass */
+    enum transfer_zero zero; /* of that address; set by target_check */
+    uint64_t bulk_bytes;     /* the server closes a connection that sends a longer word */
+    uint64_t unknowns;       /* so many tries have got -UNKNOWN */
+    bool has_given_up;       /* the transfer has stopped because the errors did not pass */
     struct sender_command batch[SENDER_BATCH_COMMANDS];
     size_t count, bytes; /* of the batch */
     struct arena words;  /* of the batch */

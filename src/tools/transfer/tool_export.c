@@ -16,6 +16,7 @@
 #include "exec/types/rdb/rdb_packed.h"
 #include "exec/types/rdb/rdb_stream.h"
 #include "exec/types/rdb/rdb_types.h"
+#include "replication/values/ring/database.h"
 #include "replication/values/stream/stream.h"
 #include "tools/transfer/pieces.h"
 #include "tools/transfer/stream_extras.h"
@@ -66,6 +67,10 @@ static void put_restore(struct export *export, const struct transfer_key *key) {
                     "Database %" PRIu64 " has keys. Give Redis more databases than that before you "
                     "load them: else they overwrite keys of another database.\n",
                     key->db);
+        }
+        if (key->db == DATABASE_STANDALONE) {
+            fprintf(stderr, "It is database 0 of standalone-port. Export from that port to get it "
+                            "as database 0.\n");
         }
         export->db = key->db;
         words[1] = transfer_number(number, key->db);

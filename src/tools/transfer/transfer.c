@@ -6,7 +6,9 @@
 #include <unistd.h>
 
 #include "base/show.h"
+#include "replication/values/ring/database.h"
 #include "store/common/timing.h"
+#include "tools/info_text.h"
 
 #define SCAN_COUNT "200"
 #define SHOWN_NAME_BYTES 200
@@ -66,13 +68,40 @@ bool transfer_demand(struct transfer *transfer, const struct connection *connect
     return transfer_goes_on(transfer);
 }
 
-bool transfer_select(struct transfer *transfer, struct connection *connection, uint64_t db) {
+/* False: the server has no such database, or the transfer has stopped. */
+static bool select_database(struct transfer *transfer, struct connection *connection, uint64_t db) {
     char number[TRANSFER_NUMBER_BYTES];
     transfer_number(number, db);
     const struct reply *reply = connection_call(connection, "SELECT", number, NULL);
     return !connection_error_has(reply, "out of range") &&
            !connection_error_has(reply, "cluster mode") &&
            transfer_demand(transfer, connection, reply, REPLY_STATUS, "SELECT");
+}
+
+enum transfer_zero transfer_ask_zero(struct connection *connection) {
+    const struct reply *reply = connection_call(connection, "INFO", "dynamo", NULL);
+    const char *info =
+        reply != NULL && reply->type == REPLY_STRING ? (const char *)reply->text.data : "";
+    if (info_text_is(info, "database_0", "standalone")) {
+        return TRANSFER_ZERO_STANDALONE;
+    }
+    return info_text_is(info, "database_0", "sharded") ? TRANSFER_ZERO_SHARDED
+                                                       : TRANSFER_ZERO_OTHER;
+}
+
+bool transfer_select_from(struct transfer *transfer, struct connection *connection, uint64_t *db) {
+    while (*db < TRANSFER_MOST_DATABASES && transfer_goes_on(transfer)) {
+        if (select_database(transfer, connection, *db) &&
+            (*db != DATABASE_STANDALONE ||
+             transfer_ask_zero(connection) != TRANSFER_ZERO_STANDALONE)) {
+            return true;
+        }
+        if (*db > DATABASE_STANDALONE) {
+            break;
+        }
+        *db = *db < DATABASE_STANDALONE ? DATABASE_STANDALONE : *db + 1;
+    }
+    return false;
 }
 
 const struct reply *transfer_scan(struct transfer *transfer, struct connection *connection,

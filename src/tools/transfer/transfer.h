@@ -25,6 +25,7 @@ struct transfer {
     FILE *list;         /* gets a line for each thing that is left out */
     bool replace;       /* keys and libraries that the destination has already are overwritten */
     bool takes_expired; /* expired keys of a file are handed over too: commands may prolong them */
+    bool has_sharded_source;            /* set by a source that knows it is a cluster */
     uint64_t keys, libraries, commands; /* that have arrived: counted by the destination */
     uint64_t expired, left_out;
     uint64_t others_left_out; /* listed too, but neither keys nor libraries */
@@ -63,8 +64,20 @@ bool transfer_is_connected(struct transfer *transfer, const struct connection *c
 bool transfer_demand(struct transfer *transfer, const struct connection *connection,
                      const struct reply *reply, enum reply_type type, const char *command);
 
-/* Selects a database. False: the server has no such database, or the transfer has stopped. */
-bool transfer_select(struct transfer *transfer, struct connection *connection, uint64_t db);
+/* What database 0 is at the port of a connection. */
+enum transfer_zero {
+    TRANSFER_ZERO_OTHER, /* also if the server does not tell, as Redis */
+    TRANSFER_ZERO_SHARDED,
+    TRANSFER_ZERO_STANDALONE /* DATABASE_STANDALONE; the sharded one cannot be reached there */
+};
+
+/* Asks the server for that. */
+enum transfer_zero transfer_ask_zero(struct connection *connection);
+
+/* Selects the first database from *db on that the server has, and sets *db to it. After those that
+ * are numbered in a row that is DATABASE_STANDALONE, unless this port shows it as 0. False: there
+ * is none, or the transfer has stopped. */
+bool transfer_select_from(struct transfer *transfer, struct connection *connection, uint64_t *db);
 
 /* Where a SCAN stands. Zeroed: at its beginning. */
 struct transfer_scan {

@@ -16,9 +16,10 @@ struct source {
     uint64_t seen, expected; /* keys */
 };
 
+/* Selects the first database from `db` on. */
 static bool select_db(struct source *source, uint64_t db) {
     source->db = db;
-    return transfer_select(source->transfer, source->connection, db);
+    return transfer_select_from(source->transfer, source->connection, &source->db);
 }
 
 /* ---- libraries ------------------------------------------------------------------------------- */
@@ -174,6 +175,17 @@ static bool check_primary(struct source *source) {
     return false;
 }
 
+static void note_sharding(struct source *source, const char *info) {
+    source->transfer->has_sharded_source =
+        info_text_is(info, "cluster_enabled", "1") || info_text_is(info, "database_0", "sharded");
+    if (info_text_is(info, "database_0", "standalone") &&
+        info_text_number(info, "sharded_keys") > 0) {
+        transfer_leave_other(
+            source->transfer, "database", "0 (sharded)",
+            "standalone-port does not show its keys; the node's port shows all databases");
+    }
+}
+
 /* Finds out what the server can do and how many keys it has; returns how many databases. */
 static uint64_t survey(struct source *source) {
     const struct reply *reply = connection_call(source->connection, "PEXPIRETIME", "", NULL);
@@ -185,9 +197,11 @@ static uint64_t survey(struct source *source) {
                 "for each other primary.\n",
                 connection_address(source->connection));
     }
-    warn_of_modules(source, reply == NULL ? "" : (const char *)reply->text.data);
+    const char *info = reply == NULL ? "" : (const char *)reply->text.data;
+    warn_of_modules(source, info);
+    note_sharding(source, info);
     uint64_t count = 0;
-    for (; count < TRANSFER_MOST_DATABASES && (count == 0 || select_db(source, count)); count++) {
+    for (; count == 0 || select_db(source, source->db + 1); count++) {
         reply = connection_call(source->connection, "DBSIZE", NULL);
         source->expected += reply != NULL && reply->integer > 0 ? (uint64_t)reply->integer : 0;
     }
@@ -200,8 +214,9 @@ void transfer_from_server(struct transfer *transfer, const struct connection_opt
         uint64_t databases = survey(&source);
         const bool was_current = check_primary(&source);
         transfer_libraries_from(transfer, source.connection);
-        for (uint64_t db = 0; db < databases && transfer_goes_on(transfer); db++) {
-            if (databases == 1 || select_db(&source, db)) {
+        source.db = 0;
+        for (uint64_t i = 0; i < databases && transfer_goes_on(transfer); i++) {
+            if (databases == 1 || select_db(&source, i == 0 ? 0 : source.db + 1)) {
                 hand_database(&source);
             }
         }
