@@ -411,19 +411,18 @@ enum rd_err command_markdown(const struct command_table *table, struct buf *out)
          "is no failover to start or to configure.\n\n"},
         {"server", "The server", ""},
     };
-    enum rd_err err =
-        buf_printf(out, "# Commands\n\nMade from the command table, "
-                        "in src/exec/ and src/server/commands/. After a change, run\n"
-                        "`UPDATE_DOCS=1 make check "
-                        "TESTS=tests/unit/server/commands/check_command_table`.\n\n"
-                        "The yardstick is Redis 8.4: replies, arity and error texts "
-                        "are its own. Where something differs, it says so below the "
-                        "command. At the end\n"
-                        "are the commands that are not here, and why.\n\n"
-                        "What reads before it writes runs at its key's "
-                        "[owner](../concepts/guarantees.md#commands). In a network partition "
-                        "each side of an ordinary database\n"
-                        "[runs such commands by itself](../concepts/locks.md).\n");
+    enum rd_err err = buf_printf(
+        out, "# Commands\n\n"
+             "This page lists all supported commands. Their arguments, replies and error messages "
+             "match Redis 8.4, except where a note below the command says otherwise.\n"
+             "The end of the page lists the unsupported commands, with the reasons.\n\n"
+             "A command that reads before it writes runs on its key's "
+             "[owner](../concepts/guarantees.md#commands), the replica that acts as leader.\n"
+             "During a network partition, each side [runs such commands "
+             "independently](../concepts/locks.md), unless the database is strict.\n\n"
+             "This page is generated from the command table in src/exec/ and src/server/commands/. "
+             "To regenerate it, run\n"
+             "`UPDATE_DOCS=1 make check TESTS=tests/unit/server/commands/check_command_table`.\n");
     for (size_t i = 0; i < COUNT(groups) && err == RD_OK; i++) {
         err = buf_printf(out, "\n## %s\n\n%s", groups[i].title, groups[i].intro);
         err = err != RD_OK ? err : describe_group(table, groups[i].name, out);
