@@ -134,6 +134,7 @@ static void read_majority(struct owners *owners, const struct request *write) {
     homes_find(&owners->liveness, write->partition, &homes);
     read->silent = liveness_silent_ranks(&owners->liveness, &homes);
     read->read.homes_only = true;
+    read->read.ask_all = true; /* a replica that has just begun to hang must not delay it */
     op_read_start(owners->co, read, homes.majority, false);
 }
 
