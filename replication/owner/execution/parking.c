@@ -9,6 +9,7 @@
 
 #include "replication/owner/execution/catch_up.h"
 #include "replication/owner/execution/long_command.h"
+#include "replication/owner/execution/readiness.h"
 
 /* Parking delays a command by up to a tick, so short waits for a row are sat out (rule 1). */
 #define BRIEF_WAIT_US (2 * (uint64_t)OWNERS_TICK_US)
@@ -64,10 +65,16 @@ static bool awaits_its_keys(const struct owner_command *command) {
            (parking_is_behind(command) || long_command_holds_up(command) || lacks_rows(command));
 }
 
-const struct owner_command *parking_find_passer(const struct partition *partition,
+/* One that waits for the same followers as `command` would gain nothing. */
+const struct owner_command *parking_find_passer(const struct owners *owners,
+                                                const struct partition *partition,
                                                 const struct owner_command *command) {
     const struct owner_command *at = command->running.next;
-    while (at != NULL && (has_queued_predecessor(partition, at) || awaits_its_keys(at)))
+    const bool awaits_minority =
+        command->running.awaits_minority && !is_stalled(command) && !parking_is_behind(command);
+    while (at != NULL &&
+           (has_queued_predecessor(partition, at) || awaits_its_keys(at) ||
+            (awaits_minority && readiness_lacks_minority(owners, partition->term, at))))
         at = at->running.next;
     return at;
 }
@@ -80,25 +87,58 @@ static bool can_be_kept(const struct owners *owners, const struct owner_command 
            liveness_find_process(&owners->liveness, command->sender) != MEMBER_NONE;
 }
 
-bool parking_is_due(const struct owners *owners, const struct owner_command *command) {
+/* Rule 6. Parking costs round trips to a majority, so it does not pay if all followers are far. */
+static uint64_t minority_wait_us(const struct owners *owners, const struct term *term) {
+    uint64_t nearest_us = DISTANCE_MOST_US, farthest_us = 0;
+    for (uint8_t rank = 0; rank < term->homes.count; rank++) {
+        if (!term->followers[rank].is_enrolled)
+            continue;
+        const uint64_t trip_us = liveness_distance_us(&owners->liveness, term->homes.members[rank]);
+        nearest_us = least(nearest_us, trip_us);
+        farthest_us = most(farthest_us, trip_us);
+    }
+    return farthest_us >= 2 * nearest_us + OWNERS_TICK_US ? 0 : 2 * nearest_us + BRIEF_WAIT_US;
+}
+
+bool parking_is_due(const struct owners *owners, const struct term *term,
+                    const struct owner_command *command) {
+    const uint64_t waited_us = owners_now_us(owners) - command->running.queued_us;
     if (waits_for_another(command))
         return true;
     return can_be_kept(owners, command) &&
-           (long_command_holds_up(command) ||
-            (owners_now_us(owners) - command->running.queued_us >= BRIEF_WAIT_US &&
-             is_stalled(command)));
+           (long_command_holds_up(command) || (waited_us >= BRIEF_WAIT_US && is_stalled(command)) ||
+            (command->running.awaits_minority && waited_us >= minority_wait_us(owners, term)));
 }
 
-void parking_decide(struct owners *owners, struct owner_command *command) {
+/* False if the command cannot be kept, and is only returned. */
+static bool park(struct owners *owners, struct owner_command *command) {
     if (!can_be_kept(owners, command)) {
         command_decide(command, VERDICT_RETURNED, RD_OK); /* an error would restart its timeout */
-        return;
+        return false;
     }
     command_decide(command, VERDICT_RETURNED, RESULT_PARKED);
     if (command->running.ticket == 0)
         command->running.ticket = ++owners->serial;
+    return true;
+}
+
+void parking_decide(struct owners *owners, struct term *term, struct owner_command *command) {
+    if (!park(owners, command))
+        return;
+    if (command->running.awaits_minority)
+        term->parks_chains_until_us = owners_now_us(owners) + BRIEF_WAIT_US;
     if (is_stalled(command) && !long_command_try_unlock(command)) /* rules 4 and 5 */
         command_line_up(command);
+}
+
+void parking_decide_successor(struct owners *owners, const struct term *term,
+                              struct owner_command *command) {
+    const struct running *running = &command->running;
+    if (owners_now_us(owners) < term->parks_chains_until_us && running->key_count > 0 &&
+        running->job == NULL && running->waiter_count == 0)
+        (void)park(owners, command);
+    else
+        command_decide(command, VERDICT_RETURNED, RD_OK);
 }
 
 /* ---- what is kept ---------------------------------------------------------------------------- */

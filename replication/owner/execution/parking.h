@@ -16,6 +16,10 @@
  *    line of its keys has an earlier ticket, so none starves. Short reads are exempt.
  * 5. A command that waits only because of rule 4 joins no line. A line advances by one command in a
  *    tick, so that of a busy key would otherwise grow without end.
+ * 6. In a shared log a command is also parked while it waits for more followers than a majority: at
+ *    once if one is known to be far away. It joins no line, since other writes do not delay it.
+ * 7. The commands behind it in its pipeline are then parked too, and asked for together with it.
+ *    If they were returned, each would need its own trip to that follower. They join no line.
  *
  * An example: SORT of a is a long job, and other clients send LPUSH a and then INCR b. SORT and
  * LPUSH are parked, and join the line of a in that order. INCR runs.
@@ -31,14 +35,20 @@ bool parking_is_behind(const struct owner_command *command);
 
 /* The first command behind `command` in the queue that could go on if those before it made way;
  * NULL: there is none. */
-const struct owner_command *parking_find_passer(const struct partition *partition,
+const struct owner_command *parking_find_passer(const struct owners *owners,
+                                                const struct partition *partition,
                                                 const struct owner_command *command);
 
 /* True if a command of the queue, which is not ready, has waited long enough to be parked. */
-bool parking_is_due(const struct owners *owners, const struct owner_command *command);
+bool parking_is_due(const struct owners *owners, const struct term *term,
+                    const struct owner_command *command);
 
 /* Gives such a command its result: it is parked, or returned if it cannot be kept. */
-void parking_decide(struct owners *owners, struct owner_command *command);
+void parking_decide(struct owners *owners, struct term *term, struct owner_command *command);
+
+/* The same for a command whose predecessor has not run: it is returned, or parked by rule 7. */
+void parking_decide_successor(struct owners *owners, const struct term *term,
+                              struct owner_command *command);
 
 /* Takes over the arguments, keys and job of a parked command, before it leaves the queue. Without
  * memory nothing is kept (rule 3). */

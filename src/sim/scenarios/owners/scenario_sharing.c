@@ -174,6 +174,141 @@ static void tell_pulls(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+/* ---- one follower is far away ---------------------------------------------------------------- */
+
+enum { FAR_TRIP_US = 150000 };
+
+static struct stage begin_with_far_follower(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.tombstone_grace_ms = 1000;
+    conf.node.trace = false;
+    struct stage s = stage_begin(&conf);
+    network_set_slow(world_network(cluster_world(s.cluster)), s.c - 1, FAR_TRIP_US / 2);
+    cluster_elapse_ms(s.cluster, 6000);
+    return s;
+}
+
+/* Increments another key of the log through `node`, which must take less than a trip to C. */
+static void expect_prompt_increment(struct stage *s, unsigned node) {
+    char key[KEY_BYTES];
+    find_key_of_log(s, 0, key);
+    const struct op *op = cluster_command(s->cluster, node, "INCR %s", key);
+    cluster_expect_true(s->cluster, op->answered_us - op->asked_us < FAR_TRIP_US / 3,
+                        "another key has not waited for C");
+}
+
+/* Sends many increments of one key that need C, in a pipeline or on a connection each. They share
+ * their trips to C. */
+static void increment_with_quorums(struct stage *s, unsigned node, uint32_t r, uint32_t w) {
+    enum { COMMANDS = 20, MOST_TRIPS = 5 };
+    struct op *ops[COMMANDS];
+    (void)cluster_command(s->cluster, s->a, "SET {k}n 0\n");
+    for (unsigned i = 0; i < COMMANDS; i++) {
+        ops[i] = stage_send(s, node, "INCR {k}n");
+        ops[i]->r = r;
+        ops[i]->w = w;
+    }
+    for (unsigned i = 0; i < COMMANDS; i++) {
+        while (!ops[i]->answered)
+            expect_prompt_increment(s, node);
+        const int64_t count = reply_number(shown_word(s->cluster, ops[i]));
+        const uint64_t trips = (ops[i]->answered_us - ops[i]->asked_us) / FAR_TRIP_US;
+        cluster_expect_true(s->cluster, s->connection == 0 || count == i + 1,
+                            "a connection keeps its order");
+        cluster_expect_true(s->cluster, trips >= 1 && trips < MOST_TRIPS,
+                            "it takes a few trips to C");
+    }
+    stage_ask(s, s->a, "GET {k}n\n", "20");
+}
+
+static void quorums_beside_a_far_follower(struct cluster *model, uint32_t r, uint32_t w) {
+    struct stage s = begin_with_far_follower(model);
+    const unsigned senders[] = {s.a, s.b, s.d};
+    for (unsigned run = 0; run < 6; run++) {
+        s.connection = run / 3;
+        increment_with_quorums(&s, senders[run % 3], r, w);
+    }
+    stage_end(&s, "0 0", NULL);
+}
+
+static void tell_small_w(struct cluster *model) {
+    quorums_beside_a_far_follower(model, 2, 1);
+}
+
+static void tell_large_w(struct cluster *model) {
+    quorums_beside_a_far_follower(model, 2, 3);
+}
+
+static void tell_large_r(struct cluster *model) {
+    quorums_beside_a_far_follower(model, 3, 2);
+}
+
+static void tell_far_chore(struct cluster *model) {
+    struct stage s = begin_with_far_follower(model);
+    const struct world *world = cluster_world(s.cluster);
+    stage_ask(&s, s.a, "HSET {k}h a 1 b 2", "2");
+    const struct op *expire = cluster_command(s.cluster, s.a, "HPEXPIRE {k}h 500 FIELDS 1 a");
+    while (world_now_us(world) < expire->answered_us + 4000000)
+        expect_prompt_increment(&s, s.b);
+    shown_expect_stored(s.cluster, s.b, "{k}h", "b=2");
+    stage_end(&s, "0 0", NULL);
+}
+
+/* Returns an increment through D with W=3, which a majority has stored, and C does not get. */
+static struct op *increment_without_c(struct stage *s) {
+    cluster_keep_messages(s->cluster, s->a, s->c, MESSAGE_ENTRY);
+    struct op *op = stage_send(s, s->d, "INCR {k}x");
+    op->w = 3;
+    cluster_elapse_ms(s->cluster, 20);
+    return op;
+}
+
+/* Of two later commands only that of another connection is answered. Then the owner dies. */
+static void tell_overtaken_reply(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, false);
+    struct stage s = stage_begin(&conf);
+    s.connection = 1;
+    struct op *first = increment_without_c(&s), *second = stage_send(&s, s.d, "INCR {k}x");
+    s.connection = 2;
+    stage_ask(&s, s.d, "INCR {k}x", "3");
+    cluster_expect_true(s.cluster, !first->answered && !second->answered, "it has overtaken both");
+    cluster_crash(s.cluster, s.a);
+    (void)cluster_await(s.cluster, first); /* two replicas cannot vouch for W=3 */
+    cluster_expect_reply(s.cluster, second, "2");
+    stage_end(&s, "3 0", NULL);
+}
+
+/* The sender polls meanwhile. It must get the lost reply again, and no verdict on the open one. */
+static void tell_overtaking_reply_is_lost(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, false);
+    struct stage s = stage_begin(&conf);
+    struct op *first = increment_without_c(&s);
+    cluster_lose(s.cluster, s.a, s.d, WIRE_OWNERS, 1);
+    struct op *second = stage_send(&s, s.d, "INCR {k}y");
+    cluster_elapse_ms(s.cluster, 80);
+    cluster_expect_true(s.cluster, !first->answered, "the first command waits for C");
+    (void)cluster_release(s.cluster);
+    cluster_expect_reply(s.cluster, first, "1");
+    cluster_expect_reply(s.cluster, second, "1");
+    stage_end(&s, "1 1", NULL);
+}
+
+/* C hangs. It is dropped from the log, and sent the change as a plain write. */
+static void tell_large_w_in_vain(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.sloppy_quorum = false;
+    struct stage s = stage_begin(&conf);
+    stage_silence(&s, s.c);
+    for (unsigned i = 0; i < 2; i++) {
+        struct op *op = stage_send(&s, s.b, "INCR {k}n");
+        op->w = 3;
+        while (!op->answered)
+            expect_prompt_increment(&s, s.b);
+        cluster_expect_true(s.cluster, op->err != RD_OK, "two copies are too few");
+    }
+    stage_end(&s, "0 0", NULL);
+}
+
 /* ---- hashes ---------------------------------------------------------------------------------- */
 
 /* Plain writes of other slots of the log go on all the time. */
@@ -412,6 +547,18 @@ static const struct scenario scenarios[] = {
     {"news_of_a_row_is_lost", "the command does not wait for it for long", 0, tell_lost_rows},
     {"pulls_hold_up_only_their_keys", "also if each follower lacks another key of the log", 0,
      tell_pulls},
+    {"small_w_holds_up_no_other_key", "while it waits for the hash of a far follower", 0,
+     tell_small_w},
+    {"large_r_holds_up_no_other_key", "nor does a read of all replicas", 0, tell_large_r},
+    {"chore_holds_up_no_other_key", "nor the removal of an expired field", 0, tell_far_chore},
+    {"large_w_holds_up_no_other_key", "nor a write that the far follower must store", 0,
+     tell_large_w},
+    {"large_w_waits_in_vain", "nor one that waits for a follower that hangs", 0,
+     tell_large_w_in_vain},
+    {"overtaken_reply_outlasts_the_owner", "each command counts once, in its connection's order", 0,
+     tell_overtaken_reply},
+    {"overtaking_reply_is_lost", "it is sent again, and the overtaken command does not fail", 0,
+     tell_overtaking_reply_is_lost},
     {"shared_log_comes_back", "to its first home replica, soon, beside plain writes", 0,
      tell_return},
     {"idle_log_keeps_its_owner", "also if the nodes give requests different times", 0,
