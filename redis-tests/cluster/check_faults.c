@@ -1,5 +1,7 @@
 /* Nodes that die, stop and stall while clients write: what was acknowledged stays, and what cannot be acknowledged says so. */
+#include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -171,6 +173,73 @@ START_TEST(rolling_restart) {
     load_stop(&load);
     verify_everywhere(&load, c);
     load_free(&load);
+    cluster_free(&c);
+}
+END_TEST
+
+enum { CONTENDERS = 12, CONTENDED_KEYS = 4, CONTENDED_REPLIES = 200 };
+
+/* A thread that writes the same few keys as all others, and ends with its first error. */
+struct contender {
+    struct client client;
+    struct prng prng;
+    pthread_t thread;
+    atomic_bool stop;
+    atomic_llong replies;
+    char error[256];
+};
+
+static void *contend(void *arg) {
+    static const char *const commands[] = {"SET k%d 1", "SET k%d 2", "SET k%d 3",
+                                           "DEL k%d",   "INCR k%d",  "EXPIRE k%d 1000"};
+    struct contender *it = arg;
+    while (!it->stop) {
+        const char *command = commands[prng_below(&it->prng, sizeof commands / sizeof *commands)];
+        redisReply *reply =
+            redisCommand(it->client.redis, command, (int)prng_below(&it->prng, CONTENDED_KEYS));
+        if (reply == NULL || reply->type == REDIS_REPLY_ERROR) {
+            (void)snprintf(it->error, sizeof it->error, "%s: %s", command,
+                           reply != NULL ? reply->str : "closed");
+            it->stop = true;
+        }
+        freeReplyObject(reply);
+        it->replies++;
+    }
+    return NULL;
+}
+
+static void await_replies(const struct contender *it) {
+    const long long goal = it->replies + CONTENDED_REPLIES;
+    WAIT_FOR(it->stop || it->replies >= goal);
+}
+
+static void restart_beside_contenders(struct cluster *c, size_t node) {
+    struct contender contenders[CONTENDERS] = {0};
+    for (size_t i = 0; i < CONTENDERS; i++) {
+        client_open(&contenders[i].client, c->nodes[(node + 1 + i % 2) % NODES].port);
+        prng_seed(&contenders[i].prng, i);
+        ck_assert_int_eq(pthread_create(&contenders[i].thread, NULL, contend, &contenders[i]), 0);
+    }
+    await_replies(contenders);
+    node_stop(&c->nodes[node]);
+    await_replies(contenders);
+    node_start(&c->nodes[node]);
+    cluster_wait(c);
+    for (struct contender *it = contenders; it < contenders + CONTENDERS; it++) {
+        it->stop = true;
+        ck_assert_int_eq(pthread_join(it->thread, NULL), 0);
+        ck_assert_msg(it->error[0] == '\0', "%s", it->error);
+        client_close(&it->client);
+    }
+}
+
+/* As the manual says, the next node stops as soon as all are up. With so long a timeout a busy
+ * machine causes no error. */
+START_TEST(rolling_restart_fails_no_contended_write) {
+    struct cluster *c = cluster_start(NODES, "request-timeout 5000\n");
+    for (size_t i = 0; i < 2 * NODES; i++) {
+        restart_beside_contenders(c, i % NODES);
+    }
     cluster_free(&c);
 }
 END_TEST
@@ -427,6 +496,7 @@ int main(void) {
     tcase_add_loop_test(own, kill_all_nodes, 0, 3);
     tcase_add_test(own, kill_all_at_birth);
     tcase_add_test(own, rolling_restart);
+    tcase_add_test(own, rolling_restart_fails_no_contended_write);
     tcase_add_test(own, stop_a_node_alone);
     tcase_add_test(own, too_few_replicas);
     tcase_add_test(own, read_repair);

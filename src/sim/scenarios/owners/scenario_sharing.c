@@ -372,7 +372,8 @@ enum { COUNTERS = 12, JOINER = 4 };
 /* Clients that increment counters, each with one command at a time. */
 struct load {
     struct cluster *cluster;
-    unsigned first_node; /* they use it and those behind it, up to n3 */
+    unsigned first_node;  /* they use it and those behind it, up to n3, */
+    unsigned spared_node; /* but not this one; 0: none */
     struct op *ops[COUNTERS];
     int64_t counts[COUNTERS];
 };
@@ -402,7 +403,8 @@ static void run_load(struct load *load, unsigned ms) {
                 continue;
             take_reply(load, i);
             const unsigned node = load->first_node + i % (JOINER - load->first_node);
-            load->ops[i] = cluster_command_later(load->cluster, node, "INCR c%u", i);
+            if (node != load->spared_node)
+                load->ops[i] = cluster_command_later(load->cluster, node, "INCR c%u", i);
         }
         cluster_elapse_ms(load->cluster, 1);
     }
@@ -537,6 +539,35 @@ static void tell_follower_ahead(struct cluster *model) {
     cluster_stop(&load.cluster);
 }
 
+/* ---- restarts -------------------------------------------------------------------------------- */
+
+/* The node stops while the logs are idle, or busy. */
+static void restart_under_load(struct load *load, unsigned node, unsigned busy_ms) {
+    struct world *world = cluster_world(load->cluster);
+    end_load(load);
+    load->spared_node = node;
+    run_load(load, busy_ms);
+    world_stop(world, node - 1);
+    while (world_state(world, node - 1) != NODE_OFF)
+        run_load(load, 1);
+    run_load(load, 30);
+    cluster_restart(load->cluster, node);
+    for (unsigned other = 1; other < JOINER; other++)
+        cluster_await_up(load->cluster, other);
+}
+
+/* Each node stops as soon as the last one is up, which then follows no log yet. */
+static void tell_rolling_restart(struct cluster *model) {
+    const struct world_conf conf = three_and_one();
+    struct load load = {.cluster = places_begin_with(&conf, 3), .first_node = 1};
+    (void)model;
+    run_load(&load, 50);
+    for (unsigned i = 0; i < 24; i++)
+        restart_under_load(&load, 1 + i % 3, i % 8);
+    end_load(&load);
+    cluster_stop(&load.cluster);
+}
+
 static const struct scenario scenarios[] = {
     {"cold_follower_holds_up_only_its_key", "followers read a row before its entry is made", 0,
      tell_cold_follower},
@@ -572,6 +603,7 @@ static const struct scenario scenarios[] = {
     {"follower_is_in_the_next_map", "the owners close their logs without it", 0,
      tell_follower_ahead},
     {"nodes_offer_other_databases", "they agree on a map all the same", 0, tell_databases},
+    {"quick_rolling_restart", "no command fails at the other nodes", 0, tell_rolling_restart},
 };
 
 const struct scenario *scenario_list_sharing(size_t *count) {
