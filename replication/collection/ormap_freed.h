@@ -1,6 +1,22 @@
 /* What a context (ormap_context.h) remembers of the elements that were freed when its key expired.
  * Another replica may have prolonged them, so their absence must not count as a removal.
  *
+ * Example. Replicas A and B hold the set {x}, which expires at time 10. Then the network splits.
+ *
+ *    time   A                                  B
+ *      8                                       PERSIST: x no longer expires
+ *     12    SADD y: frees x, and leaves {y}
+ *     20    the replicas meet, and must both end with {x, y}
+ *
+ * A's version vector covers x, but A no longer has x. A join normally reads that as "A removed x",
+ * and would delete x at B too. So at 12, A records a cutoff of 10: elements written up to then are
+ * missing because they expired (rules 1 and 2). At 20 the PERSIST replaces the EXPIRE, the cutoff
+ * falls, and A gets x back from B (rule 3). Without the PERSIST the cutoff would stay, and the join
+ * would drop B's x. Had A run DEL, x would count as removed, and no PERSIST would bring it back.
+ *
+ * In the rules, a sibling is one version of an element, and the span of an EXPIRE runs from when
+ * the key got its expiry to the deadline (expiry.h).
+ *
  * 1. Freeing moves the EXPIREs with a span to the *passed* ones. The end of their last span is the
  *    *cutoff*. A copy has no sibling that is stamped by then, and a join drops those that arrive.
  * 2. Of these siblings the context *knows* only those that a DEL has taken. A join removes a
