@@ -5,14 +5,16 @@
 
 static const char introduction[] =
     "# All fields of INFO\n\n"
-    "`INFO` describes the node that you ask, not the cluster. `INFO everything` shows all "
-    "sections.\n[health.md](../operate/health.md) says which fields to watch, and what to do.\n\n"
-    "The last column is the field's name in [`/metrics`](../operate/monitoring.md), where times "
-    "are in "
-    "seconds. A field whose metric ends in `_total`\ncounts since the node's start; the others "
-    "say what is true now. Tools made for Redis find the fields that they look for:\nthose that "
-    "have no meaning here are [always the same](#always-the-same).\n\n"
-    "This page is made from the table in `src/server/commands/info/info_fields.c`, by\n"
+    "This page describes every field of `INFO`, which reports on the node that you are "
+    "connected to rather than on the cluster. `INFO everything` shows all sections.\n"
+    "[Check a cluster's health](../operate/health.md) explains which fields to watch.\n\n"
+    "The last column gives the field's name in [`/metrics`](../operate/monitoring.md), where "
+    "times are in seconds. Metrics that end in `_total` are counters since the node started, "
+    "and the others show current values.\n"
+    "Some Redis fields exist only for compatibility with monitoring tools, and have [constant "
+    "values](#always-the-same).\n\n"
+    "This page is generated from the table in `src/server/commands/info/info_fields.c`. To "
+    "regenerate it, run\n"
     "`UPDATE_DOCS=1 make check TESTS=tests/unit/server/commands/check_command_table`.\n";
 
 static const char *const unit_names[] = {
