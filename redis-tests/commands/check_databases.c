@@ -1,6 +1,7 @@
 /* Databases above 0: each is apart from the others, and whole: transactions and commands on several
  * keys take any of its keys. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "redis-tests/lib/client.h"

@@ -1,6 +1,7 @@
 /* Scripts and functions: beside Debian's redis-server, byte for byte; commands from within
  * scripts beside those that clients send; on a cluster whose nodes die and come back. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "redis-tests/lib/client.h"
