@@ -1,21 +1,30 @@
-# An image of one node, made from the Debian packages:
+# An image of one node. In a checkout or an unpacked release:
 #
-#     scripts/package
-#     docker build -f Containerfile -t redynamo build/packages      # or podman, or buildah
+#     docker build -f Containerfile -t redynamo .      # or podman, or buildah
 #
 # doc/start/install.md says how to run it.
 ARG BASE=debian:12-slim
-FROM $BASE
 
+FROM $BASE AS build
+WORKDIR /source
+# The tools come first, so that a change of the source does not fetch them again. git names the commit.
+COPY debian/control debian/
+RUN apt-get update \
+    && apt-get build-dep -y --no-install-recommends ./ \
+    && apt-get install -y --no-install-recommends git
+COPY . .
+ARG DEB_BUILD_OPTIONS
+RUN scripts/package
+
+FROM $BASE
+COPY --from=build /source/build/packages/redynamo-server_*.deb /source/build/packages/redynamo-tools_*.deb /packages/
 # The user has a fixed number, so that a volume fits every build of the image.
-RUN --mount=type=bind,target=/packages \
-    groupadd --system --gid 999 redynamo \
+RUN groupadd --system --gid 999 redynamo \
     && useradd --system --uid 999 --gid 999 --home-dir /var/lib/redynamo --shell /usr/sbin/nologin redynamo \
     && apt-get update \
-    && apt-get install -y --no-install-recommends \
-        /packages/redynamo-server_*.deb /packages/redynamo-tools_*.deb redis-tools \
+    && apt-get install -y --no-install-recommends /packages/*.deb redis-tools \
     && apt-get clean \
-    && rm -rf /var/lib/apt/lists/* \
+    && rm -rf /packages /var/lib/apt/lists/* \
     && printf '\n# Others are served once requirepass and cluster-secret are set.\nbind * -::*\n' \
         >>/etc/redynamo/redynamo.conf
 

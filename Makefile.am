@@ -28,7 +28,7 @@ EXTRA_DIST = LICENSE .clang-format .clang-tidy .ci/run doc scripts/deps scripts/
 EXTRA_DIST += scripts/picture scripts/quick-build scripts/quickstart scripts/release scripts/speed-plot
 
 # Packages, the image, and their tests.
-EXTRA_DIST += Containerfile debian scripts/package tests/package
+EXTRA_DIST += .dockerignore Containerfile debian scripts/package tests/package
 
 # What a program of a floor links: the floor's library and everything below it. Two folders of one
 # floor do not see each other. A wrong dependency fails to link.

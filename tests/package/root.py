@@ -1,7 +1,8 @@
-"""Bare Debian 12 systems in folders: made by mmdebstrap, entered and booted by systemd-nspawn."""
+"""Bare Debian systems in folders: made by mmdebstrap, entered and booted by systemd-nspawn."""
 
 import contextlib
 import os
+import shutil
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -9,7 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 WAIT_SECONDS = 60
-RELEASE = "bookworm"
+# What apt needs to reach a mirror and to accept its files.
+APT_SETTINGS = ("Acquire::http", "Acquire::https", "Acquire::Check-Valid-Until", "Acquire::Check-Date", "Acquire::ForceIPv4")
 APT_INSTALL = "DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends"
 
 
@@ -29,6 +31,20 @@ def wait_for(what: str, holds: Callable[[], bool]) -> None:
                 return
         time.sleep(0.2)
     raise AssertionError(f"waited in vain for {what}")
+
+
+def can_make_namespaces() -> bool:
+    return subprocess.run(["unshare", "--mount", "--pid", "--net", "--fork", "true"], check=False).returncode == 0
+
+
+def host_mirror() -> str | None:
+    """The mirror of Debian that this machine's apt uses, or None on another distribution."""
+    if shutil.which("apt-get") is None:
+        return None
+    query = ("apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian")
+    if not run(*query):
+        run("apt-get", "update", "-qq")  # images come without the lists
+    return next(iter(run(*query).split()), None)
 
 
 def host_has_systemd() -> bool:
@@ -76,14 +92,15 @@ class Root:
     path: Path
 
     @classmethod
-    def make(cls, path: Path) -> "Root":
-        """From the mirror, and through the proxy, that this machine's apt uses."""
-        mirrors = run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Origin: Debian", f"Codename: {RELEASE}")
-        assert mirrors, f"apt knows no mirror of Debian {RELEASE}: add one and run apt-get update"
-        proxies = run("apt-config", "dump", "Acquire::http::Proxy", "Acquire::https::Proxy").splitlines()
+    def make(cls, path: Path, release: str = "bookworm") -> "Root":
+        """From the mirror, and with the settings, that this machine's apt uses."""
+        mirror = host_mirror()
+        assert mirror, "apt knows no mirror of Debian"
+        settings = ['Acquire::Retries "5";', *run("apt-config", "dump", "--no-empty", *APT_SETTINGS).splitlines()]
+        # In a namespace, so that no mount stays behind if it is killed.
         run(
-            "mmdebstrap", "--quiet", "--variant=minbase", "--dpkgopt=force-unsafe-io", "--skip=cleanup/apt/lists",
-            *(f"--aptopt={proxy}" for proxy in proxies), RELEASE, path, f"deb {mirrors.split()[0]} {RELEASE} main",
+            "unshare", "--mount", "mmdebstrap", "--variant=minbase", "--dpkgopt=force-unsafe-io", "--skip=cleanup/apt/lists",
+            *(f"--aptopt={setting}" for setting in settings), release, path, f"deb {mirror} {release} main",
         )  # fmt: skip
         return cls(path)
 

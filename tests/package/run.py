@@ -23,7 +23,15 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 import service
-from root import APT_INSTALL, WAIT_SECONDS, Root, own_control_group, run, wait_for
+from root import (
+    APT_INSTALL,
+    WAIT_SECONDS,
+    Root,
+    can_make_namespaces,
+    own_control_group,
+    run,
+    wait_for,
+)
 
 TOP = Path(__file__).resolve().parents[2]
 WORK = TOP / "build/package"
@@ -74,7 +82,7 @@ def lintian_finds_no_error(packages: Path) -> None:
     print(run("lintian", "--allow-root", "--fail-on=error", *packages.glob("*.deb")))
 
 
-def the_image_serves_and_keeps_its_data(bare: Root, packages: Path) -> None:
+def the_image_serves_and_keeps_its_data(bare: Root) -> None:
     """The bare root stands in for Debian's image, and systemd-nspawn for a container engine."""
     buildah = ["buildah", "--storage-driver=vfs", f"--root={WORK}/images", f"--runroot={WORK}/images-run"]
     base = run(*buildah, "from", "scratch")
@@ -82,7 +90,7 @@ def the_image_serves_and_keeps_its_data(bare: Root, packages: Path) -> None:
     run(*buildah, "commit", "--rm", base, "localhost/bare")
     run(
         *buildah, "build", "--isolation=chroot", "--pull-never", "--build-arg=BASE=localhost/bare",
-        f"--file={TOP}/Containerfile", "--tag=localhost/redynamo", packages,
+        "--build-arg=DEB_BUILD_OPTIONS=noopt", f"--file={TOP}/Containerfile", "--tag=localhost/redynamo", TOP,
     )  # fmt: skip
     config = json.loads(run(*buildah, "inspect", "--type=image", "localhost/redynamo"))["OCIv1"]["config"]
     assert list(config["Volumes"]) == ["/var/lib/redynamo"]
@@ -121,7 +129,7 @@ def try_all(tally: Tally, build: Path | None, packages: Path) -> None:
         if not tally.step(the_tarball_builds_packages, bare, tarball, packages):
             return
     tally.step(lintian_finds_no_error, packages)
-    tally.step(the_image_serves_and_keeps_its_data, bare, packages)
+    tally.step(the_image_serves_and_keeps_its_data, bare)
     try_service(tally, bare, packages)
 
 
@@ -131,7 +139,7 @@ def main() -> int:
     source.add_argument("build", nargs="?", type=Path, metavar="BUILD")
     source.add_argument("--packages", type=Path, default=WORK / "packages", metavar="DIR")
     args = parser.parse_args()
-    if subprocess.run(["unshare", "--mount", "--pid", "--net", "--fork", "true"], check=False).returncode != 0:
+    if not can_make_namespaces():
         print("skipped: the packages and the image: containers need root and the right to make namespaces")
         return 0
     shutil.rmtree(WORK, ignore_errors=True)
