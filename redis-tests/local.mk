@@ -15,6 +15,7 @@ redis_tests_lib_libredistest_a_SOURCES = \
 	redis-tests/lib/lab.c redis-tests/lib/lab.h \
 	redis-tests/lib/large_key.c redis-tests/lib/large_key.h \
 	redis-tests/lib/load.c redis-tests/lib/load.h \
+	redis-tests/lib/old_release.c redis-tests/lib/old_release.h \
 	redis-tests/lib/proc.c redis-tests/lib/proc.h \
 	redis-tests/lib/random_collection.c redis-tests/lib/random_collection.h \
 	redis-tests/lib/random_command.c redis-tests/lib/random_command.h \
@@ -205,7 +206,7 @@ redis_tests_upgrades_check_old_keys_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/upgrades/check_formats
 redis_tests_upgrades_check_formats_LDADD = $(REDIS_TEST_LIBS)
 
-# These are skipped without the server of an older release, which scripts/test --full builds.
+# Older releases. Cases that need the server of one are skipped without it: see lib/old_release.h.
 check_PROGRAMS += redis-tests/upgrades/check_conversion
 OLD_DATA_TESTS += redis-tests/upgrades/check_conversion
 redis_tests_upgrades_check_conversion_LDADD = $(REDIS_TEST_LIBS)

@@ -1,6 +1,7 @@
 /* Nodes that join become masters of their share of the slots, on real processes. */
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/old_release.h"
 #include "redis-tests/lib/run.h"
 #include "tests/lib/run.h"
 
@@ -47,14 +48,11 @@ static void ask_node(const struct node *node, const char *command, const char *r
     client_close(&client);
 }
 
-/* Two nodes found a cluster, and a third joins. `program`: NULL, or the server of another
- * release. */
-static struct cluster *grow(const char *program) {
-    struct cluster *c = cluster_make(NODES, SETTINGS);
+/* Two nodes found a cluster, and a third joins. */
+static void grow(struct cluster *c) {
     const struct cluster founders = {.count = 2, .nodes = {c->nodes[0], c->nodes[1]}};
     for (size_t i = 0; i < NODES; i++) {
         node_configure(&c->nodes[i], &founders, SETTINGS);
-        c->nodes[i].program = program;
     }
     node_start(&c->nodes[0]);
     node_start(&c->nodes[1]);
@@ -62,11 +60,11 @@ static struct cluster *grow(const char *program) {
     ask_node(&c->nodes[0], "SET count 0", "+OK");
     node_start(&c->nodes[2]);
     WAIT_FOR(node_info(&c->nodes[2], "partitions_owned") == 64);
-    return c;
 }
 
 START_TEST(nodes_that_join_get_their_share) {
-    struct cluster *c = grow(NULL);
+    struct cluster *c = cluster_make(NODES, SETTINGS);
+    grow(c);
     WAIT_FOR(shares_are_fair(c));
     cluster_free(&c);
 }
@@ -80,10 +78,14 @@ static bool founders_have_all(const struct cluster *c) {
     return all;
 }
 
-START_TEST(an_upgrade_shares_the_slots_out) {
-    struct cluster *c = grow(node_old_server());
+static void grow_without_sharing(struct cluster *c) {
+    grow(c);
     WAIT_FOR(founders_have_all(c));
     ask_node(&c->nodes[0], "INCR count", ":1");
+}
+
+START_TEST(an_upgrade_shares_the_slots_out) {
+    struct cluster *c = old_release_cluster("grown", NODES, SETTINGS, grow_without_sharing);
     cluster_upgrade(c);
     WAIT_FOR(shares_are_fair(c));
     ask_node(&c->nodes[1], "INCR count", ":2");
@@ -95,7 +97,7 @@ int main(void) {
     Suite *suite = suite_create("share");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, nodes_that_join_get_their_share);
-    if (node_old_release() == 1 || node_old_release() == 2) { /* later ones share them out */
+    if (old_release() <= 2) { /* later ones share them out */
         tcase_add_test(run_old_data_group(suite), an_upgrade_shares_the_slots_out);
     }
     return run_tests(suite);

@@ -1,13 +1,12 @@
 /* The collections that an older release has stored are all there in this one, from data directories
- * and from backups. Those of release 0.2.0 have pages, and are converted.
- *
- * $RD_OLD_SERVER names the old server, beside which its tools lie. */
+ * and from backups. Those of release 0.2.0 have pages, and are converted. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/old_release.h"
 #include "redis-tests/lib/run.h"
 
 #define DIRECTIVES "cluster-secret hush\npartitions 16\nmax-inline-elements 256\n"
@@ -71,7 +70,7 @@ static void write_end(const struct node *node) {
     send_numbers(&client, "SREM set", 300, REMOVED, 1);
     expect(&client, "\"0\"", "LPOP list");
     expect(&client, "\"400.5\"", "ZINCRBY ranking 0.5 400");
-    if (node_old_release() >= FIRST_WITH_DOCUMENTS)
+    if (old_release() >= FIRST_WITH_DOCUMENTS)
         PLAY(&client, documents);
     client_close(&client);
 }
@@ -95,7 +94,7 @@ static void expect_all(const struct node *node) {
     client_open(&client, node->port);
     for (size_t i = 0; i < sizeof table / sizeof *table; i++)
         expect_soon(&client, table[i].reply, "%s", table[i].command);
-    if (node_old_release() >= FIRST_WITH_DOCUMENTS) {
+    if (old_release() >= FIRST_WITH_DOCUMENTS) {
         expect_soon(&client, "\"[1,2,3]\"", "JSON.GET doc .a");
         expect_soon(&client, "[:1, :1, :0]", "BF.MEXISTS filter ann bob eve");
     }
@@ -111,7 +110,7 @@ static void expect_converted(struct cluster *c) {
         WAIT_FOR(node_info(&c->nodes[i], "conversions_pending") == 0);
     expect_all(&c->nodes[c->count - 1]);
     client_open(&client, c->nodes[0].port);
-    expect_soon(&client, node_old_release() >= FIRST_WITH_DOCUMENTS ? ":8" : ":6", "DBSIZE");
+    expect_soon(&client, old_release() >= FIRST_WITH_DOCUMENTS ? ":8" : ":6", "DBSIZE");
     client_close(&client);
     node_stop(&c->nodes[0]);
     node_start(&c->nodes[0]);
@@ -119,9 +118,9 @@ static void expect_converted(struct cluster *c) {
 }
 
 /* One node has missed the second half, for which others keep hints. All are killed. */
-static struct cluster *leave_old_folders(const char *directives) {
-    struct cluster *c = cluster_start_as(node_old_server(), NODES, directives);
+static void fill_folders(struct cluster *c) {
     long long hints = 0;
+    old_release_start(c);
     write_beginning(&c->nodes[0]);
     node_kill(&c->nodes[1]);
     cluster_wait(c);
@@ -132,11 +131,15 @@ static struct cluster *leave_old_folders(const char *directives) {
     for (size_t i = 0; i < NODES; i++)
         if (i != 1)
             node_kill(&c->nodes[i]);
-    return c;
+}
+
+static struct cluster *leave_old_folders(int engine) {
+    const char *name = engine == 0 ? "collections" : "collections-sqlite";
+    return old_release_cluster(name, NODES, engines[engine], fill_folders);
 }
 
 START_TEST(folders_are_converted_in_the_background) {
-    struct cluster *c = leave_old_folders(engines[_i]);
+    struct cluster *c = leave_old_folders(_i);
     cluster_upgrade(c);
     expect_converted(c);
     cluster_free(&c);
@@ -144,7 +147,7 @@ START_TEST(folders_are_converted_in_the_background) {
 END_TEST
 
 START_TEST(nodes_are_killed_during_the_conversion) {
-    struct cluster *c = leave_old_folders(engines[_i]);
+    struct cluster *c = leave_old_folders(_i);
     struct raw waiting;
     cluster_upgrade(c);
     raw_open(&waiting, c->nodes[3].port);
@@ -164,10 +167,11 @@ START_TEST(nodes_are_killed_during_the_conversion) {
 }
 END_TEST
 
-/* Makes the backups of three old nodes, in the folder of the first one. */
-static struct cluster *leave_old_backups(const char *directives) {
-    struct cluster *c = cluster_start_as(node_old_server(), 3, directives);
+/* Makes the backups of three old nodes, in the folder of the first one. The old tools lie beside
+ * the old server. */
+static void fill_backups(struct cluster *c) {
     const int folder_len = (int)(strrchr(node_old_server(), '/') - node_old_server());
+    old_release_start(c);
     write_beginning(&c->nodes[0]);
     for (int round = 0; round < 2; round++) {
         if (round > 0)
@@ -178,12 +182,15 @@ static struct cluster *leave_old_backups(const char *directives) {
                          folder_len, node_old_server(), c->nodes[0].dir, i, c->nodes[i].port),
                 0);
     }
-    cluster_stop(c);
-    return c;
+}
+
+static struct cluster *leave_old_backups(int engine) {
+    const char *name = engine == 0 ? "backups" : "backups-sqlite";
+    return old_release_cluster(name, 3, engines[engine], fill_backups);
 }
 
 START_TEST(backups_become_folders) {
-    struct cluster *c = leave_old_backups(engines[_i]);
+    struct cluster *c = leave_old_backups(_i);
     for (size_t i = 0; i < c->count; i++)
         ck_assert_int_eq(proc_run(NULL, "'%s' restore '%s/%zu' --dir '%s/data' --replace",
                                   proc_built("src/redynamo-tools"), c->nodes[0].dir, i,
@@ -196,7 +203,7 @@ START_TEST(backups_become_folders) {
 END_TEST
 
 START_TEST(backups_go_into_a_new_cluster) {
-    struct cluster *old = leave_old_backups(engines[_i]);
+    struct cluster *old = leave_old_backups(_i);
     struct cluster *c = cluster_start(1, "replication-factor 1\nread-quorum 1\nwrite-quorum 1\n");
     ck_assert_int_eq(proc_run(NULL, "cd '%s' && '%s' restore 0 1 2 --to 127.0.0.1:%d",
                               old->nodes[0].dir, proc_built("src/redynamo-tools"),
@@ -209,19 +216,15 @@ START_TEST(backups_go_into_a_new_cluster) {
 END_TEST
 
 int main(void) {
-    if (node_old_release() == 0) {
-        puts("check_conversion needs the server of an older release in $RD_OLD_SERVER");
-        return 77;
-    }
     const int engine_count = sizeof engines / sizeof *engines;
     Suite *suite = suite_create("conversion");
-    if (node_old_release() < FIRST_WITH_COLLECTIONS)
+    if (old_release() < FIRST_WITH_COLLECTIONS)
         return run_tests(suite);
     TCase *data = run_old_data_group(suite);
     tcase_add_loop_test(data, folders_are_converted_in_the_background, 0, engine_count);
     tcase_add_loop_test(data, backups_become_folders, 0, engine_count);
     tcase_add_loop_test(data, backups_go_into_a_new_cluster, 0, engine_count);
-    if (node_old_release() == FIRST_WITH_COLLECTIONS)
+    if (old_release() == FIRST_WITH_COLLECTIONS)
         tcase_add_loop_test(data, nodes_are_killed_during_the_conversion, 0, engine_count);
     return run_tests(suite);
 }

@@ -1,4 +1,4 @@
-/* Upgrades from the release in $RD_OLD_SERVER (scripts/release): with a stop, by mistake without
+/* Upgrades from an older release (lib/old_release.h): with a stop, by mistake without
  * one, and from 0.5.0 by way of the release in $RD_LAST_SERVER. */
 #include <signal.h>
 #include <stdio.h>
@@ -9,10 +9,12 @@
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/load.h"
+#include "redis-tests/lib/old_release.h"
 #include "redis-tests/lib/run.h"
 
 #define NODES 3
 #define WRITES 100
+#define DIRECTIVES "cluster-secret hush\npartitions 16\n"
 #define ALONE "replication-factor 1\nread-quorum 1\nwrite-quorum 1\nrequest-timeout 20000\n"
 
 #define TOO_OLD "your release is too old: upgrade all nodes to release 0.6.0 first"
@@ -20,7 +22,7 @@
 enum { FIRST_RELEASE = 1, FIRST_WITH_STRICT = 4, FIRST_WITH_DOCUMENTS = 5, OLDEST_PEER = 6 };
 
 static struct cluster *start_old(void) {
-    return cluster_start_as(node_old_server(), NODES, "cluster-secret hush\npartitions 16\n");
+    return cluster_start_as(node_old_server(), NODES, DIRECTIVES);
 }
 
 static void ask_node(const struct node *node, const char *reply, const char *command) {
@@ -95,13 +97,17 @@ static void expect_each_kind(const struct node *node, int steps) {
     client_close(&client);
 }
 
-/* One node misses writes, so the others are stopped with hints. */
-START_TEST(all_nodes_are_upgraded_at_once) {
-    struct cluster *c = start_old();
+static void fill_with_hints(struct cluster *c) {
+    old_release_start(c);
     write_each_kind(&c->nodes[0], 0);
     node_stop(&c->nodes[2]);
     cluster_wait(c);
     write_each_kind(&c->nodes[1], 1);
+}
+
+/* One node misses writes, so the others are stopped with hints. */
+START_TEST(all_nodes_are_upgraded_at_once) {
+    struct cluster *c = old_release_cluster("hints", NODES, DIRECTIVES, fill_with_hints);
     cluster_upgrade(c);
     write_each_kind(&c->nodes[2], 2);
     for (int i = 0; i < NODES; i++) {
@@ -114,11 +120,15 @@ START_TEST(all_nodes_are_upgraded_at_once) {
 }
 END_TEST
 
+static void fill_with_one_key(struct cluster *c) {
+    old_release_start(c);
+    ask_node(&c->nodes[0], "+OK", "SET key v");
+}
+
 /* A new cluster would have 3 of 5. Programs that rely on W=2 would then fail with a node down. */
 START_TEST(an_upgraded_cluster_keeps_its_quorums) {
-    struct cluster *c =
-        cluster_start_as(node_old_server(), NODES, "partitions 16\nreplication-factor 5\n");
-    ask_node(&c->nodes[0], "+OK", "SET key v");
+    struct cluster *c = old_release_cluster(
+        "quorums", NODES, "partitions 16\nreplication-factor 5\n", fill_with_one_key);
     cluster_upgrade(c);
     for (int i = 0; i < NODES; i++) {
         ask_node(&c->nodes[i], "\"v\"", "GET key");
@@ -161,14 +171,19 @@ static void expect_odd_names(const struct node *node, const char *written) {
     client_close(&client);
 }
 
-START_TEST(names_like_those_of_a_database_survive) {
-    struct cluster *c = start_old();
+static void fill_with_odd_names(struct cluster *c) {
+    old_release_start(c);
     struct client client;
     client_open(&client, c->nodes[0].port);
     expect(&client, "+OK", "SET " LIKE_A_DATABASE " before", "idle");
     node_stop(&c->nodes[2]); /* the others keep a hint */
     expect_soon(&client, "+OK", "SET " LIKE_A_DATABASE " away", "busy");
     client_close(&client);
+}
+
+START_TEST(names_like_those_of_a_database_survive) {
+    struct cluster *c = old_release_cluster("names", NODES, DIRECTIVES, fill_with_odd_names);
+    struct client client;
     cluster_upgrade(c);
     for (int i = 0; i < NODES; i++) {
         expect_odd_names(&c->nodes[i], "\"away\"");
@@ -199,11 +214,8 @@ static void await_votes(const struct cluster *c) {
     }
 }
 
-/* Release 0.4.0 has stored no roster, and the first one needs all home replicas. So two nodes must
- * serve without one. Then a rebuilt node gets its vote, which takes a roster. */
-START_TEST(a_strict_database_keeps_its_votes) {
-    struct cluster *c =
-        cluster_start_as(node_old_server(), NODES, "partitions 16\nstrict-databases 1\n");
+static void fill_strict_database(struct cluster *c) {
+    old_release_start(c);
     struct client client;
     client_open(&client, c->nodes[0].port);
     expect(&client, "+OK", "SELECT 1");
@@ -213,8 +225,14 @@ START_TEST(a_strict_database_keeps_its_votes) {
     await_votes(c);
     for (int i = 0; i < NODES; i++) {
         node_kill(&c->nodes[i]);
-        c->nodes[i].program = NULL;
     }
+}
+
+/* Release 0.4.0 has stored no roster, and the first one needs all home replicas. So two nodes must
+ * serve without one. Then a rebuilt node gets its vote, which takes a roster. */
+START_TEST(a_strict_database_keeps_its_votes) {
+    struct cluster *c = old_release_cluster("strict", NODES, "partitions 16\nstrict-databases 1\n",
+                                            fill_strict_database);
     node_launch(&c->nodes[1]);
     node_launch(&c->nodes[2]);
     cluster_wait(c);
@@ -239,10 +257,8 @@ END_TEST
 
 #define MEMBERS 200 /* of a document of several leaves */
 
-/* In release 0.5.0 writes inside a document outlast a concurrent DEL. */
-START_TEST(a_document_without_a_root_is_absent) {
-    struct cluster *c =
-        cluster_start_as(node_old_server(), 2, "partitions 16\nread-quorum 1\nwrite-quorum 1\n");
+static void fill_with_rootless_document(struct cluster *c) {
+    old_release_start(c);
     struct node *one = &c->nodes[0];
     struct node *other = &c->nodes[1];
     struct client client;
@@ -263,6 +279,14 @@ START_TEST(a_document_without_a_root_is_absent) {
     cluster_wait(c);
     WAIT_FOR(node_info(one, "hints_pending") + node_info(other, "hints_pending") == 0);
     ask_node(other, ":1", "EXISTS document");
+}
+
+/* In release 0.5.0 writes inside a document outlast a concurrent DEL. */
+START_TEST(a_document_without_a_root_is_absent) {
+    struct cluster *c =
+        old_release_cluster("rootless", 2, "partitions 16\nread-quorum 1\nwrite-quorum 1\n",
+                            fill_with_rootless_document);
+    struct client client;
     cluster_upgrade(c);
     for (size_t i = 0; i < c->count; i++) {
         ask_node(&c->nodes[i], ":0", "EXISTS document");
@@ -270,7 +294,7 @@ START_TEST(a_document_without_a_root_is_absent) {
         ask_node(&c->nodes[i], "+none", "TYPE document");
         ask_node(&c->nodes[i], ":-2", "TTL document");
     }
-    client_open(&client, one->port);
+    client_open(&client, c->nodes[0].port);
     expect_soon(&client, "[]", "KEYS document");
     expect_soon(&client, ":0", "DBSIZE");
     client_close(&client);
@@ -381,16 +405,15 @@ START_TEST(a_large_table_is_taken_over) {
 END_TEST
 
 int main(void) {
-    const int release = node_old_release();
-    if (release == 0) {
-        puts("check_releases needs the server of an older release in $RD_OLD_SERVER");
-        return 77;
-    }
+    const int release = old_release();
+    const bool has_server = node_old_server() != NULL;
     Suite *suite = suite_create("releases");
     TCase *data = run_old_data_group(suite);
     tcase_set_timeout(data, 600);
     tcase_add_test(data, all_nodes_are_upgraded_at_once);
-    tcase_add_test(data, a_large_table_is_taken_over);
+    if (has_server) { /* a recording would take 10 MB */
+        tcase_add_test(data, a_large_table_is_taken_over);
+    }
     if (release == FIRST_WITH_DOCUMENTS) {
         tcase_add_test(data, a_document_without_a_root_is_absent);
         tcase_add_test(data, an_upgraded_cluster_keeps_its_quorums);
@@ -398,13 +421,13 @@ int main(void) {
     if (release == FIRST_RELEASE) {
         tcase_add_test(data, names_like_those_of_a_database_survive);
     }
-    if (release < OLDEST_PEER) {
+    if (has_server && release < OLDEST_PEER) {
         tcase_add_test(data, a_node_that_is_upgraded_alone_is_refused);
     }
     if (release >= FIRST_WITH_STRICT) {
         tcase_add_test(data, a_strict_database_keeps_its_votes);
     }
-    if (release == OLDEST_PEER - 1 && node_last_server() != NULL) {
+    if (has_server && release == OLDEST_PEER - 1 && node_last_server() != NULL) {
         tcase_add_test(data, two_rounds_need_no_stop);
         tcase_add_test(data, the_second_round_begins_too_early);
     }
