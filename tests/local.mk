@@ -22,7 +22,7 @@
 #
 # One more line has a test run again, in another setting:
 #
-#   OLD_DATA_TESTS +=       its cases with the tag "data", for each installed release in $RD_OLD_SERVER (full run)
+#   OLD_DATA_TESTS +=       its cases with the tag "data", for each installed release (full run)
 #   LONG_TESTS +=           with RD_LONG=yes, see test_long() (long run)
 #   PEER_TESTS +=           beside the newest Redis and Valkey (long run)
 #
@@ -46,20 +46,41 @@ tests_lib_libtest_a_SOURCES = \
 check_PROGRAMS += $(QUICK_TESTS)
 TESTS += $(check_PROGRAMS) $(QUICK_SCRIPT_TESTS)
 
-# make check, which builds and runs only the tests $(1).
+# make check, which builds and runs only the tests $(1). With BUILD_ONLY=yes it runs none.
 check_only = $(MAKE) $(AM_MAKEFLAGS) check check_LIBRARIES= \
-	check_PROGRAMS='$(filter $(1),$(check_PROGRAMS))' TESTS='$(strip $(1))'
+	check_PROGRAMS='$(filter $(1),$(check_PROGRAMS))' TESTS='$(if $(BUILD_ONLY),,$(strip $(1)))'
+
+# The full run has these either with sanitizers or without, and the long run adds the other way.
+# With sanitizers the simulator still runs a sample of the scenarios, and some seeds.
+UNIT_TESTS = $(filter tests/unit/%,$(TESTS))
+SIMULATED_TESTS = tests/cluster/check_scenarios tests/cluster/check_pairs
+
+# For ThreadSanitizer: the threads of the store, and servers whose workers have jobs.
+THREAD_TESTS = \
+	$(addprefix tests/unit/store/check_,store store_commit store_late store_random store_runs store_sqlite wal_sync) \
+	redis-tests/commands/check_script_jobs redis-tests/server/check_sqlite
+
 check-quick:
 	@+$(call check_only,$(QUICK_TESTS) $(QUICK_SCRIPT_TESTS)) check_DATA=
-check-rest:
-	@+$(call check_only,$(filter-out $(QUICK_TESTS) $(QUICK_SCRIPT_TESTS),$(TESTS)))
+check-plain:
+	@+CK_EXCLUDE_TAGS=data $(call check_only,$(filter-out $(QUICK_TESTS) $(QUICK_SCRIPT_TESTS) $(UNIT_TESTS),$(TESTS)))
+check-sanitized:
+	@+$(call check_only,$(filter-out $(SIMULATED_TESTS),$(TESTS)))
+check-unit:
+	@+$(call check_only,$(UNIT_TESTS))
+check-simulated:
+	@+$(call check_only,$(SIMULATED_TESTS))
+check-threads:
+	@+$(call check_only,$(THREAD_TESTS)) check_DATA= noinst_PROGRAMS= noinst_LIBRARIES= \
+		bin_PROGRAMS='src/redynamo-server src/redynamo-tools'
 check-old-data:
 	@+CK_INCLUDE_TAGS=data $(call check_only,$(OLD_DATA_TESTS))
 check-long:
 	@+RD_LONG=yes $(call check_only,$(LONG_TESTS))
 check-peers:
 	@+$(call check_only,$(PEER_TESTS))
-.PHONY: check-quick check-rest check-old-data check-long check-peers
+.PHONY: check-quick check-plain check-sanitized check-unit check-simulated check-threads
+.PHONY: check-old-data check-long check-peers
 
 dist_check_SCRIPTS += scripts/manual scripts/tidy scripts/tidy-selftest
 if PLAIN
