@@ -678,6 +678,88 @@ START_TEST(a_later_start_on_a_full_disk) {
 }
 END_TEST
 
+/* ---- copy-on-write --------------------------------------------------------------------------- */
+
+/* One node, not started, on a small btrfs; NULL if the system cannot make one. */
+static struct cluster *make_on_btrfs(int engine) {
+    struct cluster *c = cluster_make(1, engines[engine].setting);
+    struct buf said = {0};
+    if (unshare(CLONE_NEWNS) != 0 || mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
+        proc_run(&said,
+                 "sh -ec 'cd %s; truncate -s 128M image; mkfs.btrfs -q -m single image; "
+                 "mount -o loop image data'",
+                 c->nodes[0].dir) != 0) {
+        fprintf(stderr, "check_disk: skipped, cannot mount a btrfs\n");
+        cluster_free(&c);
+    }
+    buf_free(&said);
+    return c;
+}
+
+static void start_with_keys(struct cluster *c, struct client *client) {
+    node_start(&c->nodes[0]);
+    cluster_wait(c);
+    client_open(client, c->nodes[0].port);
+    set_keys(client);
+}
+
+static void run_in_data(const struct node *node, const char *commands) {
+    struct buf said = {0};
+    const int status = proc_run(&said, "sh -ec 'cd %s/data; %s'", node->dir, commands);
+    ck_assert_msg(status == 0, "%s", show_text(&said));
+    buf_free(&said);
+}
+
+/* Leaves a database that btrfs copies on write, as one of an older release or from a backup. */
+static void stop_and_copy_database(struct node *node) {
+    node_stop(node);
+    run_in_data(node, "dd if=data.db of=copy; mv copy data.db");
+}
+
+START_TEST(a_full_btrfs_takes_removals) {
+    enum { NEW, COPIED };
+    struct cluster *c = make_on_btrfs(SQLITE);
+    struct client client;
+    if (c == NULL) {
+        return;
+    }
+    start_with_keys(c, &client);
+    if (_i == COPIED) {
+        restart(c, &client, stop_and_copy_database);
+    }
+    const int count = write_until_full(&client, "large", 200000);
+    for (int i = 0; i < count; i += 2) {
+        expect_soon(&client, ":*", "DEL large%d", i);
+    }
+    if (_i == NEW) { /* otherwise the old blocks stay in use */
+        await_full(&client, false);
+    }
+    const int again = write_until_full(&client, "again", 200000);
+    ck_assert_int_ge(again, _i == NEW ? count / 4 : 0);
+    get_keys(&client);
+    expect_soon(&client, ":*", "DEL large1");
+    client_close(&client);
+    end_with_disk(c);
+}
+END_TEST
+
+/* Or a disk that another program has filled would end the node with SIGBUS. */
+START_TEST(the_mapped_file_is_not_copied_on_write) {
+    struct cluster *c = make_on_btrfs(_i);
+    struct client client;
+    struct buf said = {0};
+    if (c == NULL) {
+        return;
+    }
+    start_with_keys(c, &client);
+    ck_assert_int_eq(proc_run(&said, "lsattr %s/data/data.db-shm", c->nodes[0].dir), 0);
+    ck_assert_msg(strstr(show_text(&said), "-C-") != NULL, "%s", show_text(&said));
+    buf_free(&said);
+    client_close(&client);
+    end_with_disk(c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("disk");
     TCase *own = run_group(suite, NULL, NULL);
@@ -694,5 +776,9 @@ int main(void) {
     tcase_add_loop_test(own, files_have_a_longest_length, 0, ENGINES);
     tcase_add_loop_test(own, a_first_start_on_a_full_disk, 0, ENGINES);
     tcase_add_loop_test(own, a_later_start_on_a_full_disk, 0, 2 * ENGINES);
+    TCase *btrfs = run_group(suite, NULL, NULL);
+    tcase_set_tags(btrfs, "btrfs");
+    tcase_add_loop_test(btrfs, a_full_btrfs_takes_removals, 0, 2);
+    tcase_add_loop_test(btrfs, the_mapped_file_is_not_copied_on_write, 0, ENGINES);
     return run_tests(suite);
 }

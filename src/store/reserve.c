@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/bounds.h"
+#include "store/common/disk.h"
 #include "store/common/timing.h"
 
 #define MB ((uint64_t)1 << 20)
@@ -73,12 +74,24 @@ static void open_file(struct reserve *reserve, int flags) {
     }
 }
 
+/* btrfs frees an extent only as a whole, so there the file gets many small ones. */
+static void allocate(const struct reserve *reserve, uint64_t bytes) {
+    uint64_t at = reserve->is_on_btrfs ? reserve->held_bytes : 0;
+    while (at < bytes) {
+        const uint64_t piece = reserve->is_on_btrfs ? most(at / 32 / MB * MB, MB) : bytes;
+        if (fallocate(reserve->fd, 0, (off_t)at, (off_t)least(piece, bytes - at)) != 0) {
+            return;
+        }
+        at += piece;
+    }
+}
+
 /* Invariant 1: the file system tells what came of it. */
 static void resize(struct reserve *reserve, uint64_t bytes) {
     if (bytes < reserve->held_bytes) {
         (void)!ftruncate(reserve->fd, (off_t)bytes);
     } else {
-        (void)!fallocate(reserve->fd, 0, 0, (off_t)bytes);
+        allocate(reserve, bytes);
     }
     ask_file_system(reserve);
 }
@@ -117,10 +130,19 @@ void reserve_trim(struct reserve *reserve) {
     }
 }
 
+/* Shrinks the file for space that is needed now. btrfs shows it as free only after a sync. */
+static void shrink_now(struct reserve *reserve, uint64_t bytes) {
+    resize(reserve, bytes);
+    if (reserve->is_on_btrfs) {
+        (void)syncfs(reserve->fd);
+        ask_file_system(reserve);
+    }
+}
+
 /* Never more than is needed: another program may take whatever becomes free. */
 static void make_free(struct reserve *reserve, uint64_t bytes) {
     if (reserve->held_bytes > 0 && reserve->free_bytes < bytes) {
-        resize(reserve, minus(reserve->held_bytes, bytes - reserve->free_bytes) / MB * MB);
+        shrink_now(reserve, minus(reserve->held_bytes, bytes - reserve->free_bytes) / MB * MB);
     }
 }
 
@@ -129,7 +151,7 @@ bool reserve_release(struct reserve *reserve) {
     if (held_before == 0) {
         return false;
     }
-    resize(reserve, held_before / 2 / MB * MB);
+    shrink_now(reserve, held_before / 2 / MB * MB);
     reserve->worked_us = reserve->released_us = timing_now_us();
     return reserve->held_bytes < held_before;
 }
@@ -151,6 +173,7 @@ void reserve_open(struct reserve *reserve, const char *dir) {
     if (reserve->dir_fd < 0) {
         return;
     }
+    reserve->is_on_btrfs = disk_is_btrfs(dir);
     open_file(reserve, 0);
     ask_file_system(reserve);
     make_free(reserve, base_bytes(reserve) / 4);
@@ -191,7 +214,9 @@ void reserve_measure(struct reserve *reserve, const struct disk_demand *demand) 
         return;
     }
     const uint64_t tombstones = (uint64_t)(reserve->tombstone_bytes * (double)demand->live_keys);
-    reserve->pending_bytes = minus(demand->pending_bytes, demand->reusable_bytes);
+    reserve->copied_bytes = demand->copied_bytes;
+    reserve->pending_bytes =
+        most(minus(demand->pending_bytes, demand->reusable_bytes), demand->copied_bytes);
     reserve->needed_bytes =
         base_bytes(reserve) + reserve->pending_bytes + 2 * reserve->largest_row_bytes + tombstones;
     reserve->spare_bytes = minus(demand->reusable_bytes, demand->pending_bytes);
@@ -229,6 +254,7 @@ struct batch_size reserve_note_batch(struct reserve *reserve, const struct batch
         const uint64_t bytes = row->at.key_len + (row->now.value == NULL ? 0 : row->now.value->len);
         size.bytes += bytes;
         size.has_live |= row->now.live;
+        size.has_data |= row->at.space != STORE_META;
         size.largest_bytes = most(size.largest_bytes, bytes);
     }
     reserve->written_bytes += size.bytes + COMMIT_BYTES + ROW_BYTES * batch->count;
@@ -251,6 +277,10 @@ bool reserve_admit(struct reserve *reserve, struct batch_size size) {
     const uint64_t space = usable_bytes(reserve) + reserve->spare_bytes;
     const uint64_t needed = 2 * size.bytes + reserve->pending_bytes + base_bytes(reserve) / 8;
     if (is_known(reserve) && (size.has_live || size.bytes > MB) && needed > space) {
+        return false;
+    }
+    /* With copy-on-write not even tombstones get the last blocks: SQLite needs some to read. */
+    if (reserve->copied_bytes > 0 && size.has_data && needed > usable_bytes(reserve)) {
         return false;
     }
     reserve->largest_row_bytes = most(reserve->largest_row_bytes, size.largest_bytes);

@@ -23,6 +23,7 @@
 struct disk_demand {
     uint64_t pending_bytes;  /* to bring all commits into its table, and to compact a part of it */
     uint64_t reusable_bytes; /* free inside its files */
+    uint64_t copied_bytes;   /* that it will overwrite, if that may take new space; else 0 */
     uint64_t live_keys;
     bool is_busy; /* it is writing in the background */
 };
@@ -30,6 +31,7 @@ struct disk_demand {
 struct reserve {
     int dir_fd; /* -1: the store has no disk */
     int fd;     /* of the file; -1: it is not open */
+    bool is_on_btrfs;
     enum disk_state state;
     uint64_t limit_bytes; /* of the rows, as in store_set_limit; 0: there is none */
 
@@ -38,6 +40,7 @@ struct reserve {
     uint64_t total_bytes, free_bytes; /* of the file system; both 0 if it does not tell */
     uint64_t held_bytes;              /* in the file */
     uint64_t pending_bytes;           /* of the engine, beyond its reusable bytes */
+    uint64_t copied_bytes;            /* the part of that which is for copy-on-write */
     uint64_t spare_bytes;             /* what is left of those */
     uint64_t needed_bytes;            /* the reserve */
     uint64_t available_bytes;         /* can be written before the disk counts as full */
@@ -80,6 +83,7 @@ void reserve_trim(struct reserve *reserve);
 struct batch_size {
     uint64_t bytes, largest_bytes; /* of all rows; of one */
     bool has_live;
+    bool has_data; /* not only meta rows */
 };
 
 /* Counts a batch that is about to be committed. */

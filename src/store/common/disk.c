@@ -6,7 +6,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -16,6 +18,14 @@
 #ifndef RWF_NOWAIT
 #define RWF_NOWAIT 8 /* linux/fs.h */
 #endif
+
+/* From linux/fs.h and linux/magic.h, which musl does not have. */
+#define GET_FILE_FLAGS _IOR('f', 1, long)
+#define SET_FILE_FLAGS _IOW('f', 2, long)
+#define FILE_FLAG_NOCOW 0x00800000
+#define TYPE_BTRFS 0x9123683eU
+#define TYPE_BCACHEFS 0xca451a4eU
+#define TYPE_ZFS 0x2fc12fc1U
 
 enum rd_err disk_errno(int number) {
     switch (number) {
@@ -117,6 +127,48 @@ uint64_t disk_file_bytes(const char *dir, const char *name) {
     char path[PATH_MAX];
     struct stat st;
     return stat(disk_path(path, dir, name), &st) == 0 ? (uint64_t)st.st_size : 0;
+}
+
+static uint32_t file_system_type(const char *dir) {
+    struct statfs system;
+    return statfs(dir, &system) == 0 ? (uint32_t)system.f_type : 0;
+}
+
+bool disk_is_btrfs(const char *dir) {
+    return file_system_type(dir) == TYPE_BTRFS;
+}
+
+enum disk_copying disk_copying_of(const char *dir, const char *name) {
+    const uint32_t type = file_system_type(dir);
+    char path[PATH_MAX];
+    int flags[2] = {0}; /* the request's number says long, and the kernel uses an int */
+    if (type != TYPE_BTRFS) {
+        return type == TYPE_ZFS || type == TYPE_BCACHEFS ? DISK_ALWAYS_COPIES : DISK_NEVER_COPIES;
+    }
+    const int fd = open(disk_path(path, dir, name), O_RDONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)ioctl(fd, GET_FILE_FLAGS, flags);
+        close(fd);
+    }
+    return (flags[0] & FILE_FLAG_NOCOW) != 0 ? DISK_COPIES_AFTER_SNAPSHOT : DISK_ALWAYS_COPIES;
+}
+
+void disk_avoid_copying(const char *dir, const char *name, bool only_new) {
+    char path[PATH_MAX];
+    int flags[2] = {0};
+    if (!disk_is_btrfs(dir)) {
+        return;
+    }
+    const int how = O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC | (only_new ? O_EXCL : 0);
+    const int fd = open(disk_path(path, dir, name), how, 0600);
+    if (fd < 0) {
+        return;
+    }
+    if (ioctl(fd, GET_FILE_FLAGS, flags) == 0) {
+        flags[0] |= FILE_FLAG_NOCOW;
+        (void)ioctl(fd, SET_FILE_FLAGS, flags);
+    }
+    close(fd);
 }
 
 void disk_remove(const char *dir, const char *name) {

@@ -4,6 +4,7 @@
 
 #include <glob.h>
 #include <limits.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -40,6 +41,20 @@ int disk_glob(const char *dir, const char *pattern, glob_t *out);
 
 /* The length of that file; 0 if it is not there. */
 uint64_t disk_file_bytes(const char *dir, const char *name);
+
+/* True if the folder is on btrfs. */
+bool disk_is_btrfs(const char *dir);
+
+/* Whether writing over the bytes of a file takes new disk space, as with copy-on-write. */
+enum disk_copying { DISK_NEVER_COPIES, DISK_COPIES_AFTER_SNAPSHOT, DISK_ALWAYS_COPIES };
+
+/* Tells that of a file in `dir`. It opens and closes the file, which ends the POSIX locks that
+ * this process has on it. */
+enum disk_copying disk_copying_of(const char *dir, const char *name);
+
+/* On btrfs: creates the file if it is not there, and turns copy-on-write off if it is empty, as
+ * `chattr +C` does. With `only_new` a file that exists is not opened. Errors are ignored. */
+void disk_avoid_copying(const char *dir, const char *name, bool only_new);
 
 /* Removes that file, if it is there and can be removed. */
 void disk_remove(const char *dir, const char *name);

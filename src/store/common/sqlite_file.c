@@ -275,6 +275,26 @@ static enum rd_err identify(sqlite3 *db, const char *path, int offset, bool *fre
     return RD_OK;
 }
 
+/* SQLite maps the index of the log. With copy-on-write even a reader's store to it needs disk
+ * space, and is a SIGBUS if there is none. Files that exist may have locks, and are left alone. */
+static void avoid_copying(const struct sqlite_file_spec *spec) {
+    char index[NAME_MAX];
+    snprintf(index, sizeof index, "%s-shm", spec->name);
+    disk_avoid_copying(spec->dir, index, true);
+    if (spec->is_in_place) {
+        disk_avoid_copying(spec->dir, spec->name, true);
+    }
+}
+
+/* Only in WAL mode: SQLite removes the log of an empty database. */
+static void avoid_copying_log(const struct sqlite_file_spec *spec) {
+    char log[NAME_MAX];
+    if (spec->is_in_place) {
+        snprintf(log, sizeof log, "%s-wal", spec->name);
+        disk_avoid_copying(spec->dir, log, false);
+    }
+}
+
 /* Page size and mode are fixed before the first table; what is new is on disk before anyone relies on it. */
 static enum rd_err create(const struct sqlite_file_spec *spec, sqlite3 *db) {
     char size[64];
@@ -285,6 +305,7 @@ static enum rd_err create(const struct sqlite_file_spec *spec, sqlite3 *db) {
         err = use_wal(db);
     }
     if (err == RD_OK) {
+        avoid_copying_log(spec);
         err = fill(db, spec);
     }
     return err == RD_OK ? disk_sync_dir(spec->dir) : err;
@@ -318,7 +339,9 @@ static enum rd_err prepare_to_serve(const struct sqlite_file_spec *spec, sqlite3
     if (err == RD_OK) {
         err = use_wal(db);
     }
-    if (err == RD_OK) { /* older releases would not understand what is written from now on */
+    if (err == RD_OK) {
+        avoid_copying_log(spec);
+        /* Older releases would not understand what is written from now on. */
         err = sqlite_file_raise_format(db, SQLITE_FILE_FORMAT);
     }
     /* Somebody else may be writing: better to hear of it now. */
@@ -392,6 +415,9 @@ enum rd_err sqlite_file_open(const struct sqlite_file_spec *spec, enum sqlite_fi
         return err;
     }
     bool fresh = access(path, F_OK) != 0;
+    if (use == SQLITE_FILE_SERVE) {
+        avoid_copying(spec);
+    }
     int rc = sqlite3_open_v2(path, &db, flags, spec->vfs);
     if (fresh) { /* SQLite lets all read it. What it makes beside it gets the same rights */
         (void)chmod(path, 0600);

@@ -44,6 +44,7 @@ struct sqlite_file_spec {
     int page_bytes;     /* of a new file */
     int format_offset;  /* 0, or SQLITE_FILE_ROWS_OFFSET */
     int wait_ms;        /* so long a lock of another program is waited for */
+    bool is_in_place;   /* its rows have checksums, so btrfs may do without copy-on-write */
 };
 
 /* Takes the lock of `dir`, which must be a folder; `*fd` holds it until closed. `reason`: one sentence on error. Errors:

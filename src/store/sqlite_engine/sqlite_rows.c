@@ -135,7 +135,8 @@ struct sqlite_file_spec rows_spec(const struct store_conf *conf, const char *nam
                                      .vfs = conf->vfs,
                                      .page_bytes = ROWS_PAGE_BYTES,
                                      .format_offset = SQLITE_FILE_ROWS_OFFSET,
-                                     .wait_ms = OPEN_WAIT_MS};
+                                     .wait_ms = OPEN_WAIT_MS,
+                                     .is_in_place = true};
 }
 
 enum rd_err rows_open(struct sqlite_rows *rows, const struct store_conf *conf, const char *name,

@@ -48,6 +48,7 @@ struct store_sqlite {
     struct checkpointer *checkpointer;
     struct wal_sync *sync;
     int log_pages;
+    enum disk_copying copying;           /* of the database */
     uint64_t usual_log_bytes, log_bytes; /* at which a checkpoint begins; see scale_log */
     enum store_fsync fsync;
     struct timing commits; /* in mode ALWAYS */
@@ -417,7 +418,8 @@ static void sqlite_stats(const struct store *store, struct store_stats *out) {
                                                             : wal_sync_p99_us(engine->sync);
 }
 
-/* A checkpoint has to make the file as long as the database is. */
+/* A checkpoint has to make the file as long as the database is. With copy-on-write each page that
+ * it writes takes new space, even a free one. */
 static void sqlite_demand(struct store *store, struct disk_demand *out) {
     const struct store_sqlite *engine = (const struct store_sqlite *)store;
     const uint64_t file_bytes = disk_file_bytes(engine->dir, SQLITE_FILE_NAME);
@@ -426,7 +428,12 @@ static void sqlite_demand(struct store *store, struct disk_demand *out) {
     (void)sqlite_file_number(engine->rows.db, "PRAGMA page_count", &pages);
     (void)sqlite_file_number(engine->rows.db, "PRAGMA freelist_count", &free_pages);
     out->pending_bytes = most((uint64_t)pages * ROWS_PAGE_BYTES, file_bytes) - file_bytes;
-    out->reusable_bytes = (uint64_t)free_pages * ROWS_PAGE_BYTES;
+    if (engine->copying != DISK_ALWAYS_COPIES) {
+        out->reusable_bytes = (uint64_t)free_pages * ROWS_PAGE_BYTES;
+    }
+    if (engine->copying != DISK_NEVER_COPIES) {
+        out->copied_bytes = ((uint64_t)engine->log_pages + 1) * ROWS_PAGE_BYTES;
+    }
     out->is_busy = checkpointer_is_busy(engine->checkpointer);
 }
 
@@ -436,8 +443,10 @@ static void sqlite_drain(struct store *store) {
     end_reading(store);
     if (checkpointer_drain(engine->checkpointer)) {
         sqlite3_busy_timeout(engine->rows.db, LOCK_RETRY_MS);
-        (void)sqlite3_wal_checkpoint_v2(engine->rows.db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL,
-                                        NULL);
+        if (sqlite3_wal_checkpoint_v2(engine->rows.db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL,
+                                      NULL) == SQLITE_OK) {
+            engine->log_pages = 0;
+        }
     }
 }
 
@@ -561,6 +570,10 @@ enum rd_err store_sqlite_open(const struct store_conf *conf, struct store **out,
         store_set_limit(&engine->store, conf->limit_bytes);
         reserve_open(&engine->store.reserve, conf->dir);
         err = writable_try(conf->dir, reason);
+    }
+    if (err == RD_OK) { /* before SQLite has locks on the file */
+        disk_avoid_copying(conf->dir, SQLITE_FILE_NAME, true);
+        engine->copying = disk_copying_of(conf->dir, SQLITE_FILE_NAME);
     }
     err = err == RD_OK ? survey_open(&engine->rows, conf, &engine->store, reason) : err;
     err = err == RD_OK ? set_up(engine, conf, reason) : err;
