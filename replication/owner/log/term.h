@@ -69,6 +69,16 @@ void term_on_lost(struct owners *owners, struct partition *partition, uint16_t m
 void term_recall_result(const struct partition *partition, const struct session *session,
                         struct owner_command *command);
 
+/* Sends a command's result, and drops one reference to it. `is_early`: earlier commands of the log
+ * may still wait for copies. */
+void term_answer_command(struct owners *owners, struct partition *partition,
+                         struct owner_command *command, bool is_early);
+
+/* Sends the results of an entry's commands. If `err` is set, it replaces their success, with the
+ * message `text`. */
+void term_answer_commands(struct owners *owners, struct partition *partition, struct entry *entry,
+                          enum rd_err err, const char *text);
+
 /* Sends a result to the sender of a session. */
 void term_send_result(struct owners *owners, const struct partition *partition,
                       const struct session *session, uint64_t id, const struct result *result);

@@ -1,6 +1,6 @@
 /* Drives what only strict databases need: loading and saving each replica's durable promise and log
  * (its *vote*, vote.h), changes of the voters (election.h), and the recovery and handover of votes.
- * owners.c calls these hooks, which pass the events on to those modules. */
+ * The functions of owners.h call these hooks, which pass the events on to those modules. */
 #ifndef RD_REPLICATION_OWNER_STRICT_STRICT_LOGS_H
 #define RD_REPLICATION_OWNER_STRICT_STRICT_LOGS_H
 

@@ -1,0 +1,152 @@
+/* Decides which requests are commands, and hands those to sender.h. See owners.h. */
+#include "replication/owner/common/sender.h"
+#include "replication/owner/execution/readiness.h"
+#include "replication/owner/execution/reservation.h"
+#include "replication/owner/owners_private.h"
+#include "replication/owner/script_kill.h"
+
+#define MANY_FRESH 64 /* commands: what they need is still in the processor's cache */
+
+static struct resp_slice key_of(const struct client_request *client) {
+    return (struct resp_slice){client->key, client->key_len};
+}
+
+bool owners_follows_a_command(struct owners *owners, const struct client_request *client) {
+    return owners->scoped_count + owners->unscoped_count > 0 &&
+           sender_has_open(owners, client->connection, key_of(client));
+}
+
+bool owners_is_whole(const struct owners *owners, struct resp_slice key) {
+    return readiness_is_whole(owners->core, key);
+}
+
+/* On a single node a plain SET cannot miss the owner, and write_queue.h keeps it in order. */
+bool owners_takes(struct owners *owners, const struct client_request *client) {
+    if (client->op != CLIENT_WRITE || strictness_has_key(&owners->core->strictness, key_of(client)))
+        return true;
+    if (client->with_context)
+        return false;
+    return client->value == NULL || owners_follows_a_command(owners, client) ||
+           (owners->co->members->count > 1 && readiness_is_whole(owners->core, key_of(client)));
+}
+
+static enum rd_err describe(const struct owners *owners, const struct client_request *client,
+                            struct owner_command *out) {
+    const struct node_conf *conf = &owners->core->conf;
+    const bool adopts = client->op == CLIENT_ADOPT; /* it needs the answers of all replicas */
+    out->task = adopts                       ? TASK_ADOPT
+                : client->op != CLIENT_WRITE ? TASK_COMPUTE
+                : client->with_context       ? TASK_CONTEXT_PUT
+                                             : TASK_PUT;
+    out->slot = slot_of_key(conf->partitioner, client->key, client->key_len);
+    out->partition = partition_of_key(&owners->keys.map, key_of(client), out->slot);
+    out->payload = blob_ref(client->value);
+    out->expires_ms = client->expires_ms;
+    out->only_reads = client->only_reads && out->task == TASK_COMPUTE;
+    out->monotonic = out->only_reads && client->monotonic;
+    out->r = (uint8_t)(adopts ? conf->n : client->r != 0 ? client->r : conf->r);
+    out->w = (uint8_t)(adopts || out->monotonic ? out->r : client->w != 0 ? client->w : conf->w);
+    if (out->task == TASK_PUT) /* it replaces what the replicas hold that acknowledge it */
+        out->r = out->w;
+    out->waits_us = client->waits_us;
+    out->behind_us = client->behind_us;
+    out->awaited_at = client->awaited_at;
+    out->connection = client->connection;
+    out->resumes = client->resumes;
+    out->reserves_ms = client->connection != 0 ? client->reserves_ms : 0;
+    out->sending.may_pause = client->may_pause;
+    const enum rd_err err = blob_new(client->key, client->key_len, &out->key);
+    if (err == RD_OK && out->task == TASK_CONTEXT_PUT && client->context != NULL)
+        return client->context_len == 0
+                   ? RD_EBADCONTEXT
+                   : buf_append(&out->others, client->context, client->context_len);
+    if (err != RD_OK || out->task != TASK_COMPUTE || client->others.len == 0)
+        return err;
+    return buf_append(&out->others, client->others.data, client->others.len);
+}
+
+static enum rd_err make_command(struct owners *owners, const struct client_request *client,
+                                struct owner_command **out) {
+    if (owners->open_count >= owners->core->conf.max_requests)
+        return RD_EOVERLOADED;
+    struct owner_command *command = command_new(&owners->commands);
+    if (command == NULL)
+        return RD_ENOMEM;
+    enum rd_err err = describe(owners, client, command);
+    if (err == RD_OK && partition_open(owners, command->partition) == NULL)
+        err = RD_ENOMEM;
+    if (err != RD_OK) {
+        command_unref(&owners->commands, command);
+        return err;
+    }
+    *out = command;
+    return RD_OK;
+}
+
+void owners_submit(struct owners *owners, const struct requester *from,
+                   const struct client_request *client) {
+    struct owner_command *command;
+    const enum rd_err err = make_command(owners, client, &command);
+    if (err != RD_OK) {
+        if (client->resumes)
+            owners_continue(owners, client);
+        coordinator_turn_away(owners->co, from, err, rd_err_text(err));
+        return;
+    }
+    command->sending.from = *from;
+    command->sending.is_chosen = from->kind == FROM_PEER;
+    if (client->value != NULL)
+        coordinator_carries(owners->co, from->member, client->value->len);
+    sender_submit(owners, command);
+}
+
+/* A reservation ends with the next command of its connection, so one is sent that does nothing. */
+void owners_continue(struct owners *owners, const struct client_request *client) {
+    struct owner_command *paused = sender_find_paused(owners, client->connection, key_of(client));
+    if (paused == NULL)
+        return;
+    struct owner_command *command =
+        paused->reserves_ms != 0 ? command_new(&owners->commands) : NULL;
+    if (command == NULL) {
+        sender_continue(owners, paused);
+        return;
+    }
+    command->task = TASK_REFRESH;
+    command->key = blob_ref(paused->key);
+    command->slot = paused->slot;
+    command->partition = paused->partition;
+    command->r = command->w = 1;
+    command->connection = paused->connection;
+    command->resumes = true;
+    command->sending.from.kind = FROM_NOBODY;
+    sender_submit(owners, command);
+}
+
+void owners_kill_scripts(struct owners *owners, const struct client_request *client) {
+    script_kill_begin(owners, client->tag);
+}
+
+bool owners_has_fresh(const struct owners *owners) {
+    return owners->fresh_count > 0;
+}
+
+bool owners_has_many(const struct owners *owners) {
+    return owners->fresh_count >= MANY_FRESH;
+}
+
+static bool is_reserved(const struct owners *owners, const struct client_request *client) {
+    if (owners->reserved_us <= owners_now_us(owners) && owners->long_commands == NULL)
+        return false;
+    const struct working_key *key = working_set_find(&owners->keys, key_of(client), false);
+    return key != NULL && (key->locked_by != NULL || reservation_has(owners, key));
+}
+
+/* On a single node a SET waits for a job or a move, like any command. */
+bool owners_takes_set(void *arg, const struct client_request *client, bool must) {
+    const struct owners *owners = arg;
+    if (!must && !owners_follows_a_command(arg, client) &&
+        !(is_reserved(owners, client) && owners->co->members->count == 1))
+        return false;
+    owners_submit(arg, &(struct requester){.tag = client->tag}, client);
+    return true;
+}
