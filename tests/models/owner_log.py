@@ -8,6 +8,9 @@ The second part has several logs, and maps that say which keys share one (owner/
 has its own view of the map that is wanted, and leaves its old one at any moment. Of two acknowledged
 commands on a key one must have seen the other, and no command may run twice.
 
+The third part has replies that overtake a write which waits for more copies than a majority
+(doc/internals/shared-logs.md). It takes from the first part that a takeover keeps what is committed.
+
     owner_log.py [SEEDS]    the design on so many schedules, then each planted bug until it is found
 """
 from __future__ import annotations
@@ -21,6 +24,8 @@ from dataclasses import dataclass, field, replace
 BUGS = {"restart_accepts_old_epoch": 2375, "restart_keeps_its_vote": 2, "votes_of_any_log": 50,
         "repeats_in_a_new_log": 9, "longest_log_wins": 10, "deposed_owner_writes": 12}
 MAP_BUGS = {"serves_both_maps": 10, "repeats_in_a_new_map": 1, "new_owner_trusts_its_rows": 3}
+REPLY_BUGS = {"passes_before_commit": 0, "connection_is_overtaken": 0, "confirms_past_an_open_one": 0,
+              "answered_passes_a_held_one": 0, "answered_stays_behind": 0}
 Epoch = tuple[int, int]
 Run = tuple[int, Epoch]  # a command, and the epoch in which it was computed
 NONE: Epoch = (0, 0)
@@ -384,7 +389,98 @@ class Cluster:
         return self.fault
 
 
-def check(model: type[World | Cluster], bugs: dict[str, int], seeds: int) -> bool:
+# ---- replies out of order ------------------------------------------------------------------------
+
+class Replies:
+    """One sender's commands, with the ids 1 to COUNT. A result is the epoch that computed it."""
+
+    COUNT = 8
+
+    def __init__(self, seed: int, bug: str) -> None:
+        self.rng, self.bug, self.fault = random.Random(seed), bug, ""
+        self.open = list(range(1, self.COUNT + 1))
+        connections = self.rng.choice((1, 3))  # with one, the sender is like that of release 0.6.0
+        self.connection = {it: self.rng.randrange(connections) for it in self.open}
+        self.large_w = {it for it in self.open if self.rng.random() < 0.3}
+        self.log: list[int] = []
+        self.finished: dict[int, int] = {}
+        self.epoch = self.committed = self.floor = 0
+        self.loss = 0.3
+        self.take_over()
+
+    def take_over(self) -> None:
+        del self.log[self.rng.randint(self.committed, len(self.log)):]
+        self.epoch += 1
+        self.results: dict[int, int] = {}  # at the sender
+        self.unanswered: list[int] = []  # at the owner
+        self.received = self.copied = self.answered = self.last_sent = self.last_held = 0
+
+    def compute(self) -> None:
+        if command := next((it for it in self.open if it > max(self.received, self.floor)), 0):
+            self.received = command
+            self.unanswered.append(command)
+            self.log += [self.epoch] * (command > len(self.log))
+
+    def commit(self) -> None:
+        self.committed = min(self.committed + 1, len(self.log))
+
+    def copy(self) -> None:
+        self.copied = min(self.copied + 1, self.committed)
+
+    def answer(self) -> None:
+        for command in list(self.unanswered):
+            is_early = command != self.unanswered[0]
+            if command > self.committed and not (is_early and self.bug == "passes_before_commit"):
+                return
+            if command in self.large_w and (is_early or command > self.copied):
+                self.last_held = max(self.last_held, command)
+                continue
+            self.unanswered.remove(command)
+            self.last_sent = max(self.last_sent, command)
+            if not is_early or self.bug == "answered_passes_a_held_one":
+                self.answered = max(self.answered, command)
+            if self.answered >= self.last_held and self.bug != "answered_stays_behind":
+                self.answered = self.last_sent
+            self.send(command)
+
+    def send(self, command: int) -> None:
+        if command in self.large_w and command > self.copied:
+            self.fault = "a write is answered before it has its copies"
+        if command > self.floor and self.rng.random() >= self.loss:
+            self.results[command] = self.log[command - 1]
+        waiting: set[int] = set()
+        for it in list(self.open):
+            if it in self.results and (self.connection[it] not in waiting or self.bug == "connection_is_overtaken"):
+                self.open.remove(it)
+                self.finished[it] = self.results[it]
+            else:
+                waiting.add(self.connection[it])
+
+    def poll(self) -> None:
+        is_rash = self.bug == "confirms_past_an_open_one"
+        self.floor = max(self.finished, default=0) if is_rash or not self.open else self.open[0] - 1
+        for command in [it for it in self.open if it <= self.answered]:
+            self.send(command)
+
+    def has_lost_a_write(self) -> bool:
+        return any(self.log[it - 1:it] != [epoch] for it, epoch in self.finished.items())
+
+    def simulate(self) -> str:
+        steps = [self.compute, self.commit, self.copy, self.answer, self.poll]
+        for step in self.rng.choices([*steps, self.take_over], (8, 6, 2, 8, 2, 1), k=60):
+            step()
+            if self.has_lost_a_write():
+                return "an acknowledged command is undone"
+        self.loss = 0
+        for step in steps * self.COUNT:
+            step()
+        order = sorted(self.finished, key=self.connection.__getitem__)
+        if order != sorted(order, key=lambda it: (self.connection[it], it)):
+            return "a connection's replies are out of order"
+        return self.fault or ("a command is never answered" if self.open else "")
+
+
+def check(model: type[World | Cluster | Replies], bugs: dict[str, int], seeds: int) -> bool:
     failures = [(seed, it) for seed in range(seeds) if (it := model(seed, "").simulate())]
     print(f"{len(failures)} of {seeds} schedules failed", *failures[:5])
     for bug, first in bugs.items():
@@ -396,7 +492,7 @@ def check(model: type[World | Cluster], bugs: dict[str, int], seeds: int) -> boo
 
 
 def main(seeds: int) -> int:
-    results = [check(World, BUGS, seeds), check(Cluster, MAP_BUGS, seeds)]
+    results = [check(World, BUGS, seeds), check(Cluster, MAP_BUGS, seeds), check(Replies, REPLY_BUGS, seeds)]
     return 0 if all(results) else 1
 
 
