@@ -146,6 +146,9 @@ CLEANFILES += redis-tests/lib/slow_sync.so
 check_PROGRAMS += redis-tests/cluster/check_faults
 redis_tests_cluster_check_faults_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/cluster/check_containers
+redis_tests_cluster_check_containers_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/cluster/check_outages
 LONG_TESTS += redis-tests/cluster/check_outages
 redis_tests_cluster_check_outages_LDADD = $(REDIS_TEST_LIBS)

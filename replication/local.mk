@@ -197,6 +197,7 @@ tests_unit_replication_check_node_SOURCES = tests/unit/replication/check_node.c 
 tests_unit_replication_check_node_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 FUZZED_DECODERS = \
+	src/net/address_list.c \
 	replication/cluster/certificate.c replication/cluster/layout.c replication/cluster/member.c \
 	replication/cluster/replica_record.c replication/values/ring/replica_table.c \
 	replication/core/scan_page.c replication/core/wire.c \

@@ -67,7 +67,8 @@ struct effect {
         struct {
             uint64_t dial;
             uint16_t port;
-            char *host; /* owned */
+            bool may_be_stale; /* an old address of the name will do, if the lookup fails */
+            char *host;        /* owned */
         } dial;
         struct {
             uint64_t link;

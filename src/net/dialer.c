@@ -18,7 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "net/resolver.h"
+#include "net/name_cache.h"
 #include "net/socket.h"
 
 #define REASON_BYTES 160
@@ -29,6 +29,7 @@ struct attempt {
     uint64_t dial;
     char *host;
     uint16_t port;
+    bool may_be_stale;
     struct net_address *addresses; /* owned */
     size_t count;
     size_t index; /* of the address that is tried */
@@ -41,7 +42,7 @@ struct attempt {
 struct dialer {
     struct event_base *base;
     struct dialer_conf conf;
-    struct resolver *resolver;
+    struct name_cache *names;
     struct attempt *attempts;
     size_t count;
 };
@@ -178,6 +179,9 @@ static void on_resolved(void *arg, const struct net_address *addresses, size_t c
         fail(a);
         return;
     }
+    if (error != NULL && a->dialer->conf.on_stale != NULL) {
+        a->dialer->conf.on_stale(a->dialer->conf.arg, a->host, error);
+    }
     a->addresses = calloc(count, sizeof *a->addresses);
     if (a->addresses == NULL) {
         snprintf(a->reason, sizeof a->reason, "%s", rd_err_text(RD_ENOMEM));
@@ -198,7 +202,8 @@ static void on_start(evutil_socket_t fd, short what, void *arg) {
         on_resolved(a, &literal, 1, NULL);
         return;
     }
-    enum rd_err err = resolver_ask(a->dialer->resolver, a->host, a->port, on_resolved, a);
+    enum rd_err err =
+        name_cache_ask(a->dialer->names, a->host, a->port, a->may_be_stale, on_resolved, a);
     if (err != RD_OK) {
         snprintf(a->reason, sizeof a->reason, "%.80s: %s", a->host, rd_err_text(err));
         fail(a);
@@ -215,7 +220,7 @@ enum rd_err dialer_new(struct event_base *base, const struct dialer_conf *conf,
     }
     dialer->base = base;
     dialer->conf = *conf;
-    enum rd_err err = resolver_new(base, &dialer->resolver);
+    enum rd_err err = name_cache_new(base, conf->dir, &dialer->names);
     if (err != RD_OK) {
         free(dialer);
         return err;
@@ -224,7 +229,8 @@ enum rd_err dialer_new(struct event_base *base, const struct dialer_conf *conf,
     return RD_OK;
 }
 
-enum rd_err dialer_dial(struct dialer *dialer, uint64_t dial, const char *host, uint16_t port) {
+enum rd_err dialer_dial(struct dialer *dialer, uint64_t dial, const char *host, uint16_t port,
+                        bool may_be_stale) {
     static const struct timeval at_once = {0, 0};
     struct attempt *a = calloc(1, sizeof *a);
     if (a == NULL) {
@@ -233,6 +239,7 @@ enum rd_err dialer_dial(struct dialer *dialer, uint64_t dial, const char *host, 
     a->dialer = dialer;
     a->dial = dial;
     a->port = port;
+    a->may_be_stale = may_be_stale;
     a->fd = -1;
     a->next = dialer->attempts;
     if (a->next != NULL) {
@@ -257,7 +264,7 @@ void dialer_free(struct dialer **dialer) {
     if (*dialer == NULL) {
         return;
     }
-    resolver_free(&(*dialer)->resolver);
+    name_cache_free(&(*dialer)->names);
     while ((*dialer)->attempts != NULL) {
         attempt_free((*dialer)->attempts);
     }

@@ -1,6 +1,6 @@
 /* A dialer: TCP connections to peers, without blocking the loop.
  *
- * A name is looked up anew for each dial, a literal is used as it is; the addresses are tried one after the other, each for a limited
+ * A name is looked up anew for each dial (name_cache.h), a literal is used as it is; the addresses are tried one after the other, each for a limited
  * time, until one answers. All callbacks come from the loop, never from dialer_dial.
  */
 #ifndef RD_NET_DIALER_H
@@ -21,7 +21,10 @@ struct dialer_conf {
     void (*on_connected)(void *arg, uint64_t dial, int fd, const struct net_address *peer);
     /* No address answered; `reason`, borrowed, tells what the last one did. */
     void (*on_failed)(void *arg, uint64_t dial, const char *reason);
+    /* The lookup has failed with `error`, and the name's last addresses are tried. May be NULL. */
+    void (*on_stale)(void *arg, const char *host, const char *error);
     void *arg;
+    const char *dir; /* as of name_cache_new; borrowed during dialer_new */
 };
 
 /* Makes a dialer; `conf` is copied. Errors: RD_ENOMEM, RD_EIO. Free with dialer_free. */
@@ -29,8 +32,9 @@ enum rd_err dialer_new(struct event_base *base, const struct dialer_conf *conf,
                        struct dialer **out);
 
 /* Begins a dial that the caller calls `dial`; exactly one callback follows, unless dialer_free comes first. Error: RD_ENOMEM; then
- * none follows. */
-enum rd_err dialer_dial(struct dialer *dialer, uint64_t dial, const char *host, uint16_t port);
+ * none follows. `may_be_stale`: as of name_cache_ask. */
+enum rd_err dialer_dial(struct dialer *dialer, uint64_t dial, const char *host, uint16_t port,
+                        bool may_be_stale);
 
 /* How many dials are under way. */
 size_t dialer_count(const struct dialer *dialer);

@@ -3,9 +3,11 @@
 noinst_LIBRARIES += src/net/libnet.a
 src_net_libnet_a_SOURCES = \
 	src/net/address.c src/net/address.h \
+	src/net/address_list.c src/net/address_list.h \
 	src/net/dialer.c src/net/dialer.h \
 	src/net/link.c src/net/link.h \
 	src/net/listener.c src/net/listener.h \
+	src/net/name_cache.c src/net/name_cache.h \
 	src/net/pieces.c src/net/pieces.h \
 	src/net/resolver.c src/net/resolver.h \
 	src/net/socket.c src/net/socket.h \
@@ -14,6 +16,10 @@ src_net_libnet_a_SOURCES = \
 
 QUICK_TESTS += tests/unit/net/check_net_address
 tests_unit_net_check_net_address_LDADD = $(TEST_LIBS) $(UP_TO_NET)
+
+EXTRA_PROGRAMS += tests/fuzz/fuzz_address_list
+tests_fuzz_fuzz_address_list_LDADD = $(UP_TO_NET)
+tests_fuzz_fuzz_address_list_LDFLAGS = $(FUZZ_LDFLAGS)
 
 check_PROGRAMS += tests/unit/net/check_net_dial
 tests_unit_net_check_net_dial_LDADD = $(TEST_LIBS) $(UP_TO_NET)

@@ -274,7 +274,7 @@ static void make_room_in_store(struct driver *driver) {
 static void dial(struct driver *driver, const struct effect *effect) {
     struct node_address to = {.port = effect->dial.port};
     snprintf(to.host, sizeof to.host, "%s", effect->dial.host);
-    links_dial(driver->links, effect->dial.dial, &to);
+    links_dial(driver->links, effect->dial.dial, &to, effect->dial.may_be_stale);
 }
 
 static void give_glances(struct driver *driver, const struct client_glances *glances) {
@@ -621,6 +621,7 @@ static enum rd_err make_links(struct driver *driver, const struct driver_conf *c
                               char reason[256]) {
     const struct links_conf links = {.bind = conf->bind,
                                      .bind_count = conf->bind_count,
+                                     .dir = conf->dir,
                                      .port = conf->cluster_port,
                                      .backlog = conf->backlog,
                                      .dial_timeout_ms = DIAL_TIMEOUT_MS,

@@ -42,6 +42,7 @@ struct driver_conf {
     const struct node_conf *node;
     const char *const *bind;
     size_t bind_count;
+    const char *dir; /* keeps the last addresses of peers' names; borrowed likewise; may be NULL */
     uint16_t cluster_port;
     int backlog;
     bool refuse_remote_peers; /* only loopback peers may connect: no secret protects the port */

@@ -365,6 +365,13 @@ static void on_connected(void *arg, uint64_t dial, int fd, const struct net_addr
     }
 }
 
+static void on_stale(void *arg, const char *host, const char *error) {
+    struct links *links = arg;
+    const bool is_due = unreached_note(links->unreached, clock_now().mono_us, host, "lookup") > 0;
+    log_line(links->log, is_due ? LOG_WARNING : LOG_DEBUG,
+             "Cannot look up %s: %s. Trying its last known address", host, error);
+}
+
 static void on_dial_failed(void *arg, uint64_t dial, const char *reason) {
     struct links *links = arg;
     struct dialled *dialled = take_dial(links, dial);
@@ -376,10 +383,12 @@ static void on_dial_failed(void *arg, uint64_t dial, const char *reason) {
 
 /* ---- what the node wants -------------------------------------------------------------------------- */
 
-void links_dial(struct links *links, uint64_t dial, const struct node_address *to) {
+void links_dial(struct links *links, uint64_t dial, const struct node_address *to,
+                bool may_be_stale) {
     struct dialled *dialled = links->stopped ? NULL : calloc(1, sizeof(*dialled));
     links->stats.dials++;
-    if (dialled == NULL || dialer_dial(links->dialer, dial, to->host, to->port) != RD_OK) {
+    if (dialled == NULL ||
+        dialer_dial(links->dialer, dial, to->host, to->port, may_be_stale) != RD_OK) {
         free(dialled);
         dial_failed(links, dial, links->stopped ? "this node is stopping" : rd_err_text(RD_ENOMEM));
         return;
@@ -474,6 +483,8 @@ enum rd_err links_new(struct event_base *base, struct volley *volley, struct log
     const struct dialer_conf dialer = {.timeout_ms = conf->dial_timeout_ms,
                                        .on_connected = on_connected,
                                        .on_failed = on_dial_failed,
+                                       .on_stale = on_stale,
+                                       .dir = conf->dir,
                                        .arg = links};
     const struct listener_conf listener = {.bind = conf->bind,
                                            .bind_count = conf->bind_count,

@@ -37,6 +37,7 @@ struct links_handler {
 struct links_conf {
     const char *const *bind; /* borrowed during links_new; see net/listener.h */
     size_t bind_count;
+    const char *dir; /* for the last addresses of names; borrowed likewise; may be NULL */
     uint16_t port;
     int backlog;
     unsigned dial_timeout_ms; /* for each address of a peer */
@@ -55,8 +56,9 @@ enum rd_err links_new(struct event_base *base, struct volley *volley, struct log
                       const struct links_conf *conf, const struct links_handler *handler,
                       struct links **out, char reason[256]);
 
-/* Begins to dial; on_up with `dial` or on_dial_failed follows. */
-void links_dial(struct links *links, uint64_t dial, const struct node_address *to);
+/* Begins to dial; on_up with `dial` or on_dial_failed follows. `may_be_stale`: see net/name_cache.h. */
+void links_dial(struct links *links, uint64_t dial, const struct node_address *to,
+                bool may_be_stale);
 
 /* Queues a frame for a link (takes a reference of its own); for one that is gone it is forgotten. */
 void links_send(struct links *links, uint64_t link, struct blob *frame);

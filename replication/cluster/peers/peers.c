@@ -453,6 +453,8 @@ static void dial(struct peers *peers, struct dialler *dialler, const char *host,
     effect->dial.dial = dialler->dial;
     effect->dial.port = port;
     effect->dial.host = copy;
+    /* A founder counts its seeds by who answers, so old addresses could fake a majority. */
+    effect->dial.may_be_stale = peers->birth != NULL;
 }
 
 /* True if an outgoing link that came from `dialler`'s place is in its handshake. */

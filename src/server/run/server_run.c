@@ -358,6 +358,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
             .node = &node,
             .bind = (const char *const *)config->bind.items,
             .bind_count = config->bind.count,
+            .dir = config->dir,
             .cluster_port = (uint16_t)config->cluster_port,
             .backlog = (int)config->tcp_backlog,
             .refuse_remote_peers = peer_secrets_keep_remote_out(config),

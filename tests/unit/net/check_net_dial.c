@@ -238,7 +238,8 @@ START_TEST(dial_a_literal) {
     struct rig rig;
     start(&rig);
     ck_assert_int_eq(listen_on(&rig, local, 1, 0), RD_OK);
-    ck_assert_int_eq(dialer_dial(rig.dialer, 42, "127.0.0.1", listener_port(rig.listener)), RD_OK);
+    ck_assert_int_eq(dialer_dial(rig.dialer, 42, "127.0.0.1", listener_port(rig.listener), true),
+                     RD_OK);
     ck_assert_uint_eq(rig.connected + rig.failed, 0); /* never from within */
     ck_assert_uint_eq(dialer_count(rig.dialer), 1);
     run(&rig, 2);
@@ -255,7 +256,8 @@ START_TEST(dial_a_name) {
     struct rig rig;
     start(&rig);
     ck_assert_int_eq(listen_on(&rig, local, 1, 0), RD_OK);
-    ck_assert_int_eq(dialer_dial(rig.dialer, 43, "localhost", listener_port(rig.listener)), RD_OK);
+    ck_assert_int_eq(dialer_dial(rig.dialer, 43, "localhost", listener_port(rig.listener), true),
+                     RD_OK);
     run(&rig, 2);
     ck_assert_uint_eq(rig.connected, 1);
     ck_assert_uint_eq(rig.last_dial, 43);
@@ -269,7 +271,7 @@ START_TEST(dial_a_closed_port) {
     char expected[128];
     start(&rig);
     uint16_t port = free_port(&rig);
-    ck_assert_int_eq(dialer_dial(rig.dialer, 44, "127.0.0.1", port), RD_OK);
+    ck_assert_int_eq(dialer_dial(rig.dialer, 44, "127.0.0.1", port, true), RD_OK);
     run(&rig, 1);
     ck_assert_uint_eq(rig.failed, 1);
     ck_assert_uint_eq(rig.last_dial, 44);
@@ -282,7 +284,7 @@ END_TEST
 START_TEST(dial_what_is_no_name) {
     struct rig rig;
     start(&rig);
-    ck_assert_int_eq(dialer_dial(rig.dialer, 45, "a..b", 1), RD_OK);
+    ck_assert_int_eq(dialer_dial(rig.dialer, 45, "a..b", 1, true), RD_OK);
     run(&rig, 1);
     ck_assert_uint_eq(rig.failed, 1);
     ck_assert_int_eq(strncmp(rig.reason, "a..b: ", 6), 0);
@@ -298,7 +300,7 @@ START_TEST(many_dials_at_once) {
     uint16_t open = listener_port(rig.listener);
     for (uint64_t i = 0; i < 20; i++) {
         const char *host = i % 3 == 0 ? "localhost" : "127.0.0.1";
-        ck_assert_int_eq(dialer_dial(rig.dialer, i, host, i % 2 == 0 ? open : closed), RD_OK);
+        ck_assert_int_eq(dialer_dial(rig.dialer, i, host, i % 2 == 0 ? open : closed, true), RD_OK);
     }
     run(&rig, 30);
     ck_assert_uint_eq(rig.connected, 10);
@@ -312,8 +314,10 @@ START_TEST(freeing_in_the_middle) {
     struct rig rig;
     start(&rig);
     ck_assert_int_eq(listen_on(&rig, local, 1, 0), RD_OK);
-    ck_assert_int_eq(dialer_dial(rig.dialer, 1, "localhost", listener_port(rig.listener)), RD_OK);
-    ck_assert_int_eq(dialer_dial(rig.dialer, 2, "127.0.0.1", listener_port(rig.listener)), RD_OK);
+    ck_assert_int_eq(dialer_dial(rig.dialer, 1, "localhost", listener_port(rig.listener), true),
+                     RD_OK);
+    ck_assert_int_eq(dialer_dial(rig.dialer, 2, "127.0.0.1", listener_port(rig.listener), true),
+                     RD_OK);
     event_base_loop(rig.base, EVLOOP_NONBLOCK); /* one is resolving, the other connecting */
     rig.wanted = 100;
     stop(&rig);
@@ -326,7 +330,8 @@ START_TEST(dialling_without_memory) {
     ck_assert_int_eq(listen_on(&rig, local, 1, 0), RD_OK);
     for (unsigned n = 1;; n++) {
         oom_fail_at(n);
-        enum rd_err err = dialer_dial(rig.dialer, n, "127.0.0.1", listener_port(rig.listener));
+        enum rd_err err =
+            dialer_dial(rig.dialer, n, "127.0.0.1", listener_port(rig.listener), true);
         if (!oom_stop()) {
             ck_assert_int_eq(err, RD_OK);
             break;

@@ -1,0 +1,140 @@
+/* Nodes as containers see the world: peers have names, and memory has a limit. Each test has its
+ * own network and mounts, and is skipped where the system allows none. */
+#include <netinet/in.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+#include "redis-tests/lib/client.h"
+#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/run.h"
+
+#define NODES 3
+
+static bool isolate(void) {
+    if (unshare(CLONE_NEWNS | CLONE_NEWNET) != 0 ||
+        mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
+        proc_run(NULL, "ip link set lo up") != 0 || access("/etc/hosts", F_OK) != 0 ||
+        access("/etc/resolv.conf", F_OK) != 0) {
+        fprintf(stderr, "check_containers: skipped, cannot make namespaces\n");
+        return false;
+    }
+    return true;
+}
+
+/* From now on this test and its nodes find `text` in that file. */
+static void cover_file(const char *path, const char *text) {
+    char dir[PROC_PATH], cover[PROC_PATH + 8];
+    proc_temp_dir(dir);
+    snprintf(cover, sizeof cover, "%s/cover", dir);
+    proc_write_file(cover, text);
+    ck_assert_int_eq(mount(cover, path, NULL, MS_BIND, NULL), 0);
+}
+
+static void launch_all(struct cluster *c) {
+    for (size_t i = 0; i < c->count; i++) {
+        node_launch(&c->nodes[i]);
+    }
+}
+
+/* ---- names ----------------------------------------------------------------------------------- */
+
+/* Peers know the nodes only by their names, which lead to `address`. */
+static void name_nodes(struct cluster *c, const char *address) {
+    char text[NODE_DIRECTIVES];
+    for (size_t i = 0; i < NODES; i++) {
+        snprintf(text, sizeof text,
+                 "bind 127.0.0.1 %s\ncluster-announce-hostname node%zu\n"
+                 "seed node0:%d node1:%d node2:%d\n",
+                 address, i, c->nodes[0].bus_port, c->nodes[1].bus_port, c->nodes[2].bus_port);
+        node_configure(&c->nodes[i], &(struct cluster){0}, text);
+    }
+    snprintf(text, sizeof text, "%s node0 node1 node2\n", address);
+    cover_file("/etc/hosts", text);
+    cover_file("/etc/resolv.conf", "nameserver 127.0.0.1\noptions timeout:30 attempts:5\n");
+}
+
+/* Returns the socket of a name server that never answers. */
+static int open_silent_name_server(void) {
+    const struct sockaddr_in address = {
+        .sin_family = AF_INET, .sin_port = htons(53), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    ck_assert_int_eq(bind(fd, (const struct sockaddr *)&address, sizeof address), 0);
+    return fd;
+}
+
+static const char *address_file(const struct node *node) {
+    static char path[PROC_PATH + 32];
+    snprintf(path, sizeof path, "%s/data/peer-addresses", node->dir);
+    return path;
+}
+
+static void expect_all_to_serve(const struct cluster *c) {
+    struct client client;
+    cluster_wait(c);
+    client_open(&client, c->nodes[0].port);
+    expect_soon(&client, "+OK", "SET key value");
+    client_close(&client);
+}
+
+START_TEST(nodes_meet_without_their_name_server) {
+    if (!isolate()) {
+        return;
+    }
+    struct cluster *c = cluster_make(NODES, "");
+    name_nodes(c, "127.0.0.2");
+    launch_all(c);
+    expect_all_to_serve(c);
+    cluster_stop(c);
+    name_nodes(c, "127.0.0.3"); /* a fresh answer replaces the one in the file */
+    launch_all(c);
+    expect_all_to_serve(c);
+
+    const int server = _i == 1 ? open_silent_name_server() : -1;
+    cover_file("/etc/hosts", "");
+    for (size_t i = 0; i < NODES; i++) {
+        node_kill(&c->nodes[i]);
+    }
+    launch_all(c);
+    expect_all_to_serve(c);
+
+    node_kill(&c->nodes[0]); /* it knows nobody then, so the others must dial */
+    proc_write_file(address_file(&c->nodes[0]), "\nnode1\nnode1 99999 ::1\nnode2 1 127.0.");
+    node_start(&c->nodes[0]);
+    expect_all_to_serve(c);
+    ck_assert_uint_gt(node_log_lines(&c->nodes[1], "last known address"), 0);
+    cluster_free(&c);
+    if (server >= 0) {
+        close(server);
+    }
+}
+END_TEST
+
+/* If old addresses made it take all seeds for itself, it would found a cluster alone. */
+START_TEST(a_new_node_uses_no_old_address) {
+    char text[64];
+    if (!isolate()) {
+        return;
+    }
+    struct cluster *c = cluster_make(NODES, "");
+    name_nodes(c, "127.0.0.2");
+    cover_file("/etc/hosts", "");
+    snprintf(text, sizeof text, "node1 %d 127.0.0.2\n", c->nodes[1].bus_port);
+    proc_write_file(address_file(&c->nodes[0]), text);
+    node_start(&c->nodes[0]);
+    WAIT_FOR(node_log_lines(&c->nodes[0], "Cannot reach the peer at node1") > 0);
+    ck_assert_uint_eq(node_log_lines(&c->nodes[0], "last known address"), 0);
+    cluster_free(&c);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("containers");
+    TCase *own = run_group(suite, NULL, NULL);
+    tcase_add_loop_test(own, nodes_meet_without_their_name_server, 0, 2);
+    tcase_add_test(own, a_new_node_uses_no_old_address);
+    return run_tests(suite);
+}
