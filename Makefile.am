@@ -1,7 +1,8 @@
 # One Makefile for the whole tree: each folder adds its part in its own local.mk.
 # How to add a module, a test or a fuzzer is said at the top of tests/local.mk.
 
-AM_CPPFLAGS = -D_GNU_SOURCE -I$(top_srcdir) -I$(top_srcdir)/src \
+# hiredis brings _FILE_OFFSET_BITS too, but the server must be the same whether that is installed or not.
+AM_CPPFLAGS = -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 -I$(top_srcdir) -I$(top_srcdir)/src \
 	$(LIBEVENT_CFLAGS) $(SQLITE_CFLAGS) $(CRYPTO_CFLAGS) $(SSL_CFLAGS) $(XXHASH_CFLAGS) $(LZ4_CFLAGS) $(URING_CFLAGS) \
 	$(CHECK_CFLAGS) $(HIREDIS_CFLAGS)
 AM_CFLAGS = $(RD_CFLAGS) $(NO_LTO)
