@@ -138,7 +138,8 @@ COMMAND INFO nosuch
 COMMAND INFO get
 COMMAND INFO mset nosuch mget
 COMMAND INFO ECHO PING AUTH SELECT STRLEN EXISTS TYPE DEL UNLINK MSET QUIT RESET HELLO TIME SHUTDOWN READONLY READWRITE ASKING
-COMMAND INFO client|getname client|id client|list client|kill config|rewrite slowlog|get slowlog|len slowlog|reset slowlog|help client|nosuch config|get command|count
+COMMAND INFO config|rewrite
+COMMAND INFO client|getname client|id client|list client|kill slowlog|get slowlog|len slowlog|reset slowlog|help client|nosuch config|get command|count
 COMMAND GETKEYS nosuch a
 COMMAND GETKEYS get a
 COMMAND GETKEYS get a b
@@ -298,6 +299,9 @@ RAW = [b"*1\r\n!4\r\n", b"*x\r\n", b"*-5\r\nPING\r\nQUIT\r\n", b"*0\r\nPING\r\nQ
        b"x" * 70000, b"*1\r\n$" + b"1" * 70000, b"*" + b"1" * 70000, b"SET \"\\x41\\n\" 'b\\'c'\r\nGET \"A\\n\"\r\nQUIT\r\n",
        b"*1\r\n$4\r\nQUIT\r\nPING\r\n", b"quit extra\r\n"]
 
+# Later releases of Redis answer these differently from 7.0, which Redynamo follows here.
+AS_REDIS_7_0 = {"COMMAND INFO config|rewrite", 'SCAN " 1"'}
+
 
 def reserve_port() -> socket.socket:
     """While the socket is open a server can listen on its port, and the system gives that port to nobody else."""
@@ -358,13 +362,16 @@ def compare(ports):
             differences += 1
             print(f"{what[:120]}\n  redis:    {replies[0][:2000]!r}\n  redynamo: {replies[1][:2000]!r}")
 
+    with connect(ports[0]) as sock:
+        is_7_0 = b"redis_version:7.0." in run_line(sock, "INFO server")
     for proto in (2, 3):
         for script in SCRIPTS.strip().split("\n\n"):
             socks = [connect(port) for port in ports]
             for sock in socks:
                 run_line(sock, f"HELLO {proto}")
             for line in script.split("\n"):
-                check(f"RESP{proto} {line}", [run_line(sock, line) for sock in socks])
+                if is_7_0 or line not in AS_REDIS_7_0:
+                    check(f"RESP{proto} {line}", [run_line(sock, line) for sock in socks])
             for sock in socks:
                 sock.close()
     for raw in RAW:

@@ -122,7 +122,7 @@ def transactions(ports):
         check("one error", "not an integer" in refusal("INCR of a text", pipe), True)
         check("the others took effect", client.get("{tr}a"), "text")
         pipe.set("{tr}a", 1).set("elsewhere", 1)
-        check("two slots", refusal("a transaction over two slots", pipe).startswith("CROSSSLOT"), True)
+        check("two slots", "hash to the same slot" in refusal("a transaction over two slots", pipe), True)
         check("nothing was done", (client.get("{tr}a"), client.get("elsewhere")), ("text", None))
         raced = client.pipeline()
         raced.watch("{tr}a")

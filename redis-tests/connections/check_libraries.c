@@ -128,7 +128,7 @@ START_TEST(redis_cli) {
         "cli:10 cli:11 cli:12 cli:13 cli:14 cli:15 cli:16 cli:17 cli:18 cli:19 ");
     cli(3, "redis-cli -p %d set big \"$(head -c 5000 /dev/zero | tr '\\0' x)\"", "OK\n");
     cli(4, "redis-cli -p %d --bigkeys",
-        "*Biggest string found '\"big\"' has 5000 bytes*2001 strings with *");
+        "*Biggest string found *\"big\"* has 5000 bytes*2001 strings with *");
     cli(4, "redis-cli -c -p %d get cli:77", "77\n");
     cli(4, "redis-cli -3 -p %d dynget cli:77", "context *\nvalues 77\n");
     cli(2, "redis-cli -p %d keys 'cli:199?' | wc -l", "10\n");

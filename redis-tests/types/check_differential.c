@@ -366,22 +366,28 @@ static const char *const cluster_commands[] = {
     "CLUSTER COUNTKEYSINSLOT 16383",
 };
 
-/* On purpose not as Redis 7.0.15, which Debian has. */
+/* On purpose not as Redis 7.0.15, which Debian 12 has. */
 static const struct difference {
     const char *command, *why;
+    bool is_as_later_redis;
 } differences[] = {
-    {"COMMAND GETKEYS PING", "the arity of COMMAND GETKEYS is 7.2's"},
-    {"COMMAND GETKEYS nosuch", "likewise"},
-    {"COMMAND GETKEYS GET", "likewise"},
-    {"CONFIG GET APPENDFSYNC", "names are spelled as in the table"},
-    {"CONFIG SET proto-max-bulk-len 1", "other bounds"},
-    {"CONFIG SET slowlog-max-len -1", "other bounds"},
+    {"COMMAND GETKEYS PING", "the arity of COMMAND GETKEYS is 7.2's", true},
+    {"COMMAND GETKEYS nosuch", "likewise", true},
+    {"COMMAND GETKEYS GET", "likewise", true},
+    {"CONFIG GET APPENDFSYNC", "names are spelled as in the table", false},
+    {"CONFIG SET proto-max-bulk-len 1", "other bounds", false},
+    {"CONFIG SET slowlog-max-len -1", "other bounds", false},
 };
+
+static bool redis_is_7_0(void) {
+    return proc_run(NULL, "redis-cli -p %d info server | grep -qF redis_version:7.0.",
+                    redis_port) == 0;
+}
 
 static const struct difference *listed(const char *command) {
     for (size_t i = 0; i < COUNT(differences); i++) {
         if (strcmp(differences[i].command, command) == 0) {
-            return &differences[i];
+            return !differences[i].is_as_later_redis || redis_is_7_0() ? &differences[i] : NULL;
         }
     }
     return NULL;
