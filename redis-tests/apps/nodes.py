@@ -29,9 +29,13 @@ def claim_port(claims: list[socket.socket]) -> int:
 
 
 class Nodes:
-    """A cluster with the default settings and `directives`. It runs inside a `with` block."""
+    """A cluster with the default settings and `directives`. It runs inside a `with` block.
 
-    def __init__(self, server: Path, folder: Path, directives: str, relayed: bool = False) -> None:
+    `ports` are those for applications: with `standalone`, each node's standalone-port.
+    """
+
+    def __init__(self, server: Path, folder: Path, directives: str, relayed: bool = False,
+                 standalone: bool = False) -> None:
         self.server = server
         self.claims: list[socket.socket] = []
         self.ports = [claim_port(self.claims) for _ in range(3)]
@@ -45,8 +49,9 @@ class Nodes:
         seeds = "".join(f"seed {HOST}:{port}\n" for port in dialled)
         for own, port, peer_port, shown in zip(self.folders, self.ports, peer_ports, dialled):
             own.mkdir(parents=True)
+            ports = f"port {claim_port(self.claims)}\nstandalone-port {port}" if standalone else f"port {port}"
             (own / "redynamo.conf").write_text(
-                f'bind {HOST}\nport {port}\ncluster-port {peer_port}\ndir "{own}"\n'
+                f'bind {HOST}\n{ports}\ncluster-port {peer_port}\ndir "{own}"\n'
                 f'logfile "{own}/log"\ncluster-announce-bus-port {shown}\n{seeds}{directives}\n')
 
     def __enter__(self) -> Self:

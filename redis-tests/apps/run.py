@@ -34,12 +34,12 @@ MOST_SECONDS = 70  # for one scenario
 
 @dataclass
 class Layout:
-    """One of the two ways to give an application a database that is whole."""
-    directives: str
+    """A way to give an application a database that is whole."""
+    standalone: bool
     database: int
 
 
-LAYOUTS = {"database-1": Layout("", 1), "whole-0": Layout("partitioner database", 0)}
+LAYOUTS = {"standalone": Layout(True, 0), "database-1": Layout(False, 1)}
 
 
 def find_scenarios(folder: Path) -> dict[str, Path]:
@@ -145,17 +145,17 @@ def run_layout(name: str, options: argparse.Namespace, work: Path, files: list[P
     verdicts = []
     if options.round == "moving" or not (options.round or options.names):
         folder = work / f"{name}-moving"
-        with Nodes(options.server.resolve(), folder, layout.directives) as nodes:
+        with Nodes(options.server.resolve(), folder, "", standalone=layout.standalone) as nodes:
             verdict = run_move(nodes, layout.database, work / "apps/move-bullmq.mjs", folder)
         verdicts += report(f"{name}, moving in", [verdict])
     if options.round == "faults" or not (options.round or options.names):
         folder = work / f"{name}-faults"
-        with Nodes(options.server.resolve(), folder, layout.directives, relayed=True) as nodes:
+        with Nodes(options.server.resolve(), folder, "", standalone=layout.standalone, relayed=True) as nodes:
             lines = faults_round(nodes, layout.database, work / "apps/faults-bullmq.mjs")
         verdicts += report(f"{name}, each node paused, cut off and killed", lines)
     if options.round in ("moving", "faults"):
         return verdicts
-    with Nodes(options.server.resolve(), work / name, layout.directives) as nodes:
+    with Nodes(options.server.resolve(), work / name, "", standalone=layout.standalone) as nodes:
         if options.round != "killing":
             verdicts += report(name, calm_round(nodes.ports, layout.database, files))
         if options.round != "calm":

@@ -10,7 +10,7 @@
 
 #define ASKS "redis-cli -p "
 #define CHOOSES " -n " /* a database */
-enum { NODES = 3, FIRST_PORT = 7001, LINE_BYTES = 1024 };
+enum { NODES = 3, FIRST_PORT = 7001, FIRST_STANDALONE_PORT = 7101, LINE_BYTES = 1024 };
 
 /* What stands for something of the reader's own, or changes who is a member. */
 static const char *const passed_over[] = {" NODE",         " ID",    " OLD",    "--",
@@ -38,7 +38,8 @@ static void cut(char *command) {
 }
 
 /* Runs the examples of one page; returns how many there were. */
-static unsigned run_page(const struct cluster *cluster, const char *path) {
+static unsigned run_page(const struct cluster *cluster, const int *standalone_ports,
+                         const char *path) {
     char line[LINE_BYTES], command[LINE_BYTES];
     unsigned count = 0;
     FILE *page = fopen(path, "r");
@@ -49,7 +50,9 @@ static unsigned run_page(const struct cluster *cluster, const char *path) {
             continue;
         }
         char *rest;
-        long node = strtol(call + strlen(ASKS), &rest, 10) - FIRST_PORT;
+        const long port = strtol(call + strlen(ASKS), &rest, 10);
+        const bool is_standalone = port >= FIRST_STANDALONE_PORT;
+        const long node = port - (is_standalone ? FIRST_STANDALONE_PORT : FIRST_PORT);
         if (node < 0 || node >= NODES || *rest != ' ') {
             continue;
         }
@@ -58,7 +61,7 @@ static unsigned run_page(const struct cluster *cluster, const char *path) {
         snprintf(command, sizeof command, "%s", rest + 1);
         cut(command);
         struct client client;
-        client_open(&client, cluster->nodes[node].port);
+        client_open(&client, is_standalone ? standalone_ports[node] : cluster->nodes[node].port);
         expect(&client, "+OK", "SELECT %ld", database);
         const char *reply = ask(&client, "%s", command);
         ck_assert_msg(reply[0] != '-', "%s: %s: %s", path, command, reply);
@@ -74,13 +77,14 @@ START_TEST(every_example_works) {
     const char *top = getenv("TOP_SRCDIR");
     glob_t pages;
     unsigned count = 0;
-    struct cluster *cluster = cluster_start(NODES, "");
+    int standalone_ports[NODES];
+    struct cluster *cluster = cluster_start_standalone(NODES, "", standalone_ports);
     snprintf(pattern, sizeof pattern, "%s/README.md", top == NULL ? "." : top);
     ck_assert_int_eq(glob(pattern, 0, NULL, &pages), 0);
     snprintf(pattern, sizeof pattern, "%s/doc/*/*.md", top == NULL ? "." : top);
     ck_assert_int_eq(glob(pattern, GLOB_APPEND, NULL, &pages), 0);
     for (size_t i = 0; i < pages.gl_pathc; i++) {
-        count += run_page(cluster, pages.gl_pathv[i]);
+        count += run_page(cluster, standalone_ports, pages.gl_pathv[i]);
     }
     ck_assert_uint_ge(count, 30);
     struct client reader; /* no example may lock out a reader who goes on to another page */

@@ -248,3 +248,16 @@ void node_install(struct node *node, const char *program) {
     node->program = program;
     node_start(node);
 }
+
+struct cluster *cluster_start_standalone(size_t count, const char *directives, int *ports) {
+    struct cluster *cluster = cluster_make(count, "");
+    for (size_t i = 0; i < count; i++) {
+        char text[NODE_DIRECTIVES];
+        ports[i] = proc_port();
+        snprintf(text, sizeof text, "standalone-port %d\n%s", ports[i], directives);
+        node_configure(&cluster->nodes[i], cluster, text);
+        node_launch(&cluster->nodes[i]);
+    }
+    cluster_wait(cluster);
+    return cluster;
+}

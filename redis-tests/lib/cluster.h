@@ -45,6 +45,9 @@ struct cluster *cluster_start(size_t count, const char *directives);
 /* The same, but the node with index `sqlite` has storage-engine sqlite. */
 struct cluster *cluster_start_mixed(size_t count, size_t sqlite, const char *directives);
 
+/* Like cluster_start, but each node has a standalone-port, which is written to `ports`. */
+struct cluster *cluster_start_standalone(size_t count, const char *directives, int *ports);
+
 /* Waits until every node that runs (and is not paused) is open and counts exactly those as up. */
 void cluster_wait(const struct cluster *cluster);
 

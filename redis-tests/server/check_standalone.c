@@ -18,25 +18,20 @@ struct site {
     struct client ordinary;       /* at `port` of the last one */
 };
 
-static void add_port(struct site *site, size_t node, const char *directives) {
+static void add_port(struct site *site, size_t node) {
     char text[NODE_DIRECTIVES];
     site->ports[node] = proc_port();
-    (void)snprintf(text, sizeof text, "standalone-port %d\n%s", site->ports[node], directives);
+    (void)snprintf(text, sizeof text, "standalone-port %d\n", site->ports[node]);
     node_configure(&site->cluster->nodes[node], site->cluster, text);
 }
 
 static void open_clients(struct site *site) {
-    cluster_wait(site->cluster);
     client_open(&site->standalone, site->ports[0]);
     client_open(&site->ordinary, site->cluster->nodes[site->cluster->count - 1].port);
 }
 
 static void start(struct site *site, size_t count, const char *directives) {
-    *site = (struct site){.cluster = cluster_make(count, "")};
-    for (size_t i = 0; i < count; i++) {
-        add_port(site, i, directives);
-        node_launch(&site->cluster->nodes[i]);
-    }
+    site->cluster = cluster_start_standalone(count, directives, site->ports);
     open_clients(site);
 }
 
@@ -225,7 +220,7 @@ START_TEST(a_running_cluster_gets_the_port) {
     expect(&client, ":1", "MOVE other 1");
     client_close(&client);
     for (size_t i = 0; i < 3; i++) {
-        add_port(&site, i, "");
+        add_port(&site, i);
         node_install(&site.cluster->nodes[i], NULL);
         cluster_wait(site.cluster);
         client_open(&client, site.ports[i]);

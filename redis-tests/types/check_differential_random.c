@@ -32,15 +32,7 @@ static bool listens(int port) {
 
 static void start(void) {
     char dir[PROC_PATH], number[16], log[PROC_PATH];
-    cluster = cluster_make(3, "");
-    for (size_t i = 0; i < 3; i++) {
-        char directive[32];
-        standalone_ports[i] = proc_port();
-        snprintf(directive, sizeof directive, "standalone-port %d\n", standalone_ports[i]);
-        node_configure(&cluster->nodes[i], cluster, directive);
-        node_launch(&cluster->nodes[i]);
-    }
-    cluster_wait(cluster);
+    cluster = cluster_start_standalone(3, "", standalone_ports);
     redis_port = proc_port();
     proc_temp_dir(dir);
     snprintf(number, sizeof number, "%d", redis_port);
