@@ -2,6 +2,7 @@
 # Needs the image of Containerfile, and a Secret named redynamo with the key secrets.conf.
 
 # For applications: one address, which leads to the nodes that are ready.
+# Port 7101 is for programs written for one Redis, 6379 for sharded data.
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,6 +11,7 @@ spec:
   selector:
     app.kubernetes.io/name: redynamo
   ports:
+    - {name: standalone, port: 7101, targetPort: standalone}
     - {name: redis, port: 6379, targetPort: redis}
 ---
 # Gives each pod its DNS name. A node is ready only when it has met others,
@@ -24,6 +26,7 @@ spec:
   selector:
     app.kubernetes.io/name: redynamo
   ports:
+    - {name: standalone, port: 7101, targetPort: standalone}
     - {name: redis, port: 6379, targetPort: redis}
     - {name: cluster, port: 16379, targetPort: cluster}
     - {name: metrics, port: 9121, targetPort: metrics}
@@ -88,6 +91,8 @@ spec:
           args:
             - --include
             - /run/secrets/redynamo/secrets.conf
+            - --standalone-port
+            - "7101"
             - --metrics-port
             - "9121"
             # By this name the others recognize a pod that comes back
@@ -99,6 +104,7 @@ spec:
             - redynamo-1.redynamo-nodes.$(NAMESPACE).svc:16379
             - redynamo-2.redynamo-nodes.$(NAMESPACE).svc:16379
           ports:
+            - {name: standalone, containerPort: 7101}
             - {name: redis, containerPort: 6379}
             - {name: cluster, containerPort: 16379}
             - {name: metrics, containerPort: 9121}

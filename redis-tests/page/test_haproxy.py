@@ -32,7 +32,7 @@ class HAProxyTest(unittest.TestCase):
         text = text.replace("group haproxy", f"group {grp.getgrgid(user.pw_gid).gr_name}")
         text, binds = re.subn(r"bind :6379", f"bind {HOST}:{self.port}", text)
         for index, (port, web_port) in enumerate(zip(self.nodes.ports, self.nodes.web_ports)):
-            text = text.replace(f"10.0.0.{index + 1}:7001 port 9121", f"{HOST}:{port} port {web_port}")
+            text = text.replace(f"10.0.0.{index + 1}:7101 port 9121", f"{HOST}:{port} port {web_port}")
         self.assertEqual(binds, 1)
         self.assertEqual(set(re.findall(r"server node\d+ ([^:]*):", text)), {HOST})
         conf = self.folder / "haproxy.cfg"

@@ -156,6 +156,13 @@ class Cases:
         self.containers[1].start()
         wait_for("the probe to pass", last.is_ready)
 
+    def test_programs_for_one_redis_have_their_port(self) -> None:
+        with redis.Redis(self.containers[0].address, 7101, password=PASSWORD, decode_responses=True) as client:
+            self.assertEqual(client.pipeline().incr("a").incr("b").execute(), [1, 1])
+            host, port = client.sentinel_get_master_addr_by_name("mymaster")
+        with redis.Redis(host, port, password=PASSWORD) as master:
+            self.assertEqual(master.exists("a", "b", self.keys[0]), 2)
+
     def test_cluster_aware_clients_are_given_the_names(self) -> None:
         client = redis.RedisCluster(self.containers[0].address, 6379, password=PASSWORD, decode_responses=True)
         self.addCleanup(client.close)
