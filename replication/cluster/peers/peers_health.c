@@ -99,6 +99,8 @@ uint32_t peers_slowness(const struct peers *peers, uint16_t member) {
         waiting_us = late_us; /* this node was late itself */
     uint32_t owes = waiting_us == 0 ? 0 : latency_rank_of(now_us(peers) - waiting_us);
     uint32_t usually = latency_rank(&peer->latency);
+    if (peer->slow_parts != 0) /* behind a healthy peer whose answers were late in the past */
+        usually += latency_rank_of(UINT32_MAX);
     return owes > usually ? owes : usually;
 }
 

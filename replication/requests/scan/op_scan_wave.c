@@ -10,6 +10,7 @@
 #include "base/bounds.h"
 #include "replication/requests/common/coordinator.h"
 
+#define SLOW_US 30000 /* a home whose answers take longer is asked only if it is needed */
 #define LEAST_ROWS 16 /* asked for beyond what is missing: for keys that have expired */
 
 void scan_wave_forget(struct op_scan *op) {
@@ -68,13 +69,17 @@ static enum rd_err add_source(struct op_scan *op, uint16_t member, bool hints,
     return RD_OK;
 }
 
-/* 0: this node, 1: prompt members, 2: the others in reach, 3: those that are being filled. */
-static unsigned rank(const struct coordinator *co, const struct op_scan *op, uint16_t member) {
+/* The order in which homes are chosen. */
+enum rank { RANK_SELF, RANK_QUICK, RANK_SLOW, RANK_SILENT, RANK_SUSPECT, RANK_FILLING, RANK_COUNT };
+
+static enum rank rank(const struct coordinator *co, const struct op_scan *op, uint16_t member) {
     if (member_is_filling(&co->members->items[member]))
-        return 3;
+        return RANK_FILLING;
     if (member == MEMBER_SELF)
-        return 0;
-    return is_prompt(co, op, member) ? 1 : 2;
+        return RANK_SELF;
+    if (!is_prompt(co, op, member))
+        return coordinator_healthy(co, member) ? RANK_SILENT : RANK_SUSPECT;
+    return peers_slowness(co->peers, member) > latency_rank_of(SLOW_US) ? RANK_SLOW : RANK_QUICK;
 }
 
 /* What can be had for one partition. */
@@ -82,6 +87,7 @@ struct supply {
     uint16_t homes[PREFLIST_MAX_N], fallbacks[PREFLIST_MAX_N];
     uint32_t home_count, fallback_count;
     uint32_t reachable; /* of the homes that have all that belongs to them */
+    uint32_t healthy;   /* of those */
     uint32_t filling;   /* of the others, where fallbacks count */
     uint32_t needed;
 };
@@ -94,10 +100,12 @@ static void look_around(const struct coordinator *co, const struct op_scan *op, 
     out->needed = op->r < out->home_count ? op->r : out->home_count;
     if (out->needed == 0)
         out->needed = 1;
-    out->reachable = out->filling = out->fallback_count = 0;
+    out->reachable = out->healthy = out->filling = out->fallback_count = 0;
     for (uint32_t i = 0; i < out->home_count; i++) {
         bool filling = member_is_filling(&co->members->items[out->homes[i]]);
         out->reachable += !filling && can_ask(co, op, out->homes[i]);
+        out->healthy +=
+            can_ask(co, op, out->homes[i]) && rank(co, op, out->homes[i]) < RANK_SUSPECT;
         out->filling += filling && co->core->conf.sloppy_quorum && can_ask(co, op, out->homes[i]);
         missed += !is_prompt(co, op, out->homes[i]);
     }
@@ -123,16 +131,17 @@ static bool is_enough(const struct op_scan *op, const struct supply *supply) {
 /* Adds homes beyond those that are chosen already, then the fallbacks. */
 static enum rd_err choose(struct coordinator *co, struct op_scan *op, const struct supply *supply,
                           struct chosen *chosen) {
-    uint32_t have = 0, wanted = supply->reachable;
-    if (!op->flush && supply->needed < wanted)
-        wanted = supply->needed;
+    /* A flush reads all healthy homes. A suspect that it does not need would use up its time. */
+    uint32_t have = 0, wanted = (uint32_t)most(least(supply->needed, supply->reachable),
+                                               op->flush ? supply->healthy : 0);
     for (uint32_t i = 0; i < supply->home_count; i++)
-        have += has_bit(chosen->own, supply->homes[i]);
+        have += has_bit(chosen->own, supply->homes[i]) &&
+                (!op->flush || rank(co, op, supply->homes[i]) < RANK_SUSPECT);
     if (!op->flush && wanted < supply->needed) /* those that are being filled come last */
         wanted = supply->reachable + supply->filling < supply->needed
                      ? supply->reachable + supply->filling
                      : supply->needed;
-    for (unsigned wave = 0; wave < 4; wave++)
+    for (unsigned wave = 0; wave < RANK_COUNT; wave++)
         for (uint32_t i = 0; i < supply->home_count && have < wanted; i++) {
             uint16_t member = supply->homes[i];
             if (has_bit(chosen->own, member) || !can_ask(co, op, member) ||

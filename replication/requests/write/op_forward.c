@@ -150,9 +150,18 @@ static bool is_unheard(const struct coordinator *co, const struct request *reque
            !was_tried(&request->forward, home) && !member_is_filling(&co->members->items[home]);
 }
 
+/* True if a probe of the `quiet` home is likely to take less time than giving the write to `next`,
+ * which is slower. */
+static bool is_worth_a_probe(const struct coordinator *co, const struct request *request,
+                             uint16_t quiet, uint16_t next) {
+    return quiet != MEMBER_NONE && !coordinator_waited(co, request->forward.began_us, 10) &&
+           peers_slowness(co->peers, quiet) < peers_slowness(co->peers, next);
+}
+
 /* Gives it to the first home that has just answered something, or begins it here; says whether it could. */
 static bool give_to_home(struct coordinator *co, struct request *request, const uint16_t *homes,
                          size_t count, const struct wire_msg *msg) {
+    uint16_t quiet = MEMBER_NONE;
     for (size_t i = 0; i < count; i++) {
         if (is_for_here(co, request, homes[i]) &&
             !member_is_filling(&co->members->items[MEMBER_SELF])) {
@@ -163,8 +172,11 @@ static bool give_to_home(struct coordinator *co, struct request *request, const 
             return false;
         if (!may_take(co, request, homes[i]))
             continue;
+        if (is_worth_a_probe(co, request, quiet, homes[i]))
+            return false;
         if (peers_answers(co->peers, homes[i]) && hand_to(co, request, homes[i], msg))
             return true;
+        quiet = homes[i];
         if (keeps_order(co, request))
             return false;
     }
