@@ -200,7 +200,8 @@ static void watch_clocks(struct node *node) {
 
 static void look(struct node *node) {
     const struct placement *placement = &node->placement;
-    bool known = node->birth.state == BIRTH_BORN || placement->count > 1;
+    bool known = (node->birth.state == BIRTH_BORN || placement->count > 1) &&
+                 !RD_PLANTED(&node->core, CLOCK_NEVER_OUTVOTED);
     enum time_pace before = node->time.pace;
     node_time_look(&node->time, node->clock, &node->husks.clocks, placement->to_member,
                    known ? placement->present : 0, node->husks.done_ms);

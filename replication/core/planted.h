@@ -93,6 +93,10 @@
     X(REPEAT_IN_A_NEW_MAP, "a node changes its map of logs at once, and repeats what was open")    \
     X(FLUSH_LEAVES_NO_FLOORS, "FLUSHDB does not note how much of a counter it has deleted")        \
     X(FLUSH_IGNORES_FOLDS, "FLUSHDB does not delete a key again whose tombstone was overtaken")    \
+    X(WRITES_NEED_ALL_HOMES, "writes above W=1 are refused while a home replica is away")          \
+    X(OWNER_NEEDS_ALL_HOMES, "commands run without an owner while a home replica is away")         \
+    X(FALLBACK_ALWAYS_COUNTS, "a fallback replica counts beside W healthy home replicas")          \
+    X(CLOCK_NEVER_OUTVOTED, "a node goes by its own clock, however wrong")                         \
     X(NO_SET_BARRIER, "a SET writes its value again without asking whether it was taken")          \
     X(HIDDEN_SET_IS_LOST, "a SET whose value a command has removed unseen does not write it "      \
                           "again")

@@ -1,6 +1,7 @@
 /* sim/fuzz: see fuzz.h.
  *
- *     form --> attack --> heal --> read all replicas --> read them again --> judge --> lose and adopt disks
+ *     form --> attack --> keep a minority away --> heal --> read all replicas --> read them again
+ *          --> judge --> lose and adopt disks
  *
  * Healing, and each of the reads, must come to an end within bounded simulated time. Some clusters
  * form in peace, some under attack. Where faults go beyond the promise, what was acknowledged may
@@ -24,12 +25,17 @@
 #include "sim/ending.h"
 #include "sim/run.h"
 #include "sim/workload/faults.h"
+#include "sim/workload/racing_writes.h"
 #include "sim/workload/workload.h"
 #include "sim/world/mem.h"
 
 #define SECOND_US UINT64_C(1000000)
 #define FORM_US (60 * SECOND_US)
 #define HEAL_US (180 * SECOND_US)
+#define ADJUSTING_US (FAULT_RECOVERY_US + SECOND_US)
+#define STEPPING_DOWN_US (10 * SECOND_US) /* until a slow node has given up its partitions */
+#define MINORITY_US (3 * SECOND_US)
+#define QUICK_US 50
 #define NIGHT_SLOWER 10 /* a tenth as many requests in all of a night as in the attack */
 
 /* ---- hooks ----------------------------------------------------------------------------------- */
@@ -48,6 +54,7 @@ static void on_answer(void *arg, struct op *op) {
     if (!run->judged) {
         kept_answer(run->kept, op, &run->violation);
         refusals_note(&run->refusals, run->world, op);
+        check_served(&run->causes, op, &run->facts, &run->violation);
     }
     workload_answer(run->workload, op);
     apps_answer(run->apps, op);
@@ -65,6 +72,8 @@ static void on_event(void *arg, const struct sim_event *event) {
         strict_switch_step(&run->strict_switch);
     } else {
         faults_event(run->faults, event);
+        causes_update(&run->causes);
+        time_bounds_update(&run->time_bounds, &run->causes);
     }
 }
 
@@ -228,12 +237,23 @@ static void say_overdue(struct run *run, const struct op *op) {
     buf_free(&text);
 }
 
+static void check_nodes(struct run *run) {
+    causes_update(&run->causes);
+    time_bounds_update(&run->time_bounds, &run->causes);
+    check_ready(&run->causes, &run->facts, &run->violation);
+    check_time(&run->time_bounds, &run->causes, &run->facts, &run->violation);
+}
+
 static void elapse(struct run *run, uint64_t us) {
     uint64_t until_us = world_now_us(run->world) + us;
     while (run_fine(run) && world_now_us(run->world) < until_us) {
+        const size_t asked = world_history(run->world)->count;
         world_elapse(run->world, 500000);
+        if (world_history(run->world)->count > asked) { /* nights are long */
+            check_nodes(run);
+        }
         const struct op *op = world_overdue(run->world);
-        if (op != NULL) {
+        if (op != NULL && run_fine(run)) {
             say_overdue(run, op);
         }
     }
@@ -263,6 +283,49 @@ static void await_removed_region(struct run *run) {
     }
 }
 
+/* Returns when the others have had time to adjust. Clients get new allowances of requests. */
+static void lose_minority(struct run *run, const struct minority *minority) {
+    const uint64_t adjusting_us = minority->how == ABSENCE_SLOW ? STEPPING_DOWN_US : ADJUSTING_US;
+    workload_stop(run->workload);
+    apps_stop(run->apps);
+    for (uint64_t us = 0; !minority->is_away && us < ADJUSTING_US; us += SECOND_US / 2) {
+        check_nodes(run);
+        world_elapse(run->world, SECOND_US / 2);
+    }
+    check_nodes(run);
+    if (!minority->is_away) {
+        racing_writes_run(run->world, &run->plan);
+    }
+    faults_send_away(run->faults, minority, adjusting_us + MINORITY_US);
+    racing_writes_run(run->world, &run->plan);
+    run->plan.ops += run->plan.ops / 2;
+    run->plan.app_calls += run->plan.app_calls / 2;
+    workload_start(run->workload);
+    apps_start(run->apps);
+    elapse(run, adjusting_us);
+}
+
+/* A minority stays away, and the others must serve as if it did not exist. Their network and disks
+ * are quick meanwhile, so that a wait for the minority or for a timer stands out. */
+static void serve_without_minority(struct run *run) {
+    struct network_conf *network = world_network_conf(run->world);
+    struct disk_conf *disk = world_disk_conf(run->world);
+    run->causes.minority = faults_draw_minority(run->faults);
+    faults_heal(run->faults);
+    const struct network_conf usual_network = *network;
+    const struct disk_conf usual_disk = *disk;
+    network->delay_min_us = network->delay_mean_us = QUICK_US;
+    disk->get_mean_us = disk->commit_mean_us = QUICK_US;
+    world_set_job_us(run->world, least(run->plan.world.job_us, QUICK_US));
+    lose_minority(run, &run->causes.minority);
+    run->causes.steady_us = world_now_us(run->world);
+    elapse(run, MINORITY_US);
+    run->causes.steady_us = UINT64_MAX;
+    *network = usual_network;
+    *disk = usual_disk;
+    world_set_job_us(run->world, run->plan.world.job_us);
+}
+
 static void attack(struct run *run) {
     bool night = run->plan.night != NIGHT_NONE;
     workload_start(run->workload);
@@ -276,6 +339,10 @@ static void attack(struct run *run) {
         elapse(run, run->plan.attack_us / 2);
     }
     await_removed_region(run);
+    if (run_fine(run) && run->plan.world.nodes >= 3 && !run->plan.serial &&
+        !run->plan.has_healthy_regions) {
+        serve_without_minority(run);
+    }
     workload_stop(run->workload);
     apps_stop(run->apps);
     faults_heal(run->faults);
@@ -434,6 +501,8 @@ static void prepare(struct run *run, const struct fuzz_order *order) {
     run->workload = workload_new(run->world, &run->plan);
     run->apps = apps_new(run->world, &run->plan);
     run->faults = faults_new(run->world, &run->plan);
+    causes_init(&run->causes, run->world, &run->plan, run->faults);
+    time_bounds_update(&run->time_bounds, &run->causes);
     run->dots = dots_new();
     run->kept = kept_new(&(struct kept_input){.world = run->world,
                                               .plan = &run->plan,

@@ -48,6 +48,11 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/checks/check_kept.c src/sim/checks/check_kept.h \
 	src/sim/checks/check_left.c src/sim/checks/check_left.h \
 	src/sim/checks/check_local.c \
+	src/sim/checks/causes.c src/sim/checks/causes.h \
+	src/sim/checks/check_served.c src/sim/checks/check_served.h \
+	src/sim/checks/check_time.c src/sim/checks/check_time.h \
+	src/sim/workload/faults_minority.c \
+	src/sim/workload/racing_writes.c src/sim/workload/racing_writes.h \
 	src/sim/checks/check_quorum.c \
 	src/sim/checks/check_reaped.c \
 	src/sim/checks/check_scan.c \
@@ -300,6 +305,7 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/owner/strict/election.c replication/reap/husks.c replication/cluster/peers/seeds.c \
 	replication/rebalance/hidden_moves.c replication/rebalance/replace.c replication/owner/owners.c \
 	replication/owner/common/surveys.c replication/requests/common/coordinator.c replication/requests/common/far_write.c \
+	replication/node_clock.c \
 	replication/owner/sharing.c replication/owner/execution/unanimity.c replication/requests/scan/op_flush.c
 tests_cluster_check_planted_CPPFLAGS = $(AM_CPPFLAGS) -DRD_PLANTED_BUGS
 tests_cluster_check_planted_LDADD = $(TEST_LIBS) src/sim/libscenarios.a $(UP_TO_SIM)

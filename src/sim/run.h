@@ -5,6 +5,8 @@
 #include <stdio.h>
 
 #include "sim/apps/strict_switch.h"
+#include "sim/checks/check_served.h"
+#include "sim/checks/check_time.h"
 #include "sim/checks/facts.h"
 #include "sim/checks/judge.h"
 #include "sim/workload/plan.h"
@@ -22,6 +24,8 @@ struct run {
     struct strict_switch strict_switch;
     struct resizing resizing;
     struct refusals refusals;
+    struct causes causes;
+    struct time_bounds time_bounds;
     struct facts facts;
     struct buf violation; /* empty: none so far */
     uint64_t rows;        /* stored so far */

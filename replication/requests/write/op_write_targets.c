@@ -56,8 +56,10 @@ static bool is_filling(const struct coordinator *co, uint16_t member) {
 }
 
 /* How many fallbacks may count. */
-static uint32_t room(const struct request *request) {
+static uint32_t room(const struct coordinator *co, const struct request *request) {
     uint32_t healthy = healthy_homes(&request->write.to), needed = request->write.quorum.needed;
+    if (RD_PLANTED(co->core, FALLBACK_ALWAYS_COUNTS))
+        return request->write.to.home_count - healthy;
     return healthy < needed ? needed - healthy : 0;
 }
 
@@ -70,6 +72,8 @@ uint32_t write_targets_reachable(const struct coordinator *co, uint16_t partitio
                      (!is_filling(co, list[i]) || co->core->conf.sloppy_quorum);
         missed += !coordinator_healthy(co, list[i]);
     }
+    if (missed > 0 && RD_PLANTED(co->core, WRITES_NEED_ALL_HOMES))
+        return 1;
     return reachable +
            (missed > 0 ? (uint32_t)coordinator_fallbacks(co, partition, list, missed) : 0);
 }
@@ -175,7 +179,7 @@ static void expect(struct request *request, struct write_target *target, bool ho
 /* Asks a fallback; says whether it could be. */
 static bool ask_fallback(struct coordinator *co, struct request *request,
                          struct write_target *target) {
-    struct hint_owed owed = {.must = !request->replied && room(request) > 0};
+    struct hint_owed owed = {.must = !request->replied && room(co, request) > 0};
     struct blob *frame;
     owe(co, &request->write.to, bit(target->home), &owed);
     if (target->member == MEMBER_SELF) {
@@ -234,7 +238,7 @@ static void miss(struct coordinator *co, struct request *request, uint8_t i) {
  * would not are asked again. */
 static void make_room(struct coordinator *co, struct request *request) {
     struct write_targets *to = &request->write.to;
-    uint32_t now = room(request);
+    uint32_t now = room(co, request);
     quorum_allow(&request->write.quorum, now);
     for (uint8_t i = to->home_count; now > 0 && !request->replied && i < to->count; i++)
         if (to->all[i].asked && !to->all[i].must && !ask_fallback(co, request, &to->all[i]))

@@ -40,6 +40,11 @@
     X(STRICT, "replies of a strict database that stand in one order")                              \
     X(REPLACED, "replaced strings that do not come back")                                          \
     X(SCANNED, "keys that a scan must show")                                                       \
+    X(SERVED, "requests that must not be refused, use a fallback replica or lack an owner")        \
+    X(COMPLETED, "requests that must not time out")                                                \
+    X(PROMPT, "requests that must not wait for a minority")                                        \
+    X(READY, "times at which a node must be ready")                                                \
+    X(TIME, "times at which a node must go by the median of the clocks")                           \
     X(ACCEPTED, "writes with W=1 that any node accepts")                                           \
     X(LOCAL, "requests that wait for no other region")                                             \
     X(ADOPTED, "keys after the adoption of lost disks")
@@ -84,6 +89,20 @@
       "doc/concepts/guarantees.md", "A change is lost if all its copies were freed")               \
     X(FAR_CONTEXT, "its context came from another region", "doc/concepts/guarantees.md",           \
       "whose context comes from another region")                                                   \
+    X(OWN_NODE, "its own node was failing, starting or leaving", "doc/concepts/faults.md",         \
+      "The failed node's own clients must")                                                        \
+    X(TOO_FEW_REPLICAS, "too few home replicas were healthy and in reach",                         \
+      "doc/concepts/faults.md", "every side that has enough nodes keeps serving")                  \
+    X(FORWARDED, "it may have been forwarded to a node that failed", "doc/concepts/faults.md",     \
+      "that another node had forwarded to it gets `-UNKNOWN`")                                     \
+    X(OWNER_IN_TROUBLE, "a replica that may be its owner had a bad link or disk",                  \
+      "doc/reference/errors.md", "`request-timeout` runs out")                                     \
+    X(NEEDS_ALL, "it waits for all replicas that are up", "doc/concepts/faults.md",                \
+      "They then wait for all live home replicas")                                                 \
+    X(RESERVED, "a client of a slow node may have been moving its key",                            \
+      "doc/internals/requests.md", "It reserves the source")                                       \
+    X(MEMBERS_CHANGE, "a fault met a change of members", "doc/reference/corner-cases.md",          \
+      "requests for a partition that it is taking over can fail")                                  \
     X(COUNTER_JOINED,                                                                              \
       "a counter's parts were joined while only fallback replicas knew of a reset",                \
       "doc/concepts/types.md", "while the parts of the counter were made one number")

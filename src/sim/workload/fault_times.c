@@ -5,9 +5,6 @@
 
 #include "sim/world/mem.h"
 
-/* The longest pause between two dials, and the timeout of one that was lost. */
-#define RECOVERY_US 2500000
-
 void fault_times_add(struct fault_times *times, uint64_t from_us, uint64_t to_us, bool parts) {
     times->items = mem_grow(times->items, &times->cap, times->count + 1, sizeof *times->items);
     times->items[times->count++] = (struct fault_time){from_us, to_us, parts};
@@ -15,7 +12,7 @@ void fault_times_add(struct fault_times *times, uint64_t from_us, uint64_t to_us
 
 bool fault_times_meet(const struct fault_times *times, enum fault_times_scope scope,
                       uint64_t from_us, uint64_t to_us) {
-    const uint64_t longer_us = scope == FAULTS_THEMSELVES ? 0 : RECOVERY_US;
+    const uint64_t longer_us = scope == FAULTS_THEMSELVES ? 0 : FAULT_RECOVERY_US;
     for (size_t i = 0; i < times->count; i++) {
         const struct fault_time *at = &times->items[i];
         if ((at->parts || scope != FAULTS_THAT_PART) && at->from_us <= to_us &&

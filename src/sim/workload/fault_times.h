@@ -6,6 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* The longest pause between two dials, and the timeout of one that was lost. */
+#define FAULT_RECOVERY_US 2500000
+
 struct fault_time {
     uint64_t from_us, to_us;
     bool parts; /* it may keep nodes that run from hearing each other in time */

@@ -60,6 +60,32 @@ void faults_night(struct faults *faults);
 /* The machine that was away is back, and faults come again. */
 void faults_morning(struct faults *faults);
 
+enum absence {
+    ABSENCE_KILLED,
+    ABSENCE_STOPPED,
+    ABSENCE_POWER,
+    ABSENCE_PAUSED,
+    ABSENCE_CUT_OFF,
+    ABSENCE_SLOW,
+    ABSENCE_KINDS
+};
+
+/* The machines that stay away while all others are well. */
+struct minority {
+    uint32_t machines; /* a bit for each */
+    enum absence how;
+    bool is_away; /* one of them is away already, and is not to come back first */
+};
+
+/* Draws them. Changes nothing. */
+struct minority faults_draw_minority(const struct faults *faults);
+
+/* They are away until the next faults_heal, which is to come after `for_us`. */
+void faults_send_away(struct faults *faults, const struct minority *minority, uint64_t for_us);
+
+/* A bit for each machine that has been told to leave, or runs without its own disk. */
+uint32_t faults_outsiders(const struct faults *faults);
+
 /* Has machines that have left come back, with empty disks and so as others, to join again. True if there is none that has left or is leaving. */
 bool faults_rejoin(struct faults *faults);
 

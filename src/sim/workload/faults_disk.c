@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "replication/values/ring/preflist.h"
@@ -449,6 +450,7 @@ static void begin_errors(struct faults *faults, uint32_t node) {
 }
 
 static void begin_failing(struct faults *faults, const struct lasting *lasting) {
+    world_disk(faults->world, lasting->node)->is_failing = true;
     if (lasting->kind == FAULT_DISK_FULL) {
         store_mem_fail(store_of(faults, lasting->node), STORE_MEM_COMMIT, RD_EFULL, UINT64_MAX);
     } else if (world_state(faults->world, lasting->node) == NODE_RUNNING) { /* not during a start */
@@ -480,9 +482,11 @@ void faults_begin_disk(struct faults *faults, enum plan_fault kind) {
         }
         return;
     case FAULT_CLOCK_JUMP:
+        clock->set_us = world_now_us(faults->world);
         clock_jump(clock, (int64_t)prng_below(&faults->prng, skew_us + 1));
         return;
     case FAULT_CLOCK_BACK:
+        clock->set_us = world_now_us(faults->world);
         clock_jump(clock, -(int64_t)prng_below(&faults->prng, skew_us + 1));
         return;
     case FAULT_CLOCK_DRIFT:
@@ -497,6 +501,11 @@ void faults_begin_disk(struct faults *faults, enum plan_fault kind) {
 }
 
 static void mend_store(struct faults *faults, uint32_t node) {
+    struct disk *disk = world_disk(faults->world, node);
+    if (disk->is_failing) {
+        disk->troubled_us = most(disk->troubled_us, world_now_us(faults->world));
+    }
+    disk->is_failing = false;
     for (int op = 0; op < STORE_MEM_OPS; op++) {
         store_mem_fail(store_of(faults, node), (enum store_mem_op)op, RD_EIO, 0);
     }

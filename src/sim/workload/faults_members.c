@@ -172,3 +172,11 @@ uint64_t faults_joins(const struct faults *faults) {
 uint64_t faults_leaves(const struct faults *faults) {
     return faults->leaves;
 }
+
+uint32_t faults_outsiders(const struct faults *faults) {
+    uint32_t machines = faults->leaving | faults->episode.region;
+    for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
+        machines |= (uint32_t)(faults->unmounted[i] != NULL) << i;
+    }
+    return machines;
+}

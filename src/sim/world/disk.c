@@ -39,6 +39,7 @@ static void schedule(struct disk *disk, enum disk_lane lane, uint64_t now_us, ui
                      uint64_t mean_us) {
     uint64_t *busy_until_us = &disk->busy_until_us[lane];
     uint64_t takes_us = min_us + prng_below(&disk->prng, 2 * mean_us + 1);
+    const uint64_t usual_us = takes_us;
     if (disk->conf->stall_ppm > 0 && prng_below(&disk->prng, 1000000) < disk->conf->stall_ppm) {
         takes_us += prng_below(&disk->prng, disk->conf->stall_us + 1);
     }
@@ -46,6 +47,9 @@ static void schedule(struct disk *disk, enum disk_lane lane, uint64_t now_us, ui
         takes_us += prng_below(&disk->prng, disk->slow_us + 1);
     }
     *busy_until_us = (*busy_until_us > now_us ? *busy_until_us : now_us) + takes_us;
+    if (takes_us > usual_us && *busy_until_us > disk->troubled_us) {
+        disk->troubled_us = *busy_until_us;
+    }
     queue_push(disk->queue, &(struct sim_event){.at_us = *busy_until_us,
                                                 .kind = DISK_FINISHED,
                                                 .node = disk->node,

@@ -60,9 +60,17 @@ struct disk {
     uint64_t slow_commit_us; /* and each commit just so much */
     uint64_t commits;        /* asked for so far */
     uint64_t failed_commits;
+    uint64_t troubled_us; /* until then it was slow or has failed; 0: never */
+    bool has_slow_syncs;
+    bool is_failing;      /* errors are set on its store */
     uint64_t unsynced_us; /* when the oldest commit began that is not synced, if there is one */
     uint8_t hurt_slots[SLOT_COUNT / 8]; /* a bit for each: see trees_hurt_row */
 };
+
+/* Until when, in true time, it was slow or has failed. 0: never; UINT64_MAX: that lasts. */
+static inline uint64_t disk_troubled_us(const struct disk *disk) {
+    return disk->is_failing || disk->has_slow_syncs ? UINT64_MAX : disk->troubled_us;
+}
 
 /* An empty disk for machine `node`. Free with disk_free. */
 void disk_init(struct disk *disk, struct queue *queue, const struct disk_conf *conf, uint32_t node,

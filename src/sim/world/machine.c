@@ -17,6 +17,7 @@
 #include "base/bounds.h"
 #include "base/hash.h"
 #include "replication/core/background.h"
+#include "replication/core/pacing/distance.h"
 #include "replication/node_testing.h"
 #include "replication/values/deadline_extension.h"
 #include "replication/values/ring/preflist.h"
@@ -278,13 +279,31 @@ static void count_notice(struct world_notices *counts, const struct notice *noti
     counts->classes = notice->kind == NOTICE_CLASSES ? notice->classes : counts->classes;
 }
 
+static bool is_at_work(const struct world *world, const struct machine *machine) {
+    return machine->work_began_us != 0 &&
+           world->now_us <= machine->work_ends_us + world->conf.job_us + world->conf.turn_us;
+}
+
+/* Long work moves deadlines by up to one and a half times what it has taken, by a clock that
+ * drifts. That is so too if a pause, a slow disk or many runs have made it long. */
+static void extend_work(struct world *world, struct machine *machine, uint64_t until_us) {
+    machine->work_ends_us = most(machine->work_ends_us, until_us);
+    const uint64_t took_us = machine->work_ends_us - machine->work_began_us;
+    if (took_us > world->conf.node.request_timeout_ms * UINT64_C(1000) / 10) {
+        world->long_work_us = most(world->long_work_us, 2 * took_us);
+        world->work_until_us = most(world->work_until_us, machine->work_ends_us + 2 * took_us);
+    }
+}
+
 static void begin_job(struct world *world, uint32_t i, struct background_job *job) {
     struct machine *machine = &world->machines[i];
     const uint64_t spin_us = job->thread == BACKGROUND_SCRIPTS ? world->conf.script_us : 0;
     machine->jobs[job->thread] = job;
-    if (world->now_us - machine->job_ended_us > world->conf.job_us) {
-        machine->job_began_us = world->now_us;
+    if (!is_at_work(world, machine)) {
+        machine->work_began_us = world->now_us;
     }
+    extend_work(world, machine, world->now_us + world->conf.job_us + spin_us);
+    world->job_ends_us = most(world->job_ends_us, machine->work_ends_us);
     queue_push(&world->queue,
                &(struct sim_event){.at_us = world->now_us + world->conf.job_us + spin_us,
                                    .kind = WORLD_JOB,
@@ -310,6 +329,9 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
     case EFF_STORE_GET:
         trace_mark(&world->trace, world->now_us, EFF_STORE_GET, i, effect->store_get.token);
         disk_get(&machine->disk, effect, world->now_us);
+        if (is_at_work(world, machine)) {
+            extend_work(world, machine, machine->disk.busy_until_us[DISK_ROWS]);
+        }
         break;
     case EFF_STORE_PUT:
         put(world, i, effect);
@@ -363,11 +385,26 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
     }
 }
 
-static void note_distance(const struct world *world, struct machine *machine) {
+/* The longest round trip that a machine can have measured. It may take a whole handshake for one,
+ * which has four steps, and waits for any frame that is lost or out of order. */
+static uint64_t longest_trip_us(const struct world *world, uint32_t i) {
+    const uint64_t trip_us = 4 * (network_longest_way_us(world->network, i) + world->conf.turn_us);
+    for (uint32_t k = 0; k < world->conf.nodes; k++) {
+        if (network_troubled_us(world->network, i, k) != 0) {
+            return most(trip_us, DISTANCE_MOST_US);
+        }
+    }
+    return trip_us;
+}
+
+/* A node may give requests more time only for a distance that the network explains. */
+static void note_distance(const struct world *world, uint32_t i) {
+    struct machine *machine = &world->machines[i];
     const uint64_t usual_us = world->conf.node.request_timeout_ms * UINT64_C(1000);
     const uint64_t request_us = node_request_us(machine->node);
     if (request_us > usual_us) {
-        machine->far_more_us = most(machine->far_more_us, request_us - usual_us);
+        const uint64_t most_us = most(usual_us, DISTANCE_REQUEST_TRIPS * longest_trip_us(world, i));
+        machine->far_more_us = most(machine->far_more_us, least(request_us, most_us) - usual_us);
         machine->far_until_us = world->now_us;
     }
 }
@@ -378,7 +415,7 @@ static void step(struct world *world, uint32_t i, const struct event *event) {
     machine->steps++;
     world->steps++;
     node_step(machine->node, clock_read(&machine->clock, world->now_us), event, &machine->effects);
-    note_distance(world, machine);
+    note_distance(world, i);
     if (world->conf.check_every > 0 && machine->steps % world->conf.check_every == 0) {
         node_check(machine->node);
     } else if (world->conf.check_every > 0) {
@@ -435,15 +472,6 @@ bool machine_glance(struct world *world, uint32_t i, struct client_request *requ
 
 /* ---- the end of a turn ----------------------------------------------------------------------- */
 
-/* A job that waits for its nodes between short runs is long work, too. */
-static void note_announced_work(struct world *world, const struct blob *frame) {
-    const uint64_t busy_us =
-        trace_frame_kind(frame) == WIRE_OWNERS ? trace_frame_busy_us(frame) : 0;
-    if (busy_us > 0) {
-        world->slow_until_us = most(world->slow_until_us, world->now_us + busy_us);
-    }
-}
-
 static void flush(struct world *world, uint32_t i) {
     struct machine *machine = &world->machines[i];
     for (size_t k = 0; k < machine->out_count && machine->node != NULL; k++) {
@@ -462,7 +490,6 @@ static void flush(struct world *world, uint32_t i) {
                        network_name(world->network, network_peer(world->network, i, out->link)),
                        out->frame);
         }
-        note_announced_work(world, out->frame);
         network_send(world->network, i, out->link, out->frame, world->now_us);
     }
     for (size_t k = 0; k < machine->out_count; k++) {
@@ -522,6 +549,17 @@ void machine_end_turn(struct world *world, uint32_t i) {
 
 /* ---- what comes in --------------------------------------------------------------------------- */
 
+/* A frame that left during long work may have news of it, however late it comes. */
+static void note_news_of_work(struct world *world, uint32_t i,
+                              const struct network_arrival *arrival) {
+    struct machine *to = &world->machines[i];
+    if (arrival->sent_us < world->work_until_us) {
+        const uint64_t left_us =
+            least(world->work_until_us - arrival->sent_us, world->long_work_us);
+        to->told_until_us = most(to->told_until_us, world->now_us + left_us);
+    }
+}
+
 void machine_frame(struct world *world, uint32_t i, const struct network_arrival *arrival) {
     struct resp_command_reader reader;
     resp_command_init(&reader, &world->limits);
@@ -535,13 +573,7 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
         /* the news of a slow commit may come long after its end */
         world->slow_until_us = most(world->slow_until_us, world->now_us + world->slowest_us);
     }
-    const uint64_t busy_us = resp_slice_equal(event.frame.argv[0], resp_slice_text("OWNERS"))
-                                 ? trace_frame_busy_us(arrival->frame)
-                                 : 0;
-    if (busy_us > 0) { /* and that of long work */
-        struct machine *machine = &world->machines[i];
-        machine->told_until_us = most(machine->told_until_us, world->now_us + busy_us);
-    }
+    note_news_of_work(world, i, arrival);
     if (arrival->frame->len >= EXTENSION_LEAST_BYTES) { /* a large frame moves deadlines, too */
         world->slow_until_us =
             most(world->slow_until_us,
@@ -663,13 +695,8 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
 void machine_run_job(struct world *world, uint32_t i, enum background_thread thread) {
     struct background_job *job = world->machines[i].jobs[thread];
     struct machine *machine = &world->machines[i];
-    const uint64_t took_us = world->now_us - machine->job_began_us;
-    if (took_us > world->conf.node.request_timeout_ms * UINT64_C(1000) / 8) {
-        /* a long job moves deadlines, also one that a pause or many runs have made long */
-        world->slow_until_us = most(world->slow_until_us, world->now_us + took_us);
-    }
     machine->job_runs++;
-    machine->job_ended_us = world->now_us;
+    world->job_ends_us = most(world->job_ends_us, world->now_us);
     world->commands.is_in_job = true;
     job->run(job, compute, machine);
     world->commands.is_in_job = false;
@@ -831,6 +858,7 @@ void machine_pause(struct world *world, uint32_t i) {
         return;
     }
     world->machines[i].state = NODE_PAUSED;
+    world->machines[i].was_paused_at_work = is_at_work(world, &world->machines[i]);
     trace_line(&world->trace, world->now_us, "%s stands still", network_name(world->network, i));
     for (size_t k = world->first_open; k < world->history.count; k++) {
         struct op *op = world->history.ops[k];
@@ -874,6 +902,9 @@ void machine_resume(struct world *world, uint32_t i) {
     machine->state = NODE_RUNNING;
     machine->resumed_us = world->now_us;
     trace_line(&world->trace, world->now_us, "%s goes on", network_name(world->network, i));
+    if (machine->was_paused_at_work) {
+        extend_work(world, machine, world->now_us);
+    }
     mix_backlog(world, machine);
     for (size_t k = 0; k < machine->backlog_count; k++) {
         machine->backlog[k].at_us = world->now_us;

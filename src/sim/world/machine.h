@@ -27,9 +27,10 @@ struct machine {
     struct effects effects;
     struct background_job *jobs[BACKGROUND_THREADS]; /* borrowed: a WORLD_JOB is under way */
     uint64_t job_runs;                               /* over all its lives */
-    uint64_t job_began_us; /* of the first of the runs that came back to back */
-    uint64_t job_ended_us; /* of the last run */
-    struct outgoing *out;  /* frames and closes of this turn */
+    uint64_t work_began_us; /* of the last runs of jobs, with only reads of the disk in between, */
+    uint64_t work_ends_us;  /* and when the last of these runs or reads ends */
+    bool was_paused_at_work;
+    struct outgoing *out; /* frames and closes of this turn */
     size_t out_count, out_cap;
     bool turn_open; /* a WORLD_TURN is under way */
     bool commit_asked;
@@ -41,7 +42,7 @@ struct machine {
     uint64_t resumed_us;      /* when it was started, or went on after a pause */
     uint64_t far_more_us;   /* the most by which far peers have lengthened its node's deadlines, */
     uint64_t far_until_us;  /* and when they last did */
-    uint64_t told_until_us; /* when the work ends that its node has been told of, if it is new */
+    uint64_t told_until_us; /* until then news of long work that came late may move deadlines */
     bool stops;             /* its node has been told to: see world_stop */
     uint64_t steps;
     uint64_t filled; /* so often was it told that a key has elements (EFF_FILLED) */
@@ -73,6 +74,9 @@ struct world {
     uint64_t steps, died_unready, clean_stops;
     uint64_t slow_until_us;  /* as machine_slow_until_us, of the commits that have ended */
     uint64_t slowest_us;     /* that one of those has taken */
+    uint64_t long_work_us;   /* as slowest_us, of jobs, */
+    uint64_t work_until_us;  /* and as slow_until_us */
+    uint64_t job_ends_us;    /* of the last run on any machine */
     int64_t latest_ms;       /* the latest time that a node has been seen to go by */
     struct node_stats ended; /* counters of lives that have ended */
 };

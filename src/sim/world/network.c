@@ -12,17 +12,23 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/core/wire.h"
 #include "sim/world/mem.h"
 
 #define PIECE_BYTES ((size_t)64 * 1024)
 #define PIECES_TOLD_US 100000
 
+/* TCP would repeat a frame of a handshake, so nodes do not. They wait for failure-timeout. */
+#define HANDSHAKE_FRAMES 5
+#define HANDSHAKE_US 15000000
+
 struct end {
     uint32_t node;
     uint64_t life;
     bool open; /* the process has it and has not closed it */
     bool mute; /* it ended, and no word of that will come; the peer learns of it when it sends */
+    bool is_broken;      /* a stall has ended it, and the peer is never told */
     uint64_t up_us;      /* when the process learns of it: nothing arrives before */
     uint64_t last_us;    /* when the newest frame towards this end arrives */
     uint64_t stalled_us; /* until then nothing arrives, and nothing overtakes */
@@ -33,6 +39,8 @@ struct end {
 struct connection {
     struct end ends[2];
     uint64_t dial;
+    uint64_t accepted_us;
+    uint64_t frames; /* sent so far, in both directions */
 };
 
 struct machine {
@@ -43,6 +51,7 @@ struct machine {
     uint64_t slow_us;
     uint64_t bytes_per_s;          /* see network_set_narrow */
     uint64_t sent_us, received_us; /* when all that is queued for that has passed */
+    uint64_t longest_way_us;       /* see network_longest_way_us */
     uint32_t region;
 };
 
@@ -56,6 +65,7 @@ struct path {
     enum network_path state;
     struct held *held; /* owned, oldest first */
     size_t count, cap;
+    uint64_t troubled_us; /* see network_troubled_us */
 };
 
 struct attempt {
@@ -96,6 +106,11 @@ static struct path *path_of(const struct network *network, uint32_t from, uint32
     return &network->paths[from * network->nodes + to];
 }
 
+static void note_trouble(struct network *network, uint32_t from, uint32_t to, uint64_t until_us) {
+    struct path *path = path_of(network, from, to);
+    path->troubled_us = most(path->troubled_us, until_us);
+}
+
 /* ---- time ------------------------------------------------------------------------------------ */
 
 /* Exponentially distributed with mean 1, in 1/1024: by the number of halvings, which needs no
@@ -124,6 +139,29 @@ static uint64_t draw_delay(struct network *network, uint32_t from, uint32_t to) 
     const bool is_far = network->machines[from].region != network->machines[to].region;
     return network_draw_delay(network->conf, &network->prng) + network->machines[from].slow_us +
            (is_far ? network->conf->far_us : 0) + network->machines[to].slow_us;
+}
+
+static void note_way(struct network *network, uint32_t from, uint32_t to, uint64_t way_us) {
+    struct machine *a = &network->machines[from], *b = &network->machines[to];
+    a->longest_way_us = most(a->longest_way_us, way_us);
+    b->longest_way_us = most(b->longest_way_us, way_us);
+}
+
+uint64_t network_longest_way_us(const struct network *network, uint32_t node) {
+    return network->machines[node].longest_way_us;
+}
+
+/* Notes if what is sent now takes longer than anything does on a good network. */
+static void note_delay(struct network *network, uint32_t from, uint32_t to, uint64_t now_us,
+                       uint64_t arrives_us) {
+    const struct network_conf *conf = network->conf;
+    const bool is_far = network->machines[from].region != network->machines[to].region;
+    const uint64_t usual_us =
+        conf->delay_min_us + 10 * conf->delay_mean_us + (is_far ? conf->far_us : 0);
+    note_way(network, from, to, arrives_us - now_us);
+    if (arrives_us > now_us + usual_us) {
+        note_trouble(network, from, to, arrives_us);
+    }
 }
 
 static bool happens(struct network *network, uint32_t ppm) {
@@ -241,8 +279,9 @@ void network_dial(struct network *network, uint32_t from, uint64_t dial, const c
         network->attempts = mem_grow(network->attempts, &network->attempt_cap,
                                      network->attempt_count + 1, sizeof *network->attempts);
         network->attempts[network->attempt_count] = (struct attempt){from, to, life, dial};
-        push(network, NETWORK_DIAL, now_us + draw_delay(network, from, to), to, 0,
-             network->attempt_count++, port, NULL);
+        const uint64_t at_us = now_us + draw_delay(network, from, to);
+        note_delay(network, from, to, now_us, at_us);
+        push(network, NETWORK_DIAL, at_us, to, 0, network->attempt_count++, port, NULL);
         return;
     }
     network->stats.dials_failed++;
@@ -256,6 +295,7 @@ static struct network_arrival arrive_dial(struct network *network, const struct 
     struct attempt attempt = network->attempts[event->a];
     struct machine *machine = &network->machines[attempt.to];
     uint64_t back_us = event->at_us + draw_delay(network, attempt.to, attempt.from);
+    note_delay(network, attempt.to, attempt.from, event->at_us, back_us);
     if (machine->port == 0 || machine->port != event->b) {
         network->stats.dials_failed++;
         push(network, NETWORK_DIAL_FAILED, back_us, attempt.from, attempt.life, attempt.dial, 0,
@@ -278,7 +318,8 @@ static struct network_arrival arrive_dial(struct network *network, const struct 
                                                             .life = machine->life,
                                                             .open = true,
                                                             .last_us = event->at_us}},
-                                                  .dial = attempt.dial};
+                                                  .dial = attempt.dial,
+                                                  .accepted_us = event->at_us};
     network->stats.connections++;
     push(network, NETWORK_UP, back_us, attempt.from, attempt.life, link_of(i, 0), attempt.dial,
          NULL);
@@ -403,6 +444,7 @@ static void push_frame(struct network *network, const struct held *sent, uint64_
     bool waits = at_us < end->last_us;
     if (waits && at_us >= end->stalled_us && happens(network, network->conf->reorder_ppm)) {
         network->stats.overtaken++;
+        note_trouble(network, connection->ends[!side].node, end->node, end->last_us);
         at_us = at_us < end->up_us ? end->up_us : at_us;
     } else {
         if (waits) {
@@ -410,6 +452,7 @@ static void push_frame(struct network *network, const struct held *sent, uint64_
         }
         end->last_us = at_us;
     }
+    note_delay(network, connection->ends[!side].node, end->node, now_us, at_us);
     push(network, NETWORK_FRAME, at_us, end->node, end->life, sent->link, sent->sent_us,
          sent->frame);
 }
@@ -424,11 +467,14 @@ void network_send(struct network *network, uint32_t from, uint64_t link, struct 
         return;
     }
     network->stats.frames++;
+    connection->frames++;
     network->stats.bytes += frame->len;
     struct path *path = path_of(network, from, to->node);
     if ((network->tap != NULL && !network->tap(network->tap_arg, from, to->node, link, frame)) ||
         path->state == PATH_SILENT || happens(network, network->conf->drop_ppm)) {
         network->stats.dropped++;
+        note_trouble(network, from, to->node,
+                     now_us + (connection->frames <= HANDSHAKE_FRAMES ? HANDSHAKE_US : 0));
         return;
     }
     struct held sent = {link_of((link - 2) / 2, !side), frame, now_us};
@@ -436,6 +482,9 @@ void network_send(struct network *network, uint32_t from, uint64_t link, struct 
         blob_ref(frame);
         hold(network, path, &sent);
         return;
+    }
+    if (to->is_broken || (to->mute && network->machines[to->node].port != 0)) {
+        note_trouble(network, from, to->node, now_us);
     }
     if (to->mute) {
         if (network->machines[to->node].port !=
@@ -447,6 +496,7 @@ void network_send(struct network *network, uint32_t from, uint64_t link, struct 
     push_frame(network, &sent, now_us);
     if (happens(network, network->conf->duplicate_ppm)) {
         network->stats.duplicated++;
+        note_trouble(network, from, to->node, now_us);
         push_frame(network, &sent, now_us);
     }
 }
@@ -508,6 +558,9 @@ void network_crash(struct network *network, uint32_t node, uint64_t now_us, bool
 void network_set_path(struct network *network, uint32_t from, uint32_t to, enum network_path state,
                       uint64_t now_us) {
     struct path *path = path_of(network, from, to);
+    if (path->state != PATH_OPEN) {
+        note_trouble(network, from, to, now_us);
+    }
     path->state = state;
     if (state == PATH_HELD) {
         return;
@@ -532,12 +585,20 @@ enum network_path network_path(const struct network *network, uint32_t from, uin
     return path_of(network, from, to)->state;
 }
 
+uint64_t network_troubled_us(const struct network *network, uint32_t a, uint32_t b) {
+    const struct path *there = path_of(network, a, b), *back = path_of(network, b, a);
+    return there->state != PATH_OPEN || back->state != PATH_OPEN
+               ? UINT64_MAX
+               : most(there->troubled_us, back->troubled_us);
+}
+
 static bool joins(const struct connection *connection, uint32_t a, uint32_t b) {
     uint32_t first = connection->ends[0].node, second = connection->ends[1].node;
     return (first == a && second == b) || (first == b && second == a);
 }
 
 void network_break(struct network *network, uint32_t a, uint32_t b, uint64_t now_us) {
+    note_trouble(network, a, b, now_us);
     for (size_t i = network->first_alive; i < network->connection_count; i++) {
         struct connection *connection = &network->connections[i];
         if (!joins(connection, a, b)) {
@@ -558,12 +619,15 @@ void network_break(struct network *network, uint32_t a, uint32_t b, uint64_t now
 
 static void stall(struct network *network, size_t i, uint32_t from, uint64_t now_us,
                   uint64_t for_us, bool broken) {
+    note_trouble(network, network->connections[i].ends[0].node,
+                 network->connections[i].ends[1].node, now_us);
     for (unsigned side = 0; side < 2; side++) {
         struct end *end = &network->connections[i].ends[side];
         if (!end->open) {
             continue;
         }
         if (broken && end->node == from) {
+            end->is_broken = true;
             uint64_t at_us = now_us < end->up_us ? end->up_us : now_us;
             push(network, NETWORK_DOWN, at_us, from, end->life, link_of(i, side), 0, NULL);
             continue;
@@ -626,8 +690,11 @@ static struct network_arrival arrive_at_end(struct network *network,
                                           network->machines[connection->ends[!side].node].address};
     if (event->kind == NETWORK_UP) {
         arrival.dial = side == 0 ? connection->dial : 0;
+        note_way(network, arrival.peer, end->node, event->at_us - connection->accepted_us);
     } else if (event->kind == NETWORK_FRAME) {
         arrival.frame = event->blob;
+        arrival.sent_us = event->b;
+        note_way(network, arrival.peer, end->node, event->at_us - event->b);
         count_late(network, &connection->ends[!side], event);
     } else if (event->kind == NETWORK_DOWN) {
         end->open = false;

@@ -65,6 +65,7 @@ struct network_arrival {
     uint64_t dial;
     const char *host;   /* UP: the peer's numeric address; borrowed from the network */
     struct blob *frame; /* FRAME: borrowed from the event */
+    uint64_t sent_us;   /* FRAME: true time */
     uint32_t peer;
 };
 
@@ -117,6 +118,13 @@ void network_set_path(struct network *network, uint32_t from, uint32_t to, enum 
 
 /* How the direction is now. */
 enum network_path network_path(const struct network *network, uint32_t from, uint32_t to);
+
+/* Until when, in true time, frames between the two were lost, late, doubled or out of order, or
+ * their connections were broken. 0: never; UINT64_MAX: a direction is closed now. */
+uint64_t network_troubled_us(const struct network *network, uint32_t a, uint32_t b);
+
+/* The longest time that anything from or to the machine has taken until a process got it. */
+uint64_t network_longest_way_us(const struct network *network, uint32_t node);
 
 /* The connections that there are between two machines stand still for so long, in both directions, as when every packet is tried again
  * after twice the time: what is sent over them arrives after that, in order. New ones are not concerned. `broken`: machine

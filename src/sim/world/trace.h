@@ -55,9 +55,6 @@ enum wire_kind trace_frame_kind(const struct blob *frame);
 /* The messages of such a frame, which is an OWNERS. They borrow it. */
 struct unpacker trace_frame_messages(const struct blob *frame);
 
-/* The longest work that such a frame, which is an OWNERS, announces; 0: none. */
-uint64_t trace_frame_busy_us(const struct blob *frame);
-
 /* True if such a frame, which is an OWNERS, has a message of that kind. */
 bool trace_frame_has_message(const struct blob *frame, enum owner_message_kind kind);
 

@@ -386,9 +386,17 @@ uint64_t world_resumed_us(const struct world *world, uint32_t node) {
     return world->machines[node].resumed_us;
 }
 
+uint64_t world_troubled_us(const struct world *world, uint32_t node) {
+    const struct machine *machine = &world->machines[node];
+    return machine->state != NODE_RUNNING || machine->stops
+               ? UINT64_MAX
+               : most(most(machine->resumed_us, 1),
+                      most(machine->clock.set_us, disk_troubled_us(&machine->disk)));
+}
+
 /* A forwarded request may be delayed at both nodes. */
 static uint64_t slow_disks_us(const struct world *world, const struct op *op) {
-    uint64_t until_us = world->slow_until_us;
+    uint64_t until_us = most(world->slow_until_us, world->work_until_us);
     for (uint32_t i = 0; i < world->conf.nodes; i++) {
         until_us = most(until_us, machine_slow_until_us(world, i));
     }
@@ -415,7 +423,8 @@ uint64_t world_answer_us(const struct world *world, const struct op *op) {
            most(slow_disks_us(world, op), told_us);
 }
 
-/* When the node has last given a command its time anew, for jobs that it waits behind; 0: never. */
+/* When the node has last given a command its time anew, for jobs that it waits behind; 0: never.
+ * That counts only as far as jobs have really run. */
 static uint64_t renewed_us(const struct world *world, const struct op *op) {
     const struct machine *machine = &world->machines[op->node];
     if (machine->node == NULL || op->key == NULL ||
@@ -426,7 +435,9 @@ static uint64_t renewed_us(const struct world *world, const struct op *op) {
         node_renewed_us(machine->node, (struct resp_slice){op->key->bytes, op->key->len});
     const uint64_t ago_us = /* by its clock, which may drift */
         (clock_read(&machine->clock, world->now_us).mono_us - then_us) * 8 / 9;
-    return then_us != 0 && ago_us < world->now_us ? world->now_us - ago_us : 0;
+    const uint64_t cause_us = most(world->job_ends_us, world->work_until_us) +
+                              2 * network_longest_way_us(world->network, op->node);
+    return then_us != 0 && ago_us < world->now_us ? least(world->now_us - ago_us, cause_us) : 0;
 }
 
 /* Until when the op can have got its time anew, since other connections had reserved its key; 0:
@@ -523,6 +534,10 @@ void world_set_job_us(struct world *world, uint64_t job_us) {
 
 void world_slow_syncs(struct world *world, uint32_t node, uint64_t us) {
     struct disk *disk = world_disk(world, node);
+    if (disk->has_slow_syncs) {
+        disk->troubled_us = most(disk->troubled_us, world->now_us);
+    }
+    disk->has_slow_syncs = us > 0;
     disk->slow_commit_us = disk->conf->sync_us == 0 ? us : 0;
     store_mem_slow_syncs(disk->store, &world->now_us, us);
 }

@@ -132,13 +132,17 @@ void world_discount_outages(struct world *world);
 /* When the machine last began to run: its start, or the end of its last pause. */
 uint64_t world_resumed_us(const struct world *world, uint32_t node);
 
+/* Until when, in true time, the machine was off, stopping or paused, or its disk slow or failing.
+ * A clock that jumps looks like a pause to its node. UINT64_MAX: that lasts. */
+uint64_t world_troubled_us(const struct world *world, uint32_t node);
+
 /* How long the op may go without an answer: world_conf.answer_us, and longer for a page of a
  * scan or a flush that looks for its place first, for a REPLACE or a STRICT, while a disk is slow,
- * and until the end of long work that its node has been told of. */
+ * and until the end of long work that a machine has done. */
 uint64_t world_answer_us(const struct world *world, const struct op *op);
 
 /* How much of that time it has used until now. It begins again when the op is repeated, when its
- * node resumes, and for a command when the node says so. */
+ * node resumes, and for a command when a job before it has ended. */
 uint64_t world_waited_us(const struct world *world, const struct op *op);
 
 /* A request that has been without an answer for too long; NULL: there is none. */

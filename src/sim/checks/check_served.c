@@ -1,0 +1,296 @@
+/* sim/check_served: see check_served.h. */
+#include "sim/checks/check_served.h"
+
+#include <inttypes.h>
+
+#include "base/bounds.h"
+#include "sim/world/mem.h"
+
+#define AMPLE_HINT_BYTES (1 << 20)
+#define MOST_ROUND_TRIPS 12
+#define SECOND_US 1000000
+#define TICK_US 12500
+#define PARKING_US 50000 /* a command makes way for others after 25 ms, at the next tick */
+
+/* What a node needs in order to serve something. */
+struct need {
+    uint32_t machine;
+    uint64_t since_us;
+    uint32_t replicas; /* R or W, before the number of home replicas caps it */
+    bool has_owner;    /* and a majority */
+    bool is_strict;
+    bool is_forwarded; /* a node that is no home replica gives it to one, once */
+    uint32_t damaged;  /* the machines that may have lost its rows */
+};
+
+/* ---- what is needed -------------------------------------------------------------------------- */
+
+static enum excuse excuse_in(const struct causes *causes, const struct need *need,
+                             uint16_t partition) {
+    const struct home_set homes = causes_homes(causes, need->machine, partition, need->is_strict);
+    const uint32_t healthy = causes_healthy(causes, need->since_us) & ~need->damaged;
+    const uint32_t group =
+        causes_largest_group(causes, need->machine, homes.machines & healthy, need->since_us);
+    const uint32_t majority = (homes.count / 2) + 1;
+    if (homes.count == 0 ||
+        group < least(most(need->replicas, need->has_owner ? majority : 1), homes.count)) {
+        return EXCUSE_TOO_FEW_REPLICAS;
+    }
+    if (need->is_forwarded && (homes.machines >> need->machine & 1) == 0 && group < homes.count &&
+        need->since_us < causes->steady_us) {
+        return EXCUSE_FORWARDED;
+    }
+    return EXCUSE_NONE;
+}
+
+static enum excuse excuse_anywhere(const struct causes *causes, const struct need *need) {
+    enum excuse excuse = EXCUSE_NONE;
+    for (uint32_t i = 0; i < causes->plan->world.node.partitions && excuse == EXCUSE_NONE; i++) {
+        excuse = excuse_in(causes, need, (uint16_t)i);
+    }
+    return excuse;
+}
+
+static uint32_t find_damaged(const struct causes *causes, uint16_t slot, bool is_strict) {
+    uint32_t damaged = is_strict ? (uint32_t)faults_losses(causes->faults)->disks : 0;
+    for (uint32_t i = 0; i < world_nodes(causes->world); i++) {
+        const uint8_t *hurt = world_disk(causes->world, i)->hurt_slots;
+        const bool has_lost_vote = is_strict && (hurt[0] & 1) != 0; /* its row has slot 0 */
+        damaged |= (uint32_t)((hurt[slot / 8] >> slot % 8 & 1) != 0 || has_lost_vote) << i;
+    }
+    return damaged;
+}
+
+static enum excuse excuse_in_slot(const struct causes *causes, struct need need, uint16_t slot) {
+    need.damaged = find_damaged(causes, slot, need.is_strict);
+    return excuse_in(causes, &need, slot_partition(slot, causes->plan->world.node.partitions));
+}
+
+static bool is_healthy(const struct causes *causes, uint32_t machine, uint64_t since_us) {
+    return (causes_healthy(causes, since_us) >> machine & 1) != 0;
+}
+
+/* True if the healthy machines of its region are enough for a sloppy quorum. */
+static bool has_fallbacks(const struct causes *causes, const struct need *need) {
+    const struct plan *plan = causes->plan;
+    const struct node_conf *conf = &plan->world.node;
+    const uint32_t near =
+        (uint32_t)plan_region_machines(plan, world_conf_region(&plan->world, need->machine));
+    return conf->sloppy_quorum && conf->hinted_handoff &&
+           conf->max_hint_bytes >= AMPLE_HINT_BYTES &&
+           causes_largest_group(causes, need->machine,
+                                near & causes_healthy(causes, need->since_us),
+                                need->since_us) >= need->replicas;
+}
+
+static struct need need_of(const struct causes *causes, const struct op *op) {
+    const struct node_conf *conf = node_live(world_node(causes->world, op->node))->conf;
+    const uint32_t r = op->r > 0 ? op->r : (uint32_t)most(conf->r, op->node_r);
+    const uint32_t w = op->w > 0 ? op->w : conf->w;
+    const bool only_reads = (op->kind == CLIENT_READ && !op->monotonic) || op->kind == CLIENT_SCAN;
+    const bool is_command = world_keeps_order(causes->world, op);
+    const bool is_plain_write = op->kind == CLIENT_WRITE && (op->with_context || !is_command);
+    struct need need = {.machine = op->node,
+                        .since_us = op->asked_us,
+                        .replicas = (uint32_t)most(r, w),
+                        .has_owner = op->is_strict || is_command || op->kind == CLIENT_FLUSH,
+                        .is_strict = op->is_strict,
+                        .is_forwarded = is_plain_write && !op->is_strict};
+    if (op->is_strict) {
+        need.replicas = (conf->n / 2) + 1;
+    } else if (only_reads || is_plain_write) {
+        need.replicas = only_reads ? r : w;
+    }
+    return need;
+}
+
+static enum excuse excuse_of(const struct causes *causes, const struct op *op) {
+    if (!is_healthy(causes, op->node, op->asked_us)) {
+        return EXCUSE_OWN_NODE;
+    }
+    if (op->context != NULL && op->seen->kind != CLIENT_READ &&
+        !causes_are_none(causes, op->asked_us)) {
+        return EXCUSE_CONTEXT_UNKNOWN;
+    }
+    if (causes_is_felt(causes->changing_us, op->asked_us) && op->asked_us < causes->steady_us &&
+        causes_any_failed(causes, op->asked_us)) {
+        return EXCUSE_MEMBERS_CHANGE;
+    }
+    const struct need need = need_of(causes, op);
+    if (op->key == NULL) {
+        return excuse_anywhere(causes, &need);
+    }
+    const struct node *node = world_node(causes->world, op->node);
+    return excuse_in_slot(causes, need, node_slot(node, op->key->bytes, op->key->len));
+}
+
+/* ---- requests -------------------------------------------------------------------------------- */
+
+/* Not those of operators, and not those whose node has died. */
+static bool is_judged(const struct op *op) {
+    return op->err != RD_ECLOSED &&
+           (op->kind == CLIENT_READ || op->kind == CLIENT_WRITE || op->kind == CLIENT_RMW ||
+            op->kind == CLIENT_SCAN || op->kind == CLIENT_FLUSH);
+}
+
+/* A command's own error is a reply, and so is the refusal of a database that is being made strict. */
+static bool has_failed(const struct op *op) {
+    const bool meets_switch = op->database == PLAN_STRICT_DATABASE && !op->is_strict;
+    return op->err != RD_OK && op->err != RD_ETOOMANYSIBLINGS && op->result == NULL &&
+           !meets_switch;
+}
+
+/* NULL: there is none. */
+static const char *find_flaw(const struct causes *causes, const struct op *op) {
+    const uint64_t timeout_us = causes->plan->world.node.request_timeout_ms * UINT64_C(1000);
+    if (has_failed(op) && op->err != RD_EUNKNOWN && op->err != RD_EIO &&
+        op->answered_us - op->asked_us < timeout_us / 2) {
+        return "was refused";
+    }
+    for (size_t i = 0; i < op->computation_count; i++) {
+        if (op->computations[i].is_unfenced) {
+            return "ran without an owner";
+        }
+    }
+    return op->stand_ins > 0 ? "counted a fallback replica" : NULL;
+}
+
+/* An owner that is dead or paused is replaced in time. One that answers late, or only to some
+ * nodes, can hold a command until its time is up, and one that cannot read its row fails it. A
+ * flush waits for the hints of each member until that is suspected. */
+static enum excuse excuse_of_timeout(const struct causes *causes, const struct op *op) {
+    if (op->asked_us >= causes->steady_us || !need_of(causes, op).has_owner) {
+        return EXCUSE_NONE;
+    }
+    if (op->key == NULL) {
+        return causes_any_failed(causes, op->asked_us) ? EXCUSE_NEEDS_ALL : EXCUSE_NONE;
+    }
+    const struct node *node = world_node(causes->world, op->node);
+    const uint16_t slot = node_slot(node, op->key->bytes, op->key->len);
+    const struct home_set homes =
+        causes_homes(causes, op->node, slot_partition(slot, node_partitions(node)), op->is_strict);
+    return causes_any_impaired(causes, homes.machines, op->asked_us) ? EXCUSE_OWNER_IN_TROUBLE
+                                                                     : EXCUSE_NONE;
+}
+
+/* True of a plain SET that fallback replicas must take if too few home replicas can. */
+static bool is_for_fallbacks(const struct causes *causes, const struct op *op) {
+    const struct need need = need_of(causes, op);
+    return op->asked_us >= causes->steady_us && need.is_forwarded && op->context == NULL &&
+           op->region != WORLD_ANY_REGION && has_fallbacks(causes, &need);
+}
+
+static enum excuse excuse_of_wait(const struct causes *causes, const struct op *op) {
+    const struct node_conf *conf = node_live(world_node(causes->world, op->node))->conf;
+    const uint64_t w = op->w > 0 ? least(op->w, conf->w) : conf->w;
+    const bool has_small_w = 2 * w <= op->homes && need_of(causes, op).has_owner;
+    if (causes->minority.how != ABSENCE_SLOW) {
+        return EXCUSE_NONE;
+    }
+    if (op->pipeline != 0 && causes->plan->app_weights[APP_RELAY] > 0) {
+        return EXCUSE_RESERVED;
+    }
+    return op->kind == CLIENT_FLUSH || has_small_w ? EXCUSE_NEEDS_ALL : EXCUSE_NONE;
+}
+
+/* How many long commands have ended while it was open. It may have been parked behind each. */
+static uint64_t count_long_commands(const struct causes *causes, const struct op *op) {
+    const struct history *history = world_history(causes->world);
+    uint64_t count = 0;
+    for (size_t i = history->count;
+         i > 0 && history->ops[i - 1]->asked_us + SECOND_US > op->asked_us; i--) {
+        const struct op *other = history->ops[i - 1];
+        count += other != op && other->answered_us > op->asked_us && other->computation_count > 0 &&
+                 other->computations[other->computation_count - 1].is_in_job;
+    }
+    return count;
+}
+
+/* A round trip among the healthy machines includes a read and a commit. */
+static uint64_t most_wait_us(const struct causes *causes, const struct op *op) {
+    const struct network_conf *network = world_network_conf(causes->world);
+    const struct disk_conf *disk = world_disk_conf(causes->world);
+    const bool goes_far = op->is_strict || op->region == WORLD_ANY_REGION || op->context != NULL;
+    const uint64_t way_us = network->delay_min_us + network->delay_mean_us +
+                            causes->plan->world.turn_us + (goes_far ? network->far_us : 0);
+    const uint64_t disk_us =
+        disk->get_min_us + disk->get_mean_us + disk->commit_min_us + disk->commit_mean_us;
+    return PARKING_US + (count_long_commands(causes, op) * TICK_US) +
+           (MOST_ROUND_TRIPS * ((2 * way_us) + disk_us));
+}
+
+static void report(const struct op *op, const char *flaw, struct buf *violation) {
+    if (buf_len(violation) > 0) {
+        return;
+    }
+    mem_printf(violation,
+               "not served: request %" PRIu64 " %s, though n%u reached enough healthy replicas; "
+               "asked at %" PRIu64 " us, took %" PRIu64 " us: ",
+               op->tag, flaw, op->node + 1, op->asked_us, op->answered_us - op->asked_us);
+    history_text_request(op, violation);
+    mem_printf(violation, ": %s", op->err != RD_OK ? op->text : "ok");
+}
+
+void check_served(struct causes *causes, const struct op *op, struct facts *facts,
+                  struct buf *violation) {
+    if (!is_judged(op)) {
+        return;
+    }
+    if (causes->updated_us + SECOND_US < op->answered_us) {
+        causes_update(causes);
+    }
+    const char *flaw = find_flaw(causes, op);
+    const enum excuse excuse = excuse_of(causes, op);
+    if (facts_must_hold(facts, FACT_SERVED, excuse) && flaw != NULL) {
+        report(op, flaw, violation);
+    }
+    const enum excuse of_failure = excuse == EXCUSE_TOO_FEW_REPLICAS && is_for_fallbacks(causes, op)
+                                       ? EXCUSE_NONE
+                                       : excuse_or(excuse, excuse_of_timeout(causes, op));
+    if (facts_must_hold(facts, FACT_COMPLETED, of_failure) && has_failed(op)) {
+        report(op, "failed", violation);
+    }
+    if (op->asked_us >= causes->steady_us &&
+        facts_must_hold(facts, FACT_PROMPT, excuse_or(excuse, excuse_of_wait(causes, op))) &&
+        op->answered_us - op->asked_us > most_wait_us(causes, op)) {
+        report(op, "waited", violation);
+    }
+}
+
+/* ---- readiness ------------------------------------------------------------------------------- */
+
+static enum excuse excuse_of_node(const struct causes *causes, uint32_t machine) {
+    const uint64_t now_us = world_now_us(causes->world);
+    if (!is_healthy(causes, machine, now_us)) {
+        return EXCUSE_OWN_NODE;
+    }
+    const struct node_conf *conf = node_live(world_node(causes->world, machine))->conf;
+    struct need ordinary = {
+        .machine = machine, .since_us = now_us, .replicas = (uint32_t)most(conf->r, conf->w)};
+    ordinary.replicas = has_fallbacks(causes, &ordinary) ? 1 : ordinary.replicas;
+    const struct need strict = {
+        .machine = machine, .since_us = now_us, .has_owner = true, .is_strict = true};
+    const enum excuse excuse =
+        causes_are_none(causes, now_us) ? EXCUSE_NONE : excuse_anywhere(causes, &ordinary);
+    return excuse == EXCUSE_NONE && causes->plan->strict_percent > 0
+               ? excuse_in_slot(causes, strict, database_slot(PLAN_STRICT_DATABASE))
+               : excuse;
+}
+
+void check_ready(const struct causes *causes, struct facts *facts, struct buf *violation) {
+    struct world *world = causes->world;
+    for (uint32_t i = 0; i < world_nodes(world); i++) {
+        struct node_health health;
+        if (world_state(world, i) != NODE_RUNNING ||
+            !facts_must_hold(facts, FACT_READY, excuse_of_node(causes, i))) {
+            continue;
+        }
+        node_health(world_node(world, i), world_instant(world, i), &health);
+        if (health.readiness.err != RD_OK && buf_len(violation) == 0) {
+            mem_printf(violation,
+                       "not ready: n%u reaches enough healthy replicas at %" PRIu64
+                       " us, and says: %s",
+                       i + 1, world_now_us(world), health.readiness.reason);
+        }
+    }
+}
