@@ -123,35 +123,6 @@ START_TEST(the_standalone_port) {
 }
 END_TEST
 
-static void expect_cipher(int port, const char *options, const char *pattern) {
-    struct buf out = {0};
-    proc_run(&out, "openssl s_client -connect 127.0.0.1:%d %s </dev/null 2>&1 | grep 'Cipher is'",
-             port, options);
-    ck_assert_msg(show_matches(pattern, show_text(&out)), "%s: %s", options, show_text(&out));
-    buf_free(&out);
-}
-
-START_TEST(versions_and_ciphers) {
-    struct secure s;
-    struct client c;
-    start(&s, 1,
-          "tls-auth-clients no\ntls-protocols \"TLSv1.1 tlsv1.2\"\n"
-          "tls-ciphers ECDHE+CHACHA20:ECDHE+AESGCM\ntls-prefer-server-ciphers yes\n"
-          "tls-ciphersuites TLS_AES_128_GCM_SHA256\n");
-    expect_cipher(s.ports[0], "", "*TLSv1.2*CHACHA20*");
-    client_open(&c, s.cluster->nodes[0].port);
-    expect(&c, "+OK", "CONFIG SET tls-protocols TLSv1.3");
-    expect(&c, "-ERR *tls-protocols must name*", "CONFIG SET tls-protocols TLSv1.1");
-    expect(&c, "-ERR *tls-protocols must name*", "CONFIG SET tls-protocols 'TLSv1.2 SSLv3'");
-    expect(&c, "-ERR *names no cipher*", "CONFIG SET tls-ciphers nothing");
-    expect(&c, "-ERR *names no cipher suite*", "CONFIG SET tls-ciphersuites nothing");
-    expect_cipher(s.ports[0], "", "*TLS_AES_128_GCM_SHA256*");
-    expect_cipher(s.ports[0], "-tls1_2", "*(NONE)*");
-    client_close(&c);
-    cluster_free(&s.cluster);
-}
-END_TEST
-
 START_TEST(redis_py) {
     struct secure s;
     struct buf said = {0};
@@ -578,7 +549,6 @@ int main(void) {
     tcase_set_timeout(tests, 60);
     tcase_add_test(tests, redis_cli);
     tcase_add_test(tests, the_standalone_port);
-    tcase_add_test(tests, versions_and_ciphers);
     tcase_add_test(tests, redis_py);
     tcase_add_test(tests, nothing_but_tls);
     tcase_add_test(tests, a_pipeline_outlives_its_connection);

@@ -756,6 +756,42 @@ static bool second_connection_resumes(void) {
     return resumes;
 }
 
+static void expect_cipher(const char *options, const char *pattern) {
+    struct buf out = {0};
+    proc_run(&out,
+             "openssl s_client -connect 127.0.0.1:%d -cert %s/client.crt -key %s/client.key %s "
+             "</dev/null 2>&1 | grep 'Cipher is'",
+             tls_port, certificates, certificates, options);
+    ck_assert_msg(show_matches(pattern, show_text(&out)), "%s: %s", options, show_text(&out));
+    buf_free(&out);
+}
+
+static void tls_protocols(struct client *c) {
+    expect(c, "+OK", "CONFIG SET tls-protocols 'TLSv1.1 tlsv1.2'");
+    expect_cipher("", "*TLSv1.2*");
+    set(c, "tls-protocols", "TLSv1.3");
+    expect(c, "-ERR *tls-protocols must name*", "CONFIG SET tls-protocols TLSv1.1");
+    expect(c, "-ERR *tls-protocols must name*", "CONFIG SET tls-protocols 'TLSv1.2 SSLv3'");
+    expect_cipher("-tls1_2", "*(NONE)*");
+    expect(c, "+OK", "CONFIG SET tls-protocols ''");
+}
+
+static void tls_ciphers(struct client *c) {
+    set(c, "tls-ciphers", "ECDHE+AES128+AESGCM:ECDHE+CHACHA20");
+    expect(c, "-ERR *names no cipher*", "CONFIG SET tls-ciphers nothing");
+    expect_cipher("-tls1_2 -cipher AES256:CHACHA20:AES128", "*CHACHA20*");
+    set(c, "tls-prefer-server-ciphers", "yes");
+    expect_cipher("-tls1_2 -cipher AES256:CHACHA20:AES128", "*AES128*");
+    expect(c, "+OK", "CONFIG SET tls-ciphers '' tls-prefer-server-ciphers no");
+}
+
+static void tls_ciphersuites(struct client *c) {
+    set(c, "tls-ciphersuites", "TLS_AES_128_GCM_SHA256");
+    expect(c, "-ERR *names no cipher suite*", "CONFIG SET tls-ciphersuites nothing");
+    expect_cipher("", "*TLS_AES_128_GCM_SHA256*");
+    expect(c, "+OK", "CONFIG SET tls-ciphersuites ''");
+}
+
 static void tls_session_caching(struct client *c) {
     set(c, "tls-session-caching", "no");
     ck_assert(!second_connection_resumes());
@@ -795,6 +831,10 @@ static const struct setting of_one[] = {
     {"max-new-connections-per-cycle", max_new_connections},
     {"max-new-tls-connections-per-cycle", max_new_tls_connections},
     {"tls-session-caching", tls_session_caching},
+    {"tls-protocols", tls_protocols},
+    {"tls-ciphers", tls_ciphers},
+    {"tls-prefer-server-ciphers", tls_ciphers},
+    {"tls-ciphersuites", tls_ciphersuites},
     {"tls-auth-clients", tls_auth_clients},
     {"tls-ca-cert-file", tls_ca_cert_file},
     {"tls-cert-file", tls_cert_file},

@@ -101,6 +101,7 @@ START_TEST(every_node_looks_like_one_redis) {
 }
 END_TEST
 
+/* The numbered key is a sharded one in the same slot. */
 START_TEST(other_ports_reach_it_by_its_number) {
     static const struct exchange table[] = {
         {"HELLO 2", "*\"mode\", \"cluster\"*"},

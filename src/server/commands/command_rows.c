@@ -45,7 +45,7 @@ static const struct command cluster_subcommands[] = {
      .tips = "nondeterministic_output"},
     {"cluster|shards", cmd_cluster_shards, 2, .flags = COMMAND_STALE, .group = "cluster",
      .since = "7.0.0", .complexity = "O(N) where N is the number of partitions",
-     .summary = "Groups the slots by the nodes that hold them.", .tips = "nondeterministic_output"},
+     .summary = "Groups the slots by their master.", .tips = "nondeterministic_output"},
     {"cluster|slots", cmd_cluster_slots, 2, .flags = COMMAND_STALE, .group = "cluster",
      .since = "3.0.0", .complexity = "O(N) where N is the number of partitions",
      .summary = "Lists ranges of slots with the nodes that hold them, the first healthy home "

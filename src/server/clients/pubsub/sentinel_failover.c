@@ -50,7 +50,8 @@ static bool is_application(const struct client *client) {
                              (last->acl & COMMAND_ACL_TRANSACTION) != 0));
 }
 
-/* Each kind of port may have another master. Only a doubtful connection is worth asking for its own. */
+/* `role` rules most connections out cheaply. The others are looked up, since clients with TLS may
+ * have another master. */
 static bool is_misinformed(const struct server *server, const struct client *client,
                            enum sentinel_role role) {
     const bool was_replica = client->told_role == CLIENT_TOLD_REPLICA;

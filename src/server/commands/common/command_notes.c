@@ -74,7 +74,8 @@ static const struct command_note notes[] = {
     {"cluster|nodes",
      "Every node is a master: of the slots whose first healthy home replica it is. Epochs "
      "only number the members."},
-    {"cluster|shards", "A range of slots is a shard, its home replicas are the shard's nodes."},
+    {"cluster|shards",
+     "One shard for each master. Its replicas are the nodes that hold all of its slots."},
     {"cluster|slots",
      "A node is master of the slots whose first healthy home replica it is, and replica of "
      "those it holds besides; all of them take writes. node-redis 6.4.0 with `useReplicas` expects "
@@ -112,7 +113,8 @@ static const struct command_note notes[] = {
     {"flushall",
      "Empties the whole cluster" BY_MASTER
      " Deletes what the replicas hold when it comes to each key: what is written while it "
-     "runs may survive. `ASYNC` and `SYNC` make no difference."},
+     "runs may survive. `ASYNC` and `SYNC` make no difference. On `standalone-port` it leaves the "
+     "sharded database alone."},
     {"flushdb", "As `FLUSHALL`, and leaves other databases alone."},
     {"georadius", ONE_SLOT},
     {"georadiusbymember", ONE_SLOT},
