@@ -10,6 +10,7 @@
 #define REPEAT_RECOVERED_US 10000000
 #define LONGEST_US UINT64_C(3600000000)
 
+#define QUICK_ROUNDS 8 /* rule 6: longer than a takeover, and the queue that follows it */
 #define LAGS_EXCUSED 3 /* a measurement spans up to so many iterations of the loop */
 
 /* The usual round trip grows by so much with each longer one, or 6 ms in a minute. So a longer
@@ -122,6 +123,10 @@ static void tell_all(struct timings *timings) {
     }
 }
 
+static bool has_slow_network(const struct peers *peers, uint16_t member) {
+    return (peers_slow_parts(peers, member) & (1U << TIMED_NETWORK)) != 0;
+}
+
 static void note_verdict(struct timings *timings, uint16_t member, uint8_t parts) {
     struct peers *peers = timings->peers;
     const struct node_address *address = &peers->members->items[member].address;
@@ -129,6 +134,9 @@ static void note_verdict(struct timings *timings, uint16_t member, uint8_t parts
         effects_log(peers->core->effects, LOG_NOTICE, "The node at %s:%u says that it is %s",
                     address->host, address->port,
                     parts != 0 ? "slow. Its log says why" : "no longer slow");
+    }
+    if ((parts & (1U << TIMED_NETWORK)) != 0 && !has_slow_network(peers, member)) {
+        timings->quick_rounds = 0;
     }
     peers->peers[member].slow_parts = parts;
 }
@@ -227,12 +235,30 @@ static void judge(struct timings *timings, enum timed_part part, uint64_t own_us
 
 static bool has_peer_with_slow_network(const struct peers *peers) {
     for (uint16_t member = MEMBER_SELF + 1; member < peers->peer_count; member++) {
-        if (peers_reachable(peers, member) &&
-            (peers_slow_parts(peers, member) & (1U << TIMED_NETWORK)) != 0) {
+        if (peers_reachable(peers, member) && has_slow_network(peers, member)) {
             return true;
         }
     }
     return false;
+}
+
+/* Rule 6. Once there are enough quick rounds they stay. */
+static void count_quick_round(struct timings *timings, bool is_quick) {
+    if (timings->quick_rounds < QUICK_ROUNDS) {
+        timings->quick_rounds = is_quick ? timings->quick_rounds + 1 : timings->quick_rounds / 2;
+    }
+}
+
+/* The longest queue on the way to a peer that does not blame its own network. */
+static uint64_t find_worst_queue_us(const struct timings *timings) {
+    uint64_t worst_us = 0;
+    for (uint32_t i = 0; i < timings->compared_count; i++) {
+        const struct timed_peer *peer = &timings->compared[i];
+        if (!has_slow_network(timings->peers, peer->member)) {
+            worst_us = most(worst_us, has_answered(timings, peer) ? peer->queued_us : FRESH_US);
+        }
+    }
+    return worst_us;
 }
 
 /* One late peer does not make the network slow, but keeps it so: a former owner may get all its
@@ -247,12 +273,13 @@ static void judge_network(struct timings *timings, uint64_t excused_us) {
     const uint64_t median_us = queued.us[minus(queued.count, 1) / 2];
     if (queued.count > 0) {
         publish(timings, TIMED_NETWORK, median_us);
+        count_quick_round(timings, minus(median_us, excused_us) < TIMINGS_NETWORK_FLOOR_US);
     }
     if (timings->verdicts[TIMED_NETWORK].is_slow) {
-        const uint64_t worst_us =
-            queued.count == timings->compared_count ? queued.us[minus(queued.count, 1)] : FRESH_US;
+        const uint64_t worst_us = most(median_us, find_worst_queue_us(timings));
         judge(timings, TIMED_NETWORK, minus(worst_us, excused_us));
-    } else if (queued.count > 0 && !has_peer_with_slow_network(timings->peers)) {
+    } else if (queued.count > 0 && (timings->quick_rounds == QUICK_ROUNDS ||
+                                    !has_peer_with_slow_network(timings->peers))) {
         judge(timings, TIMED_NETWORK, minus(median_us, excused_us));
     }
 }
@@ -291,6 +318,7 @@ static bool end_round(struct timings *timings, struct timings_tick tick) {
     const bool wants_times = is_in_doubt(timings, has_worked ? disk_us : 0);
     if (!wants_times && timings->asked_until_us <= now_us(timings)) {
         memset(timings->parts_us, 0, sizeof timings->parts_us);
+        count_quick_round(timings, timings->late_rounds == 0);
         return false;
     }
     publish(timings, TIMED_DISK, disk_us);

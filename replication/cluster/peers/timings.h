@@ -9,7 +9,9 @@
  * 4. The time of the network is how much longer a round trip takes than it used to. So a node that
  *    is just far away is not slow.
  * 5. Work that would follow the ownership makes no node slow. So the time of large values and of
- *    a busy event loop does not count, and only one node at a time says that its network is slow.
+ *    a busy event loop does not count.
+ * 6. A queue in the network may follow the ownership too. So after a peer has said that its network
+ *    is slow, this node says the same only if its own has been quick for a while since then.
  */
 #ifndef RD_REPLICATION_CLUSTER_PEERS_TIMINGS_H
 #define RD_REPLICATION_CLUSTER_PEERS_TIMINGS_H
@@ -54,6 +56,7 @@ struct timings {
     bool wants_sync;                           /* a probe is to follow the next commit */
     uint64_t sync_us, sync_ticket;             /* of the probe under way; 0: there is none */
     uint64_t parts_us[TIMED_PARTS];            /* what peers are told; 0: not known */
+    uint32_t quick_rounds; /* rule 6: of the network, since a peer's became slow */
     struct outlier verdicts[TIMED_PARTS];
     struct timed_peer compared[TIMINGS_PEERS];
     uint32_t compared_count;

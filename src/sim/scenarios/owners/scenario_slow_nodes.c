@@ -167,6 +167,29 @@ static void tell_narrow_link(struct cluster *model) {
     }
 }
 
+/* Each link is restored five seconds before that of the next owner is cut down. So the former owner
+ * still counts as slow. */
+static void tell_links_narrow_in_turn(struct cluster *model) {
+    for (enum database_kind kind = STRICT; kind < DATABASE_KINDS; kind++) {
+        struct run run;
+        begin(&run, conf_of(model, kind));
+        const unsigned owners[] = {run.stage.a, run.stage.b};
+        run.stage.b = run.stage.d; /* for its client */
+        for (size_t i = 0; i < sizeof owners / sizeof *owners; i++) {
+            heal(&run);
+            (void)serve(&run, 5);
+            set_narrow(&run, owners[i], NARROW_BYTES_PER_S);
+            expect(&run, serve(&run, 2) < run.healthy / 2, "the fault holds the clients up");
+            (void)serve(&run, 6);
+            expect(&run, serve(&run, 2) >= run.healthy * 4 / 5, "the rate is back each time");
+        }
+        expect(&run, serve(&run, 10) >= run.healthy * 4 / 5, "and stays");
+        expect_slow(&run, 0, owners[1]);
+        expect_return(&run);
+        end(&run);
+    }
+}
+
 /* In the spread database the times are random. D and E have nothing to write. */
 static void tell_all_disks_slow(struct cluster *model) {
     for (enum database_kind kind = STRICT; kind < DATABASE_KINDS; kind++) {
@@ -248,6 +271,8 @@ static void tell_hanging_disk(struct cluster *model) {
 static const struct scenario scenarios[] = {
     {"owner_has_a_slow_disk", "another node owns until it has recovered", 0, tell_slow_disk},
     {"owner_has_a_narrow_link", "likewise", 0, tell_narrow_link},
+    {"links_are_narrow_in_turn", "the next owner gives up too, and the first one recovers", 0,
+     tell_links_narrow_in_turn},
     {"owner_has_a_hanging_disk", "another node answers its open commands", 0, tell_hanging_disk},
     {"all_disks_are_slow", "the owner stays", 0, tell_all_disks_slow},
     {"all_links_are_narrow", "the owner changes once at most", 0, tell_all_links_narrow},
