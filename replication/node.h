@@ -269,9 +269,9 @@ void node_status(const struct node *node, struct instant now, struct node_status
 /* Whether a request would be served now. Suspect members do not count for a quorum. */
 struct readiness {
     /* RD_OK: any key can be read and written with the configured R and W, or by the majority of its
-     * strict database, unless the cluster has regions. Else RD_EREMOVED, RD_ECLUSTERDOWN,
-     * RD_ENOQUORUM, RD_EFULL, the error of the node's own disk, or RD_ELOADING while the node is
-     * being rebuilt. */
+     * strict database, unless the cluster has regions; or could be, but for a change of replica
+     * counts. Else RD_EREMOVED, RD_ECLUSTERDOWN, RD_ENOQUORUM, RD_EFULL, the error of the node's
+     * own disk, or RD_ELOADING while the node is being rebuilt. */
     enum rd_err err;
     char reason[256];            /* a sentence without keys or addresses; empty with RD_OK */
     uint32_t partitions_failing; /* that lack a quorum; all of them if the node serves nothing */

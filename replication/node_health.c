@@ -1,17 +1,26 @@
-/* Whether the node can serve each partition, for monitoring. */
+/* Whether the node can serve each partition, for monitoring.
+ *
+ * A change of replica counts raises the quorums, so that one dead member can fail some keys at all
+ * nodes alike. That is counted, but the node stays ready: a load balancer would have none left. */
 #include <stdio.h>
 
 #include "base/bounds.h"
 #include "replication/node_private.h"
+#include "replication/owner/common/partition_number.h"
 #include "replication/requests/write/disk_space.h"
 
 /* Fallback replicas and home replicas that are being rebuilt count in a sloppy quorum. But one
  * complete home replica is always needed: no other knows that a key does not exist. */
-static bool has_quorum(const struct coordinator *co, uint16_t partition) {
+static bool has_quorum(const struct coordinator *co, uint16_t partition, bool is_raised) {
     const struct node_conf *conf = &co->core->conf;
     uint16_t members[PREFLIST_MAX_N];
     const size_t homes = placement_near(co->placement, partition, members);
-    const size_t needed = least(most(conf->r, conf->w), homes);
+    uint32_t quorum = (uint32_t)most(conf->r, conf->w);
+    if (!is_raised) {
+        quorum = replica_record_unraised_quorum(&co->birth->certificate.layout.record, quorum,
+                                                (uint32_t)homes);
+    }
+    const size_t needed = least(quorum, homes);
     size_t healthy = 0;
     size_t complete = 0;
     for (size_t i = 0; i < homes; i++) {
@@ -27,6 +36,16 @@ static bool has_quorum(const struct coordinator *co, uint16_t partition) {
     return complete > 0 && counted >= needed;
 }
 
+/* True if only a change of replica counts keeps the database from a majority. A new replica counts
+ * before it has its vote. */
+static bool waits_for_change(const struct node *node, uint32_t database, struct vote_count count) {
+    const struct node_conf *conf = &node->core.conf;
+    const uint16_t partition = partition_in_ring(conf, partition_of_database(conf, database));
+    uint16_t homes[PREFLIST_MAX_N];
+    return replica_record_is_open(&node->birth.certificate.layout.record) &&
+           count.replicas > placement_homes(&node->placement, partition, homes) / 2;
+}
+
 /* Says so if a strict database has no majority. With regions the node stays ready: a load balancer
  * would take all nodes of a region that is cut off from the clients of ordinary databases. */
 static void check_strict_databases(const struct node *node, struct readiness *out) {
@@ -36,7 +55,8 @@ static void check_strict_databases(const struct node *node, struct readiness *ou
          at = database_set_next(strict, at + 1)) {
         const struct vote_count count = owners_count_votes(node->owners, at, MEMBER_NONE);
         out->strict_failing += count.votes < count.needed;
-        if (count.votes >= count.needed || out->err != RD_OK || node->core.conf.has_regions)
+        if (count.votes >= count.needed || out->err != RD_OK || node->core.conf.has_regions ||
+            waits_for_change(node, at, count))
             continue;
         out->err = RD_ENOQUORUM;
         snprintf(
@@ -51,6 +71,7 @@ static void check_readiness(const struct node *node, struct readiness *out) {
     const struct core *core = &node->core;
     const uint32_t partitions = core->conf.partitions;
     uint32_t full = 0;
+    bool lacks_quorum = false;
     *out = (struct readiness){0};
     if (!node_is_open(node)) {
         out->err = node->birth.gone ? RD_EREMOVED : RD_ECLUSTERDOWN;
@@ -60,10 +81,13 @@ static void check_readiness(const struct node *node, struct readiness *out) {
         return;
     }
     for (uint32_t i = 0; i < partitions && placement_is_known(&node->placement); i++) {
-        out->partitions_failing += !has_quorum(&node->co, (uint16_t)i);
+        if (!has_quorum(&node->co, (uint16_t)i, true)) {
+            out->partitions_failing++;
+            lacks_quorum |= !has_quorum(&node->co, (uint16_t)i, false);
+        }
         full += disk_space_is_short(&node->co) && !disk_space_has_quorum(&node->co, (uint16_t)i, 0);
     }
-    if (out->partitions_failing > 0) {
+    if (lacks_quorum) {
         out->err = RD_ENOQUORUM;
         snprintf(out->reason, sizeof out->reason,
                  "this node reaches too few replicas for R=%u and W=%u in %u of %u partitions",

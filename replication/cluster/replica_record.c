@@ -27,6 +27,13 @@ uint32_t replica_record_most_near(const struct replica_record *record, struct re
                                                          : 0);
 }
 
+uint32_t replica_record_unraised_quorum(const struct replica_record *record, uint32_t quorum,
+                                        uint32_t homes) {
+    const bool is_raised =
+        replica_record_is_open(record) && quorum <= (replica_record_n(record) / 2) + 1;
+    return is_raised ? (uint32_t)least(quorum, (homes / 2) + 1) : quorum;
+}
+
 static uint64_t rank_of(const struct replica_record *record) {
     return (uint64_t)record->version << 8 | (uint64_t)record->step << 1 |
            (record->first_region[0] != '\0');

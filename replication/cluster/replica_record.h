@@ -36,6 +36,12 @@ uint32_t replica_record_n(const struct replica_record *record);
  * any uses those of another. 0: there is no record. */
 uint32_t replica_record_most_near(const struct replica_record *record, struct resp_slice region);
 
+/* During a change, quorums suit the larger count even where a partition has the smaller one.
+ * Returns what `quorum` would be without that, for `homes` home replicas: at most their majority.
+ * A quorum above the majority of N is the user's choice, and stays. */
+uint32_t replica_record_unraised_quorum(const struct replica_record *record, uint32_t quorum,
+                                        uint32_t homes);
+
 /* Orders records: negative, 0 or positive. The higher one wins. Of two changes that were ordered at
  * once, that is one that names a first region, since far nodes may have joined under it. */
 int replica_record_compare(const struct replica_record *a, const struct replica_record *b);

@@ -7,6 +7,7 @@
 #include "replication/requests/common/far_write.h"
 
 #include "replication/requests/scan/op_scan_reply.h"
+#include "replication/requests/scan/op_scan_wave.h"
 #include "replication/values/counting.h"
 
 /* How an acknowledgement names its item. */
@@ -116,7 +117,7 @@ enum rd_err op_flush_add(struct coordinator *co, struct request *request, struct
 /* Lists the homes of the item's key; false if too few of them can be reached. */
 static bool find_homes(struct coordinator *co, struct request *request, struct flush_item *item) {
     uint16_t slot = slot_of_key(co->core->conf.partitioner, item->key->bytes, item->key->len);
-    uint32_t reachable = 0, w = request->args.w;
+    uint32_t reachable = 0, healthy = 0, w = request->args.w;
     item->home_count =
         (uint8_t)placement_quorum(co->placement, slot_partition(slot, co->core->conf.partitions),
                                   request->scan.is_strict, item->homes);
@@ -124,8 +125,12 @@ static bool find_homes(struct coordinator *co, struct request *request, struct f
         bool filling = member_is_filling(&co->members->items[item->homes[i]]);
         item->filling |= (uint16_t)(filling << i);
         reachable += !filling && coordinator_can_ask(co, item->homes[i]);
+        healthy += !filling && coordinator_healthy(co, item->homes[i]);
     }
-    item->needed = (uint8_t)(w < item->home_count ? w : item->home_count);
+    const uint32_t fewest = scan_wave_least_quorum(co, &request->scan, w, item->home_count);
+    const uint32_t wanted = (uint32_t)least(w, item->home_count);
+    item->needed = (uint8_t)least(wanted, most(healthy, fewest));
+    request->scan.stand_ins = (uint32_t)most(request->scan.stand_ins, wanted - item->needed);
     if (reachable >= item->needed)
         return true;
     co->core->stats.quorum_failures_write++;
@@ -150,6 +155,21 @@ static enum rd_err make_frame(const struct request *request, uint32_t i, struct 
     return err;
 }
 
+static void keep_hint(struct coordinator *co, const struct flush_item *item) {
+    struct hint_owed owed = {0};
+    struct object copy = {0};
+    for (uint8_t h = 0; h < item->home_count; h++)
+        if (!coordinator_healthy(co, item->homes[h]))
+            (void)hint_owe(&owed, &co->members->items[item->homes[h]].id);
+    if (owed.count == 0)
+        return;
+    if (object_copy(&item->deleted, &copy) == RD_OK &&
+        replica_keep(co->hints, item->key, &copy, &owed, &(const struct asker){0}) == RD_OK)
+        co->core->stats.hints_kept++;
+    else
+        hint_ledger_dropped(co->hints->ledger, &owed);
+}
+
 /* Sends one item to all its homes in reach. */
 static void send_item(struct coordinator *co, struct request *request, uint32_t i) {
     struct flush_item *item = &request->scan.deletion.items[i];
@@ -162,6 +182,8 @@ static void send_item(struct coordinator *co, struct request *request, uint32_t 
             item->asked |= (uint16_t)(1u << h);
     blob_unref(frame);
     far_write_object(co, item->key, &item->deleted);
+    if (item->needed < least(request->args.w, item->home_count))
+        keep_hint(co, item);
     for (uint8_t h = 0; h < item->home_count; h++) {
         struct asker asker = request_asker(request, round_of(request, i));
         if (item->homes[h] == MEMBER_SELF &&

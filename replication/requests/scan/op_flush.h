@@ -6,6 +6,10 @@
  * it on disk. The request stays until the others have answered, too, or its time is up: see
  * node_unsettled_write.
  *
+ * During a change of replica counts R and W may be all homes of a key. If one is offline, other
+ * requests use a fallback replica. A flush then does with a majority of the homes, and keeps a hint
+ * for the others, which may go on to fill new replicas.
+ *
  * Between the reading and the tombstone an owner may fold the increments that were read into later
  * ones, which the tombstone does not cover. It does so only if all homes have the later ones, so
  * each home then answers that the tombstone was *overtaken*. Such a key is deleted once more, by

@@ -118,13 +118,29 @@ static void look_around(const struct coordinator *co, const struct op_scan *op, 
         for (size_t i = 0; i < listed && out->fallback_count < missed; i++)
             if (can_ask(co, op, list[i]) && is_prompt(co, op, list[i]) == (silent == 0))
                 out->fallbacks[out->fallback_count++] = list[i];
+    /* A quorum that a change of replica counts has raised is no reason to wait for a suspect. */
+    if (out->healthy < out->needed &&
+        out->healthy >= scan_wave_least_quorum(co, op, op->r, out->home_count) &&
+        (op->flush || out->healthy + out->fallback_count >= out->needed))
+        out->reachable = out->healthy;
 }
 
-/* True if enough can be asked. A flush deletes at homes, and so reads homes. */
-static bool is_enough(const struct op_scan *op, const struct supply *supply) {
+uint32_t scan_wave_least_quorum(const struct coordinator *co, const struct op_scan *op,
+                                uint32_t quorum, uint32_t homes) {
+    const bool is_sloppy = !op->is_strict && coordinator_uses_fallbacks(co);
+    return is_sloppy ? replica_record_unraised_quorum(&co->birth->certificate.layout.record, quorum,
+                                                      homes)
+                     : quorum;
+}
+
+/* True if enough can be asked. A flush deletes at homes, and so reads homes (op_flush.h). */
+static bool is_enough(const struct coordinator *co, const struct op_scan *op,
+                      const struct supply *supply) {
     if (supply->reachable >= supply->needed)
         return true;
-    return !op->flush && supply->reachable > 0 &&
+    if (op->flush)
+        return supply->reachable >= scan_wave_least_quorum(co, op, op->r, supply->home_count);
+    return supply->reachable > 0 &&
            supply->reachable + supply->filling + supply->fallback_count >= supply->needed;
 }
 
@@ -192,7 +208,7 @@ bool scan_wave_plan(struct coordinator *co, struct request *request) {
     scan_wave_forget(op);
     for (uint32_t p = first; p <= last; p++) {
         look_around(co, op, (uint16_t)p, &supply);
-        bool enough = is_enough(op, &supply);
+        bool enough = is_enough(co, op, &supply);
         if (!enough && p == first) {
             fail_quorum(co, request, p, &supply);
             return false;

@@ -27,6 +27,11 @@ void scan_wave_forget(struct op_scan *op);
  * request has ended, without memory or with RD_ENOQUORUM. */
 bool scan_wave_plan(struct coordinator *co, struct request *request);
 
+/* How many of a partition's `homes` must count for R or W, if the others are offline. It is less
+ * than `quorum` only during a change of replica counts (op_flush.h). */
+uint32_t scan_wave_least_quorum(const struct coordinator *co, const struct op_scan *op,
+                                uint32_t quorum, uint32_t homes);
+
 /* Asks the sources that have not answered. Those that cannot be asked after all are marked; returns false if there was one. */
 bool scan_wave_ask(struct coordinator *co, struct request *request);
 

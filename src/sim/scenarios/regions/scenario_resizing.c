@@ -420,6 +420,78 @@ static void tell_change_serves_without_a_member(struct cluster *model) {
     cluster_stop(&s.cluster);
 }
 
+/* A dies while k has three home replicas, and the quorums are those of five. */
+static struct stage stall_change(const struct world_conf *conf, bool grows) {
+    struct stage s = begin_three(conf);
+    stage_ask(&s, s.a, "INCR k", "1");
+    if (grows) {
+        order_until(s.cluster, "5", "announced");
+    } else {
+        resize(s.cluster, "5");
+        order_until(s.cluster, "3", "comparing");
+    }
+    cluster_crash(s.cluster, s.a);
+    cluster_elapse_ms(s.cluster, DOWN_MS);
+    return s;
+}
+
+static struct readiness readiness_at(struct cluster *c, unsigned node) {
+    struct node_health health;
+    node_health(node_at(c, node), world_instant(cluster_world(c), node - 1), &health);
+    return health.readiness;
+}
+
+static void tell_change_leaves_the_others_ready(struct cluster *model) {
+    (void)model;
+    for (unsigned variant = 0; variant < 4; variant++) {
+        struct world_conf conf = bare_conf(5, true);
+        conf.node.hinted_handoff = conf.node.sloppy_quorum = variant < 2;
+        struct stage s = stall_change(&conf, variant % 2 == 0);
+        struct cluster *c = s.cluster;
+        const unsigned others[] = {s.b, s.c, s.d, s.e};
+        for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
+            const struct readiness readiness = readiness_at(c, others[i]);
+            cluster_expect_true(c, readiness.err == RD_OK, "each survivor is ready");
+            cluster_expect_true(c, readiness.strict_failing == 1, "and reports the database");
+        }
+        cluster_isolate(c, s.b);
+        cluster_elapse_ms(c, DOWN_MS);
+        cluster_expect_true(c, readiness_at(c, s.b).err == RD_ENOQUORUM, "B alone is not ready");
+        cluster_expect_true(c, readiness_at(c, s.c).err == RD_ENOQUORUM, "nor is C without B");
+        cluster_stop(&c);
+    }
+}
+
+static enum rd_err flush_at(struct cluster *c, unsigned node, uint32_t w) {
+    struct op page = {.kind = CLIENT_FLUSH, .node = node - 1, .count = 100, .w = w};
+    const struct op *op = NULL;
+    do {
+        op = cluster_await(c, cluster_ask(c, &page));
+        page.cursor = op->next_cursor;
+    } while (op->err == RD_OK && page.cursor != 0);
+    return op->err;
+}
+
+static void tell_flush_beside_a_stalled_change(struct cluster *model) {
+    (void)model;
+    for (unsigned variant = 0; variant < 4; variant++) {
+        struct world_conf conf = bare_conf(5, false);
+        conf.node.hinted_handoff = conf.node.sloppy_quorum = true;
+        conf.node.partitioner = variant < 2 ? PARTITIONER_CRC16 : PARTITIONER_DATABASE;
+        struct stage s = stall_change(&conf, variant % 2 == 0);
+        struct cluster *c = s.cluster;
+        cluster_expect_true(c, flush_at(c, s.d, 5) == RD_ENOQUORUM, "W=5 needs all replicas");
+        cluster_expect_true(c, flush_at(c, s.d, 0) == RD_OK, "two of three replicas flush");
+        ask_for(c, s.e, "EXISTS k", "0");
+        const uint64_t kept = stage_stats(&s, s.d).hints_kept;
+        cluster_expect_true(c, kept > 0, "the deletion is kept for A");
+        cluster_restart(c, s.a);
+        await_step(c, variant % 2 == 0 ? "5" : "3", "none");
+        stage_ask(&s, s.a, "INCR k", "1");
+        cluster_stop(&c);
+    }
+}
+
 static void tell_second_change_overtakes(struct cluster *model) {
     (void)model;
     struct cluster *c = begin_bare(false).cluster;
@@ -549,6 +621,10 @@ static const struct scenario resizing_scenarios[] = {
     {"change_serves_without_a_member",
      "ordinary databases serve while a change waits for a dead member", 0,
      tell_change_serves_without_a_member},
+    {"change_leaves_the_others_ready", "the higher quorums of a change make no survivor unready", 0,
+     tell_change_leaves_the_others_ready},
+    {"flush_beside_a_stalled_change", "FLUSHDB works while a change waits for a dead member", 0,
+     tell_flush_beside_a_stalled_change},
     {"second_change_overtakes", "of two changes at once one counts, and the other client is told",
      0, tell_second_change_overtakes},
     {"second_region_comes_and_goes", "a cluster without regions gets a second one, and moves there",
