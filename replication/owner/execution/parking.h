@@ -16,8 +16,8 @@
  *    line of its keys has an earlier ticket, so none starves. Short reads are exempt.
  * 5. A command that waits only because of rule 4 joins no line. A line advances by one command in a
  *    tick, so that of a busy key would otherwise grow without end.
- * 6. In a shared log a command is also parked while it waits for more followers than a majority: at
- *    once if one is known to be far away. It joins no line, since other writes do not delay it.
+ * 6. A command is also parked while it waits for more followers than a majority: at once if one is
+ *    known to be far away. It joins no line, since other writes do not delay it.
  * 7. The commands behind it in its pipeline are then parked too, and asked for together with it.
  *    If they were returned, each would need its own trip to that follower. They join no line.
  *

@@ -178,8 +178,7 @@ static void tell_pulls(struct cluster *model) {
 
 enum { FAR_TRIP_US = 150000 };
 
-static struct stage begin_with_far_follower(struct cluster *model) {
-    struct world_conf conf = stage_conf(model, false);
+static struct stage begin_with_far_follower(struct world_conf conf) {
     conf.node.tombstone_grace_ms = 1000;
     conf.node.trace = false;
     struct stage s = stage_begin(&conf);
@@ -221,8 +220,8 @@ static void increment_with_quorums(struct stage *s, unsigned node, uint32_t r, u
     stage_ask(s, s->a, "GET {k}n\n", "20");
 }
 
-static void quorums_beside_a_far_follower(struct cluster *model, uint32_t r, uint32_t w) {
-    struct stage s = begin_with_far_follower(model);
+static void quorums_beside_a_far_follower(struct world_conf conf, uint32_t r, uint32_t w) {
+    struct stage s = begin_with_far_follower(conf);
     const unsigned senders[] = {s.a, s.b, s.d};
     for (unsigned run = 0; run < 6; run++) {
         s.connection = run / 3;
@@ -232,19 +231,22 @@ static void quorums_beside_a_far_follower(struct cluster *model, uint32_t r, uin
 }
 
 static void tell_small_w(struct cluster *model) {
-    quorums_beside_a_far_follower(model, 2, 1);
+    quorums_beside_a_far_follower(stage_conf(model, false), 2, 1);
 }
 
 static void tell_large_w(struct cluster *model) {
-    quorums_beside_a_far_follower(model, 2, 3);
+    quorums_beside_a_far_follower(stage_conf(model, false), 2, 3);
+    quorums_beside_a_far_follower(stage_conf(model, true), 2, 3);
 }
 
 static void tell_large_r(struct cluster *model) {
-    quorums_beside_a_far_follower(model, 3, 2);
+    quorums_beside_a_far_follower(stage_conf(model, false), 3, 2);
+    quorums_beside_a_far_follower(stage_conf(model, true), 3, 2);
 }
 
-static void tell_far_chore(struct cluster *model) {
-    struct stage s = begin_with_far_follower(model);
+static void chore_beside_a_far_follower(struct world_conf conf) {
+    conf.node.request_timeout_ms = 2000; /* or C might be dropped for its lag */
+    struct stage s = begin_with_far_follower(conf);
     const struct world *world = cluster_world(s.cluster);
     stage_ask(&s, s.a, "HSET {k}h a 1 b 2", "2");
     const struct op *expire = cluster_command(s.cluster, s.a, "HPEXPIRE {k}h 500 FIELDS 1 a");
@@ -252,6 +254,30 @@ static void tell_far_chore(struct cluster *model) {
         expect_prompt_increment(&s, s.b);
     shown_expect_stored(s.cluster, s.b, "{k}h", "b=2");
     stage_end(&s, "0 0", NULL);
+}
+
+static void tell_far_chore(struct cluster *model) {
+    chore_beside_a_far_follower(stage_conf(model, false));
+    chore_beside_a_far_follower(stage_conf(model, true));
+    chore_beside_a_far_follower(stage_conf_strict(model));
+}
+
+/* Each barrier of a SET makes the owner forget the followers' hashes, long before C's arrive. */
+static void tell_parked_beside_barriers(struct cluster *model) {
+    struct stage s = begin_with_far_follower(stage_conf(model, false));
+    char key[KEY_BYTES];
+    find_key_of_log(&s, 1, key);
+    for (uint32_t w = 1; w <= 3; w += 2) {
+        struct op *op = stage_send(&s, s.b, "INCR {k}x");
+        op->w = w;
+        while (!op->answered) {
+            (void)stage_send(&s, s.a, "SET %s a", key);
+            (void)stage_send(&s, s.b, "SET %s b", key);
+            cluster_elapse_ms(s.cluster, 20);
+        }
+        cluster_expect_outcome(s.cluster, op, RD_OK);
+    }
+    stage_end(&s, "2 0", NULL);
 }
 
 /* Returns an increment through D with W=3, which a majority has stored, and C does not get. */
@@ -586,6 +612,8 @@ static const struct scenario scenarios[] = {
      tell_large_w},
     {"large_w_waits_in_vain", "nor one that waits for a follower that hangs", 0,
      tell_large_w_in_vain},
+    {"parked_beside_barriers", "racing SETs do not starve a command that needs a far follower", 0,
+     tell_parked_beside_barriers},
     {"overtaken_reply_outlasts_the_owner", "each command counts once, in its connection's order", 0,
      tell_overtaken_reply},
     {"overtaking_reply_is_lost", "it is sent again, and the overtaken command does not fail", 0,
