@@ -1,10 +1,14 @@
 /* A key that plain SETs fill, while other clients take its value with GETDEL or GETSET. No value is
- * taken twice, and one that no other write can have replaced is taken once. A value is the id of
- * the call that wrote it. */
+ * taken twice, unless its SET raced another write during a fault. One that no other write can have
+ * replaced is taken. A value is the id of the call that wrote it. */
 #include <inttypes.h>
 
+#include "base/bounds.h"
 #include "sim/apps/audit.h"
 #include "sim/world/reply.h"
+
+/* So long after the recovery from a fault, its logs may still pass back to a replica. */
+#define HANDBACK_US 3000000
 
 enum verb { SET, TAKE, SWAP };
 
@@ -94,6 +98,38 @@ static void check_set(struct audit *audit, const struct app_call *set, enum excu
     }
 }
 
+static bool has_met_a_fault(const struct audit *audit, const struct op *op) {
+    const struct world_conf *world = &audit->plan->world;
+    return world->network.drop_ppm > 0 || world->network.reorder_ppm > 0 ||
+           world->network.tail_us > PLAN_BRIEF_STALL_US || world->disk.stall_ppm > 0 ||
+           fault_times_meet(audit->times, FAULTS_AND_RECOVERY,
+                            op->asked_us - least(op->asked_us, HANDBACK_US), op->answered_us);
+}
+
+/* An earlier write races the SET too, if a fault may have kept it from the SET's coordinator. */
+static bool has_raced(const struct audit *audit, const struct app_call *set) {
+    for (size_t i = 0; i < audit->app->count; i++) {
+        const struct app_call *other = audit->app->calls[i];
+        if (other != set && other->verb != TAKE && other->op != NULL && !is_before(set, other) &&
+            (!is_before(other, set) || has_met_a_fault(audit, other->op))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Only the history and the world's faults count here, nothing that a node reports. */
+static enum excuse may_be_written_twice(const struct audit *audit, int64_t value) {
+    for (size_t i = 0; i < audit->app->count; i++) {
+        const struct app_call *set = audit->app->calls[i];
+        if ((int64_t)set->id == value && set->verb == SET && set->op != NULL &&
+            !set->op->is_strict && has_met_a_fault(audit, set->op) && has_raced(audit, set)) {
+            return EXCUSE_SET_RACED;
+        }
+    }
+    return EXCUSE_NONE;
+}
+
 static void check(struct audit *audit) {
     const enum excuse of_all = audit_may_be_replaced(audit, 0);
     for (size_t i = 0; i < audit->app->count; i++) {
@@ -101,9 +137,13 @@ static void check(struct audit *audit) {
         if (call->verb == SET) {
             check_set(audit, call, of_all);
         }
-        if (value_taken(call) != 0 &&
-            facts_must_hold(audit->facts, FACT_TAKEN,
-                            excuse_or(of_all, audit_may_be_concurrent(audit, call)))) {
+        const int64_t value = value_taken(call);
+        if (value == 0) {
+            continue;
+        }
+        const enum excuse unordered = excuse_or(of_all, audit_may_be_concurrent(audit, call));
+        if (facts_must_hold(audit->facts, FACT_TAKEN,
+                            excuse_or(unordered, may_be_written_twice(audit, value)))) {
             check_take(audit, i);
         }
     }

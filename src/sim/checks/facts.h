@@ -71,6 +71,8 @@
       "counts as a replica at once, though it lacks the writes")                                   \
     X(SET_READ_EARLY, "a SET was read and replaced before it was acknowledged",                    \
       "doc/reference/corner-cases.md", "Its value may then appear again as a sibling")             \
+    X(SET_RACED, "a SET raced another write during a fault", "doc/reference/corner-cases.md",      \
+      "during a fault may take effect twice")                                                      \
     X(LAST_WRITE_WINS, "last-write-wins: the newer value was being deleted",                       \
       "doc/reference/corner-cases.md", "can show the value from before the last")                  \
     X(CONTEXT_UNKNOWN, "its context came from a write that only offline nodes may know",           \

@@ -8,6 +8,8 @@
 
 #include "sim/world/world_conf.h"
 
+#define PLAN_BRIEF_STALL_US 6000 /* of a link: no node may take that for a fault */
+
 /* What clients do; weights, relative to each other. X(name, text) */
 #define PLAN_REQUESTS(X)                                                                           \
     X(GET, "plain read")                                                                           \

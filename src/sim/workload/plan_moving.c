@@ -24,7 +24,8 @@ static void move_much(struct plan *plan) {
 }
 
 /* Clients take the values of plain SETs. Links often stall for some round trips, so that a whole
- * command fits between the two rounds of a SET. Clocks differ by more than that. */
+ * command fits between the two rounds of a SET. Clocks differ by more than that. Lost frames and
+ * long stalls excuse a repeated value, so most plans have none between their faults. */
 static void take_much(struct plan *plan) {
     struct network_conf *network = &plan->world.network;
     const uint64_t delay_us = network->delay_min_us + network->delay_mean_us;
@@ -40,6 +41,11 @@ static void take_much(struct plan *plan) {
     plan->skew_us = (int64_t)most((uint64_t)plan->skew_us, 50 * delay_us);
     network->tail_ppm = 200000;
     network->tail_us = 20 * delay_us;
+    if (plan->seed % 5 != 0) {
+        network->tail_us = least(network->tail_us, PLAN_BRIEF_STALL_US);
+        network->drop_ppm = network->reorder_ppm = plan->world.disk.stall_ppm = 0;
+        plan->fault_mean_us *= plan->seed % 2 == 0 ? 10 : 1;
+    }
 }
 
 void plan_moving_draw(struct plan *plan) {
