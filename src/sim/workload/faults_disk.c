@@ -459,6 +459,18 @@ static void begin_failing(struct faults *faults, const struct lasting *lasting) 
     faults_last(faults, lasting, faults->length_us);
 }
 
+#define LEAP_US 200000
+#define GOSSIP_US 5000000
+
+/* A node that sees a clock leap, its own or a peer's, may have been suspended, and checks its
+ * links. */
+static void jump_ahead(struct faults *faults, struct clock *clock, uint64_t by_us) {
+    clock_jump(clock, (int64_t)by_us);
+    for (uint32_t i = 0; by_us >= LEAP_US && i < world_nodes(faults->world); i++) {
+        world_clock(faults->world, i)->set_us = world_now_us(faults->world) + GOSSIP_US;
+    }
+}
+
 void faults_begin_disk(struct faults *faults, enum plan_fault kind) {
     struct lasting lasting = {
         .kind = kind, .node = faults_draw_node(faults), .other = faults_draw_node(faults)};
@@ -482,11 +494,9 @@ void faults_begin_disk(struct faults *faults, enum plan_fault kind) {
         }
         return;
     case FAULT_CLOCK_JUMP:
-        clock->set_us = world_now_us(faults->world);
-        clock_jump(clock, (int64_t)prng_below(&faults->prng, skew_us + 1));
+        jump_ahead(faults, clock, prng_below(&faults->prng, skew_us + 1));
         return;
     case FAULT_CLOCK_BACK:
-        clock->set_us = world_now_us(faults->world);
         clock_jump(clock, -(int64_t)prng_below(&faults->prng, skew_us + 1));
         return;
     case FAULT_CLOCK_DRIFT:

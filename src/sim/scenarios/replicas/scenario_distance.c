@@ -122,11 +122,64 @@ static void tell_catching_up(struct cluster *model) {
     catch_up(model, false);
 }
 
+/* ---- one replica that is slow or silent ------------------------------------------------------ */
+
+/* Four nodes and one partition. `order` gets its three home replicas, and then the other node. */
+static struct cluster *begin_with_one_partition(unsigned order[4]) {
+    struct world_conf conf;
+    cluster_conf(&conf, 4);
+    conf.node.partitions = 1;
+    struct cluster *c = cluster_make(&conf);
+    cluster_form(c);
+    cluster_set(c, 1, "k", "v");
+    cluster_elapse_ms(c, 2000);
+    (void)cluster_homes(c, "k", order, 3);
+    order[3] = 1 + 2 + 3 + 4 - order[0] - order[1] - order[2];
+    return c;
+}
+
+static void expect_prompt(struct cluster *c, struct op *op) {
+    cluster_expect_outcome(c, op, RD_OK);
+    cluster_expect_true(c, op->answered_us - op->asked_us < 50000, "it waits for no slow node");
+}
+
+static void tell_flush_beside_a_pause(struct cluster *model) {
+    unsigned order[4];
+    assert(model == NULL);
+    struct cluster *c = begin_with_one_partition(order);
+    world_pause(cluster_world(c), order[2] - 1);
+    cluster_set(c, order[0], "k", "w");
+    cluster_elapse_ms(c, 1000);
+    const struct op flush = {.kind = CLIENT_FLUSH, .node = order[0] - 1, .count = 1000};
+    expect_prompt(c, cluster_ask(c, &flush));
+    world_resume(cluster_world(c), order[2] - 1);
+    cluster_elapse_ms(c, 3000);
+    cluster_expect_everywhere(c, "k", "");
+    cluster_stop(&c);
+}
+
+/* The reads show that the first home replica is slow. It is also the one that has answered last. */
+static void tell_slow_first_home(struct cluster *model) {
+    unsigned order[4];
+    assert(model == NULL);
+    struct cluster *c = begin_with_one_partition(order);
+    network_set_slow(world_network(cluster_world(c)), order[0] - 1, 75000);
+    for (int i = 0; i < 20; i++)
+        cluster_expect_outcome(c, cluster_get_r_later(c, order[3], "k", 3), RD_OK);
+    expect_prompt(c, cluster_set_later(c, order[3], "k", "w"));
+    const struct op scan = {.kind = CLIENT_SCAN, .node = order[3] - 1, .count = 10};
+    expect_prompt(c, cluster_ask(c, &scan));
+    cluster_stop(&c);
+}
+
 static const struct scenario scenarios[] = {
     {"far_nodes_raise_no_alarm", "round trips of up to 300 ms need no settings", 0, tell_far_nodes},
     {"route_becomes_longer", "nodes follow a distance that changes", 0, tell_longer_route},
     {"small_w_is_not_slower", "in a whole database it costs no round trip", 0, tell_small_w},
     {"far_node_catches_up", "windows grow with the distance", 0, tell_catching_up},
+    {"flush_beside_a_paused_replica", "FLUSHDB does not wait for a suspect", 0,
+     tell_flush_beside_a_pause},
+    {"first_home_is_slow", "a forwarded SET and a SCAN go around it", 0, tell_slow_first_home},
 };
 
 const struct scenario *scenario_list_distance(size_t *count) {
