@@ -221,6 +221,8 @@ bool liveness_has_majority(const struct liveness *liveness, const struct homes *
     uint8_t count = 0;
     for (uint8_t rank = 0; rank < homes->count; rank++)
         count += liveness_counts(liveness, homes, homes->members[rank]);
+    if (RD_PLANTED(liveness->co->core, OWNER_NEEDS_ALL_HOMES) && !homes->is_strict)
+        return count == homes->count;
     return count >= homes->majority;
 }
 

@@ -261,9 +261,6 @@ static uint64_t process_to_ask(const struct owners *owners, const struct homes *
 }
 
 static bool may_own(const struct owners *owners, const struct homes *homes) {
-    if (RD_PLANTED(owners->core, OWNER_NEEDS_ALL_HOMES) && !homes->is_strict &&
-        liveness_silent_ranks(&owners->liveness, homes) != 0)
-        return false;
     return homes->count > 0 && partition_has_log(owners, homes) &&
            liveness_counts(&owners->liveness, homes, MEMBER_SELF) &&
            !mirror_is_closing(owners->co->mirror, homes->partition) &&

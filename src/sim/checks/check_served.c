@@ -133,7 +133,7 @@ static bool is_judged(const struct op *op) {
             op->kind == CLIENT_SCAN || op->kind == CLIENT_FLUSH);
 }
 
-/* A command's own error is a reply, and so is the refusal of a database that is being made strict. */
+/* A command's own error is a reply. A database refuses writes while it is being made strict. */
 static bool has_failed(const struct op *op) {
     const bool meets_switch = op->database == PLAN_STRICT_DATABASE && !op->is_strict;
     return op->err != RD_OK && op->err != RD_ETOOMANYSIBLINGS && op->result == NULL &&
