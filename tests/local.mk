@@ -57,8 +57,9 @@ SIMULATED_TESTS = tests/cluster/check_scenarios tests/cluster/check_pairs
 
 # For ThreadSanitizer: the threads of the store, and servers whose workers have jobs.
 THREAD_TESTS = \
-	$(addprefix tests/unit/store/check_,store store_commit store_late store_random store_runs store_sqlite wal_sync) \
-	redis-tests/commands/check_script_jobs redis-tests/server/check_sqlite
+	tests/unit/store/check_store tests/unit/store/check_wal_sync \
+	$(addprefix tests/unit/store/check_store_,blocks commit late live random room runs shared sqlite trees) \
+	$(addprefix redis-tests/,commands/check_script_jobs server/check_cache server/check_sqlite tools/check_restore)
 
 check-quick:
 	@+$(call check_only,$(QUICK_TESTS) $(QUICK_SCRIPT_TESTS)) check_DATA=

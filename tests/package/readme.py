@@ -3,8 +3,8 @@
 
 usage: tests/package/readme.py [--sudo] RELEASE     such as bookworm; as root, or as a user with sudo
 
-Needs root, mmdebstrap and a mirror of Debian; without root or a mirror it exits with 77.
-The system shares this machine's network, so the ports of the quickstart must be free.
+Needs mmdebstrap. Exits with 77 without root or a mirror of Debian, or if the ports of the quickstart
+are in use: the system shares this machine's network.
 Works in build/readme-RELEASE, which is kept after a failure. Prints lines "N passed, N failed".
 """
 
@@ -156,6 +156,9 @@ def main() -> int:
     args = parser.parse_args()
     if not can_make_namespaces() or host_mirror() is None:
         print(f"skipped: a bare {args.release} needs root, the right to make namespaces, and a mirror of Debian")
+        return SKIPPED
+    if any(run("ss", "-Hltn", f"sport = {port}") for port in PORTS):
+        print(f"skipped: a bare {args.release} needs the ports of the quickstart: scripts/quickstart stop")
         return SKIPPED
     os.umask(0o022)
     root = make_system(TOP / f"build/readme-{args.release}", args.release)
