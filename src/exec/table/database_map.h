@@ -31,7 +31,7 @@ bool database_map_is_number(const struct command *row, const struct resp_slice *
 void database_map_copy(const struct command *row, struct resp_slice *argv, size_t argc);
 
 /* For two stored keys of one slot: true if they cannot be in one transaction all the same. The
- * sharded keys in the slot of DATABASE_STANDALONE have another log (replication/owner/sharing.h). */
+ * sharded keys in the slot of DATABASE_STANDALONE have another log (owner/sharing.h). */
 static inline bool database_map_keeps_apart(struct resp_slice a, struct resp_slice b) {
     return (database_of(a) == DATABASE_STANDALONE) != (database_of(b) == DATABASE_STANDALONE);
 }

@@ -330,9 +330,11 @@ static bool open_connection(struct replay *replay) {
     replay->importer.db = 0;
     replay->importer.no_db[0] = 0;
     if (sender_open(sender, replay->to) && target_check(sender, NULL)) {
-        const struct reply *reply =
-            connection_call(sender->connection, "SINTERCARD", "2", "{a}", "{b}", NULL);
-        replay->is_sharded = connection_error_has(reply, "CROSSSLOT");
+        /* The probe is only for a node that does not tell, because it would be logged. */
+        replay->is_sharded = sender->zero == TRANSFER_ZERO_SHARDED ||
+                             connection_error_has(connection_call(sender->connection, "SINTERCARD",
+                                                                  "2", "{a}", "{b}", NULL),
+                                                  "CROSSSLOT");
     }
     return transfer_is_connected(&sender->transfer, sender->connection);
 }
