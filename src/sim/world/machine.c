@@ -312,6 +312,13 @@ static void begin_job(struct world *world, uint32_t i, struct background_job *jo
                                    .life = machine->life});
 }
 
+static void begin_read(struct world *world, struct machine *machine, const struct effect *effect) {
+    disk_get(&machine->disk, effect, world->now_us);
+    if (is_at_work(world, machine)) {
+        extend_work(world, machine, machine->disk.busy_until_us[DISK_ROWS]);
+    }
+}
+
 static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
     struct machine *machine = &world->machines[i];
     switch (effect->kind) {
@@ -328,10 +335,7 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
         break;
     case EFF_STORE_GET:
         trace_mark(&world->trace, world->now_us, EFF_STORE_GET, i, effect->store_get.token);
-        disk_get(&machine->disk, effect, world->now_us);
-        if (is_at_work(world, machine)) {
-            extend_work(world, machine, machine->disk.busy_until_us[DISK_ROWS]);
-        }
+        begin_read(world, machine, effect);
         break;
     case EFF_STORE_PUT:
         put(world, i, effect);
