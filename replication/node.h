@@ -168,6 +168,10 @@ void node_step(struct node *node, struct instant now, const struct event *event,
 /* The driver flushes its links: all frames emitted so far may be sent. EV_TURN_END implies it. */
 void node_note_flush(struct node *node);
 
+/* More than `backlog_bytes` are queued for a link, or no longer. Meanwhile its peer gets hints in
+ * the place of the writes that reach their quorum without it. */
+void node_note_congestion(struct node *node, uint64_t link, bool is_congested);
+
 /* The monotonic time at which the node wants EV_TIMER; UINT64_MAX: never. */
 uint64_t node_deadline_us(const struct node *node);
 

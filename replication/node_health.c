@@ -108,6 +108,15 @@ static void check_readiness(const struct node *node, struct readiness *out) {
     check_strict_databases(node, out);
 }
 
+void node_note_congestion(struct node *node, uint64_t link, bool is_congested) {
+    const struct link *found = peers_link(&node->peers, link);
+    if (found == NULL || found->state != LINK_READY)
+        return;
+    struct watch *watch = &node->peers.peers[found->member].watch;
+    if (is_congested || watch->congested_link == link)
+        watch->congested_link = is_congested ? link : 0;
+}
+
 void node_health(const struct node *node, struct instant now, struct node_health *out) {
     check_readiness(node, &out->readiness);
     node_transfer_pace(node, now, &out->pace);

@@ -131,10 +131,88 @@ START_TEST(a_new_node_uses_no_old_address) {
 }
 END_TEST
 
+/* ---- memory ---------------------------------------------------------------------------------- */
+
+#define LIMIT_MB 192
+#define VALUE_BYTES 100000
+#define WRITES 1500
+
+/* 0 with AddressSanitizer, which keeps what was freed. */
+static long peak_mb(const struct node *node) {
+    struct buf said = {0};
+    (void)proc_run(&said,
+                   "grep -q __asan_init /proc/%d/exe || awk '/VmHWM/ { print $2 }' /proc/%d/status",
+                   (int)node->pid, (int)node->pid);
+    const long kb = strtol((const char *)buf_data(&said), NULL, 10);
+    buf_free(&said);
+    return kb / 1024;
+}
+
+static void send_value(struct client *client, const char *command, int key, size_t len) {
+    static const char value[VALUE_BYTES];
+    redisReply *reply = redisCommand(client->redis, command, key, value, len);
+    ck_assert_ptr_nonnull(reply);
+    ck_assert_msg(reply->type != REDIS_REPLY_ERROR, "%s", reply->str);
+    freeReplyObject(reply);
+}
+
+/* The index of the node that computes the commands on {tag}. Leaves a long string there. */
+static size_t find_owner(const struct cluster *c) {
+    struct client client;
+    size_t owner = 0;
+    client_open(&client, c->nodes[0].port);
+    send_value(&client, "APPEND {tag}long%d %b", 0, VALUE_BYTES);
+    send_value(&client, "APPEND {tag}long%d %b", 0, VALUE_BYTES);
+    client_close(&client);
+    for (size_t i = 1; i < NODES; i++) {
+        owner = node_info(&c->nodes[i], "partitions_led") > 0 ? i : owner;
+    }
+    return owner;
+}
+
+/* Plain writes, large entries of a log, and small entries that hold large rows. */
+START_TEST(a_stalled_peer_takes_little_memory) {
+    static const struct {
+        const char *command;
+        int key_count;
+        size_t len;
+    } loads[] = {{"SET key%d %b", 50, VALUE_BYTES},
+                 {"HSET {tag}hash%d field %b", 50, VALUE_BYTES},
+                 {"APPEND {tag}long%d %b", 1, 1}};
+    char text[64];
+    struct client client;
+    if (!isolate()) {
+        return;
+    }
+    snprintf(text, sizeof text, "MemTotal: %d kB\n", LIMIT_MB * 1024);
+    cover_file("/proc/meminfo", text);
+    struct cluster *c = cluster_start(NODES, "");
+    const size_t owner = find_owner(c);
+    struct node *stalled = &c->nodes[(owner + 1) % NODES];
+    client_open(&client, c->nodes[owner].port);
+    node_pause(stalled);
+    const int count = peak_mb(stalled) > 0 ? WRITES : WRITES / 5;
+    for (int i = 0; i < count; i++) {
+        send_value(&client, loads[_i].command, i % loads[_i].key_count, loads[_i].len);
+    }
+    for (size_t i = 0; i < NODES; i++) {
+        ck_assert_int_lt(peak_mb(&c->nodes[i]), LIMIT_MB);
+    }
+    WAIT_FOR(client_info(&client, "hints_pending") > 0);
+    node_resume(stalled);
+    WAIT_FOR(client_info(&client, "hints_pending") == 0);
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("containers");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(own, nodes_meet_without_their_name_server, 0, 2);
     tcase_add_test(own, a_new_node_uses_no_old_address);
+    TCase *memory = run_group(suite, NULL, NULL);
+    tcase_set_tags(memory, "memory");
+    tcase_add_loop_test(memory, a_stalled_peer_takes_little_memory, 0, 3);
     return run_tests(suite);
 }

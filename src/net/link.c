@@ -66,7 +66,7 @@ struct link {
     size_t head, count, cap;
     size_t due; /* so many of them may leave: those that link_flush has found */
     size_t head_sent;
-    uint64_t queued_bytes;
+    uint64_t queued_bytes, most_queued_bytes;
 };
 
 static void link_check(const struct link *link) {
@@ -300,16 +300,20 @@ bool link_sends_pieces(const struct link *link) {
     return link->large.first != NULL;
 }
 
+void link_limit_queue(struct link *link, uint64_t bytes) {
+    link->most_queued_bytes = bytes;
+}
+
 enum rd_err link_send_by(struct link *link, struct blob *frame, enum link_way way) {
     if (link->state != LINK_OPEN || link->down_reason != NULL) {
         return RD_ECLOSED;
     }
     uint64_t queued = link_queued_bytes(link) + frame->len;
     if (queued > frame->len && frame->len >= LINK_LARGE_FRAME_BYTES &&
-        queued > LINK_MAX_QUEUED_BYTES / 4 * 3) {
+        queued > link->most_queued_bytes / 4 * 3) {
         return RD_EOVERLOADED;
     }
-    if (queued > frame->len && queued > LINK_MAX_QUEUED_BYTES) {
+    if (queued > frame->len && queued > link->most_queued_bytes) {
         return RD_ETOOBIG;
     }
     if (frame->len == 0) {
@@ -508,6 +512,7 @@ enum rd_err link_new(struct event_base *base, struct volley *volley, int fd, str
         return RD_ENOMEM;
     }
     link->fd = fd;
+    link->most_queued_bytes = LINK_MAX_QUEUED_BYTES;
     link->tls = tls;
     link->volley = volley;
     link->handler = *handler;

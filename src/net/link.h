@@ -10,7 +10,7 @@
  *
  * What a stranger may cost is bounded: a frame may have LINK_UNPROVEN_FRAME_BYTES until LINK_PROVING_FRAMES have been taken
  * (the node closes a link whose first frames it does not like), afterwards LINK_MAX_FRAME_BYTES. What is queued for a peer that does not read is
- * bounded by LINK_MAX_QUEUED_BYTES; one frame is always taken. Many large answers of one turn may be more than that, though the peer reads: they
+ * bounded by LINK_MAX_QUEUED_BYTES, or link_limit_queue; one frame is always taken. Many large answers of one turn may be more than that, though the peer reads: they
  * do not take a quarter that is kept for small frames.
  */
 #ifndef RD_NET_LINK_H
@@ -68,8 +68,11 @@ struct link_stats {
 enum rd_err link_new(struct event_base *base, struct volley *volley, int fd, struct tls *tls,
                      const struct link_handler *handler, struct link **out);
 
+/* Sets how many bytes may be queued, in the place of LINK_MAX_QUEUED_BYTES. */
+void link_limit_queue(struct link *link, uint64_t bytes);
+
 /* Queues a frame; takes a reference of its own. Errors: RD_EOVERLOADED (there is no room for so large a frame now: it is lost, as any frame may be), RD_ETOOBIG (the
- * peer does not read: LINK_MAX_QUEUED_BYTES are waiting), RD_ENOMEM, RD_ECLOSED; after any of them the frame is not queued. */
+ * peer does not read: the queue is full), RD_ENOMEM, RD_ECLOSED; after any of them the frame is not queued. */
 enum rd_err link_send(struct link *link, struct blob *frame);
 
 /* The same, on a way that the caller chooses. */

@@ -179,6 +179,10 @@ static void on_frame(void *arg, uint64_t link, const struct resp_slice *argv, si
     driver_settle(arg);
 }
 
+static void on_congestion(void *arg, uint64_t link, bool is_congested) {
+    node_note_congestion(((struct driver *)arg)->node, link, is_congested);
+}
+
 static void on_piece(void *arg, uint64_t link) {
     const struct event event = {.kind = EV_MOVES, .moves = {.link = link}};
     driver_read_clock(arg);
@@ -624,6 +628,8 @@ static enum rd_err make_links(struct driver *driver, const struct driver_conf *c
                                      .dir = conf->dir,
                                      .port = conf->cluster_port,
                                      .backlog = conf->backlog,
+                                     .queue_bytes = conf->link_bytes,
+                                     .congested_bytes = conf->node->backlog_bytes,
                                      .dial_timeout_ms = DIAL_TIMEOUT_MS,
                                      .refuse_remote = conf->refuse_remote_peers,
                                      .tls = conf->tls};
@@ -632,6 +638,7 @@ static enum rd_err make_links(struct driver *driver, const struct driver_conf *c
                                           .on_dial_failed = on_dial_failed,
                                           .on_frame = on_frame,
                                           .on_piece = on_piece,
+                                          .on_congestion = on_congestion,
                                           .arg = driver};
     return links_new(driver->base, driver->volley, driver->log, &links, &handler, &driver->links,
                      reason);

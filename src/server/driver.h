@@ -45,6 +45,7 @@ struct driver_conf {
     const char *dir; /* keeps the last addresses of peers' names; borrowed likewise; may be NULL */
     uint16_t cluster_port;
     int backlog;
+    uint64_t link_bytes;      /* that may be queued for one peer; 0: the default */
     bool refuse_remote_peers; /* only loopback peers may connect: no secret protects the port */
     struct tls_context
         *tls;    /* what peers must speak TLS with; borrowed for good; NULL: they speak plainly */

@@ -40,6 +40,7 @@ struct entry {
     bool known;              /* the node believes that the link stands */
     bool dead;               /* to be freed */
     bool awaits_greeting;    /* it was dialled, and no frame has come yet */
+    bool is_congested;       /* as the node was last told */
 };
 
 struct links {
@@ -52,6 +53,7 @@ struct links {
     struct dialer *dialer;
     struct dialled *dials; /* a list, owned */
     struct unreached *unreached;
+    uint64_t queue_bytes, congested_bytes;
     bool refuse_remote;
     bool stopped;
     bool has_dead;
@@ -282,6 +284,7 @@ static bool add(struct links *links, int fd, struct dialled *dialled,
         free(e);
         return false;
     }
+    link_limit_queue(e->link, links->queue_bytes);
     char host[NET_ADDRESS_TEXT];
     net_address_text(peer, e->peer);
     net_address_host(peer, host);
@@ -441,9 +444,19 @@ void links_close(struct links *links, uint64_t link) {
     }
 }
 
+static void review_congestion(struct entry *e) {
+    const struct links *links = e->links;
+    const uint64_t limit = e->is_congested ? links->congested_bytes / 2 : links->congested_bytes;
+    if (e->known && e->is_congested != (link_queued_bytes(e->link) > limit)) {
+        e->is_congested = !e->is_congested;
+        links->handler.on_congestion(links->handler.arg, e->id, e->is_congested);
+    }
+}
+
 void links_flush(struct links *links) {
     for (struct entry *e = links->unflushed, *next; e != NULL; e = next) {
         next = e->next;
+        review_congestion(e);
         if (e->dead || link_is_flushed(e->link)) {
             note_flushed(e);
         } else {
@@ -480,6 +493,8 @@ enum rd_err links_new(struct event_base *base, struct volley *volley, struct log
     links->handler = *handler;
     links->refuse_remote = conf->refuse_remote;
     links->tls = conf->tls;
+    links->queue_bytes = conf->queue_bytes != 0 ? conf->queue_bytes : LINK_MAX_QUEUED_BYTES;
+    links->congested_bytes = conf->congested_bytes != 0 ? conf->congested_bytes : UINT64_MAX;
     const struct dialer_conf dialer = {.timeout_ms = conf->dial_timeout_ms,
                                        .on_connected = on_connected,
                                        .on_failed = on_dial_failed,

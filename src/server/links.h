@@ -31,6 +31,8 @@ struct links_handler {
     void (*on_frame)(void *arg, uint64_t link, const struct resp_slice *argv, size_t argc,
                      struct blob *whole);
     void (*on_piece)(void *arg, uint64_t link); /* as link_handler's */
+    /* Its queue has grown beyond `congested_bytes`, or has shrunk to half of that again. */
+    void (*on_congestion)(void *arg, uint64_t link, bool is_congested);
     void *arg;
 };
 
@@ -40,6 +42,8 @@ struct links_conf {
     const char *dir; /* for the last addresses of names; borrowed likewise; may be NULL */
     uint16_t port;
     int backlog;
+    uint64_t queue_bytes;     /* as of link_limit_queue; 0: the default */
+    uint64_t congested_bytes; /* 0: no link counts as congested */
     unsigned dial_timeout_ms; /* for each address of a peer */
     bool refuse_remote;       /* only peers of this machine may connect */
     struct tls_context *tls;  /* borrowed for the links' life; NULL: peers speak plainly */

@@ -2,6 +2,7 @@
 #include "server/memory_plan.h"
 
 #include "base/bounds.h"
+#include "net/link.h"
 #include "replication/replica/trees/tree_cache.h"
 
 #define MB ((uint64_t)1 << 20)
@@ -26,6 +27,9 @@ struct memory_plan memory_plan_make(const struct memory_limits *limits) {
         .cache_bytes = limits->cache_bytes,
         .memtable_bytes = most(least(aim / 6, by_data), LEAST_MEMTABLE_BYTES),
         .tree_cache_bytes = least(most(aim / 12, LEAST_CACHE_BYTES), TREE_CACHE_DEFAULT_BYTES)};
+    const uint64_t machine = limits->machine_bytes != 0 ? limits->machine_bytes : UINT64_MAX;
+    plan.link_bytes = least(machine / 3, LINK_MAX_QUEUED_BYTES);
+    plan.backlog_bytes = least(machine / 24, LINK_MAX_QUEUED_BYTES / 2);
     if (plan.cache_bytes == 0) {
         const uint64_t others = BASE_BYTES + 2 * plan.memtable_bytes + plan.tree_cache_bytes +
                                 limits->record_count * RECORD_BYTES;

@@ -1,4 +1,4 @@
-/* How large the object cache, the memtables and the cache of tree nodes may be.
+/* How large the object cache, the memtables, the cache of tree nodes and the queues may be.
  *
  * They have their usual sizes unless `maxmemory`, or the machine's or container's memory, is small.
  * Then the process aims at 1.5 times `maxmemory` and 30 MB, and at no more than three fifths of
@@ -19,6 +19,9 @@ struct memory_plan {
     uint64_t cache_bytes;
     uint64_t memtable_bytes; /* at most, for each of the two */
     uint64_t tree_cache_bytes;
+    /* These follow only the machine's or container's memory. */
+    uint64_t backlog_bytes; /* kept for a replica that is behind; then it gets hints instead */
+    uint64_t link_bytes;    /* queued for one peer at most, whoever waits for them */
 };
 
 /* Divides the memory. */

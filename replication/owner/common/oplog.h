@@ -12,7 +12,7 @@
 #include "replication/owner/common/entry.h"
 #include "replication/owner/common/sessions.h"
 
-/* An owner computes nothing while its log has so much. */
+/* An owner computes nothing while its log has so much, or less if memory is short. */
 #define LOG_MOST_BYTES (UINT64_C(64) << 20)
 #define LOG_MOST_ENTRIES 4096
 

@@ -26,7 +26,7 @@ void term_end(struct owners *owners, struct partition *partition);
 void term_fail(struct owners *owners, struct partition *partition, enum rd_err err);
 
 /* True if commands may be computed now. */
-bool term_has_room(const struct partition *partition);
+bool term_has_room(const struct owners *owners, const struct partition *partition);
 
 /* Takes over an entry with its commands, appends it to the log, and sends it. */
 void term_append(struct owners *owners, struct partition *partition, struct entry *entry);

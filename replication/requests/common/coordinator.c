@@ -136,6 +136,19 @@ static bool make_room(struct coordinator *co) {
     return true;
 }
 
+void coordinator_limit_backlog(struct coordinator *co) {
+    while (co->lingering_bytes > co->core->conf.backlog_bytes && make_room(co))
+        continue;
+}
+
+/* One large write does not fill the backlog, since some replica is always the last to answer. */
+static uint32_t backlog_share(const struct coordinator *co, const struct request *request) {
+    const struct blob *row = request->kind == REQUEST_WRITE       ? request->write.encoded
+                             : request->kind == REQUEST_FAR_WRITE ? request->far.row
+                                                                  : NULL;
+    return row != NULL ? (uint32_t)least(row->len, co->core->conf.backlog_bytes / 2) : 0;
+}
+
 /* Reads and writes are many, and their lists of nodes, which stand last, are long and filled as they grow: they are not
  * zeroed. */
 #define ZEROED_BYTES (offsetof(struct request, write) + offsetof(struct op_write, to.all))
@@ -367,6 +380,7 @@ static void close_request(struct coordinator *co, struct request *request) {
     co->free_slots[co->free_count++] = request->slot;
     co->in_flight--;
     co->lingering -= request->replied;
+    co->lingering_bytes -= request->lingering_bytes;
 }
 
 struct client_reply *coordinator_reply_new(struct coordinator *co, enum rd_err err) {
@@ -421,6 +435,8 @@ static void note_replied(struct coordinator *co, struct request *request, enum r
                rd_err_name(err));
     request->replied = true;
     co->lingering++;
+    request->lingering_bytes = backlog_share(co, request);
+    co->lingering_bytes += request->lingering_bytes;
 }
 
 void coordinator_linger(struct coordinator *co, struct request *request) {
@@ -593,6 +609,7 @@ void coordinator_check(const struct coordinator *co) {
         listed++;
     }
     assert(listed == co->in_flight && lingering == co->lingering);
+    assert(lingering > 0 || co->lingering_bytes == 0);
     last = 0;
     for (const struct request *at = co->hedges; at != NULL; at = at->hedge_next) {
         assert(co->slots[at->slot] == at && at->hedge_us >= last && at->hedge_us > 0);

@@ -111,6 +111,7 @@ struct coordinator {
     uint32_t slot_count, free_count, in_flight;
     uint32_t lingering;        /* of those in flight: answered, and open for late answers, */
     uint32_t parked;           /* or waiting for the birth of the cluster */
+    uint64_t lingering_bytes;  /* of the objects that lingering writes hold */
     struct request *deadlines; /* list, earliest first */
     struct request *moved;     /* of those, the last whose deadline was moved; may be NULL */
     struct request *hedges;    /* list, earliest first */
@@ -284,5 +285,18 @@ struct asker request_asker(const struct request *request, uint64_t round);
 
 /* Asserts the invariants. */
 void coordinator_check(const struct coordinator *co);
+
+/* True if so much is queued for `member` that it should get only what a client waits for. */
+static inline bool coordinator_congested(const struct coordinator *co, uint16_t member) {
+    const struct peers *peers = co->peers;
+    const uint64_t link =
+        member < peers->peer_count ? peers->peers[member].watch.congested_link : 0;
+    return link != 0 && link == peers_link_to(peers, member);
+}
+
+/* Ends the oldest answered requests while they hold more than `backlog_bytes`. The replicas that
+ * they wait for get hints. Call it before new writes, but not between those of one transaction,
+ * nor while walking the list of requests. */
+void coordinator_limit_backlog(struct coordinator *co);
 
 #endif

@@ -83,6 +83,14 @@ static uint32_t find_healthy(const struct coordinator *co, const struct op_far_w
     return ranks;
 }
 
+static uint32_t find_congested(const struct coordinator *co, const struct op_far_write *op) {
+    uint32_t ranks = 0;
+    for (size_t i = 0; i < op->count; i++) {
+        ranks |= coordinator_congested(co, op->members[i]) ? bit(i) : 0;
+    }
+    return ranks;
+}
+
 bool far_write_send(struct coordinator *co, const struct far_write *write) {
     const struct node_conf *conf = &co->core->conf;
     const struct resp_slice key = {write->key->bytes, write->key->len};
@@ -95,7 +103,7 @@ bool far_write_send(struct coordinator *co, const struct far_write *write) {
     op.count =
         (uint8_t)placement_far(co->placement, slot_partition(slot, conf->partitions), op.members);
     op.missed = bit(op.count) - 1;
-    const uint32_t healthy = find_healthy(co, &op);
+    const uint32_t healthy = find_healthy(co, &op) & ~find_congested(co, &op);
     if (healthy == 0 || co->free_count == 0 ||
         coordinator_open_at(co, REQUEST_FAR_WRITE, &(const struct requester){.kind = FROM_NOBODY},
                             write->key, slot, &request) != RD_OK) {

@@ -352,6 +352,7 @@ struct request {
     bool replied;    /* the requester has its answer; the request lives on for late answers */
     uint32_t silent; /* homes (by rank) that have held it up: not waited for in what it does next */
     uint32_t more_ms;            /* beyond request-timeout: the most that a DELAY has said */
+    uint32_t lingering_bytes;    /* its part of those of the coordinator */
     uint64_t hedge_us;           /* READ: when more replicas are asked; 0: not wanted */
     struct request *prev, *next; /* by deadline */
     struct request *hedge_prev, *hedge_next;

@@ -258,6 +258,22 @@ void write_targets_have(struct request *request, uint32_t stored) {
     }
 }
 
+/* True of a home with a congested link, if W others can take the write. Otherwise the client waits
+ * for it, which slows the client down. */
+static bool is_spared(const struct coordinator *co, const struct request *request,
+                      uint16_t member) {
+    const struct write_targets *to = &request->write.to;
+    uint32_t others = 0;
+    if (!coordinator_congested(co, member))
+        return false;
+    for (uint8_t i = 0; i < to->home_count; i++) {
+        const struct write_target *home = &to->all[i];
+        others += home->good ||
+                  (!home->missed && !home->filling && !coordinator_congested(co, home->member));
+    }
+    return others >= request->args.w;
+}
+
 void write_targets_send(struct coordinator *co, struct request *request) {
     struct write_targets *to = &request->write.to;
     static const struct hint_owed nothing;
@@ -272,7 +288,8 @@ void write_targets_send(struct coordinator *co, struct request *request) {
         if (!home->asked) { /* else it has the object */
             if (!self && made && frame == NULL)
                 made = make_frame(request, &nothing, true, &frame) == RD_OK;
-            home->asked = self || (made && send(co, request, home->member, frame));
+            home->asked = self || (made && !is_spared(co, request, home->member) &&
+                                   send(co, request, home->member, frame));
             home->asked_us = co->core->now.mono_us;
         }
         if (home->asked && (!home->filling || co->core->conf.sloppy_quorum))

@@ -38,6 +38,7 @@ static struct request *open_request(struct coordinator *co, const struct request
                                     uint16_t slot) {
     struct request *request;
     struct write_args args = {0};
+    coordinator_limit_backlog(co);
     enum rd_err err = fill_args(co, client, key, &args);
     if (err == RD_OK)
         err = coordinator_open_at(co, REQUEST_PARKED, from, key, slot, &request);

@@ -336,6 +336,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
     setup_node_conf(config, &node);
     server->memory_plan = settings_plan_memory(server, 0);
     node.tree_cache_bytes = server->memory_plan.tree_cache_bytes;
+    node.backlog_bytes = server->memory_plan.backlog_bytes;
     struct store_conf store = {.dir = config->dir,
                                .engine = (enum store_engine)config->storage_engine,
                                .compression = (enum store_compression)config->storage_compression,
@@ -359,6 +360,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
             .bind = (const char *const *)config->bind.items,
             .bind_count = config->bind.count,
             .dir = config->dir,
+            .link_bytes = server->memory_plan.link_bytes,
             .cluster_port = (uint16_t)config->cluster_port,
             .backlog = (int)config->tcp_backlog,
             .refuse_remote_peers = peer_secrets_keep_remote_out(config),
