@@ -166,15 +166,21 @@ static void lose_taker(struct transfer *transfer, uint16_t partition) {
     replica_unmirror(transfer->replica, partition, true);
 }
 
+/* Where a single replica is to stay, a place can end while the others are offline. */
+static bool keeps_several(const struct transfer *transfer, uint16_t partition) {
+    uint16_t wanted[PREFLIST_MAX_N];
+    return placement_wanted(transfer->placement, partition, wanted) > 1;
+}
+
 static bool may_give(struct transfer *transfer, uint16_t partition, uint16_t member) {
     const struct members *members = transfer->members;
-    uint16_t wanted[PREFLIST_MAX_N];
     struct passage passage;
     return transfer->core->store_err == RD_OK && transfer->placement->complete &&
            !member_is_filling(&members->items[MEMBER_SELF]) &&
-           !member_is_filling(&members->items[member]) && !peers_is_full(transfer->peers, member) &&
+           !member_is_filling(&members->items[member]) &&
            find_passage(transfer, partition, member, &passage) && passage.giver == MEMBER_SELF &&
-           (!passage.ends || placement_wanted(transfer->placement, partition, wanted) == 1 ||
+           (passage.ends || !peers_is_full(transfer->peers, member)) &&
+           (!passage.ends || !keeps_several(transfer, partition) ||
             estates_all_covered(&transfer->estates, partition)) &&
            (passage.holder == MEMBER_NONE || !estate_is(members, passage.holder) ||
             estates_covered(&transfer->estates, partition)) &&
@@ -218,7 +224,8 @@ static void begin_giving(struct transfer *transfer, uint16_t partition, uint16_t
     find_passage(transfer, partition, member, &passage);
     if (passage.holder == MEMBER_NONE && placement_is_far(transfer->placement, member))
         transfer->mirror.flags[partition] |= MIRROR_UNAWAITED;
-    if (passage.ends && placement_is_far(transfer->placement, member))
+    if (passage.ends &&
+        (keeps_several(transfer, partition) || placement_is_far(transfer->placement, member)))
         transfer->mirror.flags[partition] |= MIRROR_TO_ALL;
     passing->giving = GIVING_BEGUN;
     passing->is_filled = false;

@@ -227,7 +227,7 @@ static bool ask(struct exchange *x, uint16_t member, bool fills) {
 }
 
 bool exchange_ask(struct exchange *x, uint16_t member) {
-    return shares_any(x, UINT32_MAX, member) && ask(x, member, fills_from(x, member));
+    return shares_any(x, UINT32_MAX, member) && ask(x, member, false);
 }
 
 void exchange_ask_giver(struct exchange *x, uint16_t member) {
@@ -453,14 +453,22 @@ static void fetch_damaged(struct exchange *x) {
 
 /* ---- events ----------------------------------------------------------------------------------- */
 
+/* Fillings take turns with a pass that is waited for: two nodes whose places end at each other
+ * keep them until each has compared. */
+static bool fills_next(const struct exchange *x, uint16_t member) {
+    const struct exchange_pair *pair = &x->pairs[member];
+    return fills_from(x, member) &&
+           !(pair->urgent && pair->filled == pair->begun && shares_any(x, UINT32_MAX, member));
+}
+
 static void begin(struct exchange *x, uint16_t member) {
     assert(member != MEMBER_SELF && x->session == NULL);
     x->pairs[member].wanted = false;
     x->pairs[member].next_us = NEVER_US; /* until it ends */
     x->session = session_new(x, member);
-    x->pairs[member].begun++;
     if (x->session != NULL)
-        x->session->fills = fills_from(x, member);
+        x->session->fills = fills_next(x, member);
+    x->pairs[member].begun++;
     if (x->session == NULL || !exchange_send_roots(x)) {
         session_free(x->session);
         x->session = NULL;

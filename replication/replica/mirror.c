@@ -93,12 +93,14 @@ static void lose(struct mirror *mirror, uint16_t partition) {
 }
 
 /* Another region that leaves is not going to be used. It would also wait for this node in turn. */
-static bool may_be_used(const struct placement *placement, uint16_t partition, uint16_t home) {
+static bool may_be_used(const struct mirror *mirror, uint16_t partition, uint16_t home) {
+    const struct placement *placement = mirror->placement;
     uint16_t wanted[PREFLIST_MAX_N];
     bool stays = false;
     for (size_t i = placement_wanted(placement, partition, wanted); i > 0; i--)
         stays |= placement_same_region(placement, wanted[i - 1], home);
-    return (stays || !placement_is_far(placement, home)) && !placement->regions[home].is_estate;
+    return (stays || !placement_is_far(placement, home)) &&
+           !node_id_is_estate(&mirror->peers->members->items[home].id);
 }
 
 size_t mirror_targets(const struct mirror *mirror, uint16_t partition,
@@ -111,7 +113,7 @@ size_t mirror_targets(const struct mirror *mirror, uint16_t partition,
     const size_t home_count = placement_homes(mirror->placement, partition, homes);
     for (size_t i = 0; i < home_count; i++)
         if (homes[i] != MEMBER_SELF && homes[i] != out[0] &&
-            may_be_used(mirror->placement, partition, homes[i]))
+            may_be_used(mirror, partition, homes[i]))
             out[count++] = homes[i];
     return count;
 }

@@ -49,8 +49,9 @@ struct mirror {
 /* The place is a new one in another region, and stands for none of this node's: only rows of strict
  * databases wait for the taker. */
 #define MIRROR_UNAWAITED 8
-/* The place ends at a taker in another region. This node's region goes on to use quorums that need
- * not include the taker, so all their members are sent the rows, and waited for. */
+/* The place ends. A write may rest on this node and the taker, which would leave it one copy, and
+ * later quorums need not include a taker in another region. So all home replicas are sent the rows,
+ * and waited for. */
 #define MIRROR_TO_ALL 16
 
 /* Starts with nothing on its way. Borrows both. */
