@@ -566,7 +566,7 @@ void birth_tick(struct birth *birth) {
     birth->raised_at_load = false;
     birth_tell_again(birth);
     peers_warn_of_seeds(birth->peers);
-    bool cast_out = birth->state == BIRTH_UNBORN && birth->peers->outcast && !birth->outcast_stored;
+    bool cast_out = birth->state == BIRTH_UNBORN && is_outcast(birth) && !birth->outcast_stored;
     if (cast_out)
         birth_store(birth);
     else if (birth->news)

@@ -150,8 +150,9 @@ struct peers {
     uint64_t tended_us;    /* when links were last looked at */
     uint64_t closed_turn;  /* the last in which this node itself closed a link */
     bool outcast;          /* it has met a founded cluster, and is not its member yet */
-    bool
-        was_outcast; /* the same, to a former process of it: it founds nothing before it has met all its seeds */
+    /* The same of a former process, or a seed has refused it: it founds nothing before it has met
+     * all its seeds. */
+    bool was_outcast;
     bool copied; /* another process with this id was met at a peer, and no link came up since */
     uint64_t aside_us, aside_until_us; /* for how long it stands aside, and until when */
     bool

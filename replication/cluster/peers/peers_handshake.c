@@ -176,6 +176,11 @@ static bool is_of_old_cluster(const struct wire_hello *hello) {
     return handshake_facts_of(hello, &facts) && facts.born && facts.newest < NODE_PROTOCOL_OLDEST;
 }
 
+/* A seed that does not agree with this node may have the cluster that this node is meant for. */
+static void note_refusing_seed(struct peers *peers, const struct link *link) {
+    peers->was_outcast |= peers->birth == NULL && link->seed != NO_SEED;
+}
+
 /* CHALLENGE arrives at the dialler. A node met twice, as a seed and as a member, gets one link:
  * the second ends before the peer would use it, since what the peer sent over it would be lost. */
 static void on_challenge(struct peers *peers, struct link *link, const struct wire_hello *hello,
@@ -201,6 +206,8 @@ static void on_challenge(struct peers *peers, struct link *link, const struct wi
             return;
         }
     }
+    if (hello->cluster.len > 0) /* the handshake may yet fail, as with another secret */
+        note_refusing_seed(peers, link);
     if (peers->birth == NULL && is_of_old_cluster(hello))
         peers->outcast = true; /* this node must not found another beside it */
     /* An unknown node of the same cluster has joined while this one was away. It may be the only
@@ -475,6 +482,7 @@ static void on_refuse(struct peers *peers, struct link *link, struct resp_slice 
         memcpy(peers->claim.refused, reason, sizeof(reason));
     if (why == REFUSED_OUTCAST && link->outgoing && peers->birth == NULL)
         peers->outcast = true; /* said by whom this node looks for, not by whoever comes along */
+    note_refusing_seed(peers, link);
     peers->core->stats.links_refused++;
     peers_close(peers, link);
     if (copied) {

@@ -147,6 +147,9 @@ static void stranger(void (*change)(struct node_conf *conf), const char *word) {
     struct refusals refusals = {.word = word};
     cluster_conf(&conf, 4);
     struct cluster *c = cluster_make(&conf);
+    for (uint32_t i = 0; i < 3; i++) { /* as a seed it would keep them from founding a cluster */
+        world_node_conf(cluster_world(c), i)->seed_count = 3;
+    }
     struct world *world = cluster_world(c);
     world_set_hooks(world, &(struct world_hooks){.arg = &refusals, .on_log = listen});
     change(world_node_conf(world, 3));
