@@ -365,8 +365,9 @@ static void next_slice(struct node *node) {
     budget_next_slice(&node->budget, node->core.now.mono_us);
     pulls_tick(&node->pulls);
     hints_tick(&node->hints);
-    if (has_background(node)) {
+    if (has_background(node) || node->compares_restored)
         exchange_tick(&node->exchange);
+    if (has_background(node)) {
         scrub_tick(&node->scrub);
         conversions_read_on(node->owners);
     }

@@ -70,7 +70,8 @@ struct node_settings {
 };
 
 /* Replaces all settings; node_status has the current ones. An R or W of 0 follows the number of
- * replicas, and node_live has it as in force. Error: RD_ECONF if one is above N. */
+ * replicas, and node_live has it as in force, which is N at most. Error: RD_ECONF if one is above
+ * PREFLIST_MAX_N. */
 enum rd_err node_configure(struct node *node, const struct node_settings *settings);
 
 /* Begins a clean shutdown (node_stop.c); node_status tells when the process may end. The node wants

@@ -319,6 +319,8 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
         return pulls_on_frame(&node->pulls, link->member, msg);
     case WIRE_PULL_ANSWER:
         return pulls_on_frame(&node->pulls, link->member, msg);
+    case WIRE_LIMITS:
+    case WIRE_LIMITS_ANSWER:
     case WIRE_REPLICAS:
         return replica_change_on_frame(&node->replica_change, link->member, msg);
     case WIRE_SURVEY:

@@ -141,7 +141,9 @@ struct node {
     bool set_back_said; /* the log has heard that the clocks were set back, and of no end to that */
     struct leftovers leftovers;
     struct identity identity;
-    bool restore_said; /* the log has heard that this restored node waits */
+    bool compares_restored; /* this restored node waits only for replica_change_compare_restored */
+    uint64_t compare_said_us; /* when the log has last heard of that, or it began */
+    bool restore_said;        /* the log has heard that this restored node waits */
     uint64_t next_batch;
     struct open_batch batch;
     bool
@@ -164,7 +166,6 @@ struct node {
     struct removals removals;
     uint32_t warned_zones; /* what node_warn_of_regions has logged */
     bool warned_of_region;
-    uint32_t set_r, set_w;      /* as configured; 0: follows the number of replicas */
     bool are_quorums_new;       /* they were set between steps, where nothing can be logged */
     uint32_t warned_of_quorums; /* a bit for each quorum_warning that has been logged, and holds */
     bool stops;                 /* see node_stop.c */

@@ -65,6 +65,9 @@ const char *node_closed_reason(const struct node *node, const char *unmet) {
         return NODE_REMOVED_REASON;
     if (node->peers.outdated)
         return "the data of this node is an outdated copy, which it now sets aside";
+    if (node->compares_restored)
+        return "this node was restored from a backup, and serves when the members have compared "
+               "their data";
     if (identity_waits(node->core.generation))
         return "this node was restored from a backup, and another member may have newer data; "
                "its log says what to do";

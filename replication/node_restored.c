@@ -1,7 +1,10 @@
 /* A node whose disk was restored from a backup waits until it is sure that no member has newer data
- * (cluster/identity.h). Meanwhile it serves no client, and takes no new node into the cluster. */
+ * (cluster/identity.h), and that each has the data for its places. Meanwhile it serves no client,
+ * and takes no new node into the cluster. */
 #include "base/text.h"
 #include "replication/node_private.h"
+
+#define SAY_AGAIN_US 10000000
 
 /* A member that may still have its own data; MEMBER_NONE: there is none. An empty node at a
  * member's address shows that this member's disk is lost. */
@@ -31,6 +34,27 @@ static void warn_once(struct node *node, uint16_t awaited) {
                 hex);
 }
 
+/* True while the members compare. */
+static bool go_on_comparing(struct node *node) {
+    const uint64_t now_us = node->core.now.mono_us;
+    const uint16_t awaited = replica_change_compare_restored(&node->replica_change);
+    char hex[NODE_ID_HEX + 1];
+    if (awaited == MEMBER_NONE)
+        return false;
+    if (!node->compares_restored)
+        node->compare_said_us = now_us;
+    if (node->compare_said_us + SAY_AGAIN_US <= now_us) {
+        node->compare_said_us = now_us;
+        text_hex(node->members.items[awaited].id.bytes, NODE_ID_BYTES, hex);
+        effects_log(node->core.effects, LOG_NOTICE,
+                    "The restored nodes compare their data before they serve. Node %.8s %s", hex,
+                    coordinator_healthy(&node->co, awaited) ? "has not finished yet"
+                                                            : "is offline: start or remove it");
+    }
+    exchange_tick(&node->exchange);
+    return true;
+}
+
 void node_tick_restored(struct node *node) {
     struct member *self = &node->members.items[MEMBER_SELF];
     if (!identity_waits(node->core.generation))
@@ -38,7 +62,11 @@ void node_tick_restored(struct node *node) {
     uint64_t highest = identity_highest(&node->members);
     uint16_t awaited =
         identity_waits(highest) ? awaited_member(node, identity_restore(highest)) : MEMBER_NONE;
-    uint64_t joined = identity_join_restore(self->generation, highest, awaited != MEMBER_NONE);
+    node->compares_restored = awaited == MEMBER_NONE && identity_waits(highest) &&
+                              node->birth.state == BIRTH_BORN && !node->birth.gone &&
+                              go_on_comparing(node);
+    uint64_t joined = identity_join_restore(self->generation, highest,
+                                            awaited != MEMBER_NONE || node->compares_restored);
     if (joined > self->generation) {
         /* If it came back with less than it has said, it would seem to be restored once more. */
         if (node->members.count > 1 && !identity_reserve(&node->identity, joined))
@@ -48,7 +76,7 @@ void node_tick_restored(struct node *node) {
     }
     if (awaited != MEMBER_NONE)
         warn_once(node, awaited);
-    else
+    else if (!node->compares_restored)
         effects_log(node->core.effects, LOG_NOTICE,
                     "This node was restored from a backup, and no member has newer data. It serves "
                     "requests from now on");

@@ -25,8 +25,8 @@ enum rd_err node_take_setup(struct node *node, const struct node_setup *setup, c
     const struct blob *users = setup->meta_users;
     enum rd_err err = RD_OK;
     init_live(node);
-    node->set_r = node->core.conf.r;
-    node->set_w = node->core.conf.w;
+    node->core.conf.set_r = node->core.conf.r;
+    node->core.conf.set_w = node->core.conf.w;
     node->core.view = setup->view;
     node->core.rmw = setup->rmw;
     node->core.rmw_arg = setup->rmw_arg;
@@ -106,13 +106,43 @@ static void warn_of_quorums(struct node *node) {
 }
 
 static void set_quorums(struct node *node) {
-    const uint32_t usual = node->set_r == 0 || node->set_w == 0 ? find_default_quorum(node) : 0;
-    node->core.conf.r = node->set_r != 0 ? (uint32_t)least(node->set_r, node->core.conf.n) : usual;
-    node->core.conf.w = node->set_w != 0 ? (uint32_t)least(node->set_w, node->core.conf.n) : usual;
+    struct node_conf *conf = &node->core.conf;
+    const uint32_t usual = conf->set_r == 0 || conf->set_w == 0 ? find_default_quorum(node) : 0;
+    conf->r = conf->set_r != 0 ? (uint32_t)least(conf->set_r, conf->n) : usual;
+    conf->w = conf->set_w != 0 ? (uint32_t)least(conf->set_w, conf->n) : usual;
+}
+
+static struct home_counts count_homes(const struct node *node) {
+    const struct placement *placement = &node->placement;
+    const struct node_conf *conf = &node->core.conf;
+    uint16_t homes[PREFLIST_MAX_N];
+    const uint8_t wanted = (uint8_t)placement_wanted(placement, 0, homes);
+    struct home_counts counts = {wanted, wanted, wanted};
+    for (uint16_t p = 0; p < placement->partitions; p++) {
+        const size_t all = placement_homes(placement, p, homes);
+        const size_t near = conf->has_regions ? placement_near(placement, p, homes) : all;
+        counts.most = (uint8_t)most(counts.most, all);
+        counts.fewest = (uint8_t)least(counts.fewest, all);
+        counts.fewest_near = (uint8_t)least(counts.fewest_near, near);
+    }
+    if (!conf->has_regions || conf->has_set_replicas) {
+        counts.most = (uint8_t)conf->n;
+    }
+    return counts;
 }
 
 void node_fit_quorums(struct node *node) {
+    struct node_conf *conf = &node->core.conf;
+    if (node->are_quorums_new && most(conf->set_r, conf->set_w) > conf->n) {
+        effects_log(node->core.effects, LOG_NOTICE,
+                    "read-quorum or write-quorum is above the number of replicas, and counts as %u "
+                    "until DYNCLUSTER REPLICAS adds more",
+                    conf->n);
+    }
     node->are_quorums_new = false;
+    if (placement_is_known(&node->placement)) {
+        conf->homes = count_homes(node);
+    }
     set_quorums(node);
     warn_of_quorums(node);
 }
@@ -122,12 +152,12 @@ void node_fit_quorums(struct node *node) {
 enum rd_err node_configure(struct node *node, const struct node_settings *settings) {
     struct node_conf *conf = &node->core.conf;
     const struct memory_limit *limit = &node->core.limit;
-    if (settings->r > most(conf->n, node->set_r) || settings->w > most(conf->n, node->set_w)) {
+    if (most(settings->r, settings->w) > PREFLIST_MAX_N) {
         return RD_ECONF;
     }
-    if (settings->r != node->set_r || settings->w != node->set_w) {
-        node->set_r = settings->r;
-        node->set_w = settings->w;
+    if (settings->r != conf->set_r || settings->w != conf->set_w) {
+        conf->set_r = settings->r;
+        conf->set_w = settings->w;
         set_quorums(node);
         node->are_quorums_new = true;
         node->placement.version = UINT64_MAX; /* so the next step calls node_place_anew */

@@ -267,8 +267,8 @@ static void get_stats(const struct node *node, struct node_stats *out) {
 
 struct node_settings node_settings(const struct node *node) {
     const struct node_conf *conf = &node->core.conf;
-    return (struct node_settings){.r = node->set_r,
-                                  .w = node->set_w,
+    return (struct node_settings){.r = node->core.conf.set_r,
+                                  .w = node->core.conf.set_w,
                                   .commits_sync = conf->commits_sync,
                                   .trace = conf->trace,
                                   .sloppy_quorum = conf->sloppy_quorum,

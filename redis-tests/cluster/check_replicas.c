@@ -129,7 +129,11 @@ START_TEST(one_node_grows_to_two_regions_and_back) {
     add_nodes(c, 5, 7, WITH_STRICT "regions yes\nzone us/1\n");
     change_with_a_kill(&journey, "eu 3 us 2", 5, 5);
     use_keys(&journey, &c->nodes[6]);
+    tell_node(
+        &c->nodes[0], "DYNCLUSTER PLAN REPLICAS us 1",
+        "[*\"warning\", \"Region eu loses all its copies. Each key goes from 5 copies to 1\"]");
     change_with_a_kill(&journey, "eu 3", 3, 6);
+    WAIT_FOR(node_log_lines(&c->nodes[0], "Region us loses all its copies") > 0);
     change_with_a_kill(&journey, "eu 1", 1, 1);
     use_keys(&journey, &c->nodes[0]);
     bank_close(&journey.bank);
@@ -179,6 +183,11 @@ START_TEST(operators_see_the_change) {
     tell_node(first, "DYNCLUSTER PLAN REPLICAS 3",
               "[\"partitions\", :16, *before\", \"1 of 1\", *during\", \"1 of 1\", *after\", \"2 "
               "of 3\"*");
+    tell_node(first, "DYNCLUSTER REPLICAS plan 1", "-ERR *DYNCLUSTER PLAN REPLICAS");
+    tell_node(&c->nodes[1], "CONFIG SET read-quorum 1", "+OK");
+    tell_node(first, "DYNCLUSTER REPLICAS 3", "-ERR node * has 'read-quorum 1'*in their files");
+    tell_node(&c->nodes[1], "CONFIG SET read-quorum 2", "+OK");
+    ck_assert_int_eq(node_info(&c->nodes[1], "read_quorum"), 1);
     order_replicas(first, "3");
     node_kill(&c->nodes[2]);
     tell_node(first, "DYNCLUSTER REPLICAS 2", "-ERR *has not ended*");
@@ -191,6 +200,7 @@ START_TEST(operators_see_the_change) {
     tell_node(first, "CONFIG REWRITE", "+OK");
     node_stop(&c->nodes[0]);
     node_start(&c->nodes[0]);
+    WAIT_FOR(node_info(first, "read_quorum") == 3);
     WAIT_FOR(node_log_lines(&c->nodes[1], "The change of replicas waits for node") > 0);
     cluster_free(&c);
 }

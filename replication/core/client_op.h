@@ -52,10 +52,11 @@ static inline bool client_op_spans_keys(enum client_op op) {
 
 /* Of SYNC and DIFFERENCES. */
 struct wait_question {
-    uint64_t unsynced_us; /* the age of the connection's oldest write that may not be synced */
-    uint8_t known_homes;  /* so many home replicas of this region are known to have the write */
-    bool skips_sync;      /* WAIT: a copy counts also if it is not on disk */
-    bool is_earlier;      /* it is not the connection's last write */
+    uint64_t unsynced_us;   /* the age of the connection's oldest write that may not be synced */
+    uint8_t unsynced_homes; /* such writes had so many near home replicas at least; 0: not known */
+    uint8_t known_homes;    /* so many home replicas of this region are known to have the write */
+    bool skips_sync;        /* WAIT: a copy counts also if it is not on disk */
+    bool is_earlier;        /* it is not the connection's last write */
 };
 
 /* Of their replies. */

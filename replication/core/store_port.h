@@ -95,6 +95,8 @@ struct store_view {
     enum disk_state (*disk_state)(void *arg);
     /* Of a full disk: what is left of the reserve is for deleting only. NULL: it never is. */
     bool (*is_reserve_spent)(void *arg);
+    /* The bytes of all rows, about, and how many more fit; UINT64_MAX: not known. May be NULL. */
+    void (*measure_disk)(void *arg, uint64_t *row_bytes, uint64_t *available_bytes);
 };
 
 #endif

@@ -121,7 +121,17 @@ enum wire_kind {
     /* whose disk or network is slow (timings.h) */
     WIRE_TIMING,
     WIRE_TIMING_ANSWER,
+    /* what a change of replica counts has to know of a member (rebalance/replica_proposal.h) */
+    WIRE_LIMITS,
+    WIRE_LIMITS_ANSWER,
     WIRE_KINDS
+};
+
+/* What only a member itself knows, and may stand against other replica counts. */
+struct member_limits {
+    uint64_t r, w, set_r, set_w; /* as in struct node_conf */
+    uint64_t row_bytes;          /* that it stores, about */
+    uint64_t available_bytes;    /* that it has room for beside those */
 };
 
 /* Why a link is refused, as far as the one who is refused can do something about it. */
@@ -241,6 +251,10 @@ struct wire_msg {
         struct {
             uint64_t state, word;
         } replicas;
+        struct {
+            uint64_t id;
+            struct member_limits of;
+        } limits;
         struct {
             struct resp_slice changes; /* a packed layout, or some of it */
             uint64_t hash;             /* of all that the sender knows; 0: these are news */

@@ -7,11 +7,14 @@
 
 #include "base/hash.h"
 #include "base/text.h"
+#include "replication/cluster/identity.h"
 #include "replication/rebalance/replica_proposal.h"
 #include "replication/requests/requests.h"
 
 #define PATIENCE_US 5000000 /* of a client, beyond what requests may take */
 #define WARN_AGAIN_US 30000000
+#define LINKING_US 2000000 /* for a restored member that has been heard of to connect */
+#define LIMITS_PROTOCOL 21 /* the first that has that frame */
 
 static const struct replica_record *record_of(const struct replica_change *change) {
     return &change->co->birth->certificate.layout.record;
@@ -23,7 +26,7 @@ static uint64_t now_us(const struct replica_change *change) {
 
 /* ---- what the members have said -------------------------------------------------------------- */
 
-/* Rule 4. Never 0. */
+/* Rule 4. Never 0. What restored nodes say while they wait takes no change further. */
 static uint64_t hash_state(const struct replica_change *change) {
     const struct certificate *cluster = &change->co->birth->certificate;
     const struct database_set *strict = &cluster->strictness.strict;
@@ -31,7 +34,7 @@ static uint64_t hash_state(const struct replica_change *change) {
     for (size_t i = 0; i < cluster->successors.count; i++) {
         hash += hash_xxh64(&cluster->successors.items[i], sizeof(struct succession), 0);
     }
-    return hash | 1;
+    return (identity_waits(change->co->core->generation) ? ~hash : hash) | 1;
 }
 
 static enum change_word word_of(const struct replica_change *change, uint16_t member) {
@@ -73,8 +76,8 @@ uint16_t replica_change_awaited(const struct replica_change *change) {
     return last;
 }
 
-enum rd_err replica_change_on_frame(struct replica_change *change, uint16_t member,
-                                    const struct wire_msg *msg) {
+static enum rd_err take_word(struct replica_change *change, uint16_t member,
+                             const struct wire_msg *msg) {
     struct change_member *of = &change->members[member];
     if (msg->replicas.word > CHANGE_COMPARED) {
         return RD_EPROTO;
@@ -89,7 +92,12 @@ enum rd_err replica_change_on_frame(struct replica_change *change, uint16_t memb
 
 /* ---- this node's part ------------------------------------------------------------------------ */
 
-static void begin_state(struct replica_change *change, uint64_t state) {
+/* Rule 4. */
+static void follow_state(struct replica_change *change) {
+    const uint64_t state = hash_state(change);
+    if (change->members[MEMBER_SELF].state == state) {
+        return;
+    }
     change->members[MEMBER_SELF] = (struct change_member){.state = state};
     change->since_us = now_us(change);
     change->row = change->sync = 0;
@@ -126,42 +134,74 @@ static bool has_compared_with(struct replica_change *change, uint16_t member) {
     return true;
 }
 
+/* Its disk is lost, and it can be replaced only when the restored nodes serve. */
+static bool is_left_out(const struct coordinator *co, uint16_t member) {
+    return identity_waits(co->core->generation) && member != MEMBER_SELF &&
+           peers_is_vacant(co->peers, member);
+}
+
 /* Rule 2. */
 static bool has_compared(struct replica_change *change) {
     const struct placement *placement = change->co->placement;
     bool with_all = true;
-    if (!owners_pass_barriers(change->owners, change->members[MEMBER_SELF].state)) {
-        return false;
-    }
     for (size_t i = 0; i < placement->present; i++) {
         const uint16_t member = placement->to_member[i];
-        with_all &= member == MEMBER_SELF || has_compared_with(change, member);
+        with_all &= member == MEMBER_SELF || is_left_out(change->co, member) ||
+                    has_compared_with(change, member);
     }
     return with_all && core_is_synced(change->co->core, &change->sync);
 }
 
-static void advance(struct replica_change *change) {
+static void say_word(const struct replica_change *change) {
     const struct placement *placement = change->co->placement;
-    struct change_member *self = &change->members[MEMBER_SELF];
-    const uint64_t state = hash_state(change);
-    if (self->state != state) {
-        begin_state(change, state);
-    }
-    if (self->word == CHANGE_BUSY && is_quiet(change)) {
-        self->word = CHANGE_QUIET;
-    }
-    if (self->word == CHANGE_QUIET && have_all_said(change, CHANGE_QUIET) && has_compared(change)) {
-        self->word = CHANGE_COMPARED;
-    }
-    const struct wire_msg msg = {.kind = WIRE_REPLICAS, .replicas = {state, self->word}};
+    const struct change_member *self = &change->members[MEMBER_SELF];
+    const struct wire_msg msg = {.kind = WIRE_REPLICAS, .replicas = {self->state, self->word}};
     for (size_t i = 0; self->word != CHANGE_BUSY && i < placement->present; i++) {
         (void)peers_say(change->co->peers, placement->to_member[i], &msg);
     }
+}
+
+static void advance(struct replica_change *change) {
+    struct change_member *self = &change->members[MEMBER_SELF];
+    follow_state(change);
+    if (self->word == CHANGE_BUSY && is_quiet(change)) {
+        self->word = CHANGE_QUIET;
+    }
+    if (self->word == CHANGE_QUIET && have_all_said(change, CHANGE_QUIET) &&
+        owners_pass_barriers(change->owners, self->state) && has_compared(change)) {
+        self->word = CHANGE_COMPARED;
+    }
+    say_word(change);
     if (have_all_said(change, CHANGE_COMPARED)) { /* rule 3 */
         struct replica_record next = *record_of(change);
         next.step++;
         (void)birth_set_record(change->co->birth, &next);
     }
+}
+
+uint16_t replica_change_compare_restored(struct replica_change *change) {
+    const struct coordinator *co = change->co;
+    const bool has_changed = record_of(change)->version != 0;
+    uint16_t awaited = MEMBER_NONE;
+    if (co->placement->version != birth_version(co->birth)) {
+        return MEMBER_SELF;
+    }
+    follow_state(change);
+    if (change->members[MEMBER_SELF].word != CHANGE_COMPARED &&
+        (!has_changed || has_compared(change))) {
+        change->members[MEMBER_SELF].word = CHANGE_COMPARED;
+    }
+    say_word(change);
+    for (size_t i = 0; i < co->placement->present; i++) {
+        const uint16_t member = co->placement->to_member[i];
+        const bool is_down =
+            !coordinator_healthy(co, member) && change->since_us + LINKING_US <= now_us(change);
+        if (word_of(change, member) != CHANGE_COMPARED && !is_left_out(co, member) &&
+            (is_down ? has_changed : awaited == MEMBER_NONE)) {
+            awaited = member;
+        }
+    }
+    return awaited;
 }
 
 static void warn_of_absence(struct replica_change *change) {
@@ -195,7 +235,8 @@ static void serve_client(struct replica_change *change) {
     if (memcmp(&record->new_table, &change->client.table, sizeof record->new_table) != 0) {
         answer_client(change, RD_EREFUSED,
                       "another node was given other replicas at the same time, and those count");
-    } else if (record->step != REPLICAS_ANNOUNCED ||
+    } else if ((record->step != REPLICAS_ANNOUNCED &&
+                change->co->birth->row_durable >= change->client.row) ||
                (change->members[MEMBER_SELF].state == hash_state(change) &&
                 have_all_said(change, CHANGE_QUIET))) {
         answer_client(change, RD_OK, "");
@@ -206,9 +247,33 @@ static void serve_client(struct replica_change *change) {
     }
 }
 
-static enum rd_err begin_change(const struct coordinator *co, const struct replica_record *record,
+/* True if all members have told their limits. Asks the others. */
+static bool gather_limits(struct replica_change *change) {
+    const struct coordinator *co = change->co;
+    const struct wire_msg msg = {.kind = WIRE_LIMITS, .limits.id = change->client.question};
+    bool has_all = true;
+    for (size_t i = 0; i < co->placement->present; i++) {
+        const uint16_t member = co->placement->to_member[i];
+        if (change->client.limits[member].r == 0 &&
+            peers_protocol(co->peers, member) >= LIMITS_PROTOCOL) {
+            (void)peers_say(co->peers, member, &msg);
+            has_all = false;
+        }
+    }
+    return has_all;
+}
+
+/* Errors, with a sentence in `why`: those of replica_proposal.h; RD_EAGAIN: answers are missing. */
+static enum rd_err begin_change(struct replica_change *change, const struct replica_record *record,
                                 char why[BIRTH_WHY_BYTES]) {
-    enum rd_err err = replica_proposal_check_members(co, why);
+    const struct coordinator *co = change->co;
+    const bool turns_round = record->step == REPLICAS_MOVING;
+    enum rd_err err = turns_round ? RD_OK : replica_proposal_check_members(co, why);
+    if (err == RD_OK && !turns_round) {
+        err = gather_limits(change)
+                  ? replica_proposal_check_limits(co, record, change->client.limits, why)
+                  : RD_EAGAIN;
+    }
     if (err == RD_OK) {
         err = birth_set_record(co->birth, record);
         (void)snprintf(why, BIRTH_WHY_BYTES, "%s", rd_err_text(err));
@@ -216,36 +281,76 @@ static enum rd_err begin_change(const struct coordinator *co, const struct repli
     return err;
 }
 
+/* The proposal is made anew each time, since the cluster may change while members answer. */
+static void propose(struct replica_change *change) {
+    struct change_client *client = &change->client;
+    char text[REPLICA_TABLE_TEXT_BYTES];
+    char why[BIRTH_WHY_BYTES];
+    struct replica_record record;
+    enum rd_err err = replica_proposal_make(
+        change->co, resp_slice_text(replica_table_show(&client->table, text)), &record, why);
+    if (err == RD_OK && record.version != record_of(change)->version) {
+        err = begin_change(change, &record, why);
+    }
+    if (err == RD_OK && replica_record_is_open(&record)) {
+        client->question = 0;
+        client->row = birth_store(change->co->birth);
+    } else if (err != RD_EAGAIN) {
+        answer_client(change, err, err != RD_OK ? why : "");
+    } else if (client->deadline_us <= now_us(change)) {
+        answer_client(change, RD_ENOQUORUM, "not all members have answered; nothing has changed");
+    }
+}
+
 void replica_change_ask(struct replica_change *change, const struct client_request *client) {
     struct coordinator *co = change->co;
-    const struct resp_slice text = {client->key, client->key_len};
-    char why[BIRTH_WHY_BYTES] = "another client is changing the replicas at this node";
-    struct replica_record record;
-    enum rd_err err =
-        change->client.is_waiting ? RD_EREFUSED : replica_proposal_make(co, text, &record, why);
-    if (err == RD_OK && record.version != record_of(change)->version) {
-        err = begin_change(co, &record, why);
-    }
-    if (err != RD_OK || !replica_record_is_open(&record)) {
-        coordinator_turn_away(co, &(struct requester){.tag = client->tag}, err,
-                              err != RD_OK ? why : "");
+    struct replica_table table;
+    const char *wrong =
+        change->client.is_waiting
+            ? "another client is changing the replicas at this node"
+            : replica_table_parse((struct resp_slice){client->key, client->key_len}, &table);
+    if (wrong != NULL) {
+        coordinator_turn_away(co, &(struct requester){.tag = client->tag}, RD_EREFUSED, wrong);
         return;
     }
-    change->client = (struct change_client){.is_waiting = true,
-                                            .tag = client->tag,
-                                            .deadline_us = now_us(change) + PATIENCE_US +
-                                                           2 * core_request_us(co->core),
-                                            .table = record.new_table};
+    change->client = (struct change_client){
+        .is_waiting = true,
+        .tag = client->tag,
+        .deadline_us = now_us(change) + PATIENCE_US + 2 * core_request_us(co->core),
+        .table = table,
+        .question = now_us(change) + 1,
+        .limits[MEMBER_SELF] = replica_proposal_own_limits(co->core)};
+    propose(change);
+}
+
+enum rd_err replica_change_on_frame(struct replica_change *change, uint16_t member,
+                                    const struct wire_msg *msg) {
+    if (msg->kind == WIRE_REPLICAS) {
+        return take_word(change, member, msg);
+    }
+    if (msg->kind == WIRE_LIMITS) {
+        const struct wire_msg answer = {
+            .kind = WIRE_LIMITS_ANSWER,
+            .limits = {msg->limits.id, replica_proposal_own_limits(change->co->core)}};
+        (void)peers_say(change->co->peers, member, &answer);
+    } else if (msg->limits.id == change->client.question) {
+        change->client.limits[member] = msg->limits.of;
+    }
+    return RD_OK;
 }
 
 void replica_change_tick(struct replica_change *change) {
     const struct coordinator *co = change->co;
     if (replica_record_is_open(record_of(change)) && !co->birth->gone &&
+        !identity_waits(co->core->generation) &&
         co->placement->version == birth_version(co->birth)) {
         advance(change);
         warn_of_absence(change);
     }
-    if (change->client.is_waiting) {
+    if (change->client.is_waiting && change->client.question == 0) {
         serve_client(change);
+    } else if (change->client.is_waiting && (co->placement->version == birth_version(co->birth) ||
+                                             !placement_is_known(co->placement))) {
+        propose(change);
     }
 }

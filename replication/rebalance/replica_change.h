@@ -13,8 +13,12 @@
  *    of the next step meets it. The member that sees this first takes that step.
  * 4. Both words are about one *state*: the layout with its record, the replaced members and the
  *    strict databases. If that changes, all begin again. They are repeated, and not stored.
- * 5. There is no way back, so nobody has to agree on an outcome. A member that is offline holds the
- *    change up until it is back, replaced or removed.
+ * 5. No step is taken back, so nobody has to agree on an outcome. A member that is offline holds
+ *    the change up until it is back, replaced or removed. A change that adds replicas can be turned
+ *    round by the opposite one. That begins with moving: wherever a place was made, the quorums
+ *    suit both tables already.
+ *
+ * Before it announces a change, a node asks all members for their quorums and their disk space.
  *
  * tests/models/changes.py checks these rules with random schedules. */
 #ifndef RD_REPLICATION_REBALANCE_REPLICA_CHANGE_H
@@ -39,6 +43,9 @@ struct change_client {
     bool is_waiting;
     uint64_t tag, deadline_us;
     struct replica_table table;
+    uint64_t row;      /* of birth_store, with the record */
+    uint64_t question; /* the id of its LIMITS frames; 0: the change has begun */
+    struct member_limits limits[RING_MAX_MEMBERS]; /* by member; zeroed: it has not answered */
 };
 
 /* Zeroed but for the first three, which are borrowed. Times are monotonic. */
@@ -57,12 +64,18 @@ struct replica_change {
 /* Takes a CLIENT_SET_REPLICAS. It is answered in this step or a later one. */
 void replica_change_ask(struct replica_change *change, const struct client_request *client);
 
-/* Takes a REPLICAS frame. Error: RD_EPROTO. */
+/* Takes a REPLICAS, LIMITS or LIMITS-ANSWER frame. Error: RD_EPROTO. */
 enum rd_err replica_change_on_frame(struct replica_change *change, uint16_t member,
                                     const struct wire_msg *msg);
 
 /* To be called about each PEERS_TICK_US. */
 void replica_change_tick(struct replica_change *change);
+
+/* For a restored node that waits, in the place of replica_change_tick. Backups from different
+ * moments of a change give members places for which they have no data. So the members agree on the
+ * layout, and compare as in rule 2 if it has a record. Returns a member that has not finished that;
+ * MEMBER_NONE: all have. */
+uint16_t replica_change_compare_restored(struct replica_change *change);
 
 /* The member that holds the change up most: one that is offline, has partitions to move, or has
  * said least. MEMBER_NONE: no change is under way. */

@@ -3,8 +3,10 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "base/text.h"
+#include "replication/rebalance/outlook.h"
 
 __attribute__((format(printf, 2, 3))) static enum rd_err refuse_with(char why[BIRTH_WHY_BYTES],
                                                                      const char *format, ...) {
@@ -35,6 +37,12 @@ static enum rd_err name_first_region(const struct placement *placement,
     const char *name = record->new_table.rows[0].region;
     size_t count = 0;
     const struct ring_member *members = ring_members(placement_assignment(placement)->ring, &count);
+    if (strcasecmp(name, "plan") == 0 && strchr(members[0].zone, '/') == NULL) {
+        return refuse_with(
+            why,
+            "that would name the region '%s'. To preview a change, send DYNCLUSTER PLAN REPLICAS",
+            name);
+    }
     if (record->new_table.count > 1) {
         return refuse_with(why,
                            "first name the region of the present nodes, with DYNCLUSTER REPLICAS "
@@ -117,6 +125,27 @@ static enum rd_err check_tables(const struct coordinator *co, struct replica_rec
     return err;
 }
 
+/* Rule 5 of replica_change.h. `record` is the open one, with the tables of the new change. */
+static enum rd_err turn_round(const struct coordinator *co, struct replica_record *record,
+                              char why[BIRTH_WHY_BYTES]) {
+    const struct replica_record *last = &co->birth->certificate.layout.record;
+    char text[REPLICA_TABLE_TEXT_BYTES];
+    if (!has_more_somewhere(co->placement, &last->new_table, &last->old_table) ||
+        last->old_n > replica_table_sum(&last->new_table)) {
+        return refuse_with(why, "the last change of replicas has not ended: see INFO dynamo");
+    }
+    if (memcmp(&record->new_table, &last->old_table, sizeof last->old_table) != 0) {
+        return refuse_with(why,
+                           "the last change of replicas has not ended: see INFO dynamo, or undo it "
+                           "with DYNCLUSTER REPLICAS %s",
+                           replica_table_show(&last->old_table, text));
+    }
+    record->version++;
+    record->step = REPLICAS_MOVING;
+    record->old_n = co->core->conf.n;
+    return check_nodes(co->placement, &record->new_table, why);
+}
+
 enum rd_err replica_proposal_make(const struct coordinator *co, struct resp_slice text,
                                   struct replica_record *out, char why[BIRTH_WHY_BYTES]) {
     const struct replica_record *last = &co->birth->certificate.layout.record;
@@ -136,13 +165,26 @@ enum rd_err replica_proposal_make(const struct coordinator *co, struct resp_slic
         return RD_OK;
     }
     if (replica_record_is_open(last)) {
-        return refuse_with(why, "the last change of replicas has not ended: see INFO dynamo");
+        return turn_round(co, out, why);
     }
     out->version++;
     out->step = REPLICAS_ANNOUNCED;
     out->founded_n = last->version != 0 ? last->founded_n : conf->n;
     out->old_n = conf->n;
     return check_tables(co, out, why);
+}
+
+/* Then no place can move, since only another change gives the other regions any. */
+static bool do_all_holders_leave(const struct coordinator *co) {
+    const struct placement *placement = co->placement;
+    bool all = placement->regions != NULL;
+    for (size_t i = 0; i < placement->count; i++) {
+        const uint16_t member = placement->to_member[i];
+        all &= placement_homes_of(placement, member) == 0 ||
+               layout_status(&co->birth->certificate.layout, &co->members->items[member].id) ==
+                   LAYOUT_LEAVING;
+    }
+    return all;
 }
 
 enum rd_err replica_proposal_check_members(const struct coordinator *co,
@@ -161,7 +203,115 @@ enum rd_err replica_proposal_check_members(const struct coordinator *co,
         is_changing |= member_is_filling(member) ||
                        layout_status(&co->birth->certificate.layout, &member->id) == LAYOUT_LEAVING;
     }
-    return is_changing ? refuse_with(why, "partitions are moving, or a node is leaving or being "
-                                          "rebuilt: wait until that has ended")
-                       : RD_OK;
+    return is_changing && !do_all_holders_leave(co)
+               ? refuse_with(why, "partitions are moving, or a node is leaving or being "
+                                  "rebuilt: wait until that has ended")
+               : RD_OK;
+}
+
+/* ---- the members' limits --------------------------------------------------------------------- */
+
+struct member_limits replica_proposal_own_limits(const struct core *core) {
+    const struct node_conf *conf = &core->conf;
+    struct member_limits own = {conf->r, conf->w, conf->set_r, conf->set_w, 0, UINT64_MAX};
+    if (core->view.measure_disk != NULL) {
+        core->view.measure_disk(core->view.arg, &own.row_bytes, &own.available_bytes);
+    }
+    if (core->limit.bytes != 0 && core->limit.bytes <= own.available_bytes) {
+        own.available_bytes = UINT64_MAX; /* maxmemory keeps it from filling the disk */
+    }
+    return own;
+}
+
+/* The replicas that a request of `member` counts when the cluster has `table`. */
+static uint32_t count_near(const struct placement *placement, const struct replica_table *table,
+                           uint16_t member) {
+    const struct replica_record done = {.step = REPLICAS_DONE, .new_table = *table};
+    return replica_record_most_near(
+        &done, resp_slice_text(placement->regions != NULL ? placement->regions[member].name : ""));
+}
+
+static uint64_t quorum_among(uint32_t replicas, uint64_t configured) {
+    return configured != 0 ? least(configured, replicas) : (replicas / 2) + 1;
+}
+
+/* Reads at one member that meet the writes at another must go on doing so. */
+static enum rd_err check_overlap(const struct coordinator *co, const struct replica_record *record,
+                                 const struct member_limits *limits, uint16_t reader,
+                                 char why[BIRTH_WHY_BYTES]) {
+    const struct placement *placement = co->placement;
+    const uint32_t before = count_near(placement, &record->old_table, reader);
+    const uint32_t after = count_near(placement, &record->new_table, reader);
+    const uint64_t r = quorum_among(after, limits[reader].set_r);
+    char hex[NODE_ID_HEX + 1];
+    for (size_t i = 0; i < placement->present; i++) {
+        const uint16_t writer = placement->to_member[i];
+        const uint64_t w = quorum_among(after, limits[writer].set_w);
+        if (placement_same_region(placement, reader, writer) && limits[reader].r != 0 &&
+            limits[writer].r != 0 && limits[reader].r + limits[writer].w > before &&
+            r + w <= after) {
+            text_hex(co->members->items[r <= w ? reader : writer].id.bytes, NODE_ID_BYTES, hex);
+            return refuse_with(why,
+                               "node %.8s has '%s-quorum %u', so reads of %u replicas would miss "
+                               "writes. First set read-quorum and write-quorum to 0 (automatic) on "
+                               "all nodes, with CONFIG SET and in their files",
+                               hex, r <= w ? "read" : "write", (unsigned)least(r, w), after);
+        }
+    }
+    return RD_OK;
+}
+
+/* Takes each partition for as large as those of its giver are on average. */
+static uint64_t estimate_gain_bytes(const struct coordinator *co, const struct outlook *outlook,
+                                    const struct member_limits *limits, size_t taker) {
+    uint64_t bytes = 0;
+    for (const struct outlook_move *move = outlook->moves;
+         move < outlook->moves + outlook->move_count; move++) {
+        if (move->to != taker || move->from == OUTLOOK_NOBODY) {
+            continue;
+        }
+        const struct outlook_node *giver = &outlook->nodes[move->from];
+        const uint16_t member = members_find(co->members, &giver->id);
+        if (member != MEMBER_NONE) {
+            bytes += limits[member].row_bytes / most(giver->before, 1) * move->partitions;
+        }
+    }
+    return bytes;
+}
+
+static enum rd_err check_disks(const struct coordinator *co, const struct replica_record *record,
+                               const struct member_limits *limits, char why[BIRTH_WHY_BYTES]) {
+    const struct assignment_rule rule = placement_rule_of(record, &record->new_table);
+    const struct outlook_change change = {.kind = OUTLOOK_REPLICAS, .rule = &rule};
+    struct outlook outlook;
+    char hex[NODE_ID_HEX + 1];
+    enum rd_err err = outlook_make(co->core, co->placement, co->members, &change, &outlook);
+    (void)snprintf(why, BIRTH_WHY_BYTES, "%s", rd_err_text(err));
+    for (size_t i = 0; err == RD_OK && i < outlook.node_count; i++) {
+        const struct outlook_node *node = &outlook.nodes[i];
+        const uint16_t member = members_find(co->members, &node->id);
+        const uint64_t bytes = estimate_gain_bytes(co, &outlook, limits, i);
+        if (member != MEMBER_NONE && limits[member].r != 0 && node->after > node->before &&
+            bytes > limits[member].available_bytes) {
+            text_hex(node->id.bytes, NODE_ID_BYTES, hex);
+            err = refuse_with(why,
+                              "node %.8s would get about %llu MB, and its disk has room for %llu "
+                              "MB: enlarge it, or add nodes first",
+                              hex, (unsigned long long)(bytes >> 20) + 1,
+                              (unsigned long long)(limits[member].available_bytes >> 20));
+        }
+    }
+    outlook_free(&outlook);
+    return err;
+}
+
+enum rd_err replica_proposal_check_limits(const struct coordinator *co,
+                                          const struct replica_record *record,
+                                          const struct member_limits *limits,
+                                          char why[BIRTH_WHY_BYTES]) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; err == RD_OK && i < co->placement->present; i++) {
+        err = check_overlap(co, record, limits, co->placement->to_member[i], why);
+    }
+    return err != RD_OK ? err : check_disks(co, record, limits, why);
 }

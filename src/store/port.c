@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "base/bounds.h"
 #include "store/common/shared_values.h"
 
 static_assert(ROWS_PREFETCHED <= STORE_PREFETCHED, "the node's rows are fetched at once");
@@ -154,6 +155,13 @@ static bool is_reserve_spent(void *arg) {
     return store_reserve_is_spent(arg);
 }
 
+static void measure_disk(void *arg, uint64_t *row_bytes, uint64_t *available_bytes) {
+    struct store_stats stats;
+    store_stats(arg, &stats);
+    *row_bytes = least(stats.row_bytes, stats.bytes_on_disk);
+    *available_bytes = stats.disk_total_bytes > 0 ? stats.disk_available_bytes : UINT64_MAX;
+}
+
 struct store_view port_view(struct store *store) {
     return (struct store_view){.arg = store,
                                .live_count = live_count,
@@ -170,5 +178,6 @@ struct store_view port_view(struct store *store) {
                                .losses = losses,
                                .disk_state = disk_state,
                                .is_reserve_spent = is_reserve_spent,
+                               .measure_disk = measure_disk,
                                .leaves_per_slot = STORE_LEAVES_PER_SLOT};
 }

@@ -786,6 +786,7 @@ const struct node_live *node_live(const struct node *node) {
     conf.n = fake->n;
     conf.r = fake->r;
     conf.w = fake->w;
+    conf.homes.most = conf.homes.fewest = conf.homes.fewest_near = (uint8_t)fake->n;
     conf.partitions = fake->partitions;
     member_count = (uint16_t)fake->member_count;
     homes_hash = fake->partitions; /* its home replicas follow from these and the members */

@@ -119,12 +119,16 @@ static void take_new_record(struct birth *birth) {
                                         [REPLICAS_DONE] = "is done"};
     const struct replica_record *record = &birth->certificate.layout.record;
     char text[REPLICA_TABLE_TEXT_BYTES];
+    char warning[REPLICA_TABLE_WARNING_BYTES];
     birth_follow_record(birth);
     birth->seats++;
     birth_store(birth);
     tell_all(birth, NULL, 0);
     effects_log(birth->core->effects, LOG_NOTICE, "The change of replicas to %s %s",
                 replica_table_show(&record->new_table, text), steps[record->step]);
+    if (replica_record_is_open(record) &&
+        replica_table_warn_of_loss(&record->old_table, &record->new_table, warning))
+        effects_log(birth->core->effects, LOG_WARNING, "%s", warning);
 }
 
 enum rd_err birth_set_record(struct birth *birth, const struct replica_record *record) {

@@ -88,8 +88,11 @@ static bool count_copies(const struct coordinator *co, const struct request *req
         if (!is_witness(co, request, at))
             tally_note_silent(co, &op->write, at->member, is_home, &silence);
     }
+    const size_t homes_then = op->wait.unsynced_homes != 0
+                                  ? least(op->wait.unsynced_homes, silence.home_count)
+                                  : silence.home_count;
     reply->wait.may_be_lost = !op->wait.skips_sync && has_restarted &&
-                              reply->wait.unsynced >= least(op->write.w, silence.home_count);
+                              reply->wait.unsynced >= least(op->write.w, homes_then);
     return tally_is_certain(co, &op->write, &silence);
 }
 

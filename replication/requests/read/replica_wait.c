@@ -240,6 +240,7 @@ static struct client_request describe(const struct replica_wait *wait,
         .copies = wait->conf.copies,
         .waits_us = age_us(is_last ? written->last_us : known->wrote_us, now_us),
         .wait = {.unsynced_us = age_us(written->unsynced_us, now_us),
+                 .unsynced_homes = written->unsynced_homes,
                  .known_homes = known != NULL ? known->counts.near : 0,
                  .skips_sync = !wait->conf.on_disk,
                  .is_earlier = !is_last}};
@@ -390,10 +391,10 @@ enum rd_err replica_wait_new(struct written *written, const struct replica_wait_
     if (wait == NULL) {
         return RD_ENOMEM;
     }
-    written_settle(written, conf->near);
+    written_settle(written, conf->homes);
     wait->written = *written;
     wait->conf = *conf;
-    wait->wanted = (uint32_t)least(conf->copies, most(conf->all, 1));
+    wait->wanted = (uint32_t)least(conf->copies, most(conf->homes.most, 1));
     wait->has_few = has_few_to_ask(wait);
     if (!add_last(wait)) {
         free(wait);
@@ -414,6 +415,7 @@ static void keep_synced(struct replica_wait *wait) {
     written->rest.counts.synced = (uint8_t)count_known(wait, &written->rest);
     if (count_earlier(wait) > 0 || wait->may_be_lost) {
         written->unsynced_us = 0;
+        written->unsynced_homes = 0;
     }
 }
 

@@ -24,9 +24,9 @@
 struct replica_wait;
 
 struct replica_wait_conf {
-    uint32_t copies;    /* that are wanted; at least 1 */
-    bool on_disk;       /* only synced ones count */
-    uint32_t all, near; /* as in struct replica_counts */
+    uint32_t copies;          /* that are wanted; at least 1 */
+    bool on_disk;             /* only synced ones count */
+    struct home_counts homes; /* of the node's conf */
 };
 
 /* Takes what `*written` holds, and leaves it empty. All requests of the connection have ended, and

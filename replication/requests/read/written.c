@@ -234,8 +234,8 @@ static void note_keys(struct written *written, const struct client_request *requ
     }
 }
 
-void written_note(struct written *written, const struct client_request *request, uint32_t w,
-                  uint64_t now_us) {
+void written_note(struct written *written, const struct client_request *request,
+                  const struct node_conf *conf, uint64_t now_us) {
     if (request->op == CLIENT_FLUSH) {
         written_note_database(
             written, request->all_databases ? WRITTEN_ALL_DATABASES : request->database, now_us);
@@ -246,7 +246,10 @@ void written_note(struct written *written, const struct client_request *request,
     } else {
         return;
     }
-    w = request->w != 0 ? request->w : w;
+    if (written->unsynced_homes == 0 || conf->homes.fewest_near < written->unsynced_homes) {
+        written->unsynced_homes = conf->homes.fewest_near;
+    }
+    const uint32_t w = request->w != 0 ? request->w : conf->w;
     if (written->least_w == 0 || w < written->least_w) {
         written->least_w = w;
     }
@@ -254,20 +257,24 @@ void written_note(struct written *written, const struct client_request *request,
 
 /* ---- around a WAIT --------------------------------------------------------------------------- */
 
-static void settle(struct written_state *state, uint32_t acknowledged) {
+/* A write that had fewer than W home replicas is on all of them, and so on those that are added. */
+static void settle(struct written_state *state, uint32_t acknowledged, struct copy_counts limits) {
     if (state->is_new) {
         state->counts.near = (uint8_t)least(state->counts.near, acknowledged);
         state->is_new = false;
     }
+    copy_counts_lower(&state->counts, limits);
 }
 
-void written_settle(struct written *written, uint32_t near) {
-    const uint32_t acknowledged = written->has_fallbacks ? 0 : least(written->least_w, near);
+void written_settle(struct written *written, struct home_counts homes) {
+    const uint32_t acknowledged = written->has_fallbacks ? 0 : written->least_w;
+    const struct copy_counts limits = {homes.fewest_near, homes.fewest, homes.fewest};
     struct written_key *key = NULL;
     for (size_t at = 0; (key = written_next(written, &at)) != NULL;) {
-        settle(&key->state, acknowledged);
+        settle(&key->state, acknowledged, limits);
     }
-    settle(&written->rest, acknowledged);
+    settle(&written->rest, acknowledged, limits);
+    copy_counts_lower(&written->walk.counts, limits);
     written->has_fallbacks = false;
     written->has_waited = true;
 }

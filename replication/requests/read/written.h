@@ -11,6 +11,7 @@
 #define RD_REPLICATION_REQUESTS_READ_WRITTEN_H
 
 #include "replication/core/client_op.h"
+#include "replication/core/node_conf.h"
 
 #define WRITTEN_FIRST_BYTES (16U << 10) /* of the list, until the connection has waited */
 #define WRITTEN_MOST_BYTES (4U << 20)
@@ -55,7 +56,8 @@ struct written {
     uint32_t *index;      /* owned: a hash table of 1 + their offsets */
     uint32_t index_size, key_count;
     uint32_t least_w;
-    bool has_fallbacks; /* fallback replicas have counted since written_settle */
+    uint8_t unsynced_homes; /* the lowest home_counts.fewest_near since `unsynced_us`; 0: none */
+    bool has_fallbacks;     /* fallback replicas have counted since written_settle */
     bool has_waited;
     struct copy_counts most_wanted; /* by any WAIT or WAITAOF */
     bool has_rest;
@@ -75,9 +77,9 @@ static inline bool written_is_empty(const struct written *written) {
 /* The bytes that it has allocated. */
 size_t written_bytes(const struct written *written);
 
-/* Notes a request that begins at `now_us`, if it may write. `w`: the node's own W. */
-void written_note(struct written *written, const struct client_request *request, uint32_t w,
-                  uint64_t now_us);
+/* Notes a request that begins at `now_us`, if it may write. `conf`: the node's, as it is in force. */
+void written_note(struct written *written, const struct client_request *request,
+                  const struct node_conf *conf, uint64_t now_us);
 
 /* Notes a key that a script has changed without naming it. Its request has been noted. */
 void written_note_key(struct written *written, struct resp_slice key, uint64_t began_us);
@@ -90,9 +92,9 @@ static inline void written_note_reply(struct written *written, const struct clie
     written->has_fallbacks |= reply->stand_ins > 0 && reply->key == NULL; /* reads have a key */
 }
 
-/* All requests have ended: notes the copies on which their acknowledgements rest. `near`: how many
- * home replicas a key has in this node's region. */
-void written_settle(struct written *written, uint32_t near);
+/* All requests have ended: notes the copies on which their acknowledgements rest. No key is taken
+ * to have more copies than it may have home replicas. */
+void written_settle(struct written *written, struct home_counts homes);
 
 /* Returns the key at offset `*at` (0 at first), and moves behind it. NULL: there is none left. It
  * is borrowed until the next note or written_trim. */

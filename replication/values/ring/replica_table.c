@@ -98,3 +98,23 @@ const char *replica_table_show(const struct replica_table *table,
     }
     return out;
 }
+
+bool replica_table_warn_of_loss(const struct replica_table *before,
+                                const struct replica_table *after,
+                                char out[REPLICA_TABLE_WARNING_BYTES]) {
+    char names[REPLICA_TABLE_TEXT_BYTES] = "";
+    size_t len = 0;
+    for (size_t i = 0; i < before->count && replica_table_has_regions(before); i++) {
+        const char *region = before->rows[i].region;
+        if (replica_table_get(after, resp_slice_text(region)) == 0) {
+            len += (size_t)snprintf(names + len, sizeof names - len, "%s%s", len > 0 ? ", " : "",
+                                    region);
+        }
+    }
+    const bool is_one = strchr(names, ',') == NULL;
+    (void)snprintf(
+        out, REPLICA_TABLE_WARNING_BYTES, "%s %s %s copies. Each key goes from %u copies to %u",
+        is_one ? "Region" : "Regions", names, is_one ? "loses all its" : "lose all their",
+        replica_table_sum(before), replica_table_sum(after));
+    return len > 0;
+}

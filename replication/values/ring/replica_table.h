@@ -9,6 +9,7 @@
 #include "resp/slice.h"
 
 #define REPLICA_TABLE_TEXT_BYTES (PREFLIST_MAX_N * (RING_ZONE_BYTES + 3))
+#define REPLICA_TABLE_WARNING_BYTES (REPLICA_TABLE_TEXT_BYTES + 128)
 
 struct replica_table_row {
     char region[RING_ZONE_BYTES]; /* empty: the cluster has none, and this is the only row */
@@ -41,5 +42,11 @@ const char *replica_table_parse(struct resp_slice text, struct replica_table *ou
 /* Writes the text, and returns `out`. */
 const char *replica_table_show(const struct replica_table *table,
                                char out[REPLICA_TABLE_TEXT_BYTES]);
+
+/* True if a region has replicas in `before`, and none in `after`. Then `out` is a sentence for
+ * operators that says so, without a full stop. */
+bool replica_table_warn_of_loss(const struct replica_table *before,
+                                const struct replica_table *after,
+                                char out[REPLICA_TABLE_WARNING_BYTES]);
 
 #endif

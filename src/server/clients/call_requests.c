@@ -36,7 +36,7 @@ bool call_open_collection(struct call *call, struct client_request *request, str
 static void note_write(const struct call *call, const struct client_request *request) {
     struct client *client = call->client;
     const struct node *node = driver_node(call->clients->server->driver);
-    written_note(&client->written, request, node_live(node)->conf->w, call->clients->now_us);
+    written_note(&client->written, request, node_live(node)->conf, call->clients->now_us);
     client->has_written |= !written_is_empty(&client->written);
 }
 

@@ -216,15 +216,9 @@ static enum rd_err find_all(const struct config *config, const struct resp_slice
     return RD_OK;
 }
 
-/* Cross checks, then the owner, who is told once more if it refuses, when all is as before. */
+/* Asks the owner, who is told once more if it refuses, when all is as before. */
 static enum rd_err approve(struct config *config, const struct saved *saved, size_t count,
                            char reason[CONFIG_REASON_BYTES]) {
-    const char *wrong = config_check_mutable(config);
-    if (wrong != NULL) {
-        snprintf(reason, CONFIG_REASON_BYTES, "%s", wrong);
-        move_back(config, saved, count);
-        return RD_ECONF;
-    }
     const char **names = malloc((count + 1) * sizeof *names);
     if (names == NULL) {
         move_back(config, saved, count);

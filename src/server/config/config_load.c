@@ -205,7 +205,7 @@ static const char *check_all(const struct config *config) {
     if (config->users != NULL && config->aclfile[0] != '\0') {
         return "'aclfile' and 'user' cannot be used together: move the users into that file";
     }
-    return config_check_mutable(config);
+    return NULL;
 }
 
 /* Where the last of the directives was given that `wrong` names between quotes; "configuration", and false, if none was. */

@@ -311,7 +311,7 @@ static const struct config_directive directives[] = {
     {"read-quorum", CONFIG_INT, CONFIG_MUTABLE, AT(read_quorum), "0", 0, PREFLIST_MAX_N, NULL, NULL,
      "R, how many of them must answer a read. 0: a majority of them; with regions, of those in\n"
      "this node's region. In a cluster that was founded before release 0.6.0 it is 2,\n"
-     "until its replicas are changed."},
+     "until its replicas are changed. A number above N counts as N."},
     {"write-quorum", CONFIG_INT, CONFIG_MUTABLE, AT(write_quorum), "0", 0, PREFLIST_MAX_N, NULL,
      NULL, "W, how many of them must have a write. 0: as for read-quorum."},
     {"partitions", CONFIG_INT, CONFIG_AT_BIRTH, AT(partitions), "4096", 1, 16384, NULL, NULL,
@@ -621,14 +621,4 @@ bool config_word_is(struct resp_slice word, const char *value) {
     uint64_t bytes;
     return same(value, text, word.len) ||
            (strcmp(value, "0") == 0 && text_memory(text, word.len, &bytes) == RD_OK && bytes == 0);
-}
-
-const char *config_check_mutable(const struct config *config) {
-    if (config->read_quorum > config->replication_factor) {
-        return "'read-quorum' must not be above 'replication-factor'";
-    }
-    if (config->write_quorum > config->replication_factor) {
-        return "'write-quorum' must not be above 'replication-factor'";
-    }
-    return NULL;
 }

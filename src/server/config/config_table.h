@@ -96,8 +96,4 @@ enum rd_err config_value_show(const struct config *config, const struct config_d
 /* Frees what the value owns and zeroes it. */
 void config_value_free(struct config *config, const struct config_directive *directive);
 
-/* What belongs together among the values that CONFIG SET changes: returns the sentence that says what is wrong
- * (static), or NULL. */
-const char *config_check_mutable(const struct config *config);
-
 #endif

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "base/bounds.h"
 #include "net/address.h"
 #include "net/tls.h"
 #include "replication/core/background.h"
@@ -86,9 +87,11 @@ void setup_node_conf(const struct config *config, struct node_conf *out) {
     snprintf(out->zone, sizeof out->zone, "%s", config->zone);
     out->has_regions = config->regions;
     out->n = (uint32_t)config->replication_factor;
-    /* A node learns which of them are not set from settings_follow. */
-    out->r = config->read_quorum != 0 ? (uint32_t)config->read_quorum : node_conf_majority(out);
-    out->w = config->write_quorum != 0 ? (uint32_t)config->write_quorum : node_conf_majority(out);
+    /* A node learns which of them are not set, or above N, from settings_follow. */
+    out->r = config->read_quorum != 0 ? (uint32_t)least((uint64_t)config->read_quorum, out->n)
+                                      : node_conf_majority(out);
+    out->w = config->write_quorum != 0 ? (uint32_t)least((uint64_t)config->write_quorum, out->n)
+                                       : node_conf_majority(out);
     out->partitions = (uint32_t)config->partitions;
     out->partitioner = (enum partitioner)config->partitioner;
     out->conflict_resolution = (enum conflict_resolution)config->conflict_resolution;

@@ -329,6 +329,7 @@ void scenario_restored_by_the_tool(struct cluster *c);
 void scenario_two_restored_into_a_living_cluster(struct cluster *c);
 void scenario_restored_beside_a_survivor(struct cluster *c);
 void scenario_restored_nodes_wait_for_all(struct cluster *c);
+void scenario_restored_across_a_change(struct cluster *c);
 void scenario_restored_twice(struct cluster *c);
 
 /* scenario_wiped.c: disks that come back empty. */
@@ -404,6 +405,7 @@ void scenario_alone_between_leaver_and_newcomer(struct cluster *c);
 void scenario_left_when_others_know(struct cluster *c);
 void scenario_leaver_dies_with_nothing(struct cluster *c);
 void scenario_leaver_restarts_after_its_word(struct cluster *c);
+void scenario_two_copies_end_at_one_node(struct cluster *c);
 void scenario_leaver_keeps_no_hint(struct cluster *c);
 void scenario_leaver_restarts_with_hints(struct cluster *c);
 void scenario_leaver_with_a_full_disk(struct cluster *c);

@@ -170,7 +170,18 @@ static void write_majority(struct resp_writer *w, const char *name, struct outlo
     resp_write_text(w, text);
 }
 
-static void write_plan(struct call *call, const struct outlook *outlook) {
+/* As replica_table_warn_of_loss, from the present counts to those of `table`. */
+static bool find_warning(const struct node *node, const char *table,
+                         char out[REPLICA_TABLE_WARNING_BYTES]) {
+    struct replicas_view now;
+    struct replica_table before, after;
+    node_replicas(node, &now);
+    return replica_table_parse(resp_slice_text(now.table), &before) == NULL &&
+           replica_table_parse(resp_slice_text(table), &after) == NULL &&
+           replica_table_warn_of_loss(&before, &after, out);
+}
+
+static void write_plan(struct call *call, const struct outlook *outlook, const char *table) {
     const struct server *server = call_server(call);
     struct resp_writer *w = call_reply(call);
     struct store_stats stats = {0};
@@ -179,7 +190,9 @@ static void write_plan(struct call *call, const struct outlook *outlook) {
     double key_bytes = stats.live_keys == 0 ? 0 : (double)uncompressed / (double)stats.live_keys;
     double rate = (double)server->config->handoff_rate;
     const bool has_majorities = outlook->after.replicas != 0;
-    resp_write_map(w, has_majorities ? 10 : 6);
+    char warning[REPLICA_TABLE_WARNING_BYTES];
+    const bool warns = has_majorities && find_warning(driver_node(server->driver), table, warning);
+    resp_write_map(w, has_majorities ? 10U + warns : 6);
     write_number(w, "partitions", outlook->partitions);
     write_number(w, "keys", outlook->keys);
     write_number(w, "bytes", (uint64_t)((double)outlook->keys * key_bytes));
@@ -192,6 +205,10 @@ static void write_plan(struct call *call, const struct outlook *outlook) {
         write_majority(w, "strict-needs-during", outlook->during);
         write_majority(w, "strict-needs-after", outlook->after);
         write_number(w, "strict-crosses-regions", outlook->is_far);
+    }
+    if (warns) {
+        resp_write_text(w, "warning");
+        resp_write_text(w, warning);
     }
 }
 
@@ -219,7 +236,7 @@ static enum call_progress conclude(struct call *call, struct planning *planning)
     if (err == RD_OK && planning->err != RD_OK) {
         call_fail(call, planning->err, "this node cannot count the keys now: ask another one");
     } else if (err == RD_OK) {
-        write_plan(call, &outlook);
+        write_plan(call, &outlook, planning->table);
     } else if (err == RD_ECONF) {
         call_errorf(call, "ERR a cluster has 1 to %d members", RING_MAX_MEMBERS);
     } else {

@@ -185,10 +185,6 @@ enum call_progress cmd_config_set(struct call *call) {
         pairs[count + i] = call->argv[3 + 2 * i];
     }
     struct config *config = call_server(call)->config;
-    const uint32_t n = node_live(driver_node(call_server(call)->driver))->conf->n;
-    if (config->replication_factor < n) { /* R and W are checked against it */
-        config->replication_factor = n;
-    }
     size_t failed = 0;
     char reason[CONFIG_REASON_BYTES] = "";
     enum rd_err err = config_set(config, pairs, pairs + count, count, &failed, reason);

@@ -186,11 +186,10 @@ static enum call_progress begin(struct call *call, const struct wait *plan, int6
         wait->until_us = clock_now().mono_us + (uint64_t)timeout_ms * 1000;
     }
     wait->timer = evtimer_new(call_server(call)->base, on_timer, wait);
-    const struct replica_counts homes = node_count_replicas(driver_node(call_server(call)->driver));
+    const struct node *node = driver_node(call_server(call)->driver);
     const struct replica_wait_conf conf = {.copies = count_copies(wait),
                                            .on_disk = wait->on_disk,
-                                           .all = homes.all,
-                                           .near = homes.near};
+                                           .homes = node_live(node)->conf->homes};
     struct written nothing = {0};
     struct written *written = call->client != NULL ? &call->client->written : &nothing;
     if (wait->timer == NULL || replica_wait_new(written, &conf, &wait->replicas) != RD_OK) {

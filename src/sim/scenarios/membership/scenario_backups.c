@@ -9,6 +9,7 @@
 #include "replication/cluster/identity.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/scenario_places.h"
+#include "sim/workload/resizing.h"
 #include "sim/world/mem.h"
 
 static const unsigned n123[] = {1, 2, 3};
@@ -729,4 +730,65 @@ void scenario_restored_node_dies_at_once(struct cluster *c) {
     cluster_expect_true(c, !is_outdated(c, 3), "it is not taken for one that was restored alone");
     cluster_expect_everywhere(c, "k", "v");
     cluster_stop(&c);
+}
+
+/* ---- restored_across_a_change ---------------------------------------------------------------- */
+
+static void await_step(struct cluster *c, const char *step) {
+    for (unsigned ms = 0; !resizing_all_show(cluster_world(c), "3", step); ms += 10) {
+        cluster_expect_true(c, ms < 120000, "the change comes to that step");
+        cluster_elapse_ms(c, 10);
+    }
+}
+
+/* Only n3's backup knows that n1 and n2 have got more partitions. Their own backups lack these. */
+static void restore_across_a_change(unsigned seed) {
+    struct store_mem_image *images[3] = {NULL};
+    struct world_conf conf;
+    slow_conf(&conf, 3, seed);
+    conf.node.n = conf.node.r = conf.node.w = 1;
+    conf.node.partitions = 8;
+    conf.has_default_quorums = true;
+    struct cluster *c = begin_with(&conf);
+    places_write(c, 1, "v");
+    (void)resizing_ask(cluster_world(c), 0, "3");
+    if (seed % 2 == 0) {
+        await_step(c, "announced");
+    }
+    back_up_all(c, 2, images);
+    await_step(c, seed % 2 == 0 ? "comparing" : "none");
+    mem_must(store_mem_snapshot(disk_of(c, 3), &images[2]));
+    for (unsigned i = 0; i < 3; i++) {
+        restore(c, i + 1, &images[i]);
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        cluster_restart(c, (i + seed) % 3 + 1);
+    }
+    for (unsigned ms = 0; places_read(c, 1, "k", 2)->err != RD_OK; ms += 10) {
+        cluster_expect_true(c, ms < 30000, "the restored nodes come to serve");
+        cluster_elapse_ms(c, 10);
+        if (ms == 100 * seed) {
+            cluster_crash_losing_unsynced(c, 2);
+            cluster_restart(c, 2);
+        }
+    }
+    for (unsigned i = 0; i < PLACES_KEYS; i++) {
+        char key[16];
+        unsigned homes[3];
+        places_key(i, key);
+        for (size_t k = cluster_homes(c, key, homes, 3); k > 0; k--) {
+            cluster_expect_stored(c, homes[k - 1], key, "{v}");
+        }
+    }
+    cluster_elapse_ms(c, 5000);
+    await_step(c, "none");
+    places_expect_whole(c, "v");
+    cluster_stop(&c);
+}
+
+void scenario_restored_across_a_change(struct cluster *c) {
+    assert(c == NULL);
+    for (unsigned seed = 1; seed <= 6; seed++) {
+        restore_across_a_change(seed);
+    }
 }

@@ -6,6 +6,7 @@
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/scenario_places.h"
 #include "sim/workload/faults.h"
+#include "sim/workload/resizing.h"
 
 /* Runs until the key has so many homes. */
 static void await_homes(struct cluster *c, const char *key, size_t count) {
@@ -431,4 +432,49 @@ void scenario_given_up_and_knows_nobody(struct cluster *c) {
     places_await(c, 2, MEMBER_MEMBER);
     places_expect_whole(c, "v");
     cluster_stop(&c);
+}
+
+/* ---- two_copies_end_at_one_node -------------------------------------------------------------- */
+
+/* C has compared with A and B, and its place is about to end at A. Then A is cut off from B, so
+ * that A and C acknowledge the writes. */
+static void end_place_in_a_cut(bool leaves, unsigned first) {
+    struct world_conf conf;
+    unsigned homes[3];
+    cluster_conf(&conf, 3);
+    conf.node.partitions = 1;
+    conf.node.anti_entropy = false;
+    struct cluster *c = places_begin_with(&conf, 3);
+    cluster_set(c, 1, "k", "old");
+    cluster_elapse_ms(c, 4000);
+    (void)cluster_homes(c, "k", homes, 3);
+    const unsigned a = homes[first], b = homes[1 - first], giver = homes[2];
+    cluster_lose(c, giver, CLUSTER_ANY, WIRE_TRANSFER, UINT32_MAX);
+    if (leaves) {
+        places_leave(c, giver);
+    } else {
+        cluster_expect_outcome(c, resizing_ask(cluster_world(c), 0, "2"), RD_OK);
+    }
+    cluster_elapse_ms(c, 10000);
+    cluster_cut(c, a, b);
+    cluster_set(c, a, "k", "new");
+    cluster_expect_reply(c, cluster_command_later(c, a, "HSET h f v"), "1");
+    cluster_release(c);
+    await_homes(c, "k", 2);
+    cluster_elapse_ms(c, 1000);
+    const struct node_id lost = node_self(world_node(cluster_world(c), a - 1));
+    cluster_crash(c, a);
+    cluster_elapse_ms(c, 12000);
+    places_remove(c, b, &lost, true);
+    cluster_elapse_ms(c, 30000);
+    cluster_expect(c, b, "k", "new");
+    cluster_expect_reply(c, cluster_command_later(c, b, "HGET h f"), "v");
+    cluster_stop(&c);
+}
+
+void scenario_two_copies_end_at_one_node(struct cluster *c) {
+    assert(c == NULL);
+    for (unsigned i = 0; i < 4; i++) {
+        end_place_in_a_cut(i < 2, i % 2);
+    }
 }

@@ -259,6 +259,34 @@ static void tell_rebuild_trusts_the_new_w(struct cluster *model) {
     cluster_stop(&s.cluster);
 }
 
+static void set_quorums_at(struct cluster *c, unsigned node, uint32_t r, uint32_t w) {
+    struct node_status status;
+    node_status(node_at(c, node), world_instant(cluster_world(c), node - 1), &status);
+    status.settings.r = r;
+    status.settings.w = w;
+    cluster_expect_true(
+        c, node_configure(world_node(cluster_world(c), node - 1), &status.settings) == RD_OK,
+        "the node takes these quorums");
+}
+
+/* The node that is asked has automatic quorums. */
+static void tell_fixed_quorums_stop_meeting(struct cluster *model) {
+    (void)model;
+    struct cluster *c = begin_bare(false).cluster;
+    set_quorums_at(c, 4, 2, 2);
+    cluster_lose(c, 4, 1, WIRE_LIMITS_ANSWER, 2);
+    expect_refusal(c, "5", "-quorum 2'");
+    set_quorums_at(c, 4, 2, 4); /* its reads would miss the writes of the others */
+    expect_refusal(c, "5", "'read-quorum 2'");
+    set_quorums_at(c, 4, 3, 4);
+    resize(c, "5");
+    cluster_expect_true(c, node_live(node_at(c, 4))->conf->w == 4, "W was raised beforehand");
+    resize(c, "3");
+    set_quorums_at(c, 4, 1, 1); /* these have not met before either */
+    resize(c, "4");
+    cluster_stop(&c);
+}
+
 /* ---- strict databases ------------------------------------------------------------------------ */
 
 static void tell_term_keeps_its_majority(struct cluster *model) {
@@ -492,6 +520,32 @@ static void tell_flush_beside_a_stalled_change(struct cluster *model) {
     }
 }
 
+static void set_all_disks(struct cluster *c, enum disk_state state) {
+    for (uint32_t i = 0; i < world_nodes(cluster_world(c)); i++) {
+        store_mem_set_disk_state(world_disk(cluster_world(c), i)->store, state);
+    }
+}
+
+static void tell_stuck_change_is_turned_round(struct cluster *model) {
+    (void)model;
+    for (int is_strict = 0; is_strict < 2; is_strict++) {
+        struct stage s = begin_bare(is_strict);
+        stage_ask(&s, s.a, "INCR k", "1");
+        order_until(s.cluster, "5", "moving");
+        (void)await_homes(s.cluster, 0, 4);
+        set_all_disks(s.cluster, DISK_FULL);
+        cluster_elapse_ms(s.cluster, 3 * DOWN_MS);
+        expect_refusal(s.cluster, "4", "undo it with DYNCLUSTER REPLICAS 3");
+        cluster_expect_outcome(s.cluster, order_later(s.cluster, 1, "3"), RD_OK);
+        expect_refusal(s.cluster, "5", "has not ended");
+        await_step(s.cluster, "3", "none");
+        set_all_disks(s.cluster, DISK_OK);
+        cluster_elapse_ms(s.cluster, 1000);
+        stage_ask(&s, s.e, "INCR k", "2");
+        cluster_stop(&s.cluster);
+    }
+}
+
 static void tell_second_change_overtakes(struct cluster *model) {
     (void)model;
     struct cluster *c = begin_bare(false).cluster;
@@ -591,6 +645,51 @@ static void tell_wanted_region_is_lost(struct cluster *model) {
     cluster_stop(&c);
 }
 
+static void tell_region_leaves_too_early(struct cluster *model) {
+    (void)model;
+    struct cluster *c = begin_with_guests();
+    for (unsigned node = 1; node <= 3; node++) {
+        places_leave(c, node);
+    }
+    cluster_elapse_ms(c, DOWN_MS);
+    expect_refusal(c, "r1 3", "add replicas first");
+    (void)order_later(c, 4, "r1 3 west 3");
+    await_step(c, "r1 3 west 3", "none");
+    cluster_elapse_ms(c, 2 * DOWN_MS);
+    for (unsigned node = 1; node <= 3; node++) {
+        cluster_expect_true(c, places_status(c, 4, node) == MEMBER_REMOVED, "it has left");
+        cluster_crash(c, node);
+    }
+    cluster_expect_outcome(c, order_later(c, 4, "r1 3"), RD_OK);
+    await_step(c, "r1 3", "none");
+    places_expect_whole(c, "v");
+    cluster_stop(&c);
+}
+
+/* Nodes 2 to 4 are most of their seeds. Node 1 refuses them until its own region has a name. */
+static void tell_region_starts_too_early(struct cluster *model) {
+    (void)model;
+    struct world_conf conf = regions_conf(NULL, 1, 3, 0);
+    conf.founds_without_regions = conf.has_default_quorums = true;
+    struct cluster *c = regions_begin(&conf, 1);
+    for (int round = 0; round < 2; round++) { /* they remember it while node 1 is off */
+        for (unsigned node = 2; node <= 4; node++) {
+            world_node_conf(cluster_world(c), node - 1)->seed_count = 4;
+            cluster_crash(c, node);
+            cluster_restart(c, node);
+        }
+        cluster_elapse_ms(c, DOWN_MS);
+        cluster_expect_outcome(c, cluster_set_later(c, 2, "k", "v"), RD_ECLUSTERDOWN);
+        cluster_crash(c, 1);
+    }
+    cluster_restart(c, 1);
+    cluster_elapse_ms(c, 1000);
+    cluster_expect_outcome(c, order_later(c, 1, "r0 1"), RD_OK);
+    places_await(c, 2, MEMBER_MEMBER);
+    cluster_expect(c, 2, "founded", "yes");
+    cluster_stop(&c);
+}
+
 static const struct scenario resizing_scenarios[] = {
     {"founders_are_seated_anew", "places that never moved stay where the founding put them", 0,
      tell_founders_are_seated_anew},
@@ -606,6 +705,14 @@ static const struct scenario resizing_scenarios[] = {
      tell_quiet_beside_a_write},
     {"rebuild_trusts_the_new_w", "during a change a lost replica is made up for from all others", 0,
      tell_rebuild_trusts_the_new_w},
+    {"fixed_quorums_stop_meeting", "a change is refused if reads would begin to miss writes", 0,
+     tell_fixed_quorums_stop_meeting},
+    {"stuck_change_is_turned_round", "added replicas can be given up while disks are full", 0,
+     tell_stuck_change_is_turned_round},
+    {"region_leaves_too_early", "another region can get replicas while all holders are leaving", 0,
+     tell_region_leaves_too_early},
+    {"region_starts_too_early", "nodes that a seed has refused found no cluster", 0,
+     tell_region_starts_too_early},
     {"term_keeps_its_majority", "an owner gives up the majority of the old count", 0,
      tell_term_keeps_its_majority},
     {"roster_is_above_n", "N falls only when the roster is just the home replicas", 0,

@@ -8,6 +8,7 @@
 #include "replication/requests/read/replica_wait.h"
 #include "sim/scenarios/regions/region_stage.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/workload/resizing.h"
 #include "sim/world/mem.h"
 
 #define PAUSE_MS 20
@@ -37,7 +38,7 @@ static const struct op *run_write(struct connection *conn, struct op *op) {
     if (op->others != NULL) {
         request.others = (struct resp_slice){op->others->bytes, op->others->len};
     }
-    written_note(&conn->written, &request, node_live(node_of(conn))->conf->w, now_us(conn));
+    written_note(&conn->written, &request, node_live(node_of(conn))->conf, now_us(conn));
     cluster_await(conn->c, op);
     written_note_reply(&conn->written, &(struct client_reply){.stand_ins = op->stand_ins});
     return op;
@@ -93,8 +94,7 @@ static size_t ask_round(struct connection *conn, struct replica_wait *wait) {
 /* Returns the count, which is one more than WAIT replies. */
 static uint32_t wait_for(struct connection *conn, uint32_t copies, bool on_disk,
                          uint64_t timeout_ms) {
-    const struct replica_counts homes = node_count_replicas(node_of(conn));
-    const struct replica_wait_conf conf = {copies, on_disk, homes.all, homes.near};
+    const struct replica_wait_conf conf = {copies, on_disk, node_live(node_of(conn))->conf->homes};
     const uint64_t until_us = now_us(conn) + timeout_ms * 1000;
     struct replica_wait *wait = NULL;
     mem_must(replica_wait_new(&conn->written, &conf, &wait));
@@ -213,7 +213,8 @@ static void tell_silent_holders(struct cluster *model) {
         }
     }
     const struct client_request write = {.op = CLIENT_WRITE, .key = "founded", .key_len = 7};
-    written_note(&conn.written, &write, 2, now_us(&conn)); /* as if it had been forwarded */
+    /* As if it had been forwarded. */
+    written_note(&conn.written, &write, node_live(node_of(&conn))->conf, now_us(&conn));
     cluster_set(c, near[0], "founded", "new");
     cluster_crash(c, near[0]);
     cluster_crash(c, near[1]);
@@ -269,6 +270,64 @@ static uint32_t lose_power(unsigned failing) {
 static void tell_lost_write(struct cluster *model) {
     cluster_expect_true(model, lose_power(1) > 0, "one replica still has it");
     cluster_expect_true(model, lose_power(2) == 0, "a lost write is not said to be on disk");
+}
+
+/* ---- the replica counts change --------------------------------------------------------------- */
+
+static void await_homes(struct cluster *c, const char *key, size_t count) {
+    unsigned homes[PREFLIST_MAX_N];
+    for (unsigned ms = 0; cluster_homes(c, key, homes, PREFLIST_MAX_N) != count; ms += PAUSE_MS) {
+        cluster_expect_true(c, ms < 120000, "the key gets so many home replicas");
+        cluster_elapse_ms(c, PAUSE_MS);
+    }
+}
+
+/* From one replica to three. `last` has two, and `single` is still on node 2 alone. The
+ * connection has written both. */
+static struct connection write_while_growing(char single[32], char last[32]) {
+    struct world_conf conf;
+    cluster_conf(&conf, 3);
+    conf.node.n = conf.node.r = conf.node.w = 1;
+    conf.node.partitions = 8;
+    conf.has_default_quorums = true;
+    struct connection conn = {.c = regions_begin(&conf, 3), .node = 1};
+    cluster_key_at(conn.c, (const unsigned[]){2}, 1, single);
+    cluster_key_at(conn.c, (const unsigned[]){1}, 1, last);
+    cluster_lose(conn.c, 2, CLUSTER_ANY, WIRE_TRANSFER, UINT32_MAX);
+    cluster_lose(conn.c, CLUSTER_ANY, 2, WIRE_TRANSFER, UINT32_MAX);
+    cluster_expect_outcome(conn.c, resizing_ask(cluster_world(conn.c), 0, "3"), RD_OK);
+    await_homes(conn.c, last, 2);
+    cluster_elapse_ms(conn.c, 5000);
+    store_mem_set_fsync(world_disk(cluster_world(conn.c), 1)->store, STORE_FSYNC_NO);
+    set(&conn, single, "v");
+    set(&conn, last, "v");
+    return conn;
+}
+
+static void tell_single_copy(struct cluster *model) {
+    (void)model;
+    char single[32];
+    char last[32];
+    struct connection conn = write_while_growing(single, last);
+    expect_count(&conn, 2, 1, 1, "W is 2, but a key with one home replica has one copy");
+    cluster_expect_true(conn.c, wait_for(&conn, 2, true, 1000) == 1, "also for WAITAOF");
+    cluster_release(conn.c);
+    cluster_expect_true(conn.c, wait_for(&conn, 3, false, 120000) == 3, "new replicas count");
+    close_and_stop(&conn);
+}
+
+static void tell_lost_single_copy(struct cluster *model) {
+    (void)model;
+    char single[32];
+    char last[32];
+    struct connection conn = write_while_growing(single, last);
+    cluster_crash_losing_unsynced(conn.c, 2);
+    cluster_release(conn.c);
+    cluster_restart(conn.c, 2);
+    await_homes(conn.c, single, 3);
+    cluster_expect(conn.c, 1, single, "");
+    cluster_expect_true(conn.c, wait_for(&conn, 1, true, 1000) == 0, "a lost write is not on disk");
+    close_and_stop(&conn);
 }
 
 /* ---- random schedules ------------------------------------------------------------------------ */
@@ -378,6 +437,10 @@ static const struct scenario scenarios[] = {
     {"wait_beside_an_offline_replica", "it serves a write with W=1", 0, tell_small_w},
     {"waitaof_forgets_a_lost_write", "it counts 0 after a power failure of W nodes", 0,
      tell_lost_write},
+    {"wait_counts_a_single_copy_twice", "W counts only as far as a key has home replicas", 0,
+     tell_single_copy},
+    {"waitaof_forgets_a_lost_single_copy", "also if the key has more of them by now", 0,
+     tell_lost_single_copy},
     {"wait_among_random_faults", "its count is never too high", 0, tell_random},
 };
 

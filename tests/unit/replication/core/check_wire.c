@@ -85,6 +85,8 @@ static const struct {
     [WIRE_PULL] = {"PULL", "nbbbn"},
     [WIRE_PULL_ANSWER] = {"PULL-ANSWER", "nnbb"},
     [WIRE_REPLICAS] = {"REPLICAS", "nn"},
+    [WIRE_LIMITS] = {"LIMITS", "n"},
+    [WIRE_LIMITS_ANSWER] = {"LIMITS-ANSWER", "nnnnnnn"},
     [WIRE_STRICT] = {"STRICT", "nn"},
     [WIRE_SURVEY] = {"SURVEY", "nb"},
     [WIRE_SURVEY_ANSWER] = {"SURVEY-ANSWER", "nbnbb"},

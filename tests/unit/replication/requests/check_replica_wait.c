@@ -23,7 +23,8 @@ static void write_key(struct model *model, unsigned number, uint8_t copies) {
     char key[16];
     const struct client_request request = {
         .op = CLIENT_WRITE, .key = key, .key_len = (size_t)snprintf(key, sizeof key, "%u", number)};
-    written_note(&model->written, &request, W, ++model->now_us);
+    static const struct node_conf conf = {.w = W, .homes = {HOMES, HOMES, HOMES}};
+    written_note(&model->written, &request, &conf, ++model->now_us);
     model->copies[number] = copies;
 }
 
@@ -49,7 +50,7 @@ static void answer(struct model *model, const struct client_request *request,
 
 /* One round. Returns the count; 0 without memory. */
 static uint32_t wait_once(struct model *model, uint32_t copies, bool on_disk) {
-    const struct replica_wait_conf conf = {copies, on_disk, HOMES, HOMES};
+    const struct replica_wait_conf conf = {copies, on_disk, {HOMES, HOMES, HOMES}};
     struct replica_wait *wait = NULL;
     struct client_request request;
     uint32_t part = 0;
