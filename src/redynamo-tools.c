@@ -9,34 +9,49 @@
 
 #include "tools/tool.h"
 
+#define CONNECTION_OPTIONS                                                                         \
+    "\nConnection options:\n"                                                                      \
+    "  --user NAME      log in as this ACL user\n"                                                 \
+    "  --pass PASSWORD  the password; REDISCLI_AUTH keeps it off the command line\n"               \
+    "  --tls            connect with TLS\n"                                                        \
+    "  --cacert FILE    trust these certificate authorities instead of the system's\n"             \
+    "  --cert FILE      present this client certificate\n"                                         \
+    "  --key FILE       the private key of that certificate\n"
+#define SOURCE_OPTIONS                                                                             \
+    "For the source of an import: --from-user, --from-pass (or REDYNAMO_FROM_AUTH),\n"             \
+    "--from-tls, --from-cacert, --from-cert and --from-key.\n"
+
 static const struct tool {
     const char *name;
     tool_fn *run;
     int least_args, most_args;
-    const char *args, *summary;
+    const char *args, *summary, *options;
 } tools[] = {
     {"status", tool_report, 2, 16, "--from HOST:PORT [--json] [CONNECTION OPTION]...",
-     "shows the members of a cluster, and what needs attention"},
+     "shows the members of a cluster, and what needs attention", CONNECTION_OPTIONS},
     {"backup", tool_backup, 3, INT_MAX, "FOLDER --from HOST:PORT [--full] [CONNECTION OPTION]...",
-     "copies a running node: all of it the first time, then what has changed"},
+     "copies a running node: all of it the first time, then what has changed", CONNECTION_OPTIONS},
     {"verify", tool_verify, 1, INT_MAX, "BACKUP...",
-     "checks backups: a folder's newest, or the file that is named"},
+     "checks backups: a folder's newest, or the file that is named", ""},
     {"restore", tool_restore, 1, INT_MAX,
      "BACKUP --dir DIR [--storage-engine blocks|sqlite] [--replace] [--force]\n"
      "        | BACKUP... --to HOST:PORT [--merge] [--force] [CONNECTION OPTION]...\n"
      "        | BACKUP... --to HOST:PORT --only KEY|--prefix TEXT [--db N] [--as NAME] [--replace]",
-     "restores a node's directory; all keys to a new cluster; or some keys to any cluster"},
+     "restores a node's directory; all keys to a new cluster; or some keys to any cluster",
+     CONNECTION_OPTIONS},
     {"convert", tool_convert, 2, 2, "DIR blocks|sqlite",
-     "changes the storage engine of a stopped node's data directory"},
+     "changes the storage engine of a stopped node's data directory", ""},
     {"import", tool_import, 3, 32,
      "FILE.rdb|--from HOST:PORT --to HOST:PORT [--replace] [OPTION]...\n"
      "        | --from HOST:PORT --to HOST:PORT --follow [--compare] [--flush]\n"
      "          [--skip-unsupported] [OPTION]...\n"
      "        | --from HOST:PORT --to HOST:PORT --compare [--skip-unsupported] [OPTION]...\n"
      "        | APPEND-ONLY-FOLDER --to HOST:PORT [--flush] [--skip-unsupported] [OPTION]...",
-     "copies Redis or Valkey into a cluster, once or as a replica; or compares them"},
+     "copies Redis or Valkey into a cluster, once or as a replica; or compares them",
+     CONNECTION_OPTIONS SOURCE_OPTIONS},
     {"export", tool_export, 2, 16, "--from HOST:PORT [OPTION]...",
-     "writes the keys and functions of a cluster as commands for redis-cli --pipe"},
+     "writes the keys and functions of a cluster as commands for redis-cli --pipe",
+     CONNECTION_OPTIONS},
 };
 
 #define TOOL_COUNT (sizeof tools / sizeof tools[0])
@@ -47,7 +62,7 @@ static void show_help(FILE *to) {
     for (size_t i = 0; i < TOOL_COUNT; i++) {
         fprintf(to, "  %s %s\n      %s\n", tools[i].name, tools[i].args, tools[i].summary);
     }
-    fprintf(to, "\nredynamo-tools(1) says more.\n");
+    fprintf(to, CONNECTION_OPTIONS SOURCE_OPTIONS "\nredynamo-tools(1) says more.\n");
 }
 
 static bool asks_for_help(const char *arg) {
@@ -57,7 +72,8 @@ static bool asks_for_help(const char *arg) {
 static enum tool_status run(const struct tool *tool, int count, char **args) {
     enum tool_status status = TOOL_USAGE;
     if (count > 0 && asks_for_help(args[0])) {
-        printf("usage: redynamo-tools %s %s\n    %s\n", tool->name, tool->args, tool->summary);
+        printf("usage: redynamo-tools %s %s\n    %s\n%s", tool->name, tool->args, tool->summary,
+               tool->options);
         return TOOL_DONE;
     }
     if (count >= tool->least_args && count <= tool->most_args) {

@@ -48,6 +48,7 @@ START_TEST(members_fail_and_return) {
     snprintf(down, sizeof down, "*\n- 127.0.0.1:%d is down.*DYNCLUSTER REPLACE*", c->nodes[2].port);
     WAIT_FOR(says(port, "", NEEDS_ATTENTION, down));
     WAIT_FOR(says(port, "", NEEDS_ATTENTION, "* keeps ? hints.*"));
+    ASSERT_SAYS(port, "", NEEDS_ATTENTION, "* is down.* keeps ? hints.*");
     node_kill(&c->nodes[1]);
     WAIT_FOR(says(port, "", NEEDS_ATTENTION, "* has no quorum in 64 partitions*"));
     node_start(&c->nodes[1]);
@@ -145,6 +146,40 @@ START_TEST(all_members_are_asked_with_tls_and_the_password) {
 }
 END_TEST
 
+START_TEST(a_certificate_is_reported_before_and_after_it_expires) {
+    char dir[PROC_PATH];
+    char text[4 * PROC_PATH];
+    struct client client;
+    proc_temp_dir(dir);
+    certificates_make(dir);
+    (void)snprintf(text, sizeof text,
+                   "tls-port %d\ntls-cert-file %s/node.crt\ntls-key-file %s/node.key\n"
+                   "tls-auth-clients no\n",
+                   proc_port(), dir, dir);
+    struct cluster *c = cluster_start(1, text);
+    const int port = c->nodes[0].port;
+    ASSERT_SAYS(port, "", 0, "*Warnings:\n- * has a TLS certificate that expires within *");
+    client_open(&client, port);
+    expect(&client, "+OK", "CONFIG SET tls-cert-file %s/late.crt tls-key-file %s/late.key", dir,
+           dir);
+    ASSERT_SAYS(port, "", NEEDS_ATTENTION, "* has an expired TLS certificate*");
+    client_close(&client);
+    finish(&c);
+}
+END_TEST
+
+START_TEST(help_lists_the_connection_options) {
+    static const char *const tools[] = {"", "status", "backup", "restore", "export", "import"};
+    for (size_t i = 0; i < sizeof tools / sizeof *tools; i++) {
+        ck_assert_int_eq(
+            proc_run(&said, "%s %s --help", proc_built("src/redynamo-tools"), tools[i]), 0);
+        ck_assert_ptr_nonnull(strstr((const char *)buf_data(&said), "--cacert FILE"));
+    }
+    ck_assert_ptr_nonnull(strstr((const char *)buf_data(&said), "--from-cacert"));
+    buf_free(&said);
+}
+END_TEST
+
 START_TEST(no_node_is_a_failure) {
     ASSERT_SAYS(proc_port(), "", 1, "redynamo-tools: cannot connect to *");
     ASSERT_SAYS(proc_port(), "--jsno", 2, "usage: redynamo-tools status *");
@@ -238,6 +273,8 @@ int main(void) {
     tcase_add_test(own, a_node_that_refuses_writes_for_maxmemory_needs_attention);
     tcase_add_test(own, json_is_well_formed);
     tcase_add_test(own, all_members_are_asked_with_tls_and_the_password);
+    tcase_add_test(own, a_certificate_is_reported_before_and_after_it_expires);
+    tcase_add_test(own, help_lists_the_connection_options);
     tcase_add_test(own, no_node_is_a_failure);
     tcase_add_loop_test(own, quorums_follow_the_layout_or_it_is_warned_of, 0,
                         sizeof layouts / sizeof *layouts);

@@ -181,10 +181,18 @@ static void note_quorums(const char *info, struct report_member *member) {
     }
 }
 
+static void note_certificate(const char *info, struct report_member *member) {
+    static const char name[] = "tls_certificate_days_left";
+    if (info_text_value(info, name).len > 0) {
+        member->has_certificate = true;
+        member->certificate_days = info_text_number(info, name);
+    }
+}
+
 /* The sections are asked for one by one: a plain INFO would count the keys of the whole cluster. */
 static void ask_member(struct connection *connection, struct cluster_report *report,
                        struct report_member *member) {
-    static const char *const sections[] = {"dynamo", "persistence", "memory"};
+    static const char *const sections[] = {"dynamo", "persistence", "memory", "server"};
     for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
         const struct reply *info =
             ask(connection, "INFO", sections[i], REPLY_STRING, member->error);
@@ -196,6 +204,7 @@ static void ask_member(struct connection *connection, struct cluster_report *rep
         if (i == 0) {
             note_quorums(text, member);
         }
+        note_certificate(text, member);
         info_text(text, "strict_databases", member->strict, sizeof member->strict);
         info_text(text, "strict_without_vote", member->without_vote, sizeof member->without_vote);
         for (enum report_figure figure = 0; figure < FIGURE_TRANSFERS_IN; figure++) {

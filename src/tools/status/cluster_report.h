@@ -49,6 +49,8 @@ struct report_member {
     int64_t n, r, w;                /* as in force there; -1: not known */
     char region[272];               /* empty: the cluster has none */
     int64_t region_replicas;
+    bool has_certificate;
+    int64_t certificate_days;            /* whole days until it expires; negative: it has expired */
     char strict[256], without_vote[256]; /* numbers of databases, with commas */
     char replicas[272], replicas_step[16], replicas_waits_for[48]; /* as in INFO */
 };
@@ -65,7 +67,7 @@ struct cluster_report {
     struct report_region *regions; /* owned; the first member's comes first */
     size_t region_count;
     struct buf problems; /* sentences with advice, each ended by a zero; empty: all is well */
-    struct buf warnings; /* likewise, of promises that the layout gives up, perhaps on purpose */
+    struct buf warnings; /* likewise, of risks that do no harm yet */
 };
 
 /* Asks the node at from->address for the members, and then each one that is up, with the same
@@ -86,7 +88,7 @@ bool cluster_report_is_up(const struct report_member *member);
 bool cluster_report_address(const struct report_member *member, bool tls,
                             char out[REPORT_ADDRESS_BYTES]);
 
-/* Fills report->problems and report->warnings from the members. Error: RD_ENOMEM. */
+/* Fills report->problems, the most urgent first, and report->warnings. Error: RD_ENOMEM. */
 enum rd_err cluster_report_advise(struct cluster_report *report);
 
 /* The name of a figure, such as "hints_pending". Static. */

@@ -11,10 +11,12 @@
 
 #define LOW_RESERVES 3   /* with less free space than so many reserves the node's log warns, too */
 #define UNEVEN_KEYS 1000 /* with fewer on each node it does not matter where they are */
+#define RENEW_DAYS 30    /* before a certificate expires; the node's log warns as early */
 #define BEHIND_MS 10000  /* from so much on a region needs attention */
 
 /* The sentences about one member. */
 struct advice {
+    const struct cluster_report *report;
     const struct report_member *member;
     struct buf *problems;
     enum rd_err err; /* the first */
@@ -32,11 +34,16 @@ __attribute__((format(printf, 2, 3))) static void say(struct advice *advice, con
     }
 }
 
-static void advise_on_membership(struct advice *advice) {
+static bool is_removed(const struct report_member *member) {
+    return strcmp(member->status, "removed") == 0;
+}
+
+static void advise_on_absence(struct advice *advice) {
     const struct report_member *member = advice->member;
-    if (strcmp(member->status, "removed") == 0) {
-        say(advice, "was removed, and the others are taking over its partitions. Wait.");
-    } else if (strcmp(member->state, "down") == 0) {
+    if (is_removed(member)) {
+        return;
+    }
+    if (strcmp(member->state, "down") == 0) {
         say(advice,
             "is down. Start it. If it is lost, start an empty node and send that DYNCLUSTER "
             "REPLACE %.8s (doc/operate/replace-node.md).",
@@ -45,14 +52,22 @@ static void advise_on_membership(struct advice *advice) {
         say(advice, "is not responding. Check its process, its load and the network.");
     } else if (!member->answered) {
         say(advice, "is up, but could not be asked: %s. Check its port and users.", member->error);
-    } else if (strcmp(member->status, "member") != 0) {
+    }
+}
+
+static void advise_on_membership(struct advice *advice) {
+    const struct report_member *member = advice->member;
+    if (is_removed(member)) {
+        say(advice, "was removed, and the others are taking over its partitions. Wait.");
+    } else if (member->answered && strcmp(member->status, "member") != 0) {
         say(advice, "is %s. Keep all nodes running until that has ended.", member->status);
     } else if (member->figures[FIGURE_TRANSFERS_IN] + member->figures[FIGURE_TRANSFERS_OUT] > 0) {
         say(advice, "has partitions to move. Keep all nodes running until they have moved.");
     }
 }
 
-static void advise_on_service(struct advice *advice, int64_t members_up) {
+static void advise_on_service(struct advice *advice) {
+    const int64_t members_up = advice->report->members[0].figures[FIGURE_MEMBERS_UP];
     const int64_t *figures = advice->member->figures;
     if (figures[FIGURE_CLUSTER_OPEN] == 0) {
         say(advice, "serves no requests. Its log says why, and so does its answer to a GET.");
@@ -79,12 +94,24 @@ static void advise_on_service(struct advice *advice, int64_t members_up) {
             "online.",
             advice->member->without_vote);
     }
+    if (advice->member->has_certificate && advice->member->certificate_days < 0) {
+        say(advice, "has an expired TLS certificate, so new connections fail. Renew it "
+                    "(doc/operate/tls.md).");
+    }
+}
+
+static void advise_on_hints(struct advice *advice) {
+    const int64_t *figures = advice->member->figures;
     if (figures[FIGURE_HINTS_PENDING] > 0) {
         say(advice,
             "keeps %" PRId64 " hints. It delivers them when their members are up; DYNCLUSTER HINTS "
             "names these.",
             figures[FIGURE_HINTS_PENDING]);
     }
+}
+
+static void advise_on_machine(struct advice *advice) {
+    const int64_t *figures = advice->member->figures;
     if (figures[FIGURE_SLOW_NETWORK] > 0) {
         say(advice, "has a slow network. Check its link (doc/operate/slow-requests.md).");
     }
@@ -122,21 +149,41 @@ static void advise_on_storage(struct advice *advice) {
     }
 }
 
-static enum rd_err advise_on_region(const struct report_region *region, struct buf *problems) {
-    if (region->nodes_up == 0) {
-        return buf_printf(
-            problems,
-            "Region %s is cut off, or down. If it is lost for good: DYNCLUSTER REMOVE "
-            "REGION %s FORCE (doc/operate/regions.md).%c",
-            region->name, region->name, 0);
+static void advise_on_silent_regions(struct advice *advice) {
+    for (size_t i = 0; i < advice->report->region_count && advice->err == RD_OK; i++) {
+        const struct report_region *region = &advice->report->regions[i];
+        if (region->nodes_up == 0) {
+            advice->err = buf_printf(
+                advice->problems,
+                "Region %s is cut off, or down. If it is lost for good: DYNCLUSTER REMOVE "
+                "REGION %s FORCE (doc/operate/regions.md).%c",
+                region->name, region->name, 0);
+        }
     }
-    if (region->behind_ms >= BEHIND_MS) {
-        return buf_printf(problems,
-                          "Region %s is %" PRId64 " s behind. It catches up when all its nodes are "
-                          "up and in reach.%c",
-                          region->name, region->behind_ms / 1000, 0);
+}
+
+static void advise_on_lagging_regions(struct advice *advice) {
+    for (size_t i = 0; i < advice->report->region_count && advice->err == RD_OK; i++) {
+        const struct report_region *region = &advice->report->regions[i];
+        if (region->nodes_up != 0 && region->behind_ms >= BEHIND_MS) {
+            advice->err = buf_printf(advice->problems,
+                                     "Region %s is %" PRId64
+                                     " s behind. It catches up when all its nodes are "
+                                     "up and in reach.%c",
+                                     region->name, region->behind_ms / 1000, 0);
+        }
     }
-    return RD_OK;
+}
+
+static void advise_on_replica_change(struct advice *advice) {
+    const struct report_member *first = &advice->report->members[0];
+    if (first->replicas_waits_for[0] != 0 && advice->err == RD_OK) {
+        advice->err = buf_printf(
+            advice->problems,
+            "The replicas are changing to %s. Step: %s, waiting for node %.8s. Keep all nodes "
+            "running (doc/operate/replicas.md).%c",
+            first->replicas, first->replicas_step, first->replicas_waits_for, 0);
+    }
 }
 
 static bool zone_names(const struct report_member *member, const struct report_region *region) {
@@ -227,34 +274,58 @@ static enum rd_err warn_of_whole_databases(struct cluster_report *report) {
                       fewest, most_keys, 0);
 }
 
+static enum rd_err warn_of_certificate(struct cluster_report *report,
+                                       const struct report_member *member) {
+    const int64_t days = member->certificate_days;
+    if (!member->has_certificate || days < 0 || days >= RENEW_DAYS) {
+        return RD_OK;
+    }
+    return buf_printf(&report->warnings,
+                      "%s has a TLS certificate that expires within %" PRId64
+                      " day%s. Renew it (doc/operate/tls.md).%c",
+                      member->address, days + 1, days == 0 ? "" : "s", 0);
+}
+
+static enum rd_err find_warnings(struct cluster_report *report) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < report->count && err == RD_OK; i++) {
+        if (report->members[i].answered) {
+            err = warn_of_certificate(report, &report->members[i]);
+            err = err != RD_OK ? err : warn_of_layout(report, &report->members[i]);
+        }
+    }
+    return err != RD_OK ? err : warn_of_whole_databases(report);
+}
+
+enum audience { ALL_MEMBERS, ANSWERING_MEMBERS };
+
+static void advise_each(struct advice *advice, enum audience audience,
+                        void (*advise)(struct advice *)) {
+    for (size_t i = 0; i < advice->report->count; i++) {
+        advice->member = &advice->report->members[i];
+        if (advice->member->answered ||
+            (audience == ALL_MEMBERS && !is_in_silent_region(advice->report, advice->member))) {
+            advise(advice);
+        }
+    }
+}
+
 enum rd_err cluster_report_advise(struct cluster_report *report) {
-    struct advice advice = {.member = &report->members[0], .problems = &report->problems};
-    if (strcmp(advice.member->status, "removed") == 0) {
+    struct advice advice = {
+        .report = report, .member = &report->members[0], .problems = &report->problems};
+    if (is_removed(advice.member)) {
         say(&advice, "was removed or replaced, so its view is outdated. Ask another node.");
         return advice.err;
     }
-    if (advice.member->replicas_waits_for[0] != 0) {
-        advice.err = buf_printf(
-            &report->problems,
-            "The replicas are changing to %s. Step: %s, waiting for node %.8s. Keep all nodes "
-            "running (doc/operate/replicas.md).%c",
-            advice.member->replicas, advice.member->replicas_step,
-            advice.member->replicas_waits_for, 0);
-    }
-    for (size_t i = 0; i < report->region_count && advice.err == RD_OK; i++) {
-        advice.err = advise_on_region(&report->regions[i], &report->problems);
-    }
-    for (size_t i = 0; i < report->count; i++) {
-        advice.member = &report->members[i];
-        if (!is_in_silent_region(report, advice.member)) {
-            advise_on_membership(&advice);
-        }
-        if (advice.member->answered) {
-            advise_on_service(&advice, report->members[0].figures[FIGURE_MEMBERS_UP]);
-            advise_on_storage(&advice);
-            advice.err = advice.err != RD_OK ? advice.err : warn_of_layout(report, advice.member);
-        }
-    }
-    advice.err = advice.err != RD_OK ? advice.err : warn_of_whole_databases(report);
-    return advice.err;
+    /* Causes come before their effects, and what ends by itself comes last. */
+    advise_on_silent_regions(&advice);
+    advise_each(&advice, ALL_MEMBERS, advise_on_absence);
+    advise_each(&advice, ANSWERING_MEMBERS, advise_on_service);
+    advise_each(&advice, ANSWERING_MEMBERS, advise_on_storage);
+    advise_each(&advice, ANSWERING_MEMBERS, advise_on_machine);
+    advise_on_replica_change(&advice);
+    advise_each(&advice, ALL_MEMBERS, advise_on_membership);
+    advise_on_lagging_regions(&advice);
+    advise_each(&advice, ANSWERING_MEMBERS, advise_on_hints);
+    return advice.err != RD_OK ? advice.err : find_warnings(report);
 }
