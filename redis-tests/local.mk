@@ -260,7 +260,7 @@ LONG_TESTS += redis-tests/server/check_web
 redis_tests_server_check_web_LDADD = $(REDIS_TEST_LIBS)
 
 # Not part of make check: scripts/test --long page runs it.
-EXTRA_DIST += redis-tests/page redis-tests/regions
+EXTRA_DIST += redis-tests/page redis-tests/regions redis-tests/twin
 
 check_PROGRAMS += redis-tests/commands/check_excess
 redis_tests_commands_check_excess_LDADD = $(REDIS_TEST_LIBS)
