@@ -413,7 +413,6 @@ START_TEST(payloads_of_redis_8_are_restored) {
         {"RESTORE k 0 " PAYLOAD_DOCUMENT, "+OK"},
         {"JSON.GET k", "=" PAYLOAD_DOCUMENT_TEXT},
         {"RESTORE {f}1 100000 " PAYLOAD_FILTER, "+OK"},
-        {"INFO dynamo", "*cluster_level:6*"},
         {"BF.MEXISTS {f}1 ada bob eve zed", "[:1, :1, :1, :0]"},
         {"BF.MADD {f}1 ada zed", "[:0, :1]"},
         {"BF.INFO {f}1", "[+Capacity, :8, +Size, :*, +Number of filters, :1, "

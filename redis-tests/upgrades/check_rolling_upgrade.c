@@ -172,6 +172,7 @@ START_TEST(nodes_change_their_release_one_by_one) {
         load_wait(&load, c, WRITES);
         install(&rounds, i, NULL);
     }
+    await_level(c, LAST_LEVEL + 1); /* by an APPEND */
     ask_node(&c->nodes[1], "+OK", "DYNCLUSTER UPGRADED");
     run_round_at_each(&rounds);
     load_stop(&load);

@@ -3,13 +3,14 @@
  * EXPIRE and PERSIST write no value. They write an *expiry*, which replaces those that they see.
  * It has a deadline, and a *span*: the time during which the key lives by it.
  * 1. It covers each sibling that is alive at some time in its span, whichever replica wrote that.
- *    So it takes nothing that was written after the deadline, and revives nothing.
+ *    So it takes nothing that was written after the deadline, and revives nothing. But a SET
+ *    begins a new string, which only the expiries cover that have seen it.
  * 2. A sibling goes by the earliest expiry that covers it. Without one it goes by the deadline that
  *    its writer knew, which it has *inherited*.
  * 3. An expiry is prolonged by each concurrent one whose span begins by its deadline.
  * 4. Freeing what has expired removes nothing: it returns if another replica has prolonged it.
  *    ormap_freed.h says how for collections, and values/lifetime.h for strings.
- * None of this reads a clock. tests/models/expiry.py checks it.
+ * None of this reads a clock. tests/models/expiry.py and string_expiry.py check it.
  *
  * An expiry without a span covers just the dots that its writer had seen, and of several the newest
  * counts. Those are written below level 6, and where no write is concurrent: in strict databases,

@@ -82,7 +82,7 @@ EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_ormap/hint \
 	tests/fuzz/corpus/fuzz_ormap/husk
 
-dist_check_SCRIPTS += tests/models/expiry.py
+dist_check_SCRIPTS += tests/models/expiry.py tests/models/string_expiry.py
 if PLAIN
-TESTS += tests/models/expiry.py
+TESTS += tests/models/expiry.py tests/models/string_expiry.py
 endif

@@ -14,6 +14,7 @@ static const struct {
     [LEVEL_STRICT] = {18, "0.4.0"},
     [LEVEL_VOTERS] = {19, "0.5.0"},
     [LEVEL_IMPORTS] = {20, "0.6.0"},
+    [LEVEL_ORIGINS] = {21, "0.7.0"},
 };
 
 enum level level_of_protocol(uint64_t protocol) {

@@ -35,6 +35,7 @@ enum level {
     LEVEL_VOTERS =
         5, /* the voters of strict databases are elected; the commands of release 0.5.0 */
     LEVEL_IMPORTS = 6, /* Bloom filters with layers that RedisBloom has made; replica records */
+    LEVEL_ORIGINS = 7, /* strings and their expiries name a SET (values/lifetime.h) */
     LEVELS
 };
 
@@ -44,7 +45,7 @@ enum level {
 #define LEVEL_LOWEST LEVEL_IMPORTS
 
 /* What this release understands: the level of NODE_PROTOCOL_NEWEST. */
-#define LEVEL_HIGHEST LEVEL_IMPORTS
+#define LEVEL_HIGHEST LEVEL_ORIGINS
 
 /* The newest level that a node understands whose newest protocol is `protocol`. */
 enum level level_of_protocol(uint64_t protocol);

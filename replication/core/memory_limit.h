@@ -32,6 +32,12 @@ struct key_use {
     uint8_t frequency;
 };
 
+/* True if this node uses nine tenths of its limit, or any member refuses writes. */
+static inline bool memory_limit_is_near(const struct memory_limit *limit) {
+    return (limit->cluster_state & LIMIT_FULL) != 0 ||
+           (limit->bytes != 0 && limit->usage.bytes >= limit->bytes - limit->bytes / 10);
+}
+
 /* True if the policy counts how often keys are used. */
 static inline bool memory_limit_is_lfu(const struct memory_limit *limit) {
     return limit->policy == POLICY_ALLKEYS_LFU || limit->policy == POLICY_VOLATILE_LFU;

@@ -87,6 +87,8 @@
     X(WITNESS_FROM_AFAR, "a place closes when only another region knows who is changing")          \
     X(LATE_WRITE, "after a pause a node writes what it computes from its old reading as new")      \
     X(HUSK_BECOMES_A_REMOVAL, "a husk that meets a change counts as the removal of its elements")  \
+    X(EXPIRY_COVERS_ANY_SET, "an expiry covers a SET that it has not seen")                        \
+    X(FREED_PART_STAYS_EQUAL, "a freed part of a counter keeps its digest when it is prolonged")   \
     X(READ_PURGES_ALONE, "a read purges what has expired, whatever other replicas have")           \
     X(PART_PASSES_FOR_A_DOCUMENT, "writes take a document that has arrived in part for all of it") \
     X(REPEATED_ADD_TRUSTS_A_TIMER, "SADD writes nothing if all nodes have long been healthy")      \

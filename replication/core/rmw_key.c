@@ -16,6 +16,7 @@ void rmw_key_change(struct rmw_key *state, const struct rmw_update *update, uint
              update->value != state->value) /* else only its expiry */
         rmw_key_forget(state, expired ? NULL : update->value);
     state->changed = true;
+    state->is_replaced |= update->replaces || update->value == NULL || expired;
     blob_unref(state->value);
     state->value = expired ? NULL : update->value;
     if (expired)

@@ -45,6 +45,7 @@ struct rmw_key {
     uint64_t lapsed_ms;         /* of a collection: when an element last expired */
     struct increment increment; /* how `value` has come about since it was read */
     bool changed;
+    bool is_replaced; /* since it was read: it was deleted, or set with an expiry of its own */
 };
 
 struct rmw_input {
@@ -68,7 +69,8 @@ enum rmw_change { RMW_KEEP, RMW_SET, RMW_DELETE, RMW_ELEMENTS };
 /* What a command makes of one key. */
 struct rmw_update {
     enum rmw_change change;
-    struct blob *value;         /* RMW_SET: one reference */
+    bool replaces;      /* RMW_SET: the old expiry has no say, as with SET and unlike with APPEND */
+    struct blob *value; /* RMW_SET: one reference */
     uint64_t expires_ms;        /* RMW_SET, RMW_ELEMENTS: of the key; 0: never */
     struct increment increment; /* RMW_SET: if it adds, `value` is a counter's (counter.h) */
 };

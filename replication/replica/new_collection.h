@@ -11,6 +11,7 @@ struct collection_change {
     enum kind kind;
     struct ormap_write write; /* but for dot and stamp */
     bool frees_expired;       /* collection_free_expired comes first */
+    uint64_t spared_ms;       /* what has expired within so long before now is not removed yet */
     struct tree_access access;
     const struct conversion_edit *conversion; /* in place of `write`, and strings stay; or NULL */
 };

@@ -121,6 +121,7 @@ static enum rd_err write_counter(struct core *core, const struct change *change,
     const struct dot first = next_dot(core, change, object, &none);
     struct counter_change counter = *change->counter;
     counter.has_far = core->conf.has_regions && !RD_PLANTED(core, GATHERS_INTO_A_BASE);
+    counter.has_origins &= !RD_PLANTED(core, EXPIRY_COVERS_ANY_SET);
     *dot = first;
     const enum rd_err err = counting_write(object, &counter, stamp, core->now.wall_us / 1000, dot);
 #ifdef RD_PLANTED_BUGS
@@ -259,7 +260,7 @@ static enum rd_err write_beside_collection(struct core *core, const struct chang
         strings.collection = &spoiled;
 #endif
         err = new_collection_write(object, copy, strings.collection, stamp,
-                                   core->now.wall_us / 1000, &last);
+                                   core->now.wall_us / 1000 - change->collection->spared_ms, &last);
     } else if (err == RD_OK) {
         const struct version *all =
             change->computed && !RD_PLANTED(core, DEL_TAKES_THE_HIGHEST_VECTOR) ? NULL
@@ -274,10 +275,15 @@ static enum rd_err write_beside_collection(struct core *core, const struct chang
     return err;
 }
 
-static void note_lag(struct object *object, const struct dot *dot, uint64_t wall_ms) {
-    for (struct sibling *at = object->siblings; at < object->siblings + object->count; at++)
-        if (dot_compare(&at->dot, dot) == 0)
+static void note_lag_and_origin(struct object *object, const struct change *change,
+                                const struct dot *dot, uint64_t wall_ms) {
+    for (struct sibling *at = object->siblings; at < object->siblings + object->count; at++) {
+        if (dot_compare(&at->dot, dot) != 0)
+            continue;
+        at->origin = change->origin;
+        if (change->notes_lag)
             sibling_note_lag(at, wall_ms);
+    }
 }
 
 enum rd_err new_object_make(struct core *core, const struct change *change, struct object *object,
@@ -298,8 +304,8 @@ enum rd_err new_object_make(struct core *core, const struct change *change, stru
                           : write_siblings(core, change, stamp, object, dot);
     if (change->value == NULL)
         return err;
-    if (err == RD_OK && change->notes_lag)
-        note_lag(object, dot, core->now.wall_us / 1000);
+    if (err == RD_OK && (change->notes_lag || change->origin != 0))
+        note_lag_and_origin(object, change, dot, core->now.wall_us / 1000);
     if (err == RD_OK && core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS)
         object_keep_newest(object);
     if (err != RD_OK || change->again)

@@ -13,6 +13,16 @@ void replica_apply_forget(struct replica *replica, struct replica_entry *entry) 
     replica_mark_changed(replica, entry, 0);
 }
 
+/* False: nothing has changed. */
+static bool make_husks(const struct core *core, struct object *object) {
+    if (!object_has_value(object) || object_make_husks(object, core->husks_ms) == 0)
+        return false;
+    for (uint32_t i = 0; RD_PLANTED(core, FREED_PART_STAYS_EQUAL) && i < object->count; i++)
+        if (object->siblings[i].part)
+            object->siblings[i].key_expires_ms = UINT64_MAX;
+    return true;
+}
+
 void replica_husk(struct replica *replica, struct replica_entry *entry) {
     struct blob *row;
     struct object copy;
@@ -20,8 +30,7 @@ void replica_husk(struct replica *replica, struct replica_entry *entry) {
                                     : object_copy(&entry->held, &copy);
     if (err != RD_OK)
         return;
-    if (!object_has_value(&copy) || object_make_husks(&copy, replica->core->husks_ms) == 0 ||
-        object_encode_blob(&copy, &row) != RD_OK) {
+    if (!make_husks(replica->core, &copy) || object_encode_blob(&copy, &row) != RD_OK) {
         object_free(&copy);
         return;
     }

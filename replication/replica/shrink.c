@@ -55,7 +55,7 @@ static uint64_t next_expiry_ms(const struct object *object) {
     uint64_t next = 0;
     const struct sibling *only = object->count == 1 ? object->siblings : NULL;
     if (only != NULL && object->collection == NULL && only->kind == KIND_STRING &&
-        (!only->part || only->value != NULL))
+        (only->value != NULL || object_is_plain(object)))
         return only->expires_ms;
     if (!object_is_plain(object))
         return last_expiry_ms(object);

@@ -220,6 +220,8 @@ static void add_base(struct plan *plan, uint64_t stamp, struct counter *counter)
     const struct resp_slice value = {text, amount_print(&base, false, text)};
     (void)amount_parse(value, false, &counter->base); /* as readers will */
     *sibling = (struct sibling){.stamp = stamp, .expires_ms = change->expires_ms};
+    if (change->has_origins && !change->is_replaced)
+        sibling->origin = lifetime_origin(plan->ledger.object, plan->ledger.wall_ms);
     note(&plan->ledger, blob_new(value.data, value.len, &sibling->value));
     plan->keeps_strings = true;
 }
@@ -412,6 +414,12 @@ static bool is_foreign(const struct plan *plan, const struct sibling *ttl) {
     return ttl->key_expires_ms != plan->change->was_ms;
 }
 
+/* True of an EXPIRE that has not seen the SET of a value that still counts. */
+static bool is_outdated(const struct ledger *ledger, const struct sibling *ttl) {
+    return lifetime_is_superseded(&ledger->lifetimes, ttl) &&
+           !lifetime_is_over(&ledger->lifetimes, ledger->lifetimes.base, ledger->wall_ms);
+}
+
 /* An EXPIRE stays until there is a newer one, and only while it may be about a string. One with a
  * span is about the parts that have not arrived yet, too. */
 static void keep_expires(struct plan *plan) {
@@ -424,7 +432,8 @@ static void keep_expires(struct plan *plan) {
         const struct sibling *ttl = &ledger->object->siblings[i];
         if (ttl->kind != KIND_TTL || lifetime_is_over(&ledger->lifetimes, ttl, ledger->wall_ms))
             continue;
-        if (lifetime_has_span(ttl) ? goes_on : plan->keeps_strings && !is_foreign(plan, ttl))
+        if (lifetime_has_span(ttl) ? goes_on && !is_outdated(ledger, ttl)
+                                   : plan->keeps_strings && !is_foreign(plan, ttl))
             keep(plan, ttl);
     }
 }
@@ -461,14 +470,24 @@ static uint64_t find_since_ms(const struct plan *plan) {
     return since_ms;
 }
 
-/* By a clock that is ahead, a string that an EXPIRE sees may be written after its deadline. */
-static enum rd_err list_late_strings(const struct object *object, uint64_t deadline_ms,
-                                     struct version *out) {
+/* The origin of the value that the key has after the write. */
+static uint64_t find_origin(const struct plan *plan) {
+    if (plan->added[ADDS_BASE].value != NULL && !plan->added[ADDS_BASE].part)
+        return sibling_origin(&plan->added[ADDS_BASE]);
+    return plan->change->is_replaced ? ORIGIN_NONE
+                                     : lifetime_origin(plan->ledger.object, plan->ledger.wall_ms);
+}
+
+/* Lists the values that `ttl` sees, but would not cover: those of other SETs, and those that a
+ * clock which is ahead has written after its deadline. */
+static enum rd_err list_uncovered(const struct object *object, const struct sibling *ttl,
+                                  struct version *out) {
     enum rd_err err = RD_OK;
     for (uint32_t i = 0; err == RD_OK && i < object->count; i++) {
         const struct sibling *at = &object->siblings[i];
-        if (sibling_is_value(at) && at->lag_ms != 0 &&
-            expiry_passed(deadline_ms, sibling_written_ms(at)))
+        if (sibling_is_value(at) &&
+            ((ttl->origin != 0 && sibling_origin(at) != ttl->origin) ||
+             (at->lag_ms != 0 && expiry_passed(ttl->key_expires_ms, sibling_written_ms(at)))))
             err = version_advance(out, &at->dot);
     }
     return err;
@@ -487,7 +506,8 @@ static enum rd_err make_expire(struct plan *plan, const struct dot *dot) {
                             .kind = KIND_TTL};
     if (ttl->lag_ms != 0) {
         ttl->expires_ms = find_since_ms(plan);
-        err = list_late_strings(plan->ledger.object, ttl->key_expires_ms, &seen);
+        ttl->origin = plan->change->has_origins ? find_origin(plan) : 0;
+        err = list_uncovered(plan->ledger.object, ttl, &seen);
     } else if ((err = version_copy(&plan->ledger.object->version, &seen)) == RD_OK) {
         err = version_advance(&seen, dot);
     }

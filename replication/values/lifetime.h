@@ -3,8 +3,11 @@
  *
  * An expiry is a sibling of KIND_TTL. `key_expires_ms` is its deadline (0: PERSIST), and
  * `expires_ms` the beginning of its span. One without a span has, in its value, the vector that its
- * writer saw; one with a span only the dots of strings that seem to be written after its deadline.
- * Four things are particular to strings:
+ * writer saw; one with a span only the dots of strings that it has seen, but would not cover
+ * otherwise. Five things are particular to strings:
+ * - A SET replaces the expiry with the value. So from level 7 on each value has an *origin*: the
+ *   SET that wrote it, or from which APPEND and its like have computed it. An expiry names the
+ *   origin of the value that it saw, and neither covers nor prolongs one of another SET.
  * - SET ... EX stores its deadline in the value. That is an expiry too, of the value and of the
  *   parts that are added to it from level 6 on (counter.h). An older and shorter EXPIRE does not
  *   cover the value.
@@ -46,11 +49,20 @@ struct lifetimes lifetimes_of(const struct object *object);
 /* True if the writer of that EXPIRE has noted that it saw the dot. */
 bool lifetime_covers(const struct sibling *ttl, const struct dot *dot);
 
+/* True of an expiry that has not seen the SET of the newest value. */
+bool lifetime_is_superseded(const struct lifetimes *lifetimes, const struct sibling *ttl);
+
+/* The origin for what is computed from the object's string at `wall_ms`. */
+uint64_t lifetime_origin(const struct object *object, uint64_t wall_ms);
+
 /* When `sibling` expires, in wall ms; 0: never. Of an expiry: its deadline, as prolonged. */
 uint64_t lifetime_ms(const struct lifetimes *lifetimes, const struct sibling *sibling);
 
-/* The `key_expires_ms` for the husks of an object that has expired: see object_lacks_value. */
-uint64_t lifetime_freed_ms(const struct object *object);
+/* The `key_expires_ms` for the husk of a sibling that has expired: see sibling_freed_ms. */
+uint64_t lifetime_freed_ms(const struct lifetimes *lifetimes, const struct sibling *sibling);
+
+/* True if a husk would now live beyond the deadline at which it was freed. */
+bool lifetime_has_grown(const struct lifetimes *lifetimes, const struct sibling *husk);
 
 /* True if it has expired at `wall_ms`. A husk has, whatever the clock says. */
 bool lifetime_is_over(const struct lifetimes *lifetimes, const struct sibling *sibling,

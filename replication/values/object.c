@@ -40,8 +40,7 @@ void object_check(const struct object *object) {
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
         assert(sibling->kind == KIND_STRING || sibling->kind == KIND_TTL);
-        assert(sibling->value == NULL ? sibling->expires_ms != 0 || sibling->part
-                                      : sibling->value->refs > 0);
+        assert(sibling->value == NULL ? sibling_may_be_husk(sibling) : sibling->value->refs > 0);
         assert(sibling->stamp <= HLC_MAX_STAMP);
         assert(sibling->dot.counter > 0);
         assert(version_covers(&object->version, &sibling->dot));
@@ -181,7 +180,7 @@ static void sieve_one(struct sieve *sieve, const struct sibling *sibling,
 /* True if `husk` is one, and `other` is its value, or was freed at a later deadline. */
 static bool outlives(const struct sibling *other, const struct sibling *husk) {
     return husk->value == NULL &&
-           (other->value != NULL || other->key_expires_ms > husk->key_expires_ms);
+           (other->value != NULL || sibling_freed_ms(other) > sibling_freed_ms(husk));
 }
 
 /* The same dot and stamp on both sides. */

@@ -23,20 +23,36 @@ uint32_t object_keep_newest(struct object *object) {
 
 /* ---- husks ----------------------------------------------------------------------------------- */
 
+bool object_prolongs_husk(const struct object *object, const struct sibling *husk) {
+    if (object_is_plain(object))
+        return false;
+    const struct lifetimes lifetimes = lifetimes_of(object);
+    return lifetime_has_grown(&lifetimes, husk);
+}
+
 /* Those of a counter go together. */
 static uint32_t make_husks_of_all(struct object *object, uint64_t wall_ms) {
     uint32_t made = 0;
+    bool has_origins = false;
     if (!object_has_expired(object, wall_ms))
         return 0;
-    const uint64_t freed_ms = lifetime_freed_ms(object);
+    const struct lifetimes lifetimes = lifetimes_of(object);
+    for (uint32_t i = 0; i < object->count; i++) {
+        struct sibling *sibling = &object->siblings[i];
+        has_origins |= sibling->origin != 0;
+        if (sibling->value != NULL && sibling->kind != KIND_TTL)
+            sibling->key_expires_ms = lifetime_freed_ms(&lifetimes, sibling);
+    }
     for (uint32_t i = 0; i < object->count; i++) {
         struct sibling *sibling = &object->siblings[i];
         if (sibling->value == NULL || sibling->kind == KIND_TTL)
             continue;
-        /* The base of a counter may have expired by an EXPIRE beside it. As a husk it is a part:
-         * a plain one would need an expiry of its own. */
-        sibling->part |= sibling->expires_ms == 0;
-        sibling->key_expires_ms = freed_ms;
+        /* A value may have expired by an EXPIRE beside it. Below level 7 only a part can be a husk
+         * without an expiry of its own. */
+        if (has_origins && !sibling->part)
+            sibling->origin = sibling_origin(sibling);
+        else
+            sibling->part |= sibling->expires_ms == 0;
         blob_unref(sibling->value);
         sibling->value = NULL;
         made++;

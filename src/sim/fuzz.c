@@ -95,6 +95,7 @@ static void on_row(void *arg, uint32_t node, const struct effect *put) {
                  workload_is_key(put->store_put.at.key) &&
                  !erases_a_leftover(world_node(run->world, node), put);
     dots_see(run->dots, put, &run->violation);
+    digests_see(&run->digests, put, &run->violation);
     apps_see(run->apps, node, put);
     if (!run->judged) {
         kept_see(run->kept, node, put, &run->violation);
@@ -551,6 +552,7 @@ void fuzz_run(const struct fuzz_order *order, struct fuzz_result *out) {
     apps_free(&run.apps);
     faults_free(&run.faults);
     dots_free(&run.dots);
+    digests_free(&run.digests);
     kept_free(&run.kept);
     buf_free(&run.violation);
 }

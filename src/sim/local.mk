@@ -23,6 +23,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/apps/app_mailbox.c \
 	src/sim/apps/app_news.c \
 	src/sim/apps/app_queue.c \
+	src/sim/apps/app_quota.c \
 	src/sim/apps/app_registers.c \
 	src/sim/apps/app_relay.c \
 	src/sim/apps/app_session.c \
@@ -42,6 +43,8 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/checks/check_adopted.c src/sim/checks/check_adopted.h \
 	src/sim/checks/check_antientropy.c \
 	src/sim/checks/check_counts.c \
+	src/sim/checks/check_digests.c \
+	src/sim/checks/check_digests.h \
 	src/sim/checks/check_dots.c src/sim/checks/check_dots.h \
 	src/sim/checks/check_husks.c \
 	src/sim/checks/check_identical.c \
@@ -215,6 +218,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/types/scenario_merged.c \
 	src/sim/scenarios/types/scenario_ordered.c \
 	src/sim/scenarios/types/scenario_prolonged.c \
+	src/sim/scenarios/types/scenario_renewed.c \
 	src/sim/scenarios/types/scenario_streams.c \
 	src/sim/scenarios/types/scenario_traps.c \
 	src/sim/scenarios/types/scenario_tree_damage.c \
@@ -292,7 +296,7 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/cluster/identity.c replication/requests/read/op_read.c replication/requests/write/op_write.c replication/requests/write/op_write_targets.c \
 	replication/cluster/peers/probe.c replication/reap/reap.c replication/reap/reap_part.c replication/reap/reap_round.c \
 	replication/replica/new_object.c replication/replica/replica.c replication/replica/replica_put.c \
-	replication/replica/replica_waiter.c replication/replica/replica_store.c \
+	replication/replica/replica_waiter.c replication/replica/replica_store.c replication/replica/replica_shrink.c \
 	replication/owner/execution/batch.c replication/owner/executor.c replication/owner/log/follower.c \
 	replication/owner/common/oplog.c replication/owner/execution/readiness.c replication/owner/route.c \
 	replication/owner/set_barrier.c \

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "sim/apps/strict_switch.h"
+#include "sim/checks/check_digests.h"
 #include "sim/checks/check_served.h"
 #include "sim/checks/check_time.h"
 #include "sim/checks/facts.h"
@@ -19,6 +20,7 @@ struct run {
     struct workload *workload;
     struct apps *apps;
     struct faults *faults;
+    struct digests digests;
     struct dots *dots;
     struct kept *kept;
     struct strict_switch strict_switch;

@@ -1,4 +1,5 @@
-/* Both sides of a cut write one key. Is the result one that a single server could have had?
+/* Two clients write one key: on both sides of a cut, or at once in a healthy cluster. Could a single
+ * server have had that result, and given those replies?
  *
  * Each write command of the command table has an example (pair_examples.h). Each pair of examples
  * runs on a key that is absent, that is there, or that has an expiry. The result must be that of
@@ -30,17 +31,21 @@ static bool has_word(const char *text, const char *word, size_t len) {
 
 /* ---- judging one result ---------------------------------------------------------------------- */
 
-enum verdict { ORDERED, OWN_EXPIRY, NOT_ORDERED, WRONG, VERDICTS };
+enum verdict { ORDERED, OTHER_REPLIES, OWN_EXPIRY, NOT_ORDERED, WRONG, VERDICTS };
 
-static const char *const verdict_names[VERDICTS] = {"of an order", "with its writer's expiry",
-                                                    "not ordered", "WRONG"};
+static const char *const verdict_names[VERDICTS] = {
+    "of an order", "with other replies", "with its writer's expiry", "not ordered", "WRONG"};
 
 struct trial {
     struct commands *commands;
     const struct pair *pair;
-    const struct buf *result;
-    struct buf scratch;
+    const struct pair_outcome *outcome;
+    struct pair_outcome scratch;
 };
+
+static bool are_equal(const struct buf *a, const struct buf *b) {
+    return resp_slice_equal(resp_slice_of(a), resp_slice_of(b));
+}
 
 /* True if one server has the result after the writes of `side` and of the other, and then `last`.
  * A NULL ends them. */
@@ -48,21 +53,21 @@ static bool follows(struct trial *trial, unsigned side, const char *first, const
                     const char *last) {
     const struct pair_step steps[] = {{first, side}, {second, !side}, {last, side}, {0}};
     (void)pair_run_in_order(trial->commands, trial->pair, steps, &trial->scratch);
-    return resp_slice_equal(resp_slice_of(&trial->scratch), resp_slice_of(trial->result));
+    return are_equal(&trial->scratch.result, &trial->outcome->result);
 }
 
 /* The effect of the side's write, if alone it does the same as that write; else the write. */
 static const char *effect_of(const struct trial *trial, unsigned side) {
     const struct example *example = trial->pair->writes[side];
-    struct buf alone = {0};
-    struct trial same = {trial->commands, trial->pair, &alone, {0}};
+    struct pair_outcome alone = {0};
+    struct trial same = {.commands = trial->commands, .pair = trial->pair, .outcome = &alone};
     if (example->effect == NULL)
         return example->write;
     (void)pair_run_in_order(trial->commands, trial->pair,
                             (const struct pair_step[]){{example->write, side}, {0}}, &alone);
     const bool is_same = follows(&same, side, example->effect, NULL, NULL);
-    buf_free(&same.scratch);
-    buf_free(&alone);
+    pair_outcome_free(&same.scratch);
+    pair_outcome_free(&alone);
     return is_same ? example->effect : example->write;
 }
 
@@ -91,7 +96,7 @@ static bool hides_the_other(struct trial *trial, unsigned side) {
 static bool leaves_a_stream(const struct trial *trial, unsigned side) {
     const struct pair *pair = trial->pair;
     const char *end = pair->start == START_EXPIRING ? " SOON then -NOGROUP -2 " : " -1 ";
-    const struct resp_slice result = resp_slice_of(trial->result);
+    const struct resp_slice result = resp_slice_of(&trial->outcome->result);
     const size_t len = strlen(end);
     return (pair->writes[side]->traits & KEEPS_STREAM) != 0 &&
            (pair->writes[!side]->traits & REMOVES) != 0 && pair->start != START_ABSENT &&
@@ -126,11 +131,53 @@ static bool is_not_ordered(struct trial *trial) {
     return false;
 }
 
-static enum verdict judge(struct trial *trial) {
+/* What one order of the two writes explains. */
+struct order {
+    bool has_result, has_first_reply, has_replies;
+};
+
+static struct order try_order(struct trial *trial, unsigned first) {
+    const struct example *const *writes = trial->pair->writes;
+    const struct buf *replies = trial->outcome->replies;
+    struct order order = {
+        .has_result = follows(trial, first, writes[first]->write, writes[!first]->write, NULL)};
+    order.has_first_reply = are_equal(&trial->scratch.replies[first], &replies[first]);
+    order.has_replies =
+        order.has_first_reply && are_equal(&trial->scratch.replies[!first], &replies[!first]);
+    return order;
+}
+
+/* True if the write of `side` may count as the later one, although its reply says that it was the
+ * first. In a cut any change of the value may. In a healthy cluster only an increment or addition
+ * may, beside a SET. */
+static bool may_survive(const struct pair *pair, enum pair_cut cut, unsigned side) {
+    const unsigned traits = pair->writes[side]->traits;
+    if (cut != NO_CUT)
+        return (traits & (CHANGES | REWRITES | REPLACES | REMOVES)) != 0;
+    return (traits & CHANGES) != 0 &&
+           strncmp(pair->writes[!side]->write, "SET ", strlen("SET ")) == 0;
+}
+
+/* In a cut each write replies as if it were the first. If an order explains both replies, the result
+ * must not be that of the opposite one. */
+static enum verdict judge(struct trial *trial, enum pair_cut cut) {
     const char *a = trial->pair->writes[0]->write;
     const char *b = trial->pair->writes[1]->write;
-    if (follows(trial, 0, a, b, NULL) || follows(trial, 1, b, a, NULL))
+    const struct order orders[2] = {try_order(trial, 0), try_order(trial, 1)};
+    if (cut != NO_CUT && !(orders[0].has_first_reply && orders[1].has_first_reply))
+        return WRONG;
+    if ((orders[0].has_result && orders[0].has_replies) ||
+        (orders[1].has_result && orders[1].has_replies))
         return ORDERED;
+    if (cut == NO_CUT && !orders[0].has_replies && !orders[1].has_replies)
+        return WRONG;
+    for (unsigned first = 0; first < 2; first++)
+        if (orders[first].has_result)
+            return !orders[!first].has_replies || may_survive(trial->pair, cut, !first)
+                       ? OTHER_REPLIES
+                       : WRONG;
+    if (cut == NO_CUT)
+        return WRONG;
     if (has_own_expiry(trial, 0, a, b) || has_own_expiry(trial, 1, b, a))
         return OWN_EXPIRY;
     return is_not_ordered(trial) ? NOT_ORDERED : WRONG;
@@ -140,17 +187,25 @@ static bool is_printed(enum verdict verdict) {
     return verdict >= (getenv("RD_PAIRS") == NULL ? WRONG : OWN_EXPIRY);
 }
 
+static void print_outcome(const char *title, const struct pair_outcome *outcome) {
+    const struct buf *const parts[] = {&outcome->replies[0], &outcome->replies[1],
+                                       &outcome->result};
+    printf("| %s ", title);
+    for (size_t i = 0; i < COUNT(parts); i++)
+        printf("%s%.*s", i > 0 ? "/ " : "", (int)buf_len(parts[i]),
+               buf_len(parts[i]) > 0 ? (const char *)buf_data(parts[i]) : "");
+}
+
 static void print_trial(struct trial *trial, enum pair_cut cut, enum verdict verdict) {
     static const char *const starts[PAIR_STARTS] = {"absent", "there", "expiring"};
+    static const char *const cuts[] = {"regions", "partition", "healthy"};
     const struct pair *pair = trial->pair;
-    printf("%s | %s | %s | %s | %s | %s | %.*s", verdict_names[verdict], pair->type->name,
-           cut == BETWEEN_REGIONS ? "regions" : "partition", starts[pair->start],
-           pair->writes[0]->write, pair->writes[1]->write, (int)buf_len(trial->result),
-           buf_data(trial->result));
+    printf("%s | %s | %s | %s | %s | %s ", verdict_names[verdict], pair->type->name, cuts[cut],
+           starts[pair->start], pair->writes[0]->write, pair->writes[1]->write);
+    print_outcome("is", trial->outcome);
     for (unsigned side = 0; side < 2; side++) {
-        (void)follows(trial, side, pair->writes[side]->write, pair->writes[!side]->write, NULL);
-        printf("| %s %.*s", side == 0 ? "not" : "or", (int)buf_len(&trial->scratch),
-               buf_data(&trial->scratch));
+        (void)try_order(trial, side);
+        print_outcome(side == 0 ? "not" : "or", &trial->scratch);
     }
     printf("\n");
 }
@@ -171,9 +226,12 @@ static size_t list_examples(const struct example_type *type,
     return count;
 }
 
-/* The partition has more nodes, and so it is tried with fewer pairs. */
+/* Only two regions, the smallest cluster, are tried with all pairs. Without a cut the commands of
+ * longer writes could interleave. */
 static bool is_tried(enum pair_cut cut, const struct example *a, const struct example *b) {
-    if (cut == WITHIN_A_REGION || test_is_slow())
+    if (cut == NO_CUT && (strchr(a->write, ';') != NULL || strchr(b->write, ';') != NULL))
+        return false;
+    if (cut != BETWEEN_REGIONS || test_is_slow())
         return (a->traits & b->traits & COMMON) != 0 || (cut == BETWEEN_REGIONS && a == b);
     return ((a->traits | b->traits) & COMMON) != 0 || a == b;
 }
@@ -199,18 +257,18 @@ static void try_pairs(struct commands *commands, const struct example_type *type
                       struct tally *tally) {
     size_t count = 0;
     struct pair *pairs = list_pairs(type, cut, &count);
-    struct buf *results = mem_zero(count * sizeof *results);
-    pair_run_apart(cut, pairs, count, results);
+    struct pair_outcome *outcomes = mem_zero(count * sizeof *outcomes);
+    pair_run_apart(cut, pairs, count, outcomes);
     for (size_t i = 0; i < count; i++) {
-        struct trial trial = {commands, &pairs[i], &results[i], {0}};
-        const enum verdict verdict = judge(&trial);
+        struct trial trial = {.commands = commands, .pair = &pairs[i], .outcome = &outcomes[i]};
+        const enum verdict verdict = judge(&trial, cut);
         tally->verdicts[verdict]++;
         if (is_printed(verdict))
             print_trial(&trial, cut, verdict);
-        buf_free(&trial.scratch);
-        buf_free(&results[i]);
+        pair_outcome_free(&trial.scratch);
+        pair_outcome_free(&outcomes[i]);
     }
-    free(results);
+    free(outcomes);
     free(pairs);
 }
 
@@ -221,6 +279,7 @@ START_TEST(results_are_those_of_an_order) {
     commands_init(&commands, PARTITIONER_CRC16);
     try_pairs(&commands, type, BETWEEN_REGIONS, &tally);
     try_pairs(&commands, type, WITHIN_A_REGION, &tally);
+    try_pairs(&commands, type, NO_CUT, &tally);
     commands_free(&commands);
     printf("%s:", type->name);
     for (size_t i = 0; i < VERDICTS; i++)
@@ -270,12 +329,12 @@ END_TEST
 static bool is_valid(struct commands *commands, const struct example_type *type,
                      const struct example *example) {
     const struct pair_step steps[] = {{example->write, 0}, {0}};
-    struct buf result = {0};
+    struct pair_outcome outcome = {0};
     bool is_fine = false;
     for (unsigned start = START_ABSENT; start <= START_THERE; start++)
         is_fine |= pair_run_in_order(commands, &(struct pair){type, start, {example, example}},
-                                     steps, &result);
-    buf_free(&result);
+                                     steps, &outcome);
+    pair_outcome_free(&outcome);
     return is_fine;
 }
 

@@ -91,13 +91,19 @@ static const char *next_command(const struct buf *commands, size_t *at) {
     return command;
 }
 
+/* The name of a key has the number of its pair. */
+static struct resp_slice without_number(struct resp_slice word) {
+    const bool is_key = word.len > 2 && memcmp(word.data + word.len - 2, "}K", 2) == 0;
+    return is_key ? resp_slice_text("K") : word;
+}
+
 /* Times are named, since relative ones depend on when they were given. Of an error only its code
  * is shown, since the rest may have the key. */
 static void append_reply(const char *command, const struct blob *reply, struct buf *out) {
     struct resp_words words = {0};
     reply_words(reply, &words);
     for (size_t i = 0; i < words.count; i++) {
-        const struct resp_slice word = words.items[i];
+        const struct resp_slice word = without_number(words.items[i]);
         const int64_t ms = strstr(command, "EXPIRETIME") != NULL ? reply_number(word) : 0;
         if (ms > 0 || word.data == NULL)
             mem_printf(out, "%s", ms == 0 ? "(nil)" : ms == LATER_MS ? "LATER" : "SOON");
@@ -179,19 +185,28 @@ static void pass_soon(struct server *server) {
         blob_unref(serve(server, "EXISTS {0}K", expired));
 }
 
+void pair_outcome_free(struct pair_outcome *outcome) {
+    buf_free(&outcome->result);
+    buf_free(&outcome->replies[0]);
+    buf_free(&outcome->replies[1]);
+}
+
 bool pair_run_in_order(struct commands *commands, const struct pair *pair,
-                       const struct pair_step *steps, struct buf *result) {
+                       const struct pair_step *steps, struct pair_outcome *outcome) {
+    struct buf *result = &outcome->result;
     struct server server = {.commands = commands};
     struct names names = {.type = pair->type, .soon_ms = TTL_MS};
     struct buf lines = {0};
     append_start(pair, names, &lines);
+    bool is_fine = serve_all(&server, &lines, NULL);
+    pair_outcome_free(outcome);
     for (; steps->write != NULL; steps++) {
         names.side = steps->side;
+        buf_truncate(&lines, 0);
         append_commands(&names, steps->write, &lines);
+        is_fine &= serve_all(&server, &lines, &outcome->replies[steps->side]);
     }
-    const bool is_fine = serve_all(&server, &lines, NULL);
     buf_truncate(&lines, 0);
-    buf_truncate(result, 0);
     append_reads(&names, &lines);
     (void)serve_all(&server, &lines, result);
     mem_printf(result, "then ");
@@ -270,16 +285,48 @@ static void run_phase(const struct run *run, enum phase phase, unsigned side, st
     }
 }
 
-static void read_both_sides(const struct run *run, struct buf *results) {
+static void write_apart(const struct run *run, struct pair_outcome *outcomes) {
+    regions_cut(run->cluster, run->nodes / 2, false);
+    for (unsigned side = 0; side < 2; side++) {
+        struct buf *replies = mem_zero(run->count * sizeof *replies);
+        cluster_elapse_ms(run->cluster, 2000); /* longer than a command may be stamped early */
+        run_phase(run, PHASE_WRITE, side, replies);
+        for (size_t i = 0; i < run->count; i++)
+            outcomes[i].replies[side] = replies[i];
+        free(replies);
+    }
+}
+
+/* Each write is one command. Its key decides whether one of the two nodes is the owner. */
+static void write_at_once(const struct run *run, struct pair_outcome *outcomes) {
+    for (size_t i = 0; i < run->count; i++) {
+        struct session sides[2];
+        for (unsigned side = 0; side < 2; side++) {
+            struct session *at = &sides[side];
+            *at = begin_session(run, PHASE_WRITE, side, i);
+            at->command = next_command(&at->commands, &at->at);
+            at->op = cluster_command_later(run->cluster, 1 + side, "%s", at->command);
+            cluster_elapse_ms(run->cluster, i % 2);
+        }
+        for (unsigned side = 0; side < 2; side++) {
+            cluster_expect_outcome(run->cluster, sides[side].op, RD_OK);
+            append_reply(sides[side].command, sides[side].op->result, &outcomes[i].replies[side]);
+            buf_free(&sides[side].commands);
+        }
+    }
+}
+
+static void read_both_sides(const struct run *run, struct pair_outcome *outcomes) {
     struct buf *read = mem_zero(2 * run->count * sizeof *read);
     run_phase(run, PHASE_READ, 0, read);
     run_phase(run, PHASE_READ, 1, read + run->count);
     for (size_t i = 0; i < run->count; i++) {
         const struct resp_slice one = resp_slice_of(&read[i]);
         const struct resp_slice other = resp_slice_of(&read[run->count + i]);
-        mem_append(&results[i], one.data, one.len);
+        mem_append(&outcomes[i].result, one.data, one.len);
         if (!resp_slice_equal(one, other))
-            mem_printf(&results[i], "but on the other side %.*s", (int)other.len, other.data);
+            mem_printf(&outcomes[i].result, "but on the other side %.*s", (int)other.len,
+                       other.data);
         buf_free(&read[i]);
         buf_free(&read[run->count + i]);
     }
@@ -289,8 +336,8 @@ static void read_both_sides(const struct run *run, struct buf *results) {
 static void begin_cluster(enum pair_cut cut, struct run *run) {
     struct world_conf conf = regions_conf(NULL, 1, 1, 0);
     conf.node.tree_node_entries = 0;
-    if (cut == WITHIN_A_REGION)
-        cluster_conf(&conf, 4);
+    if (cut != BETWEEN_REGIONS)
+        cluster_conf(&conf, cut == NO_CUT ? 3 : 4);
     conf.node.partitions = 8;
     conf.node.trace = false;
     conf.check_every = 0;
@@ -300,34 +347,33 @@ static void begin_cluster(enum pair_cut cut, struct run *run) {
     run->soon_ms = shown_wall_ms(run->cluster) + TTL_MS;
 }
 
-static void run_cluster(enum pair_cut cut, struct run run, struct buf *results) {
+static void run_cluster(enum pair_cut cut, struct run run, struct pair_outcome *outcomes) {
     begin_cluster(cut, &run);
     struct cluster *c = run.cluster;
     run_phase(&run, PHASE_START, 0, NULL);
     cluster_elapse_ms(c, 1000);
-    regions_cut(c, run.nodes / 2, false);
-    for (unsigned side = 0; side < 2; side++) {
-        cluster_elapse_ms(c, 2000); /* longer than a command may be stamped early */
-        run_phase(&run, PHASE_WRITE, side, NULL);
-    }
+    if (cut == NO_CUT)
+        write_at_once(&run, outcomes);
+    else
+        write_apart(&run, outcomes);
     const uint64_t last_expiry_ms = shown_wall_ms(c) + TTL_MS;
     regions_heal(c);
     (void)cluster_repair(c);
     cluster_elapse_ms(c, 5000);
-    read_both_sides(&run, results);
+    read_both_sides(&run, outcomes);
     cluster_expect_true(c, shown_wall_ms(c) < run.soon_ms, "all is read before it expires");
     cluster_elapse_ms(c, last_expiry_ms + 1000 - shown_wall_ms(c));
     for (size_t i = 0; i < run.count; i++)
-        mem_printf(&results[i], "then ");
-    read_both_sides(&run, results);
+        mem_printf(&outcomes[i].result, "then ");
+    read_both_sides(&run, outcomes);
     cluster_stop(&c);
 }
 
 void pair_run_apart(enum pair_cut cut, const struct pair *pairs, size_t count,
-                    struct buf *results) {
+                    struct pair_outcome *outcomes) {
     for (size_t first = 0; first < count; first += PAIRS_PER_CLUSTER) {
         const struct run run = {.pairs = pairs + first,
                                 .count = least(count - first, PAIRS_PER_CLUSTER)};
-        run_cluster(cut, run, results + first);
+        run_cluster(cut, run, outcomes + first);
     }
 }

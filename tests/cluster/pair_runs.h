@@ -1,4 +1,4 @@
-/* Runs pairs of writes (pair_examples.h): on both sides of a cut in a simulated cluster, and one
+/* Runs pairs of writes (pair_examples.h): in a simulated cluster, with a cut or without, and one
  * after the other on the model of one server.
  *
  * A *result* is a line of text: what the type's reads and PEXPIRETIME reply before the time SOON,
@@ -20,13 +20,23 @@ struct pair {
 
 enum pair_cut {
     BETWEEN_REGIONS, /* two regions of one node. Each collection is one leaf */
-    WITHIN_A_REGION  /* four nodes, so fallback replicas take part. Leaves have two elements */
+    WITHIN_A_REGION, /* four nodes, so fallback replicas take part. Leaves have two elements */
+    NO_CUT           /* three healthy nodes, of which two get the writes at once */
 };
 
-/* Makes `results[i]`, which is zeroed, the result of `pairs[i]` once the cut has ended. If the two
- * sides read different things it has both, with "but on the other side" between. The caller frees
- * the buffers. */
-void pair_run_apart(enum pair_cut cut, const struct pair *pairs, size_t count, struct buf *results);
+/* Zeroed: empty. */
+struct pair_outcome {
+    struct buf result;
+    struct buf replies[2]; /* to the writes, by side */
+};
+
+/* Frees its buffers. */
+void pair_outcome_free(struct pair_outcome *outcome);
+
+/* Fills `outcomes[i]`, which is zeroed, for `pairs[i]`. If the two sides read different things in
+ * the end its result has both, with "but on the other side" between. The caller frees them. */
+void pair_run_apart(enum pair_cut cut, const struct pair *pairs, size_t count,
+                    struct pair_outcome *outcomes);
 
 /* A write of one side. */
 struct pair_step {
@@ -34,9 +44,9 @@ struct pair_step {
     unsigned side;
 };
 
-/* Replaces `*result` by what one server has after the pair's start and these steps. Returns false
+/* Replaces `*outcome` by that of one server, after the pair's start and these steps. Returns false
  * if one of them has replied an error. */
 bool pair_run_in_order(struct commands *commands, const struct pair *pair,
-                       const struct pair_step *steps, struct buf *result);
+                       const struct pair_step *steps, struct pair_outcome *outcome);
 
 #endif

@@ -67,11 +67,11 @@ static bool has_husks(const struct object *object) {
     return any;
 }
 
-/* Of strings with a lag only a single value is read in place. */
+/* Of strings with a lag or an origin only a single value is read in place. */
 static bool has_lag_among_others(const struct object *object) {
     bool any = false;
     for (uint32_t i = 0; i < object->count; i++) {
-        any |= object->siblings[i].lag_ms != 0;
+        any |= object->siblings[i].lag_ms != 0 || object->siblings[i].origin != 0;
     }
     return any && (object->count > 1 || has_husks(object));
 }

@@ -9,6 +9,9 @@ Two limits are counted and not reported:
 - "freed": neither of the two copies has a prolonged member any more;
 - "twice": a replica has freed the key a second time, and so has forgotten the first expiry.
 
+simulate_fields checks when expired hash fields may be removed (owner/execution/chores.h).
+Strings have a model of their own: string_expiry.py.
+
     expiry.py [SEEDS]    the rule on so many schedules, then each planted bug until it is found
 """
 from __future__ import annotations
@@ -23,6 +26,7 @@ BUGS = ["expire_rewrites_the_value", "covers_only_what_it_saw", "takes_later_add
         "newest_expiry_wins", "revives_what_had_expired", "late_expiry_prolongs",
         "renewal_forgets_its_start", "freeing_is_removal", "freeing_forgets_a_del",
         "first_merge_is_final", "freeing_drops_the_expiry", "earlier_keys_return"]
+FIELD_BUGS = ["removes_fields_unasked", "removes_fields_until_now", "answer_overtakes_a_renewal"]
 
 
 class Member(NamedTuple):
@@ -232,13 +236,49 @@ class World:
         return "" if len(set(self.copies)) == 1 else "the replicas stay different"
 
 
+def simulate_fields(seed: int, bug: str) -> str:
+    """A far replica renews fields in time. The owner removes expired ones, which is final."""
+    rng = random.Random(seed)
+    far = {field: rng.randrange(2, 12) for field in range(4)}  # their deadlines
+    own = dict(far)
+    renewals: list[tuple[int, int]] = []
+    now = arrived = asked = 0
+    heard, needed = 0, 0  # of the last answer: when it was asked for, and the renewals by then
+    for action in rng.choices(["tick", "renew", "deliver", "ask", "answer", "remove"], k=80):
+        field = rng.choice(list(far))
+        if action == "tick":
+            now += 1
+        elif action == "renew" and far[field] >= now:
+            far[field] += 3
+            renewals.append((field, far[field]))
+        elif action == "deliver" and arrived < len(renewals):
+            own.update([renewals[arrived]])
+            arrived += 1
+        elif action == "ask":
+            asked = now
+        elif action == "answer":
+            heard, needed = asked, len(renewals)
+        elif action == "remove" and (arrived >= needed or bug == "answer_overtakes_a_renewal"):
+            is_hasty = bug == "removes_fields_unasked" or (
+                bug == "removes_fields_until_now" and min(own.values()) < heard)
+            if own[field] < (now if is_hasty else heard) and far[field] >= now:
+                return "a renewed field is removed"
+    return ""
+
+
+def simulate(seed: int, bug: str, limits: Counter[str]) -> str:
+    if bug in FIELD_BUGS:
+        return simulate_fields(seed, bug)
+    return World(seed, bug, limits).simulate() or ("" if bug else simulate_fields(seed, ""))
+
+
 def main(seeds: int) -> int:
     limits: Counter[str] = Counter()
-    failures = [(seed, it) for seed in range(seeds) if (it := World(seed, "", limits).simulate())]
+    failures = [(seed, it) for seed in range(seeds) if (it := simulate(seed, "", limits))]
     print(f"{len(failures)} of {seeds} schedules failed", *failures[:5], dict(limits))
-    for bug in BUGS:
+    for bug in BUGS + FIELD_BUGS:
         found = next(((seed, it) for seed in range(3000)
-                      if (it := World(seed, bug, Counter()).simulate())), None)
+                      if (it := simulate(seed, bug, Counter()))), None)
         print(f"{bug:32}", found or "NOT FOUND", flush=True)
         failures += [] if found else [(0, bug)]
     return int(bool(failures))

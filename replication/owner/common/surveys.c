@@ -19,6 +19,7 @@ static_assert(ORMAP_MOST_FAR >= PREFLIST_MAX_N, "each far home replica has an in
 struct answers {
     struct ormap_far far;
     struct version seen;
+    uint64_t asked_ms;                /* wall time */
     uint16_t members[PREFLIST_MAX_N]; /* who was asked */
     size_t member_count;
 };
@@ -135,7 +136,7 @@ void surveys_begin(struct surveys *surveys, struct blob *key) {
     const struct core *core = co->core;
     struct wire_msg msg = {.kind = WIRE_SURVEY, .survey.key = {key->bytes, key->len}};
     struct survey *survey = find(surveys, msg.survey.key);
-    struct answers none = {0};
+    struct answers none = {.asked_ms = core->now.wall_us / 1000};
     if (survey != NULL && survey->open != NULL &&
         core->now.mono_us - survey->asked_us < core_timeout_us(core, survey->asked_us)) {
         return;
@@ -230,26 +231,44 @@ const struct ormap_far *surveys_nothing(void) {
     return &nothing;
 }
 
-const struct ormap_far *surveys_use(struct surveys *surveys, const struct working_key *key,
-                                    const struct object *view, bool *is_agreed) {
+/* False: the key has no far replicas. `*out`: their last answers, if `view` has all that these had
+ * seen; else NULL. */
+static bool find_answers(struct surveys *surveys, const struct working_key *key,
+                         const struct object *view, const struct answers **out) {
     const struct coordinator *co = co_of(surveys);
     uint16_t far[PREFLIST_MAX_N];
     const size_t count =
         placement_far(co->placement, slot_partition(key->slot, co->core->conf.partitions), far);
-    if (count == 0 || RD_PLANTED(co->core, FOLDS_ON_NEAR_AGREEMENT)) {
+    struct survey *survey = count > 0 ? find(surveys, working_key_name(key)) : NULL;
+    const struct answers *done = survey != NULL ? survey->done : NULL;
+    *out = NULL;
+    if (done != NULL && done->member_count == count &&
+        memcmp(done->members, far, count * sizeof *far) == 0 && !object_has_gaps(view) &&
+        version_descends(&view->version, &done->seen)) {
+        set_used(surveys, survey, true);
+        *out = done;
+    }
+    return count > 0;
+}
+
+const struct ormap_far *surveys_use(struct surveys *surveys, const struct working_key *key,
+                                    const struct object *view, bool *is_agreed) {
+    const struct answers *done = NULL;
+    if (RD_PLANTED(co_of(surveys)->core, FOLDS_ON_NEAR_AGREEMENT) ||
+        !find_answers(surveys, key, view, &done)) {
         return NULL;
     }
-    struct survey *survey = find(surveys, working_key_name(key));
-    const struct answers *done = survey != NULL ? survey->done : NULL;
-    if (done == NULL || done->member_count != count ||
-        memcmp(done->members, far, count * sizeof *far) != 0 || object_has_gaps(view) ||
-        !version_descends(&view->version, &done->seen)) {
-        *is_agreed = false;
-        return surveys_nothing();
+    *is_agreed &= done != NULL && version_descends(&done->far.stored, &view->version);
+    return done != NULL ? &done->far : surveys_nothing();
+}
+
+uint64_t surveys_heard_ms(struct surveys *surveys, const struct working_key *key,
+                          const struct object *view) {
+    const struct answers *done = NULL;
+    if (!find_answers(surveys, key, view, &done)) {
+        return UINT64_MAX;
     }
-    set_used(surveys, survey, true);
-    *is_agreed &= version_descends(&done->far.stored, &view->version);
-    return &done->far;
+    return done != NULL ? done->asked_ms : 0;
 }
 
 /* ---- answering ------------------------------------------------------------------------------- */

@@ -12,6 +12,8 @@
  * Once the owner's copy covers every `seen`, the increments that are in every `stored` can be
  * folded. That stays true, and the next increment does it. tests/models/surveys.py checks this.
  *
+ * A survey also tells which expired hash fields no other region has renewed in time (chores.h).
+ *
  * Results are cached in memory only. A key for which there is no room keeps its increments
  * longer. */
 #ifndef RD_REPLICATION_OWNER_COMMON_SURVEYS_H
@@ -40,6 +42,11 @@ void surveys_begin(struct surveys *surveys, struct blob *key);
  * view. */
 const struct ormap_far *surveys_use(struct surveys *surveys, const struct working_key *key,
                                     const struct object *view, bool *is_agreed);
+
+/* The wall time in ms before which `view` has all writes of the far replicas. 0: none is known.
+ * UINT64_MAX: the key has no far replicas. */
+uint64_t surveys_heard_ms(struct surveys *surveys, const struct working_key *key,
+                          const struct object *view);
 
 /* A result that allows no folding; static storage. */
 const struct ormap_far *surveys_nothing(void);

@@ -9,6 +9,9 @@
 /* A large collection is adopted in pieces. For this long, missing pieces are not taken for lost. */
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
+/* Each read of a hash has to skip the expired fields that are still stored. */
+#define MOST_SPARED_FIELDS 64
+
 enum rd_err chores_adopt(const struct coordinator *co, struct owner_command *command,
                          struct key_draft *draft) {
     struct adoption_args args;
@@ -30,16 +33,57 @@ enum rd_err chores_adopt(const struct coordinator *co, struct owner_command *com
     return buf_append(&command->result.bytes, &verdict, 1);
 }
 
-/* If all fields have expired, the hash counts as an expired key, whose bytes are freed a minute
- * later (reap/husks.h). Under a memory limit it is deleted at once. */
-static void remove_expired_fields(const struct core *core, struct key_draft *draft,
-                                  uint64_t now_ms) {
-    if (elements_count(&draft->elements) > 0) {
-        draft->is_purged = true;
-    } else if (!draft_exists(draft) && core->limit.cluster_state != 0 && draft_may_purge(draft) &&
-               collection_freed_until_ms(draft->basis.collection) == 0) {
-        rmw_key_change(&draft->state, &(struct rmw_update){.change = RMW_DELETE}, now_ms);
+/* True if expired fields may go without word from the other replicas. `husks_ms` is ahead only while
+ * the time is about to go back (node_time.h). */
+static bool removes_at_once(const struct core *core, const struct key_draft *draft) {
+    return draft->setting.is_strict || memory_limit_is_near(&core->limit) ||
+           core->husks_ms > core->now.wall_us / 1000;
+}
+
+/* True if the draft has all that other regions wrote until `deadline_ms`. It then spares what has
+ * expired since they were asked. Otherwise they are asked now. */
+static bool has_heard_regions(struct owners *owners, struct key_draft *draft,
+                              uint64_t deadline_ms) {
+    const uint64_t now_ms = owners->core->now.wall_us / 1000;
+    const uint64_t heard_ms = surveys_heard_ms(&owners->surveys, draft->key, &draft->basis);
+    if (!expiry_passed(deadline_ms, heard_ms)) {
+        surveys_begin(&owners->surveys, draft->key->name);
+        return false;
     }
+    draft->spared_ms = now_ms - least(now_ms, heard_ms);
+    return true;
+}
+
+static uint64_t count_expired(const struct key_draft *draft) {
+    const struct btree stored = {.root = draft->basis.collection->roots[TREE_ELEMENTS]};
+    return btree_top(&stored).count - draft->was_count;
+}
+
+void chores_spare_fields(struct owners *owners, struct key_draft *draft) {
+    const uint64_t first_ms = object_first_field_expiry_ms(&draft->basis);
+    if (expiry_passed(first_ms, owners->core->now.wall_us / 1000) &&
+        !removes_at_once(owners->core, draft) && count_expired(draft) <= MOST_SPARED_FIELDS)
+        draft->is_purged = has_heard_regions(owners, draft, first_ms);
+}
+
+/* If all fields have expired, the hash counts as an expired key, whose bytes are freed a minute
+ * later (reap/husks.h). Under a memory limit it is deleted instead. Error: RD_ENOQUORUM. */
+static enum rd_err remove_expired_fields(struct owners *owners, struct key_draft *draft,
+                                         uint64_t now_ms) {
+    const struct collection *hash = draft->basis.collection;
+    const bool is_empty = elements_count(&draft->elements) == 0;
+    if (is_empty && (draft_exists(draft) || owners->core->limit.cluster_state == 0 ||
+                     !draft_may_purge(draft) || collection_freed_until_ms(hash) != 0))
+        return RD_OK;
+    const uint64_t deadline_ms = is_empty ? hash->expiry.last_ms : hash->summary.own.first_ms;
+    if (!removes_at_once(owners->core, draft) &&
+        (draft->standing.missing != 0 || !has_heard_regions(owners, draft, deadline_ms)))
+        return RD_ENOQUORUM;
+    if (is_empty)
+        rmw_key_change(&draft->state, &(struct rmw_update){.change = RMW_DELETE}, now_ms);
+    else
+        draft->is_purged = true;
+    return RD_OK;
 }
 
 /* SCAN and DBSIZE go by the row of such a document, and take it for a key. */
@@ -51,17 +95,18 @@ static bool is_document_without_root(const struct key_draft *draft, uint64_t now
 }
 
 /* A renewal is computed as an EXPIRE from the earliest time of an element to that of the key. */
-enum rd_err chores_renew(const struct coordinator *co, struct key_draft *draft, bool is_owner) {
-    const uint64_t now_ms = co->core->now.wall_us / 1000;
+enum rd_err chores_renew(struct owners *owners, struct key_draft *draft, bool is_owner) {
+    const uint64_t now_ms = owners->core->now.wall_us / 1000;
     struct rmw_key *state = &draft->state;
     if (is_document_without_root(draft, now_ms)) {
         rmw_key_change(state, &(struct rmw_update){.change = RMW_DELETE}, now_ms);
         return RD_OK;
     }
     if (expiry_passed(object_first_field_expiry_ms(&draft->basis), now_ms)) {
-        if (!is_owner) /* an unreachable replica may have extended their TTLs */
-            return RD_ENOQUORUM;
-        remove_expired_fields(co->core, draft, now_ms);
+        const enum rd_err err =
+            is_owner ? remove_expired_fields(owners, draft, now_ms) : RD_ENOQUORUM;
+        if (err != RD_OK)
+            return err;
     }
     const bool is_union = hll_expires_in_part(&draft->basis, now_ms);
     const uint64_t early_ms = is_union ? 0 : lifetime_early_ms(&draft->basis, now_ms);

@@ -40,6 +40,8 @@ struct long_command {
     bool is_reply_only;     /* rule 3 applies to its result */
     struct core core;       /* private: only its configuration, time and clock are set */
     uint64_t begun_us;      /* monotonic */
+    uint64_t lead_us;       /* rule 5 */
+    uint64_t extended_ms;   /* the earliest draft_extended_ms */
     uint64_t incarnation;
     struct blob *payload; /* a reference, which the job does not touch */
     struct blob lent_payload;
@@ -81,7 +83,7 @@ static enum rd_err open_one(const struct long_command *run, struct draft_start *
     enum rd_err err = object_copy(&input->object, &draft->basis);
     if (err == RD_OK)
         err = draft_show(draft, start->unique);
-    draft->is_purged &= !run->is_unfenced;
+    draft->is_purged &= !run->is_unfenced && start->standing.far == NULL;
     draft->after_stamp = run->after_stamp;
     return err;
 }
@@ -141,16 +143,26 @@ static bool has_changes(const struct long_command *run) {
     return false;
 }
 
+static uint64_t find_extended_ms(const struct long_command *run) {
+    uint64_t ms = 0;
+    for (uint32_t i = 0; i < run->count; i++)
+        if (!run->starts[i].setting.is_strict)
+            ms = lifetime_earlier(ms, draft_extended_ms(run->starts[i].draft));
+    return ms;
+}
+
 static enum rd_err work(struct tree_job *job, rmw_fn *rmw, void *rmw_arg) {
     struct long_command *run = (struct long_command *)job;
     close_all(run);
     if (job->is_script && !run->only_reads) /* its wait for other scripts would shorten its TTLs */
-        run->core.now = job->run_at;
+        run->core.now = (struct instant){.mono_us = job->run_at.mono_us + run->lead_us,
+                                         .wall_us = job->run_at.wall_us + run->lead_us};
     enum rd_err err = open_all(run);
     if (err == RD_OK)
         err = compute(run, rmw, rmw_arg);
     run->is_reply_only = job->is_script && err == RD_OK && !has_changes(run);
     const bool makes_changes = !run->out.is_void && !run->is_reply_only;
+    run->extended_ms = err == RD_OK && makes_changes ? find_extended_ms(run) : 0;
     for (uint32_t i = 0; i < run->count && err == RD_OK && makes_changes; i++)
         err = draft_make_ahead(run->starts[i].draft, &run->making);
     for (uint32_t i = 0; i < run->count; i++) {
@@ -218,6 +230,8 @@ enum rd_err long_command_add_key(struct long_command *run, const struct key_draf
     }
     start->actor = draft_choose_actor(open, &run->making);
     start->setting = open->setting;
+    if (!run->only_reads && open->basis.collection == NULL) /* the job cannot ask for the level */
+        draft_use_origins(&start->setting, run->owners->co->birth);
     start->setting.core = &run->core;
     start->setting.access = run->job.inputs[run->job.input_count - 1].access;
     start->setting.actor = &start->actor;
@@ -260,6 +274,7 @@ enum rd_err long_command_new(struct command_batch *batch, const struct draft_mak
     run->partition = command->partition;
     run->core = (struct core){.conf = core->conf, .now = core->now, .hlc = core->hlc};
     run->begun_us = core->now.mono_us;
+    run->lead_us = running->lead_ms * UINT64_C(1000);
     run->payload = blob_ref(command->payload);
     run->lent_payload =
         (struct blob){.refs = 1, .len = run->payload->len, .bytes = run->payload->bytes};
@@ -295,12 +310,17 @@ static const struct long_command *find_blocker(const struct owner_command *comma
     return NULL;
 }
 
+/* Rule 5: true if the job has ended before the time for which it was computed. */
+static bool is_early(const struct long_command *run) {
+    return run->job.has_ended && owners_now_us(run->owners) < run->core.now.mono_us;
+}
+
 bool long_command_holds_up(const struct owner_command *command) {
     const struct long_command *run = command->running.job;
     if (run == NULL)
         return find_blocker(command) != NULL;
     return run->why_killed == NULL &&
-           (!run->job.has_ended ||
+           (!run->job.has_ended || is_early(run) ||
             previews_are_awaited(run->owners, run->owners->partitions[run->partition],
                                  &run->previews));
 }
@@ -343,8 +363,9 @@ static bool is_open_script(const struct long_command *run) {
 
 uint64_t long_command_script_begun_us(const struct owners *owners, uint16_t partition) {
     for (const struct long_command *run = owners->long_commands; run != NULL; run = run->next)
-        if (is_open_script(run) && run->partition == partition)
-            return run->job.replica->jobs->scripts != NULL ? run->begun_us : UINT64_MAX;
+        if (run->partition == partition &&
+            (is_open_script(run) ? run->job.replica->jobs->scripts != NULL : is_early(run)))
+            return run->begun_us;
     return UINT64_MAX;
 }
 
@@ -376,6 +397,8 @@ void long_command_tick(struct owners *owners) {
         if (is_open_script(run) && member != MEMBER_NONE &&
             liveness_is_leaving(&owners->liveness, member))
             kill_script(run, SENDER_STOPS);
+        if (run->lead_us != 0 && run->job.has_ended)
+            partition_make_due(owners, owners->partitions[run->partition]);
     }
 }
 
@@ -429,7 +452,11 @@ bool long_command_give_drafts(struct command_batch *batch, const struct draft_ma
     struct long_command *run = running->job;
     if (run->is_reply_only && run->job.err == RD_OK) /* rule 3 */
         return true;
-    if (!is_current(run, batch, making)) {
+    const struct instant now = batch->owners->core->now;
+    const bool is_late = expiry_passed(run->extended_ms, now.wall_us / 1000); /* rule 5 */
+    if (is_late && run->job.is_script && running->lost_jobs > 0)
+        running->lead_ms = (uint32_t)((now.mono_us - run->job.run_at.mono_us) * 3 / 2 / 1000);
+    if (is_late || !is_current(run, batch, making)) {
         const uint8_t most_lost = run->job.is_script ? MOST_LOST_SCRIPTS : MOST_LOST_JOBS;
         running->stays_inline = run->job.err == RD_EREFUSED || ++running->lost_jobs == most_lost;
         return false;

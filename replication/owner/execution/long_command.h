@@ -10,7 +10,11 @@
  *    not, and see the keys as they were before it.
  * 3. A script that has changed nothing counts as run when its job began, whatever came later. So
  *    one that can only read unlocks its keys as soon as it has all their nodes.
- * 4. A script that is killed fails at once, and nothing of its job is taken. */
+ * 4. A script that is killed fails at once, and nothing of its job is taken.
+ * 5. Reads may see a key or field expire while the job runs. So a job that has extended such a
+ *    deadline is done again, and then finds it expired. Further ones may expire each time. So the
+ *    third job of a script has a *lead*: it is computed for a time by which it should have ended,
+ *    and its result waits until then. Reads of a strict database wait for the job instead. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_LONG_COMMAND_H
 #define RD_REPLICATION_OWNER_EXECUTION_LONG_COMMAND_H
 
@@ -68,7 +72,8 @@ bool long_command_kill_script(struct owners *owners);
 /* True if its job, which it must have, was killed. Then it has been given its error (rule 4). */
 bool long_command_fail_if_killed(struct owner_command *command);
 
-/* Kills the scripts whose senders are shutting down, and would have to wait for them. */
+/* Kills the scripts whose senders are shutting down, and would have to wait for them. Resumes
+ * those that have waited out their lead. */
 void long_command_tick(struct owners *owners);
 
 /* Moves the drafts of a finished job into a batch that has none, unless rule 3 applies. False: the

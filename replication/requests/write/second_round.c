@@ -54,9 +54,23 @@ bool second_round_is_needed(const struct op_write *op) {
            object_may_be_computed(&op->over, op->stamp);
 }
 
+/* True if the value is the newest one, and a command has since given it an expiry. */
+static bool has_got_an_expiry(const struct request *request, const struct object *known) {
+    const struct sibling *value = object_newest_value(known);
+    if (request->args.value == NULL || known->collection != NULL || value == NULL ||
+        dot_compare(&value->dot, &request->write.dot) != 0)
+        return false;
+    for (uint32_t i = 0; i < known->count; i++)
+        if (known->siblings[i].part)
+            return false;
+    return known->siblings[0].kind == KIND_TTL &&
+           known->siblings[0].origin == sibling_origin(value);
+}
+
 bool second_round_only_clears(const struct coordinator *co, const struct request *request,
                               const struct object *known) {
-    return is_overtaken(co, request, known) && request->write.removal != WRITE_REMOVED_UNSEEN;
+    return (is_overtaken(co, request, known) && request->write.removal != WRITE_REMOVED_UNSEEN) ||
+           has_got_an_expiry(request, known);
 }
 
 static enum rd_err clear_elements_beside(struct coordinator *co, const struct request *request,

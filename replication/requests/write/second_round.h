@@ -6,7 +6,7 @@
  * 1. What the first W home replicas report must be replaced too: it may have been acknowledged
  *    before the SET began. If fallback replicas counted, that can take more than two rounds.
  * 2. If the value has been replaced meanwhile, it must not come back. The round only removes what
- *    the first one met.
+ *    the first one met. Likewise if it has got an expiry, which must stay.
  * 3. If it is the newest value, it keeps its dot. Under a new one it would come back after a GETDEL
  *    has taken it under the first. There are two conditions: its stamp leads by so much that no
  *    running command can hide it, and the coordinator cannot have used that dot before.

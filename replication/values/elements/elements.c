@@ -195,6 +195,16 @@ static bool has_many_increments(const struct elements *elements, const struct ov
     return own >= MANY_INCREMENTS || foreign > ORMAP_FOREIGN_INCREMENTS;
 }
 
+static void note_extension(struct elements *elements, const struct overlay_slot *slot,
+                           uint64_t expires_ms) {
+    struct btree_entry entry;
+    if (element_base_entry(&elements->state->by_name.base, slot->rank, &entry) != RD_OK)
+        return;
+    const uint64_t old_ms = ormap_siblings_own_expiry(entry.value);
+    if (expiry_prolongs(1, expires_ms, old_ms))
+        elements->extended_ms = lifetime_earlier(elements->extended_ms, old_ms);
+}
+
 /* `increment` NULL: it is none. */
 static enum rd_err put(struct elements *elements, struct element element,
                        const struct increment *increment) {
@@ -215,6 +225,8 @@ static enum rd_err put(struct elements *elements, struct element element,
         elements->is_crowded = has_many_increments(elements, &slot);
     if (state->has_scores)
         elements_move_member(elements, &slot, &element);
+    if (state->by_name.base.has_expiries && slot.is_in_base)
+        note_extension(elements, &slot, element.expires_ms);
     state->first_expiry_ms = lifetime_earlier(state->first_expiry_ms, element.expires_ms);
     keyed.element = element;
     return overlay_put(&state->by_name, &slot, &keyed);

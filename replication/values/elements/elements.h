@@ -63,6 +63,8 @@ struct elements {
     bool is_crowded; /* an element that was incremented has several increments that await folding */
     uint32_t seeds;  /* so many have been given out */
     uint64_t order_stamp; /* a JSON document keeps that of its new members here; 0 after a clear */
+    uint64_t
+        extended_ms; /* the earliest stored deadline of a field that was put with a later one */
     struct elements_effort effort;
     /* The rest is private. */
     struct elements_state *state; /* in `bytes`; or NULL */

@@ -100,6 +100,7 @@ void value_put(struct rmw_key *place, struct blob *blob, uint64_t expires_ms) {
     place->value = blob;
     place->expires_ms = blob != NULL ? expires_ms : 0;
     place->use.used_ms = 0;
+    place->is_replaced = true;
     place->changed = true;
 }
 
@@ -210,6 +211,7 @@ enum rd_err value_run(value_fn *fn, struct value_op *op, int proto, struct buf *
 void value_apply(const struct value_op *op, struct rmw_key *place) {
     if (op->change != RMW_KEEP) {
         const struct rmw_update update = {.change = op->change,
+                                          .replaces = op->replaces,
                                           .value = op->next,
                                           .expires_ms = op->next_expires_ms,
                                           .increment = op->increment};

@@ -65,6 +65,7 @@ struct value_op {
 
     struct resp_writer w;
     enum rmw_change change;
+    bool replaces;     /* as in struct rmw_update */
     struct blob *next; /* VALUE_SET: one reference */
     uint64_t next_expires_ms;
     struct increment increment; /* VALUE_SET: how `next` came about, if by an increment */

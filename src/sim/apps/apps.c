@@ -315,7 +315,9 @@ static struct app *draw_instance(struct apps *apps) {
     const bool is_strict = world_is_strict(apps->world, PLAN_STRICT_DATABASE) &&
                            prng_below(prng, 100) < apps->plan->strict_percent;
     /* The model of a strict database cannot tell whether an absolute time has passed. */
-    kind = is_strict && (prng_chance(prng, 1, 3) || kind == APP_SESSION) ? APP_KINDS : kind;
+    kind = is_strict && (prng_chance(prng, 1, 3) || kind == APP_SESSION || kind == APP_QUOTA)
+               ? APP_KINDS
+               : kind;
     struct app **app = is_strict ? &apps->current_strict[kind] : &apps->current[kind];
     if (*app == NULL || (*app)->count >= (*app)->type->calls) {
         *app = new_instance(apps, kind, is_strict);

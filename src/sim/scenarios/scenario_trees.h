@@ -91,6 +91,12 @@ void scenario_deleted_count_returns(struct cluster *model);
 void scenario_actor_outlives_a_power_failure(struct cluster *model);
 void scenario_row_number_used_again(struct cluster *model);
 
+/* scenario_renewed.c */
+void scenario_set_races_a_renewal(struct cluster *model);
+void scenario_expiry_misses_a_set(struct cluster *model);
+void scenario_set_prolongs_a_freed_part(struct cluster *model);
+void scenario_idle_side_keeps_renewed_fields(struct cluster *model);
+
 /* scenario_prolonged.c */
 void scenario_hint_prolongs_in_its_last_part(struct cluster *model);
 void scenario_husk_meets_lasting_additions(struct cluster *model);

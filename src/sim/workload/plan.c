@@ -314,6 +314,7 @@ static void draw_apps(struct plan *plan, uint64_t seed) {
     }
     if (seed % 11 == 4) {
         plan->app_weights[APP_SESSION] = 1 + 2 * others;
+        plan->app_weights[APP_QUOTA] = 1 + others;
     }
     plan->app_clients = 3 + (uint32_t)prng_below(&prng, 8);
     plan->app_calls = 1000 + (uint32_t)prng_below(&prng, 1500);
@@ -435,6 +436,7 @@ static void expire_much(struct plan *plan) {
     plan->ops /= 4;
     plan->think_us *= 4;
     plan->app_weights[APP_SESSION] = 1000;
+    plan->app_weights[APP_QUOTA] = plan->seed % 2 == 0 ? 1000 : 0;
     plan->world.nodes = (uint32_t)most(plan->world.nodes, 3);
     plan->night = NIGHT_NONE;
     for (int i = FAULT_CLOCK_JUMP; i < FAULT_KINDS; i++) {

@@ -52,6 +52,7 @@
     X(VISITS, visits, "trimmed stream, and a HyperLogLog")                                         \
     X(ONLINE, online, "set of users who come and go")                                              \
     X(RELAY, relay, "counter and queue that move between two databases")                           \
+    X(QUOTA, quota, "number that is set, incremented and given expiries")                          \
     X(MAILBOX, mailbox, "key that SET fills and GETDEL empties")
 #define APP_FIRST_OF_COLLECTIONS APP_QUEUE
 

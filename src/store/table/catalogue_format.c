@@ -15,7 +15,8 @@ static const int formats[SQLITE_FILE_LEVELS][RUN_KINDS] = {
     {17, 18, 19},
     {20, 21, 22},
     {23, 24, 25},
-    {26, 27, SQLITE_FILE_NEWEST_FORMAT},
+    {26, 27, 28},
+    {29, 30, SQLITE_FILE_NEWEST_FORMAT},
 };
 
 /* Formats below SQLITE_FILE_FORMAT mean the same as that one. */

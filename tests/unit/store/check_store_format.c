@@ -304,8 +304,8 @@ static const struct {
     int format;
     const char *why;
 } others[] = {
-    {5, "has format 5, this release reads only 6 to 28: start an older one"},
-    {29, "has format 29, this release reads only 6 to 28: start a newer one"},
+    {5, "has format 5, this release reads only 6 to 31: start an older one"},
+    {32, "has format 32, this release reads only 6 to 31: start a newer one"},
 };
 
 START_TEST(other_formats_are_refused_in_words) {

@@ -113,7 +113,9 @@ static void value_pfmerge(struct value_op *op) {
     }
     op->err = hll_encode(&hll, &value);
     if (op->err == RD_OK) {
+        const bool was_replaced = op->places[0]->is_replaced;
         value_put(op->places[0], value, op->places[0]->expires_ms);
+        op->places[0]->is_replaced = was_replaced; /* it only adds to the key */
         resp_write_ok(&op->w);
     }
 }

@@ -210,5 +210,6 @@ void value_restore(struct value_op *op) {
         resp_write_ok(&op->w);
         if (!collects)
             value_set(op, next, expires_ms);
+        op->replaces = true;
     }
 }

@@ -40,6 +40,7 @@ void value_setex(struct value_op *op) {
     }
     resp_write_ok(&op->w);
     value_set_bytes(op, op->argv[3].data, op->argv[3].len);
+    op->replaces = true;
     op->next_expires_ms = (uint64_t)expires_ms;
 }
 

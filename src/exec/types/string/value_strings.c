@@ -195,6 +195,7 @@ void value_set_options(struct value_op *op) {
     }
     if (sets) {
         value_set_bytes(op, op->argv[2].data, op->argv[2].len);
+        op->replaces = !options.keepttl;
         op->next_expires_ms = options.keepttl ? op->expires_ms : (uint64_t)expires_ms;
     }
 }
@@ -231,6 +232,7 @@ void value_msetex(struct value_op *op) {
     }
     for (size_t i = 0; i < op->place_count && sets; i++) {
         struct rmw_update update = {.change = RMW_SET,
+                                    .replaces = !how.keepttl,
                                     .expires_ms =
                                         how.keepttl ? op->places[i]->expires_ms : how.expires_ms};
         op->err = blob_new(op->argv[3 + 2 * i].data, op->argv[3 + 2 * i].len, &update.value);
@@ -249,6 +251,7 @@ void value_setnx(struct value_op *op) {
     resp_write_int(&op->w, !value_is_there(op));
     if (!value_is_there(op)) {
         value_set_bytes(op, op->argv[2].data, op->argv[2].len);
+        op->replaces = true;
     }
 }
 
@@ -258,6 +261,7 @@ void value_getset(struct value_op *op) {
     }
     reply_value(op);
     value_set_bytes(op, op->argv[2].data, op->argv[2].len);
+    op->replaces = true;
     op->next_expires_ms = 0;
 }
 

@@ -1,5 +1,7 @@
 /* Scenarios: long scripts as jobs of the owner (replication/owner/execution/long_command.h). The
  * stage is that of stage.h, and {k}h is a hash with nodes. */
+#include <string.h>
+
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/scenario_trees.h"
 #include "sim/scenarios/stage.h"
@@ -67,6 +69,45 @@ static void tell_strict_expiry(struct cluster *model) {
     expect_one_run(&s, script, "1");
     cluster_expect_reply(s.cluster, read, "1");
     stage_end(&s, "0 0", NULL);
+}
+
+/* In other databases the read does not wait, so the script must not take it back. */
+static void renew_too_late(struct stage *s, const char *expire, const char *call, const char *read,
+                           const char *reply) {
+    stage_ask(s, s->d, expire, "1");
+    struct op *script = stage_send(s, s->d, "EVAL \"return redis.call(%s)\" 2 {k}x {k}h", call);
+    cluster_elapse_ms(s->cluster, 2000);
+    stage_ask(s, s->e, read, "0");
+    cluster_expect_reply(s->cluster, script, reply);
+    stage_ask(s, s->e, read, "0");
+}
+
+/* Another field expires during each run. The script still ends, and renews those that are left. */
+static void renew_while_fields_expire(struct stage *s) {
+    for (unsigned i = 0; i < strlen(TREE_FIELDS); i++)
+        cluster_command(s->cluster, s->d, "HPEXPIRE {k}h %u FIELDS 1 %c", 1000 + (i * 3000),
+                        TREE_FIELDS[i]);
+    struct op *script = stage_send(s, s->d,
+                                   "EVAL \"for _, f in ipairs(redis.call('hkeys', KEYS[1])) do "
+                                   "redis.call('hpersist', KEYS[1], 'FIELDS', 1, f) end return "
+                                   "redis.call('hlen', KEYS[1])\" 1 {k}h");
+    cluster_elapse_ms(s->cluster, 13500);
+    stage_ask(s, s->e, "HLEN {k}h", "7");
+    cluster_expect_true(s->cluster, !script->answered, "its result waits for its time");
+    cluster_expect_reply(s->cluster, script, "7");
+}
+
+static void tell_late_renewal(struct cluster *model) {
+    for (unsigned database = SHARDED; database <= WHOLE; database++) {
+        struct stage s = begin(model, database);
+        renew_too_late(&s, "PEXPIRE {k}x 1000", "'expire', KEYS[1], 900", "EXISTS {k}x", "0");
+        renew_while_fields_expire(&s);
+        renew_too_late(&s, "HPEXPIRE {k}h 1000 FIELDS 1 l", "'hpersist', KEYS[2], 'FIELDS', 1, 'l'",
+                       "HEXISTS {k}h l", "-2");
+        renew_too_late(&s, "PEXPIRE {k}h 1000", "'persist', KEYS[2]", "HLEN {k}h", "0");
+        stage_ask(&s, s.d, "APPEND {k}x 0", "1");
+        stage_end(&s, "0 0", NULL);
+    }
 }
 
 static void tell_writes_pass(struct cluster *model) {
@@ -153,6 +194,7 @@ static void tell_small_quorums(struct cluster *model) {
 static const struct scenario scenarios[] = {
     {"reads_pass_a_script", "also where a write waits for it", 0, tell_reads_pass},
     {"key_expires_during_a_script", "a strict read waits then", 0, tell_strict_expiry},
+    {"script_renews_too_late", "what was seen expired stays so", 0, tell_late_renewal},
     {"writes_pass_a_reading_script", "it sees the keys as they were", 0, tell_writes_pass},
     {"plain_set_during_a_script", "it runs again only if it has written", 0, tell_plain_set},
     {"script_holds_up_no_other_job", "it has a thread of its own", 0, tell_other_jobs},

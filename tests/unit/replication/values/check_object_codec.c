@@ -132,6 +132,32 @@ START_TEST(a_string_with_a_lag_keeps_the_short_paths) {
 }
 END_TEST
 
+/* _i: the expiry has seen the SET; the value is computed from a SET that it has seen; neither. */
+START_TEST(a_glance_heeds_the_origin_of_an_expiry) {
+    struct object object = object_of("A1 B1 | A1@9 B1@5"), read;
+    struct sibling *ttl = &object.siblings[0], *value = &object.siblings[1];
+    struct object_glance glance;
+    blob_unref(ttl->value);
+    *ttl = (struct sibling){.dot = ttl->dot,
+                            .stamp = ttl->stamp,
+                            .expires_ms = 1,
+                            .key_expires_ms = 50,
+                            .origin = _i == 0 ? dot_name(&value->dot) : UINT64_MAX,
+                            .kind = KIND_TTL};
+    value->origin = _i == 1 ? ttl->origin : 0;
+    MUST(blob_new("", 1, &ttl->value) == RD_OK); /* an empty vector */
+    struct buf buf = encode(&object);
+    MUST(object_decode(buf_data(&buf), buf_len(&buf), &read) == RD_OK);
+    MUST(read.siblings[0].origin == ttl->origin && read.siblings[1].origin == value->origin);
+    MUST((object_winner(&read, 51) != NULL) == (_i == 2));
+    const enum rd_err err = object_glance(buf_data(&buf), buf_len(&buf), 51, &glance);
+    MUST(_i == 2 ? err == RD_EPROTO : err == RD_OK && !glance.found && glance.expires_ms == 50);
+    buf_free(&buf);
+    object_free(&read);
+    object_free(&object);
+}
+END_TEST
+
 START_TEST(carries_values_of_any_bytes_and_length) {
     struct prng prng;
     prng_seed(&prng, (uint64_t)_i);
@@ -647,6 +673,7 @@ int main(void) {
     tcase_add_loop_test(tcase, comes_back_the_same, 0, COUNT(examples));
     tcase_add_loop_test(tcase, a_past_is_the_object_without_siblings, 0, COUNT(examples));
     tcase_add_test(tcase, a_string_with_a_lag_keeps_the_short_paths);
+    tcase_add_loop_test(tcase, a_glance_heeds_the_origin_of_an_expiry, 0, 3);
     tcase_add_loop_test(tcase, a_glance_sees_the_winner, 0, COUNT(examples));
     tcase_add_loop_test(tcase, carries_values_of_any_bytes_and_length, 0, 7);
     tcase_add_loop_test(tcase, shares_large_values, 0, 3);
