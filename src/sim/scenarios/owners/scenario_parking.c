@@ -210,6 +210,8 @@ static void tell_slow_disk(struct cluster *model) {
         const struct disk_conf usual = *disks;
         stage_ask(&s, s.a, "HSET {k}h " TREE_PAIRS("0"), "12");
         cluster_elapse_ms(s.cluster, 3000);
+        stage_ask(&s, s.d, "GET {k}y\n",
+                  "0"); /* so that the next command need not find the owner */
         struct store *store = world_disk(cluster_world(s.cluster), s.a - 1)->store;
         store_mem_set_resident(store, false);
         disks->get_min_us = hangs != 0 ? HANGS_US : READ_US;
