@@ -136,8 +136,10 @@ static bool make_room(struct coordinator *co) {
     return true;
 }
 
+/* These writes have been sent, so their hints are mostly wasted. The limit is high enough that a
+ * link gets congested first, unless the rows are much larger than their frames. */
 void coordinator_limit_backlog(struct coordinator *co) {
-    while (co->lingering_bytes > co->core->conf.backlog_bytes && make_room(co))
+    while (co->lingering_bytes > 3 * co->core->conf.backlog_bytes && make_room(co))
         continue;
 }
 

@@ -294,7 +294,7 @@ static inline bool coordinator_congested(const struct coordinator *co, uint16_t 
     return link != 0 && link == peers_link_to(peers, member);
 }
 
-/* Ends the oldest answered requests while they hold more than `backlog_bytes`. The replicas that
+/* Ends the oldest answered requests while they hold too much memory. The replicas that
  * they wait for get hints. Call it before new writes, but not between those of one transaction,
  * nor while walking the list of requests. */
 void coordinator_limit_backlog(struct coordinator *co);
