@@ -99,10 +99,7 @@ static void check_set(struct audit *audit, const struct app_call *set, enum excu
 }
 
 static bool has_met_a_fault(const struct audit *audit, const struct op *op) {
-    const struct world_conf *world = &audit->plan->world;
-    return world->network.drop_ppm > 0 || world->network.reorder_ppm > 0 ||
-           world->network.tail_us > PLAN_BRIEF_STALL_US || world->disk.stall_ppm > 0 ||
-           fault_times_meet(audit->times, FAULTS_AND_RECOVERY,
+    return fault_times_meet(audit->times, FAULTS_AND_RECOVERY,
                             op->asked_us - least(op->asked_us, HANDBACK_US), op->answered_us);
 }
 

@@ -67,7 +67,8 @@ static void begin_phase(struct faults *faults, uint64_t mean_us, uint64_t length
 
 /* True if frames or commits go astray or take long, all the time. */
 static bool has_bad_weather(const struct world_conf *world) {
-    return world->network.drop_ppm > 0 || world->network.tail_ppm > 0 ||
+    return world->network.drop_ppm > 0 ||
+           (world->network.tail_ppm > 0 && world->network.tail_us > PLAN_BRIEF_STALL_US) ||
            world->network.duplicate_ppm > 0 || world->network.reorder_ppm > 0 ||
            world->disk.stall_ppm > 0;
 }

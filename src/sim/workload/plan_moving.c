@@ -43,7 +43,8 @@ static void take_much(struct plan *plan) {
     network->tail_us = 20 * delay_us;
     if (plan->seed % 5 != 0) {
         network->tail_us = least(network->tail_us, PLAN_BRIEF_STALL_US);
-        network->drop_ppm = network->reorder_ppm = plan->world.disk.stall_ppm = 0;
+        network->drop_ppm = network->duplicate_ppm = network->reorder_ppm = 0;
+        plan->world.disk.stall_ppm = 0;
         plan->fault_mean_us *= plan->seed % 2 == 0 ? 10 : 1;
     }
 }
