@@ -140,6 +140,12 @@ bool liveness_is_lost(const struct liveness *liveness, uint16_t member) {
     return liveness_silence_us(liveness, member) >= limit_us;
 }
 
+bool liveness_is_long_lost(const struct liveness *liveness, uint16_t member) {
+    const struct peer *peer = peer_of(liveness, member);
+    return peer != NULL && liveness_is_lost(liveness, member) &&
+           now_us(liveness) - peer->watch.heard_us >= core_request_us(liveness->co->core);
+}
+
 void liveness_probe(const struct liveness *liveness, uint16_t member) {
     if (peer_of(liveness, member) == NULL || !peers_reachable(liveness->co->peers, member))
         return;

@@ -78,6 +78,9 @@ uint64_t liveness_silence_us(const struct liveness *liveness, uint16_t member);
 bool liveness_is_silent(const struct liveness *liveness, uint16_t member);
 bool liveness_is_lost(const struct liveness *liveness, uint16_t member);
 
+/* True if it is lost, and has not been heard for as long as a request may take. */
+bool liveness_is_long_lost(const struct liveness *liveness, uint16_t member);
+
 /* Asks it for a sign of life. MEMBER_NONE is ignored. */
 void liveness_probe(const struct liveness *liveness, uint16_t member);
 
@@ -102,7 +105,7 @@ bool liveness_counts(const struct liveness *liveness, const struct homes *homes,
 /* True if it should leave the ownership to others: its disk or network is slow (timings.h). */
 bool liveness_is_slow(const struct liveness *liveness, uint16_t member);
 
-/* A command is still open that has reached this node, its owner, at `since_us`. */
+/* A command is still open that has reached this node, its owner or sender, at `since_us`. */
 void liveness_note_open(const struct liveness *liveness, uint64_t since_us);
 
 /* True if a majority of the home replicas can be counted on. */

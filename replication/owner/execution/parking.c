@@ -89,15 +89,14 @@ static bool can_be_kept(const struct owners *owners, const struct owner_command 
 
 /* Rule 6. Parking costs round trips to a majority, so it does not pay if all followers are far. */
 static uint64_t minority_wait_us(const struct owners *owners, const struct term *term) {
-    uint64_t nearest_us = DISTANCE_MOST_US, farthest_us = 0;
-    for (uint8_t rank = 0; rank < term->homes.count; rank++) {
-        if (!term->followers[rank].is_enrolled)
-            continue;
-        const uint64_t trip_us = liveness_distance_us(&owners->liveness, term->homes.members[rank]);
-        nearest_us = least(nearest_us, trip_us);
-        farthest_us = most(farthest_us, trip_us);
-    }
-    return farthest_us >= 2 * nearest_us + OWNERS_TICK_US ? 0 : 2 * nearest_us + BRIEF_WAIT_US;
+    uint64_t trip_us = 0;
+    if (readiness_far_ranks(owners, term) != 0)
+        return 0;
+    for (uint8_t rank = 0; rank < term->homes.count; rank++)
+        if (term->followers[rank].is_enrolled)
+            trip_us =
+                most(trip_us, liveness_distance_us(&owners->liveness, term->homes.members[rank]));
+    return 2 * trip_us + BRIEF_WAIT_US;
 }
 
 bool parking_is_due(const struct owners *owners, const struct term *term,

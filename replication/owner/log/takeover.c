@@ -522,12 +522,13 @@ static void on_owner(struct owners *owners, struct partition *partition, uint16_
     const struct candidacy *candidacy = partition->candidacy;
     if (partition->term != NULL && partition->term->epoch < epoch)
         term_end(owners, partition);
-    if (candidacy == NULL || member == MEMBER_SELF || epoch < partition->following.promised ||
-        epoch < partition->route.least_epoch || candidacy->promised != 0)
+    if (candidacy == NULL || member == MEMBER_SELF || epoch < partition->route.least_epoch ||
+        candidacy->promised != 0)
         return;
     for (uint8_t i = 0; i < candidacy->requester_count; i++)
         say(owners, partition, candidacy->requesters[i], MESSAGE_DECLINE, 0, 0);
-    takeover_abandon(owners, partition);
+    if (epoch >= partition->following.promised) /* else this node cannot follow that owner */
+        takeover_abandon(owners, partition);
 }
 
 static void on_refuse(struct owners *owners, struct partition *partition, uint16_t member,

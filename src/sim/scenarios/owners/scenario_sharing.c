@@ -335,6 +335,56 @@ static void tell_large_w_in_vain(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+/* C has hung for longer than a request may take, but still has its link. */
+static void tell_large_quorum_is_refused(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.sloppy_quorum = false;
+    struct stage s = stage_begin(&conf);
+    stage_silence(&s, s.c);
+    expect_prompt_increment(&s, s.a);
+    cluster_elapse_ms(s.cluster, 1000);
+    for (uint32_t w = 2; w <= 3; w++) {
+        struct op *op = stage_send(&s, s.b, "INCR {k}x");
+        op->w = w;
+        op->r = w == 2 ? 3 : 2;
+        cluster_elapse_ms(s.cluster, 20);
+        cluster_expect_true(s.cluster, op->answered && op->err == RD_ENOQUORUM,
+                            "it is refused at once");
+    }
+    stage_end(&s, "0 0", NULL);
+}
+
+/* A has missed a SET, so the hashes differ. */
+static void tell_reading_of_a_majority(struct cluster *model) {
+    struct stage s = begin_with_far_follower(stage_conf(model, false));
+    char key[KEY_BYTES];
+    find_key_of_log(&s, 0, key);
+    for (unsigned i = 0; i < 100; i++) { /* A learns how far away C is */
+        expect_prompt_increment(&s, s.a);
+        cluster_elapse_ms(s.cluster, 50);
+    }
+    cluster_lose(s.cluster, s.b, s.a, WIRE_WRITE, 1);
+    (void)cluster_set(s.cluster, s.b, key, "1000");
+    expect_prompt_increment(&s, s.a);
+    cluster_expect_reply(s.cluster, stage_send(&s, s.a, "INCR %s", key), "1002");
+    stage_end(&s, "0 0", NULL);
+}
+
+static void tell_fallback_of_another_command(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, false);
+    struct stage s = stage_begin(&conf);
+    cluster_crash(s.cluster, s.c);
+    cluster_elapse_ms(s.cluster, 100);
+    s.connection = 1;
+    struct op *first = stage_send(&s, s.a, "INCR {k}x"), *second = stage_send(&s, s.a, "INCR {k}x");
+    first->r = 3;
+    cluster_expect_reply(s.cluster, first, "1");
+    cluster_expect_reply(s.cluster, second, "2");
+    cluster_expect_true(s.cluster, first->stand_ins == 1 && second->stand_ins == 0,
+                        "only the command with R=3 has needed a fallback replica");
+    stage_end(&s, "2 0", NULL);
+}
+
 /* ---- hashes ---------------------------------------------------------------------------------- */
 
 /* Plain writes of other slots of the log go on all the time. */
@@ -612,6 +662,12 @@ static const struct scenario scenarios[] = {
      tell_large_w},
     {"large_w_waits_in_vain", "nor one that waits for a follower that hangs", 0,
      tell_large_w_in_vain},
+    {"large_quorum_is_refused", "at once, if a replica has hung for long", 0,
+     tell_large_quorum_is_refused},
+    {"reading_needs_only_a_majority", "it does not wait for a far follower", 0,
+     tell_reading_of_a_majority},
+    {"fallback_of_another_command", "a command reports only those that it needs", 0,
+     tell_fallback_of_another_command},
     {"parked_beside_barriers", "racing SETs do not starve a command that needs a far follower", 0,
      tell_parked_beside_barriers},
     {"overtaken_reply_outlasts_the_owner", "each command counts once, in its connection's order", 0,

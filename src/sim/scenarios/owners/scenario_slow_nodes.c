@@ -268,6 +268,46 @@ static void tell_hanging_disk(struct cluster *model) {
     }
 }
 
+/* Only A's own client is active, in a log of another owner. */
+static void tell_idle_log(struct cluster *model) {
+    enum { WAY_US = 40000 };
+    const struct world_conf conf = conf_of(model, SPREAD);
+    struct stage s = stage_begin(&conf);
+    char key[32];
+    cluster_key_at(s.cluster, &s.b, 1, key);
+    network_set_slow(world_network(cluster_world(s.cluster)), s.a - 1, WAY_US);
+    for (unsigned i = 0; i < 100; i++) {
+        (void)cluster_command(s.cluster, s.a, "INCR %s", key);
+    }
+    const struct op *op = cluster_command(s.cluster, s.b, "INCR {k}x");
+    cluster_expect_true(s.cluster, op->answered_us - op->asked_us < WAY_US, "it has not gone to A");
+    stage_end(&s, "1 0", NULL);
+}
+
+/* B promises an epoch to C, which never hears of that, and goes on following A. Then only C reaches
+ * A, and E asks B first. */
+static void tell_stale_promise(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, false);
+    struct stage s = stage_begin(&conf);
+    cluster_cut(s.cluster, s.a, s.b);
+    cluster_cut(s.cluster, s.a, s.d);
+    cluster_cut(s.cluster, s.a, s.e);
+    cluster_cut(s.cluster, s.b, s.d);
+    cluster_elapse_ms(s.cluster, 3000);
+    cluster_lose_messages(s.cluster, s.c, s.a, MESSAGE_PREPARE);
+    cluster_lose_messages(s.cluster, s.b, s.c, MESSAGE_PROMISE);
+    (void)stage_send(&s, s.d, "GET {k}y\n");
+    cluster_elapse_ms(s.cluster, 2000);
+    (void)cluster_release(s.cluster);
+    stage_ask(&s, s.a, "SET {k}y 0\n", "OK");
+    struct op *op = stage_send(&s, s.e, "INCR {k}x");
+    while (!op->answered) {
+        stage_ask(&s, s.a, "SET {k}y 0\n", "OK");
+    }
+    cluster_expect_reply(s.cluster, op, "1");
+    stage_end(&s, "1 0", NULL);
+}
+
 static const struct scenario scenarios[] = {
     {"owner_has_a_slow_disk", "another node owns until it has recovered", 0, tell_slow_disk},
     {"owner_has_a_narrow_link", "likewise", 0, tell_narrow_link},
@@ -279,6 +319,9 @@ static const struct scenario scenarios[] = {
     {"far_node_is_not_slow", "one node far from the others keeps its partitions", 0, tell_far_node},
     {"slow_node_is_needed", "it counts for a majority when its successor dies", 0,
      tell_successor_dies},
+    {"idle_log_leaves_a_slow_owner", "its first command finds another", 0, tell_idle_log},
+    {"candidate_with_a_stale_promise", "it sends its requesters to a replica that hears the owner",
+     0, tell_stale_promise},
 };
 
 const struct scenario *scenario_list_slow_nodes(size_t *count) {
