@@ -8,7 +8,8 @@ The rule numbers are those of replication/rebalance/replica_change.h.
 Each node has its own view. Nodes join, are cut off and lose power, writes are late, places move,
 and any node may order a change. From seed FULL on, nodes also leave and lose their disks, fallback
 replicas take writes, and voters elect rosters. No quorum that a node could read may lack a write
-that home replicas have acknowledged in its region, or in the strict database.
+that home replicas have acknowledged in its region, or in the strict database. One lost disk
+may not take a write that two have acknowledged, unless its region was down to one replica since.
 
 Taken as given, and one step each: a transfer, an exchange, a takeover, an election, and the
 recovery of a vote. A write fails if its coordinator hears of other home replicas, or a disk is
@@ -44,8 +45,9 @@ BUGS = [
     "done_before_places_end:191",
     "place_ends_in_another_region:1078",
     "second_change_overtakes:3",
-    "rebuild_trusts_the_new_w:10020",
+    "rebuild_trusts_the_new_w:10023",
     "roster_is_above_n:10104",
+    "two_copies_end_at_one_node:10248",
     "hint_goes_to_a_former_home:10005",
 ]
 FULL = 10000
@@ -290,6 +292,13 @@ class Node:
             if counts != now:
                 self.view = self.view._replace(change=Change(version + 1, ANNOUNCED, counts, now))
 
+    def turn_round(self) -> None:
+        """Rule 5. Quorums suit both tables already, wherever a place has moved."""
+        version, step, new, old = self.view.change
+        grows = all(a >= b for a, b in zip(new, old))
+        if step != DONE and len(new) == len(old) and grows:
+            self.view = self.view._replace(change=Change(version + 1, MOVING, old, new))
+
     # ---- transfers and requests
 
     def hand_over(self, place: int, holder: int, source: Node, taker: Node) -> None:
@@ -304,16 +313,26 @@ class Node:
             or not (is_new or (self.has_vote and self.has_roster()))
         ):
             return
+        heirs = [taker]
+        # Without lost disks the taker is enough, as it is for givers of release 0.6.0.
+        if holder == NOBODY and self.world.is_full and self.bug != "two_copies_end_at_one_node":
+            near = [it for it in self.view.homes(REGION[self.name]) if it != self.name]
+            heirs += [self.world.nodes[it] for it in near if taker.name in near]
+            if any(it.is_filling or not self.world.in_reach(self, [it.name]) for it in heirs):
+                return
         taker.roster = max(taker.roster, self.roster)
         if is_new and REGION[taker.name] != 0:
             self.world.check_regions()
         self.view = source.view = taker.view = self.view.with_holder(place, holder)
-        taker.rows |= source.rows
+        for heir in heirs:
+            heir.rows |= source.rows
         if not is_new:
             taker.log, taker.has_vote = taker.log | self.log, taker.has_vote or holder != NOBODY
             self.rows, self.log, self.has_vote = 0, 0, False
-        for node in (self, source, taker):
+        for node in (self, source, *heirs):
             node.sync()
+        if len(self.view.homes(REGION[self.name])) < 2:
+            self.world.redundant = 0
 
     def move(self) -> None:
         """A holder passes its place on or ends it, and the first holder makes new ones (passage.h)."""
@@ -368,6 +387,7 @@ class Node:
                 self.world.rng.sample(homes, len(homes)),
                 self.world.rng.choice(self.world.paces),
             )
+            self.world.redundant |= bit * (needed > 1 and not is_strict)
             self.world.strict_writes |= bit * is_strict
             self.writes.append(Write(bit, region, homes, unasked, needed, self.view.change, pace))
 
@@ -454,12 +474,16 @@ class Node:
             node.sync()
 
     def lose_disk(self) -> None:
-        """One at a time. What no other home replica of its quorums has is outside the promise."""
+        """One at a time."""
         world, nodes = self.world, self.world.nodes.values()
         if not self.is_home() or any(
             it.is_filling or it.hints or it.has_vote != it.is_home() for it in nodes
         ):
             return
+        others = union(it.synced_rows for it in nodes if it is not self)
+        if union(world.acknowledged.values()) & world.redundant & ~others:
+            world.fault = "one lost disk takes a write"
+        world.redundant &= ~self.rows
         self.rows, self.log, self.has_vote, self.is_filling = 0, 0, False, True
         for region in (STRICT, REGION[self.name]):
             mates = [it for it in nodes if it.is_home() and region in (STRICT, REGION[it.name])]
@@ -514,9 +538,9 @@ class Node:
                     self.hints.remove((bit, name))
 
     def leave(self) -> None:
-        """So many stay that no place ends for lack of members."""
+        """Its place ends if too few members stay."""
         is_first = not any(it.view.leaving for it in self.world.nodes.values())
-        if is_first and REGION[self.name] == 0 and self.view.members >= set(range(6)):
+        if is_first and REGION[self.name] == 0:
             self.view = self.view._replace(leaving=frozenset({self.name}))
             self.sync()
 
@@ -563,6 +587,7 @@ class World:
         view = View(Change(0, DONE, counts, counts), frozenset(founders + far), 0, places)
         self.nodes = {it: Node(self, it, view) for it in founders + far}
         self.acknowledged, self.strict_writes = dict.fromkeys((STRICT, 0, 1), 0), 0
+        self.redundant = 0  # the writes that must outlive one lost disk
         self.cut: set[int] = set()
         self.is_full, self.sloppy = seed >= FULL, 0
         self.election_pace = 0.02 if seed % 3 == 0 else 1.0  # of the one that leaves three voters
@@ -638,6 +663,7 @@ class World:
         if self.is_full:
             rare |= {Node.elect: 4, Node.rebuild: 4, Node.deliver_hints: 0.5, Node.end_leaving: 2}
             faults |= {Node.lose_disk: 0.1, Node.write_to_fallback: 0.2, Node.leave: 0.1}
+            faults |= {Node.turn_round: 0.05}
         weights |= {action: it * self.rng.choice((0.3, 1, 3)) for action, it in rare.items()}
         weights |= {action: it * self.rng.choice((0, 1, 4)) for action, it in faults.items()}
         for action in self.rng.choices(

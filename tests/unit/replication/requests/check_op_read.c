@@ -82,8 +82,9 @@ START_TEST(the_configured_r_is_the_default) {
     unsigned peer = asked_peer(&read);
     rig_answer_read(&rig, peer, &read, NULL);
     rig_expect_object(&rig, tag, "|");
-    ck_assert_int_eq(node_set_quorum(rig.node, 4, 2), RD_ECONF);
-    ck_assert_int_eq(node_set_quorum(rig.node, 2, 4), RD_ECONF);
+    ck_assert_int_eq(node_set_quorum(rig.node, PREFLIST_MAX_N + 1, 2), RD_ECONF);
+    ck_assert_int_eq(node_set_quorum(rig.node, 2, 4), RD_OK);
+    ck_assert_uint_eq(node_live(rig.node)->conf->w, 3);
 }
 END_TEST
 
