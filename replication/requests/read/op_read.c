@@ -640,6 +640,7 @@ static void sort_homes(const struct coordinator *co, struct op_read *op) {
 void op_read_moved(struct coordinator *co, struct request *request) {
     struct op_read *op = &request->read;
     bool changed = false;
+    uint32_t left = op->home_count; /* without those whose places have ended */
     uint16_t homes[PREFLIST_MAX_N];
     size_t count = coordinator_homes(co, request, homes);
     for (uint8_t i = 0; i < op->home_count && !op->repairing; i++) {
@@ -653,6 +654,7 @@ void op_read_moved(struct coordinator *co, struct request *request) {
         if (home->member == MEMBER_NONE) { /* nor is the old one asked: it has nothing to say */
             *home = before;
             home->asked = home->answered = true;
+            left--;
         } else {
             home->filling = member_is_filling(&co->members->items[home->member]);
             if (waits)
@@ -663,6 +665,10 @@ void op_read_moved(struct coordinator *co, struct request *request) {
     }
     if (!changed)
         return;
+    /* R is never more than there are home replicas, if so many still meet each write. */
+    if (left > 0 && left < op->quorum.needed && left + co->core->conf.w > op->home_count &&
+        !op->homes_only)
+        op->quorum.needed = op->wanted = (uint8_t)left;
     sort_homes(co, op);
     quorum_allow(&op->quorum, missing(co, op));
     go_on(co, request, false); /* the new home may be out of reach, and nobody else left to ask */

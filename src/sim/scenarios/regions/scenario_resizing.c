@@ -259,6 +259,24 @@ static void tell_rebuild_trusts_the_new_w(struct cluster *model) {
     cluster_stop(&s.cluster);
 }
 
+/* The answers are held up until the reader has heard that there is only one home replica. */
+static void tell_read_outlives_a_place(struct cluster *model) {
+    (void)model;
+    struct world_conf conf = bare_conf(5, false);
+    conf.node.request_timeout_ms = 8000;
+    conf.answer_us = 20000000;
+    struct stage s = begin_three(&conf);
+    (void)cluster_set(s.cluster, s.a, "k", "v");
+    resize(s.cluster, "2");
+    order_until(s.cluster, "1", "moving");
+    cluster_keep(s.cluster, CLUSTER_ANY, s.e, WIRE_READ_ANSWER, UINT32_MAX);
+    struct op *read = cluster_get_r_later(s.cluster, s.e, "k", 2);
+    await_step(s.cluster, "1", "comparing");
+    (void)cluster_release(s.cluster);
+    cluster_expect_outcome(s.cluster, read, RD_OK);
+    cluster_stop(&s.cluster);
+}
+
 static void set_quorums_at(struct cluster *c, unsigned node, uint32_t r, uint32_t w) {
     struct node_status status;
     node_status(node_at(c, node), world_instant(cluster_world(c), node - 1), &status);
@@ -705,6 +723,8 @@ static const struct scenario resizing_scenarios[] = {
      tell_quiet_beside_a_write},
     {"rebuild_trusts_the_new_w", "during a change a lost replica is made up for from all others", 0,
      tell_rebuild_trusts_the_new_w},
+    {"read_outlives_a_place", "an open read needs no more answers than there are home replicas", 0,
+     tell_read_outlives_a_place},
     {"fixed_quorums_stop_meeting", "a change is refused if reads would begin to miss writes", 0,
      tell_fixed_quorums_stop_meeting},
     {"stuck_change_is_turned_round", "added replicas can be given up while disks are full", 0,
